@@ -1,9 +1,12 @@
 /**
- * Copies a data directory in passes while its server is running. The copy is a valid data directory
- * itself: it has the snapshots, and logs with the same records. Each pass finds the last copied
- * record in the source by comparing bytes. A copy can therefore be continued after any
- * interruption, and from another server of the ensemble. Txns that the ensemble has discarded are
- * also removed from the copy, and the history of a different ensemble is refused.
+ * The work behind `zoetrope backup`: copies a data directory (the source) in repeated passes while
+ * its server is running. The copy is a valid data directory itself: it has the snapshots, and logs
+ * with the same records.
+ *
+ * A backup keeps no state apart from the copy. Each pass finds the last copied record in the source
+ * by comparing bytes, so a copy can be continued after any interruption, and from another server of
+ * the ensemble. Txns that the ensemble has discarded are also removed from the copy, and the
+ * history of a different ensemble is refused.
  */
 import { formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Logger } from "../../common/io/environment.ts";
@@ -24,30 +27,53 @@ import {
 } from "../../server/persistence/log/log-format.ts";
 import { leapsOver } from "../../server/persistence/log/log-replay.ts";
 import type { DataDirectory, LoggedEntry } from "./data-directory.ts";
-import { done, read, write } from "./disk-calls.ts";
+import { completion, read, write } from "./disk-calls.ts";
 import { Refusal } from "./refusal.ts";
 import { setAsideAfter } from "./set-aside.ts";
 import { copySnapshot } from "./snapshot-copy.ts";
 
-/** Position of the last copied record in the source. */
-interface Place {
+/** Where the last copied record is in the source. */
+interface SourcePosition {
   readonly file: string;
-  /** Offset of its entry. */
+  /** Offset and length in bytes of the record's entry, which is the serialized txn. */
   readonly offset: number;
   readonly length: number;
-  readonly mark: Buffer;
+  /** The txn's header, by which the next pass recognizes the record. */
+  readonly txnHeader: Buffer;
+}
+
+/** The result of comparing a log of the copy with the logs of the source. */
+interface Comparison {
+  /** The newest txn that both have; NO_ZXID if there is none. */
+  readonly common: Zxid;
+  /** The txn that follows it in the source; NO_ZXID if the source ends there. */
+  readonly next: Zxid;
+  /** Where the common txn is in the source. */
+  readonly position: SourcePosition | null;
+}
+
+/** The log of the copy to which txns are being appended. */
+interface OpenLog {
+  readonly name: string;
+  /** The log of the source that the txns come from. */
+  readonly sourceName: string;
+  length: number;
 }
 
 export interface BackupOptions {
   readonly source: DataDirectory;
+  /** The directory of the copy. */
   readonly target: DataDirectory;
-  /** Where to keep what the ensemble has given up after a txn. */
+  /** Opens a directory for the copied txns after `after`, when the ensemble has discarded them. */
   readonly aside: (after: Zxid) => DataDirectory;
   readonly logger: Logger;
 }
 
+/** What one pass has copied. */
 export interface PassResult {
+  /** Number of txns. */
   readonly txns: number;
+  /** File names of the snapshots. */
   readonly snapshots: readonly string[];
   /**
    * The last txn of the copy; NO_ZXID if there is nothing to copy yet, or the source is behind the
@@ -56,20 +82,26 @@ export interface PassResult {
   readonly lastZxid: Zxid;
 }
 
+/** Keeps a copy up to date. The caller runs `pass` again and again, one call at a time. */
 export class Backup {
   readonly #source: DataDirectory;
   readonly #target: DataDirectory;
   readonly #aside: (after: Zxid) => DataDirectory;
   readonly #logger: Logger;
-  #place: Place | null = null;
+
+  /** Where to continue reading; null if the next pass has to search for it. */
+  #position: SourcePosition | null = null;
+
   /** The last txn or snapshot of the copy, which the next record must follow. */
-  #last: Zxid = NO_ZXID;
+  #lastCopied: Zxid = NO_ZXID;
+
   /** Whether the last txn of the copy is known to be part of the source's history. */
-  #joined = false;
-  /** The log of the copy that is being written. */
-  #log: { readonly name: string; readonly of: string; length: number } | null = null;
-  /** Incomplete snapshots that were reported. */
-  readonly #unusable = new Set<string>();
+  #isInSourceHistory = false;
+
+  #openLog: OpenLog | null = null;
+
+  /** Name and size of each snapshot that was found incomplete, so that it is reported once. */
+  readonly #incompleteSnapshots = new Set<string>();
 
   constructor({ source, target, aside, logger }: BackupOptions) {
     this.#source = source;
@@ -80,8 +112,9 @@ export class Backup {
 
   /**
    * Copies new data and makes it durable.
-   * @throws Refusal if source and copy do not fit together, or a disk fails; the
-   * next pass may succeed
+   *
+   * @throws Refusal if source and copy do not fit together, or a disk fails; the next pass may
+   * succeed
    */
   async pass(): Promise<PassResult> {
     try {
@@ -89,285 +122,356 @@ export class Backup {
       // listed here can be copied after the log.
       const snapshots = await this.#source.snapshots();
       const logs = await this.#source.logs();
-      if (!(await this.#isInPlace(logs))) await this.#findPlace(logs, snapshots);
-      if (this.#last === NO_ZXID) return { txns: 0, snapshots: [], lastZxid: NO_ZXID };
+
+      if (!(await this.#isPositionValid(logs))) await this.#findPosition(logs, snapshots);
+      if (this.#lastCopied === NO_ZXID) return { txns: 0, snapshots: [], lastZxid: NO_ZXID };
+
       const txns = await this.#copyTxns(logs, snapshots);
-      return { txns, snapshots: await this.#copySnapshots(snapshots), lastZxid: this.#last };
+      const newSnapshots = await this.#copyNewSnapshots(snapshots);
+      return { txns, snapshots: newSnapshots, lastZxid: this.#lastCopied };
     } catch (error) {
-      this.#place = null;
+      // It is unknown how much was written, so the next pass compares the files again.
+      this.#position = null;
       throw error;
     }
   }
 
-  async #isInPlace(logs: readonly LogFile[]): Promise<boolean> {
-    const place = this.#place;
-    if (place === null || !logs.some(({ name }) => name === place.file)) return false;
-    const { file, offset, mark } = place;
-    return mark.equals(await read(this.#source.disk, "log", file, offset, mark.length));
+  /** Whether the last copied record is still there. The server may have cut or removed its log. */
+  async #isPositionValid(logs: readonly LogFile[]): Promise<boolean> {
+    const position = this.#position;
+    if (position === null || !logs.some(({ name }) => name === position.file)) return false;
+
+    const { file, offset, txnHeader } = position;
+    return txnHeader.equals(await read(this.#source.disk, "log", file, offset, txnHeader.length));
   }
 
-  /** Compares the newest records of both sides. */
-  async #findPlace(logs: readonly LogFile[], snapshots: readonly SnapshotFile[]): Promise<void> {
-    this.#place = null;
-    this.#log = null;
-    this.#joined = true;
-    this.#last = await this.#target.lastZxid();
-    if (this.#last === NO_ZXID) return this.#begin(snapshots);
-    for (const log of (await this.#target.logs()).reverse()) {
-      const { common, next, place } = await this.#compare(log, logsFrom(logs, log.zxid));
-      if (common === NO_ZXID) continue;
-      this.#place = place;
-      if (common === this.#last) return;
-      if (next !== NO_ZXID) return this.#forgetAfter(common, snapshots);
-      // The copy may come from another server that was ahead; this one can still catch up.
-      const data = {
-        code: "SOURCE_BEHIND",
-        source: formatZxid(common),
-        copy: formatZxid(this.#last),
-      };
-      this.#logger({
-        level: "info",
-        message:
-          "The source has fewer txns than the copy, which waits until the source has caught up.",
-        data,
-      });
-      this.#place = null;
-      this.#last = NO_ZXID;
+  /** Finds out where the copy continues, by comparing the newest records of both sides. */
+  async #findPosition(logs: readonly LogFile[], snapshots: readonly SnapshotFile[]): Promise<void> {
+    this.#position = null;
+    this.#openLog = null;
+    this.#isInSourceHistory = true;
+    this.#lastCopied = await this.#target.lastZxid();
+    if (this.#lastCopied === NO_ZXID) {
+      await this.#copyOldestSnapshot(snapshots);
       return;
     }
-    await this.#joinWithoutTxns(logs, snapshots);
+
+    for (const log of (await this.#target.logs()).reverse()) {
+      const { common, next, position } = await this.#compare(log, logsFrom(logs, log.zxid));
+      if (common === NO_ZXID) continue;
+
+      this.#position = position;
+      if (common === this.#lastCopied) return;
+
+      // The copy goes further than the common txn. If the source does too, the histories have
+      // forked there.
+      if (next === NO_ZXID) {
+        this.#waitForSource(common);
+      } else {
+        await this.#setAsideAfter(common, snapshots);
+      }
+      return;
+    }
+
+    await this.#resumeWithoutCommonTxn(logs, snapshots);
   }
 
-  /** Source and copy have no txn in common. */
-  async #joinWithoutTxns(
+  /** Skips this pass. The copy may come from a server that was ahead, and this one can catch up. */
+  #waitForSource(lastInSource: Zxid): void {
+    this.#logger({
+      level: "info",
+      message:
+        "The source has fewer txns than the copy, which waits until the source has caught up.",
+      data: {
+        code: "SOURCE_BEHIND",
+        source: formatZxid(lastInSource),
+        copy: formatZxid(this.#lastCopied),
+      },
+    });
+
+    this.#position = null;
+    this.#lastCopied = NO_ZXID;
+  }
+
+  /** The logs of source and copy have no txn in common, so a common snapshot has to decide. */
+  async #resumeWithoutCommonTxn(
     logs: readonly LogFile[],
     snapshots: readonly SnapshotFile[],
   ): Promise<void> {
-    let oldest = NO_ZXID;
+    let oldestTxn = NO_ZXID;
     await this.#source.walk(logs, ({ zxid }) => {
-      oldest = zxid;
+      oldestTxn = zxid;
       return false;
     });
+
     const copied = new Set((await this.#target.snapshots()).map(({ name }) => name));
     const common = snapshots.find(({ name }) => copied.has(name))?.zxid ?? NO_ZXID;
-    if (common === this.#last) return;
-    if (common !== NO_ZXID && oldest !== NO_ZXID && follows(common, oldest)) {
-      // Every ensemble begins with the same snapshot.0, so this one did not write the copy.
-      if (common === 0) throw anotherHistory(oldest);
-      return this.#forgetAfter(common, snapshots);
-    }
-    this.#joined = false;
-    if (oldest > this.#last || snapshots.some(({ zxid }) => zxid > this.#last)) return;
-    throw anotherHistory(this.#last);
-  }
+    if (common === this.#lastCopied) return;
 
-  /**
-   * The newest txn that a log of the copy and these logs of the source have in common, and the next
-   * one in the source.
-   */
-  async #compare(
-    log: LogFile,
-    logs: readonly LogFile[],
-  ): Promise<{ common: Zxid; next: Zxid; place: Place | null }> {
-    const marks = new Map<Zxid, Buffer>();
-    const [end] = await this.#target.walk(
-      [log],
-      ({ zxid, entry }) => marks.set(zxid, markOf(entry)).size > 0,
-    );
-    // The copy was interrupted in the middle of a record.
-    if (end !== undefined && !end.exact) {
-      await done((cut) => this.#target.disk.truncate("log", log.name, end.length, cut));
-    }
-    let last: LoggedEntry | null = null;
-    let next = NO_ZXID;
-    await this.#source.walk(logs, (logged) => {
-      const mark = marks.get(logged.zxid);
-      const isCommon = mark?.equals(markOf(logged.entry)) === true;
-      // Two leaders of an ensemble never assign the same zxid, so the histories differ.
-      if (mark !== undefined && !isCommon) throw anotherHistory(logged.zxid);
-      if (isCommon) last = logged;
-      next = isCommon ? NO_ZXID : logged.zxid;
-      return next === NO_ZXID || (last === null && next <= this.#last);
-    });
-    return last === null
-      ? { common: NO_ZXID, next, place: null }
-      : { common: (last as LoggedEntry).zxid, next, place: placeOf(last) };
-  }
+    // The source's log begins right after the common snapshot, with other txns than the copy has.
+    if (common !== NO_ZXID && oldestTxn !== NO_ZXID && follows(common, oldestTxn)) {
+      // Every ensemble begins with the same snapshot.0, so that file proves no relationship.
+      if (common === 0) throw differentHistoryAt(oldestTxn);
 
-  /**
-   * Normally these txns were logged only by a leader that then died. But the ensemble may also have
-   * lost data, so they are kept in a separate file.
-   */
-  async #forgetAfter(zxid: Zxid, snapshots: readonly SnapshotFile[]): Promise<void> {
-    const files = await setAsideAfter(this.#target, zxid, this.#aside(zxid));
-    const data = { code: "COPY_CUT", after: formatZxid(zxid), last: formatZxid(this.#last), files };
-    const message =
-      "The ensemble continued without the last txns of the copy, so they are set aside. " +
-      "This may happen only to txns that were never acknowledged.";
-    this.#logger({ level: "warn", message, data });
-    const { disk } = this.#target;
-    const oldest = snapshots.at(-1)?.zxid ?? zxid;
-    for (const { name, zxid: at } of await this.#target.snapshots()) {
-      // A snapshot that was written at that time may contain parts of these txns; its server has
-      // then removed it.
-      if (at > oldest && !snapshots.some((file) => file.name === name)) {
-        await done((gone) => disk.remove("snap", name, gone));
-      }
-    }
-    this.#last = zxid;
-  }
-
-  /** An empty copy starts with the oldest snapshot. */
-  async #begin(snapshots: readonly SnapshotFile[]): Promise<void> {
-    for (const file of snapshots.toReversed()) {
-      if (!(await this.#copySnapshot(file))) continue;
-      this.#last = file.zxid;
+      await this.#setAsideAfter(common, snapshots);
       return;
     }
+
+    // The source may have purged the common txns. Then it has something newer than the copy, and
+    // the copy continues from a snapshot.
+    this.#isInSourceHistory = false;
+    const isSourceAhead =
+      oldestTxn > this.#lastCopied || snapshots.some(({ zxid }) => zxid > this.#lastCopied);
+    if (!isSourceAhead) throw differentHistoryAt(this.#lastCopied);
   }
 
+  /** Compares one log of the copy with the logs of the source that can contain its txns. */
+  async #compare(copiedLog: LogFile, sourceLogs: readonly LogFile[]): Promise<Comparison> {
+    const copiedHeaders = new Map<Zxid, Buffer>();
+    const [end] = await this.#target.walk([copiedLog], ({ zxid, entry }) => {
+      copiedHeaders.set(zxid, txnHeaderOf(entry));
+      return true;
+    });
+
+    // An interrupted pass may have left a part of a record.
+    if (end !== undefined && !end.exact) {
+      await completion((done) =>
+        this.#target.disk.truncate("log", copiedLog.name, end.length, done),
+      );
+    }
+
+    let lastCommon: LoggedEntry | null = null;
+    let next = NO_ZXID;
+    await this.#source.walk(sourceLogs, (logged) => {
+      const copiedHeader = copiedHeaders.get(logged.zxid);
+      if (copiedHeader === undefined) {
+        // Read on only while a common txn can still follow.
+        next = logged.zxid;
+        return lastCommon === null && next <= this.#lastCopied;
+      }
+
+      // Two leaders of an ensemble never assign the same zxid, so this is another ensemble.
+      if (!copiedHeader.equals(txnHeaderOf(logged.entry))) throw differentHistoryAt(logged.zxid);
+
+      lastCommon = logged;
+      next = NO_ZXID;
+      return true;
+    });
+
+    if (lastCommon === null) return { common: NO_ZXID, next, position: null };
+    return { common: (lastCommon as LoggedEntry).zxid, next, position: positionOf(lastCommon) };
+  }
+
+  /**
+   * Removes the txns after `zxid` from the copy. Normally they were logged only by a leader that
+   * then died. But the ensemble may also have lost data, so they are kept in a separate directory.
+   */
+  async #setAsideAfter(zxid: Zxid, snapshots: readonly SnapshotFile[]): Promise<void> {
+    const files = await setAsideAfter(this.#target, zxid, this.#aside(zxid));
+    this.#logger({
+      level: "warn",
+      message:
+        "The ensemble continued without the last txns of the copy, so they are set aside. " +
+        "This may happen only to txns that were never acknowledged.",
+      data: {
+        code: "COPY_CUT",
+        after: formatZxid(zxid),
+        last: formatZxid(this.#lastCopied),
+        files,
+      },
+    });
+
+    // Snapshots are written while txns are applied, so one with an earlier name may still contain
+    // parts of the discarded txns. Its server has then removed it, and the copy does the same.
+    const oldestInSource = snapshots.at(-1)?.zxid ?? zxid;
+    for (const copied of await this.#target.snapshots()) {
+      const isInSource = snapshots.some(({ name }) => name === copied.name);
+      if (copied.zxid > oldestInSource && !isInSource) {
+        await completion((done) => this.#target.disk.remove("snap", copied.name, done));
+      }
+    }
+
+    this.#lastCopied = zxid;
+  }
+
+  /** An empty copy starts with the oldest snapshot that is complete. */
+  async #copyOldestSnapshot(snapshots: readonly SnapshotFile[]): Promise<void> {
+    for (const file of snapshots.toReversed()) {
+      if (await this.#copySnapshot(file)) {
+        this.#lastCopied = file.zxid;
+        return;
+      }
+    }
+  }
+
+  /** Copies the new txns, up to a gap that no snapshot bridges, and returns their number. */
   async #copyTxns(logs: readonly LogFile[], snapshots: readonly SnapshotFile[]): Promise<number> {
-    const place = this.#place;
-    const next =
-      place === null
-        ? logsFrom(logs, (this.#last + 1) as Zxid)
-        : logs.slice(logs.findIndex(({ name }) => name === place.file));
-    const from = place === null ? 0 : place.offset + place.length + 1;
+    const position = this.#position;
+    const unreadLogs =
+      position === null
+        ? logsFrom(logs, (this.#lastCopied + 1) as Zxid)
+        : logs.slice(logs.findIndex(({ name }) => name === position.file));
+    // One byte after the entry marks the end of its record.
+    const offset = position === null ? 0 : position.offset + position.length + 1;
+
     let count = 0;
-    for await (const batch of this.#source.batches(next, from)) {
-      let gathered: LoggedEntry[] = [];
+    for await (const batch of this.#source.batches(unreadLogs, offset)) {
+      let unwritten: LoggedEntry[] = [];
+
       for (const logged of batch) {
         const { zxid, file } = logged;
-        if (zxid <= this.#last) continue;
-        if (!this.#isNext(logged, snapshots)) {
-          await this.#append(gathered);
-          gathered = [];
-          if (!(await this.#bridge(logged, snapshots))) return count;
-          if (zxid <= this.#last) continue;
+        if (zxid <= this.#lastCopied) continue;
+
+        if (!this.#continuesCopy(logged, snapshots)) {
+          await this.#append(unwritten);
+          unwritten = [];
+          if (!(await this.#bridgeGap(logged, snapshots))) return count;
+          if (zxid <= this.#lastCopied) continue;
         }
-        if (gathered.length > 0 && gathered[0]!.file !== file) {
-          await this.#append(gathered);
-          gathered = [];
+
+        // The copy begins a new log where the source does.
+        if (unwritten.length > 0 && unwritten[0]!.file !== file) {
+          await this.#append(unwritten);
+          unwritten = [];
         }
-        gathered.push(logged);
-        this.#last = zxid;
+
+        unwritten.push(logged);
+        this.#lastCopied = zxid;
         count++;
       }
-      await this.#append(gathered);
+
+      await this.#append(unwritten);
     }
     return count;
   }
 
-  #isNext({ zxid, previous }: LoggedEntry, snapshots: readonly SnapshotFile[]): boolean {
-    const known = snapshots.map((file) => file.zxid);
+  /** Whether no txn is missing between the end of the copy and this record. */
+  #continuesCopy({ zxid, previous }: LoggedEntry, snapshots: readonly SnapshotFile[]): boolean {
+    const snapshotZxids = snapshots.map((file) => file.zxid);
     return (
-      this.#joined &&
-      previous <= this.#last &&
-      follows(this.#last, zxid) &&
-      !leapsOver(known, this.#last, zxid)
+      this.#isInSourceHistory &&
+      previous <= this.#lastCopied &&
+      follows(this.#lastCopied, zxid) &&
+      !leapsOver(snapshotZxids, this.#lastCopied, zxid)
     );
   }
 
   /**
-   * Txns before `zxid` are missing: the server received them as a snapshot from its leader, or
-   * removed them before they were copied. A snapshot can bridge the gap.
+   * Copies a snapshot in place of the txns that are missing before this record. The server received
+   * those txns as a snapshot from its leader, or removed them before they were copied.
+   *
+   * @returns false if the source has no such snapshot yet
    */
-  async #bridge(
+  async #bridgeGap(
     { zxid, previous }: LoggedEntry,
     snapshots: readonly SnapshotFile[],
   ): Promise<boolean> {
+    const after = formatZxid(this.#lastCopied);
+
     for (const file of snapshots.toReversed()) {
-      const leads =
-        file.zxid > this.#last &&
-        (file.zxid >= zxid || (file.zxid >= previous && follows(file.zxid, zxid)));
-      if (!leads || !(await this.#copySnapshot(file))) continue;
-      const data = { code: "COPY_GAP", after: formatZxid(this.#last), upTo: formatZxid(file.zxid) };
+      const endsRightBeforeRecord = file.zxid >= previous && follows(file.zxid, zxid);
+      const coversGap =
+        file.zxid > this.#lastCopied && (file.zxid >= zxid || endsRightBeforeRecord);
+      if (!coversGap || !(await this.#copySnapshot(file))) continue;
+
       this.#logger({
         level: "warn",
         message: "Txns are missing in the source: the copy continues from a snapshot.",
-        data,
+        data: { code: "COPY_GAP", after, upTo: formatZxid(file.zxid) },
       });
-      this.#last = file.zxid;
-      this.#log = null;
-      this.#joined = true;
+      this.#lastCopied = file.zxid;
+      this.#openLog = null;
+      this.#isInSourceHistory = true;
       return true;
     }
-    const data = { code: "COPY_WAITS", after: formatZxid(this.#last), next: formatZxid(zxid) };
+
     this.#logger({
       level: "warn",
       message: "Txns are missing in the source: the copy waits for its next snapshot.",
-      data,
+      data: { code: "COPY_WAITS", after, next: formatZxid(zxid) },
     });
     return false;
   }
 
-  /** Appends txns from one log of the source. */
+  /** Appends txns from one log of the source, and makes them durable. */
   async #append(txns: readonly LoggedEntry[]): Promise<void> {
     const [first] = txns;
     if (first === undefined) return;
-    const begins = this.#log === null || this.#log.of !== first.file.name;
-    const log = begins ? { name: logName(first.zxid), of: first.file.name, length: 0 } : this.#log!;
-    const bytes = recordsOf(txns, begins);
+
+    const sourceName = first.file.name;
+    const isNewLog = this.#openLog?.sourceName !== sourceName;
+    const log = isNewLog ? { name: logName(first.zxid), sourceName, length: 0 } : this.#openLog!;
+
+    const bytes = encodeRecords(txns, { withLogHeader: isNewLog });
     await write(this.#target.disk, "log", log.name, log.length, bytes);
+
     log.length += bytes.length;
-    this.#log = log;
-    this.#place = placeOf(txns.at(-1)!);
+    this.#openLog = log;
+    this.#position = positionOf(txns.at(-1)!);
   }
 
-  async #copySnapshots(snapshots: readonly SnapshotFile[]): Promise<readonly string[]> {
-    const copies = await this.#target.snapshots();
-    const oldest = copies.at(-1)?.zxid ?? NO_ZXID;
+  /** Copies the snapshots that lie within the copy's history, and returns their names. */
+  async #copyNewSnapshots(snapshots: readonly SnapshotFile[]): Promise<readonly string[]> {
+    const existing = await this.#target.snapshots();
+    const oldest = existing.at(-1)?.zxid ?? NO_ZXID;
+
     const copied: string[] = [];
     for (const file of snapshots.toReversed()) {
       const isNew =
         file.zxid > oldest &&
-        file.zxid <= this.#last &&
-        !copies.some(({ name }) => name === file.name);
+        file.zxid <= this.#lastCopied &&
+        !existing.some(({ name }) => name === file.name);
       if (isNew && (await this.#copySnapshot(file))) copied.push(file.name);
     }
     return copied;
   }
 
+  /** @returns false if the snapshot is incomplete. It is tried again only if its size changes. */
   async #copySnapshot(file: SnapshotFile): Promise<boolean> {
-    const known = `${file.name} ${file.size}`;
-    if (this.#unusable.has(known)) return false;
+    const key = `${file.name} ${file.size}`;
+    if (this.#incompleteSnapshots.has(key)) return false;
     if (await copySnapshot(this.#source.disk, this.#target.disk, file)) return true;
-    this.#unusable.add(known);
-    const data = { code: "SNAPSHOT_SKIPPED", file: file.name };
+
+    this.#incompleteSnapshots.add(key);
     this.#logger({
       level: "warn",
       message: `${file.name} of the source is incomplete and is not copied.`,
-      data,
+      data: { code: "SNAPSHOT_SKIPPED", file: file.name },
     });
     return false;
   }
 }
 
-function recordsOf(txns: readonly LoggedEntry[], withHeader: boolean): Buffer {
+/** Encodes txns as the records of a log file. */
+function encodeRecords(
+  txns: readonly LoggedEntry[],
+  { withLogHeader }: { withLogHeader: boolean },
+): Buffer {
   const size = txns.reduce((sum, { entry }) => sum + entry.length + RECORD_OVERHEAD_BYTES, 0);
-  const bytes = Buffer.allocUnsafeSlow(size + (withHeader ? LOG_HEADER_BYTES : 0));
-  let at = withHeader ? logHeader(txns[0]!.previous).copy(bytes) : 0;
-  for (const { entry } of txns) at = putRecord(bytes, at, entry);
+  const bytes = Buffer.allocUnsafeSlow(size + (withLogHeader ? LOG_HEADER_BYTES : 0));
+
+  let offset = withLogHeader ? logHeader(txns[0]!.previous).copy(bytes) : 0;
+  for (const { entry } of txns) offset = putRecord(bytes, offset, entry);
   return bytes;
 }
 
-function anotherHistory(zxid: Zxid): Refusal {
+function differentHistoryAt(zxid: Zxid): Refusal {
   return new Refusal(
     `The source's history is not the one that was copied: they differ at ${formatZxid(zxid)}. ` +
       "Is it another ensemble? Choose an empty directory for its copy.",
   );
 }
 
-/** Session, cxid, zxid and time, which together identify a txn. */
-function markOf(entry: Buffer): Buffer {
+/** A copy of the txn's header: session, cxid, zxid and time, which together identify a txn. */
+function txnHeaderOf(entry: Buffer): Buffer {
   return Buffer.from(entry.subarray(0, TXN_HEADER_BYTES));
 }
 
-function placeOf({ file, offset, entry }: LoggedEntry): Place {
+function positionOf({ file, offset, entry }: LoggedEntry): SourcePosition {
   return {
     file: file.name,
     offset: offset + RECORD_HEAD_BYTES,
     length: entry.length,
-    mark: markOf(entry),
+    txnHeader: txnHeaderOf(entry),
   };
 }

@@ -1,9 +1,10 @@
-/** Compares the nodes of two trees. */
+/** Finds the znodes that differ between two trees, for `zoetrope compare` and for restores. */
 import { type Acl, counterOf, formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import type { DataTree } from "../../server/tree/data-tree.ts";
 import { nodesBelow } from "../../server/tree/data-tree.ts";
 import { CONFIG_PATH } from "../../server/tree/database.ts";
 
+/** A node that is not the same in both trees. */
 export interface Difference {
   readonly path: string;
   /** "first" or "second" if only that tree has the node. */
@@ -25,26 +26,28 @@ export function* differences(first: DataTree, second: DataTree): Generator<Diffe
       yield { path, only: "first", what: [] };
       continue;
     }
+
     const what: string[] = [];
-    const data = first.data(node);
-    const otherData = second.data(other);
-    const isSame =
-      data === null || otherData === null ? data === otherData : data.equals(otherData);
-    if (!isSame && !isOwnConfiguration(first, path) && !isOwnConfiguration(second, path)) {
-      what.push("data");
-    }
+    const isDataComparable =
+      !isLocalConfiguration(first, path) && !isLocalConfiguration(second, path);
+    if (isDataComparable && !isSameData(first.data(node), second.data(other))) what.push("data");
     if (!isSameAcl(first.acl(node), second.acl(other))) what.push("ACL");
+
     if (!isWithin(path, "/zookeeper")) {
-      const stat = second.stat(other);
-      for (const [key, value] of Object.entries(first.stat(node))) {
-        const otherValue = stat[key as keyof typeof stat];
+      const otherStat = second.stat(other);
+      for (const [field, value] of Object.entries(first.stat(node))) {
+        const otherValue = otherStat[field as keyof typeof otherStat];
         if (value !== otherValue) {
-          what.push(`${key} ${shown(key, value)}, ${shown(key, otherValue)}`);
+          what.push(
+            `${field} ${formatStatField(field, value)}, ${formatStatField(field, otherValue)}`,
+          );
         }
       }
     }
+
     if (what.length > 0) yield { path, only: null, what };
   }
+
   for (const node of nodesBelow(second, second.root)) {
     const path = second.path(node);
     if (first.get(path) === undefined) yield { path, only: "second", what: [] };
@@ -52,15 +55,19 @@ export function* differences(first: DataTree, second: DataTree): Generator<Diffe
 }
 
 /**
- * At the beginning of an epoch, each server writes the configuration that is in its zoo.cfg,
- * without a txn.
+ * Whether this is /zookeeper/config as a server wrote it from its own zoo.cfg. Each server does
+ * that at the beginning of an epoch, without a txn, so the counter of the node's mzxid is 0.
  */
-function isOwnConfiguration(tree: DataTree, path: string): boolean {
+function isLocalConfiguration(tree: DataTree, path: string): boolean {
   return path === CONFIG_PATH && counterOf(tree.stat(tree.get(path)!).mzxid as Zxid) === 0;
 }
 
-function shown(key: string, value: number | bigint): string {
-  return key.endsWith("zxid") ? formatZxid(value as Zxid) : String(value);
+function isSameData(one: Buffer | null, other: Buffer | null): boolean {
+  return one === null || other === null ? one === other : one.equals(other);
+}
+
+function formatStatField(field: string, value: number | bigint): string {
+  return field.endsWith("zxid") ? formatZxid(value as Zxid) : String(value);
 }
 
 /** Whether the path is `top` or below it. */
@@ -70,9 +77,9 @@ export function isWithin(path: string, top: string): boolean {
 
 /** Compares ACLs regardless of the order of their entries. */
 export function isSameAcl(one: readonly Acl[], other: readonly Acl[]): boolean {
-  return aclText(one) === aclText(other);
+  return canonicalAcl(one) === canonicalAcl(other);
 }
 
-function aclText(acl: readonly Acl[]): string {
+function canonicalAcl(acl: readonly Acl[]): string {
   return JSON.stringify(acl.map(({ perms, scheme, id }) => [scheme, id, perms]).sort());
 }

@@ -1,6 +1,8 @@
 /**
- * What a server would find at its start. The server's own recovery decides that, on a disk that
- * ignores all changes.
+ * Examines a data directory for damage, for `zoetrope cut`, `salvage` and `check-migration`: would
+ * a server start from these files, how far does their history go, and which txns lie behind the
+ * damage? The server's own recovery gives the verdict, so the commands and the server cannot
+ * disagree.
  */
 
 import type { RecoveryEvent } from "../../../spec/storage/recovery-setup.ts";
@@ -20,17 +22,19 @@ import type {
 } from "../../server/persistence/storage-facts.ts";
 import { Database } from "../../server/tree/database.ts";
 import type { DataDirectory } from "./data-directory.ts";
-import { finished, read } from "./disk-calls.ts";
+import { read, runJob } from "./disk-calls.ts";
 
 /** Complete txns after the damage, which a replay does not reach. */
-interface Unreachable {
+interface UnreachableTxns {
   readonly count: number;
   readonly first: Zxid;
   readonly last: Zxid;
+  /** The times of the first and of the last txn. */
   readonly fromMs: number;
   readonly toMs: number;
 }
 
+/** The result of a trial recovery. */
 export interface Verdict {
   /** Why a server does not start from these files alone; null if it does. */
   readonly failure: StorageFailure | null;
@@ -40,23 +44,26 @@ export interface Verdict {
   readonly warnings: readonly LogMessage[];
 }
 
+/** Runs a server's recovery on the directory, without changing any file. */
 export async function verdictOn({ disk }: DataDirectory, config: StorageConfig): Promise<Verdict> {
   const database = new Database({ extendedTypes: true, digest: config.digestEnabled });
   const warnings: LogMessage[] = [];
   let hasSnapshot = false;
+
+  // The first fact that the storage reports is the outcome of its recovery.
   const fact = await new Promise<StorageFact>((resolve) => {
-    const push = (effect: DiskEffect): void => {
+    /** Passes reads to the real disk, and only pretends to perform changes. */
+    const performReadOnly = (effect: DiskEffect): void => {
       const answer = (failure: StorageFailure | null, result = {}): void =>
         storage.disk.input(
           failure
             ? { type: "DISK_FAILED", id: effect.id, ...failure }
             : { type: "DISK_DONE", id: effect.id, ...result },
         );
+
       if (effect.type === "disk.list") {
         disk.list(effect.area, (failure, files) => answer(failure, { files }));
-      } else if (effect.type !== "disk.read") {
-        queueMicrotask(() => answer(null));
-      } else {
+      } else if (effect.type === "disk.read") {
         disk.read(
           effect.area,
           effect.file,
@@ -65,14 +72,19 @@ export async function verdictOn({ disk }: DataDirectory, config: StorageConfig):
           (failure, bytes) => answer(failure, { bytes }),
           { gunzip: effect.gunzip === true },
         );
+      } else {
+        queueMicrotask(() => answer(null));
       }
     };
+
     const storage: Storage = new Storage({
       database,
       config: { ...config, appliesOnlyCommitted: false },
       environment: { monotonicMs: () => 0, wallMs: () => 0, random: () => 0 },
-      effects: () => ({ push }),
-      logger: (logMessage) => logMessage.level !== "info" && warnings.push(logMessage),
+      effects: () => ({ push: performReadOnly }),
+      logger: (logMessage) => {
+        if (logMessage.level !== "info") warnings.push(logMessage);
+      },
       stepped: (_chart, _from, { type }) => {
         hasSnapshot ||= type === ("SNAPSHOT_LOADED" satisfies RecoveryEvent["type"]);
       },
@@ -80,6 +92,7 @@ export async function verdictOn({ disk }: DataDirectory, config: StorageConfig):
     });
     storage.recover();
   });
+
   const failure = fact.type === "STORAGE_FAILED" ? fact : null;
   return {
     failure,
@@ -95,50 +108,60 @@ export async function verdictOn({ disk }: DataDirectory, config: StorageConfig):
 export async function txnsAfter(
   directory: DataDirectory,
   reach: Zxid,
-): Promise<Unreachable | null> {
-  const lost = new Lost();
+): Promise<UnreachableTxns | null> {
+  const counter = new TxnCounter();
+
   for (const log of logsFrom(await directory.logs(), (reach + 1) as Zxid)) {
     const [end] = await directory.walk([log], ({ zxid, entry }) => {
-      if (zxid > reach) lost.add(zxid, entry);
+      if (zxid > reach) counter.add(zxid, entry);
       return true;
     });
-    lost.search(await restOf(directory, end!));
+
+    // The walk ends at the first invalid record, but intact records may follow it.
+    counter.addRecordsIn(await readBytesAfter(directory, end!));
   }
-  return lost.found;
+  return counter.found;
 }
 
-/** The newest txn of which any file tells, whether it can be reached or not. */
+/** The newest txn that any file mentions, whether a replay can reach it or not. */
 export async function lastKnownIn(directory: DataDirectory, reach: Zxid): Promise<Zxid> {
-  const committed = await finished(new CommitMark(directory.disk).load());
-  const behind = await txnsAfter(directory, reach);
-  return Math.max(committed, behind?.last ?? NO_ZXID, await directory.lastZxid()) as Zxid;
+  const committed = await runJob(new CommitMark(directory.disk).load());
+  const unreachable = await txnsAfter(directory, reach);
+  return Math.max(committed, unreachable?.last ?? NO_ZXID, await directory.lastZxid()) as Zxid;
 }
 
-async function restOf({ disk }: DataDirectory, { file, length, exact }: LogEnd): Promise<Buffer> {
-  return exact || file.size <= length
-    ? Buffer.alloc(0)
-    : read(disk, "log", file.name, length, file.size - length);
+/** Reads what follows the last valid record of a log. */
+async function readBytesAfter(
+  { disk }: DataDirectory,
+  { file, length, exact }: LogEnd,
+): Promise<Buffer> {
+  if (exact || file.size <= length) return Buffer.alloc(0);
+  return read(disk, "log", file.name, length, file.size - length);
 }
 
-class Lost {
-  found: Unreachable | null = null;
+/** Counts txns, and remembers the first and the last one. */
+class TxnCounter {
+  found: UnreachableTxns | null = null;
 
   add(zxid: Zxid, entry: Buffer): void {
-    const ms = timeOfEntry(entry);
-    const { count, first, fromMs } = this.found ?? { count: 0, first: zxid, fromMs: ms };
-    this.found = { count: count + 1, first, last: zxid, fromMs, toMs: ms };
+    const timeMs = timeOfEntry(entry);
+    const { count, first, fromMs } = this.found ?? { count: 0, first: zxid, fromMs: timeMs };
+    this.found = { count: count + 1, first, last: zxid, fromMs, toMs: timeMs };
   }
 
-  /** Finds complete records at any position. */
-  search(bytes: Buffer): void {
+  /** Adds the complete records that begin at any offset in these bytes. */
+  addRecordsIn(bytes: Buffer): void {
     const scanner = new RecordScanner(bytes.length);
-    for (let at = 0; at < bytes.length; at++) {
-      // The upper half of the checksum is zero in every record.
-      if (bytes[at] !== 0 || bytes[at + 3] !== 0) continue;
-      scanner.reset(bytes, at);
+
+    for (let offset = 0; offset < bytes.length; offset++) {
+      // A record begins with a 32-bit checksum in a 64-bit field, so with four zero bytes.
+      if (bytes[offset] !== 0 || bytes[offset + 3] !== 0) continue;
+
+      scanner.reset(bytes, offset);
       if (!scanner.next()) continue;
+
       this.add(scanner.zxid, scanner.entry);
-      at = scanner.offset - 1;
+      offset = scanner.offset - 1;
     }
   }
 }

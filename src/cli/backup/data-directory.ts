@@ -2,6 +2,9 @@
  * Read-only access to a data directory: of a running or stopped server, of Zoetrope or Apache
  * ZooKeeper, or a backup. A running server may append to its newest log at the same time; the last
  * complete record then counts as the end.
+ *
+ * The commands for backups and damaged directories use it to list the files, to read the logged
+ * txns, and to rebuild the tree as it was after any txn.
  */
 import { epochOf, formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { DiskArea } from "../../common/io/disk-io.ts";
@@ -29,7 +32,7 @@ import {
 } from "../../server/persistence/snapshot/snapshot-reader.ts";
 import { type DataTree, newestChange } from "../../server/tree/data-tree.ts";
 import { Database } from "../../server/tree/database.ts";
-import { finished } from "./disk-calls.ts";
+import { runJob } from "./disk-calls.ts";
 import { DiskRefusal, Refusal } from "./refusal.ts";
 
 /**
@@ -41,7 +44,7 @@ export interface LoggedEntry {
   readonly file: LogFile;
   /** Offset of the record in its file. */
   readonly offset: number;
-  /** The txn before its file, if the header tells. */
+  /** The last txn before the record's file, if the header of the file names it. */
   readonly previous: Zxid;
 }
 
@@ -60,6 +63,7 @@ export interface TreeAt {
   readonly remarks: readonly LogMessage[];
 }
 
+/** The snapshots and logs of one server or backup. */
 export class DataDirectory {
   readonly disk: DiskClient;
 
@@ -79,8 +83,8 @@ export class DataDirectory {
 
   /**
    * Passes the records of these logs to `visit` in order, until it returns false.
-   * @returns the end of each file that
-   * was read completely
+   *
+   * @returns the end of each file that was read completely
    */
   async walk(
     logs: readonly LogFile[],
@@ -88,23 +92,28 @@ export class DataDirectory {
   ): Promise<readonly LogEnd[]> {
     const ends: LogEnd[] = [];
     for await (const batch of this.batches(logs, 0, (end) => ends.push(end))) {
-      for (const logged of batch) if (!visit(logged)) return ends;
+      for (const logged of batch) {
+        if (!visit(logged)) return ends;
+      }
     }
     return ends;
   }
 
   /**
-   * The records of these logs in order, in batches of about 1 MiB. `from`: offset of a record in
-   * the first log; 0 = after its header.
+   * The records of these logs in order, in batches of about 1 MiB.
+   *
+   * @param firstOffset where a record begins in the first log; 0 to start after its header
+   * @param onLogEnd is called after the last record of each log
    */
   async *batches(
     logs: readonly LogFile[],
-    from = 0,
-    ended: (end: LogEnd) => void = () => {},
+    firstOffset = 0,
+    onLogEnd: (end: LogEnd) => void = () => {},
   ): AsyncGenerator<readonly LoggedEntry[]> {
     for (const file of logs) {
-      const log = new LogCursor(this.disk, file, file === logs[0] ? from : 0);
-      while (await finished(log.read())) {
+      const log = new LogCursor(this.disk, file, file === logs[0] ? firstOffset : 0);
+
+      while (await runJob(log.read())) {
         const batch: LoggedEntry[] = [];
         while (log.next()) {
           batch.push({
@@ -117,20 +126,23 @@ export class DataDirectory {
         }
         yield batch;
       }
-      ended(log.end);
+
+      onLogEnd(log.end);
     }
   }
 
   /** The last txn in the logs or in the name of a snapshot; NO_ZXID if there is none. */
   async lastZxid(): Promise<Zxid> {
     const newestSnapshot = (await this.snapshots())[0]?.zxid ?? NO_ZXID;
-    let last = NO_ZXID;
+
     // The newest log may not contain a record yet.
+    let last = NO_ZXID;
     for (const log of (await this.logs()).reverse()) {
       const [end] = await this.walk([log], () => true);
       last = end?.lastZxid ?? NO_ZXID;
       if (last !== NO_ZXID) break;
     }
+
     return Math.max(last, newestSnapshot) as Zxid;
   }
 
@@ -138,19 +150,24 @@ export class DataDirectory {
    * The last txn up to a given time, by the leaders' clocks. The history up to there contains
    * everything that was acknowledged by then, and nothing that was requested later. If a clock was
    * set back, the history ends before the first txn with a later time.
+   *
+   * @throws Refusal if the logs do not cover that time
    */
   async lastZxidBy(timeMs: number): Promise<Zxid> {
     const logs = await this.logs();
     const moment = new Date(timeMs).toISOString();
-    let from = logs.length;
+
+    // Find the newest log whose first txn is not later than that time.
+    let logIndex = logs.length;
     let firstMs = Number.POSITIVE_INFINITY;
-    while (from > 0 && firstMs > timeMs) {
-      from--;
-      await this.walk([logs[from]!], ({ entry }) => {
+    while (logIndex > 0 && firstMs > timeMs) {
+      logIndex--;
+      await this.walk([logs[logIndex]!], ({ entry }) => {
         firstMs = timeOfEntry(entry);
         return false;
       });
     }
+
     if (firstMs > timeMs) {
       const begins =
         firstMs === Number.POSITIVE_INFINITY
@@ -158,19 +175,23 @@ export class DataDirectory {
           : `the logs begin at ${new Date(firstMs).toISOString()}`;
       throw new Refusal(`The tree at ${moment} is unknown: ${begins}.`);
     }
+
+    // Read on to the first txn that is later.
     let last = NO_ZXID;
     let lastMs = 0;
     let next = NO_ZXID;
-    await this.walk(logs.slice(from), ({ zxid, entry }) => {
-      const ms = timeOfEntry(entry);
-      if (ms > timeMs) {
+    await this.walk(logs.slice(logIndex), ({ zxid, entry }) => {
+      const txnMs = timeOfEntry(entry);
+      if (txnMs > timeMs) {
         next = zxid;
       } else {
         last = zxid;
-        lastMs = ms;
+        lastMs = txnMs;
       }
       return next === NO_ZXID;
     });
+
+    // Only a later txn that follows without a gap proves that no write is missing.
     if (next !== NO_ZXID && !isGap(await this.snapshots(), last, next)) return last;
     throw new Refusal(
       `The logs ${next === NO_ZXID ? "end" : "have a gap that begins"} at ` +
@@ -182,23 +203,26 @@ export class DataDirectory {
 
   /**
    * The nodes of one snapshot as stored in the file. They may be from different moments while it
-   * was written.
+   * was written; `showsUpTo` is the newest txn whose effects they can contain.
+   *
    * @throws Refusal if the snapshot is incomplete
    */
   async treeIn(
     file: SnapshotFile,
   ): Promise<{ readonly database: Database; readonly showsUpTo: Zxid }> {
     const database = new Database({ extendedTypes: true });
-    const verdict = await this.#load(file, database);
+    const verdict = await this.#loadSnapshot(file, database);
     if (verdict.type !== "whole") {
       throw new Refusal(`${file.name} is not a usable snapshot: ${verdict.reason}.`);
     }
+
     database.lastProcessedZxid = file.zxid;
     return { database, showsUpTo: verdict.digest?.zxid ?? newestChange(database.tree) };
   }
 
   /**
-   * The tree right after the txn `zxid`, or after the last one.
+   * The tree right after the txn `zxid`, or after the last txn if `zxid` is null.
+   *
    * @throws Refusal if it cannot be determined from the snapshots and logs
    */
   async treeAt(zxid: Zxid | null): Promise<TreeAt> {
@@ -209,24 +233,35 @@ export class DataDirectory {
         `The history here ends at ${formatZxid(last)}, before ${formatZxid(limit)}.`,
       );
     }
+
+    // Try the snapshots from the newest to the oldest, since the newest needs the shortest replay.
     const remarks: LogMessage[] = [];
     const snapshots = await this.snapshots();
     const earlier = snapshots.filter((file) => file.zxid <= limit);
     for (const file of earlier) {
       const ignore = (reason: string) =>
         remarks.push({ level: "warn", message: `${file.name} is ignored: ${reason}.` });
+
       const database = new Database({ extendedTypes: true });
-      const verdict = await this.#load(file, database);
-      const reason = verdict.type === "whole" ? beyond(verdict, database, limit) : verdict.reason;
-      if (verdict.type !== "whole" || reason !== null) {
-        ignore(reason!);
+      const verdict = await this.#loadSnapshot(file, database);
+      if (verdict.type !== "whole") {
+        ignore(verdict.reason);
         continue;
       }
+
+      // A snapshot is written while txns are applied. If it contains txns after the limit, it is of
+      // no use, because they cannot be undone.
+      const showsUpTo = verdict.digest?.zxid ?? newestChange(database.tree);
+      if (showsUpTo > limit) {
+        ignore(`it shows txns up to ${formatZxid(showsUpTo)}`);
+        continue;
+      }
+
       database.lastProcessedZxid = file.zxid;
-      const unusable = earlier.filter((one) => one.zxid > file.zxid);
-      const ofReplay: LogMessage[] = [];
+      const unusable = earlier.filter((other) => other.zxid > file.zxid);
+      const replayRemarks: LogMessage[] = [];
       await this.#replay(database, verdict, limit, unusable, (logMessage) =>
-        ofReplay.push(logMessage),
+        replayRemarks.push(logMessage),
       );
       if (zxid !== null && database.lastProcessedZxid < zxid) {
         const before = formatZxid(database.lastProcessedZxid);
@@ -234,12 +269,16 @@ export class DataDirectory {
           `There is no txn ${formatZxid(zxid)} here; the last one before it is ${before}.`,
         );
       }
-      const shown = verdict.digest === null ? await this.#laterTxnIn(database.tree, limit) : null;
-      if (shown !== null) {
-        ignore(`it shows txn ${formatZxid(shown)}`);
+
+      // Without a digest, `showsUpTo` was only the newest zxid in a node, and some txns leave none.
+      const laterTxn =
+        verdict.digest === null ? await this.#laterTxnIn(database.tree, limit) : null;
+      if (laterTxn !== null) {
+        ignore(`it shows txn ${formatZxid(laterTxn)}`);
         continue;
       }
-      remarks.push(...ofReplay, ...(await this.#doubtsAbout(limit)));
+
+      remarks.push(...replayRemarks, ...(await this.#warnIfMaybeUncommitted(limit)));
       const mayLackEphemerals = verdict.digest === null && limit < last;
       return {
         database,
@@ -249,15 +288,17 @@ export class DataDirectory {
         remarks,
       };
     }
+
     const oldest = snapshots.at(-1);
-    const known = oldest === undefined ? "there is none" : `the oldest is ${oldest.name}`;
-    const passed = remarks.map(({ message }) => ` ${message}`).join("");
+    const available = oldest === undefined ? "there is none" : `the oldest is ${oldest.name}`;
+    const reasons = remarks.map(({ message }) => ` ${message}`).join("");
     throw new Refusal(
       `The tree at ${formatZxid(limit)} requires a complete earlier snapshot, ` +
-        `and ${known}.${passed}`,
+        `and ${available}.${reasons}`,
     );
   }
 
+  /** All files in the folder of the snapshots or of the logs. */
   list(area: DiskArea): Promise<readonly StoredFile[]> {
     return new Promise((resolve, reject) =>
       this.disk.list(area, (failure, files) =>
@@ -268,14 +309,17 @@ export class DataDirectory {
 
   /**
    * Passes the logged txns after `zxid` to `visit`, up to a gap or until it returns false.
-   * @returns the last one passed
+   *
+   * @returns the last txn that was passed, or `zxid` if there was none
    */
   async #walkAfter(zxid: Zxid, visit: (logged: LoggedEntry) => boolean): Promise<Zxid> {
     const snapshots = await this.snapshots();
+
     let last = zxid;
     await this.walk(logsFrom(await this.logs(), zxid), (logged) => {
       if (logged.zxid <= zxid) return true;
       if (isGap(snapshots, last, logged.zxid)) return false;
+
       last = logged.zxid;
       return visit(logged);
     });
@@ -283,52 +327,54 @@ export class DataDirectory {
   }
 
   /**
-   * A txn after `limit` whose effect the tree already has. A delete and a setACL leave no zxid in a
-   * node that the snapshot writes afterwards, so only the log tells of them.
+   * A txn after `limit` whose effect the tree already has; null if there is none. A delete and a
+   * setACL leave no zxid in a node that the snapshot writes afterwards, so only the log reveals
+   * them.
    */
   async #laterTxnIn(tree: DataTree, limit: Zxid): Promise<Zxid | null> {
-    const created = new Set<string | null>();
-    const isShown = (body: TxnBody): boolean => {
-      if (body.type === OpCode.multi) return body.txns.some(isShown);
-      if ("parentCVersion" in body) created.add(body.path);
-      const deletes = body.type === OpCode.delete || body.type === OpCode.deleteContainer;
-      const paths =
-        "paths" in body ? body.paths : deletes || body.type === OpCode.setACL ? [body.path] : null;
-      return (paths ?? []).some((path) => {
-        if (path === null || created.has(path)) return false;
+    // A node that is created after the limit is rightly missing from the tree.
+    const createdLater = new Set<string | null>();
+
+    const hasEffectOf = (body: TxnBody): boolean => {
+      if (body.type === OpCode.multi) return body.txns.some(hasEffectOf);
+
+      const isCreate = "parentCVersion" in body;
+      if (isCreate) createdLater.add(body.path);
+
+      return pathsChangedWithoutZxid(body).some((path) => {
+        if (path === null || createdLater.has(path)) return false;
+
         const node = tree.get(path);
-        return (
-          node === undefined || (body.type === OpCode.setACL && tree.aversion(node) >= body.version)
-        );
+        if (node === undefined) return true;
+        return body.type === OpCode.setACL && tree.aversion(node) >= body.version;
       });
     };
-    let shown = false;
+
+    let isFound = false;
     const last = await this.#walkAfter(limit, ({ entry }) => {
       try {
-        shown = isShown(decodeTxn(entry).body);
+        isFound = hasEffectOf(decodeTxn(entry).body);
       } catch (error) {
-        // An unreadable txn is a reason to restore an earlier tree.
+        // An unreadable txn may be the very reason why an earlier tree is restored.
         if (!(error instanceof JuteError)) throw error;
       }
-      return !shown;
+      return !isFound;
     });
-    return shown ? last : null;
+    return isFound ? last : null;
   }
 
   /**
-   * A leader that sends a snapshot does not truncate the log, which may end with txns that the
-   * leader never had.
+   * Returns a warning if `zxid` may never have been committed. A leader that sends a snapshot does
+   * not truncate the learner's log, which may end with txns that the leader never had.
    */
-  async #doubtsAbout(zxid: Zxid): Promise<LogMessage[]> {
+  async #warnIfMaybeUncommitted(zxid: Zxid): Promise<LogMessage[]> {
     const last = await this.#walkAfter(zxid, (logged) => epochOf(logged.zxid) === epochOf(zxid));
     const received = (await this.snapshots()).findLast((file) => file.zxid > last);
-    if (
-      epochOf(last) > epochOf(zxid) ||
-      received === undefined ||
-      epochOf(received.zxid) === epochOf(zxid)
-    ) {
-      return [];
-    }
+
+    const logReachesLaterEpoch = epochOf(last) > epochOf(zxid);
+    const isOfLaterLeader = received !== undefined && epochOf(received.zxid) !== epochOf(zxid);
+    if (logReachesLaterEpoch || !isOfLaterLeader) return [];
+
     const message =
       `The log breaks off at ${formatZxid(last)}, and ${received.name} of a later leader ` +
       "follows. The last txns up to there may never have been committed. " +
@@ -336,11 +382,15 @@ export class DataDirectory {
     return [{ level: "warn", message, data: { code: "MAYBE_UNCOMMITTED" } }];
   }
 
-  async #load(file: SnapshotFile, database: Database): Promise<SnapshotVerdict> {
-    const end = await finished(inspectSnapshot(this.disk, file));
-    return end.type === "whole" ? finished(loadSnapshot(this.disk, file, database)) : end;
+  /** Loads a snapshot into `database`, unless the end of the file shows that it is incomplete. */
+  async #loadSnapshot(file: SnapshotFile, database: Database): Promise<SnapshotVerdict> {
+    const verdict = await runJob(inspectSnapshot(this.disk, file));
+    return verdict.type === "whole" ? runJob(loadSnapshot(this.disk, file, database)) : verdict;
   }
 
+  /**
+   * Applies the logged txns up to `limit`. `unusable` are the newer snapshots that were ignored.
+   */
   async #replay(
     database: Database,
     { digest }: Extract<SnapshotVerdict, { type: "whole" }>,
@@ -350,24 +400,26 @@ export class DataDirectory {
   ): Promise<void> {
     const logs = await this.logs();
     if (logsFrom(logs, limit).length === 0) return;
+
     // A torn end of the log is left unchanged, since this directory may belong to a server.
     const options = { disk: this.disk, database, logs, limit, unusable, digest, logger };
-    const mark = await finished(new CommitMark(options.disk).load());
-    await finished(new LogReplay({ ...options, mark, committed: null, replayed: () => {} }).run());
+    const mark = await runJob(new CommitMark(options.disk).load());
+    await runJob(new LogReplay({ ...options, mark, committed: null, replayed: () => {} }).run());
   }
 }
 
-/**
- * A snapshot is written while txns are applied. If it contains txns after the limit, it cannot be
- * used, because they cannot be removed from it.
- */
-function beyond(
-  { digest }: { digest: { zxid: Zxid } | null },
-  database: Database,
-  limit: Zxid,
-): string | null {
-  const upTo = digest?.zxid ?? newestChange(database.tree);
-  return upTo > limit ? `it shows txns up to ${formatZxid(upTo)}` : null;
+/** The nodes that a txn deletes, or whose ACL it sets. */
+function pathsChangedWithoutZxid(body: TxnBody): readonly (string | null)[] {
+  switch (body.type) {
+    case OpCode.closeSession:
+      return body.paths ?? [];
+    case OpCode.delete:
+    case OpCode.deleteContainer:
+    case OpCode.setACL:
+      return [body.path];
+    default:
+      return [];
+  }
 }
 
 /** Whether txns are missing between two records that follow each other in the logs. */

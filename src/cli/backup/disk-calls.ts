@@ -1,6 +1,7 @@
 /**
- * Promise versions of storage's file operations, for tools that run sequentially. They reject with
- * a Refusal.
+ * Promise versions of the server's file operations. The server's storage code uses callbacks and
+ * generators; the commands do one thing after another, and prefer `await`. All functions reject
+ * with a Refusal.
  */
 import type { DiskArea } from "../../common/io/disk-io.ts";
 import type { DiskClient } from "../../server/persistence/disk-client.ts";
@@ -8,8 +9,8 @@ import { DamageError, type Job, run } from "../../server/persistence/job.ts";
 import type { StorageFailure } from "../../server/persistence/storage-facts.ts";
 import { DiskRefusal, Refusal } from "./refusal.ts";
 
-/** Runs one of storage's jobs. */
-export function finished<T>(job: Job<T>): Promise<T> {
+/** Runs a job of the server's storage: a generator that yields disk operations. */
+export function runJob<T>(job: Job<T>): Promise<T> {
   return new Promise((resolve, reject) =>
     run(job, resolve, (error) => {
       const { message, advice = "" } = error.failure;
@@ -22,8 +23,8 @@ export function finished<T>(job: Job<T>): Promise<T> {
   );
 }
 
-/** For operations without a result. */
-export function done(
+/** Starts an operation that has no result, and resolves when it calls `done`. */
+export function completion(
   call: (done: (failure: StorageFailure | null) => void) => void,
 ): Promise<void> {
   return new Promise((resolve, reject) =>
@@ -46,6 +47,7 @@ export function read(
   );
 }
 
+/** Resolves when the bytes are durable. */
 export function write(
   disk: DiskClient,
   area: DiskArea,
@@ -53,11 +55,12 @@ export function write(
   offset: number,
   bytes: Buffer,
 ): Promise<void> {
-  return done((written) => disk.write(area, file, offset, [bytes], { sync: true }, written));
+  return completion((done) => disk.write(area, file, offset, [bytes], { sync: true }, done));
 }
 
 const CHUNK_BYTES = 2 ** 20;
 
+/** Which file to copy, and between which directories. */
 export interface FileCopy {
   readonly from: DiskClient;
   readonly to: DiskClient;
@@ -69,11 +72,13 @@ export interface FileCopy {
 
 /** Overwrites an existing file with that name. */
 export async function copyFile({ from, to, area, name, as = name }: FileCopy): Promise<void> {
-  await done((removed) => to.remove(area, as, removed));
+  await completion((done) => to.remove(area, as, done));
+
   let offset = 0;
   let bytes: Buffer;
   do {
     bytes = await read(from, area, name, offset, CHUNK_BYTES);
+    // An empty file needs one write too, to be created.
     if (bytes.length > 0 || offset === 0) await write(to, area, as, offset, bytes);
     offset += bytes.length;
   } while (bytes.length === CHUNK_BYTES);

@@ -3,7 +3,7 @@ import type { Zxid } from "../../../spec/vocabulary.ts";
 import { connect } from "../../client/connect.ts";
 import { TestEnsemble } from "../../testing/ensemble.ts";
 import { lookInto } from "../../testing/support/data-directories.ts";
-import { carryOut, compareWithLive } from "./live-restore.ts";
+import { applyChanges, compareWithLive } from "./live-restore.ts";
 
 const READ_ONLY = [{ perms: 1, scheme: "world", id: "anyone" }];
 
@@ -50,7 +50,7 @@ test("a subtree is restored into a running ensemble, with ACLs, containers and s
     deleted: ["/app/new/child", "/app/new"],
     ephemerals: 1,
   });
-  await carryOut(changes, tree, zk);
+  await applyChanges(changes, tree, zk);
 
   expect(await compareWithLive(tree, "/app", zk)).toEqual({
     created: [],
@@ -76,6 +76,6 @@ test("if ACLs deny a restore, the message names the node", async () => {
   await zk.setAcl("/a", READ_ONLY);
   const { tree } = (await lookInto(disk).treeAt(mzxid)).database;
   await expect(
-    compareWithLive(tree, "/a", zk).then((changes) => carryOut(changes, tree, zk)),
+    compareWithLive(tree, "/a", zk).then((changes) => applyChanges(changes, tree, zk)),
   ).rejects.toThrow("This client has no permission for");
 });

@@ -1,3 +1,4 @@
+/** The expected errors of the commands for data directories. They are printed without a stack. */
 import type { StorageFailure } from "../../server/persistence/storage-facts.ts";
 
 /**

@@ -10,7 +10,7 @@ import { nodesBelow } from "../../server/tree/data-tree.ts";
 import type { Database } from "../../server/tree/database.ts";
 import { isWithin } from "./compare.ts";
 import type { DataDirectory } from "./data-directory.ts";
-import { finished } from "./disk-calls.ts";
+import { runJob } from "./disk-calls.ts";
 import { Refusal } from "./refusal.ts";
 
 export interface RestoreOptions {
@@ -25,7 +25,11 @@ export interface RestoreOptions {
   readonly environment: Environment;
 }
 
-/** @throws Refusal */
+/**
+ * Writes the tree into `target`, without sessions and ephemeral nodes.
+ *
+ * @throws Refusal if the target is not empty, or the subtree does not exist
+ */
 export async function writeNewDirectory({
   database,
   subtree,
@@ -37,21 +41,24 @@ export async function writeNewDirectory({
   if (file !== undefined) {
     throw new Refusal(`The target directory is not empty: it contains ${file.name}.`);
   }
+
   keepOnly(database, subtree);
-  await finished(beginHistory({ disk: target.disk, database, zxid, environment }));
+  await runJob(beginHistory({ disk: target.disk, database, zxid, environment }));
 }
 
+/** Deletes all nodes except the subtree, its ancestors and the server's own nodes. */
 function keepOnly({ tree, edits }: Database, subtree: string): void {
   if (subtree === "/") return;
   if (tree.get(subtree) === undefined) {
     throw new Refusal(`There was no node ${subtree} at that moment.`);
   }
+
+  // In reverse order, children are deleted before their parents.
   const paths = [...nodesBelow(tree, tree.root)].map((node) => tree.path(node));
-  // Children before their parents.
   for (const path of paths.reverse()) {
-    const stays =
+    const isKept =
       isWithin(path, subtree) || isWithin(subtree, path) || isWithin(path, "/zookeeper");
     // With zxid 0, the deletion leaves no trace in the parent.
-    if (!stays) edits.delete(path, 0);
+    if (!isKept) edits.delete(path, 0);
   }
 }

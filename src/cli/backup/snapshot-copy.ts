@@ -1,11 +1,11 @@
 /**
- * Copies a snapshot unchanged and checks that it is complete: its last checksum covers all bytes
- * before it.
+ * Copies a snapshot into a backup, unchanged, and checks that it is complete: its last checksum
+ * covers all bytes before it.
  */
 import type { DiskClient } from "../../server/persistence/disk-client.ts";
 import { type SnapshotFile, unfinishedSnapshotName } from "../../server/persistence/file-names.ts";
 import { isSealed } from "../../server/persistence/verify-file.ts";
-import { copyFile, done, finished } from "./disk-calls.ts";
+import { completion, copyFile, runJob } from "./disk-calls.ts";
 
 /** @returns false if the file is not a complete snapshot; the copy is then removed */
 export async function copySnapshot(
@@ -13,12 +13,15 @@ export async function copySnapshot(
   to: DiskClient,
   file: SnapshotFile,
 ): Promise<boolean> {
+  // The copy gets its real name only after the check, so that a crash leaves no partial snapshot.
   const temporary = unfinishedSnapshotName(file.zxid);
   await copyFile({ from, to, area: "snap", name: file.name, as: temporary });
-  if (await finished(isSealed(to, { ...file, name: temporary }))) {
-    await done((renamed) => to.rename("snap", temporary, file.name, renamed));
+
+  if (await runJob(isSealed(to, { ...file, name: temporary }))) {
+    await completion((done) => to.rename("snap", temporary, file.name, done));
     return true;
   }
-  await done((removed) => to.remove("snap", temporary, removed));
+
+  await completion((done) => to.remove("snap", temporary, done));
   return false;
 }

@@ -1,14 +1,15 @@
-/** Describes the changes of a txn, node by node. */
+/** Describes in words what a txn changes, node by node. `zoetrope inspect` prints these texts. */
 import type { Acl, SessionId } from "../../../spec/vocabulary.ts";
 import { errorName } from "../../common/protocol/error-codes.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import type { Txn, TxnBody } from "../../common/protocol/txn.ts";
 import { isSessionMove } from "../../common/protocol/txn.ts";
 
+/** What a txn did to one node. */
 export interface NodeChange {
   readonly action: "created" | "changed" | "deleted" | "ACL set";
   readonly path: string;
-  /** "12 bytes "hello"", "version 3". */
+  /** For example `5 bytes "hello"`; may be empty. */
   readonly details: string;
   /** Only for a created node. */
   readonly isEphemeral?: boolean;
@@ -18,9 +19,10 @@ const MAX_SHOWN_BYTES = 40;
 
 /** Empty for txns that change no node, such as failed requests and new sessions. */
 function changesOf({ body }: Txn): readonly NodeChange[] {
-  if (body.type !== OpCode.multi) return changeOf(body);
-  const failed = body.txns.some((sub) => sub.type === OpCode.error);
-  return failed ? [] : body.txns.flatMap((sub) => changeOf(sub));
+  if (body.type !== OpCode.multi) return changesOfOperation(body);
+
+  const hasFailed = body.txns.some((operation) => operation.type === OpCode.error);
+  return hasFailed ? [] : body.txns.flatMap((operation) => changesOfOperation(operation));
 }
 
 /** One line for the whole txn. */
@@ -29,6 +31,7 @@ export function describeTxn(txn: Txn): string {
   if (body.type === OpCode.createSession) return `session begins, timeout ${body.timeOut} ms`;
   if (isSessionMove(txn)) return "session moves to a new connection";
   if (body.type === OpCode.error) return `failed with ${errorName(body.err)}`;
+
   const changes = changesOf(txn).map(
     ({ action, path, details }) => `${action} ${path}${details === "" ? "" : ` (${details})`}`,
   );
@@ -36,7 +39,7 @@ export function describeTxn(txn: Txn): string {
   return changes.length === 0 ? "multi that failed" : changes.join("; ");
 }
 
-function changeOf(body: TxnBody): readonly NodeChange[] {
+function changesOfOperation(body: TxnBody): readonly NodeChange[] {
   switch (body.type) {
     case OpCode.create:
     case OpCode.create2: {
@@ -50,8 +53,10 @@ function changeOf(body: TxnBody): readonly NodeChange[] {
         },
       ];
     }
+
     case OpCode.createContainer:
       return [{ action: "created", path: body.path, details: `container, ${dataText(body.data)}` }];
+
     case OpCode.createTTL:
       return [
         {
@@ -60,9 +65,11 @@ function changeOf(body: TxnBody): readonly NodeChange[] {
           details: `TTL ${body.ttl} ms, ${dataText(body.data)}`,
         },
       ];
+
     case OpCode.delete:
     case OpCode.deleteContainer:
       return [{ action: "deleted", path: body.path, details: "" }];
+
     case OpCode.setData:
     case OpCode.reconfig:
       return [
@@ -72,27 +79,33 @@ function changeOf(body: TxnBody): readonly NodeChange[] {
           details: `version ${body.version}, ${dataText(body.data)}`,
         },
       ];
+
     case OpCode.setACL:
       return [{ action: "ACL set", path: body.path, details: aclText(body.acl) }];
+
     case OpCode.closeSession:
       return (body.paths ?? []).map((path) => ({
         action: "deleted",
         path,
         details: "its session ended",
       }));
+
     default:
       return [];
   }
 }
 
+/** The size of a node's data and, if the data is printable text, its beginning. */
 export function dataText(data: Buffer | null): string {
   if (data === null) return "no data";
+
+  const size = `${data.length} bytes`;
   const text = data.toString("utf8", 0, MAX_SHOWN_BYTES);
-  const isText = data.length > 0 && !/[\p{Cc}\ufffd]/u.test(text);
-  return (
-    `${data.length} ` +
-    `bytes${isText ? ` ${JSON.stringify(text)}${data.length > MAX_SHOWN_BYTES ? "…" : ""}` : ""}`
-  );
+  const isPrintable = data.length > 0 && !/[\p{Cc}\ufffd]/u.test(text);
+  if (!isPrintable) return size;
+
+  const ellipsis = data.length > MAX_SHOWN_BYTES ? "…" : "";
+  return `${size} ${JSON.stringify(text)}${ellipsis}`;
 }
 
 /** The format of zkCli: `world:anyone:cdrwa`. */
@@ -108,26 +121,28 @@ function permsText(perms: number): string {
  * Follows one node through successive txns. The end of a session deletes its ephemeral nodes,
  * whether the txn lists them or not.
  */
-export class NodeStory {
+export class NodeHistory {
   readonly #path: string;
+  /** The session that owns the node, while the node exists and is ephemeral. */
   #owner: SessionId | null = null;
 
   constructor(path: string) {
     this.#path = path;
   }
 
-  /** The changes of this node by the txn. */
+  /** What the txn does to this node. Must be called for each txn in order. */
   changes(txn: Txn): readonly NodeChange[] {
-    const own = changesOf(txn).filter(({ path }) => path === this.#path);
-    const isOwners = txn.type === OpCode.closeSession && txn.sessionId === this.#owner;
-    const all: readonly NodeChange[] =
-      isOwners && own.length === 0
+    const listed = changesOf(txn).filter(({ path }) => path === this.#path);
+    const endsOwner = txn.type === OpCode.closeSession && txn.sessionId === this.#owner;
+    const changes: readonly NodeChange[] =
+      endsOwner && listed.length === 0
         ? [{ action: "deleted", path: this.#path, details: "its session ended" }]
-        : own;
-    for (const { action, isEphemeral } of all) {
+        : listed;
+
+    for (const { action, isEphemeral } of changes) {
       if (action === "created") this.#owner = isEphemeral === true ? txn.sessionId : null;
       if (action === "deleted") this.#owner = null;
     }
-    return all;
+    return changes;
   }
 }

@@ -126,7 +126,11 @@ test("cut reports that no snapshot can be loaded", async () => {
     writeFileSync(join(folder, name), bytes);
   }
   expect(await run("cut", "@server")).toMatch(
-    /^snap\/snapshot\.f .*BAD_LENGTH.*\nsnap\/snapshot\.0 .*BAD_LENGTH.*\nNo snapshot can be loaded .*restore a backup\.\nexit code 1$/,
+    new RegExp(
+      String.raw`^snap/snapshot\.f .*BAD_LENGTH.*\n` +
+        String.raw`snap/snapshot\.0 .*BAD_LENGTH.*\n` +
+        String.raw`No snapshot can be loaded .*restore a backup\.\nexit code 1$`,
+    ),
   );
 });
 
@@ -136,7 +140,11 @@ test("cut reports the txns after the damage and keeps a copy of them", async () 
   bytes[bytes.indexOf("/ttl")]! ^= 1;
   writeFileSync(log, bytes);
   expect(await run("cut", "@server")).toMatch(
-    /^log\/log\.10 is damaged at offset \d+.* The history is complete up to 0x11\. After that point there are 6 complete txns, 0x13 to 0x18, .*\n.*cut --after 0x11 @server\nexit code 1$/,
+    new RegExp(
+      String.raw`^log/log\.10 is damaged at offset \d+.* The history is complete up to 0x11\. ` +
+        String.raw`After that point there are 6 complete txns, 0x13 to 0x18, .*\n` +
+        String.raw`.*cut --after 0x11 @server\nexit code 1$`,
+    ),
   );
   expect(await run("cut", "--after", "0x11", "@server")).toContain("exit code 0");
   expect(await run("cut", "@server")).toBe("Nothing is damaged.\nexit code 0");

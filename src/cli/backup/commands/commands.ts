@@ -1,6 +1,6 @@
 /**
- * The commands for data directories: `zoetrope backup`, `restore`, `inspect`, `compare`, `cut` and
- * `salvage`.
+ * The commands for data directories, as `src/cli/main.ts` runs them: `zoetrope backup`, `restore`,
+ * `inspect`, `compare`, `cut`, `purge` and `salvage`.
  */
 
 import { ZooKeeperError } from "../../../client/errors.ts";
@@ -24,21 +24,21 @@ export const inspectCommand = withErrorMessages(runnable(inspectCommandLine, ins
 export const cutCommand = withErrorMessages(runnable(cutCommandLine, cut));
 export const purgeCommand = withErrorMessages(runnable(purgeCommandLine, purge));
 export const salvageCommand = withErrorMessages(runnable(salvageCommandLine, salvage));
-/** Like diff, the command exits with 1 if there are differences. */
+
+/** Like diff, the command exits with 1 if there are differences, and with 2 if it fails. */
 export const compareCommand = withErrorMessages(runnable(compareCommandLine, compare), 2);
 
-/** Prints an expected failure as one sentence and exits with `failure`. */
-function withErrorMessages(command: Runnable, failure = 1): Runnable {
+/** Makes a command print an expected failure as one sentence, without a stack trace. */
+function withErrorMessages(command: Runnable, failureExitCode = 1): Runnable {
   return async (args) => {
     try {
       return await command(args);
     } catch (error) {
       if (!isExpected(error)) throw error;
-      const { cause } = error;
-      process.stderr.write(
-        escapeLines(`${error.message}${cause instanceof Error ? `: ${cause.message}` : ""}\n`),
-      );
-      return failure;
+
+      const cause = error.cause instanceof Error ? `: ${error.cause.message}` : "";
+      process.stderr.write(escapeLines(`${error.message}${cause}\n`));
+      return failureExitCode;
     }
   };
 }
@@ -47,7 +47,8 @@ function isExpected(error: unknown): error is Error {
   const isOurs = [Refusal, EpochError, ConfigError, StartError, ZooKeeperError].some(
     (kind) => error instanceof kind,
   );
-  // Errors of the operating system, such as a directory that cannot be created or a file without
-  // read permission.
-  return isOurs || (error instanceof Error && "syscall" in error);
+
+  // For example a directory that cannot be created, or a file without read permission.
+  const isOfOperatingSystem = error instanceof Error && "syscall" in error;
+  return isOurs || isOfOperatingSystem;
 }

@@ -1,4 +1,7 @@
-/** `zoetrope cut DIRECTORY`: removes the damaged end of a history and keeps a copy of it. */
+/**
+ * `zoetrope cut DIRECTORY`: shows where a server's logs are damaged. With `--after`, it removes the
+ * damaged end of a standalone server's history and keeps a copy of it.
+ */
 import { statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { formatZxid, NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
@@ -15,7 +18,8 @@ import { refuseOpenLog, verdictWhileRunning } from "./running-server.ts";
 
 export const cutCommandLine = commandLine(
   "zoetrope cut",
-  `Shows where damage in a server's history prevents its start, and what would be lost by removing the damaged end.
+  `Shows where damage in a server's history prevents its start, and what would be lost by removing
+  the damaged end.
 
   Removing it is refused for a member of an ensemble, which repairs itself from the others.`,
 )
@@ -27,50 +31,59 @@ export const cutCommandLine = commandLine(
       "As after a restore, all sessions end and a new epoch begins",
   );
 
+/** Returns the exit code: 1 if damage was found and not removed, otherwise 0. */
 export async function cut(
   where: string,
   options: OptionsOf<typeof cutCommandLine>,
 ): Promise<number> {
   const { dirs, file } = historyOf(where);
   if (file !== null) throw new Refusal(`${where} is a single file: give its directory.`);
+
   await using open = openDirectory(dirs);
   const { directory } = open;
   const config = settingsOf(where, dirs);
-  if (options.after === undefined) return await show(directory, config, where);
+  if (options.after === undefined) return await showDamage(directory, config, where);
+
   if (!/^0x[0-9a-f]+$/i.test(options.after)) {
     throw new Refusal(`--after is a zxid, such as 0x500000012, not ${options.after}.`);
   }
   const after = Number(options.after) as Zxid;
+
   // With a new epoch, a member would win the next election and replace the complete history of the
   // others.
   if (config.epochFiles) {
     throw new Refusal(
-      `${where} belongs to a member of an ensemble (for a standalone server, ` +
-        "give its zoo.cfg). If the others have a leader, " +
-        "move its version-2 directories aside and start it. " +
+      `${where} belongs to a member of an ensemble ` +
+        "(for a standalone server, give its zoo.cfg). " +
+        "If the others have a leader, move its version-2 directories aside and start it. " +
         "Otherwise see `zoetrope salvage --help`.",
     );
   }
+
   const release = await lockDirectories([dirs.data, dirname(dirs.log)], {
     purpose: "cut",
     warn: () => {},
   });
   try {
     refuseOpenLog(dirs);
-    // Checks that the tree at this txn can be loaded before anything is removed.
+
+    // Nothing is removed unless the tree at this txn can be loaded.
     const { zxid, database, snapshot } = await directory.treeAt(after);
     if (zxid !== after) {
       throw new Refusal(
         `There is no txn ${formatZxid(after)} here; the one before it is ${formatZxid(zxid)}.`,
       );
     }
-    const first = firstZxidAfter(await directory.lastZxid());
+
+    // Clients may have seen the removed txns, so the new history must not reuse their zxids.
+    const firstZxid = firstZxidAfter(await directory.lastZxid());
     const aside = asideDirs(dirs.data, after);
     await using kept = openDirectory(aside);
     const files = await setAsideAfter(directory, after, kept.directory);
-    await beginHistoryIn(dirs, directory, database, first, statSync(join(dirs.snap, snapshot)));
+    await beginHistoryIn(dirs, directory, database, firstZxid, statSync(join(dirs.snap, snapshot)));
+
     process.stdout.write(
-      `The tree of ${formatZxid(after)} continues as ${formatZxid(first)}, without sessions. ` +
+      `The tree of ${formatZxid(after)} continues as ${formatZxid(firstZxid)}, without sessions. ` +
         `${files.join(", ")}: kept as they were in ${aside.data}.\n`,
     );
     return 0;
@@ -79,22 +92,13 @@ export async function cut(
   }
 }
 
-async function show(
+/** Prints whether the directory is damaged, and returns the exit code. */
+async function showDamage(
   directory: DataDirectory,
   config: StorageConfig,
   where: string,
 ): Promise<number> {
   const verdict = await verdictWhileRunning(directory, config);
-  if (verdict.failure === null && !verdict.grows) {
-    for (const { level, message } of verdict.warnings) {
-      if (level === "error") process.stdout.write(`${message}\n`);
-    }
-    const end = config.epochFiles
-      ? ` The history is complete up to ${formatZxid(verdict.reach)}.`
-      : "";
-    process.stdout.write(`Nothing is damaged.${end}\n`);
-    return 0;
-  }
   if (verdict.grows) {
     process.stdout.write(
       `A server is writing to ${where}: the end of its log is not complete yet. ` +
@@ -102,35 +106,50 @@ async function show(
     );
     return 0;
   }
-  process.stdout.write(await damageText(directory, verdict, where, config.epochFiles));
-  return 1;
+
+  if (verdict.failure !== null) {
+    const isEnsembleMember = config.epochFiles;
+    process.stdout.write(await damageText(directory, verdict, { where, isEnsembleMember }));
+    return 1;
+  }
+
+  for (const { level, message } of verdict.warnings) {
+    if (level === "error") process.stdout.write(`${message}\n`);
+  }
+  const end = config.epochFiles
+    ? ` The history is complete up to ${formatZxid(verdict.reach)}.`
+    : "";
+  process.stdout.write(`Nothing is damaged.${end}\n`);
+  return 0;
 }
 
+/** Says what is damaged, which txns a cut would lose, and what the operator can do. */
 async function damageText(
   directory: DataDirectory,
   { reach, failure, warnings }: Verdict,
-  where: string,
-  isOfMember: boolean,
+  { where, isEnsembleMember }: { where: string; isEnsembleMember: boolean },
 ): Promise<string> {
   const skipped = warnings.filter(({ data }) => data?.["code"] === "SNAPSHOT_SKIPPED");
-  const what = [...skipped, failure!].map(({ message }) => message).join("\n");
+  const damage = [...skipped, failure!].map(({ message }) => message).join("\n");
   if (reach === NO_ZXID) {
     return (
-      `${what} Without a snapshot, the logs are of no use: ` +
+      `${damage} Without a snapshot, the logs are of no use: ` +
       "empty this directory if other servers have the data, otherwise restore a backup.\n"
     );
   }
-  const behind = await txnsAfter(directory, reach);
+
+  const unreachable = await txnsAfter(directory, reach);
   const lost =
-    behind === null
+    unreachable === null
       ? "There is no complete txn after that point."
-      : `After that point there are ${behind.count} complete txns, ` +
-        `${formatZxid(behind.first)} to ${formatZxid(behind.last)}, ` +
-        `from ${new Date(behind.fromMs).toISOString()} to ` +
-        `${new Date(behind.toMs).toISOString()}: they would be lost.`;
-  const advice = isOfMember
+      : `After that point there are ${unreachable.count} complete txns, ` +
+        `${formatZxid(unreachable.first)} to ${formatZxid(unreachable.last)}, ` +
+        `from ${new Date(unreachable.fromMs).toISOString()} ` +
+        `to ${new Date(unreachable.toMs).toISOString()}: they would be lost.`;
+
+  const advice = isEnsembleMember
     ? "This server repairs itself if a quorum of the others is intact. " +
       "If not, stop all servers, and give all their directories to: zoetrope salvage"
     : `To continue without the rest: zoetrope cut --after ${formatZxid(reach)} ${where}`;
-  return `${what} The history is complete up to ${formatZxid(reach)}. ${lost}\n${advice}\n`;
+  return `${damage} The history is complete up to ${formatZxid(reach)}. ${lost}\n${advice}\n`;
 }

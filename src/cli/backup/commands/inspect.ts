@@ -14,15 +14,16 @@ import type { Database } from "../../../server/tree/database.ts";
 import { commandLine, type OptionsOf } from "../../command-line.ts";
 import type { DataDirectory } from "../data-directory.ts";
 import { Refusal } from "../refusal.ts";
-import { aclText, dataText, describeTxn, NodeStory } from "../txn-text.ts";
+import { aclText, dataText, describeTxn, NodeHistory } from "../txn-text.ts";
 import { momentOf, openDirectory, placeOf } from "./places.ts";
 
 export const inspectCommandLine = commandLine(
   "zoetrope inspect",
-  `Shows the content of logs and snapshots: of a server (running or not), a backup, or Apache ZooKeeper. Changes nothing.
+  `Shows the content of logs and snapshots: of a server (running or not), a backup, or Apache
+  ZooKeeper. Changes nothing.
 
-  Without options: the files and the period that each covers. For a single log: its txns; for a single snapshot: its
-  nodes.`,
+  Without options: the files and the period that each covers. For a single log: its txns; for a
+  single snapshot: its nodes.`,
 )
   .argument(
     "<where>",
@@ -41,40 +42,46 @@ export const inspectCommandLine = commandLine(
 /** Prints one result, either as data for programs or as text. */
 type Print = (row: Readonly<Record<string, unknown>>, text: string) => void;
 
+/** Returns the exit code: 1 if no txn wrote the node given with `--node`, otherwise 0. */
 export async function inspect(
   where: string,
   options: OptionsOf<typeof inspectCommandLine>,
 ): Promise<number> {
   const print: Print = (row, text) =>
     process.stdout.write(`${escapeControls(options.json ? JSON.stringify(row) : text)}\n`);
+
   const { dirs, file } = placeOf(where);
   await using open = openDirectory(dirs);
   const { directory } = open;
   const logs = (await directory.logs()).filter(({ name }) => file === null || name === file);
   const snapshot = (await directory.snapshots()).find(({ name }) => name === file);
+
   if (options.node !== undefined) {
-    return (await tellStory(directory, logs, options.node, print)) ? 0 : 1;
+    const wasWritten = await printNodeHistory(directory, logs, options.node, print);
+    return wasWritten ? 0 : 1;
   }
-  if (options.txns || (file !== null && snapshot === undefined)) {
-    await tellTxns(directory, logs, print);
+
+  const isSingleLog = file !== null && snapshot === undefined;
+  if (options.txns || isSingleLog) {
+    await printTxns(directory, logs, print);
   } else if (snapshot !== undefined) {
-    tellNodes((await directory.treeIn(snapshot)).database, print);
+    printNodes((await directory.treeIn(snapshot)).database, print);
   } else if (options.nodes) {
     const at = options.at === undefined ? null : await momentOf(directory, options.at);
     const { database, zxid, remarks } = await directory.treeAt(at);
     for (const { message } of remarks) process.stderr.write(`${message}\n`);
     if (!options.json) process.stdout.write(`The tree at ${formatZxid(zxid)}:\n`);
-    tellNodes(database, print);
+    printNodes(database, print);
   } else {
-    for (const one of (await directory.snapshots()).reverse()) {
-      await aboutSnapshot(directory, one, print);
+    for (const snapshotFile of (await directory.snapshots()).reverse()) {
+      await printSnapshotSummary(directory, snapshotFile, print);
     }
-    for (const log of logs) await aboutLog(directory, log, print);
+    for (const log of logs) await printLogSummary(directory, log, print);
   }
   return 0;
 }
 
-async function aboutSnapshot(
+async function printSnapshotSummary(
   directory: DataDirectory,
   file: SnapshotFile,
   print: Print,
@@ -82,9 +89,11 @@ async function aboutSnapshot(
   const { name, size } = file;
   try {
     const { database, showsUpTo } = await directory.treeIn(file);
+
     const nodes = database.tree.descendantCount(database.tree.root) + 1;
     const sessions = database.sessions.size;
     const upTo = formatZxid(showsUpTo);
+
     print(
       { file: name, bytes: size, nodes, sessions, upTo },
       `${name}  ${size} bytes  ${nodes} nodes, ${sessions} sessions, changes up to ${upTo}`,
@@ -95,25 +104,34 @@ async function aboutSnapshot(
   }
 }
 
-async function aboutLog(directory: DataDirectory, log: LogFile, print: Print): Promise<void> {
-  const zxids: Zxid[] = [];
-  const times: string[] = [];
+async function printLogSummary(
+  directory: DataDirectory,
+  log: LogFile,
+  print: Print,
+): Promise<void> {
+  // The zxids and times of the first and the last txn; null if the log has none.
+  let first: string | null = null;
+  let last: string | null = null;
+  let from: string | null = null;
+  let to: string | null = null;
   let txns = 0;
+
   const [end] = await directory.walk([log], ({ zxid, entry }) => {
-    const place = Math.min(txns++, 1);
-    zxids[place] = zxid;
-    times[place] = iso(timeOfEntry(entry));
+    txns++;
+    last = formatZxid(zxid);
+    to = formatTime(timeOfEntry(entry));
+    first ??= last;
+    from ??= to;
     return true;
   });
+
   const { name: file } = log;
   const bytes = end?.length ?? 0;
-  const [first = null, last = first] = zxids.map(formatZxid);
-  const [from = null, to = from] = times;
   const contents = txns === 0 ? "no txns" : `${txns} txns, ${first} to ${last}, ${from} to ${to}`;
   print({ file, bytes, txns, first, last, from, to }, `${file}  ${bytes} bytes  ${contents}`);
 }
 
-async function tellTxns(
+async function printTxns(
   directory: DataDirectory,
   logs: readonly LogFile[],
   print: Print,
@@ -126,18 +144,20 @@ async function tellTxns(
   });
 }
 
-async function tellStory(
+/** Prints every change of one node, and returns whether there was any. */
+async function printNodeHistory(
   directory: DataDirectory,
   logs: readonly LogFile[],
   path: string,
   print: Print,
 ): Promise<boolean> {
-  const story = new NodeStory(path);
-  let known = false;
+  const history = new NodeHistory(path);
+  let wasWritten = false;
+
   await directory.walk(logs, ({ entry }) => {
     const txn = decodeTxn(entry);
-    for (const { action, details } of story.changes(txn)) {
-      known = true;
+    for (const { action, details } of history.changes(txn)) {
+      wasWritten = true;
       print(
         { ...whoAndWhen(txn), action, details },
         `${whoAndWhenText(txn)}  ${action} ${details}`.trimEnd(),
@@ -145,19 +165,26 @@ async function tellStory(
     }
     return true;
   });
-  if (!known) process.stderr.write(`No txn in these logs wrote ${path}.\n`);
-  return known;
+
+  if (!wasWritten) process.stderr.write(`No txn in these logs wrote ${path}.\n`);
+  return wasWritten;
 }
 
 function whoAndWhen({ zxid, time, sessionId, cxid }: Txn): Readonly<Record<string, unknown>> {
-  return { time: iso(time), zxid: formatZxid(zxid), session: formatSessionId(sessionId), cxid };
+  return {
+    time: formatTime(time),
+    zxid: formatZxid(zxid),
+    session: formatSessionId(sessionId),
+    cxid,
+  };
 }
 
 function whoAndWhenText({ zxid, time, sessionId, cxid }: Txn): string {
-  return `${iso(time)}  ${formatZxid(zxid)}  session ${formatSessionId(sessionId)} cxid ${cxid}`;
+  const session = formatSessionId(sessionId);
+  return `${formatTime(time)}  ${formatZxid(zxid)}  session ${session} cxid ${cxid}`;
 }
 
-function tellNodes({ tree }: Database, print: Print): void {
+function printNodes({ tree }: Database, print: Print): void {
   for (const node of nodesBelow(tree, tree.root)) {
     const path = tree.path(node);
     const data = tree.data(node);
@@ -165,18 +192,19 @@ function tellNodes({ tree }: Database, print: Print): void {
     const kind = tree.ephemeralKind(node);
     const acl = aclText(tree.acl(node));
     const mzxid = formatZxid(tree.mzxid(node) as Zxid);
-    const mtime = iso(tree.mtime(node));
+    const mtime = formatTime(tree.mtime(node));
     const owner =
       kind === "ephemeral" ? formatSessionId(tree.ephemeralOwner(node) as SessionId) : null;
-    const special =
-      kind === "persistent" ? "" : `  ${kind}${owner === null ? "" : ` of session ${owner}`}`;
+
+    const ownerText = owner === null ? "" : ` of session ${owner}`;
+    const kindText = kind === "persistent" ? "" : `  ${kind}${ownerText}`;
     print(
       { path, data: data?.toString("base64") ?? null, version, mzxid, mtime, acl, kind, owner },
-      `${path}  ${dataText(data)}  version ${version}, ${mzxid}, ${mtime}  ${acl}${special}`,
+      `${path}  ${dataText(data)}  version ${version}, ${mzxid}, ${mtime}  ${acl}${kindText}`,
     );
   }
 }
 
-function iso(ms: number): string {
+function formatTime(ms: number): string {
   return new Date(ms).toISOString();
 }

@@ -1,6 +1,7 @@
 /**
- * Finds the files that an operator's argument refers to: a zoo.cfg, a data directory, a backup, its
- * version-2, or a single log or snapshot.
+ * Finds and opens the files that an operator's argument refers to: a zoo.cfg, a data directory, a
+ * backup, its `version-2` folder, or a single log or snapshot. All commands in this folder accept
+ * these forms.
  */
 import { chmodSync, existsSync, mkdirSync, readdirSync, type Stats, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
@@ -21,64 +22,82 @@ import {
 } from "../../../server/persistence/storage-facts.ts";
 import type { Database } from "../../../server/tree/database.ts";
 import { DataDirectory } from "../data-directory.ts";
-import { finished } from "../disk-calls.ts";
+import { runJob } from "../disk-calls.ts";
 import { Refusal } from "../refusal.ts";
 
-const FILE = /^(log|snapshot)\.[0-9a-f]+(\.gz|\.snappy)?$/i;
+const LOG_OR_SNAPSHOT_NAME = /^(log|snapshot)\.[0-9a-f]+(\.gz|\.snappy)?$/i;
 
+/** The permission bits of a file's group and of all other users. */
+const GROUP_AND_OTHERS = 0o077;
+
+/** The real clock and randomness, for the parts of the server's code that the commands run. */
 export const environment: Environment = {
   monotonicMs: () => performance.now(),
   wallMs: Date.now,
   random: Math.random,
 };
 
+/** Where the files are that an argument refers to. */
 export interface Place {
   readonly dirs: DiskDirs;
   /** Name of the log or snapshot if the argument is a single file; otherwise null. */
   readonly file: string | null;
 }
 
-/** @throws Refusal, ConfigError, StartError */
+/**
+ * Finds the snapshots and logs that a command-line argument refers to.
+ *
+ * @throws Refusal, ConfigError, StartError
+ */
 export function placeOf(given: string): Place {
   if (!existsSync(given)) throw new Refusal(`${given} does not exist.`);
+
   if (!statSync(given).isDirectory()) {
     const directory = dirname(given);
-    if (FILE.test(basename(given))) {
+    if (LOG_OR_SNAPSHOT_NAME.test(basename(given))) {
       return { dirs: { data: directory, snap: directory, log: directory }, file: basename(given) };
     }
+
+    // Any other file is taken for a zoo.cfg.
     const { dataDir, dataLogDir } = loadConfig(given).config;
     const dirs = diskDirs(dataDir, dataLogDir);
     if (existsSync(dirs.snap) && existsSync(dirs.log)) return { dirs, file: null };
     throw new Refusal(`The server of ${given} has no files yet.`);
   }
+
   if (existsSync(join(given, "version-2"))) return { dirs: diskDirs(given, given), file: null };
-  if (readdirSync(given).some((name) => FILE.test(name))) {
+  if (readdirSync(given).some((name) => LOG_OR_SNAPSHOT_NAME.test(name))) {
     return { dirs: { data: given, snap: given, log: given }, file: null };
   }
+
   throw new Refusal(
     `${given} is not a data directory: it has no version-2, no logs and no snapshots.`,
   );
 }
 
 /**
- * Like `placeOf`, for commands that need snapshots and logs together.
+ * Like `placeOf`, for commands that need a whole history: it also checks that the logs belong to
+ * the snapshots. With `mayLackLog`, it accepts the zoo.cfg of a server that has lost its logs.
+ *
  * @throws Refusal, ConfigError, StartError
  */
 export function historyOf(given: string, { mayLackLog = false } = {}): Place {
   const place = placeOf(given);
-  const isDirectory = statSync(given).isDirectory() || place.file !== null;
-  // A directory may lack its log only because that is elsewhere.
-  if (mayLackLog && !isDirectory && hasLostLog(place.dirs)) return place;
+  const isConfigFile = !statSync(given).isDirectory() && place.file === null;
+
+  // Only a zoo.cfg shows that a log is lost: the log of a bare directory may just be elsewhere.
+  if (mayLackLog && isConfigFile && hasLostLog(place.dirs)) return place;
+
   checkLogDirectory(
     place.dirs,
-    isDirectory ? "If the server has a dataLogDir, give its zoo.cfg." : "Is its volume mounted?",
+    isConfigFile ? "Is its volume mounted?" : "If the server has a dataLogDir, give its zoo.cfg.",
   );
   return place;
 }
 
 /**
- * The settings of the server that owns these files. Without its zoo.cfg, they show whether it is a
- * member of an ensemble.
+ * The storage settings of the server that owns these files. Without its zoo.cfg the defaults apply,
+ * and the files show whether the server is a member of an ensemble.
  */
 export function settingsOf(given: string, { snap }: DiskDirs): StorageConfig {
   if (statSync(given).isFile()) return storageConfig(loadConfig(given).config);
@@ -89,19 +108,21 @@ export function settingsOf(given: string, { snap }: DiskDirs): StorageConfig {
 }
 
 /**
- * Begins a new history in a server's own directory. `like`: a file of that server, which may run as
- * another user.
+ * Begins a new history in a server's own directory: a snapshot of `database` at `zxid`, and the
+ * epoch files. The server may run as another user, so the new files get the owner and permissions
+ * of `template`, which describes one of its files.
  */
 export async function beginHistoryIn(
   dirs: DiskDirs,
   { disk }: DataDirectory,
   database: Database,
   zxid: Zxid,
-  like: Stats,
+  template: Stats,
 ): Promise<void> {
-  await finished(beginHistory({ disk, database, zxid, environment }));
+  await runJob(beginHistory({ disk, database, zxid, environment }));
+
   for (const name of [snapshotName(zxid), ...filesOf("acceptedEpoch"), "currentEpoch"]) {
-    await copyPermissions(like, join(dirs.snap, name));
+    await copyPermissions(template, join(dirs.snap, name));
   }
 }
 
@@ -112,27 +133,31 @@ export function asideDirs(directory: string, after: Zxid): DiskDirs {
 }
 
 /**
- * Creates the directory for a copy. An empty `version-2` is closed to others too, for what a server
- * will write to it.
+ * Creates the directory for a backup or a restore, accessible only to its owner. An existing
+ * `version-2` that is empty is closed to other users too, to protect what will be written to it.
  */
 export function makePrivate(directory: string): DiskDirs {
   const dirs = diskDirs(directory, directory);
   for (const path of [directory, dirs.snap]) {
     mkdirSync(path, { recursive: true, mode: OWNER_ONLY.directory });
   }
+
   const { mode, uid } = statSync(dirs.snap);
-  if ((mode & 0o077) !== 0 && uid === process.getuid?.() && readdirSync(dirs.snap).length === 0) {
+  const isOpenToOthers = (mode & GROUP_AND_OTHERS) !== 0;
+  if (isOpenToOthers && uid === process.getuid?.() && readdirSync(dirs.snap).length === 0) {
     chmodSync(dirs.snap, OWNER_ONLY.directory);
   }
   return dirs;
 }
 
+/** A data directory with open files. Disposing of it closes them. */
 export interface OpenDirectory extends AsyncDisposable {
   readonly directory: DataDirectory;
 }
 
 /**
- * Only the owner can read what is created: the original may be protected by any directory above it.
+ * Opens a data directory on the real disk. Only the owner can read the files that are created in
+ * it, because their originals may be protected by any directory above them.
  */
 export function openDirectory(dirs: DiskDirs): OpenDirectory {
   const client: DiskClient = new DiskClient(() => ({ push: (effect) => disk.perform(effect) }), {
@@ -143,14 +168,16 @@ export function openDirectory(dirs: DiskDirs): OpenDirectory {
   return { directory: new DataDirectory(client), [Symbol.asyncDispose]: () => disk.close() };
 }
 
-/** Parses a zxid as printed by servers, or a time. */
+/** Parses a zxid as servers print it, or a time, which stands for the last txn up to that time. */
 export async function momentOf(directory: DataDirectory, text: string): Promise<Zxid> {
   if (/^0x[0-9a-f]+$/i.test(text)) return Number(text) as Zxid;
+
   const timeMs = Date.parse(text);
   if (Number.isNaN(timeMs)) {
     throw new Refusal(
       `${text} is neither a time, such as 2026-12-18T09:30:00Z, nor a zxid, such as 0x500000012.`,
     );
   }
+
   return directory.lastZxidBy(timeMs);
 }

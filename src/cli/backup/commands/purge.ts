@@ -1,4 +1,7 @@
-/** `zoetrope purge`, which zkCleanup.sh runs (PurgeTxnLog). */
+/**
+ * `zoetrope purge`: removes old snapshots and logs. It replaces Apache ZooKeeper's PurgeTxnLog, and
+ * is what zkCleanup.sh runs.
+ */
 
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
@@ -7,7 +10,7 @@ import { diskDirs } from "../../../host/disk/disk.ts";
 import { parseProperties } from "../../../server/config/properties.ts";
 import { removeOldFiles } from "../../../server/persistence/purge.ts";
 import { commandLine, integer, type OptionsOf } from "../../command-line.ts";
-import { finished } from "../disk-calls.ts";
+import { runJob } from "../disk-calls.ts";
 import { Refusal } from "../refusal.ts";
 import { openDirectory } from "./places.ts";
 
@@ -20,25 +23,30 @@ export const purgeCommandLine = commandLine(
   .argument("[snapshots]", "its dataDir, which some callers of zkCleanup.sh repeat")
   .requiredOption("-n, --count <n>", "number of snapshots to keep, at least 3", integer(3));
 
+/** Keeps the newest `count` snapshots and their logs. Returns the exit code. */
 export async function purge(
   config: string,
   snapshots: string | undefined,
   { count }: OptionsOf<typeof purgeCommandLine>,
 ): Promise<number> {
-  // The other settings may need flags and secrets that only the server has.
+  // Only the directories are read: the other settings may need flags and secrets that only the
+  // server has.
   const settings = parseProperties(readText(config, "configuration"));
   const setting = (name: string) => settings.findLast(({ key }) => key === name)?.value.trim();
+
   const dataDir = setting("dataDir");
   if (!dataDir) throw new Refusal(`${config} has no dataDir.`);
   if (snapshots !== undefined && resolve(snapshots) !== resolve(dataDir)) {
     throw new Refusal(`${snapshots} is not the dataDir of ${config}, which is ${dataDir}.`);
   }
+
   const dirs = diskDirs(dataDir, setting("dataLogDir") || dataDir);
   for (const path of [dirs.snap, dirs.log]) {
     if (!existsSync(path)) throw new Refusal(`${path} does not exist.`);
   }
+
   await using open = openDirectory(dirs);
-  await finished(
+  await runJob(
     removeOldFiles(open.directory.disk, count, ({ data }) =>
       process.stdout.write(`Removing ${data?.["files"]}\n`),
     ),

@@ -13,7 +13,7 @@ import { removeMarks } from "../../../host/disk/directory-marks.ts";
 import { firstZxidAfter } from "../../../server/persistence/new-history.ts";
 import type { Database } from "../../../server/tree/database.ts";
 import { commandLine, type OptionsOf, UsageError } from "../../command-line.ts";
-import { carryOut, compareWithLive } from "../live-restore.ts";
+import { applyChanges, compareWithLive } from "../live-restore.ts";
 import { Refusal } from "../refusal.ts";
 import { writeNewDirectory } from "../restore.ts";
 import { environment, historyOf, makePrivate, momentOf, openDirectory } from "./places.ts";
@@ -57,52 +57,69 @@ export const restoreCommandLine = commandLine(
 
 type Options = OptionsOf<typeof restoreCommandLine>;
 
+/** How many of the differing nodes a refusal names. */
+const MAX_LISTED_PATHS = 5;
+
+/** Rebuilds the tree from the backup and writes it to the target. Returns the exit code. */
 export async function restore(backup: string, options: Options): Promise<number> {
+  const { to, into, only } = options;
+  checkOptions(options);
+
+  await using source = openDirectory(historyOf(backup).dirs);
+  const at = options.at === undefined ? null : await momentOf(source.directory, options.at);
+  const { database, zxid, snapshot, remarks } = await source.directory.treeAt(at);
+
+  for (const { message } of remarks) process.stderr.write(`${message}\n`);
+  const nodeCount = database.tree.descendantCount(database.tree.root);
+  printLine(
+    `The tree at ${formatZxid(zxid)} has ${nodeCount} nodes; ` +
+      `it is made from ${snapshot} and the logs.`,
+  );
+
+  if (to !== undefined) {
+    const firstZxid = firstZxidAfter(await source.directory.lastZxid(), options.epoch);
+    await restoreToDirectory(to, firstZxid, database, only, backup);
+
+    if (options.epoch === undefined) {
+      printLine(
+        "If servers have already run on an earlier restore of this backup, " +
+          "restore with a higher --epoch instead, or their clients will get no answer.",
+      );
+    }
+  }
+
+  if (into !== undefined) await restoreIntoEnsemble(into, database, only, options);
+  return 0;
+}
+
+/** @throws UsageError or Refusal if the options do not go together */
+function checkOptions(options: Options): void {
   const { to, into, only } = options;
   if ((to === undefined) === (into === undefined)) {
     throw new UsageError("Give either --to or --into.");
   }
-  const { replace, dryRun, auth, clientConfiguration } = options;
-  const live = { replace, "dry-run": dryRun, auth, "client-configuration": clientConfiguration };
-  const [unused] = Object.entries(live).find(([, value]) => value !== undefined) ?? [];
-  if (to !== undefined && unused !== undefined) {
-    throw new Refusal(`--${unused} is for --into, not for --to.`);
+
+  const optionsOfInto = {
+    replace: options.replace,
+    "dry-run": options.dryRun,
+    auth: options.auth,
+    "client-configuration": options.clientConfiguration,
+  };
+  const [misplaced] = Object.entries(optionsOfInto).find(([, value]) => value !== undefined) ?? [];
+  if (to !== undefined && misplaced !== undefined) {
+    throw new Refusal(`--${misplaced} is for --into, not for --to.`);
   }
   if (to === undefined && options.epoch !== undefined) {
     throw new Refusal("--epoch is for --to, not for --into.");
   }
+
   if (pathProblem(only) !== null) {
     throw new Refusal(`--only is the path of a node, such as /app, not ${only}.`);
   }
-  await using from = openDirectory(historyOf(backup).dirs);
-  const at = options.at === undefined ? null : await momentOf(from.directory, options.at);
-  const tree = await from.directory.treeAt(at);
-  for (const { message } of tree.remarks) process.stderr.write(`${message}\n`);
-  const { database, zxid, snapshot } = tree;
-  say(
-    `The tree at ${formatZxid(zxid)} has ${database.tree.descendantCount(database.tree.root)} ` +
-      `nodes; it is made from ${snapshot} and the logs.`,
-  );
-  if (to !== undefined) {
-    await restoreTo(
-      to,
-      firstZxidAfter(await from.directory.lastZxid(), options.epoch),
-      database,
-      only,
-      backup,
-    );
-  }
-  if (to !== undefined && options.epoch === undefined) {
-    say(
-      "If servers have already run on an earlier restore of this backup, " +
-        "restore with a higher --epoch instead, or their clients will get no answer.",
-    );
-  }
-  if (into !== undefined) await restoreInto(into, database, only, options);
-  return 0;
 }
 
-async function restoreTo(
+/** `--to`: writes the data directory of a new server, whose history begins with `zxid`. */
+async function restoreToDirectory(
   to: string,
   zxid: Zxid,
   database: Database,
@@ -111,17 +128,19 @@ async function restoreTo(
 ): Promise<void> {
   const dirs = makePrivate(to);
   const release = await lockDirectories([to], { purpose: `restore of ${backup}`, warn: () => {} });
+
   try {
     await using target = openDirectory(dirs);
     await writeNewDirectory({ database, subtree, zxid, target: target.directory, environment });
     await removeMarks(dirs);
-    say(`${to} is ready; its history begins with ${formatZxid(zxid)}, without sessions.`);
+    printLine(`${to} is ready; its history begins with ${formatZxid(zxid)}, without sessions.`);
   } finally {
     release();
   }
 }
 
-async function restoreInto(
+/** `--into`: changes the nodes of a running ensemble, as its client. */
+async function restoreIntoEnsemble(
   hosts: string,
   { tree }: Database,
   subtree: string,
@@ -136,37 +155,43 @@ async function restoreInto(
     const [scheme = "", ...credentials] = options.auth.split(":");
     await zk.addAuth(scheme, credentials.join(":"));
   }
+
   const changes = await compareWithLive(tree, subtree, zk);
   const { created, dataSet, aclSet, deleted, counters, ephemerals } = changes;
-  say(
-    `Nodes to create: ${created.length}; to delete: ${deleted.length}; with other data: ` +
-      `${dataSet.length}; with other ACLs: ${aclSet.length}; ` +
+  printLine(
+    `Nodes to create: ${created.length}; to delete: ${deleted.length}; ` +
+      `with other data: ${dataSet.length}; with other ACLs: ${aclSet.length}; ` +
       `with a sequence counter to raise: ${counters.length}. ` +
       `Ephemeral nodes are left out: ${ephemerals}.`,
   );
+
   if (options.dryRun) {
-    for (const node of created) say(`create ${tree.path(node)}`);
-    for (const node of dataSet) say(`change the data of ${tree.path(node)}`);
-    for (const node of aclSet) say(`change the ACL of ${tree.path(node)}`);
-    for (const path of deleted) say(`delete ${path}`);
+    for (const node of created) printLine(`create ${tree.path(node)}`);
+    for (const node of dataSet) printLine(`change the data of ${tree.path(node)}`);
+    for (const node of aclSet) printLine(`change the ACL of ${tree.path(node)}`);
+    for (const path of deleted) printLine(`delete ${path}`);
     return;
   }
-  const touched = [
+
+  // Creating nodes destroys nothing. Anything else needs the operator's consent.
+  const overwritten = [
     ...dataSet.map((node) => tree.path(node)),
     ...aclSet.map((node) => tree.path(node)),
     ...deleted,
   ];
-  if (touched.length > 0 && !options.replace) {
-    const some = touched.slice(0, 5).join(", ");
+  if (overwritten.length > 0 && !options.replace) {
+    const listed = overwritten.slice(0, MAX_LISTED_PATHS).join(", ");
+    const ellipsis = overwritten.length > MAX_LISTED_PATHS ? ", …" : "";
     throw new Refusal(
-      "Nothing was changed: some existing nodes are different " +
-        `(${some}${touched.length > 5 ? ", …" : ""}). To restore them too, add --replace.`,
+      `Nothing was changed: some existing nodes are different (${listed}${ellipsis}). ` +
+        "To restore them too, add --replace.",
     );
   }
-  await carryOut(changes, tree, zk);
-  say("Done.");
+
+  await applyChanges(changes, tree, zk);
+  printLine("Done.");
 }
 
-function say(sentence: string): void {
+function printLine(sentence: string): void {
   process.stdout.write(`${escapeLines(sentence)}\n`);
 }

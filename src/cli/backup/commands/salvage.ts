@@ -1,6 +1,7 @@
 /**
  * `zoetrope salvage DIRECTORY...`: brings an ensemble back from its best copy, if too few servers
- * are intact.
+ * are intact. It examines the data directory of every server, takes the tree that reaches furthest,
+ * and writes that tree into all directories as the beginning of a new history.
  */
 
 import { mkdirSync, readdirSync, realpathSync, statSync } from "node:fs";
@@ -19,18 +20,19 @@ import { asidePrefix, placed, setAside } from "../../../server/persistence/set-a
 import type { Database } from "../../../server/tree/database.ts";
 import { commandLine, integer, type OptionsOf } from "../../command-line.ts";
 import { lastKnownIn, type Verdict, verdictOn } from "../damage.ts";
-import { finished } from "../disk-calls.ts";
+import { runJob } from "../disk-calls.ts";
 import { Refusal } from "../refusal.ts";
 import { beginHistoryIn, historyOf, openDirectory, settingsOf } from "./places.ts";
 import { refuseOpenLog } from "./running-server.ts";
 
 export const salvageCommandLine = commandLine(
   "zoetrope salvage",
-  `Brings an ensemble back whose servers wait because too few of them are intact. Stop all servers, and give the data
-  directory or zoo.cfg of each. It shows which copy reaches furthest, and what is lost with it.
+  `Brings an ensemble back whose servers wait because too few of them are intact. Stop all servers,
+  and give the data directory or zoo.cfg of each. It shows which copy reaches furthest, and what is
+  lost with it.
 
-  One run must see all directories: copy them to one machine, and back afterwards. For a server that has lost its volume,
-  give an empty directory.
+  One run must see all directories: copy them to one machine, and back afterwards. For a server that
+  has lost its volume, give an empty directory.
 
   As after a restore, all sessions end and a new epoch begins. No data is deleted.`,
 )
@@ -42,14 +44,19 @@ export const salvageCommandLine = commandLine(
     "write that copy into all directories, and rename their snapshots and logs to damaged-TIME-…",
   );
 
+/** One server's copy of the history, with the result of a trial recovery. */
 interface Copy extends Verdict {
+  /** The argument that named the server. */
   readonly where: string;
   readonly dirs: DiskDirs;
+  /** The newest txn that the server's files mention, even if it lies behind damage. */
   readonly lastKnown: Zxid;
 }
 
-const say = (line: string): boolean => process.stdout.write(`${line}\n`);
+/** The permission bits without those for execution. */
+const READ_AND_WRITE_BITS = 0o666;
 
+/** Prints what a salvage would keep and lose, and does it with `--apply`. Returns the exit code. */
 export async function salvage(
   given: string[],
   { from, servers, apply }: OptionsOf<typeof salvageCommandLine>,
@@ -62,6 +69,7 @@ export async function salvage(
         "A run for only some of them would split the ensemble.",
     );
   }
+
   for (const where of given) await prepareIfEmpty(where);
   const places = given.map((where) => ({ where, ...historyOf(where, { mayLackLog: true }) }));
   const single = places.find(({ file }) => file !== null);
@@ -71,32 +79,42 @@ export async function salvage(
   if (new Set(places.map(({ dirs }) => realpathSync(dirs.snap))).size < places.length) {
     throw new Refusal("A directory is given twice.");
   }
+
   const locked = apply ? places.flatMap(({ dirs }) => [dirname(dirs.snap), dirname(dirs.log)]) : [];
   const release = await lockDirectories(locked, { purpose: "salvage", warn: () => {} });
   try {
-    if (apply) for (const { dirs } of places) refuseOpenLog(dirs);
+    if (apply) {
+      for (const { dirs } of places) refuseOpenLog(dirs);
+    }
+
     const copies: Copy[] = [];
     for (const { where, dirs } of places) copies.push(await examine(where, dirs));
-    const best = choose(copies, from);
+
+    const best = chooseBestCopy(copies, from);
     await using source = openDirectory(best.dirs);
     const { database } = await source.directory.treeAt(best.reach);
-    say(
+    printLine(
       `The ensemble continues from ${best.where}, ` +
         `with ${database.nodeCount} nodes as of ${formatZxid(best.reach)}.`,
     );
-    tellLosses(copies, best, database);
+    printLosses(copies, best, database);
+
     if (!apply) {
-      say(
+      printLine(
         "Nothing has been changed. " +
           "To do it, add --apply, and --servers with the size of the ensemble.",
       );
       return 0;
     }
-    const first = firstZxidAfter(Math.max(...copies.map(({ lastKnown }) => lastKnown)) as Zxid);
+
+    // Clients may have seen txns that are lost, so the new history begins above all known zxids.
+    const newestKnown = Math.max(...copies.map(({ lastKnown }) => lastKnown)) as Zxid;
+    const firstZxid = firstZxidAfter(newestKnown);
     const prefix = asidePrefix(Date.now());
-    for (const { dirs } of copies) await replaceHistory(dirs, database, first, prefix);
-    say(
-      `All directories begin with ${formatZxid(first)}, ` +
+    for (const { dirs } of copies) await replaceHistory(dirs, database, firstZxid, prefix);
+
+    printLine(
+      `All directories begin with ${formatZxid(firstZxid)}, ` +
         `and keep their former files as ${prefix}*. Start the servers.`,
     );
     return 0;
@@ -107,40 +125,50 @@ export async function salvage(
 
 /** Gives a new volume the empty `version-2` that a server would create. */
 async function prepareIfEmpty(where: string): Promise<void> {
-  const like = statSync(where, { throwIfNoEntry: false });
-  if (like?.isFile() && !/^(log|snapshot)\./.test(basename(where))) {
+  const stats = statSync(where, { throwIfNoEntry: false });
+
+  const isConfigFile = stats?.isFile() && !/^(log|snapshot)\./.test(basename(where));
+  if (isConfigFile) {
     const { dataDir, dataLogDir } = loadConfig(where).config;
     for (const directory of [dataDir, dataLogDir]) {
       if (directory !== where) await prepareIfEmpty(directory);
     }
   }
-  if (!like?.isDirectory()) return;
+  if (!stats?.isDirectory()) return;
+
   const names = readdirSync(where).filter(
     (name) => !/^(lost\+found|zoetrope\.lock|aside-.*)$/.test(name),
   );
-  if (names.includes("version-2") || (names.length > 0 && !names.includes("myid"))) return;
+  const isNewVolume = names.length === 0 || names.includes("myid");
+  if (names.includes("version-2") || !isNewVolume) return;
+
   mkdirSync(join(where, "version-2"));
-  await copyPermissions(like, join(where, "version-2"));
+  await copyPermissions(stats, join(where, "version-2"));
 }
 
+/** Tries a recovery of one server's files, and prints the result. */
 async function examine(where: string, dirs: DiskDirs): Promise<Copy> {
   await using open = openDirectory(dirs);
   const verdict = await verdictOn(open.directory, settingsOf(where, dirs));
+
   const reach = verdict.reach <= 0 ? "no history" : `complete up to ${formatZxid(verdict.reach)}`;
   const damage = hasLostLog(dirs)
     ? "Its log is lost, with all txns after that."
     : verdict.failure?.message;
-  say(`${where}: ${reach}. ${damage ?? "Nothing is damaged."}`);
+  printLine(`${where}: ${reach}. ${damage ?? "Nothing is damaged."}`);
+
   return { ...verdict, where, dirs, lastKnown: await lastKnownIn(open.directory, verdict.reach) };
 }
 
-function choose(copies: readonly Copy[], from: string | undefined): Copy {
+/** The copy that `--from` names, or else the one that reaches furthest. */
+function chooseBestCopy(copies: readonly Copy[], from: string | undefined): Copy {
   // A server that was being repaired may have a wrong tree, or only the beginning of its leader's.
-  const fits = ({ where, failure }: Copy): boolean =>
+  const isEligible = ({ where, failure }: Copy): boolean =>
     from === undefined
       ? failure?.code !== UNFINISHED_REPAIR.code
       : resolve(where) === resolve(from);
-  const [best] = copies.filter(fits).sort((a, b) => b.reach - a.reach);
+  const [best] = copies.filter(isEligible).sort((a, b) => b.reach - a.reach);
+
   if (best === undefined && from !== undefined) {
     throw new Refusal(`${from} is not among the directories.`);
   }
@@ -150,36 +178,50 @@ function choose(copies: readonly Copy[], from: string | undefined): Copy {
   return best;
 }
 
-function tellLosses(copies: readonly Copy[], best: Copy, { lineage }: Database): void {
+/** Prints, for each server, the txns that it knows of and that the chosen history lacks. */
+function printLosses(copies: readonly Copy[], best: Copy, { lineage }: Database): void {
   const losses = copies.flatMap(({ where, lastKnown }) => {
     const kept = lineage.lastUpTo(Math.min(lastKnown, best.reach) as Zxid);
     return kept < lastKnown
       ? `Lost: the txns of ${where} after ${formatZxid(kept)}, up to ${formatZxid(lastKnown)}.`
       : [];
   });
-  for (const loss of losses) say(loss);
-  if (losses.length === 0) say("None of these directories tells of a txn that is lost.");
+
+  for (const loss of losses) printLine(loss);
+  if (losses.length === 0) printLine("None of these directories tells of a txn that is lost.");
 }
 
-/** The new history comes first. If the command is interrupted, it can be repeated. */
+/**
+ * Writes the new history into one directory, and renames the old files with `prefix`. The new
+ * history is written first, so an interrupted command can be repeated.
+ */
 async function replaceHistory(
   dirs: DiskDirs,
   database: Database,
-  first: Zxid,
+  firstZxid: Zxid,
   prefix: string,
 ): Promise<void> {
   await using open = openDirectory(dirs);
   const { directory } = open;
-  const files = [
+  const oldFiles = [
     ...placed("log", await directory.logs()),
     ...placed("snap", await directory.snapshots()),
   ];
-  const [own] = await directory.list("snap");
-  const like = statSync(join(dirs.snap, own?.name ?? "."));
-  like.mode &= 0o666;
-  await beginHistoryIn(dirs, directory, database, first, like);
-  await finished(setAside(directory.disk, files, prefix));
+
+  // The new files get the permissions of an existing one, or else those of the folder.
+  const [existing] = await directory.list("snap");
+  const template = statSync(join(dirs.snap, existing?.name ?? "."));
+  template.mode &= READ_AND_WRITE_BITS;
+
+  await beginHistoryIn(dirs, directory, database, firstZxid, template);
+  await runJob(setAside(directory.disk, oldFiles, prefix));
   if (hasLostLog(dirs)) await removeMarks(dirs);
-  // Servers that had lost their volumes may have chosen another id. Now all choose a new one.
-  await finished(remove(directory.disk, "snap", IDENTITY_FILE));
+
+  // Servers that had lost their volumes may have chosen another ensemble id. Now all choose a new
+  // one.
+  await runJob(remove(directory.disk, "snap", IDENTITY_FILE));
+}
+
+function printLine(line: string): void {
+  process.stdout.write(`${line}\n`);
 }
