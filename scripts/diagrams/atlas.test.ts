@@ -102,7 +102,7 @@ test("a walk by hand can repeat each step of running servers", async () => {
   ensemble.act({ do: "kill", server: 3 });
   await ensemble.run(3000);
   const steps = [1, 2]
-    .flatMap((server) => ensemble.film.historyOf(server)?.steps ?? [])
+    .flatMap((server) => ensemble.chartHistory.historyOf(server)?.steps ?? [])
     .filter(({ from }) => from !== "");
   ensemble.stop();
   expect(new Set(steps.map(({ to }) => to)).size).toBeGreaterThan(20);

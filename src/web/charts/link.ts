@@ -1,51 +1,63 @@
 /**
- * The part of the page's address after "#": `follower`, `follower/following.broadcast`,
- * `side-by-side/1/streaming`.
+ * Converts between what the charts page shows and the part of its address after "#", so that every
+ * selection can be shared as a link. Examples: `follower` (a view), `follower/following.broadcast`
+ * (a state in it), `side-by-side/1/streaming` (a state in the second of several panes).
  */
 import type { Atlas, Chart, View } from "../viewer/atlas.ts";
 import type { Subject } from "../viewer/pane.tsx";
 import type { Selection } from "../viewer/viewer.tsx";
 
+/** The name under which the page shows several views next to each other. */
 export const SIDE_BY_SIDE = "side-by-side";
-/** A leader talks to each follower through a learner handler. */
-const SIDES = ["leader", "learner-handler", "follower"];
-const FIRST = "follower";
 
+/** These are the views. A leader talks to each follower through a learner handler. */
+const SIDE_BY_SIDE_VIEWS = ["leader", "learner-handler", "follower"];
+
+const DEFAULT_VIEW = "follower";
+
+/** What the page shows. */
 export interface Shown {
   /** The name of a view, or SIDE_BY_SIDE. */
   readonly name: string;
   readonly selection: Selection | null;
 }
 
+/** The view of each pane; empty if the name is unknown. */
 export function viewsOf({ views }: Atlas, name: string): View[] {
-  return (name === SIDE_BY_SIDE ? SIDES : [name]).flatMap((each) =>
-    views.filter((view) => view.name === each),
-  );
+  const names = name === SIDE_BY_SIDE ? SIDE_BY_SIDE_VIEWS : [name];
+  return names.flatMap((viewName) => views.filter((view) => view.name === viewName));
 }
 
+/** The link, beginning with "#". */
 export function linkOf({ name, selection }: Shown): string {
   if (selection === null) return `#${name}`;
+
   const { pane, subject } = selection;
-  const parts = "state" in subject ? [subject.state] : subject.transitions.map(({ key }) => key);
-  return `#${[name, ...(name === SIDE_BY_SIDE ? [pane] : []), parts.map(encodeURIComponent).join(",")].join("/")}`;
+  const ids = "state" in subject ? [subject.state] : subject.transitions.map(({ key }) => key);
+  const subjectText = ids.map(encodeURIComponent).join(",");
+  return name === SIDE_BY_SIDE ? `#${name}/${pane}/${subjectText}` : `#${name}/${subjectText}`;
 }
 
-/** What a link does not name correctly is left out, since charts change and links remain. */
-export function shownBy(atlas: Atlas, link: string): Shown {
+/** Parses a link. Unknown charts and states are ignored, since old links outlive the charts. */
+export function parseLink(atlas: Atlas, link: string): Shown {
   const [name = "", ...rest] = link.replace(/^#/, "").split("/");
   const views = viewsOf(atlas, name);
-  if (views.length === 0) return { name: FIRST, selection: null };
+  if (views.length === 0) return { name: DEFAULT_VIEW, selection: null };
+
   const pane = name === SIDE_BY_SIDE ? Number(rest.shift()) : 0;
   const chart = atlas.charts.find(({ id }) => id === views[pane]?.chart);
-  const subject = chart && rest[0] !== undefined && subjectOf(chart, rest[0]);
+  const subject = chart && rest[0] !== undefined && parseSubject(chart, rest[0]);
   return { name, selection: subject ? { pane, subject } : null };
 }
 
-function subjectOf(chart: Chart, text: string): Subject | null {
+/** Parses the path of a state, or the keys of transitions separated by commas. */
+function parseSubject(chart: Chart, text: string): Subject | null {
   if (chart.states.some(({ path }) => path === text)) return { state: text };
-  const keys = text.split(",");
-  const transitions = keys.flatMap((it) =>
-    chart.transitions.filter(({ key }) => encodeURIComponent(key) === it),
-  );
+
+  const transitions = text
+    .split(",")
+    .flatMap((encodedKey) =>
+      chart.transitions.filter(({ key }) => encodeURIComponent(key) === encodedKey),
+    );
   return transitions.length === 0 ? null : { transitions };
 }

@@ -1,39 +1,51 @@
 /**
- * build/charts/index.html: all charts in the viewer. Its address says what is shown and selected.
+ * The script of build/charts/index.html, the page that shows all statecharts of spec/: a navigation
+ * bar, a search, and the viewer. The page's address says what is shown and selected.
  */
 import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { type Atlas, atlasOfPage, type View, viewShowing } from "../viewer/atlas.ts";
 import { focusOf, type Selection, Viewer } from "../viewer/viewer.tsx";
-import { linkOf, SIDE_BY_SIDE, shownBy, viewsOf } from "./link.ts";
+import { linkOf, parseLink, SIDE_BY_SIDE, viewsOf } from "./link.ts";
 import { Search } from "./search.tsx";
 
 /** The formats of other tools, by the endings of their files. */
 const FORMATS = { "machine.js": "xstate and Stately's editor", mmd: "Mermaid", scxml: "SCXML" };
 
 function Charts({ atlas }: { readonly atlas: Atlas }) {
+  // The roles of the peer chart have tabs; all other charts are in a menu.
   const roles = atlas.views.filter(({ role }) => role !== "");
   const others = atlas.views.filter(({ role }) => role === "");
-  const [{ name, selection }, show] = useState(() => shownBy(atlas, location.hash));
+
+  const [{ name, selection }, show] = useState(() => parseLink(atlas, location.hash));
   useEffect(() => {
-    const follow = (): void => show(shownBy(atlas, location.hash));
+    const follow = (): void => show(parseLink(atlas, location.hash));
     addEventListener("hashchange", follow);
     return () => removeEventListener("hashchange", follow);
   }, [atlas]);
+
   const views = viewsOf(atlas, name);
   const first = views[0] as View;
+
   const select = (next: Selection | null): void => {
-    const isAlone = next !== null && views.length === 1;
+    // A single pane changes to the view that contains the selection.
+    const canChangeView = next !== null && views.length === 1;
     const shown = {
-      name: isAlone ? viewShowing(atlas, first, focusOf(next.subject)).name : name,
+      name: canChangeView ? viewShowing(atlas, first, focusOf(next.subject)).name : name,
       selection: next,
     };
+
     // The browser's back button returns to the last view, not to each selection in it.
-    history[shown.name === name ? "replaceState" : "pushState"](null, "", linkOf(shown));
+    if (shown.name === name) {
+      history.replaceState(null, "", linkOf(shown));
+    } else {
+      history.pushState(null, "", linkOf(shown));
+    }
     show(shown);
   };
+
   useEffect(() => {
-    // The keys of the chart work before anything has the focus, too.
+    // While nothing has the focus, keys go to the chart.
     const listen = (event: KeyboardEvent): void => {
       if (event.target === document.body) {
         document.querySelector(".overview")?.dispatchEvent(new KeyboardEvent("keydown", event));
@@ -42,11 +54,13 @@ function Charts({ atlas }: { readonly atlas: Atlas }) {
     addEventListener("keydown", listen);
     return () => removeEventListener("keydown", listen);
   }, []);
+
   const tab = (target: string, text = target) => (
     <a key={target} href={`#${target}`} aria-current={target === name}>
       {text}
     </a>
   );
+
   return (
     <>
       <nav>
@@ -78,7 +92,7 @@ function Charts({ atlas }: { readonly atlas: Atlas }) {
           type="button"
           aria-label="Light or dark"
           title="Light or dark"
-          onClick={changeScheme}
+          onClick={toggleColorScheme}
         >
           ◐
         </button>
@@ -88,14 +102,17 @@ function Charts({ atlas }: { readonly atlas: Atlas }) {
       </nav>
       <Viewer
         key={views.length > 1 ? name : first.chart}
-        {...{ atlas, views, selection, select }}
+        atlas={atlas}
+        views={views}
+        selection={selection}
+        select={select}
       />
       <Help view={first} />
     </>
   );
 }
 
-function changeScheme(): void {
+function toggleColorScheme(): void {
   const { style } = document.documentElement;
   const isDark =
     style.colorScheme === ""
@@ -109,6 +126,7 @@ function Help({ view }: { readonly view: View }) {
     ", ",
     <a href={`${view.chart}.${ending}`}>{tool}</a>,
   ]);
+
   return (
     <div id="help" popover="auto">
       <p>

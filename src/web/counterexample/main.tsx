@@ -1,6 +1,7 @@
 /**
- * Steps through a counterexample of the model checker, with the charts of its parts above its
- * sequence diagram.
+ * The script of the page that the model checker writes for a counterexample. The reader steps
+ * through the run, and sees the statecharts of its participants above its sequence diagram. A frame
+ * is the state of the model at the start, or after a step.
  */
 import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
@@ -9,49 +10,62 @@ import { RunningChart } from "../viewer/viewer.tsx";
 import type { Frame } from "./frames.ts";
 
 const frames = JSON.parse(document.getElementById("frames")?.textContent ?? "") as readonly Frame[];
-/** The boxes of the sequence diagram. The first leads to the second frame. */
+/** The boxes of the sequence diagram, one for each step. The first leads to the second frame. */
 const boxes = [...document.querySelectorAll("g.step")];
 
-/** The chart that the step has moved, or else one of the lane that has acted. */
-function chartOfStep(at: number): number {
-  const { charts, lane } = frames[at] as Frame;
-  const moved = charts.findIndex(
-    ({ leaves }, index) => String(leaves) !== String(frames[at - 1]?.charts[index]?.leaves),
+/** The index of the chart whose state the step has changed, or else of one in the acting lane. */
+function chartOfStep(step: number): number {
+  const { charts, lane } = frames[step] as Frame;
+  const changed = charts.findIndex(
+    ({ leaves }, index) => String(leaves) !== String(frames[step - 1]?.charts[index]?.leaves),
   );
-  return Math.max(0, moved === -1 ? charts.findIndex((chart) => chart.lane === lane) : moved);
+  if (changed !== -1) return changed;
+
+  const ofLane = charts.findIndex((chart) => chart.lane === lane);
+  return Math.max(0, ofLane);
 }
 
 function Counterexample({ atlas }: { readonly atlas: Atlas }) {
-  const last = frames.length - 1;
-  const [[at, shown], setPlace] = useState([last, chartOfStep(last)]);
-  const go = (step: number): void => setPlace([step, chartOfStep(step)]);
+  // The page opens at the last step, where the violation is.
+  const lastStep = frames.length - 1;
+  const [step, setStep] = useState(lastStep);
+  const [chartIndex, setChartIndex] = useState(chartOfStep(lastStep));
+  const goTo = (target: number): void => {
+    setStep(target);
+    setChartIndex(chartOfStep(target));
+  };
+
+  // The sequence diagram is static HTML outside this component.
   useEffect(() => {
-    for (const [index, box] of boxes.entries()) box.addEventListener("click", () => go(index + 1));
+    for (const [index, box] of boxes.entries()) {
+      box.addEventListener("click", () => goTo(index + 1));
+    }
   }, []);
   useEffect(() => {
-    for (const [index, box] of boxes.entries()) box.classList.toggle("current", index === at - 1);
-    boxes[Math.max(0, at - 1)]?.scrollIntoView({ block: "center" });
-  }, [at]);
-  const { text, charts } = frames[at] as Frame;
-  const { name, chart, leaves } = charts[shown] as Frame["charts"][number];
+    for (const [index, box] of boxes.entries()) box.classList.toggle("current", index === step - 1);
+    boxes[Math.max(0, step - 1)]?.scrollIntoView({ block: "center" });
+  }, [step]);
+
+  const { text, charts } = frames[step] as Frame;
+  const { name, chart, leaves } = charts[chartIndex] as Frame["charts"][number];
   return (
     <>
       <nav>
-        <button type="button" disabled={at === 0} onClick={() => go(at - 1)}>
+        <button type="button" disabled={step === 0} onClick={() => goTo(step - 1)}>
           Step back
         </button>
-        <button type="button" disabled={at === last} onClick={() => go(at + 1)}>
+        <button type="button" disabled={step === lastStep} onClick={() => goTo(step + 1)}>
           Next step
         </button>
         <input
           type="range"
           aria-label="Step"
-          max={last}
-          value={at}
-          onInput={({ currentTarget }) => go(Number(currentTarget.value))}
+          max={lastStep}
+          value={step}
+          onInput={({ currentTarget }) => goTo(Number(currentTarget.value))}
         />
         <output>
-          {at} of {last}: {text}
+          {step} of {lastStep}: {text}
         </output>
       </nav>
       <div class="parts">
@@ -61,8 +75,8 @@ function Counterexample({ atlas }: { readonly atlas: Atlas }) {
               key={each.name}
               type="button"
               role="tab"
-              aria-selected={index === shown}
-              onClick={() => setPlace([at, index])}
+              aria-selected={index === chartIndex}
+              onClick={() => setChartIndex(index)}
             >
               <b>{each.name}</b> {each.leaves.join(", ").replaceAll(".", " ")}
             </button>

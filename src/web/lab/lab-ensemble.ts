@@ -1,7 +1,8 @@
 /**
- * An ensemble of production servers in this page, with network, disks and clock in memory.
- * Everything that happens follows from the seed and the actions, so a scenario can be written as a
- * short text.
+ * The ensemble of the lab, a page on which the reader experiments with faults: production servers,
+ * with network, disks and clock in memory. It also records what the page draws: messages, logs and
+ * the states of the charts. Everything that happens follows from the seed and the actions, so a
+ * scenario can be written as a short text.
  */
 
 import type { Zxid } from "../../../spec/vocabulary.ts";
@@ -14,11 +15,13 @@ import { SimEnsemble } from "../../testing/host/sim-ensemble.ts";
 import { type Message, messageOf } from "./messages.ts";
 import { Writer } from "./writer.ts";
 
+/** What the reader can do. A "cable" is the network between two servers, in both directions. */
 export type Action =
   | { readonly do: "kill" | "start" | "pause" | "resume"; readonly server: number }
   | { readonly do: "cut" | "join"; readonly between: readonly [number, number] }
   /** Duration of every operation on the server's disk in ms; 0: normal speed. */
   | { readonly do: "slowDisk"; readonly server: number; readonly ms: number }
+  /** Switches the client that writes twice a second on or off. */
   | { readonly do: "writer"; readonly isOn: boolean }
   /** A command line for the shell. */
   | { readonly do: "type"; readonly line: string };
@@ -37,49 +40,77 @@ export const WRITER = "writer";
 /** One-way delay in ms: slow enough to watch messages, fast enough not to cause timeouts. */
 const NETWORK = { minDelayMs: 4, maxDelayMs: 12 };
 const DISK_MS = 2;
-/** Time after which arrived messages are forgotten. */
-const REMEMBERED_MS = 60_000;
-const MAX_TXNS = 100;
-const MAX_MESSAGES = 4000;
 
+/** When there are too many messages, at least those that arrived this long ago are dropped. */
+const MESSAGE_RETENTION_MS = 60_000;
+const MAX_MESSAGES = 4000;
+const MAX_TXNS = 100;
+
+/** An upper limit for the number of promises between an answer and the shell that receives it. */
+const MAX_PROMISE_CHAIN = 30;
+
+/** How long the ensemble counts as busy after the last transition of a chart. */
+const BUSY_AFTER_STEP_MS = 15;
+
+/**
+ * Sessions and links time out within seconds, as with ZooKeeper's usual tick. A log file stays
+ * short enough to read often.
+ */
+const CONFIG = "tickTime=1000\ninitLimit=10\nsyncLimit=5\nsnapCount=1000";
+
+/** Simulated servers, which start at once. Time passes only in `run`. */
 export class LabEnsemble extends SimEnsemble {
   readonly seed: number;
-  readonly film = new ChartHistory();
-  readonly messages: Message[] = [];
-  readonly cuts = new Set<string>();
-  readonly paused = new Set<number>();
-  readonly slow = new Map<number, number>();
-  readonly logs: readonly LogWatch[];
   readonly writer: Writer;
+
+  /** The transitions of all servers' charts. */
+  readonly chartHistory = new ChartHistory();
+
+  /** The latest messages, in the order in which they were sent. */
+  readonly messages: Message[] = [];
+
+  /** The state of the txns in each server's log, in the order of the servers. */
+  readonly logs: readonly LogWatch[];
+
+  /** The current faults: cut cables (see `cableOf`), paused servers, and ms per disk operation. */
+  readonly cutCables = new Set<string>();
+  readonly paused = new Set<number>();
+  readonly slowDisks = new Map<number, number>();
+
   /** The last txns that any server has logged, in order. */
   readonly #txns: Zxid[] = [];
-  /** The registry holds it only weakly. */
+
+  /** The shell finds its runtime in a registry, which holds it only weakly. */
   readonly #shellRuntime: ClientRuntime;
-  readonly #release: () => void;
+  readonly #unregisterRuntime: () => void;
+
   /** Whether a client has received something to which the application has not reacted yet. */
-  #told = false;
+  #hasClientInput = false;
 
   constructor({ seed, servers, traced }: LabOptions) {
-    super(seed, { ...NETWORK, observed: (sent) => this.#sent(messageOf(sent)) });
+    super(seed, { ...NETWORK, observed: (sent) => this.#recordMessage(messageOf(sent)) });
     this.seed = seed;
+
     for (let id = 1; id <= servers; id++) {
       this.add({
         config: memberConfig(id, servers, 0, CONFIG),
-        diskDelayMs: () => this.slow.get(id) ?? DISK_MS,
+        diskDelayMs: () => this.slowDisks.get(id) ?? DISK_MS,
         traced: (server, line) => {
-          this.film.line(server, line);
+          this.chartHistory.line(server, line);
           traced?.(server, line);
         },
       });
     }
+
     const hosts = this.servers.map((server) => server.name);
     const told = (): void => {
-      this.#told = true;
+      this.#hasClientInput = true;
     };
     this.#shellRuntime = this.clientRuntime({ host: () => SHELL, told });
-    this.#release = registerRuntime(hosts, this.#shellRuntime);
+    this.#unregisterRuntime = registerRuntime(hosts, this.#shellRuntime);
     this.writer = new Writer(this, this.clientRuntime({ host: () => WRITER, told }));
-    this.logs = this.servers.map((server) => new LogWatch(server, (zxid) => this.#logged(zxid)));
+
+    this.logs = this.servers.map((server) => new LogWatch(server, (zxid) => this.#recordTxn(zxid)));
     for (const server of this.servers) server.start();
   }
 
@@ -89,61 +120,65 @@ export class LabEnsemble extends SimEnsemble {
       case "writer":
         this.writer.isOn = action.isOn;
         return;
+
       case "kill":
         this.server(action.server).crash(false);
         this.paused.delete(action.server);
-        this.film.ended(action.server, this.clock.nowMs);
+        this.chartHistory.ended(action.server, this.clock.nowMs);
         return;
+
       case "start":
         if (!this.server(action.server).running) this.server(action.server).start();
         return;
+
       case "pause":
         this.server(action.server).pause();
         this.paused.add(action.server);
         return;
+
       case "resume":
         this.server(action.server).resume();
         this.paused.delete(action.server);
         return;
+
       case "slowDisk":
         if (action.ms === 0) {
-          this.slow.delete(action.server);
+          this.slowDisks.delete(action.server);
         } else {
-          this.slow.set(action.server, action.ms);
+          this.slowDisks.set(action.server, action.ms);
         }
         return;
-      case "cut":
-      case "join": {
-        const [a, b] = action.between.map((id) => this.server(id).name) as [string, string];
-        if (action.do === "join") {
-          this.network.join(a, b);
-        } else {
-          this.network.cut(a, b);
-          this.network.cut(b, a);
-        }
-        const cable = cableOf(action.between);
-        if (action.do === "join") {
-          this.cuts.delete(cable);
-        } else {
-          this.cuts.add(cable);
-        }
+
+      case "cut": {
+        const [one, other] = this.#hostsOf(action.between);
+        this.network.cut(one, other);
+        this.network.cut(other, one);
+        this.cutCables.add(cableOf(action.between));
+        return;
       }
+
+      case "join":
+        this.network.join(...this.#hostsOf(action.between));
+        this.cutCables.delete(cableOf(action.between));
+        return;
     }
   }
 
   /**
-   * Advances time to the given moment, or until `enough` returns true. Applications react to each
-   * message before the next event, so a run is the same at any pace.
+   * Advances time to the given moment, or until `shouldStop` returns true. Applications react to
+   * each message before the next event, so a run is the same at any pace.
    */
-  async run(untilMs: number, enough: () => boolean = () => false): Promise<void> {
-    await reactions();
+  async run(untilMs: number, shouldStop: () => boolean = () => false): Promise<void> {
+    await letPromisesSettle();
+
     while (this.clock.next(untilMs)) {
-      if (this.#told) {
-        this.#told = false;
-        await reactions();
+      if (this.#hasClientInput) {
+        this.#hasClientInput = false;
+        await letPromisesSettle();
       }
+
       for (const log of this.logs) log.noteCommits(this.#txns);
-      if (enough()) return;
+      if (shouldStop()) return;
     }
   }
 
@@ -151,71 +186,74 @@ export class LabEnsemble extends SimEnsemble {
    * Whether something is in progress that should be shown slowly: an election, a synchronization,
    * or a write.
    */
-  busy(): boolean {
+  isBusy(): boolean {
     const { nowMs } = this.clock;
-    if (this.messages.some((message) => !message.routine && message.arrivesMs > nowMs)) return true;
-    return this.film.lastStepMs > nowMs - LINGER_MS;
+    if (this.messages.some((message) => !message.isRoutine && message.arrivesMs > nowMs))
+      return true;
+    return this.chartHistory.lastStepMs > nowMs - BUSY_AFTER_STEP_MS;
   }
 
   /**
-   * At most so many txns, in order. Up to a third are older ones that no server has committed, so
-   * that their end is seen.
+   * The last `count` txns, in order. Up to a third of them may be older txns that no server has
+   * committed, so that the reader sees what becomes of those.
    */
   lastTxns(count: number): Zxid[] {
-    const isOpen = (zxid: Zxid): boolean =>
+    const isUncommitted = (zxid: Zxid): boolean =>
       this.logs.every((log) => log.stateOf(zxid) !== "committed");
-    const open = this.#txns.filter(isOpen).slice(-count / 3);
-    const others = this.#txns.filter((zxid) => !open.includes(zxid)).slice(open.length - count);
-    return [...open, ...others].sort((a, b) => a - b);
+
+    const uncommitted = this.#txns.filter(isUncommitted).slice(-count / 3);
+    const others = this.#txns
+      .filter((zxid) => !uncommitted.includes(zxid))
+      .slice(uncommitted.length - count);
+    return [...uncommitted, ...others].sort((a, b) => a - b);
   }
 
+  /** Ends all servers. The ensemble cannot be used afterwards. */
   stop(): void {
-    this.#release();
-    for (const server of this.servers) if (server.running) server.crash(false);
+    this.#unregisterRuntime();
+    for (const server of this.servers) {
+      if (server.running) server.crash(false);
+    }
   }
 
-  #logged(zxid: Zxid): void {
+  #hostsOf([one, other]: readonly [number, number]): [string, string] {
+    return [this.server(one).name, this.server(other).name];
+  }
+
+  #recordTxn(zxid: Zxid): void {
     if (this.#txns.includes(zxid)) return;
+
     this.#txns.push(zxid);
-    if (this.#txns.sort((a, b) => a - b).length > MAX_TXNS) this.#txns.shift();
+    this.#txns.sort((a, b) => a - b);
+    if (this.#txns.length > MAX_TXNS) this.#txns.shift();
   }
 
-  #sent(message: Message | null): void {
+  #recordMessage(message: Message | null): void {
     if (message === null) return;
+
     this.messages.push(message);
     if (this.messages.length <= MAX_MESSAGES) return;
-    const oldestMs = this.clock.nowMs - REMEMBERED_MS;
-    const kept = this.messages.findIndex(({ arrivesMs }) => arrivesMs >= oldestMs);
-    this.messages.splice(0, Math.max(kept, MAX_MESSAGES / 2));
+
+    // At least half are dropped, so that this is rarely needed.
+    const oldestMs = this.clock.nowMs - MESSAGE_RETENTION_MS;
+    const firstRecent = this.messages.findIndex(({ arrivesMs }) => arrivesMs >= oldestMs);
+    this.messages.splice(0, Math.max(firstRecent, MAX_MESSAGES / 2));
   }
 }
 
-/**
- * Upper limit for the number of promises through which an answer passes before the shell receives
- * it.
- */
-const REACTION_ROUNDS = 30;
-/** Time in ms after a chart's last step during which the page stays slow. */
-const LINGER_MS = 15;
-
-/**
- * Sessions and links time out within seconds, as with ZooKeeper's usual tick. A log file stays
- * short enough to read often.
- */
-const CONFIG = "tickTime=1000\ninitLimit=10\nsyncLimit=5\nsnapCount=1000";
-
-async function reactions(): Promise<void> {
-  for (let round = 0; round < REACTION_ROUNDS; round++) await Promise.resolve();
+/** Lets the code that awaits a client's answers run, without waiting for any real time. */
+async function letPromisesSettle(): Promise<void> {
+  for (let round = 0; round < MAX_PROMISE_CHAIN; round++) await Promise.resolve();
 }
 
-/** Cuts or joins all cables of a server. */
+/** The actions that cut or join all cables of a server. */
 export function allCables(ensemble: LabEnsemble, server: number, verb: "cut" | "join"): Action[] {
   return ensemble.servers
     .filter(({ id }) => id !== server)
     .map(({ id }) => ({ do: verb, between: [server, id] }));
 }
 
-/** Key of the link between two servers: "1-3", the smaller id first. */
+/** The key of the cable between two servers: "1-3", the smaller id first. */
 export function cableOf([a, b]: readonly [number, number]): string {
   return a < b ? `${a}-${b}` : `${b}-${a}`;
 }

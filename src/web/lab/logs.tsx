@@ -1,12 +1,14 @@
 /**
- * The ends of all logs: a row for each server, and a column for each txn that any of them has
- * logged.
+ * The lab's table of the ends of all logs: a row for each server, and a column for each txn that
+ * any of them has logged.
  */
 import { counterOf, epochOf } from "../../../spec/vocabulary.ts";
 import type { TxnState } from "../../testing/host/log-watch.ts";
 import type { LabEnsemble } from "./lab-ensemble.ts";
 
 const COLUMNS = 12;
+
+/** The legend: what can have become of a txn at a server. */
 const MEANINGS: Readonly<Record<TxnState, string>> = {
   logged: "logged",
   committed: "committed",
@@ -15,6 +17,7 @@ const MEANINGS: Readonly<Record<TxnState, string>> = {
   replaced: "void after SNAP",
 };
 
+/** A cell shows a zxid as "epoch.counter", and its style tells the state of the txn. */
 export function Logs({ ensemble }: { readonly ensemble: LabEnsemble }) {
   const shown = ensemble.lastTxns(COLUMNS);
   return (
@@ -26,13 +29,14 @@ export function Logs({ ensemble }: { readonly ensemble: LabEnsemble }) {
           </span>
         ))}
       </caption>
-      {ensemble.logs.map((log, at) => (
+      {ensemble.logs.map((log, index) => (
         <tr>
-          <th>log {at + 1}</th>
+          <th>log {index + 1}</th>
           {Array.from({ length: COLUMNS }, (_, column) => {
             const zxid = shown[column];
             const state = zxid === undefined ? null : log.stateOf(zxid);
             if (zxid === undefined || state === null) return <td />;
+
             const epoch = epochOf(zxid);
             const counter = counterOf(zxid);
             return (

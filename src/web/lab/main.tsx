@@ -1,5 +1,8 @@
 /**
- * An ensemble in a browser tab: production's servers with a simulated network, disks and clocks.
+ * The script of the lab: an ensemble in a browser tab. It runs the production servers with a
+ * simulated network, disks and clocks. The reader injects faults or plays a prepared scene, and
+ * watches the messages, logs and statecharts. A `LabSession` has all the state; this file draws it
+ * on every animation frame.
  */
 
 import { render } from "preact";
@@ -17,6 +20,7 @@ import { ServerPanel } from "./server-panel.tsx";
 import { LabSession, type Pace } from "./session.ts";
 import { Stage } from "./stage.tsx";
 
+/** The menu of paces. A number is the simulated time per unit of real time. */
 const PACES: readonly (readonly [string, Pace])[] = [
   ["automatic", "auto"],
   ["1 : 200", 0.005],
@@ -24,9 +28,15 @@ const PACES: readonly (readonly [string, Pace])[] = [
   ["real time", 1],
   ["10 times as fast", 10],
 ];
-/** Message names are shown up to this pace. */
-const READABLE = 0.06;
-const LANES_MS = 160;
+
+/** At a faster pace, the names of messages in transit could not be read, and are left out. */
+const MAX_PACE_FOR_NAMES = 0.06;
+
+/** The simulated time that the sequence diagram shows. */
+const LANES_WINDOW_MS = 160;
+
+/** How long the button for sharing confirms that the link was copied. */
+const COPIED_NOTICE_MS = 2000;
 
 function Lab({ atlas }: { readonly atlas: Atlas }) {
   const [session, setSession] = useState(
@@ -37,47 +47,55 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
   const [view, setView] = useState<"server" | "messages">("server");
   const [copied, setCopied] = useState(false);
   const [, redraw] = useReducer((count: number) => count + 1, 0);
-  const current = useRef(session);
-  current.current = session;
+
+  // The animation loop is started once, and must always see the latest session.
+  const latestSession = useRef(session);
+  latestSession.current = session;
 
   useEffect(() => {
-    let before = performance.now();
+    let lastFrameMs = performance.now();
     let frame = 0;
-    const tick = (now: number): void => {
-      const passed = now - before;
-      before = now;
-      void current.current.frame(passed).then(() => redraw(undefined));
+    const tick = (nowMs: number): void => {
+      const passedMs = nowMs - lastFrameMs;
+      lastFrameMs = nowMs;
+      void latestSession.current.frame(passedMs).then(() => redraw(undefined));
       frame = requestAnimationFrame(tick);
     };
+
     frame = requestAnimationFrame(tick);
     return () => cancelAnimationFrame(frame);
   }, []);
 
   const { ensemble } = session;
-  const begin = (next: LabSession): void => {
+  const leader = ensemble.leader();
+  const hosts = ensemble.servers.map(({ name }) => name);
+
+  const replaceSession = (next: LabSession): void => {
     session.stop();
     next.pace = session.pace;
     setSession(next);
     select(1);
   };
-  const leader = ensemble.leader();
+
   const share = async (): Promise<void> => {
     location.hash = linkOf(session.scenario);
     await navigator.clipboard?.writeText(location.href).catch(() => undefined);
     setCopied(true);
-    setTimeout(() => setCopied(false), 2000);
+    setTimeout(() => setCopied(false), COPIED_NOTICE_MS);
   };
-  const isWhole = ensemble.cuts.size === 0;
+
+  // One button cuts off the leader, or mends all cables if any is cut.
+  const isFullyConnected = ensemble.cutCables.size === 0;
   const switchCables = (): void => {
-    const actions = isWhole
-      ? allCables(ensemble, leader!.id, "cut")
-      : [...ensemble.cuts].map(
-          (cable) =>
-            ({ do: "join", between: cable.split("-").map(Number) as [number, number] }) as const,
-        );
-    for (const action of actions) session.act(action);
+    if (isFullyConnected) {
+      for (const action of allCables(ensemble, leader!.id, "cut")) session.act(action);
+      return;
+    }
+
+    for (const cable of [...ensemble.cutCables]) {
+      session.act({ do: "join", between: cable.split("-").map(Number) as [number, number] });
+    }
   };
-  const hosts = ensemble.servers.map(({ name }) => name);
 
   return (
     <main>
@@ -89,13 +107,19 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
         </p>
       </header>
       <nav class="controls" aria-label="Controls">
-        <button type="button" class="primary" onClick={() => (session.playing = !session.playing)}>
-          {session.playing ? "Stop time" : "Let time pass"}
+        <button
+          type="button"
+          class="primary"
+          onClick={() => {
+            session.isPlaying = !session.isPlaying;
+          }}
+        >
+          {session.isPlaying ? "Stop time" : "Let time pass"}
         </button>
         <button
           type="button"
           onClick={() => {
-            session.playing = false;
+            session.isPlaying = false;
             void session.step().then(() => redraw(undefined));
           }}
         >
@@ -118,17 +142,19 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
           type="button"
           class="danger"
           disabled={leader === undefined}
-          onClick={() => leader !== undefined && session.act({ do: "kill", server: leader.id })}
+          onClick={() => {
+            if (leader !== undefined) session.act({ do: "kill", server: leader.id });
+          }}
         >
           Kill the leader
         </button>
         <button
           type="button"
           class="danger"
-          disabled={isWhole && leader === undefined}
+          disabled={isFullyConnected && leader === undefined}
           onClick={switchCables}
         >
-          {isWhole ? "Cut off the leader" : "Mend all cables"}
+          {isFullyConnected ? "Cut off the leader" : "Mend all cables"}
         </button>
         <label>
           <input
@@ -138,7 +164,7 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
           />{" "}
           Write
         </label>
-        <button type="button" onClick={() => begin(new LabSession())}>
+        <button type="button" onClick={() => replaceSession(new LabSession())}>
           Start again
         </button>
         <button type="button" onClick={() => void share()}>
@@ -151,7 +177,7 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
           choose={(chosen) => {
             setScene(chosen);
             if (chosen !== null) {
-              begin(new LabSession({ seed: 1, servers: chosen.servers, actions: [] }));
+              replaceSession(new LabSession({ seed: 1, servers: chosen.servers, actions: [] }));
             }
           }}
         />
@@ -161,7 +187,7 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
           <Stage
             ensemble={ensemble}
             selected={selected}
-            named={session.rate <= READABLE}
+            showsNames={session.rate <= MAX_PACE_FOR_NAMES}
             select={select}
             toggleCable={(between, isCut) => session.act({ do: isCut ? "cut" : "join", between })}
           />
@@ -202,16 +228,16 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
             <Lanes
               lanes={hosts}
               messages={ensemble.messages
-                .filter((message) => !message.routine && message.protocol !== "client")
+                .filter((message) => !message.isRoutine && message.protocol !== "client")
                 .map((message) => ({ ...message, kind: message.protocol }))}
               marks={ensemble.servers.flatMap(({ id, name }) =>
-                phasesOf(ensemble.film.historyOf(id)?.steps ?? []).map((phase) => ({
+                phasesOf(ensemble.chartHistory.historyOf(id)?.steps ?? []).map((phase) => ({
                   lane: name,
                   ...phase,
                 })),
               )}
               nowMs={ensemble.clock.nowMs}
-              windowMs={LANES_MS}
+              windowMs={LANES_WINDOW_MS}
               timeText={secondsText}
               height={540}
             />

@@ -1,4 +1,7 @@
-/** Determines the names of messages between servers and clients from their bytes. */
+/**
+ * Gives names to the bytes that travel through the lab's simulated network, so that the page can
+ * show "PROPOSAL" or "request" on a cable. It reads only as much of each protocol as a name needs.
+ */
 import type { ServerId } from "../../../spec/vocabulary.ts";
 import { notificationText, PEER_STATES } from "../../common/protocol/quorum/notification.ts";
 import { isHeartbeat, packetName } from "../../common/protocol/quorum/quorum-packet.ts";
@@ -7,8 +10,18 @@ import type { Transmission } from "../../testing/host/network.ts";
 const QUORUM_PORT = 2888;
 const ELECTION_PORT = 3888;
 
+const INT_BYTES = 4;
+
+/** The type (int), the zxid (long) and the length of the data (int) of a quorum packet. */
+const PACKET_HEADER_BYTES = 16;
+
+/** The xids by which the client protocol marks pings and watch events. */
+const PING_XID = -2;
+const EVENT_XID = -1;
+
 type Protocol = "client" | "zab" | "election";
 
+/** What one host has sent to another in one write. */
 export interface Message {
   readonly from: string;
   readonly to: string;
@@ -16,7 +29,7 @@ export interface Message {
   /** "PROPOSAL", "vote for 3", "request"; several messages sent together are counted: "ACK ×2". */
   readonly name: string;
   /** Whether the message also occurs in an idle ensemble, such as a ping. */
-  readonly routine: boolean;
+  readonly isRoutine: boolean;
   readonly sentMs: number;
   readonly arrivesMs: number;
 }
@@ -25,90 +38,99 @@ export interface Message {
 export function messageOf(transmission: Transmission): Message | null {
   const { from, to, port, bytes, sentMs, arrivesMs } = transmission;
   const isFromServer = /^s\d/.test(from);
-  const told = namesIn(port, bytes).map((name) =>
+  const names = namesIn(port, bytes).map((name) =>
     name === "request" && isFromServer ? "reply" : name,
   );
-  if (told.length === 0) return null;
-  const counts = new Map<string, number>();
-  for (const name of told) counts.set(name, (counts.get(name) ?? 0) + 1);
-  const name = [...counts]
-    .map(([one, count]) => (count === 1 ? one : `${one} ×${count}`))
-    .join(", ");
-  const protocol = port === QUORUM_PORT ? "zab" : port === ELECTION_PORT ? "election" : "client";
+  if (names.length === 0) return null;
+
   return {
     from,
     to,
-    protocol,
-    name,
-    routine: told.every((one) => one === "PING"),
+    protocol: protocolOf(port),
+    name: summarize(names),
+    isRoutine: names.every((name) => name === "PING"),
     sentMs,
     arrivesMs,
   };
 }
 
+function protocolOf(port: number): Protocol {
+  if (port === QUORUM_PORT) return "zab";
+  return port === ELECTION_PORT ? "election" : "client";
+}
+
+/** For example "PROPOSAL ×2, COMMIT". */
+function summarize(names: readonly string[]): string {
+  const counts = new Map<string, number>();
+  for (const name of names) counts.set(name, (counts.get(name) ?? 0) + 1);
+
+  return [...counts].map(([name, count]) => (count === 1 ? name : `${name} ×${count}`)).join(", ");
+}
+
 function namesIn(port: number, bytes: Buffer): string[] {
-  if (port === QUORUM_PORT) return packetNames(bytes);
-  const names: string[] = [];
-  for (const frame of framesOf(bytes)) {
-    if (port === ELECTION_PORT) {
-      names.push(...vote(frame));
-    } else {
-      names.push(clientName(frame));
-    }
+  switch (protocolOf(port)) {
+    case "zab":
+      return packetNames(bytes);
+    case "election":
+      return [...framesOf(bytes)].flatMap((frame) => notificationName(frame) ?? []);
+    case "client":
+      return [...framesOf(bytes)].map(clientMessageName);
   }
-  return names;
 }
 
 /**
- * Quorum packets have no length prefix: type, zxid, data, ids. The stream of a snapshot has no
- * names.
+ * Quorum packets have no length prefix, so each must be parsed to find the next: type, zxid, data,
+ * and a list of authentication ids. The stream of a snapshot yields no names.
  */
 function packetNames(bytes: Buffer): string[] {
   const names: string[] = [];
-  let at = 0;
-  while (at + PACKET_HEADER_BYTES + 4 <= bytes.length) {
-    const type = bytes.readInt32BE(at);
-    const name = isHeartbeat({ type, data: bytes.subarray(at + PACKET_HEADER_BYTES) })
-      ? "PING"
-      : packetName(type);
+  let offset = 0;
+
+  while (offset + PACKET_HEADER_BYTES + INT_BYTES <= bytes.length) {
+    const type = bytes.readInt32BE(offset);
+    const data = bytes.subarray(offset + PACKET_HEADER_BYTES);
+    const name = isHeartbeat({ type, data }) ? "PING" : packetName(type);
     if (name.startsWith("UNKNOWN")) break;
     names.push(name);
-    at += PACKET_HEADER_BYTES + Math.max(0, bytes.readInt32BE(at + PACKET_HEADER_BYTES - 4));
-    const ids = at + 4 <= bytes.length ? bytes.readInt32BE(at) : -1;
-    at += 4;
-    // Scheme and id are two texts each.
-    for (let text = 0; text < 2 * ids && at + 4 <= bytes.length; text++) {
-      at += 4 + Math.max(0, bytes.readInt32BE(at));
+
+    // Skip the data. A length of -1 stands for null.
+    const dataLength = bytes.readInt32BE(offset + PACKET_HEADER_BYTES - INT_BYTES);
+    offset += PACKET_HEADER_BYTES + Math.max(0, dataLength);
+
+    // Skip the ids, each of which is two strings: a scheme and a name.
+    const idCount = offset + INT_BYTES <= bytes.length ? bytes.readInt32BE(offset) : -1;
+    offset += INT_BYTES;
+    for (let index = 0; index < 2 * idCount && offset + INT_BYTES <= bytes.length; index++) {
+      offset += INT_BYTES + Math.max(0, bytes.readInt32BE(offset));
     }
   }
   return names;
 }
 
-const PACKET_HEADER_BYTES = 16;
-
-/** Splits bytes into length-prefixed frames. */
+/** Splits bytes into length-prefixed frames, each of which has at least one int. */
 function* framesOf(bytes: Buffer): Generator<Buffer> {
-  let at = 0;
-  while (at + 8 <= bytes.length) {
-    const length = bytes.readInt32BE(at);
-    if (length < 4 || length > bytes.length - at - 4) return;
-    yield bytes.subarray(at + 4, at + 4 + length);
-    at += 4 + length;
+  let offset = 0;
+  while (offset + 2 * INT_BYTES <= bytes.length) {
+    const length = bytes.readInt32BE(offset);
+    const start = offset + INT_BYTES;
+    if (length < INT_BYTES || start + length > bytes.length) return;
+
+    yield bytes.subarray(start, start + length);
+    offset = start + length;
   }
 }
 
-/** In a notification: the sender's state (int) and the leader it votes for (long). */
-function vote(frame: Buffer): string[] {
-  if (frame.length < 12) return [];
+/** A notification begins with the sender's state (int) and the leader it votes for (long). */
+function notificationName(frame: Buffer): string | null {
+  if (frame.length < 3 * INT_BYTES) return null;
+
   const state = PEER_STATES[frame.readInt32BE(0)];
-  const leader = frame.readInt32BE(8);
-  return state === undefined || leader < 0 ? [] : [notificationText(state, leader as ServerId)];
+  // The lower half of the long is enough for the lab's server ids.
+  const leader = frame.readInt32BE(2 * INT_BYTES);
+  return state === undefined || leader < 0 ? null : notificationText(state, leader as ServerId);
 }
 
-const PING_XID = -2;
-const EVENT_XID = -1;
-
-function clientName(frame: Buffer): string {
+function clientMessageName(frame: Buffer): string {
   const xid = frame.readInt32BE(0);
   if (xid === PING_XID) return "PING";
   return xid === EVENT_XID ? "watch event" : "request";

@@ -1,4 +1,7 @@
-/** Shows a prepared scene step by step, at the reader's pace. */
+/**
+ * The lab's menu of prepared scenes. It shows the chosen scene step by step: an explanation, and a
+ * button that becomes active when what the step describes has happened.
+ */
 import { useState } from "preact/hooks";
 import type { Action, LabEnsemble } from "./lab-ensemble.ts";
 import { SCENES, type Scene } from "./scenes.ts";
@@ -6,28 +9,33 @@ import { SCENES, type Scene } from "./scenes.ts";
 export interface ScenePlayerProps {
   readonly ensemble: LabEnsemble;
   readonly scene: Scene | null;
+  /** Is called when the reader picks a scene, which needs a new ensemble. */
   choose(scene: Scene | null): void;
   act(action: Action): void;
 }
 
+/** The menu, and the current step of the chosen scene. */
 export function ScenePlayer({ ensemble, scene, choose, act }: ScenePlayerProps) {
-  const [at, setAt] = useState(0);
-  const step = scene?.steps[at];
-  const ready = step?.until?.(ensemble) ?? true;
-  const last = scene === null || at === scene.steps.length - 1;
-  const next = (): void => {
-    const following = scene?.steps[at + 1];
-    if (following === undefined) return;
-    for (const action of following.act?.(ensemble) ?? []) act(action);
-    setAt(at + 1);
+  const [stepIndex, setStepIndex] = useState(0);
+  const step = scene?.steps[stepIndex];
+  const isStepDone = step?.until?.(ensemble) ?? true;
+  const isLastStep = scene === null || stepIndex === scene.steps.length - 1;
+
+  const advance = (): void => {
+    const nextStep = scene?.steps[stepIndex + 1];
+    if (nextStep === undefined) return;
+
+    for (const action of nextStep.act?.(ensemble) ?? []) act(action);
+    setStepIndex(stepIndex + 1);
   };
+
   return (
     <>
       <label>
         Scene{" "}
         <select
           onChange={(event) => {
-            setAt(0);
+            setStepIndex(0);
             choose(SCENES[event.currentTarget.selectedIndex - 1] ?? null);
           }}
         >
@@ -40,9 +48,9 @@ export function ScenePlayer({ ensemble, scene, choose, act }: ScenePlayerProps) 
       {step !== undefined && (
         <section class="scenes" aria-label="Scene">
           <p aria-live="polite">{step.say}</p>
-          {!last && (
-            <button type="button" class="primary" disabled={!ready} onClick={next}>
-              {ready ? "Next" : "Watch…"}
+          {!isLastStep && (
+            <button type="button" class="primary" disabled={!isStepDone} onClick={advance}>
+              {isStepDone ? "Next" : "Watch…"}
             </button>
           )}
         </section>

@@ -1,9 +1,13 @@
-/** Prepared scenes: scripted scenarios with explanations. */
+/**
+ * The lab's prepared scenes: guided tours in which a script injects faults into the simulated
+ * ensemble, and explains step by step what the reader sees.
+ */
 import type { TxnState } from "../../testing/host/log-watch.ts";
 import { type Action, allCables, type LabEnsemble } from "./lab-ensemble.ts";
 import { serverStatus } from "./server-status.ts";
 
 interface SceneStep {
+  /** The explanation that is shown during the step. */
   readonly say: string;
   /** Actions at the start of the step. */
   readonly act?: (ensemble: LabEnsemble) => readonly Action[];
@@ -11,6 +15,7 @@ interface SceneStep {
   readonly until?: (ensemble: LabEnsemble) => boolean;
 }
 
+/** A tour, which begins with a new ensemble of `servers` servers. */
 export interface Scene {
   readonly title: string;
   readonly servers: number;
@@ -18,26 +23,36 @@ export interface Scene {
 }
 
 const ids = (ensemble: LabEnsemble): number[] => ensemble.servers.map(({ id }) => id);
+
 const leaders = (ensemble: LabEnsemble): number[] =>
   ids(ensemble).filter((id) => serverStatus(ensemble, id).kind === "leader");
+
 const leaderOf = (ensemble: LabEnsemble): number => leaders(ensemble).at(-1) ?? 1;
+
 const followerOf = (ensemble: LabEnsemble): number =>
   ids(ensemble).find((id) => serverStatus(ensemble, id).kind === "follower") ?? 1;
+
 const serves = (ensemble: LabEnsemble, id: number): boolean =>
   ["leader", "follower"].includes(serverStatus(ensemble, id).kind);
+
+/** Whether all servers serve that are neither down nor paused. */
 const allServe = (ensemble: LabEnsemble): boolean =>
   ensemble.servers.every(
     ({ id, running }) => !running || ensemble.paused.has(id) || serves(ensemble, id),
   );
+
+/** Whether one of the last three txns has this state at the server. */
 const hasTxn = (ensemble: LabEnsemble, id: number, state: TxnState): boolean =>
   ensemble.lastTxns(3).some((zxid) => ensemble.logs[id - 1]!.stateOf(zxid) === state);
 
 /** A server id that a scene needs again in a later step. */
 const remembered = new WeakMap<LabEnsemble, number>();
+
 const remember = (ensemble: LabEnsemble, server: number): number => {
   remembered.set(ensemble, server);
   return server;
 };
+
 const recall = (ensemble: LabEnsemble): number => remembered.get(ensemble) ?? 1;
 
 const START: SceneStep = {
@@ -47,6 +62,7 @@ const START: SceneStep = {
   until: (ensemble) => leaders(ensemble).length > 0 && allServe(ensemble),
 };
 
+/** In the order of the menu. */
 export const SCENES: readonly Scene[] = [
   {
     title: "A leader is elected",
@@ -57,8 +73,8 @@ export const SCENES: readonly Scene[] = [
         say:
           "A quorum agreed. The leader asked its followers for the newest epoch they know " +
           "(FOLLOWERINFO), announced the next one (LEADERINFO), " +
-          "brought everybody to the same history (DIFF, " +
-          "NEWLEADER) and opened for clients (UPTODATE). Choose a server to see its chart.",
+          "brought everybody to the same history (DIFF, NEWLEADER) " +
+          "and opened for clients (UPTODATE). Choose a server to see its chart.",
       },
     ],
   },
@@ -95,7 +111,7 @@ export const SCENES: readonly Scene[] = [
           { do: "type", line: `connect s${remember(ensemble, leaderOf(ensemble))}:2181` },
         ],
         until: (ensemble) =>
-          ids(ensemble).every((id) => hasTxn(ensemble, id, "committed")) && !ensemble.busy(),
+          ids(ensemble).every((id) => hasTxn(ensemble, id, "committed")) && !ensemble.isBusy(),
       },
       {
         say:
@@ -136,8 +152,8 @@ export const SCENES: readonly Scene[] = [
       START,
       {
         say:
-          "Three servers are killed, one after the other. As long as three of five live, writes " +
-          "go on; with two, nobody may lead: " +
+          "Three servers are killed, one after the other. " +
+          "As long as three of five live, writes go on; with two, nobody may lead: " +
           "the three others could have agreed on something else.",
         act: (ensemble) =>
           [5, 4, 3]
@@ -146,7 +162,9 @@ export const SCENES: readonly Scene[] = [
         until: (ensemble) => ids(ensemble).every((id) => !serves(ensemble, id)),
       },
       {
-        say: "The two that are left look for a leader and find no quorum. One more server is enough.",
+        say:
+          "The two that are left look for a leader and find no quorum. " +
+          "One more server is enough.",
         act: () => [{ do: "start", server: 3 }],
         until: (ensemble) => leaders(ensemble).length > 0 && allServe(ensemble),
       },
@@ -167,7 +185,7 @@ export const SCENES: readonly Scene[] = [
           { do: "slowDisk", server: followerOf(ensemble), ms: 400 },
           { do: "type", line: "create /fast yes" },
         ],
-        until: (ensemble) => !ensemble.busy(),
+        until: (ensemble) => !ensemble.isBusy(),
       },
       {
         say:

@@ -1,5 +1,8 @@
-/** Panel for one server: its state, the reason for it, the possible actions, and its charts. */
-import { ServerStory } from "../player/server-story.tsx";
+/**
+ * The lab's panel for the selected server: buttons that inject faults, the server's state and
+ * statecharts, and its last log messages.
+ */
+import { ServerHistoryView } from "../player/server-story.tsx";
 import { secondsText } from "../player/state-texts.ts";
 import type { Atlas } from "../viewer/atlas.ts";
 import type { Action, LabEnsemble } from "./lab-ensemble.ts";
@@ -11,18 +14,23 @@ export interface ServerPanelProps {
   act(action: Action): void;
 }
 
+/** The duration of each operation on a slow disk. */
 const SLOW_DISK_MS = 400;
+const MAX_LOG_MESSAGES = 3;
 
+/** The panel of the server with the id `server`. */
 export function ServerPanel({ ensemble, server, atlas, act }: ServerPanelProps) {
-  const member = ensemble.servers[server - 1];
-  const running = member?.running === true;
-  const paused = ensemble.paused.has(server);
-  const slow = ensemble.slow.has(server);
-  const logMessages = ensemble.logMessages.filter((it) => it.server === server).slice(-3);
+  const isRunning = ensemble.servers[server - 1]?.running === true;
+  const isPaused = ensemble.paused.has(server);
+  const hasSlowDisk = ensemble.slowDisks.has(server);
+  const logMessages = ensemble.logMessages
+    .filter((logged) => logged.server === server)
+    .slice(-MAX_LOG_MESSAGES);
+
   return (
     <section class="panel" aria-label={`Server ${server}`}>
       <div class="buttons">
-        {running ? (
+        {isRunning ? (
           <button type="button" class="danger" onClick={() => act({ do: "kill", server })}>
             Kill
           </button>
@@ -33,21 +41,21 @@ export function ServerPanel({ ensemble, server, atlas, act }: ServerPanelProps) 
         )}
         <button
           type="button"
-          disabled={!running}
-          onClick={() => act({ do: paused ? "resume" : "pause", server })}
+          disabled={!isRunning}
+          onClick={() => act({ do: isPaused ? "resume" : "pause", server })}
         >
-          {paused ? "Go on" : "Pause"}
+          {isPaused ? "Go on" : "Pause"}
         </button>
         <button
           type="button"
-          onClick={() => act({ do: "slowDisk", server, ms: slow ? 0 : SLOW_DISK_MS })}
+          onClick={() => act({ do: "slowDisk", server, ms: hasSlowDisk ? 0 : SLOW_DISK_MS })}
         >
-          {slow ? "Disk as usual" : "Slow disk"}
+          {hasSlowDisk ? "Disk as usual" : "Slow disk"}
         </button>
       </div>
-      <ServerStory
+      <ServerHistoryView
         key={server}
-        story={running ? ensemble.film.historyOf(server) : null}
+        history={isRunning ? ensemble.chartHistory.historyOf(server) : null}
         atlas={atlas}
       >
         {logMessages.map(({ atMs, logMessage }) => (
@@ -55,7 +63,7 @@ export function ServerPanel({ ensemble, server, atlas, act }: ServerPanelProps) 
             {secondsText(atMs)} {logMessage.message}
           </p>
         ))}
-      </ServerStory>
+      </ServerHistoryView>
     </section>
   );
 }

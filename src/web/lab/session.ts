@@ -1,4 +1,7 @@
-/** State of the page: a simulated ensemble, its shell, and the pace of time. */
+/**
+ * The state of the lab page, without its drawing: a simulated ensemble, a shell that is its client,
+ * the actions so far, and the pace at which simulated time passes.
+ */
 import { Shell } from "../../client/shell/shell.ts";
 import type { ConsoleLine } from "../player/shell.tsx";
 import { type Action, LabEnsemble } from "./lab-ensemble.ts";
@@ -7,49 +10,68 @@ import { FIRST_SCENARIO, type Scenario, type TimedAction } from "./scenario-text
 /** Virtual ms per real ms; "auto" is slow while something happens and real time otherwise. */
 export type Pace = "auto" | number;
 
-const SLOWLY = 0.025;
-const USUALLY = 1;
-/** Frames that took longer, for example in a hidden tab, count as this many ms. */
-const LONGEST_FRAME_MS = 100;
+/** The two paces between which "auto" changes. */
+const BUSY_PACE = 0.025;
+const IDLE_PACE = 1;
 
+/** Frames that took longer, for example in a hidden tab, count as this many ms. */
+const MAX_FRAME_MS = 100;
+
+/** How much simulated time `step` lets pass if no chart changes its state. */
+const MAX_STEP_MS = 60_000;
+
+/** One run of the lab. It replays the given scenario, and records what the reader adds to it. */
 export class LabSession {
   readonly ensemble: LabEnsemble;
-  readonly lines: ConsoleLine[] = [];
-  readonly actions: TimedAction[] = [];
   readonly servers: number;
+
+  /** The commands and the output of the shell. */
+  readonly lines: ConsoleLine[] = [];
+
+  /** The actions that have happened. */
+  readonly actions: TimedAction[] = [];
+
   pace: Pace = "auto";
-  playing = true;
-  /** Remaining actions of a scenario from a link. */
-  readonly #ahead: TimedAction[];
+  isPlaying = true;
+
+  /** The actions of the given scenario that are still to come. */
+  readonly #pendingActions: TimedAction[];
+
+  /** It is created for the first command. */
   #shell: Shell | null = null;
-  #typed: Promise<void> = Promise.resolve();
-  #running = false;
+  #lastCommand: Promise<void> = Promise.resolve();
+
+  /** Whether time is being advanced. That is asynchronous, and may outlast an animation frame. */
+  #isAdvancing = false;
 
   constructor({ seed, servers, actions }: Scenario = FIRST_SCENARIO) {
     this.ensemble = new LabEnsemble({ seed, servers });
     this.servers = servers;
-    this.#ahead = [...actions];
+    this.#pendingActions = [...actions];
   }
 
+  /** What repeats this run, for a link. */
   get scenario(): Scenario {
     return {
       seed: this.ensemble.seed,
       servers: this.servers,
-      actions: [...this.actions, ...this.#ahead],
+      actions: [...this.actions, ...this.#pendingActions],
     };
   }
 
+  /** The shell's prompt with its state, but without the server list, which never changes here. */
   get prompt(): string {
-    // The prompt without the server list, which is always the same here.
-    return this.#shell === null ? "zk" : `zk${/\([A-Z]+\)/.exec(this.#shell.prompt)?.[0] ?? ""}`;
+    const state = this.#shell === null ? undefined : /\([A-Z]+\)/.exec(this.#shell.prompt)?.[0];
+    return `zk${state ?? ""}`;
   }
 
-  /** Present pace in virtual ms per real ms. */
+  /** The current pace in virtual ms per real ms. */
   get rate(): number {
     if (this.pace !== "auto") return this.pace;
-    return this.ensemble.busy() ? SLOWLY : USUALLY;
+    return this.ensemble.isBusy() ? BUSY_PACE : IDLE_PACE;
   }
 
+  /** Performs an action now, and records it. */
   act(action: Action): void {
     this.actions.push({ atMs: this.ensemble.clock.nowMs, action });
     if (action.do === "type") {
@@ -63,42 +85,49 @@ export class LabSession {
    * Advances the ensemble by one animation frame; `passedMs` is the real time since the last one.
    */
   async frame(passedMs: number): Promise<void> {
-    if (!this.playing || this.#running) return;
-    const passes = Math.min(passedMs, LONGEST_FRAME_MS) * this.rate;
-    const slowly = this.pace === "auto" && !this.ensemble.busy();
-    // When time runs fast, it stops at the next interesting event.
-    await this.#run(this.ensemble.clock.nowMs + passes, () => slowly && this.ensemble.busy());
+    if (!this.isPlaying || this.#isAdvancing) return;
+
+    const untilMs = this.ensemble.clock.nowMs + Math.min(passedMs, MAX_FRAME_MS) * this.rate;
+
+    // At the automatic pace, a fast frame ends as soon as something happens, so that the reader
+    // misses nothing.
+    const stopsWhenBusy = this.pace === "auto" && !this.ensemble.isBusy();
+    await this.#advance(untilMs, () => stopsWhenBusy && this.ensemble.isBusy());
   }
 
   /** Advances time until a chart changes its state. */
   async step(): Promise<void> {
-    const { film, clock } = this.ensemble;
-    const before = film.lastStepMs;
-    await this.#run(clock.nowMs + LONGEST_STEP_MS, () => film.lastStepMs > before);
+    const { chartHistory, clock } = this.ensemble;
+    const before = chartHistory.lastStepMs;
+    await this.#advance(clock.nowMs + MAX_STEP_MS, () => chartHistory.lastStepMs > before);
   }
 
   stop(): void {
-    this.playing = false;
+    this.isPlaying = false;
     this.ensemble.stop();
   }
 
-  async #run(untilMs: number, enough: () => boolean): Promise<void> {
-    if (this.#running) return;
-    this.#running = true;
+  /** Lets time pass, and performs each pending action of the scenario at its exact time. */
+  async #advance(untilMs: number, shouldStop: () => boolean): Promise<void> {
+    if (this.#isAdvancing) return;
+
+    this.#isAdvancing = true;
     try {
-      for (;;) {
-        const next = this.#ahead[0];
-        if (next === undefined || next.atMs > untilMs)
-          return await this.ensemble.run(untilMs, enough);
+      let next = this.#pendingActions[0];
+      while (next !== undefined && next.atMs <= untilMs) {
         await this.ensemble.run(next.atMs);
-        this.#ahead.shift();
+        this.#pendingActions.shift();
         this.act(next.action);
+        next = this.#pendingActions[0];
       }
+
+      await this.ensemble.run(untilMs, shouldStop);
     } finally {
-      this.#running = false;
+      this.#isAdvancing = false;
     }
   }
 
+  /** Gives a command line to the shell. */
   #type(line: string): void {
     this.lines.push({ kind: "typed", text: line });
     this.#shell ??= new Shell({
@@ -109,11 +138,10 @@ export class LabSession {
       printError: (text) => this.lines.push({ kind: "error", text }),
     });
     const shell = this.#shell;
+
     // A command waits for the previous one, except for `connect`, which must work even if the
     // previous command waits for a server.
-    const before = line.startsWith("connect") ? Promise.resolve() : this.#typed;
-    this.#typed = before.then(() => shell.line(line));
+    const previous = line.startsWith("connect") ? Promise.resolve() : this.#lastCommand;
+    this.#lastCommand = previous.then(() => shell.line(line));
   }
 }
-
-const LONGEST_STEP_MS = 60_000;

@@ -1,4 +1,7 @@
-/** Picture of the ensemble: servers in a circle, cables between them, and messages in transit. */
+/**
+ * The lab's picture of the ensemble: servers in a circle, the network as cables between them, two
+ * clients, and messages in transit. A click selects a server, or cuts or mends a cable.
+ */
 
 import { cableOf, type LabEnsemble, SHELL, WRITER } from "./lab-ensemble.ts";
 import type { Message } from "./messages.ts";
@@ -6,9 +9,10 @@ import { type ServerStatus, serverStatus } from "./server-status.ts";
 
 export interface StageProps {
   readonly ensemble: LabEnsemble;
+  /** The id of the selected server. */
   readonly selected: number;
   /** Whether to show message names, which requires a slow pace. */
-  readonly named: boolean;
+  readonly showsNames: boolean;
   select(server: number): void;
   toggleCable: CableProps["toggle"];
 }
@@ -23,19 +27,25 @@ const CLIENTS: Readonly<Record<string, Point>> = {
 };
 
 /** Server 1 is at the top, the others follow clockwise. */
-function placeOf(server: number, servers: number): Point {
+function positionOf(server: number, servers: number): Point {
   const angle = ((server - 1) / servers) * 2 * Math.PI - Math.PI / 2;
   return { x: CENTER.x + RADIUS.x * Math.cos(angle), y: CENTER.y + RADIUS.y * Math.sin(angle) };
 }
 
-export function Stage({ ensemble, selected, named, select, toggleCable }: StageProps) {
+/** The picture at the current simulated time. */
+export function Stage({ ensemble, selected, showsNames, select, toggleCable }: StageProps) {
   const ids = ensemble.servers.map(({ id }) => id);
-  const at = (host: string): Point => CLIENTS[host] ?? placeOf(Number(host.slice(1)), ids.length);
+  const pairs = ids.flatMap((a) => ids.filter((b) => b > a).map((b): [number, number] => [a, b]));
+
+  // The hosts of servers are named "s1", "s2", and so on.
+  const positionOfHost = (host: string): Point =>
+    CLIENTS[host] ?? positionOf(Number(host.slice(1)), ids.length);
+
   const { nowMs } = ensemble.clock;
-  const flying = ensemble.messages.filter(
+  const inTransit = ensemble.messages.filter(
     (message) => message.sentMs <= nowMs && message.arrivesMs > nowMs,
   );
-  const pairs = ids.flatMap((a) => ids.filter((b) => b > a).map((b): [number, number] => [a, b]));
+
   return (
     <svg class="stage" viewBox={`0 0 ${WIDTH} ${HEIGHT}`}>
       <title>The ensemble</title>
@@ -43,9 +53,9 @@ export function Stage({ ensemble, selected, named, select, toggleCable }: StageP
         <Cable
           key={cableOf(between)}
           between={between}
-          from={placeOf(between[0], ids.length)}
-          to={placeOf(between[1], ids.length)}
-          isCut={ensemble.cuts.has(cableOf(between))}
+          from={positionOf(between[0], ids.length)}
+          to={positionOf(between[1], ids.length)}
+          isCut={ensemble.cutCables.has(cableOf(between))}
           toggle={toggleCable}
         />
       ))}
@@ -54,7 +64,7 @@ export function Stage({ ensemble, selected, named, select, toggleCable }: StageP
           {ensemble.servers
             .filter(({ peers }) => [...peers.values()].includes(client))
             .map(({ name }) => (
-              <Line key={name} class="shell-cable" from={place} to={at(name)} />
+              <Line key={name} class="shell-cable" from={place} to={positionOfHost(name)} />
             ))}
           <rect x={place.x - 34} y={place.y - 18} width={68} height={36} rx={6} />
           <text x={place.x} y={place.y + 5}>
@@ -62,13 +72,13 @@ export function Stage({ ensemble, selected, named, select, toggleCable }: StageP
           </text>
         </g>
       ))}
-      {flying.map((message) => (
-        <Flying
+      {inTransit.map((message) => (
+        <MessageDot
           key={`${message.from}${message.to}${message.sentMs}${message.name}`}
           message={message}
-          named={named && !message.routine}
-          from={at(message.from)}
-          to={at(message.to)}
+          showsName={showsNames && !message.isRoutine}
+          from={positionOfHost(message.from)}
+          to={positionOfHost(message.to)}
           nowMs={nowMs}
         />
       ))}
@@ -76,8 +86,8 @@ export function Stage({ ensemble, selected, named, select, toggleCable }: StageP
         <Server
           key={id}
           id={id}
-          condition={serverStatus(ensemble, id)}
-          at={placeOf(id, ids.length)}
+          status={serverStatus(ensemble, id)}
+          at={positionOf(id, ids.length)}
           selected={id === selected}
           select={select}
         />
@@ -98,22 +108,24 @@ function Line({
   return <line x1={from.x} y1={from.y} x2={to.x} y2={to.y} {...rest} />;
 }
 
-interface FlyingProps {
+interface MessageDotProps {
   readonly message: Message;
-  readonly named: boolean;
+  readonly showsName: boolean;
   readonly from: Point;
   readonly to: Point;
   readonly nowMs: number;
 }
 
-function Flying({ message, named, from, to, nowMs }: FlyingProps) {
-  const way = (nowMs - message.sentMs) / Math.max(0.001, message.arrivesMs - message.sentMs);
-  const x = from.x + (to.x - from.x) * way;
-  const y = from.y + (to.y - from.y) * way;
+/** A message on its way from one host to another. */
+function MessageDot({ message, showsName, from, to, nowMs }: MessageDotProps) {
+  const progress = (nowMs - message.sentMs) / Math.max(0.001, message.arrivesMs - message.sentMs);
+  const x = from.x + (to.x - from.x) * progress;
+  const y = from.y + (to.y - from.y) * progress;
+
   return (
     <g class={`flying ${message.protocol}`}>
-      <circle cx={x} cy={y} r={message.routine ? 2.5 : 5} />
-      {named && (
+      <circle cx={x} cy={y} r={message.isRoutine ? 2.5 : 5} />
+      {showsName && (
         <text x={x + 8} y={y + 4}>
           {message.name}
         </text>
@@ -124,22 +136,22 @@ function Flying({ message, named, from, to, nowMs }: FlyingProps) {
 
 interface ServerProps {
   readonly id: number;
-  readonly condition: ServerStatus;
+  readonly status: ServerStatus;
   readonly at: Point;
   readonly selected: boolean;
   select(server: number): void;
 }
 
-function Server({ id, condition, at, selected, select }: ServerProps) {
+function Server({ id, status, at, selected, select }: ServerProps) {
   const choose = (): void => select(id);
   return (
     // biome-ignore lint/a11y/useSemanticElements: there is no button inside an SVG
     <g
-      class={`server ${condition.kind} ${selected ? "selected" : ""}`}
+      class={`server ${status.kind} ${selected ? "selected" : ""}`}
       role="button"
       tabIndex={0}
       aria-pressed={selected}
-      aria-label={`Server ${id}: ${condition.word}`}
+      aria-label={`Server ${id}: ${status.word}`}
       onClick={choose}
       onKeyDown={(event) => {
         if (event.key === "Enter" || event.key === " ") choose();
@@ -150,15 +162,16 @@ function Server({ id, condition, at, selected, select }: ServerProps) {
         {id}
       </text>
       <text class="word" x={at.x} y={at.y + 14}>
-        {condition.word}
+        {status.word}
       </text>
       <text class="txn" x={at.x} y={at.y + 30}>
-        {condition.history}
+        {status.history}
       </text>
     </g>
   );
 }
 
+/** A position in the picture. */
 export interface Point {
   readonly x: number;
   readonly y: number;
@@ -169,15 +182,16 @@ interface CableProps {
   readonly from: Point;
   readonly to: Point;
   readonly isCut: boolean;
+  /** Is called with the state that the cable is to have. */
   toggle(between: readonly [number, number], isCut: boolean): void;
 }
 
 function Cable({ between, from, to, isCut, toggle }: CableProps) {
   const ends = { x1: from.x, y1: from.y, x2: to.x, y2: to.y };
-  const name =
-    `Cable between servers ${between[0]} and ${between[1]}: ` +
-    `${isCut ? "cut, plug it in" : "pull it"}`;
+  const hint = isCut ? "cut, plug it in" : "pull it";
+  const name = `Cable between servers ${between[0]} and ${between[1]}: ${hint}`;
   const switchOver = (): void => toggle(between, !isCut);
+
   return (
     // biome-ignore lint/a11y/useSemanticElements: there is no button inside an SVG
     <g

@@ -1,6 +1,9 @@
-/** The clients of a server, with details of the selected one. */
+/**
+ * The live page's table of the clients that are connected to a server. Selecting a session shows
+ * its ephemeral znodes and its watches. A `Source` is the page's view of one server.
+ */
 import { useReducer, useRef, useState } from "preact/hooks";
-import { useRepeated } from "./repeat.ts";
+import { usePolling } from "./repeat.ts";
 import type { SessionDetails, Source } from "./source.ts";
 
 const REFRESH_MS = 3000;
@@ -8,17 +11,21 @@ const MAX_CLIENTS = 50;
 const MAX_PATHS = 100;
 const COLUMNS = ["session", "address", "requests", "waiting", "mean ms", "last"];
 
+/** Polls the server for its connections, and shows them. */
 export function Clients({ source }: { readonly source: Source }) {
+  // Polling starts again whenever the array is another one, so it is created only once.
   const [sources] = useState([source]);
   const [, redraw] = useReducer((count: number) => count + 1, 0);
-  const shown = useRef<HTMLDivElement>(null);
+  const container = useRef<HTMLDivElement>(null);
+
   // A server may have thousands of clients, so they are listed only while somebody can see them.
-  const list = async (it: Source): Promise<void> => {
-    if (isOnScreen(shown.current)) await it.listClients();
+  const refresh = async (polled: Source): Promise<void> => {
+    if (isOnScreen(container.current)) await polled.refreshClients();
   };
-  useRepeated(sources, REFRESH_MS, list, () => redraw(undefined));
+  usePolling(sources, REFRESH_MS, refresh, () => redraw(undefined));
+
   return (
-    <div ref={shown}>
+    <div ref={container}>
       <ClientTable source={source} />
     </div>
   );
@@ -32,18 +39,21 @@ function isOnScreen(element: Element | null): boolean {
 function ClientTable({ source }: { readonly source: Source }) {
   const [chosen, choose] = useState<{
     readonly sessionId: string;
-    readonly has: SessionDetails;
+    readonly details: SessionDetails;
   } | null>(null);
-  const { clients, silence } = source;
-  if (silence !== null) return <p>{silence}</p>;
+
+  const { clients, problem } = source;
+  if (problem !== null) return <p>{problem}</p>;
   if (clients.length === 0) return <p>No client is connected.</p>;
-  const show = async (sessionId: string): Promise<void> => {
+
+  const toggleDetails = async (sessionId: string): Promise<void> => {
     if (chosen?.sessionId === sessionId) {
       choose(null);
     } else {
-      choose({ sessionId, has: await source.belongings(sessionId) });
+      choose({ sessionId, details: await source.sessionDetails(sessionId) });
     }
   };
+
   const sessionCell = (id: string | undefined) =>
     id === undefined ? (
       "none yet"
@@ -52,11 +62,12 @@ function ClientTable({ source }: { readonly source: Source }) {
         type="button"
         class="session"
         aria-expanded={id === chosen?.sessionId}
-        onClick={() => void show(id)}
+        onClick={() => void toggleDetails(id)}
       >
         {`0x${BigInt.asUintN(64, BigInt(id)).toString(16)}`}
       </button>
     );
+
   return (
     <>
       <table>
@@ -85,8 +96,8 @@ function ClientTable({ source }: { readonly source: Source }) {
       {clients.length > MAX_CLIENTS && <p>and {clients.length - MAX_CLIENTS} more</p>}
       {chosen !== null && (
         <>
-          <Paths title="Ephemeral znodes" paths={chosen.has.ephemerals} />
-          <Paths title="Watches" paths={chosen.has.watched} />
+          <Paths title="Ephemeral znodes" paths={chosen.details.ephemerals} />
+          <Paths title="Watches" paths={chosen.details.watched} />
         </>
       )}
     </>

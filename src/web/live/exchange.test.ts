@@ -3,9 +3,9 @@ import {
   type Arrow,
   broadcastBetween,
   exchangeOf,
-  type Heard,
   inRows,
   lastElection,
+  type MessageRecord,
   type MessagesAnswer,
 } from "./exchange.ts";
 
@@ -17,7 +17,7 @@ const end = (
   name: string,
   atMs: number,
   zxid = 5,
-): Heard => ({
+): MessageRecord => ({
   self,
   peer,
   sent: way === "to",
@@ -26,7 +26,8 @@ const end = (
   count: 1,
   atMs,
 });
-const arrowsOf = (heard: readonly Heard[]): readonly Arrow[] => exchangeOf(heard, []).arrows;
+const arrowsOf = (records: readonly MessageRecord[]): readonly Arrow[] =>
+  exchangeOf(records, []).arrows;
 const brief = (arrows: readonly Arrow[]): string[] =>
   arrows.map(({ from, to, name, sentMs, arrivesMs, isUnconfirmed }) =>
     [
@@ -38,42 +39,44 @@ const brief = (arrows: readonly Arrow[]): string[] =>
   );
 
 test("both ends of a message are one arrow", () => {
-  const heard = [
+  const records = [
     end(1, "to", 2, "votes for 1", 10),
     end(1, "to", 2, "votes for 1", 300),
     end(2, "from", 1, "votes for 1", 12),
     end(2, "from", 1, "votes for 1", 301),
   ];
-  expect(brief(arrowsOf(heard))).toEqual(["1→2 votes for 1 10-12", "1→2 votes for 1 300-301"]);
+  expect(brief(arrowsOf(records))).toEqual(["1→2 votes for 1 10-12", "1→2 votes for 1 300-301"]);
 });
 
 test("the clocks of two servers are compared by their messages", () => {
   // The clock of server 2 is 40 ms ahead; each message takes 1 ms.
-  const heard = [
+  const records = [
     end(1, "to", 2, "votes for 1", 10),
     end(2, "from", 1, "votes for 1", 51),
     end(2, "to", 1, "votes for 2", 52),
     end(1, "from", 2, "votes for 2", 13),
   ];
-  const { arrows, marks } = exchangeOf(heard, [{ lane: "Server 2", atMs: 54, text: "broadcast" }]);
+  const { arrows, marks } = exchangeOf(records, [
+    { lane: "Server 2", atMs: 54, text: "broadcast" },
+  ]);
   expect(brief(arrows)).toEqual(["1→2 votes for 1 10-11", "2→1 votes for 2 12-13"]);
   expect(marks).toEqual([{ lane: "Server 2", atMs: 14, text: "broadcast" }]);
 });
 
 test("a message never arrives before it was sent, whatever the clocks say", () => {
-  const heard = [end(1, "to", 2, "UPTODATE", 10), end(2, "from", 1, "UPTODATE", 7)];
-  expect(brief(arrowsOf(heard))).toEqual(["1→2 UPTODATE 10-10"]);
+  const records = [end(1, "to", 2, "UPTODATE", 10), end(2, "from", 1, "UPTODATE", 7)];
+  expect(brief(arrowsOf(records))).toEqual(["1→2 UPTODATE 10-10"]);
 });
 
 test("a message is unconfirmed if its receiver is read and does not know it", () => {
-  const heard = [
+  const records = [
     end(1, "to", 2, "votes for 1", 10),
     end(1, "to", 3, "votes for 1", 10),
     end(1, "from", 3, "votes for 3", 11),
     end(2, "to", 1, "votes for 2", 900),
     end(1, "from", 2, "votes for 2", 901),
   ];
-  expect(brief(arrowsOf(heard))).toEqual([
+  expect(brief(arrowsOf(records))).toEqual([
     "1→2 votes for 1 10-10 unconfirmed",
     "1→3 votes for 1 10-10",
     "3→1 votes for 3 11-11",
@@ -123,7 +126,7 @@ test("proposals, acks and commits between two answers of the leader are counted"
 });
 
 test("the last election reaches from the votes to the end of the synchronization", () => {
-  const heard = [
+  const records = [
     end(1, "from", 2, "LEADERINFO", 48_000, EPOCH),
     end(1, "to", 3, "votes for 1", 50_000),
     end(1, "from", 3, "votes for 3", 50_003),
@@ -137,7 +140,8 @@ test("the last election reaches from the votes to the end of the synchronization
     { lane: "Server 1", atMs: 50_021, text: "broadcast" },
     { lane: "Server 1", atMs: 48_001, text: "broadcast" },
   ];
-  const election = lastElection(arrowsOf(heard), marks);
+
+  const election = lastElection(arrowsOf(records), marks);
   expect(election).toMatchObject({
     epoch: 2,
     fromMs: 50_000,
@@ -150,28 +154,31 @@ test("the last election reaches from the votes to the end of the synchronization
     "LEADERINFO",
     "UPTODATE",
   ]);
+
   expect(lastElection([], marks)).toBeNull();
 });
 
 test("the last election keeps its votes if a follower's clock puts its answers before the leader's question", () => {
-  const heard = [
+  const records = [
     end(1, "to", 3, "votes for 3", 10),
     end(1, "to", 3, "ACKEPOCH", 11),
     end(1, "to", 3, "ACK", 12, EPOCH),
     end(3, "to", 1, "LEADERINFO", 13, EPOCH),
   ];
-  expect(lastElection(arrowsOf(heard), [])?.messages).toHaveLength(4);
+  expect(lastElection(arrowsOf(records), [])?.messages).toHaveLength(4);
 });
 
 test("in rows, no two messages are at the same height", () => {
-  const heard = [
+  const records = [
     end(1, "to", 2, "votes for 1", 10),
     end(1, "to", 3, "votes for 1", 10),
     end(3, "from", 1, "votes for 1", 30),
     end(2, "from", 1, "votes for 1", 11),
     end(1, "from", 2, "LEADERINFO", 20, EPOCH),
   ];
-  const election = lastElection(arrowsOf(heard), [{ lane: "Server 2", atMs: 10, text: "voting" }]);
+  const election = lastElection(arrowsOf(records), [
+    { lane: "Server 2", atMs: 10, text: "voting" },
+  ]);
   const { messages, marks, ticks, count } = inRows(election!);
   expect(count).toBe(4);
   expect(

@@ -1,14 +1,28 @@
 /**
- * Messages between servers, from what each of them tells (src/server/admin/commands/inspection.ts),
- * as arrows of a diagram.
+ * Turns what running servers report about their messages into the arrows of the live page's
+ * sequence diagram.
+ *
+ * A server records the messages of elections and synchronizations that it sends and receives, by
+ * its own clock (src/server/admin/commands/inspection.ts). This file matches the sender's record
+ * with the receiver's, and corrects the clocks. Messages about txns are too many to record, so
+ * their arrows are derived from the leader's counters.
  */
 import type { LaneMark, LaneMessage } from "../player/lanes.tsx";
 
+/** A server's answer to the admin command `messages`. Times are those of its monotonic clock. */
 export interface MessagesAnswer {
   readonly server: number;
   readonly monotonic_ms: number;
+  /** How many messages the server has recorded since its start. */
   readonly messages_written: number;
-  readonly messages: readonly (readonly [number, "to" | "from", number, string, number, number])[];
+  readonly messages: readonly (readonly [
+    atMs: number,
+    direction: "to" | "from",
+    peer: number,
+    name: string,
+    zxid: number,
+    count: number,
+  ])[];
   /** null unless the server leads. */
   readonly last_proposed: number | null;
   readonly last_committed: number;
@@ -20,120 +34,129 @@ export interface MessagesAnswer {
   }[];
 }
 
-/** One end of a message. */
-export interface Heard {
+/** One end of a message: the server `self` has sent it to `peer`, or received it from `peer`. */
+export interface MessageRecord {
   readonly self: number;
   readonly peer: number;
   readonly sent: boolean;
+  /** The name of a packet, such as "LEADERINFO", or a vote, such as "votes for 3". */
   readonly name: string;
+  /** Negative if the message has none. */
   readonly zxid: number;
+  /** How many messages of this kind the record stands for. */
   readonly count: number;
-  /** In ms since 1970, as all times here. */
+  /** In ms since 1970, like all other times in this file. */
   readonly atMs: number;
 }
 
+/** A message in the diagram. */
 export interface Arrow extends LaneMessage {
   readonly zxid: number;
 }
 
-/** Lane of a server. */
+/** The name of a server's lane in the diagram. */
 export function laneOf(server: number): string {
   return `Server ${server}`;
 }
 
 /**
- * A message that seems to have taken longer than this is another one; the latest vote is repeated
- * when a connection opens.
+ * Two records that are further apart than this belong to different messages. Equal messages do
+ * occur: the latest vote is repeated when a connection opens.
  */
-const LONGEST_WAY_MS = 10_000;
+const MAX_TRANSIT_MS = 10_000;
+
 /** How far the clocks of two servers may differ, since each is read over the network. */
 const CLOCK_ERROR_MS = 100;
 
-/** Both ends of a message, as far as the page reads their servers. */
-interface Joined {
-  readonly start: Heard | null;
-  readonly end: Heard | null;
+/** The records of a message's sender and receiver. At most one of them is missing. */
+interface RecordPair {
+  readonly start: MessageRecord | null;
+  readonly end: MessageRecord | null;
 }
 
 /**
- * Joins both ends of each message, and corrects the clocks of the servers, also for the marks. If
- * the page reads only one end, both get the same time.
+ * Makes an arrow of each message, and corrects the clocks of the servers, also for the marks. If
+ * the page knows only one end of a message, both ends get the same time.
  */
 export function exchangeOf(
-  heard: readonly Heard[],
+  records: readonly MessageRecord[],
   marks: readonly LaneMark[],
 ): { readonly arrows: readonly Arrow[]; readonly marks: readonly LaneMark[] } {
-  const joined = join(heard);
-  const errors = clockErrors(joined);
-  const timeOf = ({ self, atMs }: Heard): number => atMs - (errors.get(laneOf(self)) ?? 0);
-  const readers = new Set(heard.map(({ self }) => self));
-  const arrows = joined.map(({ start, end }) => {
+  const pairs = pairRecords(records);
+  const offsets = clockOffsets(pairs);
+  const timeOf = ({ self, atMs }: MessageRecord): number => atMs - (offsets.get(laneOf(self)) ?? 0);
+  const reportingServers = new Set(records.map(({ self }) => self));
+
+  const arrows = pairs.map(({ start, end }) => {
     if (start === null) return arrow(end!, end!.peer, end!.self, timeOf(end!), timeOf(end!));
-    const sentMs = timeOf(start);
-    const isUnconfirmed = end === null && readers.has(start.peer);
-    const drawn = arrow(start, start.self, start.peer, sentMs, end === null ? sentMs : timeOf(end));
+
+    const drawn = arrow(start, start.self, start.peer, timeOf(start), timeOf(end ?? start));
+    const isUnconfirmed = end === null && reportingServers.has(start.peer);
     return isUnconfirmed ? { ...drawn, isUnconfirmed } : drawn;
   });
+
   return {
     arrows: arrows.sort((a, b) => a.sentMs - b.sentMs),
-    marks: marks.map((mark) => ({ ...mark, atMs: mark.atMs - (errors.get(mark.lane) ?? 0) })),
+    marks: marks.map((mark) => ({ ...mark, atMs: mark.atMs - (offsets.get(mark.lane) ?? 0) })),
   };
 }
 
-function join(heard: readonly Heard[]): Joined[] {
-  const byTime = [...heard].sort((a, b) => a.atMs - b.atMs);
-  const keyOf = ({ self, peer, sent, name, zxid }: Heard): string =>
+/** Matches each received message with the earliest equal one that was sent at a plausible time. */
+function pairRecords(records: readonly MessageRecord[]): RecordPair[] {
+  const byTime = [...records].sort((a, b) => a.atMs - b.atMs);
+  const keyOf = ({ self, peer, sent, name, zxid }: MessageRecord): string =>
     `${sent ? self : peer} ${sent ? peer : self} ${name} ${zxid}`;
-  const starts = new Map<string, Heard[]>();
-  for (const each of byTime) {
-    if (!each.sent) continue;
-    const same = starts.get(keyOf(each));
-    if (same === undefined) {
-      starts.set(keyOf(each), [each]);
-    } else {
-      same.push(each);
-    }
+
+  const unmatched = new Map<string, MessageRecord[]>();
+  for (const start of byTime.filter(({ sent }) => sent)) {
+    const equalStarts = unmatched.get(keyOf(start)) ?? [];
+    equalStarts.push(start);
+    unmatched.set(keyOf(start), equalStarts);
   }
-  const ends = byTime
-    .filter(({ sent }) => !sent)
-    .map((end): Joined => {
-      const same = starts.get(keyOf(end)) ?? [];
-      const at = same.findIndex(
-        ({ atMs }) => atMs <= end.atMs + CLOCK_ERROR_MS && atMs > end.atMs - LONGEST_WAY_MS,
-      );
-      return { start: at === -1 ? null : (same.splice(at, 1)[0] as Heard), end };
-    });
-  return [...ends, ...[...starts.values()].flat().map((start): Joined => ({ start, end: null }))];
+
+  const pairs: RecordPair[] = [];
+  for (const end of byTime.filter(({ sent }) => !sent)) {
+    const equalStarts = unmatched.get(keyOf(end)) ?? [];
+    const index = equalStarts.findIndex(
+      ({ atMs }) => atMs <= end.atMs + CLOCK_ERROR_MS && atMs > end.atMs - MAX_TRANSIT_MS,
+    );
+    const [start = null] = index === -1 ? [] : equalStarts.splice(index, 1);
+    pairs.push({ start, end });
+  }
+
+  for (const start of [...unmatched.values()].flat()) pairs.push({ start, end: null });
+  return pairs;
 }
 
 /**
- * How far each server's clock is ahead of the first server's, in ms. The fastest messages in both
- * directions take about equally long, so half of the difference that the clocks show is their
- * error.
+ * How far each server's clock is ahead of the first server's, in ms, by lane. The fastest messages
+ * in both directions take about equally long, so half of the difference that the clocks show is
+ * their offset, as in NTP.
  */
-function clockErrors(joined: readonly Joined[]): ReadonlyMap<string, number> {
-  const fastest = new Map<string, number>();
+function clockOffsets(pairs: readonly RecordPair[]): ReadonlyMap<string, number> {
+  const fastestMs = new Map<string, number>();
   const servers = new Set<number>();
-  for (const { start, end } of joined) {
+  for (const { start, end } of pairs) {
     if (start === null || end === null) continue;
+
     servers.add(start.self).add(end.self);
-    const way = `${start.self} ${end.self}`;
-    fastest.set(way, Math.min(fastest.get(way) ?? Number.POSITIVE_INFINITY, end.atMs - start.atMs));
+    const route = `${start.self} ${end.self}`;
+    const knownMs = fastestMs.get(route) ?? Number.POSITIVE_INFINITY;
+    fastestMs.set(route, Math.min(knownMs, end.atMs - start.atMs));
   }
+
   const first = Math.min(...servers);
   return new Map(
     [...servers].map((server) => {
-      const there = fastest.get(`${first} ${server}`);
-      const back = fastest.get(`${server} ${first}`);
+      const there = fastestMs.get(`${first} ${server}`);
+      const back = fastestMs.get(`${server} ${first}`);
       return [laneOf(server), there === undefined || back === undefined ? 0 : (there - back) / 2];
     }),
   );
 }
 
-type Said = Pick<Heard, "name" | "zxid" | "count">;
-
 function arrow(
-  { name, zxid, count }: Said,
+  { name, zxid, count }: Pick<MessageRecord, "name" | "zxid" | "count">,
   from: number,
   to: number,
   sentMs: number,
@@ -141,6 +164,7 @@ function arrow(
 ): Arrow {
   // Names of packets are in capitals.
   const isVote = /^[a-z]/.test(name);
+
   return {
     from: laneOf(from),
     to: laneOf(to),
@@ -154,8 +178,8 @@ function arrow(
 }
 
 /**
- * What a leader and its learners told each other about txns between two answers of the leader, one
- * arrow for each type.
+ * The messages about txns that a leader and its learners exchanged between two answers of the
+ * leader, as one arrow for each learner and type. `wallMs` converts the leader's times.
  */
 export function broadcastBetween(
   before: MessagesAnswer,
@@ -173,7 +197,8 @@ export function broadcastBetween(
     last_committed: committedBefore,
     monotonic_ms: beforeMs,
   } = before;
-  // Another process, epoch or role.
+
+  // The counters of another process, epoch or role cannot be compared.
   if (
     nowMs <= beforeMs ||
     proposed === null ||
@@ -182,27 +207,33 @@ export function broadcastBetween(
   ) {
     return [];
   }
+
   return learners.flatMap((learner) => {
-    const was = before.learners.find(({ id }) => id === learner.id);
-    if (was === undefined) return [];
+    const learnerBefore = before.learners.find(({ id }) => id === learner.id);
+    if (learnerBefore === undefined) return [];
+
     const isObserver = learner.kind === "observer";
+    const requests = learner.requests - learnerBefore.requests;
+    const proposals = isObserver ? 0 : proposed - proposedBefore;
     const acked = proposed - learner.unacked_txns;
-    const types: readonly (readonly [
-      name: string,
-      isToLeader: boolean,
-      count: number,
-      zxid: number,
-    ])[] = [
-      ["REQUEST", true, learner.requests - was.requests, -1],
-      ["PROPOSAL", false, isObserver ? 0 : proposed - proposedBefore, proposed],
-      ["ACK", true, isObserver ? 0 : acked - (proposedBefore - was.unacked_txns), acked],
-      [isObserver ? "INFORM" : "COMMIT", false, committed - committedBefore, committed],
+    const acks = isObserver ? 0 : acked - (proposedBefore - learnerBefore.unacked_txns);
+    const commits = committed - committedBefore;
+
+    const toLeader = { from: learner.id, to: server };
+    const toLearner = { from: server, to: learner.id };
+    const types = [
+      { ...toLeader, name: "REQUEST", count: requests, zxid: -1 },
+      { ...toLearner, name: "PROPOSAL", count: proposals, zxid: proposed },
+      { ...toLeader, name: "ACK", count: acks, zxid: acked },
+      { ...toLearner, name: isObserver ? "INFORM" : "COMMIT", count: commits, zxid: committed },
     ];
-    return types.flatMap(([name, isToLeader, count, zxid], at) => {
-      if (count <= 0) return [];
-      const atMs = wallMs(beforeMs + ((at + 0.5) / types.length) * (nowMs - beforeMs));
-      const [from, to] = isToLeader ? [learner.id, server] : [server, learner.id];
-      return [arrow({ name, zxid, count }, from, to, atMs, atMs)];
+
+    // The real times are unknown, so the arrows are spread evenly, in the order of the protocol.
+    return types.flatMap((type, index) => {
+      if (type.count <= 0) return [];
+
+      const atMs = wallMs(beforeMs + ((index + 0.5) / types.length) * (nowMs - beforeMs));
+      return [arrow(type, type.from, type.to, atMs, atMs)];
     });
   });
 }
@@ -211,6 +242,7 @@ function epochOf(zxid: number): number {
   return Math.floor(zxid / 2 ** 32);
 }
 
+/** The part of the diagram from the first vote to the end of the synchronization. */
 export interface Election {
   readonly epoch: number;
   readonly fromMs: number;
@@ -221,56 +253,66 @@ export interface Election {
 
 /** A pause of this length separates an election from what happened before and after it. */
 const PAUSE_MS = 3000;
+
 /**
- * Other packets with earlier zxids belong to the epoch before. By its sender's clock, an answer can
- * precede LEADERINFO.
+ * The packets that can precede LEADERINFO in the same election; others with earlier zxids belong to
+ * the epoch before. ACKEPOCH answers LEADERINFO, but by its sender's clock it can come first.
  */
 const BEFORE_LEADERINFO: ReadonlySet<string> = new Set([
   "FOLLOWERINFO",
   "OBSERVERINFO",
   "ACKEPOCH",
 ]);
+
 /** Limit for an election in which servers voted for a long time. */
 const MAX_MESSAGES = 200;
 
 /**
- * The messages by which the present epoch's leader was elected and its learners were synchronized.
+ * The messages by which the current epoch's leader was elected and its learners were synchronized;
+ * null if they are no longer known.
  */
 export function lastElection(
   arrows: readonly Arrow[],
   marks: readonly LaneMark[],
 ): Election | null {
+  // The leader's announcement of the newest epoch is in the middle of what is wanted.
   const announcements = arrows.filter(({ name }) => name === "LEADERINFO");
   const epoch = Math.max(...announcements.map(({ zxid }) => epochOf(zxid)));
   const middle = arrows.findIndex(
     ({ name, zxid }) => name === "LEADERINFO" && epochOf(zxid) === epoch,
   );
   if (middle === -1) return null;
-  const isPause = (at: number): boolean =>
-    (arrows[at + 1]?.sentMs ?? Infinity) - (arrows[at]?.sentMs ?? 0) > PAUSE_MS;
-  const isBefore = ({ kind, name, zxid }: Arrow): boolean =>
+
+  const isPauseAfter = (index: number): boolean =>
+    (arrows[index + 1]?.sentMs ?? Infinity) - (arrows[index]?.sentMs ?? 0) > PAUSE_MS;
+  const canPrecede = ({ kind, name, zxid }: Arrow): boolean =>
     kind === "election" || BEFORE_LEADERINFO.has(name) || epochOf(zxid) === epoch;
+
+  // Extend the range in both directions, up to a pause.
   let first = middle;
   while (
     first > 0 &&
-    !isPause(first - 1) &&
-    isBefore(arrows[first - 1] as Arrow) &&
+    !isPauseAfter(first - 1) &&
+    canPrecede(arrows[first - 1] as Arrow) &&
     middle - first < MAX_MESSAGES / 2
   ) {
     first--;
   }
   let last = middle;
-  while (!isPause(last) && last - first < MAX_MESSAGES) last++;
+  while (!isPauseAfter(last) && last - first < MAX_MESSAGES) last++;
+
   const messages = arrows.slice(first, last + 1);
   const fromMs = messages[0]?.sentMs ?? 0;
   const toMs = Math.max(...messages.map(({ arrivesMs }) => arrivesMs));
-  // The leader has served since shortly after the last message.
-  const within = marks.filter(
+
+  // The margin also takes in the leader's beginning to serve, shortly after the last message.
+  const marksWithin = marks.filter(
     ({ atMs }) => atMs >= fromMs - CLOCK_ERROR_MS && atMs <= toMs + CLOCK_ERROR_MS,
   );
-  return { epoch, fromMs, toMs, messages, marks: within };
+  return { epoch, fromMs, toMs, messages, marks: marksWithin };
 }
 
+/** An election whose "times" are the numbers of `count` rows. The ticks name the real times. */
 export interface Rows {
   readonly messages: readonly LaneMessage[];
   readonly marks: readonly LaneMark[];
@@ -286,26 +328,31 @@ export function inRows({ messages, marks, fromMs }: Election): Rows {
   const times = [...messages.map(({ sentMs }) => sentMs), ...marks.map(({ atMs }) => atMs)].sort(
     (a, b) => a - b,
   );
-  const taken = new Map<number, number>();
-  const rowOf = (atMs: number): number => {
-    const row = times.indexOf(atMs) + (taken.get(atMs) ?? 0);
-    taken.set(atMs, (taken.get(atMs) ?? 0) + 1);
-    return row;
+
+  // Events at the same time get consecutive rows.
+  const usedRows = new Map<number, number>();
+  const takeRow = (atMs: number): number => {
+    const used = usedRows.get(atMs) ?? 0;
+    usedRows.set(atMs, used + 1);
+    return times.indexOf(atMs) + used;
   };
-  const texts = new Set<string>();
+
+  // Only the first row of each millisecond is labelled.
+  const labels = new Set<string>();
   const ticks = times.flatMap((atMs, row) => {
     const text = `${Math.round(atMs - fromMs)} ms`;
-    if (texts.has(text)) return [];
-    texts.add(text);
+    if (labels.has(text)) return [];
+    labels.add(text);
     return [{ atMs: row, text }];
   });
+
   return {
     messages: messages.map((message) => {
-      const row = rowOf(message.sentMs);
-      const before = times.findLastIndex((atMs) => atMs <= message.arrivesMs);
-      return { ...message, sentMs: row, arrivesMs: Math.max(row + 0.5, before) };
+      const row = takeRow(message.sentMs);
+      const arrivalRow = times.findLastIndex((atMs) => atMs <= message.arrivesMs);
+      return { ...message, sentMs: row, arrivesMs: Math.max(row + 0.5, arrivalRow) };
     }),
-    marks: marks.map((mark) => ({ ...mark, atMs: rowOf(mark.atMs) })),
+    marks: marks.map((mark) => ({ ...mark, atMs: takeRow(mark.atMs) })),
     ticks,
     count: times.length,
   };

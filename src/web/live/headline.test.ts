@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { ChartHistory } from "../../common/incidents/chart-history.ts";
-import type { Heard } from "./exchange.ts";
+import type { MessageRecord } from "./exchange.ts";
 import { headlineOf } from "./headline.ts";
-import { NOT_ASKED, REFUSES, type Status } from "./source.ts";
+import { NOT_ASKED, type Status, UNREACHABLE } from "./source.ts";
 
 /**
  * A server whose clock began at `beganMs`, and the times at which it took steps of its peer chart.
@@ -14,22 +14,30 @@ function source(
   steps: readonly (readonly [number, string, string, reason?: string])[],
   messages: readonly (readonly [number, string, number])[] = [],
 ) {
-  const film = new ChartHistory();
+  const chartHistory = new ChartHistory();
   let from = "following.broadcast";
   for (const [atMs, type, to, reason] of steps) {
-    film.step({ atMs: atMs - beganMs, server, chart: "peer", from, to, event: { type, reason } });
+    chartHistory.step({
+      atMs: atMs - beganMs,
+      server,
+
+      chart: "peer",
+      from,
+      to,
+      event: { type, reason },
+    });
     from = to;
   }
-  const heard = () =>
-    messages.map(([atMs, name, peer]) => ({ atMs, name, peer, sent: false }) as Heard);
+  const messageRecords = () =>
+    messages.map(([atMs, name, peer]) => ({ atMs, name, peer, sent: false }) as MessageRecord);
   const wallMs = (ms: number): number => beganMs + ms;
   return {
-    film,
+    chartHistory,
     wallMs,
-    momentText: (ms: number) => String(wallMs(ms)),
+    formatTime: (ms: number) => String(wallMs(ms)),
     status: { server, mode } as Status,
-    silence: null,
-    heard,
+    problem: null,
+    messageRecords,
   };
 }
 
@@ -86,7 +94,7 @@ test("a leader that was killed is named as the cause: before and after its resta
   const restarted = source(4, "follower", 5500, [[5590, "RECOVERED", "looking.voting"]]);
   expect(headlineOf([follower, leader, restarted])).toContain(killed);
   const survivor = source(2, "follower", 0, LOST, [[1000, "UPTODATE", 4]]);
-  const down = { ...source(4, "leader", 0, []), silence: REFUSES };
+  const down = { ...source(4, "leader", 0, []), problem: UNREACHABLE };
   for (const former of [down, { ...down, status: null }]) {
     expect(headlineOf([survivor, leader, former])).toContain(killed);
   }
@@ -108,7 +116,7 @@ test("a leader that fell silent is not said to be killed", () => {
     "nothing heard from the leader for 4000 ms",
   ] as const;
   const follower = source(2, "follower", 0, [lost], [[900, "UPTODATE", 4]]);
-  const down = { ...source(4, "leader", 0, []), silence: REFUSES };
+  const down = { ...source(4, "leader", 0, []), problem: UNREACHABLE };
   expect(headlineOf([follower, leader, down])).toContain(
     "server 4, the leader, was silent until 5001: it was paused",
   );
@@ -117,15 +125,15 @@ test("a leader that fell silent is not said to be killed", () => {
 test("a leader that does not answer any more is not called the leader", () => {
   const stopped = {
     ...source(1, "leader", 0, [[100, "NEWLEADER_ACKED", "leading.broadcast"]]),
-    silence: "The server does not answer.",
+    problem: "The server does not answer.",
   };
   expect(headlineOf([stopped, leader])).toMatch(/^Server 3 has led/);
   expect(headlineOf([stopped])).toBe("No server answers.");
-  const notAsked = { ...stopped, status: null, silence: NOT_ASKED };
+  const notAsked = { ...stopped, status: null, problem: NOT_ASKED };
   expect(headlineOf([notAsked])).toBe("Asking the servers …");
   // Another question was answered before that for the state, or the leader may be the one that has
   // not answered yet.
-  expect(headlineOf([{ ...notAsked, silence: null }])).toBe("Asking the servers …");
+  expect(headlineOf([{ ...notAsked, problem: null }])).toBe("Asking the servers …");
   const looking = { ...leader, status: { server: 3, mode: null } as Status };
   expect(headlineOf([looking, notAsked])).toBe("Asking the servers …");
   expect(headlineOf([looking, stopped])).toMatch(
@@ -135,7 +143,7 @@ test("a leader that does not answer any more is not called the leader", () => {
 
 test("the followers that a leader has lost are named", () => {
   const alone = source(3, "", 0, [[9000, "QUORUM_LOST", "settling"]]);
-  const down = [1, 2].map((id) => ({ ...source(id, "follower", 0, []), silence: REFUSES }));
+  const down = [1, 2].map((id) => ({ ...source(id, "follower", 0, []), problem: UNREACHABLE }));
   expect(headlineOf([...down, alone])).toContain(
     "because servers 1 and 2 were stopped, killed or crashed, " +
       "and server 3 lost its quorum at 9000.",
@@ -143,7 +151,7 @@ test("the followers that a leader has lost are named", () => {
 });
 
 test("what a silent server has said about an earlier election is no cause, and a frozen leader does not lead", () => {
-  const dead = { ...source(2, "follower", 0, LOST, [[1000, "UPTODATE", 4]]), silence: REFUSES };
+  const dead = { ...source(2, "follower", 0, LOST, [[1000, "UPTODATE", 4]]), problem: UNREACHABLE };
   const started = source(1, "", 60_000, [[60_100, "RECOVERED", "looking.voting"]]);
   expect(headlineOf([dead, started])).toBe("Nobody leads: no writes are accepted.");
   const frozen = source(1, "leader", 0, [[100, "NEWLEADER_ACKED", "leading.broadcast"]]);
@@ -152,7 +160,7 @@ test("what a silent server has said about an earlier election is no cause, and a
     ...source(2, "follower", 0, []),
     status: { server: 2, mode: "follower", leader: 1 } as Status,
   };
-  expect(headlineOf([{ ...frozen, silence: "hangs" }, follower])).toBe(
+  expect(headlineOf([{ ...frozen, problem: "hangs" }, follower])).toBe(
     "Server 1 has led, and does not answer this page.",
   );
 });

@@ -1,12 +1,14 @@
 /**
- * Live view of a running ensemble, served by the AdminServer; `?with=host:port,…` adds other
- * servers.
+ * The script of the live page, which a server's AdminServer serves. It polls running servers and
+ * shows their roles, statecharts, messages, data and clients. `?with=host:port,…` in the address
+ * adds other servers; the page keeps a `Source` for each. If the HTML contains a recording of an
+ * outage, the same script replays that instead.
  */
 
 import { render } from "preact";
 import { useReducer, useState } from "preact/hooks";
 import type { Recording } from "../../common/incidents/recording.ts";
-import { ServerStory } from "../player/server-story.tsx";
+import { ServerHistoryView } from "../player/server-story.tsx";
 import { meaningOf } from "../player/state-texts.ts";
 import { type Atlas, atlasOfPage } from "../viewer/atlas.ts";
 import { Clients } from "./clients.tsx";
@@ -14,37 +16,49 @@ import { headlineOf } from "./headline.ts";
 import { LoadPlot } from "./load-plot.tsx";
 import { Messages } from "./messages.tsx";
 import { Recorded } from "./recorded.tsx";
-import { useRepeated } from "./repeat.ts";
+import { usePolling } from "./repeat.ts";
 import { ServerShell } from "./server-shell.tsx";
 import { NOT_ASKED, Source } from "./source.ts";
 import { ZnodeBrowser } from "./znode-browser.tsx";
 
 const REFRESH_MS = 1000;
+
+/** A zxid is its epoch times this, plus its counter. */
 const COUNTER_SPAN = 2 ** 32;
+
 /**
- * Messages are those of all servers, the others belong to the selected one. The last two make the
- * page a client of it.
+ * The tabs. "Messages" is about all servers, the others about the selected one. "Data" and "Shell"
+ * make the page a client of that server.
  */
 const VIEWS = ["Charts", "Messages", "Data", "Shell"] as const;
 
+/** The server that has served the page, and those that its address names. */
 function sourcesOfPage(): readonly Source[] {
   const others = new URL(location.href).searchParams.get("with")?.split(",") ?? [];
-  return [
-    location.origin,
-    ...others.filter((it) => it !== "").map((address) => `http://${address}`),
-  ].map((url) => new Source(url));
+  const otherUrls = others
+    .filter((address) => address !== "")
+    .map((address) => `http://${address}`);
+  return [location.origin, ...otherUrls].map((url) => new Source(url));
 }
 
 function Live({ atlas }: { readonly atlas: Atlas }) {
   const [sources] = useState(sourcesOfPage);
   const [selected, select] = useState(0);
   const [view, setView] = useState<(typeof VIEWS)[number]>("Charts");
+
   const [, redraw] = useReducer((count: number) => count + 1, 0);
-  const asked = (): void => redraw(undefined);
-  useRepeated(sources, REFRESH_MS, (it) => it.refresh(), asked);
+  usePolling(
+    sources,
+    REFRESH_MS,
+    (polled) => polled.refresh(),
+    () => redraw(undefined),
+  );
+
   const source = sources[selected] as Source;
-  const { status, silence } = source;
-  const story = status === null || silence !== null ? null : source.film.historyOf(status.server);
+  const { status, problem } = source;
+  const history =
+    status === null || problem !== null ? null : source.chartHistory.historyOf(status.server);
+
   return (
     <main>
       <header>
@@ -79,13 +93,13 @@ function Live({ atlas }: { readonly atlas: Atlas }) {
               </button>
             ))}
           </div>
-          {view === "Charts" && story === null && <p>{silence ?? NOT_ASKED}</p>}
-          {view === "Charts" && story !== null && (
-            <ServerStory
+          {view === "Charts" && history === null && <p>{problem ?? NOT_ASKED}</p>}
+          {view === "Charts" && history !== null && (
+            <ServerHistoryView
               key={source.url}
-              story={story}
+              history={history}
               atlas={atlas}
-              momentText={source.momentText}
+              formatTime={source.formatTime}
             />
           )}
           {view === "Messages" && <Messages sources={sources} />}
@@ -94,12 +108,17 @@ function Live({ atlas }: { readonly atlas: Atlas }) {
         </section>
         <section aria-label="Load and clients">
           <h2>Load</h2>
-          <LoadPlot name="requests" unit="/s" source={source} of={(it) => it.requests} />
+          <LoadPlot
+            name="requests"
+            unit="/s"
+            source={source}
+            measure={(sample) => sample.requests}
+          />
           <LoadPlot
             name="mean latency since the start"
             unit=" ms"
             source={source}
-            of={(it) => it.latencyMs}
+            measure={(sample) => sample.latencyMs}
           />
           <h2>Clients</h2>
           <Clients key={source.url} source={source} />
@@ -116,21 +135,24 @@ interface CardProps {
   select(): void;
 }
 
+/** A server's role and last txn. A server that does not serve says what it is waiting for. */
 function Card({ atlas, source, selected, select }: CardProps) {
-  const { status, silence } = source;
+  const { status, problem } = source;
   const peer =
-    status === null ? undefined : source.film.historyOf(status.server)?.charts.get("peer");
-  const kind = silence !== null ? "down" : (status?.mode ?? "joining");
-  const mode =
-    silence === null ? (status?.mode ?? peer?.state) : silence === NOT_ASKED ? "" : "silent";
+    status === null ? undefined : source.chartHistory.historyOf(status.server)?.charts.get("peer");
+  const kind = problem !== null ? "down" : (status?.mode ?? "joining");
   const zxid = status?.last_zxid ?? 0;
+
+  let mode = status?.mode ?? peer?.state;
+  if (problem !== null) mode = problem === NOT_ASKED ? "" : "silent";
+
   return (
     <button type="button" class={`card ${kind}`} aria-pressed={selected} onClick={select}>
       <b>{status === null ? source.url : `Server ${status.server}`}</b>{" "}
       <span class="mode">{mode}</span>
       <br />
-      {silence ?? `last txn: ${zxid % COUNTER_SPAN} of epoch ${Math.floor(zxid / COUNTER_SPAN)}`}
-      {silence === null && status?.mode === null && peer !== undefined && (
+      {problem ?? `last txn: ${zxid % COUNTER_SPAN} of epoch ${Math.floor(zxid / COUNTER_SPAN)}`}
+      {problem === null && status?.mode === null && peer !== undefined && (
         <span class="waits">{meaningOf(atlas, peer.state)}</span>
       )}
     </button>

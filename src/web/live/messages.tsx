@@ -1,48 +1,56 @@
-/** Messages between the servers: at present, and those of the last election. */
+/**
+ * The live page's tab "Messages": a sequence diagram of what the servers send each other, either in
+ * the last seconds or during the last election. A `Source` is the page's view of one server.
+ */
 import { useReducer, useState } from "preact/hooks";
 import { type LaneMark, Lanes } from "../player/lanes.tsx";
 import { phasesOf, timeText } from "../player/state-texts.ts";
 import { exchangeOf, inRows, laneOf, lastElection } from "./exchange.ts";
-import { useRepeated } from "./repeat.ts";
+import { usePolling } from "./repeat.ts";
 import type { Source } from "./source.ts";
 
-const LISTEN_MS = 1000;
+const REFRESH_MS = 1000;
 const WINDOW_MS = 10_000;
 const ROW_PX = 17;
 
+/** Polls all servers for their messages, and draws them. */
 export function Messages({ sources }: { readonly sources: readonly Source[] }) {
-  const [isPast, setPast] = useState(false);
+  const [showsElection, setShowsElection] = useState(false);
   const [, redraw] = useReducer((count: number) => count + 1, 0);
-  useRepeated(
+  usePolling(
     sources,
-    LISTEN_MS,
-    (it) => it.listen(),
+    REFRESH_MS,
+    (source) => source.refreshMessages(),
     () => redraw(undefined),
   );
+
+  // Every member gets a lane, even if the page does not read that server.
   const ids = sources.flatMap(({ status }) =>
     status === null ? [] : [status.server, ...status.members.map(({ id }) => id)],
   );
   const lanes = [...new Set(ids)].sort((a, b) => a - b).map(laneOf);
   if (lanes.length === 0) return <p>No server has answered yet.</p>;
   if (lanes.length < 2) return <p>A server that runs alone exchanges no messages.</p>;
+
   const { arrows, marks } = exchangeOf(
-    sources.flatMap((each) => each.heard()),
+    sources.flatMap((source) => source.messageRecords()),
     sources.flatMap(marksOf),
   );
-  const election = isPast ? lastElection(arrows, marks) : null;
+  const election = showsElection ? lastElection(arrows, marks) : null;
   const rows = election === null ? null : inRows(election);
   const hasUnconfirmed = election?.messages.some(({ isUnconfirmed }) => isUnconfirmed) ?? false;
+
   return (
     <>
       <div class="tabs">
-        <button type="button" aria-pressed={!isPast} onClick={() => setPast(false)}>
+        <button type="button" aria-pressed={!showsElection} onClick={() => setShowsElection(false)}>
           Now
         </button>
-        <button type="button" aria-pressed={isPast} onClick={() => setPast(true)}>
+        <button type="button" aria-pressed={showsElection} onClick={() => setShowsElection(true)}>
           Last election
         </button>
       </div>
-      {!isPast && (
+      {!showsElection && (
         <>
           <p>
             The last {WINDOW_MS / 1000} seconds. Messages about transactions are counted by second.
@@ -58,7 +66,7 @@ export function Messages({ sources }: { readonly sources: readonly Source[] }) {
           />
         </>
       )}
-      {isPast && election === null && (
+      {showsElection && election === null && (
         <p>These servers no longer have the messages of the last election.</p>
       )}
       {election !== null && rows !== null && (
@@ -84,9 +92,10 @@ export function Messages({ sources }: { readonly sources: readonly Source[] }) {
 }
 
 /** When a server entered its phases. */
-function marksOf({ status, film, wallMs }: Source): LaneMark[] {
+function marksOf({ status, chartHistory, wallMs }: Source): LaneMark[] {
   if (status === null) return [];
-  const phases = phasesOf(film.historyOf(status.server)?.steps ?? []);
+
+  const phases = phasesOf(chartHistory.historyOf(status.server)?.steps ?? []);
   return phases.map(({ atMs, text }) => ({
     lane: laneOf(status.server),
     atMs: wallMs(atMs),

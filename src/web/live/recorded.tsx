@@ -1,19 +1,27 @@
-/** Replays a recorded outage step by step. `zoetrope explain --page` writes this page. */
+/**
+ * Replays a recorded outage step by step, on the page that `zoetrope explain --page` writes. A
+ * recording has the incidents as sentences, and the "lives" of the servers: for each run of a
+ * process, the transitions of its statecharts.
+ */
 
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
 import { historyAt, type Recording } from "../../common/incidents/recording.ts";
 import { Lanes } from "../player/lanes.tsx";
-import { ServerStory } from "../player/server-story.tsx";
+import { ServerHistoryView } from "../player/server-story.tsx";
 import { phasesOf, timeText } from "../player/state-texts.ts";
 import type { Atlas } from "../viewer/atlas.ts";
 
 /** Time in ms that is shown before the beginning of an incident. */
-const LEAD_MS = 500;
+const LEAD_IN_MS = 500;
+
 const FRAME_MS = 50;
+
+/** The choices of the two menus: multiples of real time, and lengths of the time line. */
 const SPEEDS = [0.05, 0.25, 1, 10] as const;
 const WINDOWS_MS = [2000, 10_000, 60_000] as const;
 
+/** The list of incidents, the controls of the time, and all servers as they were at that time. */
 export function Recorded({
   atlas,
   recording,
@@ -22,6 +30,8 @@ export function Recorded({
   readonly recording: Recording;
 }) {
   const { incidents, lives } = recording;
+
+  // The buttons step from one transition of any server to the next.
   const times = useMemo(() => {
     const steps = lives.flatMap((life) => life.steps.map(({ atMs }) => atMs));
     return [...new Set(steps)].sort((a, b) => a - b);
@@ -32,24 +42,30 @@ export function Recorded({
   );
   const firstMs = times[0] ?? 0;
   const lastMs = times.at(-1) ?? 0;
+
   const [nowMs, setNow] = useState(incidents[0]?.fromMs ?? firstMs);
   const [selected, select] = useState(servers[0] ?? 0);
   const [speed, setSpeed] = useState<number>(0);
   const [windowMs, setWindow] = useState<number>(WINDOWS_MS[0]);
+
+  // While the replay is not paused, the time advances by itself.
   useEffect(() => {
     if (speed === 0) return;
+
     const timer = setInterval(
       () => setNow((ms) => Math.min(lastMs, ms + FRAME_MS * speed)),
       FRAME_MS,
     );
     return () => clearInterval(timer);
   }, [speed, lastMs]);
-  const film = historyAt(recording, nowMs);
+
+  const historyNow = historyAt(recording, nowMs);
   const marks = lives.flatMap(({ server, beganMs, endedMs, steps }) => [
     { lane: `${server}`, atMs: beganMs, text: "starts" },
     ...phasesOf(steps).map((phase) => ({ lane: `${server}`, ...phase })),
     ...(endedMs === null ? [] : [{ lane: `${server}`, atMs: endedMs, text: "ends" }]),
   ]);
+
   return (
     <main class="film">
       <header>
@@ -58,7 +74,7 @@ export function Recorded({
           {incidents.length === 0 && <li>Nothing happened: the ensemble kept its leader.</li>}
           {incidents.map(({ text, fromMs }) => (
             <li key={`${fromMs}${text}`}>
-              <button type="button" onClick={() => setNow(fromMs - LEAD_MS)}>
+              <button type="button" onClick={() => setNow(fromMs - LEAD_IN_MS)}>
                 <time>{timeText(fromMs)}</time> {text}
               </button>
             </li>
@@ -109,7 +125,7 @@ export function Recorded({
       </div>
       <div class="servers">
         {servers.map((server) => {
-          const peer = film.historyOf(server)?.charts.get("peer");
+          const peer = historyNow.historyOf(server)?.charts.get("peer");
           return (
             <button
               key={server}
@@ -125,7 +141,11 @@ export function Recorded({
       </div>
       <div class="columns">
         <section aria-label={`Server ${selected}`}>
-          <ServerStory story={film.historyOf(selected)} atlas={atlas} momentText={timeText} />
+          <ServerHistoryView
+            history={historyNow.historyOf(selected)}
+            atlas={atlas}
+            formatTime={timeText}
+          />
         </section>
         <section aria-label="Phases of all servers">
           <Lanes
@@ -144,7 +164,7 @@ export function Recorded({
   );
 }
 
-/** Class of a card, by the peer chart's state. */
+/** The CSS class of a server's card, by the state of its peer chart. */
 function kindOf(state: string | undefined): string {
   if (state === undefined) return "down";
   if (peerStates.matches(state, "leading.broadcast") || peerStates.matches(state, "standalone")) {

@@ -1,36 +1,41 @@
+/** The hook with which the parts of the live page poll the servers (the "sources"). */
 import { useEffect } from "preact/hooks";
 import type { Source } from "./source.ts";
 
 /**
- * A round that takes longer waits for a frozen server. The others are shown and asked meanwhile.
+ * A round that takes longer than this is waiting for a frozen server. The answers of the others are
+ * then shown without it.
  */
-const ROUND_MS = 300;
+const SLOW_ROUND_MS = 300;
 
 /**
- * Asks all sources every `everyMs`, and calls `asked` after each round. A hidden tab sends no
- * requests.
+ * Calls `poll` for all sources every `intervalMs`, and `redraw` after each round. A source is
+ * skipped while its last poll is unfinished, and a hidden tab sends no requests.
  */
-export function useRepeated(
+export function usePolling(
   sources: readonly Source[],
-  everyMs: number,
-  ask: (source: Source) => Promise<void>,
-  asked: () => void,
+  intervalMs: number,
+  poll: (source: Source) => Promise<void>,
+  redraw: () => void,
 ): void {
   useEffect(() => {
-    const asking = new Set<Source>();
-    const one = async (source: Source): Promise<void> => {
-      asking.add(source);
-      await ask(source).finally(() => asking.delete(source));
+    const pending = new Set<Source>();
+    const pollOne = async (source: Source): Promise<void> => {
+      pending.add(source);
+      await poll(source).finally(() => pending.delete(source));
     };
-    const round = async (): Promise<void> => {
+
+    const runRound = async (): Promise<void> => {
       if (document.hidden) return;
-      const late = setTimeout(asked, ROUND_MS);
-      await Promise.all(sources.filter((source) => !asking.has(source)).map(one));
-      clearTimeout(late);
-      asked();
+
+      const earlyRedraw = setTimeout(redraw, SLOW_ROUND_MS);
+      await Promise.all(sources.filter((source) => !pending.has(source)).map(pollOne));
+      clearTimeout(earlyRedraw);
+      redraw();
     };
-    void round();
-    const timer = setInterval(round, everyMs);
+
+    void runRound();
+    const timer = setInterval(runRound, intervalMs);
     return () => clearInterval(timer);
-  }, [sources, everyMs]);
+  }, [sources, intervalMs]);
 }

@@ -1,10 +1,13 @@
-/** zkCli's commands, executed by the selected server. */
+/**
+ * The live page's tab "Shell": zkCli's commands in the browser, with a session on the selected
+ * server.
+ */
 import { useEffect, useReducer, useState } from "preact/hooks";
 import type { ClientRuntime } from "../../client/io.ts";
 import { registerRuntime } from "../../client/runtime-registry.ts";
 import { Shell } from "../../client/shell/shell.ts";
 import { type ConsoleLine, ShellPanel } from "../player/shell.tsx";
-import { worldAt } from "./remote-runtime.ts";
+import { remoteRuntime } from "./remote-runtime.ts";
 
 const SESSION_TIMEOUT_MS = 30_000;
 
@@ -15,31 +18,37 @@ interface Session {
   readonly runtime: ClientRuntime;
 }
 
+/** `url` is that of the server's AdminServer. The session lasts as long as the component. */
 export function ServerShell({ url }: { readonly url: string }) {
   const [, redraw] = useReducer((count: number) => count + 1, 0);
   const [session, setSession] = useState<Session | null>(null);
+
   useEffect(() => {
-    const name = new URL(url).host.replace(/\W+/g, "-");
-    const runtime = worldAt(url);
-    const release = registerRuntime([name], runtime);
+    // The shell connects by host name, so the runtime with WebSockets is registered under one.
+    const host = new URL(url).host.replace(/\W+/g, "-");
+    const runtime = remoteRuntime(url);
+    const unregister = registerRuntime([host], runtime);
+
     const lines: ConsoleLine[] = [];
-    const add = (kind: ConsoleLine["kind"]) => (text: string) => {
+    const printAs = (kind: ConsoleLine["kind"]) => (text: string) => {
       lines.push({ kind, text });
       redraw(undefined);
     };
-    const options = {
+    const shell = new Shell({
+      server: host,
       timeoutMs: SESSION_TIMEOUT_MS,
       readOnly: true,
-      print: add("printed"),
-      printError: add("error"),
-    };
-    const shell = new Shell({ server: name, ...options });
+      print: printAs("printed"),
+      printError: printAs("error"),
+    });
+
     setSession({ shell, lines, runtime });
     return () => {
       void shell.close();
-      release();
+      unregister();
     };
   }, [url]);
+
   if (session === null) return null;
   const { shell, lines } = session;
   return (

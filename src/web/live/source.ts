@@ -1,10 +1,22 @@
-/** Reads the state of one running server through its AdminServer. */
+/**
+ * A "source" is what the live page knows about one running server. It sends commands to the
+ * server's AdminServer, and accumulates the answers: status, transitions of the statecharts, load,
+ * clients, and messages to and from other servers. Fields in snake case are those of the server's
+ * JSON.
+ */
 import { ChartHistory } from "../../common/incidents/chart-history.ts";
 import { timeText } from "../player/state-texts.ts";
-import { type Arrow, broadcastBetween, type Heard, type MessagesAnswer } from "./exchange.ts";
+import {
+  type Arrow,
+  broadcastBetween,
+  type MessageRecord,
+  type MessagesAnswer,
+} from "./exchange.ts";
 
+/** What a server says about itself. */
 export interface Status {
   readonly server: number;
+  /** "leader", "follower", "standalone", …; null while the server does not serve. */
   readonly mode: string | null;
   readonly leader: number | null;
   readonly last_zxid: number;
@@ -16,11 +28,20 @@ export interface Status {
   }[];
 }
 
+/** The answer to the command `charts`. */
 interface ChartsAnswer extends Status {
   readonly packets_received: number;
   readonly avg_latency: number;
+  /** How many transitions the server has recorded since its start. */
   readonly steps_written: number;
-  readonly steps: readonly (readonly [number, string, string, string, string, reason?: string])[];
+  readonly steps: readonly (readonly [
+    atMs: number,
+    chart: string,
+    from: string,
+    event: string,
+    to: string,
+    reason?: string,
+  ])[];
 }
 
 /** A connection to the client port. */
@@ -37,6 +58,7 @@ export interface Client {
   readonly last_operation?: string;
 }
 
+/** What a session has on a server. */
 export interface SessionDetails {
   /** Paths of its ephemeral znodes. */
   readonly ephemerals: readonly string[];
@@ -44,136 +66,145 @@ export interface SessionDetails {
   readonly watched: readonly string[];
 }
 
-/** What happened since the last answer. */
-export interface Moment {
+/** The server's load at one moment. */
+export interface LoadSample {
   /** In ms since 1970. */
   readonly atMs: number;
-  /** Per second. */
+  /** Requests per second since the previous sample. */
   readonly requests: number;
+  /** The mean latency since the server's start. */
   readonly latencyMs: number;
 }
 
-/** How long moments are kept. */
-export const SHOWN_MS = 120_000;
+/** How long samples of the load are kept. */
+export const LOAD_HISTORY_MS = 120_000;
+
 /** A frozen server accepts a connection and never answers. */
-const PATIENCE_MS = 3000;
-const ESTIMATES = 50;
-/** How far two clocks may drift apart while so many estimates are made. */
-const DRIFT_MS = 200;
-const MAX_HEARD = 2000;
+const REQUEST_TIMEOUT_MS = 3000;
+
+const MAX_START_ESTIMATES = 50;
+
+/** How far the server's clock and ours may drift apart during the time of these estimates. */
+const MAX_DRIFT_MS = 200;
+
+const MAX_MESSAGE_RECORDS = 2000;
 const BROADCASTS_KEPT_MS = 60_000;
 
+/** The reasons why there is no answer, as the page shows them. */
 export const NOT_ASKED = "Asking the server …";
-export const REFUSES = "The server does not answer.";
-const HANGS = `The server has not answered within ${PATIENCE_MS / 1000} s.`;
+export const UNREACHABLE = "The server does not answer.";
+const TIMED_OUT = `The server has not answered within ${REQUEST_TIMEOUT_MS / 1000} s.`;
 
+/** One server. Its methods never reject: a failed request only sets `problem`. */
 export class Source {
-  /** `http://127.0.0.1:8080` */
+  /** The address of the AdminServer, such as `http://127.0.0.1:8080`. */
   readonly url: string;
-  readonly film = new ChartHistory();
+
+  /** The transitions of the server's charts, with the times of its monotonic clock. */
+  readonly chartHistory = new ChartHistory();
+
+  /** The last known status, which stays when the server no longer answers. */
   status: Status | null = null;
+
   /** Why the server does not answer; null if it does. */
-  silence: string | null = NOT_ASKED;
+  problem: string | null = NOT_ASKED;
+
   clients: readonly Client[] = [];
-  readonly moments: Moment[] = [];
-  /** Messages about txns, if this server leads, joined by second. */
+  readonly loadSamples: LoadSample[] = [];
+
+  /** If this server leads: its messages about txns, summed up by second. */
   readonly broadcasts: Arrow[] = [];
+
   /** Time of the server's last answer about messages, in ms since 1970. */
   nowMs = 0;
-  #seen = 0;
-  #received: number | null = null;
+
+  /** The server's counters in its last answers. The next request asks only for what is new. */
+  #stepsRead = 0;
+  #messagesRead = 0;
+  #packetsReceived: number | null = null;
+
   /**
    * The latest estimates of the wall clock in ms since 1970 at the server's monotonic time 0. Each
-   * is too large by the time that the answer took.
+   * is too large by the time that the answer took, so the smallest is the best.
    */
-  #began: number[] = [];
-  #beganMs = 0;
-  #heard = 0;
-  /** The question that is not answered yet. */
-  #listening: Promise<void> | null = null;
-  /** Messages of the present process, with monotonic times, and of earlier ones. */
-  #messages: Heard[] = [];
-  #earlier: readonly Heard[] = [];
-  #reached: MessagesAnswer | null = null;
+  #startEstimatesMs: number[] = [];
+  #startedMs = 0;
+
+  /** The request for messages that is under way. */
+  #messagesRequest: Promise<void> | null = null;
+  #lastMessagesAnswer: MessagesAnswer | null = null;
+
+  /** The messages of the server's current process, with times of its monotonic clock. */
+  #messages: MessageRecord[] = [];
+
+  /** The messages of its earlier processes, with times in ms since 1970. */
+  #messagesBeforeRestart: readonly MessageRecord[] = [];
 
   constructor(url: string) {
     this.url = url;
   }
 
   /** Converts a time of the server's monotonic clock to ms since 1970. */
-  readonly wallMs = (atMs: number): number => this.#beganMs + atMs;
+  readonly wallMs = (atMs: number): number => this.#startedMs + atMs;
 
   /** Formats a time of the server's clock as time of day. */
-  readonly momentText = (atMs: number): string => timeText(this.wallMs(atMs));
+  readonly formatTime = (atMs: number): string => timeText(this.wallMs(atMs));
 
-  /** To be called once per second. */
+  /** Reads the status, the new transitions and the load. To be called once per second. */
   async refresh(): Promise<void> {
-    const seen = this.#seen;
-    const answer = await this.#ask<ChartsAnswer>(`charts?after=${seen}`);
+    const stepsRead = this.#stepsRead;
+    const answer = await this.#request<ChartsAnswer>(`charts?after=${stepsRead}`);
     if (answer === null) return;
-    const { steps, steps_written: written, server } = answer;
-    // The server was restarted, and counts its steps from the beginning.
-    if (this.#seen !== seen) return this.refresh();
-    this.#seen = written;
+
+    // The answer has revealed a restart. The server counts from 0 again, so we asked for too
+    // little.
+    if (this.#stepsRead !== stepsRead) {
+      await this.refresh();
+      return;
+    }
+
+    const { steps, server } = answer;
+    this.#stepsRead = answer.steps_written;
     for (const [atMs, chart, from, event, to, reason] of steps) {
-      this.film.step({ atMs, server, chart, from, to, event: { type: event, reason } });
+      this.chartHistory.step({ atMs, server, chart, from, to, event: { type: event, reason } });
     }
     this.status = answer;
+
     // The messages explain an election, also if the server that caused it does not answer any more.
-    if (steps.some(([, chart, from, , to]) => chart === "peer" && from !== to)) await this.listen();
-    const { packets_received: received, avg_latency: latencyMs } = answer;
-    const atMs = Date.now();
-    const seconds = Math.max(1, atMs - (this.moments.at(-1)?.atMs ?? 0)) / 1000;
-    const requests = Math.max(0, received - (this.#received ?? received)) / seconds;
-    this.#received = received;
-    this.moments.push({ atMs, requests, latencyMs });
-    while ((this.moments[0] as Moment).atMs < atMs - SHOWN_MS) this.moments.shift();
+    const hasChangedPhase = steps.some(([, chart, from, , to]) => chart === "peer" && from !== to);
+    if (hasChangedPhase) await this.refreshMessages();
+
+    this.#recordLoad(answer);
   }
 
-  async listClients(): Promise<void> {
-    const told = await this.#ask<{ connections?: readonly Client[] }>("connections");
-    this.clients = told?.connections ?? [];
+  /** Reads the list of the server's client connections. */
+  async refreshClients(): Promise<void> {
+    const answer = await this.#request<{ connections?: readonly Client[] }>("connections");
+    this.clients = answer?.connections ?? [];
   }
 
-  /** Reads the new messages between this server and others. */
-  listen(): Promise<void> {
-    this.#listening ??= this.#listen().finally(() => {
-      this.#listening = null;
+  /** Reads the new messages between this server and others. Concurrent calls share a request. */
+  refreshMessages(): Promise<void> {
+    this.#messagesRequest ??= this.#readMessages().finally(() => {
+      this.#messagesRequest = null;
     });
-    return this.#listening;
-  }
-
-  async #listen(): Promise<void> {
-    const answer = await this.#ask<MessagesAnswer>(`messages?after=${this.#heard}`);
-    if (answer === null) return;
-    const { server: self, messages, messages_written: written, monotonic_ms: nowMs } = answer;
-    this.#heard = written;
-    for (const [atMs, way, peer, name, zxid, count] of messages) {
-      this.#messages.push({ self, peer, sent: way === "to", name, zxid, count, atMs });
-    }
-    this.#messages.splice(0, this.#messages.length - MAX_HEARD);
-    const before = this.#reached;
-    this.#reached = answer;
-    if (before !== null) this.broadcasts.push(...broadcastBetween(before, answer, this.wallMs));
-    this.nowMs = this.wallMs(nowMs);
-    const oldestMs = this.nowMs - BROADCASTS_KEPT_MS;
-    while ((this.broadcasts[0]?.sentMs ?? oldestMs) < oldestMs) this.broadcasts.shift();
+    return this.#messagesRequest;
   }
 
   /** Messages of elections and synchronizations, oldest first. */
-  heard(): readonly Heard[] {
-    // The later the times are converted, the better the estimate of the clock.
+  messageRecords(): readonly MessageRecord[] {
+    // The times are converted as late as possible, because the estimate of the clock improves.
     return [
-      ...this.#earlier,
-      ...this.#messages.map((each) => ({ ...each, atMs: this.wallMs(each.atMs) })),
+      ...this.#messagesBeforeRestart,
+      ...this.#messages.map((record) => ({ ...record, atMs: this.wallMs(record.atMs) })),
     ];
   }
 
   /** Ephemeral znodes and watches of a session on this server; `sessionId` in decimal. */
-  async belongings(sessionId: string): Promise<SessionDetails> {
+  async sessionDetails(sessionId: string): Promise<SessionDetails> {
     const [dump, watches] = await Promise.all([
-      this.#ask<{ session_id_to_ephemeral_paths?: Record<string, readonly string[]> }>("dump"),
-      this.#ask<{ session_id_to_watched_paths?: Record<string, readonly string[]> }>("watches"),
+      this.#request<{ session_id_to_ephemeral_paths?: Record<string, readonly string[]> }>("dump"),
+      this.#request<{ session_id_to_watched_paths?: Record<string, readonly string[]> }>("watches"),
     ]);
     return {
       ephemerals: dump?.session_id_to_ephemeral_paths?.[sessionId] ?? [],
@@ -181,34 +212,74 @@ export class Source {
     };
   }
 
-  /** Reads the server's monotonic clock. */
-  #tells(monotonicMs: number, askedMs: number): void {
-    // The process cannot have begun before this. If the known one did, this is another.
-    if (this.status !== null && askedMs - monotonicMs > this.#beganMs + DRIFT_MS) {
-      this.#earlier = this.heard().slice(-MAX_HEARD);
-      this.#messages = [];
-      this.#began = [];
-      this.film.ended(this.status.server, 0);
-      this.#seen = 0;
-    }
-    this.#began = [...this.#began.slice(-ESTIMATES), Date.now() - monotonicMs];
-    this.#beganMs = Math.min(...this.#began);
+  #recordLoad({ packets_received: received, avg_latency: latencyMs }: ChartsAnswer): void {
+    const atMs = Date.now();
+    const seconds = Math.max(1, atMs - (this.loadSamples.at(-1)?.atMs ?? 0)) / 1000;
+    const requests = Math.max(0, received - (this.#packetsReceived ?? received)) / seconds;
+    this.#packetsReceived = received;
+
+    this.loadSamples.push({ atMs, requests, latencyMs });
+    while ((this.loadSamples[0] as LoadSample).atMs < atMs - LOAD_HISTORY_MS)
+      this.loadSamples.shift();
   }
 
-  async #ask<T>(question: string): Promise<T | null> {
-    const askedMs = Date.now();
+  async #readMessages(): Promise<void> {
+    const answer = await this.#request<MessagesAnswer>(`messages?after=${this.#messagesRead}`);
+    if (answer === null) return;
+
+    const self = answer.server;
+    this.#messagesRead = answer.messages_written;
+    for (const [atMs, direction, peer, name, zxid, count] of answer.messages) {
+      this.#messages.push({ self, peer, sent: direction === "to", name, zxid, count, atMs });
+    }
+    this.#messages.splice(0, this.#messages.length - MAX_MESSAGE_RECORDS);
+
+    // Messages about txns are derived from the difference between two answers.
+    const previous = this.#lastMessagesAnswer;
+    this.#lastMessagesAnswer = answer;
+    if (previous !== null) this.broadcasts.push(...broadcastBetween(previous, answer, this.wallMs));
+
+    this.nowMs = this.wallMs(answer.monotonic_ms);
+    const oldestMs = this.nowMs - BROADCASTS_KEPT_MS;
+    while ((this.broadcasts[0]?.sentMs ?? oldestMs) < oldestMs) this.broadcasts.shift();
+  }
+
+  /**
+   * Uses the server's monotonic time in an answer to estimate its start, and to notice restarts.
+   */
+  #observeClock(monotonicMs: number, requestedMs: number): void {
+    // The process that answers cannot have started earlier than this. If the known one did, the
+    // server has been restarted.
+    const earliestStartMs = requestedMs - monotonicMs;
+    if (this.status !== null && earliestStartMs > this.#startedMs + MAX_DRIFT_MS) {
+      this.#messagesBeforeRestart = this.messageRecords().slice(-MAX_MESSAGE_RECORDS);
+      this.#messages = [];
+      this.#startEstimatesMs = [];
+      this.chartHistory.ended(this.status.server, 0);
+      this.#stepsRead = 0;
+    }
+
+    const earlierEstimates = this.#startEstimatesMs.slice(-MAX_START_ESTIMATES);
+    this.#startEstimatesMs = [...earlierEstimates, Date.now() - monotonicMs];
+    this.#startedMs = Math.min(...this.#startEstimatesMs);
+  }
+
+  /** Runs a command of the AdminServer, and returns its answer; null if there is none. */
+  async #request<T>(command: string): Promise<T | null> {
+    const requestedMs = Date.now();
     try {
-      const response = await fetch(`${this.url}/commands/${question}`, {
-        signal: AbortSignal.timeout(PATIENCE_MS),
+      const response = await fetch(`${this.url}/commands/${command}`, {
+        signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
       });
-      this.silence = null;
-      // JavaScript numbers would round session ids.
+      this.problem = null;
+
+      // JavaScript numbers would round session ids, so they are turned into strings.
       const text = (await response.text()).replace(/("session_id" : )(-?\d+)/g, '$1"$2"');
       const answer = JSON.parse(text) as T & Partial<Status>;
-      if (answer.monotonic_ms !== undefined) this.#tells(answer.monotonic_ms, askedMs);
+      if (answer.monotonic_ms !== undefined) this.#observeClock(answer.monotonic_ms, requestedMs);
       return answer;
     } catch (error) {
-      this.silence = (error as Error).name === "TimeoutError" ? HANGS : REFUSES;
+      this.problem = (error as Error).name === "TimeoutError" ? TIMED_OUT : UNREACHABLE;
       return null;
     }
   }

@@ -1,5 +1,6 @@
-/** A znode's data in readable form. */
+/** Makes a znode's data readable for the live page: as text, unpacked gzip, or a hex dump. */
 
+/** The data as it is shown. */
 export interface ShownValue {
   /** `JSON`, `text`, `gzip of JSON`, `bytes`, … */
   readonly kind: string;
@@ -12,16 +13,22 @@ export interface ShownValue {
 const MAX_CHARACTERS = 200_000;
 const MAX_BYTES_SHOWN = 4096;
 
+const HEX_ROW_BYTES = 16;
+
+/** Guesses what the data is, and converts it to text. */
 export async function shownValue(data: Uint8Array | null): Promise<ShownValue> {
   if (data === null) return { kind: "null", text: "", isText: true };
   if (data.length === 0) return { kind: "empty", text: "", isText: true };
-  if (data[0] === 0x1f && data[1] === 0x8b) {
+
+  const hasGzipMagic = data[0] === 0x1f && data[1] === 0x8b;
+  if (hasGzipMagic) {
     const unpacked = await gunzipped(data);
     if (unpacked !== null) {
       const { kind, text } = await shownValue(unpacked);
       return { kind: `gzip of ${kind}`, text, isText: false };
     }
   }
+
   const text = asText(data);
   if (text === null) {
     return { kind: "bytes", text: hexDump(data.subarray(0, MAX_BYTES_SHOWN)), isText: false };
@@ -61,6 +68,7 @@ async function gunzipped(data: Uint8Array): Promise<Uint8Array | null> {
     .stream()
     .pipeThrough(new DecompressionStream("gzip"))
     .getReader();
+
   const parts: Uint8Array[] = [];
   let length = 0;
   try {
@@ -74,11 +82,12 @@ async function gunzipped(data: Uint8Array): Promise<Uint8Array | null> {
     return null;
   }
   void reader.cancel().catch(() => {});
+
   const whole = new Uint8Array(length);
-  let at = 0;
+  let offset = 0;
   for (const part of parts) {
-    whole.set(part, at);
-    at += part.length;
+    whole.set(part, offset);
+    offset += part.length;
   }
   return whole;
 }
@@ -86,13 +95,15 @@ async function gunzipped(data: Uint8Array): Promise<Uint8Array | null> {
 /** `00000010  6b 61 66 6b 61 …  kafka…` */
 function hexDump(data: Uint8Array): string {
   const lines: string[] = [];
-  for (let at = 0; at < data.length; at += 16) {
-    const row = [...data.subarray(at, at + 16)];
+  for (let offset = 0; offset < data.length; offset += HEX_ROW_BYTES) {
+    const row = [...data.subarray(offset, offset + HEX_ROW_BYTES)];
     const hex = row.map((byte) => byte.toString(16).padStart(2, "0")).join(" ");
     const text = row
       .map((byte) => (byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : "."))
       .join("");
-    lines.push(`${at.toString(16).padStart(8, "0")}  ${hex.padEnd(47)}  ${text}`);
+
+    const address = offset.toString(16).padStart(8, "0");
+    lines.push(`${address}  ${hex.padEnd(3 * HEX_ROW_BYTES - 1)}  ${text}`);
   }
   return lines.join("\n");
 }

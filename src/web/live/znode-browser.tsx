@@ -1,13 +1,17 @@
-/** The tree of znodes, with values, search and editing, as far as the server permits. */
+/**
+ * The live page's tab "Data": the tree of znodes, with values, search and editing, as far as the
+ * server permits. A `Znodes` object has the client and the state; these components draw it.
+ */
 
 import { useEffect, useReducer, useState } from "preact/hooks";
 import { timeText } from "../player/state-texts.ts";
 import { childOf, type Selected, Znodes } from "./znodes.ts";
 
-const NOT_LET_IN =
+const NOT_ADMITTED =
   "The server does not take this page as a client: " +
   "see zoetrope.adminClients and zoetrope.adminOrigins in its zoo.cfg.";
 
+/** `url` is that of the server's AdminServer. The session lasts as long as the component. */
 export function ZnodeBrowser({ url }: { readonly url: string }) {
   const [, redraw] = useReducer((count: number) => count + 1, 0);
   const [znodes, setZnodes] = useState<Znodes | null>(null);
@@ -16,12 +20,14 @@ export function ZnodeBrowser({ url }: { readonly url: string }) {
     setZnodes(opened);
     return () => opened.close();
   }, [url]);
+
   if (znodes === null) return null;
   const { state } = znodes.zk;
-  const served = state === "connected" || state === "readOnly";
+  const isConnected = state === "connected" || state === "readOnly";
+
   return (
     <div class="znodes">
-      {!served && <p class="problem">{NOT_LET_IN}</p>}
+      {!isConnected && <p class="problem">{NOT_ADMITTED}</p>}
       <div class="znode-tools">
         <input
           type="search"
@@ -52,6 +58,7 @@ export function ZnodeBrowser({ url }: { readonly url: string }) {
   );
 }
 
+/** Adds credentials of the scheme `digest` to the page's session. */
 function Login({ znodes }: { readonly znodes: Znodes }) {
   const [credentials, setCredentials] = useState("");
   return (
@@ -83,12 +90,14 @@ interface BranchProps {
   readonly name: string;
 }
 
-/** The number of children that are shown at once, because a node may have a million. */
+/** The maximum number of children that are shown, because a node may have a million. */
 const MAX_SHOWN = 500;
 
+/** A node of the tree and, if it is open, its children. */
 function Branch({ znodes, path, name }: BranchProps) {
   const node = znodes.open.get(path);
   const children = node?.children ?? [];
+
   return (
     <div class="branch">
       <button
@@ -123,6 +132,7 @@ function Branch({ znodes, path, name }: BranchProps) {
   );
 }
 
+/** The results of a search, which replace the tree. */
 function Hits({ znodes }: { readonly znodes: Znodes }) {
   return (
     <div class="branch" aria-live="polite">
@@ -141,6 +151,7 @@ interface DetailsProps {
   readonly selected: Selected;
 }
 
+/** The selected node: its data in an editor, buttons that change it, and its stat. */
 function Details({ znodes, selected: { path, stat, value, acl } }: DetailsProps) {
   /** The user's edit and the version that it is based on; null if there is none. */
   const [edit, setEdit] = useState<{ readonly text: string; readonly version: number } | null>(
@@ -148,17 +159,22 @@ function Details({ znodes, selected: { path, stat, value, acl } }: DetailsProps)
   );
   const [child, setChild] = useState("");
   const { zk } = znodes;
+
+  // Saving fails if somebody else has changed the node since the edit began.
   const save = async (): Promise<void> => {
     if (edit !== null && (await znodes.act(zk.setData(path, edit.text, edit.version)))) {
       setEdit(null);
     }
   };
+
   const add = async (): Promise<void> => {
     if (await znodes.act(zk.create(childOf(path, child), ""))) setChild("");
   };
+
   const remove = (): void => {
     if (confirm(`Delete ${path}?`)) void znodes.act(zk.delete(path, stat.version));
   };
+
   return (
     <>
       <h3>{path}</h3>
@@ -195,7 +211,7 @@ function Details({ znodes, selected: { path, stat, value, acl } }: DetailsProps)
         </button>
       </p>
       <dl>
-        {facts(stat, acl).map(([name, fact]) => (
+        {statRows(stat, acl).map(([name, fact]) => (
           <div key={name}>
             <dt>{name}</dt>
             <dd>{fact}</dd>
@@ -206,12 +222,14 @@ function Details({ znodes, selected: { path, stat, value, acl } }: DetailsProps)
   );
 }
 
-function facts(
+/** The stat and the ACL as pairs of a heading and a text. */
+function statRows(
   stat: Selected["stat"],
   acl: readonly string[],
 ): readonly (readonly [string, string])[] {
   const moment = (ms: number): string =>
     ms === 0 ? "at the beginning" : `${new Date(ms).toLocaleDateString()} ${timeText(ms)}`;
+
   return [
     ["created", `${moment(stat.ctime)}, zxid 0x${stat.czxid.toString(16)}`],
     [

@@ -1,83 +1,90 @@
 /**
- * The data of the znode browser: the open parts of the tree, kept up to date by watches, and the
- * selected node.
+ * The state of the live page's znode browser, without its drawing: a client of the server, the open
+ * parts of the tree, the selected node, and the results of a search. Watches keep the open and the
+ * selected nodes up to date.
  */
 import { connect, type Stat, type ZooKeeper, ZooKeeperError } from "../../client/index.ts";
-import { worldAt } from "./remote-runtime.ts";
+import { remoteRuntime } from "./remote-runtime.ts";
 import { type ShownValue, shownValue } from "./value.ts";
 
+/** A node whose children are shown. */
 export interface OpenNode {
   /** Sorted names; null until they are known. */
   children: readonly string[] | null;
+  /** Why the children cannot be read, or null. */
   problem: string | null;
+  /** Ends the watch on the node. */
   readonly stop: AbortController;
 }
 
+/** The node whose details are shown. */
 export interface Selected {
   readonly path: string;
   readonly stat: Stat;
   readonly value: ShownValue;
-  /** `world:anyone:cdrwa` */
+  /** Entries such as `world:anyone:cdrwa`. */
   readonly acl: readonly string[];
 }
 
 /** The maximum number of nodes that a search visits, and of results. */
 const MAX_SEARCHED = 50_000;
 const MAX_HITS = 200;
-const ASKED_AT_ONCE = 64;
+const MAX_CONCURRENT_READS = 64;
 
+/** The components read its fields, and are redrawn through `onChange`. */
 export class Znodes {
-  readonly open = new Map<string, OpenNode>();
   readonly zk: ZooKeeper;
+
+  /** The open nodes, by path. */
+  readonly open = new Map<string, OpenNode>();
+
   selected: Selected | null = null;
+
   /** Why the last operation failed, or null. */
   problem: string | null = null;
+
+  /** The paths that the search has found so far; null if there is no search. */
   hits: readonly string[] | null = null;
-  readonly #changed: () => void;
-  #watching = new AbortController();
-  #searches = 0;
+
+  readonly #onChange: () => void;
+
+  /** Ends the watch on the selected node. */
+  #selectionWatch = new AbortController();
+
+  /** The number of the newest search. */
+  #latestSearch = 0;
 
   /** @param url of the AdminServer */
-  constructor(url: string, changed: () => void) {
-    this.#changed = changed;
-    this.zk = connect("page", { runtime: worldAt(url) });
-    this.zk.onState(changed);
+  constructor(url: string, onChange: () => void) {
+    this.#onChange = onChange;
+    this.zk = connect("page", { runtime: remoteRuntime(url) });
+    this.zk.onState(onChange);
     this.toggle("/");
   }
 
   close(): void {
-    this.#watching.abort();
+    this.#selectionWatch.abort();
     for (const { stop } of this.open.values()) stop.abort();
     void this.zk.close();
   }
 
+  /** Opens a node, or closes it and everything below it. */
   toggle(path: string): void {
-    const known = this.open.get(path);
-    if (known !== undefined) {
-      for (const [below, { stop }] of this.open) {
-        if (below !== path && !isBelow(below, path)) continue;
-        stop.abort();
-        this.open.delete(below);
-      }
-      return this.#changed();
+    if (this.open.has(path)) {
+      this.#collapse(path);
+    } else {
+      this.#expand(path);
     }
-    const node: OpenNode = { children: null, problem: null, stop: new AbortController() };
-    this.open.set(path, node);
-    this.#changed();
-    void this.#follow(path, node.stop.signal, async () => {
-      node.children = [...(await this.zk.getChildren(path))].sort();
-    }).then((problem) => {
-      node.problem = problem;
-      this.#changed();
-    });
   }
 
+  /** Shows the details of a node, and keeps them up to date until another one is selected. */
   select(path: string): void {
-    this.#watching.abort();
-    this.#watching = new AbortController();
+    this.#selectionWatch.abort();
+    this.#selectionWatch = new AbortController();
+    const { signal } = this.#selectionWatch;
     this.problem = null;
-    const { signal } = this.#watching;
-    void this.#follow(path, signal, async () => {
+
+    const read = async (): Promise<void> => {
       const [{ data, stat }, acl] = await Promise.all([
         this.zk.getData(path),
         this.zk.getAcl(path).then(
@@ -88,53 +95,85 @@ export class Znodes {
       ]);
       const value = await shownValue(data);
       if (!signal.aborted) this.selected = { path, stat, value, acl };
-    }).then((problem) => {
+    };
+
+    void this.#watch(path, signal, read).then((problem) => {
       if (signal.aborted) return;
+
       this.selected = null;
       this.problem = problem;
-      this.#changed();
+      this.#onChange();
     });
   }
 
-  /** Runs an operation and stores its error. */
+  /** Awaits an operation, stores its error as `problem`, and returns whether it has succeeded. */
   async act(operation: Promise<unknown>): Promise<boolean> {
-    this.problem = await operation.then(() => null, sentence);
-    this.#changed();
+    this.problem = await operation.then(() => null, errorText);
+    this.#onChange();
     return this.problem === null;
   }
 
-  /** Finds nodes whose path contains the text, level by level. */
+  /** Finds nodes whose path contains the text, breadth first. An empty text ends the search. */
   async search(text: string): Promise<void> {
-    const search = ++this.#searches;
+    const search = ++this.#latestSearch;
     this.hits = text === "" ? null : [];
-    this.#changed();
+    this.#onChange();
     if (text === "") return;
-    let level = ["/"];
-    let left = MAX_SEARCHED;
+
+    let queue = ["/"];
+    let remainingReads = MAX_SEARCHED;
     const hits: string[] = [];
-    while (level.length > 0 && left > 0 && hits.length < MAX_HITS) {
-      const asked = level.splice(0, Math.min(ASKED_AT_ONCE, left));
-      left -= asked.length;
-      const lists = await Promise.all(
-        asked.map((path) => this.zk.getChildren(path).catch(() => [])),
+    while (queue.length > 0 && remainingReads > 0 && hits.length < MAX_HITS) {
+      const parents = queue.splice(0, Math.min(MAX_CONCURRENT_READS, remainingReads));
+      remainingReads -= parents.length;
+      const childNames = await Promise.all(
+        parents.map((path) => this.zk.getChildren(path).catch(() => [])),
       );
+
       // The user has changed the search text in the meantime.
-      if (search !== this.#searches) return;
-      const found = asked.flatMap((path, index) =>
-        [...(lists[index] ?? [])].sort().map((name) => childOf(path, name)),
+      if (search !== this.#latestSearch) return;
+
+      const children = parents.flatMap((path, index) =>
+        [...(childNames[index] ?? [])].sort().map((name) => childOf(path, name)),
       );
-      hits.push(...found.filter((path) => path.toLowerCase().includes(text.toLowerCase())));
-      level = level.concat(found);
+      queue = queue.concat(children);
+
+      hits.push(...children.filter((path) => path.toLowerCase().includes(text.toLowerCase())));
       this.hits = hits.slice(0, MAX_HITS);
-      this.#changed();
+      this.#onChange();
     }
   }
 
+  #expand(path: string): void {
+    const node: OpenNode = { children: null, problem: null, stop: new AbortController() };
+    this.open.set(path, node);
+    this.#onChange();
+
+    const read = async (): Promise<void> => {
+      node.children = [...(await this.zk.getChildren(path))].sort();
+    };
+    void this.#watch(path, node.stop.signal, read).then((problem) => {
+      node.problem = problem;
+      this.#onChange();
+    });
+  }
+
+  #collapse(path: string): void {
+    for (const [openPath, { stop }] of this.open) {
+      if (openPath === path || isBelow(openPath, path)) {
+        stop.abort();
+        this.open.delete(openPath);
+      }
+    }
+    this.#onChange();
+  }
+
   /**
-   * Reads immediately and after each change, until the signal is aborted.
-   * @returns an error message
+   * Calls `read` at once and after each change of the node, until the signal is aborted.
+   *
+   * @returns the message of the error that has ended it, if any
    */
-  async #follow(
+  async #watch(
     path: string,
     signal: AbortSignal,
     read: () => Promise<void>,
@@ -142,15 +181,16 @@ export class Znodes {
     try {
       for await (const _ of this.zk.watch(path, { signal })) {
         await read();
-        this.#changed();
+        this.#onChange();
       }
       return null;
     } catch (error) {
-      return signal.aborted ? null : sentence(error);
+      return signal.aborted ? null : errorText(error);
     }
   }
 }
 
+/** The path of a node's child. */
 export function childOf(path: string, name: string): string {
   return path === "/" ? `/${name}` : `${path}/${name}`;
 }
@@ -159,14 +199,15 @@ function isBelow(path: string, ancestor: string): boolean {
   return path.startsWith(ancestor === "/" ? "/" : `${ancestor}/`);
 }
 
-const LETTERS = [..."rwcda"];
+/** The letter of each permission, from the lowest bit up. */
+const PERMISSION_LETTERS = [..."rwcda"];
 
-/** `cdrwa`, as in zkCli. */
+/** The permissions in the order of zkCli: `cdrwa`. */
 function permissions(perms: number): string {
-  const set = LETTERS.filter((_, bit) => (perms & (1 << bit)) !== 0);
-  return [..."cdrwa"].filter((letter) => set.includes(letter)).join("");
+  const granted = PERMISSION_LETTERS.filter((_, bit) => (perms & (1 << bit)) !== 0);
+  return [..."cdrwa"].filter((letter) => granted.includes(letter)).join("");
 }
 
-function sentence(error: unknown): string {
+function errorText(error: unknown): string {
   return error instanceof ZooKeeperError ? error.message : String(error);
 }

@@ -1,13 +1,18 @@
-/** Messages between servers as a sequence diagram: one lane per server, time runs down. */
+/**
+ * Messages between servers as a sequence diagram, for the lab and the live page. Each server has a
+ * lane (a vertical line), and time runs downwards.
+ */
 import { ticks as roundValues } from "d3-array";
 import { useEffect, useRef, useState } from "preact/hooks";
 
+/** An arrow from the lane `from` to the lane `to`. */
 export interface LaneMessage {
   readonly from: string;
   readonly to: string;
   readonly name: string;
   /** Shown after the name where there is space for it. */
   readonly detail?: string;
+  /** A CSS class, which gives the arrow its colour. */
   readonly kind: string;
   readonly sentMs: number;
   readonly arrivesMs: number;
@@ -15,6 +20,7 @@ export interface LaneMessage {
   readonly isUnconfirmed?: boolean;
 }
 
+/** A dot with a text on a lane, for example where a server enters a phase. */
 export interface LaneMark {
   readonly lane: string;
   readonly atMs: number;
@@ -22,6 +28,7 @@ export interface LaneMark {
 }
 
 export interface LanesProps {
+  /** The names of the lanes, from left to right. */
   readonly lanes: readonly string[];
   readonly messages: readonly LaneMessage[];
   readonly marks: readonly LaneMark[];
@@ -30,82 +37,89 @@ export interface LanesProps {
   readonly ticks?: readonly { readonly atMs: number; readonly text: string }[];
   /** The time at the lower edge. */
   readonly nowMs: number;
+  /** The time between the upper and the lower edge. */
   readonly windowMs: number;
   /** In px. */
   readonly height?: number;
 }
 
-/** Minimum width of a lane in px. */
-const LANE = 70;
-/** A lane of this width has space for details. */
-const WIDE_LANE = 185;
-const HEIGHT = 620;
-const TOP = 34;
-/** Width of the time axis in px. */
-const AXIS = 80;
-/** Height of a text and mean width of a character in px. */
-const LINE = 12;
-const CHARACTER = 5.8;
-const BOLD_CHARACTER = 6.8;
+// All sizes are in px.
+const MIN_LANE_WIDTH = 70;
+const MIN_LANE_WIDTH_FOR_DETAILS = 185;
+const DEFAULT_HEIGHT = 620;
+const HEADING_HEIGHT = 34;
+const AXIS_WIDTH = 80;
+const TEXT_HEIGHT = 12;
 
+/** The mean width of a character. */
+const CHARACTER_WIDTH = 5.8;
+const BOLD_CHARACTER_WIDTH = 6.8;
+
+/** The distance between the centre of a mark and its text. */
+const MARK_TEXT_OFFSET = 7;
+
+/** The diagram, which fills the width of its parent element. */
 export function Lanes({
   lanes,
   messages,
   marks,
   nowMs,
   windowMs,
-  height = HEIGHT,
+  height = DEFAULT_HEIGHT,
   ...axis
 }: LanesProps) {
   const ticks =
     axis.ticks ??
     roundValues(nowMs - windowMs, nowMs, 6).map((atMs) => ({ atMs, text: axis.timeText?.(atMs) }));
-  const place = useRef<SVGSVGElement>(null);
-  const [available, setAvailable] = useState(0);
+
+  const svg = useRef<SVGSVGElement>(null);
+  const [availableWidth, setAvailableWidth] = useState(0);
   useEffect(() => {
-    const around = place.current?.parentElement;
-    if (around == null) return;
-    const observer = new ResizeObserver(() => setAvailable(around.clientWidth));
-    observer.observe(around);
+    const parent = svg.current?.parentElement;
+    if (parent == null) return;
+
+    const observer = new ResizeObserver(() => setAvailableWidth(parent.clientWidth));
+    observer.observe(parent);
     return () => observer.disconnect();
   }, []);
-  const lane = Math.max(LANE, (available - AXIS) / lanes.length);
-  const width = AXIS + lane * lanes.length;
-  const x = (name: string): number => AXIS + lane / 2 + lanes.indexOf(name) * lane;
+
+  const laneWidth = Math.max(MIN_LANE_WIDTH, (availableWidth - AXIS_WIDTH) / lanes.length);
+  const width = AXIS_WIDTH + laneWidth * lanes.length;
+  const startMs = nowMs - windowMs;
+  const x = (name: string): number => AXIS_WIDTH + laneWidth / 2 + lanes.indexOf(name) * laneWidth;
   const y = (atMs: number): number =>
-    TOP + ((atMs - (nowMs - windowMs)) / windowMs) * (height - TOP);
-  const seen = messages.filter(
+    HEADING_HEIGHT + ((atMs - startMs) / windowMs) * (height - HEADING_HEIGHT);
+
+  const visibleMessages = messages.filter(
     ({ from, to, sentMs, arrivesMs }) =>
-      arrivesMs > nowMs - windowMs && sentMs <= nowMs && lanes.includes(from) && lanes.includes(to),
+      arrivesMs > startMs && sentMs <= nowMs && lanes.includes(from) && lanes.includes(to),
   );
-  const hasRoom = texts();
-  // Their texts have precedence over the names of messages, and are drawn above them.
-  const phases = marks
-    .filter(
-      (mark) => mark.atMs > nowMs - windowMs && mark.atMs <= nowMs && lanes.includes(mark.lane),
-    )
+
+  // Texts must not overlap. Those of marks claim their space first, and are drawn on top.
+  const claimSpace = createTextPlacer();
+  const drawnMarks = marks
+    .filter((mark) => mark.atMs > startMs && mark.atMs <= nowMs && lanes.includes(mark.lane))
     .map((mark) => {
-      const at = { x: x(mark.lane), y: y(mark.atMs) };
-      const length = mark.text.length * BOLD_CHARACTER;
-      const isLeft = at.x + 7 + length > width;
+      const dot = { x: x(mark.lane), y: y(mark.atMs) };
+      const textWidth = mark.text.length * BOLD_CHARACTER_WIDTH;
+      const isOnLeft = dot.x + MARK_TEXT_OFFSET + textWidth > width;
+      const anchorX = isOnLeft ? dot.x - MARK_TEXT_OFFSET : dot.x + MARK_TEXT_OFFSET;
+
       return (
         <g key={`${mark.lane}${mark.atMs}${mark.text}`} class="mark">
-          <circle cx={at.x} cy={at.y} r={4} />
-          {hasRoom(isLeft ? at.x - 7 - length : at.x + 7, at.y, mark.text) && (
-            <text
-              x={isLeft ? at.x - 7 : at.x + 7}
-              y={at.y + 4}
-              text-anchor={isLeft ? "end" : "start"}
-            >
+          <circle cx={dot.x} cy={dot.y} r={4} />
+          {claimSpace(isOnLeft ? anchorX - textWidth : anchorX, dot.y, mark.text) && (
+            <text x={anchorX} y={dot.y + 4} text-anchor={isOnLeft ? "end" : "start"}>
               {mark.text}
             </text>
           )}
         </g>
       );
     });
+
   return (
     <svg
-      ref={place}
+      ref={svg}
       class="lanes"
       width={width}
       height={height}
@@ -115,44 +129,44 @@ export function Lanes({
     >
       {lanes.map((name) => (
         <g key={name}>
-          <line class="lane" x1={x(name)} x2={x(name)} y1={TOP} y2={height} />
+          <line class="lane" x1={x(name)} x2={x(name)} y1={HEADING_HEIGHT} y2={height} />
           <text class="lane-name" x={x(name)} y={20}>
             {name}
           </text>
         </g>
       ))}
       <clipPath id="lanes-window">
-        <rect x={0} y={TOP} width={width} height={height - TOP} />
+        <rect x={0} y={HEADING_HEIGHT} width={width} height={height - HEADING_HEIGHT} />
       </clipPath>
       <g clip-path="url(#lanes-window)">
         {ticks.map(({ atMs, text }) => (
           <g key={atMs}>
-            <line class="grid" x1={AXIS} x2={width} y1={y(atMs)} y2={y(atMs)} />
+            <line class="grid" x1={AXIS_WIDTH} x2={width} y1={y(atMs)} y2={y(atMs)} />
             <text class="tick" x={2} y={y(atMs) + 4}>
               {text}
             </text>
           </g>
         ))}
-        {seen.map((message) => {
+        {visibleMessages.map((message) => {
           const from = { x: x(message.from), y: y(message.sentMs) };
           const to = { x: x(message.to), y: y(message.arrivesMs) };
           const middle = { x: (from.x + to.x) / 2, y: (from.y + to.y) / 2 };
-          const full =
+
+          const fullText =
             message.detail === undefined ? message.name : `${message.name} ${message.detail}`;
-          const text = lane < WIDE_LANE ? message.name : full;
-          const left = middle.x - (text.length * CHARACTER) / 2;
+          const text = laneWidth < MIN_LANE_WIDTH_FOR_DETAILS ? message.name : fullText;
+          const left = middle.x - (text.length * CHARACTER_WIDTH) / 2;
+          const caveat = message.isUnconfirmed ? "; it may not have arrived" : "";
+
           return (
             <g
               key={`${message.from}${message.to}${message.sentMs}${message.name}`}
               class={`message ${message.kind} ${message.isUnconfirmed ? "unconfirmed" : ""}`}
             >
-              <title>
-                {`${message.from} to ${message.to}: ` +
-                  `${full}${message.isUnconfirmed ? "; it may not have arrived" : ""}`}
-              </title>
+              <title>{`${message.from} to ${message.to}: ${fullText}${caveat}`}</title>
               <line x1={from.x} y1={from.y} x2={to.x} y2={to.y} />
               {!message.isUnconfirmed && <circle cx={to.x} cy={to.y} r={2.5} />}
-              {hasRoom(left, middle.y - 5, text) && (
+              {claimSpace(left, middle.y - 5, text) && (
                 <text x={middle.x} y={middle.y - 2}>
                   {text}
                 </text>
@@ -160,23 +174,26 @@ export function Lanes({
             </g>
           );
         })}
-        {phases}
+        {drawnMarks}
       </g>
     </svg>
   );
 }
 
 /**
- * @returns a function that tells whether a text fits at a place, and remembers it if so; others are
- * omitted
+ * Returns a function that claims the space for a text. It returns false if the text would overlap
+ * an earlier one, and should be left out.
  */
-function texts(): (left: number, y: number, text: string) => boolean {
+function createTextPlacer(): (left: number, y: number, text: string) => boolean {
   const placed: { readonly left: number; readonly right: number; readonly y: number }[] = [];
+
   return (left, y, text) => {
-    const right = left + text.length * CHARACTER;
-    if (placed.some((it) => Math.abs(it.y - y) < LINE && it.left < right && it.right > left)) {
-      return false;
-    }
+    const right = left + text.length * CHARACTER_WIDTH;
+    const overlaps = placed.some(
+      (other) => Math.abs(other.y - y) < TEXT_HEIGHT && other.left < right && other.right > left,
+    );
+    if (overlaps) return false;
+
     placed.push({ left, right, y });
     return true;
   };

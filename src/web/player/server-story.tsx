@@ -1,35 +1,38 @@
 /**
- * State of a server and the reason for it: a description, its charts with the active state
- * highlighted, and its last transitions, which can be selected.
+ * Shows the state of one server and how it got there, in the lab and on the live page: a
+ * description, its statecharts with the active state highlighted, and its last transitions.
+ * Selecting a transition shows the chart as it was then.
  */
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import type { RecordedStep, ServerHistory as Story } from "../../common/incidents/chart-history.ts";
+import type { RecordedStep, ServerHistory } from "../../common/incidents/chart-history.ts";
 import type { Atlas } from "../viewer/atlas.ts";
 import { RunningChart } from "../viewer/viewer.tsx";
 import { meaningOf, SHOWN_CHARTS, secondsText, triggerText } from "./state-texts.ts";
 
-export interface ServerStoryProps {
-  /** null: the server's process is down. */
-  readonly story: Story | null;
+export interface ServerHistoryViewProps {
+  /** The states and transitions of the server's charts; null if its process is down. */
+  readonly history: ServerHistory | null;
   readonly atlas: Atlas;
   /** Formats times; by default as seconds of the server's clock. */
-  readonly momentText?: (atMs: number) => string;
+  readonly formatTime?: (atMs: number) => string;
   /** Shown below the chart. */
   readonly children?: ComponentChildren;
 }
 
-const STEPS_SHOWN = 14;
+const MAX_STEPS_SHOWN = 14;
 
-export function ServerStory({
-  story,
+/** The description, the chart, and the list of transitions. */
+export function ServerHistoryView({
+  history,
   atlas,
-  momentText = secondsText,
+  formatTime = secondsText,
   children,
-}: ServerStoryProps) {
+}: ServerHistoryViewProps) {
   const [chart, setChart] = useState<string>("peer");
-  const [past, setPast] = useState<RecordedStep | null>(null);
-  if (story === null) {
+  const [pastStep, setPastStep] = useState<RecordedStep | null>(null);
+
+  if (history === null) {
     return (
       <>
         <p>This server is down. Its synced data is still on its disk.</p>
@@ -37,13 +40,15 @@ export function ServerStory({
       </>
     );
   }
-  const peer = story.charts.get("peer");
-  const shown = past?.chart === chart ? past.to : (story.charts.get(chart)?.state ?? "");
+
+  const peer = history.charts.get("peer");
+  const shownState =
+    pastStep?.chart === chart ? pastStep.to : (history.charts.get(chart)?.state ?? "");
   return (
     <>
       {peer !== undefined && (
         <p class="now">
-          <b>{peer.state}</b> since {momentText(peer.sinceMs)}, after{" "}
+          <b>{peer.state}</b> since {formatTime(peer.sinceMs)}, after{" "}
           <code>{triggerText(peer.eventType)}</code>. {meaningOf(atlas, peer.state)}
         </p>
       )}
@@ -56,35 +61,35 @@ export function ServerStory({
             aria-selected={name === chart}
             onClick={() => {
               setChart(name);
-              setPast(null);
+              setPastStep(null);
             }}
           >
             {name}
           </button>
         ))}
-        {past !== null && (
-          <button type="button" class="primary" onClick={() => setPast(null)}>
+        {pastStep !== null && (
+          <button type="button" class="primary" onClick={() => setPastStep(null)}>
             Back to now
           </button>
         )}
       </div>
-      <RunningChart key={chart} atlas={atlas} chart={chart} state={shown} />
+      <RunningChart key={chart} atlas={atlas} chart={chart} state={shownState} />
       {children}
       <ol class="steps" aria-label="Last transitions">
-        {story.steps
-          .slice(-STEPS_SHOWN)
+        {history.steps
+          .slice(-MAX_STEPS_SHOWN)
           .reverse()
           .map((step) => (
             <li key={`${step.atMs}${step.chart}${step.to}`}>
               <button
                 type="button"
-                aria-pressed={step === past}
+                aria-pressed={step === pastStep}
                 onClick={() => {
                   if (SHOWN_CHARTS.some((name) => name === step.chart)) setChart(step.chart);
-                  setPast(step);
+                  setPastStep(step);
                 }}
               >
-                <time>{momentText(step.atMs)}</time> {step.chart}: <b>{step.to}</b> on{" "}
+                <time>{formatTime(step.atMs)}</time> {step.chart}: <b>{step.to}</b> on{" "}
                 <code>{triggerText(step.event.type)}</code>
               </button>
             </li>

@@ -1,6 +1,10 @@
-/** A shell with zkCli's commands. */
+/**
+ * The terminal of the lab and the live page: output, an input line, and a history on the arrow
+ * keys. The caller executes the commands, which are those of zkCli.
+ */
 import { useEffect, useRef, useState } from "preact/hooks";
 
+/** A command that the user has typed, or a piece of output. */
 export interface ConsoleLine {
   readonly kind: "typed" | "printed" | "error";
   readonly text: string;
@@ -11,33 +15,41 @@ export interface ShellPanelProps {
   readonly prompt: string;
   /** Whether the user can type at once, without selecting the input. */
   readonly focused?: boolean;
+  /** Is called when the user submits a command. */
   typed(line: string): void;
 }
 
+/** The output so far, with the input line below it. */
 export function ShellPanel({ lines, prompt, focused = false, typed }: ShellPanelProps) {
   const [line, setLine] = useState("");
-  const [back, setBack] = useState(0);
   const output = useRef<HTMLPreElement>(null);
   const input = useRef<HTMLInputElement>(null);
+
   useEffect(() => {
     if (focused) input.current?.focus({ preventScroll: true });
   }, [focused]);
-  const before = lines.filter(({ kind }) => kind === "typed").map(({ text }) => text);
-  const count = lines.length;
+
+  // New output scrolls into view.
+  const lineCount = lines.length;
   useEffect(() => {
-    if (count > 0) output.current?.scrollTo(0, output.current.scrollHeight);
-  }, [count]);
+    if (lineCount > 0) output.current?.scrollTo(0, output.current.scrollHeight);
+  }, [lineCount]);
+
+  // The depth is 0 for a new command, 1 for the last one, and so on.
+  const [historyDepth, setHistoryDepth] = useState(0);
+  const commands = lines.filter(({ kind }) => kind === "typed").map(({ text }) => text);
   const recall = (steps: number): void => {
-    const next = Math.min(before.length, Math.max(0, back + steps));
-    setBack(next);
-    setLine(next === 0 ? "" : (before[before.length - next] ?? ""));
+    const depth = Math.min(commands.length, Math.max(0, historyDepth + steps));
+    setHistoryDepth(depth);
+    setLine(depth === 0 ? "" : (commands[commands.length - depth] ?? ""));
   };
+
   return (
     <section class="shell-panel" aria-label="Shell">
       <pre ref={output} aria-live="polite">
-        {lines.map((it, index) => (
-          <span key={index} class={it.kind}>
-            {it.kind === "typed" ? `> ${it.text}\n` : it.text}
+        {lines.map(({ kind, text }, index) => (
+          <span key={index} class={kind}>
+            {kind === "typed" ? `> ${text}\n` : text}
           </span>
         ))}
       </pre>
@@ -45,9 +57,10 @@ export function ShellPanel({ lines, prompt, focused = false, typed }: ShellPanel
         onSubmit={(event) => {
           event.preventDefault();
           if (line.trim() === "") return;
+
           typed(line.trim());
           setLine("");
-          setBack(0);
+          setHistoryDepth(0);
         }}
       >
         <label for="shell-line">{prompt}</label>

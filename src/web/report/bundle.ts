@@ -1,3 +1,4 @@
+/** Bundles the script of a generated page, so that the page is a single file. It runs in Node. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type InputOptions, rolldown } from "rolldown";
@@ -12,20 +13,23 @@ export async function bundle(
   const bundler = await rolldown({ input, platform: "browser", ...project, ...options });
   const { output } = await bundler.generate({ format: "iife", minify: true });
   await bundler.close();
+
   return {
+    // The script is inlined, so it must not contain the tag that would end it.
     script: output[0].code.replaceAll("</script", "<\\/script"),
     notices: licenceNotices(output[0].moduleIds),
   };
 }
 
 /**
- * Name, version and licence text of each bundled package. They are part of the page, since pages
- * are passed on alone.
+ * Name, version and licence text of each bundled package. They are part of the page, since a page
+ * is passed on without any other file.
  */
 function licenceNotices(modules: readonly string[]): string {
   const folders = new Set(
     modules.flatMap((id) => /^.*\/node_modules\/(@[^/]+\/)?[^/]+/.exec(id)?.[0] ?? []),
   );
+
   const notices = [...folders].sort().map((folder) => {
     const read = (file: string): string => readFileSync(join(folder, file), "utf8").trim();
     const { name, version, license } = JSON.parse(read("package.json"));
@@ -33,5 +37,6 @@ function licenceNotices(modules: readonly string[]): string {
     if (files.length === 0) throw new Error(`A page bundles ${name}, which has no licence file.`);
     return [`== ${name} ${version} (${license}) ==`, ...files.map(read)].join("\n\n");
   });
+
   return ["This page contains the following third-party software.", ...notices].join("\n\n");
 }

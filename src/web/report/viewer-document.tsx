@@ -1,4 +1,7 @@
-/** The frame of the pages that contain the viewer of charts. */
+/**
+ * Writes the HTML of pages that contain the viewer of statecharts. Such a page carries an atlas:
+ * the states, transitions and layouts of the charts as data, which the build has computed.
+ */
 // biome-ignore-all lint/security/noDangerouslySetInnerHtml: HTML has no escaping in scripts.
 import { readFileSync } from "node:fs";
 import { gzipSync } from "node:zlib";
@@ -8,12 +11,13 @@ import type { Atlas } from "../viewer/atlas.ts";
 import { PICTURE_STYLE } from "../viewer/picture.tsx";
 import { type DocumentParts, htmlDocument } from "./document.tsx";
 
+/** Where the build stores the atlas of all charts. */
 export const ATLAS_FILE = inCheckout("build/atlas.json");
 
-/** The atlas as the build stores it. */
+/** The atlas as the build stores it, without the text of the source files. */
 export type StoredAtlas = Omit<Atlas, "files">;
 
-/** The part of the atlas about these charts. */
+/** Reads the part of the stored atlas that describes these charts. */
 export function storedAtlas(ids: readonly string[]): StoredAtlas {
   const { charts, views, actions } = JSON.parse(readFileSync(ATLAS_FILE, "utf8")) as StoredAtlas;
   return {
@@ -35,24 +39,32 @@ export function viewerDocument(
   atlas: StoredAtlas,
   body?: ComponentChildren,
 ): string {
-  const places = atlas.charts.flatMap(({ states, transitions, guards }) => [
-    ...[...states, ...transitions].map(({ place }) => place),
-    ...[...states, ...transitions]
-      .flatMap((it) => it.implements ?? [])
-      .map((name) => atlas.actions[name]!.place),
-    ...Object.values(guards),
-  ]);
-  const names = [...new Set(places.map(([file]) => file))];
-  const files = Object.fromEntries(
-    names.map((file) => [file, readFileSync(inCheckout(file), "utf8")]),
-  );
   const style = parts.style + PICTURE_STYLE + stylesOf("viewer/style.css");
-  const text = JSON.stringify({ ...atlas, files });
+
+  // The page's script unpacks this with `atlasOfPage`.
+  const text = JSON.stringify({ ...atlas, files: readSourceFiles(atlas) });
   const json = JSON.stringify(gzipSync(text).toString("base64"));
+
   return htmlDocument({ ...parts, style }, [body, <Data id="atlas" json={json} />]);
 }
 
-/** Data for the page's script. */
+/** The files that define the atlas's states, transitions, guards and proved actions, by path. */
+function readSourceFiles(atlas: StoredAtlas): Atlas["files"] {
+  const places = atlas.charts.flatMap(({ states, transitions, guards }) => {
+    const elements = [...states, ...transitions];
+    const actionNames = elements.flatMap((element) => element.implements ?? []);
+    return [
+      ...elements.map(({ place }) => place),
+      ...actionNames.map((name) => atlas.actions[name]!.place),
+      ...Object.values(guards),
+    ];
+  });
+
+  const paths = [...new Set(places.map(([file]) => file))];
+  return Object.fromEntries(paths.map((path) => [path, readFileSync(inCheckout(path), "utf8")]));
+}
+
+/** Embeds JSON in the page, where its script finds it by `id`. */
 export function Data({ id, json }: { readonly id: string; readonly json: string }) {
   return (
     <script

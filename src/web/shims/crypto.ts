@@ -1,3 +1,4 @@
+/** Replaces `node:crypto` in the pages that run the server's or the client's code in a browser. */
 import { sha1 } from "@noble/hashes/legacy.js";
 
 /** SHA-1 for password digests (scheme `digest`), as `createHash("sha1").update(bytes).digest()`. */
@@ -6,10 +7,11 @@ export function createHash(name: string) {
   return { update: (bytes: Uint8Array) => ({ digest: () => Buffer.from(sha1(bytes)) }) };
 }
 
-/** Only Kerberos logins need these. */
+/** Stands in for a function that only Kerberos logins need, and throws if it is called. */
 const missing = (name: string) => (): never => {
   throw new Error(`A page has no ${name}.`);
 };
+
 export const createHmac = missing("HMAC");
 export const createCipheriv = missing("AES");
 export const createDecipheriv = missing("AES");

@@ -1,4 +1,6 @@
-/** In a page there are no subscribers for the client's diagnostics. */
+/** Replaces `node:diagnostics_channel` in the pages that run the client in a browser. */
+
+/** A channel without subscribers: nothing in a page listens to the client's diagnostics. */
 export function channel() {
   return { hasSubscribers: false, publish(): void {} };
 }

@@ -1,8 +1,9 @@
-/** In a page, checksums are computed in JavaScript. */
+/** Replaces `node:zlib` in the pages that run the server's code in a browser. */
 import { buf } from "crc-32";
 
-export function crc32(bytes: Uint8Array, before = 0): number {
-  return buf(bytes, before) >>> 0;
+/** Like Node's `crc32`: an unsigned checksum, which can continue an earlier one. */
+export function crc32(bytes: Uint8Array, previous = 0): number {
+  return buf(bytes, previous) >>> 0;
 }
 
 function unavailable(): never {

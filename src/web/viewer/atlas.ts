@@ -1,8 +1,13 @@
 /**
- * All that the viewer knows about the charts, as plain data. `npm run diagrams` computes it from
- * the running charts (scripts/diagrams/atlas.ts), so a page needs no layout engine.
+ * The atlas is all that the viewer knows about the statecharts of spec/, as plain data: their
+ * states and transitions, where the source defines them, and how to draw them. The build computes
+ * it from the running charts (scripts/diagrams/atlas.ts), so a page needs no layout engine.
+ *
+ * A chart is shown in one or more views. A view has several layouts, because the reader can open
+ * and close the boxes of states that have states inside.
  */
 
+/** The charts of one page. */
 export interface Atlas {
   readonly charts: readonly Chart[];
   readonly views: readonly View[];
@@ -13,26 +18,29 @@ export interface Atlas {
   readonly files: Readonly<Record<string, string>>;
 }
 
-/** Lines of a file, from 1, with both ends. */
+/** A range of lines in a source file. Lines count from 1, and both ends are included. */
 export type Place = readonly [file: string, first: number, last: number];
 
+/** An action of the protocol that is proved in spec/, which charts claim to implement. */
 interface ProvedAction {
   readonly about: string;
-  /** As sentences. */
+  /** Its preconditions, as sentences. */
   readonly guards: readonly string[];
   readonly place: Place;
 }
 
+/** The structure of a statechart. */
 export interface Chart {
   readonly id: string;
   /** Parents come before their children. The first is the chart itself. */
   readonly states: readonly State[];
-  /** Those of one state and event are in the order in which they are tried. */
+  /** The transitions for one state and event are in the order in which they are tried. */
   readonly transitions: readonly Transition[];
   /** Where each guard is defined. */
   readonly guards: Readonly<Record<string, Place>>;
 }
 
+/** A state of a chart. */
 export interface State {
   /** Dotted path; "" is the chart itself. */
   readonly path: string;
@@ -45,11 +53,12 @@ export interface State {
   readonly exit?: readonly string[];
   /** Its place in a paper or in Apache ZooKeeper. Without one, that of its parent applies. */
   readonly origin?: string;
-  /** The proved actions that its work takes. */
+  /** Names of the proved actions that are performed while the chart is in this state. */
   readonly implements?: readonly string[];
   readonly place: Place;
 }
 
+/** A transition of a chart. `from` and `to` are paths of states. */
 export interface Transition {
   /** "path EVENT#index", as in coverage data. */
   readonly key: string;
@@ -65,9 +74,9 @@ export interface Transition {
   readonly guard?: string;
   readonly effects?: readonly string[];
   readonly assigns?: readonly string[];
-  /** The core's function that takes a hot event. */
+  /** For a hot event, which bypasses the interpreter: the function that handles it. */
   readonly handler?: string;
-  /** The proved actions that it takes. */
+  /** Names of the proved actions that it performs. */
   readonly implements?: readonly string[];
   readonly description?: string;
   readonly place: Place;
@@ -81,14 +90,16 @@ export interface Transition {
 export const AT_ONCE = "at once";
 
 /**
- * run: in a simulated ensemble of production servers, from its trace. path: in a generated test of
- * a real object (model-tests/conformance/paths). model: by the model checker. walk: in a random
- * walk of the chart alone.
+ * The checks that can take a transition:
+ * - `run`: a simulated ensemble of production servers, according to its trace
+ * - `path`: a generated test of a real object (model-tests/conformance/paths)
+ * - `model`: the model checker
+ * - `walk`: a random walk of the chart alone
  */
 export const COVERAGE_SOURCES = ["run", "path", "model", "walk"] as const;
 export type CoverageSource = (typeof COVERAGE_SOURCES)[number];
 
-/** Readable names. */
+/** The names of these checks as pages show them. */
 export const SOURCE_WORDS: Readonly<Record<CoverageSource, string>> = {
   run: "simulated runs",
   path: "generated tests",
@@ -111,15 +122,18 @@ export interface View {
   /** Heading under which it is listed. */
   readonly group: string;
   readonly chart: string;
-  /** The state that it shows with its neighbours; "" for the whole chart. */
+  /**
+   * The state of that role, such as "following", shown with its neighbours; "" for a whole chart.
+   */
   readonly role: string;
   /** At least one for each way to open and close its boxes. The first is the overview. */
   readonly layouts: readonly Layout[];
 }
 
-/** In px. */
+/** A rectangle, in px. */
 export type Area = readonly [x: number, y: number, width: number, height: number];
 
+/** The positions of everything in one drawing of a view, in px. */
 export interface Layout {
   readonly width: number;
   readonly height: number;
@@ -132,6 +146,7 @@ export interface Layout {
   readonly anywhere: readonly Area[];
 }
 
+/** The drawing of a state. */
 export interface Box {
   readonly path: string;
   /**
@@ -141,10 +156,11 @@ export interface Box {
   readonly shape: "leaf" | "final" | "open" | "parallel" | "closed";
   readonly area: Area;
   readonly nameWidth: number;
-  /** Below its name. */
+  /** Lines of text below its name. */
   readonly rows?: readonly LabelLine[];
 }
 
+/** The drawing of one or more transitions. */
 export interface Arrow {
   /** SVG path data. */
   readonly line: string;
@@ -153,29 +169,33 @@ export interface Arrow {
   readonly label?: { readonly area: Area; readonly lines: readonly LabelLine[] };
 }
 
+/** A line of text: its measured width in px, and its parts with their CSS classes. */
 export type LabelLine = readonly [
   width: number,
   ...spans: (readonly [text: string, style: string])[],
 ];
 
+/** Whether the state is `ancestor` itself or inside it. */
 export function isWithin(path: string, ancestor: string): boolean {
   return ancestor === "" || path === ancestor || path.startsWith(`${ancestor}.`);
 }
 
+/** The last part of a state's path. */
 export function nameOf(path: string): string {
   return path.slice(path.lastIndexOf(".") + 1);
 }
 
+/** The path of the enclosing state; "" for a state at the top. */
 export function parentOf(path: string): string {
   return path.slice(0, Math.max(0, path.lastIndexOf(".")));
 }
 
-/** The state and those around it, innermost first. */
+/** The state and its ancestors, innermost first. */
 export function lineage({ states }: Chart, path: string): State[] {
   return states.filter((state) => isWithin(path, state.path)).reverse();
 }
 
-/** Whether the transition only says that its event is expected. */
+/** Whether the transition does nothing, and only declares that its event is expected. */
 export function isIgnored({ to, effects, assigns, handler }: Transition): boolean {
   return [to, effects, assigns, handler].every((part) => part === undefined);
 }
@@ -184,17 +204,16 @@ export function isIgnored({ to, effects, assigns, handler }: Transition): boolea
  * `preferred` if it has a box for the state, otherwise the first view of its chart that has one.
  */
 export function viewShowing({ views }: Atlas, preferred: View, path: string): View {
-  const own = views.filter(({ chart }) => chart === preferred.chart);
+  const viewsOfChart = views.filter(({ chart }) => chart === preferred.chart);
   const shows = ({ layouts }: View) =>
     layouts.some(({ boxes }) => boxes.some((box) => box.path === path));
-  return [preferred, ...own].find(shows) ?? preferred;
+  return [preferred, ...viewsOfChart].find(shows) ?? preferred;
 }
 
-/** The atlas in the page that runs this script (src/web/report/viewer-document.tsx). */
+/** Unpacks the atlas that src/web/report/viewer-document.tsx has embedded in this page. */
 export async function atlasOfPage(): Promise<Atlas> {
   const text = document.getElementById("atlas")?.textContent ?? "";
-  const compressed = new Blob([
-    Uint8Array.from(atob(JSON.parse(text)), (byte) => byte.charCodeAt(0)),
-  ]);
-  return new Response(compressed.stream().pipeThrough(new DecompressionStream("gzip"))).json();
+  const bytes = Uint8Array.from(atob(JSON.parse(text)), (byte) => byte.charCodeAt(0));
+  const json = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"));
+  return new Response(json).json();
 }

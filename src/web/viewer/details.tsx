@@ -1,6 +1,7 @@
 /**
- * What a selected state or arrow means, where it is written, what has checked it, and where one can
- * go from it.
+ * The panel beside a statechart in the viewer. It tells what the selected state or transition
+ * means, where the source defines it, which checks have exercised it, and which events the reader
+ * can fire from there.
  */
 import type { ComponentChildren } from "preact";
 import {
@@ -19,14 +20,17 @@ import type { Subject } from "./pane.tsx";
 import { Excerpt, SourceLink } from "./source.tsx";
 import { effectsOf } from "./walk.ts";
 
+/** The props that all components of the panel share. */
 export interface Context {
   readonly atlas: Atlas;
   readonly chart: Chart;
+  /** Selects another state or transition. */
   choose(subject: Subject): void;
+  /** Takes a transition, in the viewer only. */
   fire(transition: Transition): void;
 }
 
-/** `choices`: the transitions that can be fired from here. */
+/** Describes a state. `choices` are the transitions that can be fired from it. */
 export function StateDetails(
   props: Context & { readonly path: string; readonly choices: readonly Transition[] },
 ) {
@@ -39,10 +43,12 @@ export function StateDetails(
     place,
     implements: actions,
   } = lineage(chart, path)[0] as State;
-  const touching = chart.transitions.filter(
+
+  const inOrOut = chart.transitions.filter(
     ({ from, to }) => from === path || (to && isWithin(to, path)),
   );
   const ignored = choices.filter(isIgnored);
+
   return (
     <>
       <section>
@@ -56,7 +62,7 @@ export function StateDetails(
             <SourceLink atlas={atlas} place={place} />
           </Fact>
           <Fact name="Origin">{originOf(chart, path)}</Fact>
-          <Fact name="Checked by">{checksOf(touching)}</Fact>
+          <Fact name="Checked by">{checksOf(inOrOut)}</Fact>
         </dl>
         {actions?.map((name) => (
           <ActionDetails key={name} {...props} name={name} />
@@ -64,10 +70,13 @@ export function StateDetails(
       </section>
       <section aria-label="Events">
         <h3>{choices.length === 0 ? "The chart has ended." : "Fire an event"}</h3>
-        {choices.map((it) => !isIgnored(it) && <Choice key={it.key} {...props} transition={it} />)}
+        {choices.map(
+          (choice) =>
+            !isIgnored(choice) && <Choice key={choice.key} {...props} transition={choice} />,
+        )}
         {ignored.length > 0 && (
           <p class="soft">
-            Ignores {[...new Set(ignored.map((it) => labelOf(chart, it)))].join(", ")}.
+            Ignores {[...new Set(ignored.map((choice) => labelOf(chart, choice)))].join(", ")}.
           </p>
         )}
       </section>
@@ -75,13 +84,20 @@ export function StateDetails(
   );
 }
 
+/** Describes a transition, with the source code of the guards that decide it. */
 export function TransitionDetails(props: Context & { readonly transition: Transition }) {
   const { atlas, chart, transition, fire } = props;
   const { event, source, from, to, guard, assigns, handler, description, place, untaken } =
     transition;
   const { always: effects, sometimes } = effectsOf(chart, transition);
-  const earlier = alternativesBefore(chart, transition).flatMap((it) => it.guard ?? []);
-  const names = (guard ?? earlier.join(" ")).split(" ").filter((name) => name in chart.guards);
+
+  // A transition without a guard is decided by the guards of those that are tried before it.
+  const earlierGuards = alternativesBefore(chart, transition).flatMap((other) => other.guard ?? []);
+  const guardNames = (guard ?? earlierGuards.join(" "))
+    .split(" ")
+    .filter((name) => name in chart.guards);
+  const unguardedText = earlierGuards.length === 0 ? "none" : "else";
+
   return (
     <section aria-label={`${event} in ${from || chart.id}`}>
       <h2>
@@ -94,16 +110,14 @@ export function TransitionDetails(props: Context & { readonly transition: Transi
       <dl>
         <Fact name="From">{from === "" ? "any state" : <Path {...props} path={from} />}</Fact>
         <Fact name="To">{to === undefined ? "no other state" : <Path {...props} path={to} />}</Fact>
-        <Fact name="Guard">
-          {guard === undefined ? earlier.length === 0 ? "none" : "else" : <code>{guard}</code>}
-        </Fact>
+        <Fact name="Guard">{guard === undefined ? unguardedText : <code>{guard}</code>}</Fact>
         <Fact name="Tried before">
-          {earlier.length > 0 && [
-            <Names of={earlier} />,
-            earlier.length > 1 ? ", which all must fail" : ", which must fail",
+          {earlierGuards.length > 0 && [
+            <Names of={earlierGuards} />,
+            earlierGuards.length > 1 ? ", which all must fail" : ", which must fail",
           ]}
         </Fact>
-        {[...new Set(names)].map((name) => (
+        {[...new Set(guardNames)].map((name) => (
           <Excerpt key={name} atlas={atlas} place={chart.guards[name]!} />
         ))}
         <Fact name="Effects">
@@ -129,7 +143,8 @@ export function TransitionDetails(props: Context & { readonly transition: Transi
 function ActionDetails(props: Context & { readonly name: string }) {
   const { atlas, chart, name, choose } = props;
   const { about, guards, place } = atlas.actions[name]!;
-  const names = (part: State | Transition) => part.implements?.includes(name);
+  const implementsAction = (part: State | Transition) => part.implements?.includes(name);
+
   const link = (text: string, subject: Subject) => (
     <div>
       <button type="button" class="link" onClick={() => choose(subject)}>
@@ -137,7 +152,8 @@ function ActionDetails(props: Context & { readonly name: string }) {
       </button>
     </div>
   );
-  const short = (path: string) => [...new Set([path.split(".")[0], nameOf(path)])].join(" › ");
+  const shortPath = (path: string) => [...new Set([path.split(".")[0], nameOf(path)])].join(" › ");
+
   return (
     <details class="action">
       <summary>
@@ -150,23 +166,28 @@ function ActionDetails(props: Context & { readonly name: string }) {
           <SourceLink atlas={atlas} place={place} />
         </Fact>
         <Fact name="In this chart">
-          {chart.states.filter(names).map(({ path }) => link(short(path), { state: path }))}
-          {chart.transitions
-            .filter(names)
-            .map((it) => link(`${short(it.from)}: ${it.event}`, { transitions: [it] }))}
+          {chart.states
+            .filter(implementsAction)
+            .map(({ path }) => link(shortPath(path), { state: path }))}
+          {chart.transitions.filter(implementsAction).map((transition) =>
+            link(`${shortPath(transition.from)}: ${transition.event}`, {
+              transitions: [transition],
+            }),
+          )}
         </Fact>
       </dl>
     </details>
   );
 }
 
-/** A button that fires the transition, and one that shows it. */
+/** A button that fires the transition, and one that selects it. `withState` names its source. */
 export function Choice(
   props: Context & { readonly transition: Transition; readonly withState?: true },
 ) {
   const { chart, transition, fire, choose, withState } = props;
   const { from, to, handler, source } = transition;
   const label = labelOf(chart, transition);
+
   return (
     <div class="choice">
       <button type="button" onClick={() => fire(transition)}>
@@ -185,11 +206,12 @@ export function Choice(
   );
 }
 
+/** Identifiers in code font, separated by commas. */
 export function Names({ of }: { readonly of: readonly string[] }) {
   return <>{of.map((name, index) => [index > 0 && ", ", <code>{name}</code>])}</>;
 }
 
-/** Each part of the path leads to its state. */
+/** The path of a state, in which each part is a link to that ancestor. */
 function Path({ chart, path, choose }: Context & { readonly path: string }) {
   const states = lineage(chart, path).slice(0, -1).reverse();
   const link = ({ path: state }: State) => (
@@ -197,9 +219,11 @@ function Path({ chart, path, choose }: Context & { readonly path: string }) {
       {nameOf(state)}
     </button>
   );
+
   return <span>{states.map((state, index) => [index > 0 && ".", link(state)])}</span>;
 }
 
+/** A row of a description list, or nothing if it has no content. */
 function Fact({ name, children }: { readonly name: string; readonly children: ComponentChildren }) {
   if (!children) return null;
   return (
@@ -210,10 +234,11 @@ function Fact({ name, children }: { readonly name: string; readonly children: Co
   );
 }
 
+/** "EVENT", "EVENT [guard]" or "EVENT [else]". */
 function labelOf(chart: Chart, transition: Transition): string {
-  const guard =
-    transition.guard ?? (alternativesBefore(chart, transition).length > 0 ? "else" : undefined);
-  return guard === undefined ? transition.event : `${transition.event} [${guard}]`;
+  const { event, guard } = transition;
+  if (guard !== undefined) return `${event} [${guard}]`;
+  return alternativesBefore(chart, transition).length > 0 ? `${event} [else]` : event;
 }
 
 /** The transitions for the same state and event that are tried first. */
@@ -222,6 +247,7 @@ function alternativesBefore({ transitions }: Chart, transition: Transition): Tra
   return before.filter(({ from, event }) => from === transition.from && event === transition.event);
 }
 
+/** The reference to a paper or to Apache ZooKeeper, from the state or its nearest ancestor. */
 function originOf(chart: Chart, path: string): string | undefined {
   return lineage(chart, path).find(({ origin }) => origin !== undefined)?.origin;
 }
@@ -229,6 +255,7 @@ function originOf(chart: Chart, path: string): string | undefined {
 /** The checks that have taken at least one of the transitions. */
 function checksOf(transitions: readonly Transition[]): string {
   if (transitions.every(({ takenBy }) => takenBy === undefined)) return "";
+
   const checks = COVERAGE_SOURCES.filter((check) =>
     transitions.some(({ takenBy }) => takenBy?.includes(check)),
   );

@@ -1,38 +1,47 @@
-/** Chooses which of a view's layouts a pane shows. */
+/**
+ * Chooses the drawing that a pane of the viewer shows. The box of a state with states inside can be
+ * open or closed, and the build has computed a layout for each combination. `room` is the size of
+ * the pane in px.
+ */
 import { isWithin, type Layout, type View } from "./atlas.ts";
 import { isOpen } from "./picture.tsx";
 
+/** In px. */
 export interface Size {
   readonly width: number;
   readonly height: number;
 }
 
 /** Below this scale, text is hard to read. */
-const LEGIBLE = 0.85;
+const MIN_LEGIBLE_SCALE = 0.85;
+
 /** A small chart is not enlarged further. */
-const LARGEST = 1.3;
+const MAX_SCALE = 1.3;
 
 /** The scale at which the whole layout is seen. */
 export function scaleToFit(layout: Layout, room: Size): number {
-  return Math.min(LARGEST, room.width / layout.width, room.height / layout.height);
+  return Math.min(MAX_SCALE, room.width / layout.width, room.height / layout.height);
 }
 
-/** The same if that is legible. Otherwise only the whole width is seen. */
+/** Like `scaleToFit` if the text is then legible. Otherwise only the width is made to fit. */
 export function scaleToRead(layout: Layout, room: Size): number {
-  const whole = scaleToFit(layout, room);
-  return whole >= LEGIBLE ? whole : Math.min(1, room.width / layout.width);
+  const fitting = scaleToFit(layout, room);
+  return fitting >= MIN_LEGIBLE_SCALE ? fitting : Math.min(1, room.width / layout.width);
 }
 
+/** Whether any layout of the view shows the inside of this state. */
 export function canOpen({ layouts }: View, path: string): boolean {
   return layouts.some(({ boxes }) => boxes.some((box) => box.path === path && isOpen(box)));
 }
 
+/** Whether any layout of the view shows this state as a closed box. */
 export function canClose({ layouts }: View, path: string): boolean {
   return layouts.some(({ boxes }) =>
     boxes.some((box) => box.path === path && box.shape === "closed"),
   );
 }
 
+/** The paths of the closed boxes. */
 export function closedIn({ boxes }: Layout): string[] {
   return boxes.filter(({ shape }) => shape === "closed").map(({ path }) => path);
 }
@@ -47,13 +56,14 @@ export function revealing(closed: readonly string[], states: readonly string[]):
  * legible in `room`, if given.
  */
 export function layoutWith(view: View, closed: readonly string[], room: Size | null): Layout {
-  const agrees = ({ boxes }: Layout): boolean =>
+  const canToggle = (path: string): boolean => canOpen(view, path) && canClose(view, path);
+  const matches = ({ boxes }: Layout): boolean =>
     boxes.every(
       ({ path, shape }) => (shape === "closed") === closed.includes(path) || !canToggle(path),
     );
-  const canToggle = (path: string): boolean => canOpen(view, path) && canClose(view, path);
-  const agreeing = view.layouts.filter(agrees);
-  return room === null ? (agreeing[0] as Layout) : firstLegible(agreeing, room);
+
+  const matching = view.layouts.filter(matches);
+  return room === null ? (matching[0] as Layout) : firstLegible(matching, room);
 }
 
 /**
@@ -65,18 +75,19 @@ export function layoutShowing(view: View, states: readonly string[], room: Size)
     const closed = closedIn(layout).filter((path) => canOpen(view, path));
     return revealing(closed, states).length < closed.length;
   };
-  const showing = view.layouts.filter((layout) => !hides(layout));
-  return firstLegible(
-    showing.sort((a, b) => b.boxes.length - a.boxes.length),
-    room,
-  );
+
+  const mostDetailedFirst = view.layouts
+    .filter((layout) => !hides(layout))
+    .sort((a, b) => b.boxes.length - a.boxes.length);
+  return firstLegible(mostDetailedFirst, room);
 }
 
+/** The first layout that is legible in `room`, or else the one with the largest text. */
 function firstLegible(layouts: readonly Layout[], room: Size): Layout {
-  return (
-    layouts.find((layout) => scaleToFit(layout, room) >= LEGIBLE) ??
-    layouts.reduce((best, layout) =>
-      scaleToFit(layout, room) > scaleToFit(best, room) ? layout : best,
-    )
+  const legible = layouts.find((layout) => scaleToFit(layout, room) >= MIN_LEGIBLE_SCALE);
+  if (legible !== undefined) return legible;
+
+  return layouts.reduce((best, layout) =>
+    scaleToFit(layout, room) > scaleToFit(best, room) ? layout : best,
   );
 }

@@ -1,4 +1,8 @@
-/** One view of a chart. The reader zooms and pans it, and opens and closes its boxes. */
+/**
+ * A pane of the viewer: the interactive drawing of one statechart. The reader zooms and pans it,
+ * selects states and arrows, and opens and closes the boxes of states that have states inside. The
+ * pane computes no positions: it chooses among the layouts that its view brings along.
+ */
 import { select } from "d3-selection";
 import { zoom, zoomIdentity, zoomTransform } from "d3-zoom";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
@@ -8,6 +12,7 @@ import {
   type Box,
   type Chart,
   isWithin,
+  type Layout,
   type Transition,
   type View,
 } from "./atlas.ts";
@@ -24,21 +29,22 @@ import {
 } from "./layout-choice.ts";
 import { isOpen, Picture } from "./picture.tsx";
 
-/** A state, or the transitions of an arrow. */
+/** What the reader can select: a state, or the transitions of an arrow. */
 export type Subject = { readonly state: string } | { readonly transitions: readonly Transition[] };
 
 export interface PaneProps {
   readonly view: View;
   readonly chart: Chart;
-  /** The innermost states of a running chart, and those that the reader has walked to. */
+  /** The innermost active states of a running chart. */
   readonly active: readonly string[];
+  /** The innermost states that the reader has reached by firing events. */
   readonly walked: readonly string[];
   readonly selected: Subject | null;
-  /** The transitions that take what another pane has sent. */
+  /** The transitions that can receive what the selection in another pane sends. */
   readonly marked: readonly Transition[];
   /**
-   * Whether it closes boxes by itself to keep the text legible. Otherwise it begins with the
-   * overview.
+   * Whether the pane has little room, and closes boxes by itself to keep the text legible.
+   * Otherwise it begins with the view's first layout.
    */
   readonly isCramped: boolean;
   /** Whether the wheel scrolls the page instead of the chart. With Ctrl it zooms. */
@@ -46,9 +52,19 @@ export interface PaneProps {
   choose(subject: Subject): void;
 }
 
+/** The boxes that the reader has left closed, and the states that had to be visible then. */
+interface ManualChoice {
+  readonly closed: readonly string[];
+  readonly wanted: readonly string[];
+}
+
+/** The action for each value of `KeyboardEvent.key`. */
+type KeyActions = Readonly<Record<string, () => void>>;
+
 const ZOOM_STEP = 1.3;
 const PAN_PX = 60;
 
+/** Draws one view of a chart, with buttons for zooming. */
 export function Pane({
   view,
   chart,
@@ -62,140 +78,102 @@ export function Pane({
 }: PaneProps) {
   const svg = useRef<SVGSVGElement>(null);
   const room = useSize(svg);
-  const chosen = selected !== null && "transitions" in selected ? selected.transitions : [];
-  const chosenState = selected !== null && "state" in selected ? [selected.state] : [];
-  const single = chosen.length === 1 ? chosen : [];
+
+  const selectedTransitions =
+    selected !== null && "transitions" in selected ? selected.transitions : [];
+  const selectedStates = selected !== null && "state" in selected ? [selected.state] : [];
+
+  // These states must not be hidden in a closed box.
+  const soleTransition = selectedTransitions.length === 1 ? selectedTransitions : [];
   const wanted = [
     ...active,
     ...walked,
-    ...chosenState,
-    ...[...single, ...marked].map(({ from }) => from),
+    ...selectedStates,
+    ...[...soleTransition, ...marked].map(({ from }) => from),
   ];
+
   // A box that the reader has closed stays closed until something else in it must be seen.
-  const [byHand, setByHand] = useState<{
-    readonly closed: readonly string[];
-    readonly wanted: readonly string[];
-  }>();
-  const news = wanted.filter((path) => !byHand?.wanted.includes(path));
-  const closed = revealing(byHand?.closed ?? closedIn(view.layouts[0]!), news);
+  const [manual, setManual] = useState<ManualChoice>();
+  const newlyWanted = wanted.filter((path) => !manual?.wanted.includes(path));
+  const closed = revealing(manual?.closed ?? closedIn(view.layouts[0]!), newlyWanted);
   const layout =
-    isCramped && !byHand
+    isCramped && !manual
       ? layoutShowing(view, wanted, room)
       : layoutWith(view, closed, isCramped ? room : null);
 
   const canToggle = (box: Box): boolean =>
     box.shape === "closed" || (isOpen(box) && canClose(view, box.path));
   const toggle = ({ path, shape }: Box): void => {
-    const others = closedIn(layout).filter((it) => it !== path);
     if (canOpen(view, path)) {
-      setByHand({ closed: shape === "closed" ? others : [...others, path], wanted });
-    }
-    // The inside of a role has a view of its own.
-    else {
+      const others = closedIn(layout).filter((other) => other !== path);
+      setManual({ closed: shape === "closed" ? others : [...others, path], wanted });
+    } else {
+      // The inside of a role has a view of its own, to which selecting an inner state leads.
       choose({ state: chart.states.find((state) => state.path === path)?.initial ?? path });
     }
   };
 
-  const [transform, setTransform] = useState(zoomIdentity);
-  const firstScale = isCramped ? scaleToFit : scaleToRead;
-  /** How the scale follows the room; null once the reader has zoomed. */
-  const scaling = useRef<typeof scaleToFit | null>(firstScale);
-  const zoomer = useMemo(
-    () =>
-      zoom<SVGSVGElement, unknown>()
-        .scaleExtent([0.1, 6])
-        .clickDistance(4)
-        .filter((event: MouseEvent) => (event.type === "wheel" ? event.ctrlKey : !event.button))
-        .on("zoom", (event) => {
-          if (event.sourceEvent?.type === "wheel") scaling.current = null;
-          setTransform(event.transform);
-        }),
-    [],
+  const { transform, keys, reveal, panBy } = useZoom(
+    svg,
+    layout,
+    room,
+    isCramped ? scaleToFit : scaleToRead,
   );
-  const surface = () => select(svg.current as SVGSVGElement);
-  /** A chart that is longer than the room keeps the line that is at its top. */
-  const show = (scaleOf: typeof scaleToFit): void => {
-    const scale = scaleOf(layout, room);
-    const before = zoomTransform(svg.current!);
-    const spare = room.height - scale * layout.height;
-    const y = spare >= 0 ? spare / 2 : Math.max(spare, Math.min(0, (before.y / before.k) * scale));
-    zoomer.transform(
-      surface(),
-      zoomIdentity.translate((room.width - scale * layout.width) / 2, y).scale(scale),
-    );
-    scaling.current = scaleOf;
-  };
-  const showAll = () => show(scaleToFit);
-  const zoomBy = (factor: number) => () => {
-    scaling.current = null;
-    zoomer.scaleBy(surface(), factor);
-  };
-  /** Brings an area that is out of sight to the middle. */
-  const reveal = ([left, top, width, height]: Area): void => {
-    const now = zoomTransform(svg.current!);
-    const shift = (from: number, length: number, size: number): number =>
-      from + length * now.k > 0 && from < size ? 0 : (size / 2 - from) / now.k;
-    zoomer.translateBy(
-      surface(),
-      shift(now.applyX(left), width, room.width),
-      shift(now.applyY(top), height, room.height),
-    );
-  };
-  const panBy = (x: number, y: number) => () =>
-    zoomer.translateBy(surface(), x / transform.k, y / transform.k);
-  useLayoutEffect(() => void surface().call(zoomer).on("dblclick.zoom", null), [zoomer]);
-  useLayoutEffect(() => show(scaling.current ?? firstScale), [layout]);
-  // The details take room from the pane. A reader who has zoomed in keeps that place.
-  useLayoutEffect(() => void (scaling.current && show(scaling.current)), [room]);
-  const keys: Readonly<Record<string, () => void>> = {
-    "+": zoomBy(ZOOM_STEP),
-    "=": zoomBy(ZOOM_STEP),
-    "-": zoomBy(1 / ZOOM_STEP),
-    "0": showAll,
-    ArrowLeft: panBy(PAN_PX, 0),
-    ArrowRight: panBy(-PAN_PX, 0),
-    ArrowUp: panBy(0, PAN_PX),
-    ArrowDown: panBy(0, -PAN_PX),
-  };
 
   /** A state without a box of its own is represented by the box that contains it. */
   const boxOf = (path: string) => layout.boxes.findLast((box) => isWithin(path, box.path));
-  const followed = boxOf(walked[0] ?? chosenState[0] ?? chosen[0]?.from ?? active[0] ?? "");
-  useLayoutEffect(() => void (followed && reveal(followed.area)), [followed, room]);
+
+  // Keep the most interesting state in sight.
+  const followed = boxOf(
+    walked[0] ?? selectedStates[0] ?? selectedTransitions[0]?.from ?? active[0] ?? "",
+  );
+  useLayoutEffect(() => {
+    if (followed) reveal(followed.area);
+  }, [followed, room]);
+
   const drawn = new Set(
-    layout.arrows.flatMap(({ transitions }) => transitions.map((at) => chart.transitions[at])),
+    layout.arrows.flatMap(({ transitions }) =>
+      transitions.map((index) => chart.transitions[index]),
+    ),
   );
   const statesByClass = {
     active,
     walked,
-    selected: chosenState,
+    selected: selectedStates,
     // An arrow that begins or ends at the border of a box does not show its states.
-    end: chosen.flatMap(({ from, to }) => [from, to ?? from]),
-    marked: marked.filter((it) => !drawn.has(it) || it.from.includes(".")).map(({ from }) => from),
+    end: selectedTransitions.flatMap(({ from, to }) => [from, to ?? from]),
+    marked: marked
+      .filter((transition) => !drawn.has(transition) || transition.from.includes("."))
+      .map(({ from }) => from),
   };
-  const box = (it: Box) => {
-    const classes = Object.entries(statesByClass).filter(([, paths]) =>
-      paths.some((path) => boxOf(path) === it),
-    );
-    const open = canToggle(it) ? () => toggle(it) : undefined;
+
+  const boxAttributes = (box: Box) => {
+    const classes = Object.entries(statesByClass)
+      .filter(([, paths]) => paths.some((path) => boxOf(path) === box))
+      .map(([name]) => name);
+    const onSpace = canToggle(box) ? () => toggle(box) : undefined;
+
     return {
-      ...button(it.path, () => choose({ state: it.path }), open),
-      class: classes.map(([name]) => name).join(" "),
-      onFocus: () => reveal(it.area),
-      "aria-current": classes.some(([name]) => name === "active" || name === "walked"),
+      ...buttonAttributes(box.path, () => choose({ state: box.path }), onSpace),
+      class: classes.join(" "),
+      onFocus: () => reveal(box.area),
+      "aria-current": classes.includes("active") || classes.includes("walked"),
     };
   };
-  const arrow = (it: Arrow) => {
-    const transitions = it.transitions.map((at) => chart.transitions[at] as Transition);
-    const classes = Object.entries({ selected: chosen, marked }).filter(([, all]) =>
-      transitions.some((one) => all.includes(one)),
-    );
+
+  const arrowAttributes = (arrow: Arrow) => {
+    const transitions = arrow.transitions.map((index) => chart.transitions[index] as Transition);
+    const classes = Object.entries({ selected: selectedTransitions, marked })
+      .filter(([, members]) => transitions.some((transition) => members.includes(transition)))
+      .map(([name]) => name);
     const events = [...new Set(transitions.map(({ event }) => event))].join(", ");
+
     return {
-      ...button(`${events} to ${transitions[0]?.to}`, () => choose({ transitions })),
-      onFocus: ({ currentTarget }: FocusEvent) =>
-        (currentTarget as Element).matches(":focus-visible") && reveal(it.label!.area),
-      class: classes.map(([name]) => name).join(" "),
+      ...buttonAttributes(`${events} to ${transitions[0]?.to}`, () => choose({ transitions })),
+      onFocus: ({ currentTarget }: FocusEvent) => {
+        if ((currentTarget as Element).matches(":focus-visible")) reveal(arrow.label!.area);
+      },
+      class: classes.join(" "),
     };
   };
 
@@ -208,20 +186,24 @@ export function Pane({
         role="group"
         aria-label={active.length === 0 ? view.name : `${view.name}: ${active.join(", ")}`}
         tabindex={0}
-        onKeyDown={(event) => press(keys, event)}
-        onWheel={({ ctrlKey, deltaX, deltaY }) => ctrlKey || scrolls || panBy(-deltaX, -deltaY)()}
+        onKeyDown={(event) => handleKey(keys, event)}
+        onWheel={({ ctrlKey, deltaX, deltaY }) => {
+          if (!ctrlKey && !scrolls) panBy(-deltaX, -deltaY);
+        }}
       >
         <g transform={String(transform)}>
-          <Picture layout={layout} controls={{ box, arrow }} />
-          {layout.boxes.filter(canToggle).map((it) => (
+          <Picture layout={layout} controls={{ box: boxAttributes, arrow: arrowAttributes }} />
+          {layout.boxes.filter(canToggle).map((box) => (
             <g
-              key={it.path}
+              key={box.path}
               class="toggle"
-              transform={`translate(${it.area[0] + it.area[2] - 2} ${it.area[1] + 2})`}
-              {...button(`${isOpen(it) ? "Close" : "Open"} ${it.path}`, () => toggle(it))}
+              transform={`translate(${box.area[0] + box.area[2] - 2} ${box.area[1] + 2})`}
+              {...buttonAttributes(`${isOpen(box) ? "Close" : "Open"} ${box.path}`, () =>
+                toggle(box),
+              )}
             >
               <circle r={7} />
-              <path d={isOpen(it) ? "M-4 0h8" : "M-4 0h8M0 -4v8"} />
+              <path d={isOpen(box) ? "M-4 0h8" : "M-4 0h8M0 -4v8"} />
             </g>
           ))}
         </g>
@@ -234,7 +216,7 @@ export function Pane({
         <button type="button" aria-label="Zoom in" title="Zoom in (+)" onClick={keys["+"]}>
           +
         </button>
-        <button type="button" title="Show the whole chart (0)" onClick={showAll}>
+        <button type="button" title="Show the whole chart (0)" onClick={keys["0"]}>
           Fit
         </button>
       </div>
@@ -242,26 +224,122 @@ export function Pane({
   );
 }
 
-/** Attributes that make a part of the drawing a button. The space bar does `second`. */
-function button(name: string, first: () => void, second?: () => void) {
+/** Chooses the scale of a layout in a pane of a given size. */
+type Scaling = typeof scaleToFit;
+
+/**
+ * Zooming and panning of the drawing, with d3-zoom. Until the reader zooms, the scale follows the
+ * size of the pane. A transform of d3 has the offset `x`, `y` and the scale `k`.
+ */
+function useZoom(
+  svg: { readonly current: SVGSVGElement | null },
+  layout: Layout,
+  room: Size,
+  defaultScaling: Scaling,
+) {
+  const [transform, setTransform] = useState(zoomIdentity);
+
+  /** How the scale follows the room; null once the reader has zoomed. */
+  const scaling = useRef<Scaling | null>(defaultScaling);
+
+  const surface = () => select(svg.current as SVGSVGElement);
+  const zoomer = useMemo(
+    () =>
+      zoom<SVGSVGElement, unknown>()
+        .scaleExtent([0.1, 6])
+        .clickDistance(4)
+        .filter((event: MouseEvent) => (event.type === "wheel" ? event.ctrlKey : !event.button))
+        .on("zoom", (event) => {
+          if (event.sourceEvent?.type === "wheel") scaling.current = null;
+          setTransform(event.transform);
+        }),
+    [],
+  );
+
+  /** Centres the chart. One that is taller than the pane keeps the line that is at its top. */
+  const rescale = (scaleOf: Scaling): void => {
+    const scale = scaleOf(layout, room);
+    const before = zoomTransform(svg.current!);
+    const spareHeight = room.height - scale * layout.height;
+    const sameTop = Math.min(0, (before.y / before.k) * scale);
+
+    const x = (room.width - scale * layout.width) / 2;
+    const y = spareHeight >= 0 ? spareHeight / 2 : Math.max(spareHeight, sameTop);
+    zoomer.transform(surface(), zoomIdentity.translate(x, y).scale(scale));
+    scaling.current = scaleOf;
+  };
+
+  const zoomBy = (factor: number): void => {
+    scaling.current = null;
+    zoomer.scaleBy(surface(), factor);
+  };
+
+  /** Moves the drawing by a distance in px of the screen. */
+  const panBy = (x: number, y: number): void =>
+    zoomer.translateBy(surface(), x / transform.k, y / transform.k);
+
+  /** Brings an area that is out of sight to the middle. */
+  const reveal = ([left, top, width, height]: Area): void => {
+    const current = zoomTransform(svg.current!);
+    const shift = (start: number, length: number, paneLength: number): number => {
+      const isInSight = start + length * current.k > 0 && start < paneLength;
+      return isInSight ? 0 : (paneLength / 2 - start) / current.k;
+    };
+
+    zoomer.translateBy(
+      surface(),
+      shift(current.applyX(left), width, room.width),
+      shift(current.applyY(top), height, room.height),
+    );
+  };
+
+  useLayoutEffect(() => {
+    surface().call(zoomer).on("dblclick.zoom", null);
+  }, [zoomer]);
+  useLayoutEffect(() => rescale(scaling.current ?? defaultScaling), [layout]);
+
+  // The panel of details takes room from the pane. A reader who has zoomed in keeps that place.
+  useLayoutEffect(() => {
+    if (scaling.current) rescale(scaling.current);
+  }, [room]);
+
+  const keys: KeyActions = {
+    "+": () => zoomBy(ZOOM_STEP),
+    "=": () => zoomBy(ZOOM_STEP),
+    "-": () => zoomBy(1 / ZOOM_STEP),
+    "0": () => rescale(scaleToFit),
+    ArrowLeft: () => panBy(PAN_PX, 0),
+    ArrowRight: () => panBy(-PAN_PX, 0),
+    ArrowUp: () => panBy(0, PAN_PX),
+    ArrowDown: () => panBy(0, -PAN_PX),
+  };
+  return { transform, keys, reveal, panBy };
+}
+
+/** Attributes that make a part of the drawing a button. The space bar may have its own action. */
+function buttonAttributes(label: string, onActivate: () => void, onSpace = onActivate) {
   return {
     role: "button" as const,
     tabindex: 0,
-    "aria-label": name,
-    onClick: first,
-    onKeyDown: (event: KeyboardEvent) => press({ Enter: first, " ": second ?? first }, event),
+    "aria-label": label,
+    onClick: onActivate,
+    onKeyDown: (event: KeyboardEvent) => handleKey({ Enter: onActivate, " ": onSpace }, event),
   };
 }
 
-function press(keys: Readonly<Record<string, () => void>>, event: KeyboardEvent): void {
+/** Runs the action of a key, unless a modifier makes it a shortcut of the browser. */
+function handleKey(keys: KeyActions, event: KeyboardEvent): void {
   const action = keys[event.key];
   if (action === undefined || event.ctrlKey || event.metaKey || event.altKey) return;
+
   event.preventDefault();
   action();
 }
 
+/** The current size of an element. It stays the same object until the size changes. */
 function useSize(element: { readonly current: Element | null }): Size {
   const [size, setSize] = useState<Size>({ width: 1, height: 1 });
+
   useLayoutEffect(() => {
     const observed = element.current as Element;
     const measure = (): void => {
@@ -270,10 +348,12 @@ function useSize(element: { readonly current: Element | null }): Size {
         known.width === width && known.height === height ? known : { width, height },
       );
     };
+
     measure();
     const observer = new ResizeObserver(measure);
     observer.observe(observed);
     return () => observer.disconnect();
   }, [element]);
+
   return size;
 }

@@ -1,5 +1,6 @@
 /**
- * Shows lines of spec/. The page contains the files, so it needs neither a network nor a checkout.
+ * Shows the source code of states, transitions and guards in the viewer's panel of details. The
+ * page contains the files, so it needs neither a network nor a checkout.
  */
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Atlas, Place } from "./atlas.ts";
@@ -9,13 +10,14 @@ interface SourceProps {
   readonly place: Place;
 }
 
-/** The lines themselves, and a link to them. */
+/** The lines of a place without their indentation, and a link to the whole file. */
 export function Excerpt({ atlas, place }: SourceProps) {
   const [file, first, last] = place;
   const lines = (atlas.files[file] ?? "").split("\n").slice(first - 1, last);
+  const indentation = lines[0]?.search(/\S/);
   return (
     <dd class="excerpt">
-      <pre>{lines.map((line) => line.slice(lines[0]?.search(/\S/))).join("\n")}</pre>
+      <pre>{lines.map((line) => line.slice(indentation)).join("\n")}</pre>
       <SourceLink atlas={atlas} place={place} />
     </dd>
   );
@@ -29,24 +31,30 @@ export function SourceLink({ atlas, place }: SourceProps) {
       <button type="button" class="link" onClick={() => show(true)}>
         {place[0]}:{place[1]}
       </button>
-      {isShown && <File atlas={atlas} place={place} closed={() => show(false)} />}
+      {isShown && <FileDialog atlas={atlas} place={place} onClose={() => show(false)} />}
     </>
   );
 }
 
-function File({ atlas, place: [file, first, last], closed }: SourceProps & { closed(): void }) {
+/** A whole file in a modal dialog, with the lines of the place marked. */
+function FileDialog({
+  atlas,
+  place: [file, first, last],
+  onClose,
+}: SourceProps & { onClose(): void }) {
   const dialog = useRef<HTMLDialogElement>(null);
   useLayoutEffect(() => {
     dialog.current?.showModal();
     dialog.current?.querySelector("mark")?.scrollIntoView({ block: "start" });
   }, []);
+
   const lines = (atlas.files[file] ?? "").trimEnd().split("\n");
   return (
     // Escape closes only the dialog, and not the details behind it.
     <dialog
       ref={dialog}
       aria-label={file}
-      onClose={closed}
+      onClose={onClose}
       onKeyDown={(event) => event.stopPropagation()}
     >
       <form method="dialog">

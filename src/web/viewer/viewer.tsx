@@ -1,6 +1,8 @@
 /**
- * The viewer of charts that all pages use: one or more panes, and the details of what is selected.
- * The reader can fire events and walk on, which never affects a running server.
+ * The viewer of statecharts that all pages use: one or more panes with drawings, and a panel with
+ * the details of what is selected. The reader can also "walk" a chart by firing its events one
+ * after another, which never affects a running server. With several panes, the viewer marks the
+ * transitions that receive what the selected one sends.
  */
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import {
@@ -17,6 +19,7 @@ import { Choice, type Context, Names, StateDetails, TransitionDetails } from "./
 import { Pane, type Subject } from "./pane.tsx";
 import { choicesAt, effectsOf, fire, leavesAt, startOf } from "./walk.ts";
 
+/** What is selected, and in which pane. */
 export interface Selection {
   /** Index of the pane. */
   readonly pane: number;
@@ -26,52 +29,71 @@ export interface Selection {
 export interface ViewerProps {
   readonly atlas: Atlas;
   /**
-   * The view of each pane. A pane changes to another view of its chart to show a state that this
-   * one does not have.
+   * The view of each pane. A pane changes to another view of the same chart if it has to show a
+   * state that its own view lacks.
    */
   readonly views: readonly View[];
   readonly selection: Selection | null;
   select(selection: Selection | null): void;
   /**
-   * The innermost states of a running chart in the first pane. With this, the viewer is a part of a
-   * longer page.
+   * The innermost active states of a running chart in the first pane. If they are given, the viewer
+   * is embedded in a longer page.
    */
   readonly active?: readonly string[];
 }
 
-interface Walk {
-  /** The innermost states that the reader has walked to, by pane. */
+/** A transition that the reader has fired, and its result. */
+interface WalkStep {
+  /** The innermost states that the reader has reached, by pane. */
   readonly leaves: readonly (readonly string[] | undefined)[];
   readonly pane: number;
   readonly transition: Transition;
   readonly effects: readonly string[];
 }
 
+/**
+ * The panes and the panel of details. The caller keeps the selection, so that it can link to it.
+ */
 export function Viewer({ atlas, views, selection, select, active }: ViewerProps) {
-  const [steps, setSteps] = useState<readonly Walk[]>([]);
+  const [steps, setSteps] = useState<readonly WalkStep[]>([]);
   const panel = useRef<HTMLElement>(null);
-  const walk = selection === null ? undefined : steps.at(-1);
+  const lastStep = selection === null ? undefined : steps.at(-1);
+
   const chartOf = (pane: number): Chart =>
     atlas.charts.find(({ id }) => id === views[pane]?.chart) as Chart;
-  /** Where the reader is in a pane if that is within `path`, otherwise where `path` begins. */
+
+  /**
+   * The current states of a pane if they are within `path`, otherwise the initial ones of `path`.
+   */
   const leavesIn = (pane: number, path: string): readonly string[] => {
-    const leaves = walk?.leaves[pane] ?? active ?? [];
+    const leaves = lastStep?.leaves[pane] ?? active ?? [];
     return leaves.some((leaf) => isWithin(leaf, path)) ? leaves : leavesAt(chartOf(pane), [path]);
   };
-  const go = (next: readonly Walk[]): void => {
-    const { pane, leaves, transition } = next.at(-1) as Walk;
+
+  /** Replaces the walk, and selects the state in which it ends. */
+  const showWalk = (walk: readonly WalkStep[]): void => {
+    const { pane, leaves, transition } = walk.at(-1) as WalkStep;
     const reached = leaves[pane] ?? [];
-    setSteps(next);
-    select({
-      pane,
-      subject: {
-        state:
-          reached.find((it) => isWithin(it, transition.to ?? transition.from)) ?? reached[0] ?? "",
-      },
-    });
+    const target = transition.to ?? transition.from;
+    const state = reached.find((leaf) => isWithin(leaf, target)) ?? reached[0] ?? "";
+
+    setSteps(walk);
+    select({ pane, subject: { state } });
+
     // The button that had the focus is gone.
     panel.current?.focus({ preventScroll: true });
   };
+
+  const stepBack = (): void => {
+    const { pane, transition } = steps.at(-1) as WalkStep;
+    if (steps.length > 1) {
+      showWalk(steps.slice(0, -1));
+    } else {
+      setSteps([]);
+      select({ pane, subject: { state: transition.from } });
+    }
+  };
+
   const contextOf = (pane: number): Context => ({
     atlas,
     chart: chartOf(pane),
@@ -79,70 +101,72 @@ export function Viewer({ atlas, views, selection, select, active }: ViewerProps)
     fire(transition) {
       const start = startOf(chartOf(pane), transition, leavesIn(pane, transition.from));
       const { leaves, effects } = fire(chartOf(pane), start, transition);
-      go([
-        ...steps,
-        {
-          leaves: views.map((_, at) => (at === pane ? leaves : walk?.leaves[at])),
-          pane,
-          transition,
-          effects,
-        },
-      ]);
+      const leavesByPane = views.map((_, index) =>
+        index === pane ? leaves : lastStep?.leaves[index],
+      );
+      showWalk([...steps, { leaves: leavesByPane, pane, transition, effects }]);
     },
   });
 
-  const isAtEnd =
-    walk !== undefined &&
-    selection?.pane === walk.pane &&
+  // What is sent: the effects of the step that was just fired, or else those of the selection.
+  const isAtEndOfWalk =
+    lastStep !== undefined &&
+    selection?.pane === lastStep.pane &&
     "state" in selection.subject &&
-    walk.leaves[walk.pane]?.includes(selection.subject.state);
-  const sent = isAtEnd
-    ? walk.effects
-    : selection === null
-      ? []
-      : sentBy(chartOf(selection.pane), selection.subject);
-  const takers = views.map((view, pane) => {
+    lastStep.leaves[lastStep.pane]?.includes(selection.subject.state);
+  let sent: readonly string[] = [];
+  if (isAtEndOfWalk) {
+    sent = lastStep.effects;
+  } else if (selection !== null) {
+    sent = sentBy(chartOf(selection.pane), selection.subject);
+  }
+
+  // For each pane, the transitions that can receive that.
+  const sender = views[selection?.pane ?? 0]?.name;
+  const receivers = views.map((view, pane) => {
     const events = atlas.messages
-      .filter(
-        ([from, effect, to]) =>
-          from === views[selection?.pane ?? 0]?.name && to === view.name && sent.includes(effect),
-      )
+      .filter(([from, effect, to]) => from === sender && to === view.name && sent.includes(effect))
       .flatMap(([, , , caused]) => caused);
-    const all = chartOf(pane).transitions.filter(
-      (it) => events.includes(it.event) && isWithin(it.from, view.role) && !isIgnored(it),
-    );
-    const leaves = walk?.leaves[pane];
-    const possible =
-      leaves === undefined ? [] : choicesAt(chartOf(pane), leaves).filter((it) => all.includes(it));
-    return possible.length > 0 ? possible : all;
+    return transitionsFor(events, chartOf(pane), view, lastStep?.leaves[pane]);
   });
-  const isClosed = selection === null;
-  useLayoutEffect(() => void (isClosed && setSteps([])), [isClosed]);
-  const title =
+
+  // Closing the panel ends the walk.
+  const isPanelClosed = selection === null;
+  useLayoutEffect(() => {
+    if (isPanelClosed) setSteps([]);
+  }, [isPanelClosed]);
+
+  // When the panel shows something else, it scrolls to its top.
+  const contentKey =
     selection && JSON.stringify([selection.pane, focusOf(selection.subject), steps.length]);
-  useLayoutEffect(() => panel.current?.scrollTo(0, 0), [title]);
+  useLayoutEffect(() => panel.current?.scrollTo(0, 0), [contentKey]);
 
   return (
     // biome-ignore lint/a11y/noStaticElementInteractions: it takes the key from the buttons in it.
     <div
       class={`viewer ${views.length > 1 ? "several" : ""} ${active ? "embedded" : ""}`}
-      onKeyDown={({ key }) => key === "Escape" && select(null)}
+      onKeyDown={({ key }) => {
+        if (key === "Escape") select(null);
+      }}
     >
       <div class="panes">
         {views.map((given, pane) => {
           const selected = selection?.pane === pane ? selection.subject : null;
-          const walked = walk?.leaves[pane] ?? [];
+          const walked = lastStep?.leaves[pane] ?? [];
           const focus = (selected && focusOf(selected)) ?? walked[0] ?? active?.[0] ?? "";
           const view = viewShowing(atlas, viewShowing(atlas, given, active?.[0] ?? ""), focus);
+
           return (
             <Pane
               key={`${pane} ${view.name}`}
-              {...{ view, selected, walked }}
+              view={view}
+              selected={selected}
+              walked={walked}
               chart={chartOf(pane)}
               active={active ?? []}
-              marked={(takers[pane] ?? []).flatMap((it) => [
-                it,
-                ...enabledBy(atlas, chartOf(pane), it),
+              marked={(receivers[pane] ?? []).flatMap((receiver) => [
+                receiver,
+                ...enabledBy(atlas, chartOf(pane), receiver),
               ])}
               isCramped={active !== undefined || views.length > 1}
               scrolls={active !== undefined}
@@ -162,24 +186,29 @@ export function Viewer({ atlas, views, selection, select, active }: ViewerProps)
           >
             ×
           </button>
-          {isAtEnd && (
+          {isAtEndOfWalk && (
             <section class="fired" aria-label="Last step">
               <p>
-                Fired <b>{walk.transition.event}</b>
-                {walk.effects.length > 0 && [": ", <Names of={walk.effects} />]}.{" "}
-                <button type="button" class="link" onClick={back}>
+                Fired <b>{lastStep.transition.event}</b>
+                {lastStep.effects.length > 0 && [": ", <Names of={lastStep.effects} />]}.{" "}
+                <button type="button" class="link" onClick={stepBack}>
                   Step back
                 </button>
               </p>
             </section>
           )}
-          {takers.map(
+          {receivers.map(
             (transitions, pane) =>
               transitions.length > 0 && (
                 <section key={pane} aria-label={`Taken by ${views[pane]?.name}`}>
                   <h3>The {views[pane]?.name} can take it</h3>
-                  {transitions.map((it) => (
-                    <Choice key={it.key} {...contextOf(pane)} transition={it} withState />
+                  {transitions.map((transition) => (
+                    <Choice
+                      key={transition.key}
+                      {...contextOf(pane)}
+                      transition={transition}
+                      withState
+                    />
                   ))}
                 </section>
               ),
@@ -194,29 +223,23 @@ export function Viewer({ atlas, views, selection, select, active }: ViewerProps)
               )}
             />
           ) : (
-            selection.subject.transitions.map((it) => (
-              <TransitionDetails key={it.key} {...contextOf(selection.pane)} transition={it} />
+            selection.subject.transitions.map((transition) => (
+              <TransitionDetails
+                key={transition.key}
+                {...contextOf(selection.pane)}
+                transition={transition}
+              />
             ))
           )}
         </aside>
       )}
     </div>
   );
-
-  function back(): void {
-    const { pane, transition } = steps.at(-1) as Walk;
-    if (steps.length > 1) {
-      go(steps.slice(0, -1));
-    } else {
-      setSteps([]);
-      select({ pane, subject: { state: transition.from } });
-    }
-  }
 }
 
 /**
- * A viewer for a running chart. `state`: its innermost states, separated by commas; "" before its
- * start.
+ * A viewer for a running chart. `state` has the paths of its innermost active states, separated by
+ * commas; it is "" before the chart has started.
  */
 export function RunningChart({
   atlas,
@@ -229,12 +252,18 @@ export function RunningChart({
 }) {
   const [selection, select] = useState<Selection | null>(null);
   const views = atlas.views.filter(({ name }) => name === chart);
-  // A selection keeps its view, in which the active state would not be seen any more.
+
+  // When the active state moves to another view, the selection is dropped: it would hold the pane
+  // in the old view.
   const shown = viewShowing(atlas, views[0] as View, state.split(",")[0] as string);
   useLayoutEffect(() => select(null), [shown]);
+
   return (
     <Viewer
-      {...{ atlas, views, selection, select }}
+      atlas={atlas}
+      views={views}
+      selection={selection}
+      select={select}
       active={state === "" ? [] : state.split(",")}
     />
   );
@@ -246,8 +275,31 @@ export function RunningChart({
  */
 export function focusOf(subject: Subject): string {
   if ("state" in subject) return subject.state;
+
   const { from, to = "" } = subject.transitions[0] as Transition;
   return subject.transitions.length > 1 ? (from.split(".")[0] as string) : from || to;
+}
+
+/**
+ * The transitions of a view that react to one of the events. If the reader has walked to `leaves`,
+ * those that can be taken there are preferred.
+ */
+function transitionsFor(
+  events: readonly string[],
+  chart: Chart,
+  view: View,
+  leaves: readonly string[] | undefined,
+): Transition[] {
+  const reacting = chart.transitions.filter(
+    (transition) =>
+      events.includes(transition.event) &&
+      isWithin(transition.from, view.role) &&
+      !isIgnored(transition),
+  );
+  if (leaves === undefined) return reacting;
+
+  const possible = choicesAt(chart, leaves).filter((choice) => reacting.includes(choice));
+  return possible.length > 0 ? possible : reacting;
 }
 
 /** The eventless transitions whose guards read what this transition assigns. */
@@ -258,17 +310,20 @@ function enabledBy({ files }: Atlas, chart: Chart, { assigns = [] }: Transition)
       .split("\n")
       .slice(first - 1, last)
       .join("\n");
-    return assigns.some((it) => new RegExp(`context\\.${it.split(" ")[0]}\\b`).test(code));
+    return assigns.some((assignment) =>
+      new RegExp(`context\\.${assignment.split(" ")[0]}\\b`).test(code),
+    );
   };
+
   return chart.transitions.filter(
     ({ event, guard }) => event === AT_ONCE && guard !== undefined && reads(guard),
   );
 }
 
-/** What entering the state or taking one of the transitions asks for. */
+/** The effects of entering the state, or of taking one of the transitions. */
 function sentBy(chart: Chart, subject: Subject): readonly string[] {
   if ("state" in subject) {
     return chart.states.find(({ path }) => path === subject.state)?.entry ?? [];
   }
-  return subject.transitions.flatMap((it) => effectsOf(chart, it).always);
+  return subject.transitions.flatMap((transition) => effectsOf(chart, transition).always);
 }
