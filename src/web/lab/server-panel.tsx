@@ -2,7 +2,7 @@
  * The lab's panel for the selected server: buttons that inject faults, the server's state and
  * statecharts, and its last log messages.
  */
-import { ServerHistoryView } from "../player/server-story.tsx";
+import { ServerHistoryView } from "../player/server-history.tsx";
 import { secondsText } from "../player/state-texts.ts";
 import type { Atlas } from "../viewer/atlas.ts";
 import type { Action, LabEnsemble } from "./lab-ensemble.ts";

@@ -3,7 +3,7 @@
  * its ephemeral znodes and its watches. A `Source` is the page's view of one server.
  */
 import { useReducer, useRef, useState } from "preact/hooks";
-import { usePolling } from "./repeat.ts";
+import { usePolling } from "./polling.ts";
 import type { SessionDetails, Source } from "./source.ts";
 
 const REFRESH_MS = 3000;

@@ -8,15 +8,15 @@
 import { render } from "preact";
 import { useReducer, useState } from "preact/hooks";
 import type { Recording } from "../../common/incidents/recording.ts";
-import { ServerHistoryView } from "../player/server-story.tsx";
+import { ServerHistoryView } from "../player/server-history.tsx";
 import { meaningOf } from "../player/state-texts.ts";
 import { type Atlas, atlasOfPage } from "../viewer/atlas.ts";
 import { Clients } from "./clients.tsx";
 import { headlineOf } from "./headline.ts";
 import { LoadPlot } from "./load-plot.tsx";
 import { Messages } from "./messages.tsx";
+import { usePolling } from "./polling.ts";
 import { Recorded } from "./recorded.tsx";
-import { usePolling } from "./repeat.ts";
 import { ServerShell } from "./server-shell.tsx";
 import { NOT_ASKED, Source } from "./source.ts";
 import { ZnodeBrowser } from "./znode-browser.tsx";

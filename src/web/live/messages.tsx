@@ -6,7 +6,7 @@ import { useReducer, useState } from "preact/hooks";
 import { type LaneMark, Lanes } from "../player/lanes.tsx";
 import { phasesOf, timeText } from "../player/state-texts.ts";
 import { exchangeOf, inRows, laneOf, lastElection } from "./exchange.ts";
-import { usePolling } from "./repeat.ts";
+import { usePolling } from "./polling.ts";
 import type { Source } from "./source.ts";
 
 const REFRESH_MS = 1000;

@@ -8,7 +8,7 @@ import { useEffect, useMemo, useState } from "preact/hooks";
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
 import { historyAt, type Recording } from "../../common/incidents/recording.ts";
 import { Lanes } from "../player/lanes.tsx";
-import { ServerHistoryView } from "../player/server-story.tsx";
+import { ServerHistoryView } from "../player/server-history.tsx";
 import { phasesOf, timeText } from "../player/state-texts.ts";
 import type { Atlas } from "../viewer/atlas.ts";
 
