@@ -1,6 +1,9 @@
 /**
- * Judges a run by its history, the files on the servers' disks and their traces, and checks whether
- * it is sufficient evidence.
+ * Judges a recorded run by its history, the txn logs on the servers' disks and the servers' traces,
+ * and checks whether the run is sufficient evidence. The result has violations (the servers did
+ * something wrong) and doubts (reasons why the absence of violations proves nothing).
+ *
+ * In white-box mode the servers' logs are used; in black-box mode only what the clients saw.
  */
 import { existsSync } from "node:fs";
 import type { RunManifest } from "../history/format.ts";
@@ -18,29 +21,37 @@ import { readServerLogs, type ServerLog } from "./witness/server-log.ts";
 /** 0 valid, 1 violation, 2 unknown, vacuous, or an error in the tools. */
 export const EXIT_CODES: Readonly<Record<Result, number>> = { valid: 0, violation: 1, unknown: 2 };
 
-/** A verdict with the additional violations and doubts from floors, traces and the run itself. */
+/** The verdict on the history, plus what the traces, the figures and the run's own summary add. */
 export interface Judgement extends Verdict {
   readonly manifest: RunManifest;
   readonly history: History;
   readonly figures: Figures;
-  /** null: black box. */
+
+  /** The servers' txn logs; null in black-box mode. */
   readonly logs: readonly ServerLog[] | null;
-  /** null if there is no run folder. */
+
+  /** null if the traces were not checked. */
   readonly traces: TraceCheck | null;
+
   /** Durations in ms. */
   readonly took: Verdict["took"] & { readonly read: number };
 }
 
 export interface RunOptions {
+  /** Overrides the mode in the run's manifest. */
   readonly box?: RunManifest["box"];
+
+  /** false: the servers' traces are not checked. */
   readonly traces?: boolean;
+
   /** false: the zxids in answers are ignored, and so are the logs. */
   readonly zxids?: boolean;
+
   /** Reports progress. */
   readonly progress?: (text: string) => void;
 }
 
-/** Throws FileFormatError, and errors of the file system. */
+/** @throws FileFormatError, and errors of the file system */
 export function checkRun(
   { folder, historyFile, manifest }: RunFolder,
   options: RunOptions = {},
@@ -49,11 +60,14 @@ export function checkRun(
   const started = performance.now();
   const history = readHistoryFile(historyFile);
   let broken = brokenRecord(history, box === "white" ? folder : null, manifest);
+
   // If the record is incomplete, the rest is judged only by the clients' view, which the missing
   // part could not refute.
   let logs =
     box === "white" && folder !== null && broken === null ? logsOf(folder, manifest) : null;
-  // The first operation has created the run's znode.
+
+  // In a shared ensemble, the first operation has created the run's root znode. Logs that lack this
+  // txn are not the logs of this run.
   if (
     manifest.root !== undefined &&
     logs?.every(({ zxids }) => !zxids.includes(history.operations.zxid[0]!))
@@ -64,11 +78,13 @@ export function checkRun(
     broken = { reason: "files missing", summary };
     logs = null;
   }
+
   const read = performance.now() - started;
   progress(
     `${history.operations.count} operations and ${logs?.length ?? 0} logs are read after ` +
       `${Math.round(read)} ms`,
   );
+
   const checked =
     broken?.reason === "lines missing"
       ? NOT_CHECKED
@@ -78,26 +94,32 @@ export function checkRun(
           progress,
           only: options.zxids === false ? "search" : undefined,
         });
+
   const figures = figuresOf(history, manifest);
   const traces =
     folder === null || !withTraces || broken !== null
       ? null
       : checkTracesOf(folder, manifest, history);
   const ofRun = folder === null ? NOT_CHECKED : findingsOf(folder);
-  const beside = [...(traces?.violations ?? []), ...ofRun.violations];
-  const found = causesFirst([...checked.violations, ...beside]);
+  const outsideHistory = [...(traces?.violations ?? []), ...ofRun.violations];
+
+  // A system that promises only what ZooKeeper documents does not fail for lacking Zoetrope's
+  // stronger guarantees. Such violations are still listed, after the binding ones.
+  const found = causesFirst([...checked.violations, ...outsideHistory]);
   const binding = manifest.promises === "zookeeper" ? found.filter(isDocumented) : found;
   const violations = [...new Set([...binding, ...found])];
-  // All other doubts would result from the missing part.
+
+  // If the record is incomplete, all other doubts would result from the missing part.
   const doubts =
     broken === null
       ? [...ofRun.doubts, ...doubtsOf(history, manifest, figures), ...checked.doubts]
       : [broken];
-  const disagreement =
-    doubts.some(({ reason }) => reason === "disagreement") && beside.length === 0;
+  const checkersDisagree =
+    doubts.some(({ reason }) => reason === "disagreement") && outsideHistory.length === 0;
+
   return {
     ...checked,
-    verdict: disagreement ? "unknown" : resultOf(binding, doubts),
+    verdict: checkersDisagree ? "unknown" : resultOf(binding, doubts),
     violations,
     doubts,
     manifest,
@@ -123,7 +145,10 @@ const NOT_CHECKED: Verdict = {
   took: { witness: 0, search: 0 },
 };
 
-/** `folder`: location of the servers' files; null: they are not needed. */
+/**
+ * Says what is missing from the record of a run; null if it is complete. `folder` holds the
+ * servers' files, and is null if they are not needed.
+ */
 function brokenRecord(
   history: History,
   folder: string | null,
@@ -134,12 +159,14 @@ function brokenRecord(
       "The history has no end: the run was ended by force, or the file is not all there.";
     return { reason: "cut off", summary };
   }
+
   if (history.ending === "lines missing") {
     return {
       reason: "lines missing",
       summary: "The history has not as many lines as its last one counts.",
     };
   }
+
   const missing = folder === null ? null : missingFiles(folder, manifest);
   return missing === null ? null : { reason: "files missing", summary: missing };
 }

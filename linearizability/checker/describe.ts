@@ -1,24 +1,27 @@
-/** Descriptions of operations, used in violations, stories and pages. */
+/**
+ * Formats operations of a history for people, in messages about violations and in reports. An
+ * operation is given by its index `i` in `operations`.
+ */
 
 import { formatZxid, type Zxid } from "../../spec/vocabulary.ts";
 import type { SubOperation } from "../history/format.ts";
 import { MODES } from "../history/format.ts";
 import { OPS, Op, type Operations, Outcome } from "../history/operations.ts";
 
-const MAX_DATA = 24;
+/** Longer data and longer lists are abbreviated. */
+const MAX_DATA_LENGTH = 24;
+const MAX_NAMES = 8;
 
 /** The request without client and result: `setData /r/1 "5" if version 3`. */
 export function describeRequest(operations: Operations, i: number): string {
   const op = operations.op[i]!;
   const name = OPS[op]!;
   const path = operations.path[i]!;
-  const version = operations.version[i]!;
-  const condition = version < 0 ? "" : ` if version ${version}`;
+  const condition = describeCondition(operations.version[i]!);
+
   switch (op) {
-    case Op.create: {
-      const mode = MODES[operations.mode[i]!]!;
-      return `create ${path} ${quote(operations.data[i]!)}${mode === "persistent" ? "" : ` ${mode}`}`;
-    }
+    case Op.create:
+      return describeCreate(path, operations.data[i]!, MODES[operations.mode[i]!]!);
     case Op.setData:
       return `setData ${path} ${quote(operations.data[i]!)}${condition}`;
     case Op.delete:
@@ -43,8 +46,10 @@ export function describeAnswer(operations: Operations, i: number): string {
     return `→ ?${operations.err[i] && ` (${operations.err[i]})`}`;
   }
   if (operations.outcome[i] === Outcome.fail) return `→ ${operations.err[i]}`;
+
   const stat = operations.statOf(i);
   const version = stat === null ? "" : ` v${stat.version}`;
+
   switch (operations.op[i]!) {
     case Op.getData:
       return `→ ${quote(operations.data[i]!)}${version}`;
@@ -62,34 +67,38 @@ export function describeAnswer(operations: Operations, i: number): string {
 
 /** With the client: `p3: setData /r/1 "5" → ok v4`. */
 export function describeOp(operations: Operations, i: number): string {
-  return `p${operations.proc[i]}: ${describeRequest(operations, i)} ${describeAnswer(operations, i)}`;
+  const request = describeRequest(operations, i);
+  return `p${operations.proc[i]}: ${request} ${describeAnswer(operations, i)}`;
 }
 
 function describeSub({ op, args }: SubOperation): string {
   switch (op) {
     case "create":
-      return (
-        `create ${args.path} ` +
-        `${quote(args.data)}${args.mode === "persistent" ? "" : ` ${args.mode}`}`
-      );
+      return describeCreate(args.path, args.data, args.mode);
     case "setData":
-      return (
-        `setData ${args.path} ` +
-        `${quote(args.data)}${args.version < 0 ? "" : ` if version ${args.version}`}`
-      );
+      return `setData ${args.path} ${quote(args.data)}${describeCondition(args.version)}`;
     default:
-      return `${op} ${args.path}${args.version < 0 ? "" : ` if version ${args.version}`}`;
+      return `${op} ${args.path}${describeCondition(args.version)}`;
   }
 }
 
+function describeCreate(path: string, data: string | null, mode: string): string {
+  const suffix = mode === "persistent" ? "" : ` ${mode}`;
+  return `create ${path} ${quote(data)}${suffix}`;
+}
+
+function describeCondition(version: number): string {
+  return version < 0 ? "" : ` if version ${version}`;
+}
+
 function describeNames(names: readonly string[]): string {
-  const shown = [...names].sort().slice(0, 8).join(", ");
-  return names.length > 8 ? `{${shown}, … ${names.length} in all}` : `{${shown}}`;
+  const shown = [...names].sort().slice(0, MAX_NAMES).join(", ");
+  return names.length > MAX_NAMES ? `{${shown}, … ${names.length} in all}` : `{${shown}}`;
 }
 
 /**
- * Descriptions of two different lists that show the first difference, since long lists look alike
- * when truncated.
+ * Describes two lists of names by their sizes and by the names in which they differ, since long
+ * lists look alike when they are abbreviated.
  */
 export function describeDifference(
   expected: readonly string[],
@@ -97,12 +106,14 @@ export function describeDifference(
 ): { readonly expected: string; readonly actual: string } {
   const missing = without(expected, actual);
   const surplus = without(actual, expected);
+
   const count = (names: readonly string[]): string =>
     `${names.length} ${names.length === 1 ? "name" : "names"}`;
   const also = (some: readonly string[]): string =>
     some.length === 0 ? "" : `, with ${describeNames(some)}`;
   const but = (some: readonly string[]): string =>
     some.length === 0 ? "" : `, without ${describeNames(some)}`;
+
   return {
     expected: `${count(expected)}${also(missing)}${but(surplus)}`,
     actual: `${count(actual)}${but(missing)}${also(surplus)}`,
@@ -114,14 +125,15 @@ function without(names: readonly string[], others: readonly string[]): string[] 
   return names.filter((name) => !known.has(name));
 }
 
+/** Formats a znode's data. Long data is cut, and followed by its length. */
 export function quote(data: string | null): string {
   if (data === null) return "null";
-  return data.length <= MAX_DATA
+  return data.length <= MAX_DATA_LENGTH
     ? JSON.stringify(data)
-    : `${JSON.stringify(data.slice(0, MAX_DATA))}… (${data.length})`;
+    : `${JSON.stringify(data.slice(0, MAX_DATA_LENGTH))}… (${data.length})`;
 }
 
-/** Zxids are plain numbers in the columns of a history. */
+/** Formats a zxid from a history, where zxids are plain numbers: `0x100000001`. */
 export function hex(zxid: number): string {
   return formatZxid(zxid as Zxid);
 }

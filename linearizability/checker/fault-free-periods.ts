@@ -1,8 +1,13 @@
-/** Finds the periods without faults: rules with time limits apply only there. */
+/**
+ * Finds the periods of a run with and without injected faults. Rules with time limits, such as "a
+ * session does not expire early", apply only in periods without faults. All times are in µs since
+ * the start of the run.
+ */
+
 import type { History } from "../history/history.ts";
 import { isWrite, Outcome } from "../history/operations.ts";
 
-/** A period with a fault; times in µs. */
+/** The period in which one injected fault was active. */
 export interface Band {
   readonly from: number;
   /** Infinity if the fault was never repaired. */
@@ -13,12 +18,13 @@ export interface Band {
 }
 
 /**
- * A fault lasts until it is healed. A point fault (a kill) lasts only an instant, and the later
- * return of the server is not its end.
+ * Lists the periods of all faults, by their start. A fault lasts until it is healed. A point fault
+ * (a kill) lasts only an instant, and the later return of the server is not its end.
  */
 export function bandsOf({ faults }: History): Band[] {
   const bands: Band[] = [];
   const open = new Map<string, { from: number; nemesis: string; detail: string }>();
+
   for (const { t, fault, nemesis, action, detail } of faults) {
     if (action === "inject") {
       open.set(fault, { from: t, nemesis, detail });
@@ -36,11 +42,12 @@ export function bandsOf({ faults }: History): Band[] {
       });
     }
   }
+
   for (const [fault, begun] of open) bands.push({ ...begun, to: Number.POSITIVE_INFINITY, fault });
   return bands.sort((a, b) => a.from - b.from);
 }
 
-/** If no client receives an answer for this time, clients are not served, µs. */
+/** If no client receives an answer for this long, the service counts as unavailable. */
 const OUTAGE_US = 1_000_000;
 
 /** Periods in which no request was answered: there was no leader, or the machine was too busy. */
@@ -49,16 +56,18 @@ export function outagesOf({
   endedAt,
 }: History): { readonly from: number; readonly to: number }[] {
   const { count, zxid, completed, invoked } = operations;
-  const answers = [...completed.subarray(0, count).filter((_, i) => zxid[i]! > 0), endedAt].sort(
-    (a, b) => a - b,
-  );
+  const answers = [...completed.subarray(0, count).filter((_, i) => zxid[i]! > 0), endedAt];
+  answers.sort((a, b) => a - b);
   const asked = invoked.slice(0, count).sort();
+
   const outages: { from: number; to: number }[] = [];
   let next = 0;
   for (let i = 1; i < answers.length; i++) {
     const from = answers[i - 1]!;
     const to = answers[i]!;
     if (to - from < OUTAGE_US) continue;
+
+    // A pause between answers is an outage only if a request was sent in it and had to wait.
     while (next < count && asked[next]! <= from) next++;
     if (next < count && asked[next]! < to - OUTAGE_US) outages.push({ from, to });
   }
@@ -66,8 +75,8 @@ export function outagesOf({
 }
 
 /**
- * For each band, the longest time in µs without a successful write from its start on, until the
- * next fault after its end has begun. null: no write was asked for in that time.
+ * Returns, for each fault, the longest time without a successful write between the start of that
+ * fault and the start of the next one after its end. null: no write was requested in that time.
  */
 export function timesWithoutWrites(
   history: History,
@@ -80,24 +89,34 @@ export function timesWithoutWrites(
     .subarray(0, count)
     .filter((_, i) => isWrite(op[i]!) && outcome[i] === Outcome.ok);
   const times = [...written.sort().filter((at) => at < untilUs), untilUs];
+
   return bands.map(({ from, to }) => {
     const end = Math.min(untilUs, bands.find((next) => next.from > to)?.from ?? untilUs);
     if (!asked.some((at) => at >= from && at <= end)) return null;
+
     const first = times.findIndex((at) => at > from);
-    let longest = 0;
-    for (let i = first, last = from; i >= 0 && last < end; last = times[i++]!) {
-      longest = Math.max(longest, Math.min(end, times[i]!) - last);
+    if (first < 0) return 0;
+
+    let maxGap = 0;
+    let previous = from;
+    for (let next = first; previous < end; next++) {
+      maxGap = Math.max(maxGap, Math.min(end, times[next]!) - previous);
+      previous = times[next]!;
     }
-    return longest;
+    return maxGap;
   });
 }
 
+/**
+ * Answers whether a period was undisturbed: no fault was active, and no server started, stopped or
+ * changed its role.
+ */
 export class FaultFreePeriods {
   readonly #bands: readonly { readonly from: number; readonly to: number }[];
 
   /**
-   * `graceUs`: how long after a fault its consequences are still to be expected. `more`: other
-   * disturbances.
+   * @param graceUs how long after a disturbance its consequences are still to be expected
+   * @param more further periods that count as disturbed
    */
   constructor(
     history: History,
@@ -110,7 +129,7 @@ export class FaultFreePeriods {
       .sort((a, b) => a.from - b.from);
   }
 
-  /** Length of the longest period without a disturbance, in µs. */
+  /** The length of the longest undisturbed period between two times. */
   longestWithin(from: number, to: number): number {
     let calmFrom = from;
     let longest = 0;
@@ -122,7 +141,7 @@ export class FaultFreePeriods {
     return Math.max(longest, to - calmFrom);
   }
 
-  /** Whether there was no fault, and no server started, stopped or changed its role. */
+  /** Whether the whole period between two times was undisturbed. */
   between(from: number, to: number): boolean {
     return !this.#bands.some((band) => band.from <= to && band.to >= from);
   }

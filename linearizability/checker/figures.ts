@@ -1,6 +1,8 @@
 /**
- * Checks whether enough happened. A history in which hardly any operation succeeded, or in which a
- * nemesis for leaders caused no change of leader, proves nothing and does not count as passed.
+ * Counts what happened in a run, and checks whether it was enough. A history in which hardly any
+ * operation succeeded, or in which faults that aim at the leader caused no change of leader, proves
+ * nothing and does not count as passed. The required minimums are the `floors` of the run's
+ * manifest.
  */
 import type { RunManifest } from "../history/format.ts";
 import type { History } from "../history/history.ts";
@@ -8,28 +10,36 @@ import { Outcome } from "../history/operations.ts";
 import { bandsOf, timesWithoutWrites } from "./fault-free-periods.ts";
 import type { Doubt } from "./violation.ts";
 
+/** The statistics of a run. */
 export interface Figures {
   readonly operations: number;
+
   /** Number of operations by result. */
   readonly ok: number;
   readonly failed: number;
   readonly unknown: number;
+
   /** Number of elections after the first. */
   readonly leaderChanges: number;
+
   readonly faults: number;
   readonly seconds: number;
+
   /** Requests per second during the load phase. */
   readonly offeredPerSecond: number;
+
   /**
    * Share of operations with a known result, among those invoked outside of faults since the load
    * began.
    */
   readonly determinateShare: number;
+
   /**
    * For each fault: the longest time in ms without a successful write; null if no client wanted to
    * write.
    */
   readonly withoutWritesMs: readonly { readonly fault: string; readonly ms: number | null }[];
+
   /**
    * For each healed fault: time in ms until the required share of the initial throughput was
    * reached; null: never.
@@ -37,12 +47,18 @@ export interface Figures {
   readonly recoveriesMs: readonly { readonly fault: string; readonly ms: number | null }[];
 }
 
+/** Answers are counted in buckets of this length to measure the throughput. */
 export const BUCKET_US = 500_000;
+
 /** Throughput is averaged over this many buckets to smooth bursts. */
 const WINDOW = 5;
+
+// Defaults for floors that the manifest omits.
 const DEFAULT_COMPLETED = 10;
 const DEFAULT_SHARE = 0.8;
 const DEFAULT_WITHIN_MS = 10_000;
+
+/** Matches the names of nemeses (kinds of faults) that must cause a change of leader. */
 const AIMS_AT_LEADERS =
   /(kill|pause|isolate|cut|partition)[\w-]*leader|leader[\w-]*(kill|pause|isolat|partition)/;
 
@@ -50,6 +66,7 @@ export function figuresOf(history: History, { floors }: RunManifest): Figures {
   const { operations, servers, phases, faults } = history;
   const bands = bandsOf(history);
   const [loadFrom, loadTo] = loadPhase(history);
+
   let ok = 0;
   let failed = 0;
   let offered = 0;
@@ -58,6 +75,7 @@ export function figuresOf(history: History, { floors }: RunManifest): Figures {
   let band = 0;
   let bandEnd = Number.NEGATIVE_INFINITY;
   const answers = new Float64Array(Math.floor(history.endedAt / BUCKET_US) + 1);
+
   for (let i = 0; i < operations.count; i++) {
     const outcome = operations.outcome[i]!;
     const at = operations.invoked[i]!;
@@ -67,8 +85,11 @@ export function figuresOf(history: History, { floors }: RunManifest): Figures {
       failed++;
     }
     if (operations.isAnswered(i)) answers[Math.floor(operations.completed[i]! / BUCKET_US)]!++;
+
     if (at < loadFrom) continue;
     if (at <= loadTo) offered++;
+
+    // Requests and faults are both sorted by time, so one pass finds the requests outside faults.
     for (; band < bands.length && bands[band]!.from <= at; band++) {
       bandEnd = Math.max(bandEnd, bands[band]!.to);
     }
@@ -76,6 +97,7 @@ export function figuresOf(history: History, { floors }: RunManifest): Figures {
     outside++;
     if (outcome !== Outcome.info) determinate++;
   }
+
   const seconds = Math.max(loadTo - loadFrom, 1) / 1e6;
   return {
     operations: operations.count,
@@ -101,23 +123,28 @@ export function figuresOf(history: History, { floors }: RunManifest): Figures {
   };
 }
 
+/** Returns one doubt for each floor that the run has not reached. */
 export function doubtsOf(history: History, manifest: RunManifest, figures: Figures): Doubt[] {
   const { floors } = manifest;
   const doubts: Doubt[] = [];
-  const vacuous = (summary: string): void =>
-    void doubts.push({ reason: "too little happened", summary });
+  const vacuous = (summary: string): void => {
+    doubts.push({ reason: "too little happened", summary });
+  };
+
   const silent = manifest.servers.filter(
     (id) => !history.digests.some(({ server }) => server === id),
   );
   if (silent.length > 0 && manifest.promises !== "zookeeper") {
     vacuous(`Without a digest of its tree at the end: server ${silent.join(", ")}.`);
   }
+
   const completed = figures.ok + figures.failed;
   const wanted = floors.completed ?? DEFAULT_COMPLETED;
   if (completed < wanted) {
     vacuous(`Only ${completed} operations were answered; ${wanted} are the least.`);
   }
   if (figures.ok === 0) vacuous("Not one operation succeeded.");
+
   const leaders =
     floors.leaderChanges ?? (manifest.nemeses.some((name) => AIMS_AT_LEADERS.test(name)) ? 1 : 0);
   if (figures.leaderChanges < leaders) {
@@ -126,6 +153,7 @@ export function doubtsOf(history: History, manifest: RunManifest, figures: Figur
         `${leaders} is the least under these nemeses.`,
     );
   }
+
   const {
     offeredPerSecond = 0,
     determinateShare = 0,
@@ -138,12 +166,15 @@ export function doubtsOf(history: History, manifest: RunManifest, figures: Figur
         `${offeredPerSecond} are needed.`,
     );
   }
+
   if (figures.determinateShare < determinateShare) {
     const share = percent(figures.determinateShare);
     const floor = percent(determinateShare);
     vacuous(`${share} of the operations outside faults have a known result; ${floor} are needed.`);
   }
-  for (const { fault, ms } of recoveredShare > 0 ? figures.recoveriesMs : []) {
+
+  const judgedRecoveries = recoveredShare > 0 ? figures.recoveriesMs : [];
+  for (const { fault, ms } of judgedRecoveries) {
     if (ms !== null && ms <= recoveryWithinMs) continue;
     const took = ms === null ? "was not regained" : `took ${ms} ms to be regained`;
     vacuous(
@@ -151,6 +182,7 @@ export function doubtsOf(history: History, manifest: RunManifest, figures: Figur
         `${recoveryWithinMs} ms is the limit.`,
     );
   }
+
   return doubts;
 }
 
@@ -160,14 +192,15 @@ function loadPhase({ phases, endedAt }: History): readonly [from: number, to: nu
   return [from, to];
 }
 
-/** The load continues while the last fault heals. */
+/** The time at which the clients stop their load. The load continues while the last fault heals. */
 function workEnds({ phases, endedAt }: History): number {
   return phases.find(({ phase }) => phase === "final")?.t ?? endedAt;
 }
 
 /**
- * Compared with the average before the first fault. Heals that are followed by another fault, or by
- * the end of the run, too soon are not judged.
+ * Measures how long after each heal the throughput takes to reach `share` of its average before the
+ * first fault. A heal is not judged if another fault, or the end of the run, follows too soon.
+ * `answers` has the number of answers per bucket.
  */
 function recoveries(
   bands: ReturnType<typeof bandsOf>,
@@ -179,43 +212,44 @@ function recoveries(
   const rate = (first: number, count: number): number => {
     return answers.subarray(first, first + count).reduce((sum, one) => sum + one, 0) / count;
   };
+
   const begin = Math.ceil(from / BUCKET_US) + 1;
   const usual = rate(begin, Math.max(1, Math.floor((bands[0]?.from ?? to) / BUCKET_US) - begin));
   if (usual === 0) return [];
+
   const recovered: { fault: string; ms: number | null }[] = [];
   for (const band of bands) {
-    if (bands.some((other) => other.from < band.to && other.to > band.to)) continue;
-    const next = Math.min(
-      to,
-      ...bands.filter((other) => other.from >= band.to && other !== band).map((it) => it.from),
-    );
+    const endsDuringAnother = bands.some((other) => other.from < band.to && other.to > band.to);
+    if (endsDuringAnother) continue;
+
+    // Moves the window forward until its average is high enough, or it reaches the next fault.
+    const later = bands.filter((other) => other.from >= band.to && other !== band);
+    const calmUntil = Math.min(to, ...later.map((other) => other.from));
     let at = Math.ceil(band.to / BUCKET_US);
-    while ((at + WINDOW) * BUCKET_US <= next && rate(at, WINDOW) < usual * share) at++;
+    while ((at + WINDOW) * BUCKET_US <= calmUntil && rate(at, WINDOW) < usual * share) at++;
+
     const fault = `${band.fault} (${band.nemesis})`;
-    // The average can be reached by a burst at the end of its window.
-    const first =
-      at + answers.subarray(at, at + WINDOW).findIndex((count) => count >= usual * share);
-    if ((at + WINDOW) * BUCKET_US <= next) {
+    const isPointFault = band.to <= band.from;
+    const minCalmUs = isPointFault ? DEFAULT_WITHIN_MS * 1000 : (WINDOW + 2) * BUCKET_US;
+    if ((at + WINDOW) * BUCKET_US <= calmUntil) {
+      // A burst at the end of the window can lift its average, so the first good bucket counts.
+      const first =
+        at + answers.subarray(at, at + WINDOW).findIndex((count) => count >= usual * share);
       recovered.push({ fault, ms: (first * BUCKET_US - band.to) / 1000 });
-    } else if (
-      next - band.to >
-      (band.to > band.from ? (WINDOW + 2) * BUCKET_US : DEFAULT_WITHIN_MS * 1000)
-    ) {
+    } else if (calmUntil - band.to > minCalmUs) {
       recovered.push({ fault, ms: null });
     }
   }
   return recovered;
 }
 
+/** Summarizes the figures in one line. */
 export function describeFigures(figures: Figures): string {
-  const [operations, ok, failed, unknown] = [
-    figures.operations,
-    figures.ok,
-    figures.failed,
-    figures.unknown,
-  ].map((it) => it.toLocaleString("en"));
+  const { operations, ok, failed, unknown } = figures;
+  const format = (count: number): string => count.toLocaleString("en");
   return (
-    `${operations} operations: ${ok} ok, ${failed} failed, ${unknown} unknown; ` +
+    `${format(operations)} operations: ` +
+    `${format(ok)} ok, ${format(failed)} failed, ${format(unknown)} unknown; ` +
     `${figures.faults} faults, ${figures.leaderChanges} leader changes`
   );
 }

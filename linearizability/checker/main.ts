@@ -1,5 +1,7 @@
 /**
- * `npm run check:linearizability`: judges runs of `npm run faults`, and histories of other systems.
+ * The command `npm run check:linearizability`. It judges runs that `npm run faults` has recorded,
+ * prints the verdicts and writes a report for each. With `--model` it judges "foreign" histories
+ * instead: those that tools such as Jepsen have recorded of other systems.
  */
 
 import { readFileSync, statSync } from "node:fs";
@@ -21,14 +23,16 @@ import { formatOf, type ModelName } from "./foreign/read-events.ts";
 import { labelledLine, linesOf } from "./print.ts";
 import { measureSpeed } from "./speed.ts";
 
-const PATIENCE_S = 5;
+/** Progress is printed only after this time, so that small histories are judged without noise. */
+const PROGRESS_AFTER_SECONDS = 5;
 const FAULTS = fileURLToPath(new URL("../run/main.js", import.meta.url));
 
 const command = commandLine(
   "npm run check:linearizability --",
-  `Checks runs of npm run faults: the given ones, or all that its latest call has made. If there is no run, it starts a smoke run first.
-
-  Exit code: 0 valid, 1 violation, 2 unknown: the input is not understood or incomplete, too little happened, or the search is too long.`,
+  "Checks runs of npm run faults: the given ones, or all that its latest call has made. " +
+    "If there is no run, it starts a smoke run first.\n\n" +
+    "  Exit code: 0 valid, 1 violation, 2 unknown: " +
+    "the input is not understood or incomplete, too little happened, or the search is too long.",
 )
   .argument("[runs...]", "run folders, folders of those, or history files (docs/history-format.md)")
   .option("--under <dir>", "directory in which the newest runs are searched", "runs")
@@ -64,11 +68,14 @@ async function main(paths: readonly string[], options: Options): Promise<number>
   const { model, format, under } = options;
   if (model === undefined && format !== undefined) throw new UsageError("--format needs --model.");
   if (model !== undefined && paths.length === 0) throw new UsageError("No file is given.");
+
   if (options.speed) return measureSpeed(print);
   if (model !== "register" && options.initial !== undefined) {
     throw new UsageError("--initial needs --model register.");
   }
+
   if (model !== undefined) return worst(paths, (file) => foreign(file, model, options));
+
   if (paths.length === 0 && runsUnder(under).length === 0) smokeRun(under);
   const runs =
     paths.length === 0
@@ -77,6 +84,7 @@ async function main(paths: readonly string[], options: Options): Promise<number>
   return worst(runs, (path) => one(path, options));
 }
 
+/** Parses the value of `--initial`. It is wrapped in a tuple, because nil is a valid value. */
 function scalarIn(text: string): readonly [Scalar] {
   const values = /^[^[\](){}"]*$|^"[^"]*"$/.test(text) ? parseEdn(text) : [];
   if (values.length === 1 && isScalar(values[0])) return [values[0]];
@@ -85,23 +93,26 @@ function scalarIn(text: string): readonly [Scalar] {
   );
 }
 
+/** Judges one run, prints the result, and writes its report. */
 async function one(path: string, { blackBox, traces, zxids }: Options): Promise<Result> {
   print(path);
   try {
     const run = openRun(path);
     if (run.manifest.command !== "") print(labelledLine("made by", run.manifest.command));
+
     const judgement = checkRun(run, {
       traces,
       zxids,
       progress: progressOf(),
       ...(blackBox || !zxids ? { box: "black" } : {}),
     });
+
     const lines = linesOf(judgement);
     print(lines.slice(0, -1).join("\n"));
-    print(
-      "report: " +
-        `${await report(judgement, run.folder === null ? `${path}.report` : reportPath(run.folder))}`,
-    );
+
+    // The verdict is printed last, after the report.
+    const reportFolder = run.folder === null ? `${path}.report` : reportPath(run.folder);
+    print(`report: ${await report(judgement, reportFolder)}`);
     print(lines.at(-1)!);
     return judgement.verdict;
   } catch (error) {
@@ -109,16 +120,21 @@ async function one(path: string, { blackBox, traces, zxids }: Options): Promise<
   }
 }
 
-/** Progress is shown only for large histories; small ones are judged at once. */
+/** Returns a function that prints progress messages, once the check has taken long. */
 function progressOf(): (text: string) => void {
   const started = performance.now();
   return (text) => {
     const seconds = (performance.now() - started) / 1000;
-    if (seconds > PATIENCE_S) process.stderr.write(`  … ${seconds.toFixed(0)} s: ${text}\n`);
+    if (seconds > PROGRESS_AFTER_SECONDS) {
+      process.stderr.write(`  … ${seconds.toFixed(0)} s: ${text}\n`);
+    }
   };
 }
 
-/** If the page cannot be written, the verdict is still reported. */
+/**
+ * Writes the report and returns the path of its page. If that fails, it returns the reason, so that
+ * the verdict is still printed.
+ */
 async function report(judgement: Judgement, folder: string): Promise<string> {
   try {
     const page = await writeReport(judgement, folder);
@@ -131,6 +147,7 @@ async function report(judgement: Judgement, folder: string): Promise<string> {
   }
 }
 
+/** Judges one history of another system, and prints the result. */
 async function foreign(
   file: string,
   model: ModelName,
@@ -143,19 +160,23 @@ async function foreign(
         `${file} is no file. Expected was a history, such as Jepsen's history.edn.`,
       );
     }
+
     const text = readFileSync(file, "utf8");
     const kind = { model, format: format ?? formatOf(text) };
     const { broken, ...judged } = checkForeign(text, model, kind.format, initial?.[0]);
+
     const { verdict, operations, partitions, why } = judged;
     const took = (performance.now() - started).toFixed(0);
     print(
       `${file}: ${verdict} (linearizability, ${model}, ${operations} operations, ` +
         `${partitions} keys, ${took} ms)`,
     );
+
     if (broken === null) {
       for (const line of why) print(`  ${line}`);
       return verdict;
     }
+
     const { page, story } = await foreignReport(file, kind, { ...judged, broken });
     for (const line of story) print(`  ${line}`);
     print(`report: ${page}`);
@@ -185,34 +206,37 @@ function smokeRun(under: string): void {
   if (runsUnder(under).length === 0) throw new UsageError("No run came of it.");
 }
 
-/** A missing or unreadable history is not evidence; other errors are faults of the checker. */
+/** Prints why an input cannot be read. Rethrows all other errors, which are bugs of the checker. */
 function unreadable(error: unknown): Result {
   const isBadInput =
     error instanceof OperatingError ||
     error instanceof FileFormatError ||
     error instanceof ForeignError ||
     error instanceof UsageError;
-  if (!isBadInput && !(error instanceof Error && "syscall" in error)) throw error;
+  const isFileSystemError = error instanceof Error && "syscall" in error;
+  if (!isBadInput && !isFileSystemError) throw error;
+
   print(`${error.message}\nverdict: unknown, input not understood`);
   return "unknown";
 }
 
-/** Judges one after the other, and returns the exit code. */
+/** Judges the inputs one after the other, and returns the exit code of the worst result. */
 async function worst(
   inputs: readonly string[],
   judge: (input: string) => Promise<Result>,
 ): Promise<number> {
   const results: Result[] = [];
   for (const input of inputs) results.push(await judge(input));
+
   if (inputs.length > 1) {
     print("");
     for (const [at, result] of results.entries()) {
       if (result !== "valid") print(`${result}: ${inputs[at]}`);
     }
-    print(
-      `${results.filter((it) => it === "valid").length} of ${inputs.length} histories are valid.`,
-    );
+    const validCount = results.filter((result) => result === "valid").length;
+    print(`${validCount} of ${inputs.length} histories are valid.`);
   }
+
   if (results.includes("violation")) return EXIT_CODES.violation;
   return results.includes("unknown") ? EXIT_CODES.unknown : EXIT_CODES.valid;
 }

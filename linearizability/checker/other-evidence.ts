@@ -1,6 +1,6 @@
 /**
- * Evidence in a run folder besides the history: traces of the servers, and problems that the run
- * itself found.
+ * Checks the evidence in a run folder other than the history: the servers' traces (records of the
+ * steps of their statecharts), and the problems that `npm run faults` itself noticed.
  */
 import { existsSync, readdirSync } from "node:fs";
 import { join, relative } from "node:path";
@@ -23,12 +23,15 @@ export interface TraceCheck {
 }
 
 const TRACE_NAME = /^trace[\w.-]*\.jsonl$/;
+
 /** If the files of a stopped server are changed, its next start cannot continue the trace. */
 const DAMAGES_FILES = /^(corrupt|wipe|roll-back|zxid-end)/;
 
+/** Checks that the traces of a run's servers are behaviours that the statecharts allow. */
 export function checkTracesOf(folder: string, manifest: RunManifest, history: History): TraceCheck {
   const started = performance.now();
   const files = manifest.servers.flatMap((id) => tracesIn(serverPath(folder, id)));
+
   const damage = history.faults.find(
     ({ nemesis, action }) => DAMAGES_FILES.test(nemesis) && action !== "skipped",
   );
@@ -36,6 +39,7 @@ export function checkTracesOf(folder: string, manifest: RunManifest, history: Hi
   if (damage !== undefined) {
     return notJudged(`${damage.nemesis} changed the files of a server behind its back`);
   }
+
   const verdict = checkTraces(files.map((file) => ({ file, lines: readLines(file) })));
   const took = performance.now() - started;
   const counts =
@@ -44,6 +48,7 @@ export function checkTracesOf(folder: string, manifest: RunManifest, history: Hi
   if (verdict.violation === null) {
     return { result: "accepted", summary: counts, violations: [], took };
   }
+
   const { file, line, found, expected, rule } = verdict.violation;
   const violation: Violation = {
     property: "T1 traces follow the charts",
@@ -65,8 +70,9 @@ export function checkTracesOf(folder: string, manifest: RunManifest, history: Hi
 }
 
 /**
- * Sentences written by `npm run faults`: a server ended by itself or did not come back, or clients
- * did not get an answer.
+ * Reads the problems that `npm run faults` has recorded in its summary. Findings are violations: a
+ * server ended by itself or did not come back, or clients did not get an answer. Mishaps are
+ * failures of the test tools, and only cast doubt on the run.
  */
 export function findingsOf(folder: string): { violations: Violation[]; doubts: Doubt[] } {
   const file = join(folder, SUMMARY_FILE);

@@ -1,6 +1,6 @@
 /**
- * Prints a judgement: one line per check with counts and times, then violations with their
- * operations, then the verdict.
+ * Formats the judgement of a run for the terminal: one line per check with counts and times, the
+ * result for each guarantee, the violations with their operations, and the verdict.
  */
 
 import { formatRow } from "../../src/cli/table.ts";
@@ -11,14 +11,16 @@ import { isDocumented, MODEL, MODEL_IN_WORDS, titleOf } from "./promises.ts";
 import { guaranteesOf } from "./results.ts";
 import { isRecordBroken, type Violation } from "./violation.ts";
 
-const SHOWN = 10;
+const MAX_SHOWN_VIOLATIONS = 10;
 
+/** Returns the lines to print. The last line is the verdict. */
 export function linesOf(judgement: Judgement): string[] {
   const { violations, doubts, remarks } = judgement;
-  const shown = violations
-    .filter((it) => it === violations.find(({ anomaly }) => anomaly === it.anomaly))
-    .slice(0, SHOWN);
+  const isFirstOfItsAnomaly = (violation: Violation): boolean =>
+    violation === violations.find(({ anomaly }) => anomaly === violation.anomaly);
+  const shown = violations.filter(isFirstOfItsAnomaly).slice(0, MAX_SHOWN_VIOLATIONS);
   const broken = doubts.filter(isRecordBroken);
+
   return [
     ...checks(judgement).map(([name, what, ms]) => {
       const took = ms === null ? "" : `  (${(ms / 1000).toFixed(1)} s)`;
@@ -67,6 +69,7 @@ function checks(judgement: Judgement): Check[] {
     ["model", `${MODEL}: ${MODEL_IN_WORDS}`, null],
     ["history", describeFigures(figures), took.read],
   ];
+
   if (witness !== null) {
     const source =
       logs === null ? "what clients saw" : `what clients saw and ${logs.length} server logs`;
@@ -76,6 +79,7 @@ function checks(judgement: Judgement): Check[] {
       took.witness,
     ]);
   }
+
   if (search !== null) {
     const size = `${search.partitions.toLocaleString("en")} groups of znodes`;
     lines.push([
@@ -84,6 +88,7 @@ function checks(judgement: Judgement): Check[] {
       took.search,
     ]);
   }
+
   if (traces !== null) lines.push(["traces", `${traces.result}: ${traces.summary}`, traces.took]);
   return lines;
 }
@@ -97,8 +102,10 @@ function describe({ history, manifest }: Judgement, violation: Violation): strin
     );
     return lines.map((line) => line + 1).join(", ");
   };
+
+  const isAllowed = manifest.promises === "zookeeper" && !isDocumented(violation);
   return [
-    `${manifest.promises === "zookeeper" && !isDocumented(violation) ? "ALLOWED BY ZOOKEEPER" : "VIOLATION"} ${titleOf(violation)}`,
+    `${isAllowed ? "ALLOWED BY ZOOKEEPER" : "VIOLATION"} ${titleOf(violation)}`,
     `  ${summary}`,
     ...(expected === undefined ? [] : [`  expected ${expected}`]),
     ...(actual === undefined ? [] : [`  found    ${actual}`]),

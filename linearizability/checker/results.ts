@@ -1,10 +1,15 @@
-/** What a judgement says of each guarantee, and on how many operations. */
+/**
+ * Builds the table of guarantees that the terminal and the report show: for each guarantee, whether
+ * it held in a run, and on how many operations that result rests.
+ */
+
 import { isRead, isWrite, Op, Outcome } from "../history/operations.ts";
 import type { Judgement } from "./check-run.ts";
 import { DOCUMENTED, type Guarantee, guaranteeOf, STRONGER, type Unit } from "./promises.ts";
 
+/** One row of the table. */
 interface Checked extends Pick<Guarantee, "name" | "statement"> {
-  /** "1,234 writes". */
+  /** How much was checked: "1,234 writes". */
   readonly evidence: string;
   readonly result: string;
   readonly isBroken: boolean;
@@ -21,6 +26,12 @@ export function guaranteesOf(
     logs: witness !== null && logs !== null,
     traces: traces !== null && traces.result !== "not judged",
   };
+
+  // The witness lists only the first violations of each anomaly, but counts all.
+  const countOf = (anomaly: string): number =>
+    witness?.counts.get(anomaly) ??
+    violations.filter((violation) => violation.anomaly === anomaly).length;
+
   const checked = (guarantee: Guarantee): Checked => {
     const { name, statement, unit, needs } = guarantee;
     const anomalies = new Set(
@@ -28,26 +39,22 @@ export function guaranteesOf(
         .filter(({ property }) => guaranteeOf(property) === guarantee)
         .map(({ anomaly }) => anomaly),
     );
-    const found = [...anomalies].map(
-      (it) =>
-        `${witness?.counts.get(it) ?? violations.filter(({ anomaly }) => anomaly === it).length} × ${it}`,
-    );
+    const found = [...anomalies].map((anomaly) => `${countOf(anomaly)} × ${anomaly}`);
     const row = {
       name,
       statement,
       evidence: `${counts[unit].toLocaleString("en")} ${unit}`,
       isBroken: found.length > 0,
     };
+
     if (row.isBroken) return { ...row, result: `BROKEN: ${found.join(", ")}` };
     if (needs !== undefined && !has[needs]) {
       return { ...row, evidence: "", result: `not checked: no ${needs}` };
     }
-    return {
-      ...row,
-      result:
-        counts[unit] === 0 ? "not exercised" : verdict === "valid" ? "holds" : "nothing found",
-    };
+    if (counts[unit] === 0) return { ...row, result: "not exercised" };
+    return { ...row, result: verdict === "valid" ? "holds" : "nothing found" };
   };
+
   const aside = manifest.promises === "zookeeper" ? " (not part of this verdict)" : "";
   return [
     { heading: "What ZooKeeper documents", checked: DOCUMENTED.map(checked) },
@@ -63,6 +70,7 @@ function countsOf({ history, witness, manifest }: Judgement): Record<Unit, numbe
   const sessions = operations.session
     .subarray(0, operations.count)
     .filter((_, i) => operations.outcome[i] === Outcome.ok);
+
   return {
     operations: answered.length,
     writes: answered.filter(isWrite).length,

@@ -1,6 +1,7 @@
 /**
- * Measures the checker's speed: a million operations for the witness, 50,000 operations on 250 keys
- * for the search.
+ * `npm run check:linearizability -- --speed`: measures both algorithms on generated legal runs. The
+ * witness (A), which replays in zxid order, gets a million operations; the search (B) gets 50,000
+ * operations on 250 znodes.
  */
 
 import { mkdtempSync, rmSync } from "node:fs";
@@ -14,6 +15,7 @@ import { readServerLogs } from "./witness/server-log.ts";
 import { checkByWitness } from "./witness/witness.ts";
 
 const SERVERS = [1, 2, 3];
+
 /** The data is generated in another process, so that its memory does not count. */
 const MAKER = fileURLToPath(new URL("./self-test/speed-data.js", import.meta.url));
 
@@ -22,16 +24,21 @@ export function measureSpeed(print: (line: string) => void): number {
   const folder = mkdtempSync(join(tmpdir(), "zoetrope-speed-"));
   try {
     print("making a legal run of 1,000,000 operations, and one of 50,000 over 250 znodes …");
-    const a = join(folder, "a");
-    const b = join(folder, "b");
-    const made = execaSync(process.execPath, ["--max-old-space-size=6000", MAKER, a, b], {
-      stdio: "inherit",
-      reject: false,
-    });
+    const witnessRun = join(folder, "a");
+    const searchRun = join(folder, "b");
+    const made = execaSync(
+      process.execPath,
+      ["--max-old-space-size=6000", MAKER, witnessRun, searchRun],
+      {
+        stdio: "inherit",
+        reject: false,
+      },
+    );
     if (made.failed) return 2;
-    const witness = measureWitness(a, print);
-    const search = measureSearch(b, print);
-    return witness && search ? 0 : 2;
+
+    const isWitnessValid = measureWitness(witnessRun, print);
+    const isSearchValid = measureSearch(searchRun, print);
+    return isWitnessValid && isSearchValid ? 0 : 2;
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
@@ -44,6 +51,7 @@ function measureWitness(folder: string, print: (line: string) => void): boolean 
   const read = clock();
   const { violations, log } = checkByWitness(history, { logs, tickTimeMs: 1000 });
   const done = clock();
+
   const resident = (process.resourceUsage().maxRSS / 1024).toFixed(0);
   print(
     `A: ${history.operations.count} operations, ` +
@@ -62,7 +70,10 @@ function measureSearch(folder: string, print: (line: string) => void): boolean {
   return result === "valid";
 }
 
-/** Elapsed time and CPU time since the call; the latter does not depend on other processes. */
+/**
+ * Returns a function that formats the elapsed time and the CPU time since this call. The CPU time
+ * does not depend on other processes.
+ */
 function startClock(): () => string {
   const started = performance.now();
   const before = process.cpuUsage();

@@ -1,6 +1,12 @@
-/** Results of the checkers. Both use the same format, so that one report serves both. */
+/**
+ * What the checks of a history can find: violations (the servers did something wrong) and doubts
+ * (the evidence is not sufficient). All checks use these types, so that one report serves them all.
+ */
 
-/** Ids as in docs/evidence/history-checker.md. Reports use the words of promises.ts. */
+/**
+ * The properties that are checked. Their ids are those of docs/evidence/history-checker.md; reports
+ * group them into the guarantees of promises.ts.
+ */
 export type Property =
   /** Writes have a single order that respects real time. */
   | "C1 linearizable writes"
@@ -22,6 +28,7 @@ export type Property =
   | "S5 ephemerals live as long as their session"
   | "S8 sessions without a client expire"
   | "S9 an expired session is closed in the log"
+  /** After an answer on a new connection, no write from an older connection takes effect. */
   | "P4 no write returns"
   /** No client believes that it is connected when its session has expired. */
   | "P5 a lock has one holder"
@@ -44,24 +51,32 @@ export type Property =
 
 export interface Violation {
   readonly property: Property;
+
   /** The checker's rule, such as "4 replay"; for the search, the name of the model. */
   readonly rule: string;
+
   /** Short name of the anomaly: "lost write". */
   readonly anomaly: string;
+
   /** One sentence with the facts. */
   readonly summary: string;
+
   /** Indices of operations: first the impossible one, then those it contradicts. */
   readonly ops: readonly number[];
+
   /**
    * Line of the history where the violation appears; -1 if it is not in the history (logs,
    * digests).
    */
   readonly line: number;
+
   /** Position in the order of txns; -1 if it has none. */
   readonly zxid: number;
+
   /** Expected and actual result. */
   readonly expected?: string;
   readonly actual?: string;
+
   /** The affected znode, if any. */
   readonly path?: string;
 }
@@ -82,7 +97,8 @@ export interface Doubt {
 }
 
 /**
- * Whether the record itself is incomplete. This is then the result, whatever else the record shows.
+ * Whether the doubt says that the record of the run is incomplete. The verdict is then "unknown",
+ * whatever else the record shows.
  */
 export function isRecordBroken({ reason }: Doubt): boolean {
   return reason === "cut off" || reason === "lines missing" || reason === "files missing";
@@ -135,6 +151,7 @@ const ORDER: readonly string[] = [
   // Names a znode but no cause.
   "search",
 ];
+
 /** If servers disagree or their logs are broken, this explains everything else. */
 const FIRST: readonly Property[] = ["Z2 agreement", "Z3 total order", "I8 log continuity"];
 
@@ -143,13 +160,18 @@ const FIRST: readonly Property[] = ["Z2 agreement", "Z3 total order", "I8 log co
  * logs diverge, clients also read values that were never written.
  */
 export function causesFirst(violations: readonly Violation[]): Violation[] {
-  const whenOf = ({ zxid, line }: Violation): number =>
-    zxid > 0 ? zxid : line >= 0 ? line : Number.MAX_SAFE_INTEGER;
-  return [...violations].sort((a, b) => rankOf(a) - rankOf(b) || whenOf(a) - whenOf(b));
+  return [...violations].sort((a, b) => rankOf(a) - rankOf(b) || positionOf(a) - positionOf(b));
+}
+
+/** When a violation happened: its zxid, or else its line in the history. */
+function positionOf({ zxid, line }: Violation): number {
+  if (zxid > 0) return zxid;
+  return line >= 0 ? line : Number.MAX_SAFE_INTEGER;
 }
 
 function rankOf({ property, rule, anomaly }: Violation): number {
   if (FIRST.includes(property) && rule === "1 logs") return -1;
-  // A lost refusal changed nothing; other losses at the same time are more informative.
+
+  // A lost refusal (an error txn that is in no log) changed nothing, so it ranks after lost writes.
   return ORDER.indexOf(anomaly === "lost refusal" ? "4 replay" : rule);
 }

@@ -7,12 +7,13 @@
  *     runs/<name>/
  *       run.json                          RunManifest
  *       summary.json, files.json          RunSummary and FileSizes, written at the end
- *       history.jsonl                     one Line of JSON each, in the order in which they were observed
- *       servers/<id>/data/version-2/      snapshots, epochs and logs as the server left them (after the final phase)
+ *       history.jsonl                     one Line of JSON each, in the order of observation
+ *       servers/<id>/data/version-2/      snapshots, epochs and logs as the server left them
+ *                                         after the final phase
  *       servers/<id>/log/version-2/       the logs, if dataLogDir is a separate directory
- *       servers/<id>/before-<n>/          copies from before the n-th loss of data: the files of a directory that was
- *                                         emptied, or the log that was damaged
- *       servers/<id>/server.log           the server's log; there may be other files beside it (traces …)
+ *       servers/<id>/before-<n>/          copies from before the n-th loss of data: the files of a
+ *                                         directory that was emptied, or the log that was damaged
+ *       servers/<id>/server.log           the server's log; traces and other files may be beside it
  *       report/                           written by the checker
  *
  * The first line is a `header`, the last an `end`. Without the latter, the file was truncated and
@@ -58,73 +59,95 @@ const Count = S.Number.pipe(
 const Strings = S.Array(S.String);
 const formatAndVersion = { format: S.Literal(HISTORY_FORMAT), version: S.Literal(HISTORY_VERSION) };
 
+/** The minimum of activity that a run must reach. A run in which little happened proves nothing. */
 const Floors = S.Struct({
   /** Number of operations answered with success or a definite error. */
   completed: optional(S.NonNegative),
+
   /** Number of elections after the first, counted by `server` lines with state "leading". */
   leaderChanges: optional(S.NonNegative),
+
   /** Requests per second during the load phase. */
   offeredPerSecond: optional(S.NonNegative),
+
   /**
    * Share of the initial throughput that must be reached within `recoveryWithinMs` after each heal.
    */
   recoveredShare: optional(S.NonNegative),
   recoveryWithinMs: optional(S.NonNegative),
+
   /** Share of operations with a known result, among those requested outside of faults. */
   determinateShare: optional(S.NonNegative),
 });
 export type Floors = typeof Floors.Type;
 
+/** The contents of `run.json`: what was tested, and with which settings. */
 export const RunManifest = S.Struct({
   ...formatAndVersion,
   name: S.String,
+
   /** Command that repeats the schedule. */
   command: S.String,
   seed: S.Number,
+
   /**
    * "white": the data directories are complete. "black": only the clients' view is known (a foreign
    * ensemble).
    */
   box: S.Literal("white", "black"),
   system: S.String,
+
   /**
    * "zookeeper": the verdict counts only what ZooKeeper documents. Default: also what Zoetrope
    * promises.
    */
   promises: S.optional(S.Literal("zookeeper", "zoetrope")),
+
   /** The runs of one command have the same text here. */
   batch: S.optional(S.String),
+
   /**
    * The znode below which the run has stayed, in an ensemble that has other data and clients too.
    */
   root: S.optional(S.String),
+
   /** Whether a session may be known only to its server, until it creates an ephemeral node. */
   localSessions: S.optional(S.Boolean),
   servers: S.Array(Count),
+
   /** Names of the workloads. The checker derives requirements from them. */
   workloads: Strings,
   nemeses: Strings,
   tickTimeMs: Count,
+
   /** In bytes, if the run set it. */
   juteMaxBuffer: S.optional(Count),
+
   /**
    * The servers' settings. Without them, or without logs, NOAUTH and QUOTAEXCEEDED are believed.
    */
   access: S.optional(S.Struct({ skipAcl: S.Boolean, enforceQuota: S.Boolean })),
+
   /** What a run must reach to count as evidence. Omitted floors are not required. */
   floors: Floors,
 });
 export type RunManifest = typeof RunManifest.Type;
 
-/** The checker reads only findings and mishaps; the rest is for people. */
+/**
+ * The contents of `summary.json`. The checker reads only `findings` and `mishaps`; the rest is for
+ * people.
+ */
 export const RunSummary = S.partial(
   S.Struct({
     command: S.String,
-    /**
-     * Sentences: problems that no fault explains, failures of the tools, and what could not run.
-     */
+
+    /** Problems of the servers that no injected fault explains, one sentence each. */
     findings: Strings,
+
+    /** Failures of the test tools themselves. */
     mishaps: Strings,
+
+    /** The parts of the run that could not be carried out. */
     skipped: Strings,
   }),
 );
@@ -132,7 +155,10 @@ export const RunSummary = S.partial(
 /** Sizes in bytes of all logs and snapshots, by their path in the run folder. */
 export const FileSizes = S.Record({ key: S.String, value: Count });
 
-// ---- operations. Values from servers need only have the right type: a wrong value is a violation, not a damaged file.
+// ---- operations
+//
+// Values from servers need only have the right type: a wrong value is a violation, not a damaged
+// file.
 
 const Session = S.String.pipe(S.pattern(/^0x[0-9a-f]{1,16}$/i));
 const path = S.String.pipe(S.startsWith("/"));
@@ -156,7 +182,8 @@ const Stat = S.Struct({
   numChildren: S.Number,
 }).annotations({ identifier: "a Stat" });
 export type StatRecord = typeof Stat.Type;
-/** Without it, less is checked. */
+
+/** An answer may omit its Stat. The checker then checks less. */
 const stat = optional(Stat);
 
 export const MODES = [
@@ -181,11 +208,14 @@ const CreateArgs = S.Struct({
 export type CreateArgs = typeof CreateArgs.Type;
 const VersionArgs = S.Struct({ path, version });
 const SetDataArgs = S.Struct({ path, data, version });
+
 /** `watch`: a watch is set if the reply is a success, or NONODE for `exists`. */
 const ReadArgs = S.Struct({ path, watch: optional(S.Boolean) });
 export type ReadArgs = typeof ReadArgs.Type;
+
 const Nothing: S.Schema<Readonly<Record<string, never>>> = S.Struct({});
 
+/** One operation within a multi. */
 const SubOperation = S.Union(
   S.Struct({ op: S.Literal("create"), args: CreateArgs }),
   S.Struct({ op: S.Literal("delete"), args: VersionArgs }),
@@ -194,7 +224,10 @@ const SubOperation = S.Union(
 );
 export type SubOperation = typeof SubOperation.Type;
 
-/** In the order of the ops. A setData has a stat; a create has one only from some servers. */
+/**
+ * The result of one operation within a multi. A setData has a stat; a create has one only from some
+ * servers.
+ */
 const SubResult = S.Struct({ path: optional(path), stat });
 export type SubResult = typeof SubResult.Type;
 
@@ -232,6 +265,7 @@ const OPERATIONS = {
 };
 type Schemas = typeof OPERATIONS;
 export type OpName = keyof Schemas;
+
 /** An operation with its arguments. */
 export type Operation = {
   [Op in OpName]: { readonly op: Op } & Schemas[Op]["invoke"]["Type"];
@@ -249,6 +283,9 @@ export function resultSchema(op: OpName): S.Schema<{ readonly res: Result }> {
 
 // ---- lines
 
+/**
+ * Defines a kind of line: every line has a `kind` and a time `t`, in addition to its own fields.
+ */
 const line = <const Kind extends string, Fields extends S.Struct.Fields>(
   kind: Kind,
   fields: Fields,
@@ -269,8 +306,10 @@ const where = {
    */
   proc: Count,
   session: Session,
+
   /** Number of the client's connection, from 1; 0 before the first (ConnectionInfo.generation). */
   conn: Count,
+
   /** Id of the server; 0 if there is none or it is unknown. */
   server: Count,
 };
@@ -279,14 +318,15 @@ export type Where = S.Struct.Type<typeof where>;
 const request = {
   /** Unique in the history; a request and its completion have the same id. */
   id: Count,
+
   /** The cxid in the txn log, if the request was sent; 0 if the client does not provide it. */
   xid: S.Int,
   ...where,
 };
 
 /**
- * Session, connection and server are those at the time of the request; those in the completion are
- * decisive.
+ * A request. Session, connection and server are those at the time of the request; if the completion
+ * names others, those count.
  */
 const Invoke = line("invoke", {
   ...request,
@@ -341,6 +381,7 @@ const WatchEvent = line("event", {
 });
 export type WatchEvent = typeof WatchEvent.Type;
 
+/** A change in the state of a client's connection. */
 const Connection = line("conn", {
   ...where,
   /**
@@ -357,10 +398,13 @@ const Connection = line("conn", {
     "authFailed",
     "vanished",
   ),
+
   /** Timeout granted by the server; only with "connected". */
   timeoutMs: optional(S.Number),
+
   /** The last zxid that the client reported to the server; only with "connected". */
   lastZxidSeen: optional(S.Number),
+
   /**
    * The invalid answer because of which the client closed the connection; only with "disconnected".
    */
@@ -382,6 +426,7 @@ const Fault = line("fault", {
 });
 export type Fault = typeof Fault.Type;
 
+/** A change in the role of a server, or in the state of its process. */
 const ServerLine = line("server", {
   server: Count,
   state: S.Literal(
@@ -409,8 +454,8 @@ const Phase = line("phase", { phase: S.Literal("load", "heal", "final") });
 export type Phase = typeof Phase.Type;
 
 /**
- * Any text that is equal for equal trees (from the four-letter words `hash` or `mntr`), and so for
- * equal zxids.
+ * A server's digest of its tree at a zxid: any text that is equal for equal trees, from the
+ * four-letter words `hash` or `mntr`.
  */
 const Digest = line("digest", { server: Count, zxid: S.Number, digest: S.String });
 export type Digest = typeof Digest.Type;

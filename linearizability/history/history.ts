@@ -1,26 +1,46 @@
-/** A history in memory, as used by the checkers and the report. */
+/**
+ * A history in memory: everything that was recorded during a run, sorted by the kind of line.
+ * `read-history.ts` builds it from the lines that `format.ts` defines, and the checkers and the
+ * report read it.
+ */
+
 import type { Connection, Digest, Fault, Phase, ServerLine, WatchEvent } from "./format.ts";
 import type { Operations } from "./operations.ts";
 
-/** An event on a client's connection, with its line number. */
+/** A record together with its line number in the history file, counted from 0. */
 export type Noted<T> = T & { readonly line: number };
 
 export interface History {
+  /** The clients' requests with their answers, in the order of the requests. */
   readonly operations: Operations;
+
+  /** The watch events that clients received. */
   readonly events: readonly Noted<WatchEvent>[];
+
+  /** The changes in the state of the clients' connections. */
   readonly connections: readonly Noted<Connection>[];
+
+  /** The injected faults and their repairs. */
   readonly faults: readonly Noted<Fault>[];
+
+  /** The starts, exits and role changes of the servers. */
   readonly servers: readonly Noted<ServerLine>[];
+
   readonly phases: readonly Noted<Phase>[];
   readonly digests: readonly Noted<Digest>[];
+
   /** Wall clock in ms since 1970 at t = 0; 0 if unknown. */
   readonly startedAt: number;
+
   /** Time of the last line in µs. */
   readonly endedAt: number;
+
+  /** Number of lines in the file. */
   readonly lines: number;
+
   /**
-   * cut off: the `end` line is missing. lines missing: the number of lines differs from the one in
-   * `end`.
+   * Whether the file is complete. "cut off": the `end` line is missing. "lines missing": the number
+   * of lines differs from the count in the `end` line.
    */
   readonly ending: "whole" | "cut off" | "lines missing";
 }

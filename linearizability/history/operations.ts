@@ -2,6 +2,10 @@
  * The operations of a history as columns: a million of them fit into a few hundred megabytes, and
  * iterating over one column is fast. Everything else in a history consists of objects (history.ts).
  * `read-history.ts` fills the columns; both checkers read them.
+ *
+ * An operation is a request together with its completion. It is identified by its index in the
+ * columns, which is called `i` throughout the checker: `operations.path[i]`, `operations.zxid[i]`.
+ * Indices are in the order of the requests.
  */
 import type {
   Arguments,
@@ -13,10 +17,7 @@ import type {
 } from "./format.ts";
 import { MODES, type OpName } from "./format.ts";
 
-/**
- * Values of `Operations.op`. Those up to closeSession are writes, the following ones up to getACL
- * are reads.
- */
+/** The names of the operations, indexed by the values of `Op`. */
 export const OPS = [
   "create",
   "delete",
@@ -34,6 +35,7 @@ export const OPS = [
   "setWatches",
 ] as const satisfies readonly OpName[];
 
+/** The values of the column `op`. The order matters: writes come first, then reads. */
 export const Op = {
   create: 0,
   delete: 1,
@@ -59,22 +61,26 @@ export function isRead(op: number): boolean {
   return op >= Op.getData && op <= Op.getACL;
 }
 
-/** Result of an operation. `info`: unknown, or there is no completion. */
+/** How an operation ended. As in Jepsen, `info` means that the result is unknown. */
 export const Outcome = { info: 0, ok: 1, fail: 2 } as const;
 
 /** Data that does not fit into a column: multi, lists of children, ACLs, kinds of watches. */
 export interface Extra {
   readonly ops?: readonly SubOperation[];
-  /** For a multi: the result of each op, or the code of each. */
+
+  /** For a multi: the result of each op if it succeeded, or the error code of each if it failed. */
   readonly results?: readonly (SubResult | string)[];
+
   readonly children?: readonly string[];
   readonly acl?: readonly {
     readonly perms: number;
     readonly scheme: string;
     readonly id: string;
   }[];
+
   /** For addWatch: its mode. For removeWatches: its type. */
   readonly watches?: "persistent" | "persistentRecursive" | "children" | "data" | "any";
+
   readonly ttlMs?: number;
 }
 
@@ -96,82 +102,134 @@ export const STAT_FIELDS = [
   "numChildren",
 ] as const;
 export const STAT_WIDTH = STAT_FIELDS.length;
-const OWNER_AT = 8;
 
-const OF_THE_CLIENT = new Set([
+/** The offset of each field within a row of `Operations.stats`, in the order of STAT_FIELDS. */
+export const StatOffset = {
+  czxid: 0,
+  mzxid: 1,
+  pzxid: 2,
+  ctime: 3,
+  mtime: 4,
+  version: 5,
+  cversion: 6,
+  aversion: 7,
+  ephemeralOwner: 8,
+  dataLength: 9,
+  numChildren: 10,
+} as const satisfies Record<keyof StatRecord, number>;
+
+/** Errors that a client library can produce by itself, without a reply from a server. */
+const CLIENT_SIDE_ERRORS = new Set([
   "CONNECTIONLOSS",
   "OPERATIONTIMEOUT",
   "SESSIONEXPIRED",
   "AUTHFAILED",
   "CLOSING",
 ]);
-const NOTHING: Extra = {};
 
-/** Session ids by index. Index 0 means "none". */
+const NO_EXTRA: Extra = {};
+
+/**
+ * Gives each 64-bit session id a small index that fits into a column. Index 0 means "no session".
+ */
 export class SessionNames {
   readonly ids: bigint[] = [0n];
   readonly #indexes = new Map<string, number>([["0x0", 0]]);
 
-  /** Index for a formatSessionId text. */
+  /** Returns the index of a session id in hexadecimal text. An unknown id gets the next index. */
   index(text: string): number {
     if (text === "0x0") return 0;
+
     const known = this.#indexes.get(text);
     if (known !== undefined) return known;
+
     const index = this.ids.length;
     this.ids.push(BigInt.asIntN(64, BigInt(text)));
     this.#indexes.set(text, index);
     return index;
   }
 
+  /** Like `index`, for an id as a number. */
   indexOf(id: bigint): number {
     return this.index(this.text(id));
   }
 
+  /** Formats an id as it appears in a history: `0x100001234560000`. */
   text(id: bigint): string {
     return `0x${BigInt.asUintN(64, id).toString(16)}`;
   }
 }
 
+/**
+ * A table with one row per operation. The typed arrays are longer than needed; only the first
+ * `count` rows are valid.
+ */
 export class Operations {
   readonly sessions: SessionNames = new SessionNames();
   count = 0;
-  /** The id in the lines. */
+
+  /** The id that connects the request and the completion in the history file. */
   id: Int32Array = new Int32Array(0);
+
+  /** The client process. */
   proc: Int32Array = new Int32Array(0);
+
   /** Index into `sessions`, from the completion if there is one. */
   session: Int32Array = new Int32Array(0);
+
+  /** The number of the client's connection, from 1. */
   conn: Int32Array = new Int32Array(0);
+
   server: Int32Array = new Int32Array(0);
   xid: Int32Array = new Int32Array(0);
+
   /** A value of `Op`. */
   op: Uint8Array = new Uint8Array(0);
+
   /** A value of `Outcome`. */
   outcome: Uint8Array = new Uint8Array(0);
-  /** Index into MODES. */
+
+  /** For a create: index into MODES. */
   mode: Uint8Array = new Uint8Array(0);
+
   /** 1 if a watch is requested. */
   watch: Uint8Array = new Uint8Array(0);
+
+  /** The version on which a write is conditional; -1 matches any. */
   version: Int32Array = new Int32Array(0);
-  /** µs. */
+
+  /** Time of the request in µs. */
   invoked: Float64Array = new Float64Array(0);
-  /** In µs; Infinity without an answer. */
+
+  /** Time of the answer in µs; Infinity without an answer. */
   completed: Float64Array = new Float64Array(0);
-  /** Line numbers, counted from 0. */
+
+  /** Line of the request, counted from 0. */
   invokeLine: Int32Array = new Int32Array(0);
-  /** -1 without a completion; for `info`, the line at which the client gave up. */
+
+  /** Line of the completion; -1 without one. For `info`, the line at which the client gave up. */
   completeLine: Int32Array = new Int32Array(0);
+
   /** ReplyHeader.zxid; -1 if there is none. */
   zxid: Float64Array = new Float64Array(0);
-  /** Row in `stats`; -1 if there is none. */
+
+  /** The row of the answer's Stat in `stats`; -1 if there is none. */
   stat: Int32Array = new Int32Array(0);
+
   readonly path: string[] = [];
-  /** For a create: the assigned name. */
+
+  /** For a create: the path that the server assigned. */
   readonly created: (string | null)[] = [];
+
   /** The data that was written or read. */
   readonly data: (string | null)[] = [];
-  /** "" if there is no error. */
+
+  /** The name of the error; "" if there is none. */
   readonly err: string[] = [];
+
   readonly extra: Extra[] = [];
+
+  /** The Stats of all answers, STAT_WIDTH numbers each. */
   stats: Float64Array = new Float64Array(0);
   statCount = 0;
 
@@ -187,6 +245,7 @@ export class Operations {
   add(op: number, args: Arguments): number {
     const given = args as Partial<AllArguments>;
     if (this.count === this.capacity) this.#grow(this.capacity * 2);
+
     const i = this.count++;
     this.op[i] = op;
     this.version[i] = given.version ?? -1;
@@ -196,6 +255,7 @@ export class Operations {
     this.completeLine[i] = -1;
     this.zxid[i] = -1;
     this.stat[i] = -1;
+
     this.path.push(given.path ?? "");
     this.created.push(null);
     this.data.push(given.data ?? null);
@@ -209,29 +269,38 @@ export class Operations {
     const { path, data, stat, children, acl, results } = res as Partial<AllResults>;
     if (path !== undefined) this.created[i] = path;
     if (data !== undefined) this.data[i] = data;
+
     if (stat !== undefined) {
       const row = STAT_FIELDS.map((field) => (field === "ephemeralOwner" ? 0 : stat[field]));
-      row[OWNER_AT] = this.sessions.index(stat.ephemeralOwner);
+      row[StatOffset.ephemeralOwner] = this.sessions.index(stat.ephemeralOwner);
       this.#answerStat(i, row);
     }
+
     if (children !== undefined) this.extra[i] = { children };
     if (acl !== undefined) this.extra[i] = { acl };
     if (results !== undefined) this.extra[i] = { ...this.extra[i]!, results };
   }
 
-  /** Whether a server has answered it. A client fails a request by itself that it has not sent. */
+  /**
+   * Whether a server has answered the operation. A `fail` can also come from the client itself, for
+   * a request that it never sent.
+   */
   isAnswered(i: number): boolean {
     if (this.outcome[i] !== Outcome.fail) return this.outcome[i] === Outcome.ok;
-    return this.zxid[i]! >= 0 || !OF_THE_CLIENT.has(this.err[i]!);
+    return this.zxid[i]! >= 0 || !CLIENT_SIDE_ERRORS.has(this.err[i]!);
   }
 
-  /** null if there is none. Creates an object; only for reports. */
+  /**
+   * Returns the Stat of the answer, or null. This allocates an object, so it is only for reports.
+   */
   statOf(i: number): StatRecord | null {
     const row = this.stat[i]!;
     if (row < 0) return null;
+
     const at = row * STAT_WIDTH;
     const numbers = Object.fromEntries(STAT_FIELDS.map((field, j) => [field, this.stats[at + j]!]));
-    const owner = this.sessions.text(this.sessions.ids[this.stats[at + OWNER_AT]!]!);
+    const ownerIndex = this.stats[at + StatOffset.ephemeralOwner]!;
+    const owner = this.sessions.text(this.sessions.ids[ownerIndex]!);
     return { ...(numbers as unknown as StatRecord), ephemeralOwner: owner };
   }
 
@@ -249,6 +318,7 @@ export class Operations {
       grown.set(this.stats);
       this.stats = grown;
     }
+
     const { stats } = this;
     for (let field = 0; field < STAT_WIDTH; field++) stats[at + field] = values[field]!;
     this.stat[i] = row;
@@ -260,6 +330,7 @@ export class Operations {
       grown.set(old);
       return grown;
     };
+
     this.id = longer(this.id);
     this.proc = longer(this.proc);
     this.session = longer(this.session);
@@ -307,5 +378,5 @@ function extraOf(op: number, { ops, acl, mode, type, ttlMs }: Partial<AllArgumen
   if (op === Op.addWatch) return { watches: mode as "persistent" };
   if (op === Op.removeWatches && type !== undefined) return { watches: type };
   if (acl !== undefined) return ttlMs === undefined ? { acl } : { acl, ttlMs };
-  return ttlMs === undefined ? NOTHING : { ttlMs };
+  return ttlMs === undefined ? NO_EXTRA : { ttlMs };
 }

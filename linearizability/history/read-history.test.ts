@@ -91,6 +91,7 @@ test("escapes, fractions of a µs, other orders of fields and unknown fields are
   const stat = { czxid: 1, mzxid: 1, ctime: -1, mtime: 1, version: 0, cversion: -1, aversion: 0 };
   const rest = { ephemeralOwner: "0x0", dataLength: 5, numChildren: 0, pzxid: 1 };
   const data = 'say "ü"\n\\ and more of it';
+
   const lines = [
     header,
     {
@@ -133,6 +134,7 @@ test("escapes, fractions of a µs, other orders of fields and unknown fields are
     },
     { kind: "end", t: 7, lines: 8 },
   ] as unknown as Line[];
+
   const history = read(lines.map((line) => `${JSON.stringify(line)}\n`).join(""));
   expect(contents(history)).toEqual(contents(historyOf(lines)));
   expect(history.ending).toBe("whole");
@@ -145,7 +147,8 @@ test("an invalid or incomplete history is reported with the line number", () => 
   const header = '{"kind":"header","format":"zoetrope-history","version":1,"startedAt":0}\n';
   expect(() => read(`${header}{"kind":"ok","t":\n`)).toThrow(":2: field t: invalid JSON");
   const ok =
-    '{"kind":"ok","t":2,"id":9,"xid":1,"zxid":7,"proc":1,"session":"0x1","conn":1,"server":2,"res":{}}\n';
+    '{"kind":"ok","t":2,"id":9,"xid":1,"zxid":7,' +
+    '"proc":1,"session":"0x1","conn":1,"server":2,"res":{}}\n';
   expect(() => read(`${header}${ok}`)).toThrow(
     ":2: field id: no operation in progress has the id 9",
   );

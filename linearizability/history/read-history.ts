@@ -1,7 +1,9 @@
 /**
- * Reads the lines of a history (format.ts) into columns. An invalid line causes an error with its
- * number.
+ * Reads a history file (`history.jsonl`, one JSON object per line, see format.ts) into memory, and
+ * pairs each request with its completion. Histories may come from other people's tools, so every
+ * line is validated, and an error names the line.
  */
+
 import { statSync } from "node:fs";
 import { decodeJson, decodeValue, readLines } from "../../src/cli/json-files.ts";
 import { FileFormatError } from "../../src/common/errors.ts";
@@ -14,57 +16,67 @@ import { OPS, Op, Operations, Outcome } from "./operations.ts";
  * Minimum size of an operation's two lines, to estimate the number of operations: columns that are
  * large enough from the start need not be copied, and unused memory costs nothing.
  */
-const MIN_BYTES = 300;
+const MIN_OPERATION_BYTES = 300;
+
 const NO_HEADER =
   "expected a history: lines of JSON, " +
   'of which the first begins with {"kind":"header" (docs/history-format.md).';
-const OF_JEPSEN = " For a history of Jepsen, add --model register or --model kv.";
+const JEPSEN_HINT = " For a history of Jepsen, add --model register or --model kv.";
+const LOOKS_LIKE_JEPSEN = /:invoke\b|jepsen|^\s*[[(;]/;
 
 /**
- * A torn last line is ignored; the `end` line is then missing too. Throws FileFormatError and file
- * system errors.
+ * Reads a history file. A torn last line is ignored; the `end` line is then missing too.
+ * @throws FileFormatError, and errors of the file system
  */
 export function readHistoryFile(file: string): History {
-  const builder = new HistoryBuilder(file, Math.ceil(statSync(file).size / MIN_BYTES));
-  const [first = ""] = readLines(file);
-  if (!/^\s*\{.*"kind"/.test(first)) {
-    throw new FileFormatError(
-      file,
-      1,
-      "",
-      `${NO_HEADER}${/:invoke\b|jepsen|^\s*[[(;]/.test(first) ? OF_JEPSEN : ""}`,
-    );
+  const builder = new HistoryBuilder(file, Math.ceil(statSync(file).size / MIN_OPERATION_BYTES));
+
+  const [firstLine = ""] = readLines(file);
+  if (!/^\s*\{.*"kind"/.test(firstLine)) {
+    const hint = LOOKS_LIKE_JEPSEN.test(firstLine) ? JEPSEN_HINT : "";
+    throw new FileFormatError(file, 1, "", `${NO_HEADER}${hint}`);
   }
-  let number = 0;
-  let answeredAt = 0;
+
+  let lineNumber = 0;
+  let latestUs = 0;
   for (const text of readLines(file, { dropTorn: true })) {
+    lineNumber++;
     const line =
-      ++number === 1
-        ? decodeJson(Header, text, file, number)
-        : decodeJson(Line, text, file, number);
-    // A request is stamped a moment before its line is written.
+      lineNumber === 1
+        ? decodeJson(Header, text, file, lineNumber)
+        : decodeJson(Line, text, file, lineNumber);
+
+    // Answers must be in the order of time. Requests are exempt, because a request is stamped a
+    // moment before its line is written.
     if (line.kind === "ok" || line.kind === "fail" || line.kind === "invoke") {
-      if (line.kind !== "invoke" && line.t < answeredAt) {
+      if (line.kind !== "invoke" && line.t < latestUs) {
         throw new FileFormatError(
           file,
-          number,
+          lineNumber,
           "t",
-          `expected ${answeredAt} or later, because lines are in the order of time`,
+          `expected ${latestUs} or later, because lines are in the order of time`,
         );
       }
-      answeredAt = Math.max(answeredAt, line.t);
+      latestUs = Math.max(latestUs, line.t);
     }
-    if (line.kind === "fail" && !(line.err in ErrorCode) && !/^(CLOSING|-\d+)$/.test(line.err)) {
+
+    if (line.kind === "fail" && !isErrorName(line.err)) {
       throw new FileFormatError(
         file,
-        number,
+        lineNumber,
         "err",
         `expected the name of an error in capitals, such as NONODE, and not "${line.err}"`,
       );
     }
+
     builder.line(line);
   }
+
   return builder.finish();
+}
+
+function isErrorName(err: string): boolean {
+  return err in ErrorCode || /^(CLOSING|-\d+)$/.test(err);
 }
 
 /** Builds a history from lines in memory. */
@@ -83,8 +95,10 @@ class HistoryBuilder {
   readonly #servers: History["servers"][number][] = [];
   readonly #phases: History["phases"][number][] = [];
   readonly #digests: History["digests"][number][] = [];
-  /** Operations without a completion, by id. */
+
+  /** The indices of the operations that have no completion yet, by id. */
   readonly #open = new Map<number, number>();
+
   #lines = 0;
   #startedAt = 0;
   #endedAt = 0;
@@ -100,6 +114,7 @@ class HistoryBuilder {
     const at = this.#lines++;
     this.#ending = "cut off";
     if (line.kind !== "header") this.#endedAt = line.t;
+
     switch (line.kind) {
       case "header":
         this.#startedAt = line.startedAt;
@@ -112,6 +127,7 @@ class HistoryBuilder {
         this.#operations.answer(i, decodeValue(schema, line, this.#file, this.#lines).res);
         return;
       }
+
       case "fail": {
         const i = this.#complete(line, Outcome.fail, at);
         this.#operations.err[i] = line.err;
@@ -120,6 +136,7 @@ class HistoryBuilder {
         }
         return;
       }
+
       case "info": {
         const i = this.#complete(line, Outcome.info, at);
         this.#operations.completed[i] = Number.POSITIVE_INFINITY;
@@ -127,6 +144,7 @@ class HistoryBuilder {
         this.#operations.err[i] = line.err;
         return;
       }
+
       case "event":
         this.#events.push(noted(line, at));
         return;
@@ -171,6 +189,7 @@ class HistoryBuilder {
     if (this.#open.has(line.id)) {
       throw this.#wrongId(`another operation in progress has the id ${line.id}`);
     }
+
     const operations = this.#operations;
     const i = operations.add(Op[line.op], line.args);
     this.#open.set(line.id, i);
@@ -181,15 +200,18 @@ class HistoryBuilder {
     operations.xid[i] = line.xid;
   }
 
+  /** Records a completion, and returns the index of its operation. */
   #complete(line: Completion, outcome: number, at: number): number {
     const i = this.#open.get(line.id);
     if (i === undefined) throw this.#wrongId(`no operation in progress has the id ${line.id}`);
     const operations = this.#operations;
+
     this.#open.delete(line.id);
     operations.outcome[i] = outcome;
     operations.completed[i] = line.t;
     operations.completeLine[i] = at;
     operations.zxid[i] = line.zxid;
+
     // If the request was not sent, the completion may contain less information than the request.
     if (line.session !== "0x0" || line.conn > 0) this.#where(i, line);
     if (line.xid !== 0) operations.xid[i] = line.xid;

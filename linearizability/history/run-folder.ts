@@ -1,4 +1,8 @@
-/** Finds a run and the files in its folder (format.ts). */
+/**
+ * Finds runs on disk. A run is a folder that `npm run faults` wrote: a manifest, the history, and
+ * the files of each server (format.ts shows the layout). A history file alone also counts as a run.
+ */
+
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import { UsageError } from "../../src/cli/command-line.ts";
@@ -22,7 +26,8 @@ export interface RunFolder {
 }
 
 /**
- * Manifest for a history without a run folder: the servers are unknown, and no floors are required.
+ * The manifest for a history without a run folder: the servers are unknown, and one answered
+ * operation is enough.
  */
 const BARE: Omit<RunManifest, "name"> = {
   format: "zoetrope-history",
@@ -38,13 +43,17 @@ const BARE: Omit<RunManifest, "name"> = {
   floors: { completed: 1 },
 };
 
-/** `path`: a run folder or a history file. Throws UsageError and FileFormatError. */
+/**
+ * Opens a run folder or a history file.
+ * @throws UsageError, FileFormatError
+ */
 export function openRun(path: string): RunFolder {
   if (!existsSync(path)) {
     throw new UsageError(
       `There is no ${path}. Expected was the folder of a run, or a file with a history.`,
     );
   }
+
   if (!statSync(path).isDirectory()) {
     const folder = dirname(path);
     if (basename(path) === HISTORY_FILE && existsSync(join(folder, MANIFEST_FILE))) {
@@ -52,6 +61,7 @@ export function openRun(path: string): RunFolder {
     }
     return { folder: null, historyFile: path, manifest: { ...BARE, name: basename(path) } };
   }
+
   const historyFile = join(path, HISTORY_FILE);
   if (!existsSync(historyFile)) {
     throw new UsageError(
@@ -59,6 +69,7 @@ export function openRun(path: string): RunFolder {
         "Expected was the folder of a run, or a folder of such folders.",
     );
   }
+
   return {
     folder: path,
     historyFile,
@@ -69,6 +80,7 @@ export function openRun(path: string): RunFolder {
 /** The runs in a folder, oldest first. */
 export function runsUnder(folder: string): string[] {
   if (!existsSync(folder) || !statSync(folder).isDirectory()) return [];
+
   const endOf = (path: string) => statSync(join(path, HISTORY_FILE)).mtimeMs;
   const paths = readdirSync(folder).map((name) => join(folder, name));
   return paths
@@ -76,7 +88,7 @@ export function runsUnder(folder: string): string[] {
     .sort((a, b) => endOf(a) - endOf(b));
 }
 
-/** All runs that the latest command has made. */
+/** The runs in a folder that were made by the latest command. One command can make several. */
 export function newestRuns(folder: string): string[] {
   const runs = runsUnder(folder);
   const batchOf = (path: string): string => {
@@ -87,6 +99,7 @@ export function newestRuns(folder: string): string[] {
       throw error;
     }
   };
+
   const batches = runs.map(batchOf);
   return runs.filter((_, at) => batches[at] === batches.at(-1));
 }
@@ -103,11 +116,14 @@ function readManifest(file: string, name: string): RunManifest {
   return existsSync(file) ? readJsonFile(RunManifest, file) : { ...BARE, name };
 }
 
-// Lists the logs and snapshots at the end of a run, in order to detect an incomplete copy of the
-// run folder.
+// ---- detecting an incomplete copy of a run folder
 
 const IS_EVIDENCE = /^(log|snapshot)\./;
 
+/**
+ * Records the sizes of all logs and snapshots at the end of a run, so that the checker can tell a
+ * file that was lost in copying from data that a server lost.
+ */
 export function recordLeftFiles(folder: string, servers: readonly number[]): void {
   const sizes = Object.fromEntries(
     servers.flatMap((id) => filesBelow(folder, serverPath(folder, id))),
@@ -115,7 +131,7 @@ export function recordLeftFiles(folder: string, servers: readonly number[]): voi
   writeJsonFile(FileSizes, join(folder, SIZES_FILE), sizes, 1);
 }
 
-/** A sentence about missing files; null if there are none. */
+/** Describes in one sentence which recorded files are missing or truncated; null if none is. */
 export function missingFiles(folder: string, { servers }: RunManifest): string | null {
   const file = join(folder, SIZES_FILE);
   if (!existsSync(file)) {
@@ -125,13 +141,15 @@ export function missingFiles(folder: string, { servers }: RunManifest): string |
       ? null
       : `There is neither log nor snapshot of server ${without.join(", ")}.`;
   }
+
   const sizes = readJsonFile(FileSizes, file);
   const missing = Object.entries(sizes).filter(([path, size]) => {
-    const left = join(folder, path);
-    return !existsSync(left) || statSync(left).size < size;
+    const file = join(folder, path);
+    return !existsSync(file) || statSync(file).size < size;
   });
   const [first] = missing;
   if (first === undefined) return null;
+
   const others =
     missing.length === 1 ? "" : `, and ${missing.length - 1} more of ${Object.keys(sizes).length}`;
   return (
@@ -140,6 +158,7 @@ export function missingFiles(folder: string, { servers }: RunManifest): string |
   );
 }
 
+/** The logs and snapshots at any depth below `directory`, with paths relative to `folder`. */
 function filesBelow(folder: string, directory: string): [path: string, size: number][] {
   if (!existsSync(directory)) return [];
   return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {

@@ -1,4 +1,9 @@
-/** Plots of throughput and latency over time, with faults in the background and leaders below. */
+/**
+ * The section "The run over time" of a run's report: plots of throughput, latency and leadership,
+ * with the injected faults as bands in the background. They are rendered to SVG when the report is
+ * written. Times are in µs, and `i` is the index of an operation.
+ */
+
 import { barX, binX, line, type Markish, rectX, rectY, text } from "@observablehq/plot";
 import { range } from "d3-array";
 import { Figure, Legend, Section } from "../../src/web/report/document.tsx";
@@ -12,8 +17,10 @@ import { clock, whole } from "./numbers.ts";
 import { OUTCOME_LEGEND } from "./page-parts.tsx";
 
 const WIDTH = 1200;
+
 /** Average width of a letter of a label, as a share of the time axis. */
 const LETTER = 6.8 / WIDTH;
+
 const LABEL_LEVELS = [0, 1, 2];
 const MAX_BINS = 300;
 const OUTCOMES = {
@@ -25,12 +32,14 @@ export function Charts({ history }: { history: History }) {
   const { count, outcome, invoked, completed } = history.operations;
   const endUs = Math.max(1, history.endedAt);
   const bands = bandsOf(history);
+
   const x = {
     domain: [0, endUs / 1e6],
     transform: (us: number) => Math.min(us, endUs) / 1e6,
     label: "time (s)",
   };
   const shared = { width: WIDTH, marginLeft: 70, marginBottom: 36, marginTop: 28, height: 220, x };
+
   const faults = rectX(bands, {
     x1: "from",
     x2: "to",
@@ -40,7 +49,10 @@ export function Charts({ history }: { history: History }) {
     title: ({ fault, detail, from, to }: Band) =>
       `${fault}: ${detail} (${clock(from)}${Number.isFinite(to) ? ` to ${clock(to)}` : ""})`,
   });
+
+  // Throughput: operations per bin, stacked by their outcome.
   const interval = Math.ceil(endUs / MAX_BINS / BUCKET_US) * BUCKET_US;
+
   // Operations are counted when they were answered, or else when they were requested.
   const bins = {
     x: (i: number) => (outcome[i] === Outcome.info ? invoked : completed)[i],
@@ -52,14 +64,22 @@ export function Charts({ history }: { history: History }) {
     { y: perSecond, title: (ops: unknown[]) => `${whole(perSecond(ops))} a second` },
     stacked,
   );
+
   const answered = range(count).filter((i) => history.operations.isAnswered(i));
+
+  // Latency: percentiles per bin.
   const latencies = { ...bins, y: (i: number) => (completed[i]! - invoked[i]!) / 1000 };
   // Empty bins are kept, so that a curve has a gap where nothing was answered.
   const curve = (y: "p50" | "p99", stroke: string) =>
     line(answered, { ...binX({ y, filter: null }, latencies), stroke });
+
   const servers = [...new Set(history.servers.map(({ server }) => server))].sort((a, b) => a - b);
   const reigns = reignsOf(history);
   const nameOf = ({ epoch }: Reign): string => (epoch === null ? "leads" : `epoch ${epoch}`);
+
+  const hasRoomForName = (term: Reign): boolean =>
+    (term.to - term.from) / endUs > (nameOf(term).length + 1) * LETTER;
+
   return (
     <Section
       title="The run over time"
@@ -126,13 +146,17 @@ export function Charts({ history }: { history: History }) {
               insetRight: -1,
               rx: 3,
               fill: "var(--blue)",
-              title: (it: Reign) =>
-                `server ${it.server}, ${nameOf(it)}: ${clock(it.from)} to ${clock(it.to)}`,
+              title: (term: Reign) =>
+                `server ${term.server}, ${nameOf(term)}: ${clock(term.from)} to ${clock(term.to)}`,
             }),
-            text(
-              reigns.filter((it) => (it.to - it.from) / endUs > (nameOf(it).length + 1) * LETTER),
-              { x: "from", y: "server", text: nameOf, dx: 6, textAnchor: "start", fill: "white" },
-            ),
+            text(reigns.filter(hasRoomForName), {
+              x: "from",
+              y: "server",
+              text: nameOf,
+              dx: 6,
+              textAnchor: "start",
+              fill: "white",
+            }),
           ]}
         />
       </Figure>
@@ -140,7 +164,10 @@ export function Charts({ history }: { history: History }) {
   );
 }
 
-/** The names are on several levels above the plot, so that those of short faults do not overlap. */
+/**
+ * Labels the faults above the plot, on several levels so that the names of short faults do not
+ * overlap. A name that fits on no level is left out.
+ */
 function faultNames(bands: readonly Band[], endUs: number): Markish {
   const ends = LABEL_LEVELS.map(() => 0);
   const labels = bands.map(({ from, fault }) => {
@@ -149,6 +176,7 @@ function faultNames(bands: readonly Band[], endUs: number): Markish {
     if (level >= 0) ends[level] = from + (name.length + 1) * LETTER * endUs;
     return { from, name, level };
   });
+
   const style = {
     x: "from",
     text: "name",
@@ -156,9 +184,10 @@ function faultNames(bands: readonly Band[], endUs: number): Markish {
     textAnchor: "start",
     fill: "var(--bad)",
   } as const;
+
   return LABEL_LEVELS.map((level) =>
     text(
-      labels.filter((it) => it.level === level),
+      labels.filter((label) => label.level === level),
       { ...style, dy: -14 * (level + 1) },
     ),
   );

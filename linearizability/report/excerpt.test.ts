@@ -33,6 +33,7 @@ test.each([everything, smallMix, familyMix].map((mix) => [mix.name, mix] as cons
         (line) => lines.push(line),
       ).run(80);
       expect(violationsOf(lines), "the whole history").toEqual([]);
+
       const history = historyOf(lines);
       const excerpts = new Excerpts(history, random.chance(0.7));
       for (let left = 15; left > 0; left--) {

@@ -1,8 +1,10 @@
 /**
  * Cuts some operations out of a history, together with every write that their answers can depend
- * on. No value is adjusted: what would need further writes is left out, such as a Stat or a
- * condition that was met. So an order that explains the whole history explains each excerpt, and an
- * excerpt without an order proves a violation, whatever the other operations did.
+ * on. `minimise.ts` uses such excerpts to show a violation with few operations.
+ *
+ * No value is adjusted: what would need further writes is left out, such as a Stat or a condition
+ * that was met. So an order that explains the whole history explains each excerpt, and an excerpt
+ * without a legal order proves a violation, whatever the other operations did.
  */
 import { parentOf } from "../../spec/models/znode-tree.ts";
 import { effectsOf, withoutNumber } from "../checker/witness/effects.ts";
@@ -18,19 +20,28 @@ import {
 import type { History } from "../history/history.ts";
 import { isRead, isWrite, OPS, Op, type Operations, Outcome } from "../history/operations.ts";
 
+/** What an excerpt must contain. */
 export interface Selection {
   /** Indices of operations. */
   readonly ops: readonly number[];
-  /** Whether these keep their Stats, conditions, sequence numbers and whole lists of children. */
+
+  /**
+   * Whether these operations keep their Stats, conditions, sequence numbers and whole lists of
+   * children.
+   */
   readonly isExact: boolean;
+
   /** This client keeps its watches and events on this znode. All others are left out. */
   readonly watcher?: { readonly proc: number; readonly path: string } | undefined;
 }
 
 export interface Excerpt {
+  /** A complete history that can be judged by itself. */
   readonly lines: readonly Line[];
+
   /** Indices in the whole history, ascending. */
   readonly ops: readonly number[];
+
   readonly events: History["events"];
 }
 
@@ -40,63 +51,94 @@ export interface Excerpt {
  */
 type Aspect = `${"exists" | "content" | "children" | "numbered" | "session"} ${string}`;
 
+/** Makes excerpts of one history. Operations are identified by their index `i` in it. */
 export class Excerpts {
   readonly #history: History;
-  /** The writes that have, or may have, taken effect. */
+
+  /** By aspect: the writes that have changed it, or may have. */
   readonly #writers = new Map<Aspect, number[]>();
 
   readonly #usesZxids: boolean;
 
-  /** Without `usesZxids`, those of the answers are neither believed nor kept. */
+  /** If `usesZxids` is false, the zxids in the answers are neither believed nor kept. */
   constructor(history: History, usesZxids = true) {
-    this.#usesZxids = usesZxids;
-    const { operations } = history;
     this.#history = history;
-    const add = (aspect: Aspect, i: number) =>
-      this.#writers.get(aspect)?.push(i) ?? this.#writers.set(aspect, [i]);
+    this.#usesZxids = usesZxids;
+
+    const { operations } = history;
     for (let i = 0; i < operations.count; i++) {
       if (operations.outcome[i] === Outcome.fail) continue;
-      if (operations.op[i] === Op.closeSession) add(`session ${operations.session[i]}`, i);
+      if (operations.op[i] === Op.closeSession) {
+        this.#addWriter(`session ${operations.session[i]}`, i);
+      }
+
       for (const { kind, path, unnumbered } of effectsOf(operations, i)) {
-        const changesTree = kind === "create" || kind === "delete";
-        add(`${unnumbered ? "numbered" : changesTree ? "exists" : "content"} ${path}`, i);
-        if (changesTree) add(`children ${parentOf(path)}`, i);
+        if (kind === "create" || kind === "delete") {
+          this.#addWriter(`${unnumbered ? "numbered" : "exists"} ${path}`, i);
+          this.#addWriter(`children ${parentOf(path)}`, i);
+        } else {
+          this.#addWriter(`content ${path}`, i);
+        }
       }
     }
   }
 
+  #addWriter(aspect: Aspect, i: number): void {
+    const writers = this.#writers.get(aspect);
+    if (writers === undefined) {
+      this.#writers.set(aspect, [i]);
+    } else {
+      writers.push(i);
+    }
+  }
+
+  /** Builds the excerpt with the selected operations and the writes that they depend on. */
   of({ ops: chosen, isExact, watcher }: Selection): Excerpt {
     const { operations, connections, startedAt, endedAt } = this.#history;
     const { op, outcome, path, data } = operations;
     const watches = this.#watchesOf(watcher);
+
     const isEarly = watcher === undefined ? this.#canPrecede(chosen) : () => true;
     const kept = new Set([...chosen, ...watches.ops]);
     const exact = new Set(isExact ? chosen : []);
+
     // A write that failed, or may have, means nothing without its conditions.
     const isWhole = (i: number) => exact.has(i) || (isWrite(op[i]!) && outcome[i] !== Outcome.ok);
+
+    // If an operation depends on an aspect, all writes of that aspect that can precede it are kept.
     const needed = new Set<Aspect>();
     const need = (aspect: Aspect): void => {
       if (needed.has(aspect)) return;
       needed.add(aspect);
       for (const i of this.#writers.get(aspect) ?? []) if (isEarly(i)) kept.add(i);
     };
+
     for (const watched of watches.paths) {
       [...existenceOf(watched), ...statOf(watched)].forEach(need);
     }
-    // The set grows meanwhile.
+
+    // The loop also visits the writes that it adds, so that their own dependencies are kept too.
     for (const i of kept) {
       aspectsOf(operations, i, isWhole(i)).forEach(need);
       if (op[i] !== Op.getData || outcome[i] !== Outcome.ok) continue;
+
+      // A read needs the writes of the value that it returned.
       for (const writer of this.#writers.get(`content ${path[i]}`) ?? []) {
-        if (isEarly(writer) && effectsOf(operations, writer).some((it) => it.data === data[i])) {
+        if (
+          isEarly(writer) &&
+          effectsOf(operations, writer).some((effect) => effect.data === data[i])
+        ) {
           kept.add(writer);
         }
       }
     }
+
+    // A child whose creation is not in the excerpt is removed from the lists of children.
     const isLeftOut = (child: string) =>
       !needed.has(`children ${parentOf(child)}`) &&
       !needed.has(`exists ${child}`) &&
-      existenceOf(child).some((it) => this.#writers.has(it));
+      existenceOf(child).some((aspect) => this.#writers.has(aspect));
+
     const ops = [...kept].sort((a, b) => a - b);
     const procs = new Set(ops.map((i) => operations.proc[i]));
     const placed = [
@@ -104,9 +146,11 @@ export class Excerpts {
         linesOf(operations, i, { isWhole: isWhole(i), watches: watches.ops.has(i), isLeftOut }),
       ),
       ...watches.events,
-      // When a session should have expired depends on the whole run.
+      // The timeouts are removed, because when a session should have expired depends on the whole
+      // run.
       ...connections.filter(({ proc }) => procs.has(proc)).map(({ timeoutMs: _, ...rest }) => rest),
     ].sort((a, b) => a.line - b.line);
+
     const lines = [
       { kind: "header", format: HISTORY_FORMAT, version: HISTORY_VERSION, startedAt },
       ...placed.map(({ line: _, ...rest }) =>
@@ -117,11 +161,12 @@ export class Excerpts {
     return { lines, ops, events: watches.events };
   }
 
-  /** Whether a write can come before one of these operations. */
+  /** Returns a test of whether a write can come before one of the chosen operations. */
   #canPrecede(chosen: readonly number[]): (i: number) => boolean {
     const { operations } = this.#history;
     const { zxid, invoked, completed, outcome, op } = operations;
     if (!this.#usesZxids || chosen.some((i) => zxid[i]! <= 0)) return () => true;
+
     const lastZxid = Math.max(
       ...chosen.map((i) => Math.max(zxid[i]!, operations.statOf(i)?.mzxid ?? 0)),
     );
@@ -134,7 +179,8 @@ export class Excerpts {
   }
 
   /**
-   * An event does not name its watch. So a recursive watch is kept with all other watches below it.
+   * Selects the requests, paths and events that belong to a watcher. An event does not name its
+   * watch, so a recursive watch is kept with all other watches below it.
    */
   #watchesOf(watcher: Selection["watcher"]): {
     ops: Set<number>;
@@ -142,10 +188,12 @@ export class Excerpts {
     events: History["events"];
   } {
     if (watcher === undefined) return { ops: new Set(), paths: [], events: [] };
+
     const { count, proc, op, watch, path, extra } = this.#history.operations;
     const own = Array.from({ length: count }, (_, i) => i).filter(
       (i) => proc[i] === watcher.proc && (watch[i] === 1 || op[i]! >= Op.addWatch),
     );
+
     const isBelow = (one: string, root: string) => root === "/" || `${one}/`.startsWith(`${root}/`);
     const roots = own.flatMap((i) =>
       extra[i]!.watches === "persistentRecursive" && isBelow(watcher.path, path[i]!)
@@ -154,11 +202,14 @@ export class Excerpts {
     );
     const isWatched = (one: string) =>
       one === watcher.path || roots.some((root) => isBelow(one, root));
+
     return {
       ops: new Set(own.filter((i) => op[i] === Op.setWatches || isWatched(path[i]!))),
       paths: [
         watcher.path,
-        ...[...this.#writers.keys()].map((it) => it.slice(it.indexOf(" ") + 1)).filter(isWatched),
+        ...[...this.#writers.keys()]
+          .map((aspect) => aspect.slice(aspect.indexOf(" ") + 1))
+          .filter(isWatched),
       ],
       events: this.#history.events.filter(
         (event) => event.proc === watcher.proc && isWatched(event.path),
@@ -181,6 +232,7 @@ function aspectsOf(operations: Operations, i: number, isWhole: boolean): Aspect[
   if (isRead(op)) {
     return [...existenceOf(path), ...(isWhole || op === Op.getACL ? statOf(path) : [])];
   }
+
   return partsOf(operations, i).flatMap(({ op: name, args, created = args.path }): Aspect[] => {
     if (name === "create") {
       const parent = parentOf(args.path);
@@ -191,6 +243,7 @@ function aspectsOf(operations: Operations, i: number, isWhole: boolean): Aspect[
         ...(args.mode.startsWith("ephemeral") ? [`session ${operations.session[i]}` as const] : []),
       ];
     }
+
     const [content, children] = statOf(args.path) as [Aspect, Aspect];
     const hasStat = name.startsWith("set") && operations.outcome[i] === Outcome.ok;
     return [
@@ -203,7 +256,7 @@ function aspectsOf(operations: Operations, i: number, isWhole: boolean): Aspect[
 
 type Part = SubOperation & { readonly created?: string | undefined };
 
-/** The ops of a multi, or another write of znodes as such an op. */
+/** The ops of a multi. Any other write of a znode is returned as if it were a multi's only op. */
 function partsOf(operations: Operations, i: number): Part[] {
   const op = operations.op[i]!;
   const { ops = [], results, ...more } = operations.extra[i]!;
@@ -213,6 +266,7 @@ function partsOf(operations: Operations, i: number): Part[] {
       created: (results?.[at] as SubResult | undefined)?.path,
     }));
   }
+
   const args = {
     path: operations.path[i],
     ...((op === Op.create || op === Op.setData) && { data: operations.data[i] }),
@@ -230,7 +284,9 @@ export function pathsOf(operations: Operations, i: number): string[] {
   return parts.length > 0 || operations.path[i] === "" ? parts : [operations.path[i]!];
 }
 
-/** The same effect without a condition, and under the name that was given. */
+/**
+ * The same effect without a condition, and for a sequential node under the name that it received.
+ */
 function unconditional({ op, args, created = args.path }: Part): SubOperation {
   if (op !== "create") return { op, args: { ...args, version: -1 } } as SubOperation;
   return {
@@ -239,12 +295,21 @@ function unconditional({ op, args, created = args.path }: Part): SubOperation {
   };
 }
 
+/** How much of an operation the excerpt keeps. */
 interface Detail {
+  /** Whether its conditions and Stats are kept. */
   readonly isWhole: boolean;
+
+  /** Whether the watch that it sets is kept. */
   readonly watches: boolean;
+
+  /** Whether a child is removed from a list of children. */
   isLeftOut(child: string): boolean;
 }
 
+/**
+ * Rebuilds the request line of an operation and its completion, with their original line numbers.
+ */
 function linesOf(
   operations: Operations,
   i: number,
@@ -253,8 +318,9 @@ function linesOf(
   const { id, proc, session, sessions, conn, server, outcome, err, data, created } = operations;
   const op = operations.op[i]!;
   const path = operations.path[i]!;
-  const { results, children, acl, watches: kind } = operations.extra[i]!;
+  const { results, children, acl } = operations.extra[i]!;
   const isLost = outcome[i] === Outcome.info;
+
   // Without its xid, a lost write says nothing of those before it on its connection.
   const xid = isLost ? 0 : operations.xid[i];
   const who = {
@@ -265,30 +331,16 @@ function linesOf(
     conn: conn[i],
     server: server[i],
   };
-  const parts = partsOf(operations, i).map((it) =>
-    isWhole ? { op: it.op, args: it.args } : unconditional(it),
-  );
-  const ofWatch =
-    op === Op.addWatch
-      ? { mode: kind }
-      : op === Op.removeWatches
-        ? { type: kind }
-        : watches && { watch: true };
-  const args =
-    op === Op.multi
-      ? { ops: parts }
-      : (parts[0]?.args ?? (path === "" ? {} : { path, ...ofWatch }));
-  // Of a watch whose events are left out, only its place among the client's requests remains.
-  const request =
-    op === Op.addWatch && !watches ? { op: "setWatches", args: {} } : { op: OPS[op], args };
+
   const invoke = {
     line: operations.invokeLine[i]!,
     kind: "invoke",
     t: operations.invoked[i],
     ...who,
-    ...request,
+    ...requestOf(operations, i, { isWhole, watches }),
   };
   if (isLost) return [invoke];
+
   const stat = isWhole ? operations.statOf(i) : null;
   const res = {
     ...(created[i] !== null && { path: created[i] }),
@@ -302,6 +354,7 @@ function linesOf(
       results: isWhole ? results : (results as SubResult[]).map(({ stat: _, ...rest }) => rest),
     }),
   };
+
   const end =
     outcome[i] === Outcome.ok
       ? { kind: "ok", res }
@@ -314,4 +367,29 @@ function linesOf(
     zxid: operations.zxid[i],
   };
   return [invoke, completion];
+}
+
+/** The fields `op` and `args` of an operation's request line. */
+function requestOf(
+  operations: Operations,
+  i: number,
+  { isWhole, watches }: Omit<Detail, "isLeftOut">,
+): { readonly op: string; readonly args: object } {
+  const op = OPS[operations.op[i]!]!;
+  const path = operations.path[i]!;
+
+  const parts = partsOf(operations, i).map((part) =>
+    isWhole ? { op: part.op, args: part.args } : unconditional(part),
+  );
+  if (op === "multi") return { op, args: { ops: parts } };
+  if (parts[0] !== undefined) return { op, args: parts[0].args };
+
+  // Of a watch whose events are left out, only its place among the client's requests remains.
+  if (op === "addWatch" && !watches) return { op: "setWatches", args: {} };
+
+  const kind = operations.extra[i]!.watches;
+  if (path === "") return { op, args: {} };
+  if (op === "addWatch") return { op, args: { path, mode: kind } };
+  if (op === "removeWatches") return { op, args: { path, type: kind } };
+  return { op, args: watches ? { path, watch: true } : { path } };
 }

@@ -1,6 +1,8 @@
 /**
- * Explains a violation: the few operations that prove it, how far they can be ordered, and why not
- * further.
+ * Explains the violations of a run for its report: the few operations that prove each, how far they
+ * can be ordered, and why not further. The _culprit_ is the operation whose answer is impossible,
+ * and the _story_ is the explanation as plain text. Operations are identified by their index in the
+ * history.
  */
 
 import { formatZxid, type Zxid } from "../../spec/vocabulary.ts";
@@ -17,41 +19,64 @@ import { historyOf } from "../history/read-history.ts";
 import { type Minimal, minimise } from "./minimise.ts";
 import { moment } from "./numbers.ts";
 
+/** Longer requests are abbreviated in a story. */
 const MAX_REQUEST = 90;
-/** Each example of a violation can take seconds. */
+
+/**
+ * The numbers of violations that are explained, and of examples tried for each. They are small
+ * because shrinking one example can take seconds.
+ */
 const MAX_EXPLAINED = 4;
 const MAX_TRIED = 3;
-/** A story names this many faults and changes of leader, within this many µs before and after. */
+
+/**
+ * A story names at most this many faults and changes of leader, within NEAR_US of the violation.
+ */
 const MAX_NEAR = 5;
 const NEAR = 10_000_000;
 
+/** At most this many watch events are shown, up to this many lines after the last operation. */
+const MAX_EVENTS = 12;
+const MAX_EVENT_DISTANCE_LINES = 200;
+
+/** An operation in the order that a report shows. */
 interface Placed {
   /** Index in the whole history. */
   readonly op: number;
   readonly zxid: number;
+
+  /** false for the operation that cannot follow the others. */
   readonly fits: boolean;
 }
 
 export interface Explanation {
   readonly violation: Violation;
   readonly minimal: Minimal;
+
   /** Watch events in the smallest history. */
   readonly events: readonly Noted<WatchEvent>[];
+
   /** The longest valid order, followed by the operation that does not fit. */
   readonly order: readonly Placed[];
+
   /** One sentence. */
   readonly why: string;
+
   /** At most about fifteen lines. */
   readonly story: readonly string[];
 }
 
-/** One for each guarantee that is broken, causes first. */
+/** Returns one explanation for each property that is violated, causes first. */
 export function explain(judgement: Judgement): Explanation[] {
   const { violations } = judgement;
-  // The search mostly repeats what the witness has said better.
-  const isFirst = (it: Violation, at: number) =>
+
+  // The search mostly repeats what the replay has said more precisely, so its violation is
+  // explained only if it comes first.
+  const isFirst = (violation: Violation, at: number) =>
     at === 0 ||
-    (it.rule !== "search" && it === violations.find(({ property }) => property === it.property));
+    (violation.rule !== "search" &&
+      violation === violations.find(({ property }) => property === violation.property));
+
   return violations
     .filter(isFirst)
     .slice(0, MAX_EXPLAINED)
@@ -61,10 +86,12 @@ export function explain(judgement: Judgement): Explanation[] {
 function explanationOf(judgement: Judgement, first: Violation): Explanation {
   const { violation, minimal } = bestExample(judgement, first);
   const placed = orderOf(judgement, minimal, violation);
+
   // A sync belongs behind all that was answered before it, whatever its zxid says.
   const rankOf = ({ op, fits }: Placed) =>
     fits ? Number(judgement.history.operations.op[op] === Op.sync) : 2;
   const order = placed.toSorted((a, b) => rankOf(a) - rankOf(b));
+
   const why = whyOf(judgement, violation, order);
   const events = minimal.proof?.events ?? [];
   const explained = {
@@ -101,10 +128,16 @@ function nearMinimal(
   const last = Math.max(
     ...ops.map((i) => Math.max(operations.completeLine[i]!, operations.invokeLine[i]!)),
   );
-  return events.filter(({ line }) => line >= first && line <= last + 200).slice(0, 12);
+  return events
+    .filter(({ line }) => line >= first && line <= last + MAX_EVENT_DISTANCE_LINES)
+    .slice(0, MAX_EVENTS);
 }
 
-/** Uses the search over the few operations, which ends where it gets stuck, or else the zxids. */
+/**
+ * Orders the few operations as far as is legal, and appends the one that does not fit. The order
+ * comes from a search over these operations if that gets stuck at the culprit, or else from the
+ * zxids.
+ */
 function orderOf(
   { history, witness, manifest }: Judgement,
   { proof, ops }: Minimal,
@@ -114,11 +147,13 @@ function orderOf(
   const culprit = violation.ops[0] ?? -1;
   const placeOf = (i: number): number =>
     witness === null ? operations.zxid[i]! : witness.timeline.place[i]!;
+
   const options = { logs: null, tickTimeMs: manifest.tickTimeMs, only: "search" } as const;
   const stuck =
     proof?.ops.length === ops.length
       ? checkHistory(historyOf(proof.lines), options).search!.stuck
       : null;
+
   if (
     stuck !== null &&
     stuck.op >= 0 &&
@@ -134,9 +169,12 @@ function orderOf(
         i < ops[stuck.op]! &&
         !stuck.ops.includes(ops.indexOf(i)),
     );
+
     const placed = [...apart, ...legal].map((op) => ({ op, zxid: placeOf(op), fits: true }));
     return [...placed, { op: ops[stuck.op]!, zxid: placeOf(ops[stuck.op]!), fits: false }];
   }
+
+  // At equal zxids, the write comes before the reads that saw it.
   const known = ops.filter((i) => i !== culprit && placeOf(i) > 0);
   const isUpdate = (i: number): number => (isWrite(operations.op[i]!) ? 0 : 1);
   known.sort((a, b) => placeOf(a) - placeOf(b) || isUpdate(a) - isUpdate(b) || a - b);
@@ -158,19 +196,20 @@ function whyOf(
   );
 }
 
+/**
+ * Tells the violation as text: its operations in the order of time, and what happened around it.
+ */
 function storyOf(
   judgement: Judgement,
   { violation, minimal, events }: Omit<Explanation, "story">,
 ): string[] {
   const { history, manifest } = judgement;
   const { operations } = history;
+
   const happened: { readonly t: number; readonly text: string }[] = [];
   for (const i of minimal.ops) {
-    const place =
-      operations.zxid[i]! > 0
-        ? " (zxid " +
-          `${hex(operations.zxid[i]!)}${operations.server[i] ? `, server ${operations.server[i]}` : ""})`
-        : "";
+    const server = operations.server[i] ? `, server ${operations.server[i]}` : "";
+    const place = operations.zxid[i]! > 0 ? ` (zxid ${hex(operations.zxid[i]!)}${server})` : "";
     const mark = i === violation.ops[0] ? `  ← ${verdictOf(violation)}` : "";
     const took = operations.completed[i]! - operations.invoked[i]!;
     const end =
@@ -185,14 +224,17 @@ function storyOf(
         `${end}${place}${mark}`,
     });
   }
+
   for (const { t, proc, type, path, line } of events.slice(-2)) {
     const mark = line === violation.line ? "  ← this one cannot be" : "";
     happened.push({ t, text: `${at(t)}  p${proc}  event ${type} ${path}${mark}` });
   }
   happened.sort((a, b) => a.t - b.t);
+
   const more = (minimal.proof ?? minimal).ops.length - minimal.ops.length;
   const culprit = violation.ops[0];
   const end = culprit === undefined ? (happened.at(-1)?.t ?? 0) : endOf(operations, culprit);
+
   return [
     `${titleOf(violation)}.`,
     violation.summary,
@@ -221,7 +263,10 @@ function differenceOf({ summary, expected, actual }: Violation): string[] {
   return [`  must have been  ${expected}`, `  was             ${actual}`];
 }
 
-/** Refers to the server's log by wall-clock time. */
+/**
+ * Says which server gave the wrong answer, in which role, and at what wall-clock time, so that the
+ * reader can find the place in that server's log.
+ */
 function serverOf(
   { history, manifest, violations }: Judgement,
   { ops, anomaly }: Violation,
@@ -231,6 +276,7 @@ function serverOf(
   const server = operations.server[culprit] ?? 0;
   const answered = operations.completed[culprit] ?? Number.POSITIVE_INFINITY;
   if (server === 0 || startedAt === 0 || answered === Number.POSITIVE_INFINITY) return [];
+
   const moment = new Date(startedAt + Math.round(answered / 1000)).toISOString();
   const starts = servers.filter(
     (one) => one.server === server && one.state === "started" && one.t <= answered,
@@ -240,13 +286,16 @@ function serverOf(
   const role = servers.findLast(
     (one) => one.server === server && one.t <= answered && one.state.endsWith("ing"),
   )?.state;
+
   const log =
     manifest.root === undefined && manifest.servers.length > 0
       ? `: see ${serverFolder(server)}/server.log`
       : "";
+
   const alike = violations.filter((other) => other.anomaly === anomaly && other.ops.length > 0);
   const isAlone =
     alike.length > 2 && alike.every((other) => operations.server[other.ops[0]!] === server);
+
   return [
     `Server ${server} gave the answer marked above${role ? ` while it was ${role}` : ""}, ` +
       `at ${moment}${again}${log}.`,
@@ -256,7 +305,7 @@ function serverOf(
   ];
 }
 
-/** Why the operation does not fit. */
+/** The remark beside the culprit in a story. */
 function verdictOf({ rule, property }: Violation): string {
   if (rule === "1 logs" || rule === "2 unknown writes") return "the logs say otherwise";
   if (property === "W4 no lost event" || property === "W1 event before reply") {
@@ -273,6 +322,7 @@ function at(us: number): string {
   return moment(us).padStart(10);
 }
 
+/** Formats a zxid, or a dash if there is none. */
 export function hex(zxid: number): string {
   return zxid > 0 ? formatZxid(zxid as Zxid) : "–";
 }
@@ -292,12 +342,14 @@ function surroundingsOf(history: History, moment: number): string {
     const what = detail.replace(/^over: /, "");
     return { from, to, text: what === "" ? fault : `${fault} (${what})` };
   });
+
   const leaders = history.servers
     .filter(({ state }) => state === "leading")
     .slice(1)
     .map(
       ({ t, server }): Happening => ({ from: t, to: t, text: `server ${server} begins to lead` }),
     );
+
   const distance = ({ from, to }: Happening): number => Math.max(from - moment, moment - to, 0);
   const near = [...faults, ...leaders]
     .filter((happening) => distance(happening) <= NEAR)
@@ -305,13 +357,15 @@ function surroundingsOf(history: History, moment: number): string {
     .slice(0, MAX_NEAR)
     .sort((a, b) => a.from - b.from);
   if (near.length === 0) return "No fault and no new leader within ten seconds before or after.";
+
   const when = ({ from, to }: Happening): string => {
     if (from <= moment && to >= moment) {
       return to === from ? "at the same moment" : "going on at the time";
     }
     return from > moment ? `${seconds(from - moment)} later` : `${seconds(moment - to)} before`;
   };
-  return `Around it: ${near.map((happening) => `${happening.text}, ${when(happening)}`).join("; ")}.`;
+  const descriptions = near.map((happening) => `${happening.text}, ${when(happening)}`);
+  return `Around it: ${descriptions.join("; ")}.`;
 }
 
 function seconds(us: number): string {

@@ -1,6 +1,6 @@
 /**
- * The report of a run: an HTML page, a story for terminals, JSON, and the smallest history that
- * shows a violation.
+ * Writes the report of a checked run into a folder: an HTML page, a short text for terminals (the
+ * story), the same results as JSON, and for each violation the smallest history that shows it.
  */
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
@@ -16,36 +16,48 @@ export const PAGE_FILE = "index.html";
 export const JSON_FILE = "report.json";
 export const STORY_FILE = "story.txt";
 
+const MAX_DOUBTS_IN_STORY = 7;
+
 /** Writes the report to `folder`, which is created if necessary. Returns the path of the page. */
 export async function writeReport(judgement: Judgement, folder: string): Promise<string> {
   const explanations = explain(judgement);
   const [explanation = null] = explanations;
   mkdirSync(folder, { recursive: true });
-  const page = join(folder, PAGE_FILE);
+
+  // An earlier report may have had more violations.
   for (const name of readdirSync(folder)) {
     if (/^smallest.*\.jsonl$/.test(name)) rmSync(join(folder, name));
   }
-  const alone = explanations.map((it, at) =>
-    writeSmallest(it, join(folder, `smallest${at > 0 ? `-${at + 1}` : ""}.jsonl`)),
-  );
+  const alone = explanations.map((explained, at) => {
+    const suffix = at > 0 ? `-${at + 1}` : "";
+    return writeSmallest(explained, join(folder, `smallest${suffix}.jsonl`));
+  });
+
+  const page = join(folder, PAGE_FILE);
   const { pageOf } = await import("./page.tsx");
   writeFileSync(page, await pageOf(judgement, explanations, alone));
   writeFileSync(
     join(folder, JSON_FILE),
     `${JSON.stringify(dataOf(judgement, explanation), null, 2)}\n`,
   );
+
   const story = [...storyOf(judgement, explanation)];
   for (const [at, command] of alone.entries()) {
     if (at > 0) story.push("", ...explanations[at]!.story);
     if (command !== null) story.push(`Judge these operations alone: ${command}`);
   }
   writeFileSync(join(folder, STORY_FILE), `${story.join("\n")}\n`);
+
   return page;
 }
 
-/** Returns the command that judges it separately; null if there is no such history. */
+/**
+ * Writes the smallest history of a violation, and returns the command that judges it. Returns null
+ * if no excerpt of the history proves the violation.
+ */
 function writeSmallest(explanation: Explanation, file: string): string | null {
   if (!explanation.minimal.proof) return null;
+
   const { lines } = explanation.minimal.proof;
   writeFileSync(file, lines.map((line) => `${JSON.stringify(line)}\n`).join(""));
   return `npm run check:linearizability -- --black-box ${relative(process.cwd(), file) || file}`;
@@ -63,14 +75,17 @@ function storyOf(
         : [`No verdict, ${broken.reason}: ${broken.summary} What is there already shows:`];
     return [...first, ...explanation.story];
   }
+
   return [
     `${manifest.name}: ${verdict}.`,
     `${describeFigures(figures)}.`,
-    ...doubts.slice(0, 7).map(({ reason, summary }) => `Doubt, ${reason}: ${summary}`),
+    ...doubts
+      .slice(0, MAX_DOUBTS_IN_STORY)
+      .map(({ reason, summary }) => `Doubt, ${reason}: ${summary}`),
   ];
 }
 
-/** Operations are identified by their ids in the history. */
+/** The contents of `report.json`. Operations are identified by their ids in the history. */
 function dataOf(judgement: Judgement, explanation: Explanation | null): object {
   const { verdict, manifest, figures, violations, doubts, remarks, took, history } = judgement;
   const { operations } = history;
@@ -79,6 +94,7 @@ function dataOf(judgement: Judgement, explanation: Explanation | null): object {
     lines: [operations.invokeLine[i]! + 1, operations.completeLine[i]! + 1],
     is: describeOp(operations, i),
   });
+
   return {
     verdict,
     model: MODEL,

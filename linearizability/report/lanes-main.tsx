@@ -1,22 +1,28 @@
 /**
- * The script of a report's page: draws the lanes (lanes.ts) in the browser, and lets the reader
- * move and zoom.
+ * The script that runs in a report's page. It draws all operations of the run on a time axis, with
+ * one lane per client, and lets the reader move and zoom. `lanes.ts` prepares the data, which the
+ * page contains as gzipped JSON.
  */
-// biome-ignore-all lint/a11y: The buttons and the tables of the page offer the same without a pointer.
+// biome-ignore-all lint/a11y: The page's buttons and tables offer the same without a pointer.
 import { tickStep, ticks } from "d3-array";
 import { render } from "preact";
 import { useRef, useState } from "preact/hooks";
 import type { LanesData } from "./lanes.ts";
 
+// The layout, in units of the SVG's view box.
 const WIDTH = 1240;
 const LEFT = 54;
 const RIGHT = WIDTH - 8;
 const ROW = 16;
 const HEAD = 40;
+
+/** The names of the colours, by an operation's outcome. */
 const OUTCOMES = ["info", "ok", "fail"];
+
 /** With more events in view, their lines are faint. */
 const FEW_EVENTS = 40;
-/** Of more operations or events in view, only a sample is drawn. */
+
+/** If more operations or events are in view, only a sample is drawn. */
 const MAX_DRAWN = 6000;
 
 /** In µs. */
@@ -34,21 +40,30 @@ function xOf([from, to]: Period, us: number): number {
 }
 
 /** The visible part of a period as attributes of a rectangle. */
-function extent(view: Period, from: number, to: number, least = 1): { x: number; width: number } {
+function extent(
+  view: Period,
+  from: number,
+  to: number,
+  minWidth = 1,
+): { x: number; width: number } {
   const x = Math.max(LEFT, xOf(view, from));
-  return { x, width: Math.max(least, Math.min(RIGHT, xOf(view, to)) - x) };
+  return { x, width: Math.max(minWidth, Math.min(RIGHT, xOf(view, to)) - x) };
 }
 
+/** The time under the pointer. */
 function timeAt([from, to]: Period, { currentTarget, clientX }: MouseEvent): number {
   const { left, width } = (currentTarget as Element).getBoundingClientRect();
   return from + ((((clientX - left) / width) * WIDTH - LEFT) / (RIGHT - LEFT)) * (to - from);
 }
 
+/** The overview of the whole run, the controls, and the lanes of the period in view. */
 function Timeline() {
   const [view, setView] = useState(data.focus);
   const [from, to] = view;
+
   /** The time under the pointer when its button was pressed. */
   const held = useRef(0);
+
   const show = (begin: number, end: number): void => {
     const length = Math.max(200, Math.min(end - begin, data.endUs * 1.02));
     const start = Math.max(-length * 0.02, Math.min(begin, data.endUs - length));
@@ -57,12 +72,15 @@ function Timeline() {
   const move = (us: number): void => show(from + us, to + us);
   const zoom = (factor: number, at = (from + to) / 2): void =>
     show(at - (at - from) * factor, at + (to - at) * factor);
+
   // Of the operations without an answer, only those of the violation stay in view.
   const inView = data.ops.filter(
     ([, , asked, end, , , isFew]) =>
       asked <= to && (end < 0 ? isFew || asked >= from : end >= from),
   );
   const ops = sampleOf(inView, ([, , , , , , isFew]) => isFew === 1);
+  const zoomHint = ops.length < inView.length ? " (zoom in to see all)" : "";
+
   // The height of a lane depends on the operations in view.
   const rows = data.lanes.map(() => 0);
   for (const [lane, us] of [...data.events, ...data.hops]) {
@@ -71,6 +89,7 @@ function Timeline() {
   for (const [lane, row] of ops) rows[lane] = Math.max(rows[lane]!, row + 1);
   const tops = [HEAD];
   for (const count of rows) tops.push(tops.at(-1)! + (count && count * ROW + 9));
+
   return (
     <>
       <svg
@@ -99,9 +118,7 @@ function Timeline() {
           </select>
         )}
         <output>
-          {`${inView.length} operations in ` +
-            `view${ops.length < inView.length ? " (zoom in to see all)" : ""}, ` +
-            `${clock(from, 3)} to ${clock(to, 3)}`}
+          {`${inView.length} operations in view${zoomHint}, ${clock(from, 3)} to ${clock(to, 3)}`}
         </output>
       </div>
       <svg
@@ -115,7 +132,9 @@ function Timeline() {
           held.current = timeAt(view, event);
           event.currentTarget.setPointerCapture(event.pointerId);
         }}
-        onPointerMove={(event) => event.buttons === 1 && move(held.current - timeAt(view, event))}
+        onPointerMove={(event) => {
+          if (event.buttons === 1) move(held.current - timeAt(view, event));
+        }}
       >
         <Background view={view} tops={tops} />
         <Operations view={view} tops={tops} ops={ops} />
@@ -126,10 +145,11 @@ function Timeline() {
 
 /** The whole run: faults, leaders, the number of operations, and the part that is in view. */
 function Strip({ view }: { view: Period }) {
-  const span = (from: number, to: number, least?: number) =>
-    extent([0, data.endUs], from, to, least);
-  const most = Math.max(1, ...data.strip);
+  const span = (from: number, to: number, minWidth?: number) =>
+    extent([0, data.endUs], from, to, minWidth);
+  const maxCount = Math.max(1, ...data.strip);
   const sectionUs = data.endUs / data.strip.length;
+
   return (
     <>
       {data.bands.map(([from, to]) => (
@@ -144,8 +164,8 @@ function Strip({ view }: { view: Period }) {
         <rect
           class="density"
           {...span(i * sectionUs, (i + 1) * sectionUs)}
-          y={38 - (count / most) * 36}
-          height={(count / most) * 36}
+          y={38 - (count / maxCount) * 36}
+          height={(count / maxCount) * 36}
         />
       ))}
       <rect class="view" {...span(...view, 3)} height={44} />
@@ -164,6 +184,7 @@ function Background({ view, tops }: Layout) {
   const [from, to] = view;
   const bottom = tops.at(-1)! + 6;
   const digits = Math.max(0, 6 - Math.floor(Math.log10(tickStep(from, to, 8))));
+
   const bands = data.bands.map(([begin, end, name]) => {
     const { x, width } = extent(view, begin, end, 2);
     return (
@@ -182,6 +203,7 @@ function Background({ view, tops }: Layout) {
       )
     );
   });
+
   const times = ticks(from, to, 8).map(
     (us) =>
       (data.isTimed || us % 1000 === 0) && (
@@ -193,8 +215,10 @@ function Background({ view, tops }: Layout) {
         </g>
       ),
   );
+
   const lanes = data.lanes.map((name, lane) => {
     if (tops[lane + 1] === tops[lane]) return null;
+
     const y = tops[lane + 1]! - 7;
     const hops = data.hops.filter(([own]) => own === lane);
     return (
@@ -224,6 +248,7 @@ function Background({ view, tops }: Layout) {
       </g>
     );
   });
+
   return <>{[bands, times, lanes]}</>;
 }
 
@@ -242,9 +267,11 @@ function Operations({ view, tops, ops }: Layout & Pick<LanesData, "ops">) {
       ];
     }),
   );
+
   const bars = [...boxes].map(([[lane, , asked, end, outcome, server, isFew, words], box]) => {
     const answer = data.isTimed ? `after ${((end - asked) / 1000).toFixed(2)} ms` : clock(end, 6);
     const times = `asked ${clock(asked, 6)}, ${end < 0 ? "never answered" : `answered ${answer}`}`;
+
     return (
       <g>
         <rect
@@ -266,11 +293,13 @@ function Operations({ view, tops, ops }: Layout & Pick<LanesData, "ops">) {
       </g>
     );
   });
+
   const events = sampleOf(data.events.filter(([, us]) => us >= from && us <= to));
   const dots = events.map(([lane, us, cause, name]) => {
     const x = xOf(view, us);
     const y = tops[lane]! + 3;
     const box = boxes.get(data.ops[cause]!);
+
     return (
       <g>
         {box && (
@@ -291,6 +320,7 @@ function Operations({ view, tops, ops }: Layout & Pick<LanesData, "ops">) {
   return <>{[bars, dots]}</>;
 }
 
+/** Thins a list out to about MAX_DRAWN items. Those for which `stays` is true are always kept. */
 function sampleOf<T>(all: readonly T[], stays: (item: T) => boolean = () => false): T[] {
   const every = Math.ceil(all.length / MAX_DRAWN);
   return all.filter((item, at) => at % every === 0 || stays(item));

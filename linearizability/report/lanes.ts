@@ -1,48 +1,70 @@
-/** The whole run to scale, as data for the page's script (lanes-main.tsx). */
+/**
+ * Prepares the data for the zoomable view in a run's report, in which each client has a lane with
+ * its operations on a time axis. `lanes-main.tsx` draws it in the browser. The data uses tuples,
+ * because it contains every operation of the run. Times are in µs.
+ */
+
 import type { Judgement } from "../checker/check-run.ts";
 import { describeAnswer, describeRequest } from "../checker/describe.ts";
 import { bandsOf } from "../checker/fault-free-periods.ts";
 import type { History } from "../history/history.ts";
+import { isWrite } from "../history/operations.ts";
 import { type Explanation, hex } from "./explain.ts";
 
+/** Overlapping operations of one client are spread over at most this many rows. */
 const MAX_ROWS = 5;
-/** Longest period in µs that is visible at first. */
+
+/** The longest period that is visible at first. */
 const FOCUS_US = 400_000;
+
+/** The overview strip divides the run into this many sections. */
 const STRIP = 600;
 
 export interface LanesData {
   /** Whether the history has times. If not, each line counts as a millisecond. */
   readonly isTimed: boolean;
   readonly endUs: number;
+
+  /** The period that is visible at first. */
   readonly focus: readonly [from: number, to: number];
-  /** Names. */
+
+  /** The names of the lanes. */
   readonly lanes: readonly string[];
+
   /**
-   * lane, row, requested, completed (-1: never), outcome, server, whether it is one of the few
-   * operations, text.
+   * `completed` is -1 without an answer. `isHighlighted` is 1 for the operations of a violation.
    */
   readonly ops: readonly (readonly [
-    number,
-    number,
-    number,
-    number,
-    number,
-    number,
-    number,
-    string,
+    lane: number,
+    row: number,
+    invoked: number,
+    completed: number,
+    outcome: number,
+    server: number,
+    isHighlighted: number,
+    text: string,
   ])[];
-  /** lane, time, index of the causing operation or -1, text. */
-  readonly events: readonly (readonly [number, number, number, string])[];
-  /** lane, time, server (0: not connected). */
-  readonly hops: readonly (readonly [number, number, number])[];
-  readonly bands: readonly (readonly [number, number, string])[];
-  readonly reigns: readonly (readonly [number, number, number])[];
-  /** Number of all operations per section of the run. */
+
+  /** Watch events. `cause` is an index into `ops`, or -1. */
+  readonly events: readonly (readonly [lane: number, time: number, cause: number, text: string])[];
+
+  /** The changes of a client's server; 0 means not connected. */
+  readonly hops: readonly (readonly [lane: number, time: number, server: number])[];
+
+  /** The periods of the faults. */
+  readonly bands: readonly (readonly [from: number, to: number, name: string])[];
+
+  /** The periods in which a server led. */
+  readonly reigns: readonly (readonly [from: number, to: number, server: number])[];
+
+  /** The number of requests in each section of the run. */
   readonly strip: readonly number[];
-  /** Periods to which the reader can jump, by name. */
-  readonly sights?: readonly (readonly [string, number, number])[];
+
+  /** The periods to which the reader can jump. */
+  readonly sights?: readonly (readonly [name: string, from: number, to: number])[];
 }
 
+/** Builds the data for a run. The view opens at the first violation, or else at the first fault. */
 export function lanesOf(
   { history, witness }: Judgement,
   explanations: readonly Explanation[],
@@ -54,11 +76,13 @@ export function lanesOf(
     focusOf(invoked, completed, some, moment, endedAt);
   const bands = bandsOf(history);
   const drawn = Array.from({ length: count }, (_, i) => i);
+
   // The affected clients come first.
   const concerned = new Set(few.map((i) => proc[i]!));
   const rank = (one: number): number => (concerned.has(one) ? 0 : 1);
   const procs = [...new Set(proc.subarray(0, count))].sort((a, b) => rank(a) - rank(b) || a - b);
   const laneOf = new Map(procs.map((one, lane) => [one, lane]));
+
   const rows = new Rows(procs.length);
   const ops = drawn.map((i): LanesData["ops"][number] => {
     const lane = laneOf.get(proc[i]!)!;
@@ -67,6 +91,7 @@ export function lanesOf(
     const zxid = operations.zxid[i]! > 0 ? ` @ ${hex(operations.zxid[i]!)}` : "";
     const words = `${describeRequest(operations, i)} ${describeAnswer(operations, i)}${zxid}`;
     const isFew = few.includes(i) ? 1 : 0;
+
     return [
       lane,
       row,
@@ -78,12 +103,15 @@ export function lanesOf(
       words,
     ];
   });
+
+  // An event is linked to its cause by the zxid.
   const writers = new Map<number, number>();
   for (const i of drawn) {
-    if (witness !== null && witness.timeline.place[i]! > 0 && operations.op[i]! <= 5) {
+    if (witness !== null && witness.timeline.place[i]! > 0 && isWrite(operations.op[i]!)) {
       writers.set(witness.timeline.place[i]!, i);
     }
   }
+
   return {
     isTimed: true,
     endUs: endedAt,
@@ -91,7 +119,7 @@ export function lanesOf(
     sights: [
       ...explanations
         .filter(({ minimal }) => minimal.ops.length > 0)
-        .map((it) => [it.violation.anomaly, ...focusOn(it.minimal.ops)] as const),
+        .map(({ violation, minimal }) => [violation.anomaly, ...focusOn(minimal.ops)] as const),
       ...bands.map(
         ({ fault, detail, from, to }) =>
           [`${fault}: ${detail}`, from - 1e6, Math.min(to + 2e6, endedAt)] as const,
@@ -120,6 +148,7 @@ export function lanesOf(
   };
 }
 
+/** A period in which one server considered itself the leader. */
 export interface Reign {
   readonly server: number;
   readonly epoch: number | null;
@@ -128,7 +157,9 @@ export interface Reign {
   readonly to: number;
 }
 
-/** A server leads from the line that says so until its next line. */
+/**
+ * Lists the periods of leadership. A server leads from the line that says so until its next line.
+ */
 export function reignsOf({ servers, endedAt }: History): Reign[] {
   const reigns: Reign[] = [];
   const open = new Map<number, { readonly from: number; readonly epoch: number | null }>();
@@ -137,12 +168,14 @@ export function reignsOf({ servers, endedAt }: History): Reign[] {
     if (begun !== undefined) reigns.push({ server, ...begun, to });
     open.delete(server);
   };
+
   for (const { t, server, state, epoch } of servers) {
     // A paused leader still considers itself the leader.
     if (state === "paused" || state === "resumed") continue;
     close(server, t);
     if (state === "leading") open.set(server, { from: t, epoch: epoch ?? null });
   }
+
   for (const server of [...open.keys()]) close(server, endedAt);
   return reigns.sort((a, b) => a.from - b.from);
 }
@@ -155,10 +188,12 @@ export class Rows {
     this.#ends = Array.from({ length: lanes }, () => []);
   }
 
+  /** Returns the first row of the lane that is free at `from`, and occupies it until `to`. */
   take(lane: number, from: number, to: number): number {
     const ends = this.#ends[lane]!;
     const free = ends.findIndex((end) => end <= from);
-    const row = free >= 0 ? free : ends.length < MAX_ROWS ? ends.length : MAX_ROWS - 1;
+    const row = free >= 0 ? free : Math.min(ends.length, MAX_ROWS - 1);
+
     // An operation without an answer would occupy its row forever, so others may be drawn over its
     // end.
     ends[row] = to === Number.POSITIVE_INFINITY ? from + 1 : to;
@@ -175,7 +210,7 @@ export function stripOf(invoked: Iterable<number>, endedAt: number): number[] {
   return strip;
 }
 
-/** The period to show at first. */
+/** The period that shows these operations; without any, the period around `moment`. */
 function focusOf(
   invoked: Float64Array,
   completed: Float64Array,
@@ -184,8 +219,10 @@ function focusOf(
   endedAt: number,
 ): readonly [number, number] {
   if (few.length === 0) return [Math.max(0, moment - 1e6), Math.min(endedAt, moment + 3e6)];
+
   const answered = few.filter((i) => completed[i] !== Number.POSITIVE_INFINITY);
   const to = Math.max(...few.map((i) => invoked[i]!), ...answered.map((i) => completed[i]!));
+
   // The cause may be long ago; the end is more relevant.
   const from = Math.max(Math.min(...few.map((i) => invoked[i]!)), to - FOCUS_US);
   const margin = Math.max(2000, (to - from) * 0.15);

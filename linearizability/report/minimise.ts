@@ -1,4 +1,9 @@
-/** Finds a small excerpt of a history (excerpt.ts) in which the same operation is impossible. */
+/**
+ * Shrinks a violation for the report: finds a small excerpt of the history (excerpt.ts) in which
+ * the same operation, the culprit, still has an impossible answer. Each candidate excerpt is judged
+ * by the checker itself, without logs. Operations are identified by their index in the history.
+ */
+
 import { parentOf } from "../../spec/models/znode-tree.ts";
 import { type CheckOptions, checkHistory } from "../checker/check-history.ts";
 import { createsEphemeral } from "../checker/search/entries.ts";
@@ -11,23 +16,33 @@ import { shrink } from "./shrink.ts";
 
 /** Maximum number of operations to consider; those closest to the violation are chosen. */
 const MAX_CONE = 3000;
+
+/** The time that shrinking one violation may take. */
 const MAX_MS = 8000;
+
+/** The maximum number of states when an excerpt is searched. */
+const SEARCH_BUDGET = 20_000;
+
+/** The number of operations that are shown for a violation that names none. */
 const NEARBY = 6;
+
 const MAX_DRAWN = 14;
 
 export interface Minimal {
   /**
-   * It is a violation by itself. null: the violation is visible only beside the logs or the whole
-   * run.
+   * An excerpt that is a violation by itself; null if the violation is visible only with the logs
+   * or the whole run.
    */
   readonly proof: Excerpt | null;
+
   /**
-   * What a report draws, as ascending indices: the proof, the core of a long one, or without one
-   * the operations that are concerned.
+   * The operations that a report draws, in ascending order: those of the proof, or the most
+   * important ones of a long proof. Without a proof, those that the violation concerns.
    */
   readonly ops: readonly number[];
 }
 
+/** Finds the smallest excerpt that shows the `target` violation. */
 export function minimise(
   history: History,
   target: Violation,
@@ -37,32 +52,41 @@ export function minimise(
   const named = target.ops.filter((i) => i >= 0);
   const [culprit] = named;
   if (culprit === undefined) return { proof: null, ops: nearby(history, target) };
+
   const excerpts = new Excerpts(history, options.only !== "search");
   const untilMs = performance.now() + MAX_MS;
   const isSpent = () => performance.now() > untilMs;
+
   const proc =
     history.events.find(({ line }) => line === target.line)?.proc ?? operations.proc[culprit]!;
   const watcher =
     target.rule === "9 watches" && target.path !== undefined
       ? { proc, path: target.path }
       : undefined;
+
   const shows = (selection: Selection): boolean => {
     const { lines, ops } = excerpts.of(selection);
     const { violations } = checkHistory(historyOf(lines), {
       ...options,
       logs: null,
-      budgets: [20_000],
+      budgets: [SEARCH_BUDGET],
     });
     return violations.some(
-      (it) =>
-        ops[it.ops[0]!] === culprit && (it.anomaly === target.anomaly || it.rule === "search"),
+      (found) =>
+        ops[found.ops[0]!] === culprit &&
+        (found.anomaly === target.anomaly || found.rule === "search"),
     );
   };
+
+  // The starting point is the first selection that shows the violation: the operations that it
+  // names, or else all related ones; each without and then with their Stats and conditions.
   const first = [named, coneOf(operations, target)]
     .flatMap((ops) => [false, true].map((isExact) => ({ ops, isExact, watcher })))
     .find(shows);
   if (first === undefined) return { proof: null, ops: ascending(named) };
-  // Beside a wrong write, the checker only names the last writes before it.
+
+  // The operations that the violation's message speaks of must stay. For a wrong write or a failed
+  // search, the others that it names are merely the last ones before the culprit.
   const spokenOf = target.rule === "4 replay" || target.rule === "search" ? [culprit] : named;
   const core = shrink(first.ops, {
     groups: [(i) => !isWrite(operations.op[i]!)],
@@ -73,6 +97,8 @@ export function minimise(
     isSpent,
   });
   const proof = excerpts.of({ ...first, ops: core });
+
+  // Of a long proof, only the operations that matter most are drawn.
   const earlier = proof.ops.filter((i) => i < culprit).reverse();
   // No request names the znodes that a close deletes, so a reader would overlook these first.
   const ofSessions = earlier.filter(
@@ -97,26 +123,27 @@ const ascending = (ops: readonly number[]): number[] => [...new Set(ops)].sort((
 function nearby({ operations }: History, { zxid, line, path }: Violation): number[] {
   const concerned: number[] = [];
   if (line < 0 && zxid <= 0) return concerned;
+
   for (let i = 0; i < operations.count; i++) {
     if (path === undefined || pathsOf(operations, i).includes(path)) concerned.push(i);
   }
+
   const distance = (i: number): number =>
     line >= 0 ? Math.abs(operations.completeLine[i]! - line) : Math.abs(operations.zxid[i]! - zxid);
   return ascending(concerned.sort((a, b) => distance(a) - distance(b)).slice(0, NEARBY));
 }
 
 /**
- * The operations on the znodes of a violation and on their children, and the syncs of its clients.
+ * Selects the operations that may be related to a violation: those on its znodes and on their
+ * children, and the syncs of its clients.
  */
 function coneOf(operations: Operations, { ops, path }: Violation): number[] {
   const paths = new Set([path, ...ops.flatMap((i) => pathsOf(operations, i))]);
   const clients = new Set(ops.map((i) => operations.proc[i]!));
   const cone: number[] = [];
-  for (
-    let i = 0;
-    i < operations.count && operations.invoked[i]! <= operations.completed[ops[0]!]!;
-    i++
-  ) {
+
+  const answeredAt = operations.completed[ops[0]!]!;
+  for (let i = 0; i < operations.count && operations.invoked[i]! <= answeredAt; i++) {
     const isSync = clients.has(operations.proc[i]!) && operations.op[i] === Op.sync;
     if (
       isSync ||
@@ -126,14 +153,13 @@ function coneOf(operations: Operations, { ops, path }: Violation): number[] {
       cone.push(i);
     }
   }
+
   // A later write proves that the owner of an ephemeral node had not expired.
   const owners = new Set(
     cone.filter((i) => createsEphemeral(operations, i)).map((i) => operations.session[i]),
   );
   for (let i = ops[0]!; i < operations.count; i++) {
-    const isLater =
-      operations.outcome[i] === Outcome.ok &&
-      operations.invoked[i]! > operations.completed[ops[0]!]!;
+    const isLater = operations.outcome[i] === Outcome.ok && operations.invoked[i]! > answeredAt;
     if (isLater && isWrite(operations.op[i]!) && owners.delete(operations.session[i])) cone.push(i);
   }
   return ascending([...ops, ...cone.slice(-MAX_CONE)]);

@@ -1,6 +1,6 @@
 /** Times and counts as reports show them. */
 
-/** `1:02.5`, or `2.5 s`. */
+/** Formats a time in µs roughly: `2.50 s`, `12.5 s`, or `1:02.5` from one minute on. */
 export function clock(us: number): string {
   const seconds = us / 1e6;
   if (seconds < 60) return `${seconds.toFixed(seconds < 10 ? 2 : 1)} s`;
@@ -8,13 +8,14 @@ export function clock(us: number): string {
   return `${minutes}:${(seconds - minutes * 60).toFixed(1).padStart(4, "0")}`;
 }
 
-/** With milliseconds: `1:02.500`. */
+/** Formats a time in µs to the millisecond: `2.500 s`, or `1:02.500` from one minute on. */
 export function moment(us: number): string {
   const minutes = Math.floor(us / 60e6);
   const seconds = (us / 1e6 - minutes * 60).toFixed(3);
   return minutes === 0 ? `${seconds} s` : `${minutes}:${seconds.padStart(6, "0")}`;
 }
 
+/** Rounds a number and groups its digits: `1,234`. */
 export function whole(value: number): string {
   return Math.round(value).toLocaleString("en");
 }

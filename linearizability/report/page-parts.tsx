@@ -1,4 +1,9 @@
-/** Common parts of the pages for our own runs and for foreign histories. */
+/**
+ * The sections of a report's HTML page that are the same for recorded runs (page.tsx) and for
+ * histories of other tools (foreign/foreign-page.tsx). They are rendered when the report is
+ * written.
+ */
+
 import { gzipSync } from "node:zlib";
 import type { ComponentChildren } from "preact";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
@@ -14,7 +19,7 @@ export const OUTCOME_LEGEND = Object.entries(OUTCOME_WORDS).map(
   ([kind, word]) => [word, `var(--${kind})`] as const,
 );
 
-/** A self-contained HTML file. */
+/** Renders a self-contained HTML file, including the script that draws the lanes. */
 export async function documentOf(title: string, body: ComponentChildren): Promise<string> {
   const lanes = await bundle(inCheckout("linearizability/report/lanes-main.tsx"));
   return htmlDocument({ title, style: STYLE, ...lanes }, <main>{body}</main>);
@@ -24,10 +29,13 @@ interface HeadProps {
   readonly verdict: Result;
   readonly title: string;
   readonly lead: string;
+
+  /** The key figures, each in a box. */
   readonly tiles: readonly (readonly [value: string, name: string])[];
   readonly children: ComponentChildren;
 }
 
+/** The top of the page: the verdict and the key figures. */
 export function Head({ verdict, title, lead, tiles, children }: HeadProps) {
   return (
     <header class={verdict}>
@@ -46,6 +54,7 @@ export function Head({ verdict, title, lead, tiles, children }: HeadProps) {
   );
 }
 
+/** The violation as text, with the expected and the actual result side by side. */
 export function Story(props: {
   title?: string;
   story: readonly string[];
@@ -73,8 +82,8 @@ export function Story(props: {
 }
 
 /**
- * `how`: relation of these operations to the whole history. `alone`: command that judges them
- * separately.
+ * The diagram of the few operations that show a violation. `how` says how they relate to the whole
+ * history, and `alone` is the command that judges them by themselves.
  */
 export function Smallest({
   how,
@@ -108,6 +117,7 @@ export interface OrderRow {
   readonly cells: readonly string[];
 }
 
+/** The table of the longest legal order. The operation that does not fit is marked with ✗. */
 export function Order({
   why,
   head,
@@ -131,13 +141,18 @@ interface LanesProps {
   readonly data: LanesData;
   readonly title: string;
   readonly about: string;
+
   /** Name of the period that is shown at first. */
   readonly home: string;
+
   /** Colours beyond those for results. */
   readonly legend?: readonly (readonly [name: string, colour: string])[];
 }
 
-/** The browser fills this section: see lanes-main.tsx. */
+/**
+ * The zoomable view of all operations, one lane per client. The section only carries the data; the
+ * browser draws it with lanes-main.tsx.
+ */
 export function Lanes({ data, title, about, home, legend = [] }: LanesProps) {
   return (
     <Section

@@ -1,4 +1,8 @@
-/** The report of a run as a self-contained HTML file, for valid runs and for violations. */
+/**
+ * The HTML page of a run's report, for valid runs and for violations. `pageOf` lists the sections
+ * from top to bottom, and each of the other functions renders one.
+ */
+
 import { range, rollup, sum } from "d3-array";
 import { Section, Table } from "../../src/web/report/document.tsx";
 import type { Judgement } from "../checker/check-run.ts";
@@ -14,9 +18,13 @@ import { clock, moment, whole } from "./numbers.ts";
 import { documentOf, Head, Lanes, Order, type OrderRow, Smallest, Story } from "./page-parts.tsx";
 import { drawingOf } from "./run-diagram.ts";
 
+/** The maximum number of violations that are listed besides the explained ones. */
 const MAX_OTHERS = 40;
 
-/** `alone`: for each explanation, the command that judges its smallest history separately. */
+/**
+ * Renders the page. `alone` has, for each explanation, the command that judges its smallest history
+ * by itself.
+ */
 export function pageOf(
   judgement: Judgement,
   explanations: readonly Explanation[],
@@ -26,12 +34,15 @@ export function pageOf(
   return documentOf(`${judgement.verdict}: ${judgement.manifest.name}`, [
     head(judgement, explanation),
     guarantees(judgement),
-    explanations.map((it, at) => violationParts(judgement, it, alone[at]!)),
+    explanations.map((explained, at) => violationParts(judgement, explained, alone[at]!)),
     <Charts history={judgement.history} />,
     <Section title="Recovery after each fault">{recoveries(judgement)}</Section>,
     <Section
       title="Operations by outcome"
-      note="Most failures are correct answers: the workloads collide on purpose. An operation with an unknown result may have taken effect."
+      note={
+        "Most failures are correct answers: the workloads collide on purpose. " +
+        "An operation with an unknown result may have taken effect."
+      }
     >
       {outcomes(judgement)}
     </Section>,
@@ -49,6 +60,7 @@ function head(
     violation: "Violation",
     unknown: `No verdict: ${doubts[0]?.reason}`,
   };
+
   // If the record is incomplete, that is the result, and violations are listed below it.
   const violation = verdict === "violation" ? explanation?.violation : undefined;
   const title = violation === undefined ? titles[verdict] : `Violation of ${titleOf(violation)}`;
@@ -57,6 +69,7 @@ function head(
     (verdict === "unknown"
       ? (doubts[0]?.summary ?? "")
       : "There is an order of the operations that explains every answer.");
+
   const tiles: [string, string][] = [
     [whole(figures.operations), "operations"],
     [
@@ -69,6 +82,7 @@ function head(
     [`${(figures.determinateShare * 100).toFixed(1)} %`, "with a known result, outside faults"],
     [whole(figures.offeredPerSecond), "requests per second under load"],
   ];
+
   const box =
     logs === null
       ? "without the servers' logs"
@@ -77,6 +91,7 @@ function head(
     `Run ${manifest.name}: ${manifest.system}, ${manifest.servers.length} servers, ` +
     `seed ${manifest.seed}. Workloads: ${manifest.workloads.join(", ") || "unknown"}. ` +
     `Faults: ${manifest.nemeses.join(", ") || "none"}. Judged ${box}.`;
+
   return (
     <Head verdict={verdict} title={title} lead={lead} tiles={tiles}>
       <p>{about}</p>
@@ -99,9 +114,9 @@ function guarantees(judgement: Judgement) {
         head={["guarantee", "meaning", "checked on", "result"]}
         rows={guaranteesOf(judgement).flatMap(({ heading, checked }) => [
           { cells: ["", heading, "", ""], class: "heading" },
-          ...checked.map((it) => ({
-            cells: [it.name, it.statement, it.evidence, it.result],
-            class: it.isBroken ? "guarantee broken" : "guarantee",
+          ...checked.map(({ name, statement, evidence, result, isBroken }) => ({
+            cells: [name, statement, evidence, result],
+            class: isBroken ? "guarantee broken" : "guarantee",
           })),
         ])}
       />
@@ -119,8 +134,10 @@ function violationParts(judgement: Judgement, explanation: Explanation, alone: s
       actual={violation.actual}
     />
   );
+
   // No client operation is involved: traces, logs, or a server that ended by itself.
   if (minimal.ops.length === 0) return [what];
+
   const total = judgement.history.operations.count;
   const how = minimal.proof
     ? `Of ${whole(total)} operations ${minimal.proof.ops.length} suffice, of which ` +
@@ -137,6 +154,7 @@ function violationParts(judgement: Judgement, explanation: Explanation, alone: s
     "answered at",
     "lines of history.jsonl",
   ];
+
   return [
     what,
     <Smallest how={how} drawing={drawingOf(judgement, explanation)} alone={alone} />,
@@ -168,28 +186,18 @@ function recoveries({ history, figures }: Judgement) {
   const known = new Map(figures.recoveriesMs.map(({ fault, ms }) => [fault, ms]));
   const rows = bandsOf(history).map(({ fault, nemesis, detail, from, to }, at) => {
     const stalledMs = figures.withoutWritesMs[at]?.ms ?? null;
-    const ms = known.get(`${fault} (${nemesis})`);
-    const took =
-      ms === undefined ? (
-        "too little time to tell"
-      ) : ms === null ? (
-        <b class="bad">not before the next fault or the end</b>
-      ) : (
-        `${(ms / 1000).toFixed(1)} s`
-      );
-    const lasted =
-      to === Number.POSITIVE_INFINITY ? "not repaired" : to === from ? "at once" : clock(to - from);
     return {
       cells: [
         `${fault}: ${detail}`,
         clock(from),
-        lasted,
+        faultDuration(from, to),
         stalledMs === null ? "–" : `${whole(stalledMs)} ms`,
-        took,
+        recoveryTime(known.get(`${fault} (${nemesis})`)),
       ],
     };
   });
   if (rows.length === 0) return <p>There was no fault.</p>;
+
   return (
     <Table
       head={[
@@ -205,10 +213,24 @@ function recoveries({ history, figures }: Judgement) {
   );
 }
 
+function faultDuration(fromUs: number, toUs: number): string {
+  if (toUs === Number.POSITIVE_INFINITY) return "not repaired";
+  return toUs === fromUs ? "at once" : clock(toUs - fromUs);
+}
+
+function recoveryTime(ms: number | null | undefined) {
+  if (ms === undefined) return "too little time to tell";
+  if (ms === null) return <b class="bad">not before the next fault or the end</b>;
+  return `${(ms / 1000).toFixed(1)} s`;
+}
+
+/** For each kind of operation: how often it succeeded, failed or remained unknown, and why. */
 function outcomes({ history: { operations } }: Judgement) {
   const { count, op, outcome, err } = operations;
-  const reasonOf = (i: number) =>
-    `${err[i] || "no answer"}${outcome[i] === Outcome.fail && !operations.isAnswered(i) ? " (never sent)" : ""}`;
+  const reasonOf = (i: number) => {
+    const wasNeverSent = outcome[i] === Outcome.fail && !operations.isAnswered(i);
+    return `${err[i] || "no answer"}${wasNeverSent ? " (never sent)" : ""}`;
+  };
   const counts = rollup(
     range(count),
     ({ length }) => length,
@@ -216,16 +238,22 @@ function outcomes({ history: { operations } }: Judgement) {
     (i) => outcome[i],
     reasonOf,
   );
+
   const rows = OPS.flatMap((name, code) => {
-    const [info, ok, fail] = Object.values(Outcome).map((it) => [
-      ...(counts.get(code)?.get(it) ?? []),
-    ]);
-    const reasons = [fail!, info!].map((list) =>
-      list.map(([reason, times]) => `${whole(times)} ${reason}`).join(", "),
-    );
-    const totals = [ok!, fail!, info!].map((list) => whole(sum(list, ([, times]) => times)));
-    return counts.has(code) ? { cells: [name, ...reasons, ...totals] } : [];
+    const byOutcome = counts.get(code);
+    if (byOutcome === undefined) return [];
+
+    const timesByReason = (ended: number) => [...(byOutcome.get(ended) ?? [])];
+    const reasons = (ended: number) =>
+      timesByReason(ended)
+        .map(([reason, times]) => `${whole(times)} ${reason}`)
+        .join(", ");
+    const total = (ended: number) => whole(sum(timesByReason(ended), ([, times]) => times));
+
+    const { ok, fail, info } = Outcome;
+    return { cells: [name, reasons(fail), reasons(info), total(ok), total(fail), total(info)] };
   });
+
   return (
     <Table
       head={["operation", "why it failed", "why its result is unknown", "ok", "failed", "unknown"]}
@@ -240,23 +268,29 @@ function lanes(judgement: Judgement, explanations: readonly Explanation[]) {
   const servers = judgement.manifest.servers.map(
     (id) => [`server ${id}`, `var(--server${id % 6})`] as const,
   );
+
+  let home = "the start";
+  if (explanations[0]?.minimal.ops.length) {
+    home = "the violation";
+  } else if (data.bands.length > 0) {
+    home = "the first fault";
+  }
+
   return (
     <Lanes
       data={data}
       title="Every client's operations, to scale"
-      about="The line under a client's operations is the server it is connected to; dots are watch events, with a line from their cause."
-      legend={[["fault", "var(--band)"], ...servers]}
-      home={
-        explanations[0]?.minimal.ops.length
-          ? "the violation"
-          : data.bands.length > 0
-            ? "the first fault"
-            : "the start"
+      about={
+        "The line under a client's operations is the server it is connected to; " +
+        "dots are watch events, with a line from their cause."
       }
+      legend={[["fault", "var(--band)"], ...servers]}
+      home={home}
     />
   );
 }
 
+/** Lists doubts, remarks on the evidence, and the violations other than the first. */
 function remarks(
   { violations, doubts, remarks: said, history }: Judgement,
   explanation: Explanation | null,
@@ -280,6 +314,7 @@ function remarks(
       ? [`… and ${others.length - MAX_OTHERS} more (report.json)`]
       : []),
   ];
+
   if (items.length === 0) return null;
   return (
     <Section title="What else was found">

@@ -54,6 +54,7 @@ async function report(
   const history = historyOf(lines);
   const verdict = checkHistory(history, { logs, tickTimeMs: 1000 });
   const took = { ...verdict.took, read: 0 };
+
   const judgement: Judgement = {
     ...verdict,
     ...(beside.length > 0 && { verdict: "violation" }),
@@ -65,6 +66,7 @@ async function report(
     traces: null,
     took,
   };
+
   const folder = mkdtempSync(join(tmpdir(), "report-"));
   try {
     const page = readFileSync(await writeReport(judgement, folder), "utf8");
@@ -89,6 +91,7 @@ test("a violation is explained by the few operations that show it", async () => 
   expect(files).toEqual(["index.html", "report.json", "smallest.jsonl", "story.txt"]);
   expect(page).toContain("Violation of read after sync: stale read after sync");
   expect(page).toContain(`class="bar ok culprit"`);
+
   const lines = story.trimEnd().split("\n");
   expect(lines.length).toBeLessThanOrEqual(12);
   expect(lines[0]).toBe("read after sync: stale read after sync.");
@@ -100,11 +103,14 @@ test("a violation is explained by the few operations that show it", async () => 
   expect(judge).toBe("Judge these operations alone");
   expect(command).toMatch(/^npm run check:linearizability -- --black-box .*smallest.jsonl$/);
   expect(page).toContain(command);
+
   expect(story).toMatch(
     /Server \d gave the answer marked above, at \d{4}-.*Z: see servers\/\d\/server.log/,
   );
+
   expect(alone!.history.operations.count).toBe(5);
   expect(alone!.violations.map(({ anomaly }) => anomaly)).toContain("stale read after sync");
+
   const { smallest, refusedAlone } = data["explanation"] as {
     smallest: { is: string }[];
     refusedAlone: boolean;

@@ -1,4 +1,8 @@
-/** Data for the small diagram of a run: sessions, zxids, servers and watch events. */
+/**
+ * Converts the few operations that show a violation in a run to the input of the diagram in its
+ * report (small-diagram.tsx): one lane per client, one bar per operation, and the watch events.
+ */
+
 import type { Judgement } from "../checker/check-run.ts";
 import { describeAnswer, describeOp, describeRequest } from "../checker/describe.ts";
 import { Outcome } from "../history/operations.ts";
@@ -12,7 +16,7 @@ const OUTCOME_NAMES = {
   [Outcome.info]: "info",
 } as const;
 
-/** Moments are line numbers of the history. */
+/** Builds the drawing. Its moments are line numbers of the history, labelled with their times. */
 export function drawingOf(
   { history: { operations } }: Judgement,
   explanation: Explanation,
@@ -20,6 +24,7 @@ export function drawingOf(
   const { minimal, violation, order } = explanation;
   const { ops } = minimal;
   const procs = [...new Set(ops.map((i) => operations.proc[i]!))].sort((a, b) => a - b);
+
   const moments = new Map<number, string>();
   for (const i of ops) {
     moments.set(operations.invokeLine[i]!, moment(operations.invoked[i]!));
@@ -27,6 +32,7 @@ export function drawingOf(
       moments.set(operations.completeLine[i]!, moment(operations.completed[i]!));
     }
   }
+
   const lanes = procs.map((proc) => {
     const sessions = new Set(
       ops.filter((i) => operations.proc[i] === proc).map((i) => operations.session[i]!),
@@ -38,18 +44,24 @@ export function drawingOf(
       note: sessions.size === 1 ? `session ${name}` : `${sessions.size} sessions`,
     };
   });
+
+  const placeOf = (op: number): DrawnOperation["place"] => {
+    const at = order.findIndex((placed) => placed.op === op);
+    if (at < 0) return undefined;
+    return order[at]!.fits ? at + 1 : null;
+  };
   const bars = ops.map((op): DrawnOperation => {
     const answered = operations.outcome[op] !== Outcome.info;
     const zxid = answered && operations.zxid[op]! > 0 ? `zxid ${hex(operations.zxid[op]!)}` : "";
     const server = operations.server[op] === 0 ? "" : `server ${operations.server[op]}`;
-    const at = order.findIndex((placed) => placed.op === op);
+
     return {
       lane: procs.indexOf(operations.proc[op]!),
       from: operations.invokeLine[op]!,
       to: answered ? operations.completeLine[op]! : null,
       outcome: OUTCOME_NAMES[operations.outcome[op] as 0],
       isCulprit: op === violation.ops[0],
-      place: at < 0 ? undefined : order[at]!.fits ? at + 1 : null,
+      place: placeOf(op),
       labels: [
         describeRequest(operations, op),
         describeAnswer(operations, op),
@@ -58,6 +70,7 @@ export function drawingOf(
       tip: describeOp(operations, op),
     };
   });
+
   const told = explanation.events.filter(({ proc }) => procs.includes(proc));
   const events = told.map(({ proc, t, line, zxid, type, path }): DrawnEvent => {
     moments.set(line, moment(t));
@@ -69,5 +82,6 @@ export function drawingOf(
       cause: ops.findIndex((op) => operations.zxid[op] === zxid && operations.proc[op] !== proc),
     };
   });
+
   return { lanes, bars, events, moments };
 }

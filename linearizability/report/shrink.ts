@@ -1,15 +1,19 @@
 /**
  * Delta debugging: finds the operations that can be removed from a history without losing the
- * violation.
+ * violation. Operations are plain indices here; the caller decides whether a smaller set still
+ * shows the violation.
  */
 
 export interface Shrinkable {
   /** Operations that are removed together first, such as all of one znode, or all reads. */
   readonly groups: Iterable<(i: number) => boolean>;
+
   /**
-   * The remaining operations after a removal; returns `kept` itself if nothing useful would remain.
+   * Tries to remove operations. Returns the remaining ones if they still show the violation, and
+   * otherwise `kept` itself.
    */
   readonly without: (kept: number[], gone: (i: number) => boolean) => number[];
+
   /** Whether to stop because the effort is used up. */
   readonly isSpent: () => boolean;
 }
@@ -18,6 +22,7 @@ export interface Shrinkable {
 export function shrink(all: number[], { groups, without, isSpent }: Shrinkable): number[] {
   let kept = all;
   for (const group of groups) kept = without(kept, group);
+
   for (
     let size = Math.ceil(kept.length / 2);
     size >= 1 && !isSpent();

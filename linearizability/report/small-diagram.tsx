@@ -4,23 +4,33 @@
  * readable. The numbers are positions in the longest valid order.
  */
 
+/** The margins in px, for the labels of moments and for the names of lanes. */
 const LEFT = 92;
 const TOP = 46;
+
 /** Distance between two moments in px. */
 const GAP = 22;
+
 /** Minimum height of a bar in px, for three lines of text. */
 const LEAST = 58;
+
 const PADDING = 10;
+
 /** Average widths of letters in px; requests are bold. */
 const BOLD = 7.4;
 const PLAIN = 6.5;
+
 const MAX_LABEL = 44;
 
-/** Moments are numbers whose order matters, not their distances. */
+/**
+ * The input of the diagram. A moment is a number whose order matters, but not its distance to
+ * others.
+ */
 export interface Drawing {
   readonly lanes: readonly { readonly name: string; readonly note: string }[];
   readonly bars: readonly DrawnOperation[];
   readonly events: readonly DrawnEvent[];
+
   /** Text beside a moment. */
   readonly moments: ReadonlyMap<number, string>;
 }
@@ -28,14 +38,19 @@ export interface Drawing {
 export interface DrawnOperation {
   readonly lane: number;
   readonly from: number;
+
   /** null if it was never answered. */
   readonly to: number | null;
+
   readonly outcome: "ok" | "fail" | "info";
   readonly isCulprit: boolean;
+
   /** Position in the valid order; null: it does not fit; undefined: unknown. */
   readonly place: number | null | undefined;
+
   /** Request, answer, and additional information. */
   readonly labels: readonly [string, string, string];
+
   readonly tip: string;
 }
 
@@ -50,17 +65,22 @@ export interface DrawnEvent {
 
 interface Bar {
   readonly lane: number;
+
   /** Column beside overlapping operations of the same client. */
   column: number;
+
   /** Rows of the start and the end. */
   readonly from: number;
   readonly to: number;
+
   readonly width: number;
   readonly labels: readonly string[];
   readonly drawn: DrawnOperation;
 }
 
+/** Renders the drawing as SVG. */
 export function SmallDiagram({ lanes, bars: operations, events, moments }: Drawing) {
+  // Each distinct moment gets a row.
   const all = [
     ...operations.flatMap(({ from, to }) => [from, to ?? from]),
     ...events.map(({ at }) => at),
@@ -70,15 +90,18 @@ export function SmallDiagram({ lanes, bars: operations, events, moments }: Drawi
   const widths = lanes.map((_, lane) =>
     Math.max(150, ...bars.filter((bar) => bar.lane === lane).map(({ width }) => width)),
   );
+
   // Left edges of the lanes, and the right end.
   const xs = [LEFT];
   for (const [lane, columns] of stack(bars, lanes.length).entries()) {
     xs.push(xs.at(-1)! + columns * (widths[lane]! + PADDING) + PADDING);
   }
+
   const ys = spread(bars, rows.length);
   const width = xs.at(-1)! + 8;
   // Only operations without an answer extend beyond the last moment.
   const height = ys.at(bars.some(({ to }) => to === rows.length) ? -1 : -2)! + 14;
+
   return (
     <svg
       class="small-diagram"
@@ -189,7 +212,7 @@ function Operation({
   );
 }
 
-/** `rows`: the moments in their order. */
+/** Measures the bar of an operation. `rows` are all moments in their order. */
 function barOf(drawn: DrawnOperation, rows: readonly number[]): Bar {
   const labels = drawn.labels.map(shortened);
   return {
@@ -232,6 +255,7 @@ function spread(bars: readonly Bar[], rows: number): number[] {
     const has = gaps.slice(from, to).reduce((sum, gap) => sum + gap, 0);
     if (has < LEAST) gaps[to - 1]! += LEAST - has;
   }
+
   const y = [TOP];
   for (const gap of gaps) y.push(y.at(-1)! + gap);
   return y;

@@ -108,10 +108,12 @@ describe("a register", () => {
   });
 
   test("accepts a vector of maps that contains nemesis events", () => {
-    const history = `[{:type :invoke, :f :write, :value 1, :process 0, :time 10, :index 0}
+    const history =
+      `[{:type :invoke, :f :write, :value 1, :process 0, :time 10, :index 0}
       {:type :info, :f :start, :process :nemesis, :value nil} ; a comment
       {:type :ok, :f :write, :value 1, :process 0}
-      #jepsen.history.Op{:type :invoke, :f :cas, :value [1 2], :process 0} {:type :ok, :f :cas, :value [1 2], :process 0}]`;
+      #jepsen.history.Op{:type :invoke, :f :cas, :value [1 2], :process 0} ` +
+      "{:type :ok, :f :cas, :value [1 2], :process 0}]";
     expect(checkForeign(history, "register", "edn")).toMatchObject({
       verdict: "valid",
       operations: 2,

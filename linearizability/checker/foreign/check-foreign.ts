@@ -1,6 +1,7 @@
 /**
- * Judges a history of another system: searches for an order of the operations that its model
- * allows.
+ * Checks the linearizability of a "foreign" history: one that a tool such as Jepsen has recorded of
+ * a register or a key-value store. Each key is searched separately for an order of its operations
+ * that the model allows, with the same search that judges ZooKeeper's histories.
  */
 
 import type { Entry } from "../search/problem.ts";
@@ -20,12 +21,15 @@ export interface Foreign {
 export interface ForeignVerdict {
   readonly verdict: "valid" | "violation" | "unknown";
   readonly operations: number;
+  /** The number of keys. */
   readonly partitions: number;
+
   /**
    * Sentences: which operation cannot be ordered and after which others; or which keys are
    * undecided.
    */
   readonly why: readonly string[];
+
   /** null if there is no violation. */
   readonly broken: BrokenKey | null;
 }
@@ -47,7 +51,11 @@ const INITIAL = {
   endLine: 0,
 } as const;
 
-/** `initial`: the first value of each register. Throws ForeignError. */
+/**
+ * Parses and judges a history.
+ * @param initial the first value of each register
+ * @throws ForeignError if the text is not understood
+ */
 export function checkForeign(
   text: string,
   model: ModelName,
@@ -55,6 +63,7 @@ export function checkForeign(
   initial: Scalar = null,
 ): ForeignVerdict {
   const operations = operationsOf(readEvents(text, model, format));
+
   const byKey = new Map<string, ForeignOperation[]>();
   for (const operation of operations) {
     const others = byKey.get(operation.key);
@@ -69,9 +78,11 @@ export function checkForeign(
       others.push(operation);
     }
   }
+
   const candidates = [...byKey].map(([key, own]) => ({ key, own, search: searchOf(own, model) }));
   const { invalid, open } = rotate(candidates, BUDGETS);
   const counts = { operations: operations.length, partitions: candidates.length, broken: null };
+
   if (!operations.some(({ outcome }) => outcome === "ok")) {
     return { verdict: "unknown", ...counts, why: ["No operation in it has succeeded."] };
   }
@@ -79,13 +90,14 @@ export function checkForeign(
     const broken = { key: invalid.key, operations: invalid.own };
     return { verdict: "violation", ...counts, why: explain(invalid), broken };
   }
+
   const why = open.map(
     ({ key, search }) => `${nameOf(key)}: no answer after ${search.size} states.`,
   );
   return { verdict: open.length > 0 ? "unknown" : "valid", ...counts, why };
 }
 
-/** `own`: the operations of one key. */
+/** Creates the search for the operations of one key. */
 export function searchOf(own: readonly ForeignOperation[], model: ModelName): Search {
   return new Search(own.map(entryOf), modelOf(own, model));
 }
@@ -94,6 +106,7 @@ export function modelOf(own: readonly ForeignOperation[], model: ModelName): For
   return model === "register" ? new RegisterModel(own) : new ValueModel(own);
 }
 
+/** Converts an operation for the search. Only real time restricts its position. */
 export function entryOf(operation: ForeignOperation, index: number): Entry {
   const { call, end, outcome } = operation;
   const pure = isRead(operation);
@@ -112,6 +125,7 @@ export function entryOf(operation: ForeignOperation, index: number): Entry {
   };
 }
 
+/** Describes a failed search: the operation that cannot be placed, and the last ones before it. */
 function explain({
   key,
   own,
@@ -125,6 +139,7 @@ function explain({
   const stuck = own[search.stuckAt];
   const lines = [`${nameOf(key)}: no order of its ${own.length} operations explains all answers.`];
   if (stuck === undefined) return lines;
+
   lines.push(
     `The longest legal order has ${order.length}; ` +
       `then ${describeForeign(stuck)} cannot be placed. It ends with`,

@@ -1,21 +1,24 @@
 /**
- * Descriptions of operations in foreign histories, used on the terminal, in stories and on pages.
+ * Formats the operations of histories from other tools, such as Jepsen, for the terminal and for
+ * reports. Values are written in EDN, as in the input.
  */
 import { printEdn } from "./edn.ts";
 import { type ForeignOperation, isRead, type Value } from "./events.ts";
 
 const MAX_VALUE = 60;
 
+/** The request: `read`, `cas [1 2]`. */
 export function describeRequest(operation: ForeignOperation): string {
   return isRead(operation) ? operation.f : `${operation.f} ${quote(operation.asked)}`;
 }
 
+/** The result: `→ 3`, `→ ok`, or `→ ?` if it is unknown. */
 export function describeAnswer(operation: ForeignOperation): string {
   if (operation.outcome === "info") return "→ ?";
   return `→ ${isRead(operation) ? quote(operation.answer) : operation.outcome}`;
 }
 
-/** Adds the process and the line number. */
+/** The whole operation: `process 3: cas [1 2] → ok (line 17)`. */
 export function describeForeign(operation: ForeignOperation): string {
   const { process, line } = operation;
   return (
@@ -24,6 +27,7 @@ export function describeForeign(operation: ForeignOperation): string {
   );
 }
 
+/** Names a key in a sentence. A history without keys has the single key "". */
 export function nameOf(key: string): string {
   return key === "" ? "the register" : `key ${key}`;
 }

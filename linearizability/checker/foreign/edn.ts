@@ -1,11 +1,16 @@
-/** Histories in EDN, the notation of Jepsen. */
+/**
+ * Parses and prints EDN, the notation in which Jepsen writes its histories. The library `edn-data`
+ * does the parsing; this file adds exact integers and line numbers.
+ */
+
 import { EDNListParser } from "edn-data/dist/parse.js";
 import { messageOf } from "../../../src/common/errors.ts";
 import { EVENT_TYPES, ForeignError, type ForeignEvent, isScalar, type Value } from "./events.ts";
 
 /**
- * The library would round a long, and read 1.0 as 1. Here each number and keyword becomes a Scalar,
- * or else a symbol of EDN.
+ * A parser whose values can be compared exactly. The library would round a long, and read 1.0 as 1.
+ * Here an integer becomes a number or a bigint, and a keyword a registered symbol. Any other number
+ * becomes an EDN symbol, which no model accepts.
  */
 class ExactParser extends EDNListParser {
   constructor() {
@@ -17,6 +22,7 @@ class ExactParser extends EDNListParser {
     // The library would take ##NaN and ##Inf for tags.
     if (token.startsWith("##")) this.state = "NaN";
     super.match();
+
     const [, digits] = /^\+?(-?(?:0|[1-9]\d*))N?$/.exec(token) ?? [];
     if (digits !== undefined) {
       this.result = Number.isSafeInteger(Number(digits)) ? Number(digits) : BigInt(digits);
@@ -46,6 +52,7 @@ export function parseEdnHistory(text: string): ForeignEvent[] {
   const found: [value: unknown, line: number][] = [];
   let line = 1;
   let startLine = 1;
+
   try {
     parser.next("(");
     // The parser does not report positions, so it gets the text in pieces, without the brackets
@@ -54,40 +61,49 @@ export function parseEdnHistory(text: string): ForeignEvent[] {
       if (isBetweenEvents() && bracket !== undefined) continue;
       if (isBetweenEvents()) startLine = line;
       const values = parser.next(piece);
-      // It returns a value only when it sees the next character.
+      // The parser returns a value only when it sees the next character.
       if (isBetweenEvents()) values.push(...parser.next(" "));
       for (const value of values) found.push([value, startLine]);
       if (piece.endsWith("\n")) line++;
     }
+
     parser.next(")");
     if (!parser.isDone()) throw new SyntaxError("a value is incomplete");
   } catch (error) {
     throw new ForeignError(startLine, `expected EDN, but ${messageOf(error)}.`);
   }
+
   return found.flatMap(([value, at]) => eventOf(value, at) ?? []);
 }
 
+/** Formats a value in EDN. */
 export function printEdn(value: Value): string {
   if (Array.isArray(value)) return `[${value.map(printEdn).join(" ")}]`;
   if (typeof value === "symbol") return value.description!;
   return typeof value === "string" ? JSON.stringify(value) : String(value ?? "nil");
 }
 
+/** Converts the library's result to a Value. Maps, sets and other objects become undefined. */
 function plain(value: unknown): Value {
   if (Array.isArray(value)) return value.map(plain);
   return value === null || typeof value !== "object" ? (value as Value) : undefined;
 }
 
-/** null if the event is not from a client. A record has a tag before its map. */
+/**
+ * Converts a parsed map to an event; null for an event of the nemesis. A Clojure record has a tag
+ * before its map.
+ */
 function eventOf(parsed: unknown, line: number): ForeignEvent | null {
   const map = (parsed as { val?: unknown } | null)?.val ?? parsed;
   const field = (name: string): Value =>
     map instanceof Map ? plain(map.get(Symbol.for(name)) ?? null) : null;
+
   const process = field(":process");
   const f = field(":f");
   const key = field(":key");
   if (printEdn(process) === ":nemesis") return null;
-  const type = EVENT_TYPES.find((it) => printEdn(field(":type")) === `:${it}`);
+
+  const type = EVENT_TYPES.find((name) => printEdn(field(":type")) === `:${name}`);
   if (
     type === undefined ||
     typeof f !== "symbol" ||
@@ -101,6 +117,7 @@ function eventOf(parsed: unknown, line: number): ForeignEvent | null {
         "with or without a simple :key.",
     );
   }
+
   return {
     process: printEdn(process),
     type,

@@ -1,6 +1,7 @@
 /**
- * The common form of other systems' histories: processes invoke and complete one operation at a
- * time.
+ * The common form of histories from other tools, such as Jepsen. Each process invokes one operation
+ * at a time, and a later event completes it: `ok`, `fail` (it did not happen) or `info` (the result
+ * is unknown). This file pairs these events into operations.
  */
 import { isDeepStrictEqual } from "node:util";
 
@@ -18,6 +19,7 @@ export class ForeignError extends Error {
  * equality.
  */
 export type Scalar = number | bigint | string | symbol | boolean | null;
+
 /**
  * undefined stands for what cannot be compared exactly: maps, sets, fractions, symbols and tagged
  * values.
@@ -26,6 +28,7 @@ export type Value = Scalar | undefined | readonly Value[];
 
 export const isScalar = (value: Value): value is Scalar =>
   value !== undefined && !Array.isArray(value);
+
 export const isPair = (value: Value): value is readonly [Value, Value] =>
   Array.isArray(value) && value.length === 2;
 
@@ -34,11 +37,14 @@ export const EVENT_TYPES = ["invoke", "ok", "fail", "info"] as const;
 export interface ForeignEvent {
   readonly process: string;
   readonly type: (typeof EVENT_TYPES)[number];
-  /** "read", "write", "cas", "get", "put", "append". */
+
+  /** The function, under Jepsen's name for it: "read", "write", "cas", "get", "put", "append". */
   readonly f: string;
+
   /** In EDN; "" if there is only one register. */
   readonly key: string;
   readonly value: Value;
+
   /** Line number, counted from 1. */
   readonly line: number;
 }
@@ -48,14 +54,21 @@ export interface ForeignOperation {
   readonly process: string;
   readonly f: string;
   readonly key: string;
+
   /** Arguments of the request. */
   readonly asked: Value;
+
   readonly outcome: "ok" | "info";
+
   /** Value in the completion. */
   readonly answer: Value;
+
+  /** The positions of the invocation and of the answer; `end` is Infinity without an answer. */
   readonly call: number;
   readonly end: number;
+
   readonly line: number;
+
   /** Line of the completion; -1 if there is none. */
   readonly endLine: number;
 }
@@ -63,12 +76,14 @@ export interface ForeignOperation {
 export const isRead = ({ f }: { readonly f: string }): boolean => f === "read" || f === "get";
 
 /**
- * Leaves out what says nothing: `:fail` means that the operation did not happen, and a read needs
- * its answer. Throws ForeignError.
+ * Pairs invocations with their completions, in the order of the invocations. Failed operations and
+ * unanswered reads are left out, because they do not restrict the order.
+ * @throws ForeignError if the events of a process do not alternate or do not match
  */
 export function operationsOf(events: readonly ForeignEvent[]): ForeignOperation[] {
   const operations: ForeignOperation[] = [];
   const open = new Map<string, ForeignOperation>();
+
   for (const [at, { process, type, f, key, value, line }] of events.entries()) {
     const begun = open.get(process);
     if (type === "invoke") {
@@ -87,6 +102,7 @@ export function operationsOf(events: readonly ForeignEvent[]): ForeignOperation[
       open.set(process, { process, f, key, asked: value, call: at, line, ...unanswered });
       continue;
     }
+
     if (begun === undefined) {
       throw new ForeignError(line, `process ${process} ends an operation that it has not invoked.`);
     }
@@ -100,13 +116,15 @@ export function operationsOf(events: readonly ForeignEvent[]): ForeignOperation[
           "key and arguments.",
       );
     }
+
     open.delete(process);
     if (type === "ok") {
       operations.push({ ...begun, outcome: type, answer: value, end: at, endLine: line });
     }
     if (type === "info") operations.push({ ...begun, endLine: line });
   }
+
   return [...operations, ...open.values()]
-    .filter((it) => it.outcome === "ok" || !isRead(it))
+    .filter((operation) => operation.outcome === "ok" || !isRead(operation))
     .sort((a, b) => a.call - b.call);
 }

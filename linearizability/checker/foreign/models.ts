@@ -1,5 +1,6 @@
 /**
- * Models for foreign histories: a register, and a value of a key-value store that supports append.
+ * The sequential models against which histories of other tools, such as Jepsen, are searched: a
+ * compare-and-set register, and one value of a key-value store that supports append.
  */
 import { mix } from "../search/state-cache.ts";
 import type { Model } from "../search/wgl.ts";
@@ -12,6 +13,8 @@ export abstract class ForeignModel implements Model {
   protected readonly operations: readonly ForeignOperation[];
   readonly #before: State[] = [];
   #state: State;
+
+  /** A 64-bit hash of the state, by which the search recognizes states that it has visited. */
   high = 0;
   low = 0;
 
@@ -27,6 +30,7 @@ export abstract class ForeignModel implements Model {
   apply(index: number): boolean {
     const next = this.step(this.#state, this.operations[index]!);
     if (next === undefined) return false;
+
     this.#before.push(this.#state);
     this.#enter(next);
     return true;
@@ -52,6 +56,7 @@ export abstract class ForeignModel implements Model {
       [this.high, this.low] = known;
       return;
     }
+
     let high = typeof this.#state === "string" ? 1 : 2;
     let low = 3;
     const text = String(this.#state);
@@ -59,12 +64,14 @@ export abstract class ForeignModel implements Model {
       high = mix(high, text.charCodeAt(at));
       low = mix(low, text.charCodeAt(at) + 1);
     }
+
     this.high = high;
     this.low = low;
     hashes.set(this.#state, [high, low]);
   }
 }
 
+/** Caches the hashes of states, since the search returns to the same states many times. */
 const hashes = new Map<State, readonly [high: number, low: number]>();
 
 /** Operations read, write v and cas [from to]; initially empty. */

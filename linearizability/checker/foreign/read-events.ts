@@ -1,5 +1,7 @@
 /**
- * Reads the events of another system's history, and refuses all that its model does not understand.
+ * Reads the events of a history from another tool, such as Jepsen, in EDN or as lines of a log.
+ * Anything that the chosen model does not understand is refused, so that no verdict rests on a
+ * guess.
  */
 import { parseEdn, parseEdnHistory, printEdn } from "./edn.ts";
 import { ForeignError, type ForeignEvent, isPair, isRead, isScalar, type Value } from "./events.ts";
@@ -7,13 +9,16 @@ import { ForeignError, type ForeignEvent, isPair, isRead, isScalar, type Value }
 export type ModelName = "register" | "kv";
 export type Format = "jepsen" | "edn";
 
+/** Guesses the format: a history in EDN begins with a map, perhaps in a list or after comments. */
 export const formatOf = (text: string): Format =>
   /^(\s|;.*\n|[[(])*(#[\w.]+\s*)?\{/.test(text) ? "edn" : "jepsen";
 
+/** What a value must look like: a description for error messages, and the test. */
 type Shape = readonly [wanted: string, fits: (value: Value) => boolean];
 const SCALAR: Shape = ["nil, an integer, a string, a keyword or a boolean", isScalar];
 const TEXT: Shape = ["a string", (value) => typeof value === "string"];
 
+/** By model and function: the shape of the argument, or for a read that of the answer. */
 const SHAPES: Readonly<Record<ModelName, ReadonlyMap<string, Shape>>> = {
   register: new Map([
     ["read", SCALAR],
@@ -27,9 +32,13 @@ const SHAPES: Readonly<Record<ModelName, ReadonlyMap<string, Shape>>> = {
   ]),
 };
 
-/** Throws ForeignError. */
+/**
+ * Parses a history and checks its functions and values against the model.
+ * @throws ForeignError
+ */
 export function readEvents(text: string, model: ModelName, format: Format): ForeignEvent[] {
   const parsed = format === "jepsen" ? parseLog(text) : parseEdnHistory(text);
+
   const shapes = SHAPES[model];
   const unknown = parsed.find(({ f }) => !shapes.has(f));
   if (unknown) {
@@ -38,10 +47,13 @@ export function readEvents(text: string, model: ModelName, format: Format): Fore
       `the model ${model} knows :${[...shapes.keys()].join(", :")}, and not :${unknown.f}.`,
     );
   }
+
+  // The first event shows whether the keys are inside the values, as `[key value]`.
   const first = parsed[0];
   const hasTuples =
     first?.key === "" && isPair(first.value) && (first.f !== "cas" || isPair(first.value[1]));
   const events = hasTuples ? parsed.map(withKey) : parsed;
+
   for (const { f, type, key, value, line } of events) {
     const [wanted, fits] = shapes.get(f)!;
     if ((type === "invoke" || (type === "ok" && isRead({ f }))) && !fits(value)) {
@@ -72,15 +84,18 @@ function withKey(event: ForeignEvent): ForeignEvent {
  * error after the value.
  */
 const EVENT = /(?:^|\s)(\d+|:?nemesis)\s+:(invoke|ok|fail|info)\s+:(\S+)\s*(.*)$/;
+
+/** A line that resembles an event, and must not be skipped as other output of the log. */
 const ALMOST_EVENT = /(?:^|[-:]\s)\s*\w+\s+:\w+(\s+:|$)/;
 
-/** A log has other lines too. A plain history has none. */
+/** Parses one event per line. Other lines are skipped in a log of Jepsen, and refused elsewhere. */
 function parseLog(text: string): ForeignEvent[] {
   const isLog = /\bjepsen\.\w+/.test(text);
   return text.split("\n").flatMap((raw, at): ForeignEvent[] => {
     const content = raw.trim();
     const line = at + 1;
     const [, process, type, f, rest] = EVENT.exec(content) ?? [];
+
     if (process?.endsWith("nemesis") || /^([;#]|$)/.test(content)) return [];
     if (process === undefined && isLog && !ALMOST_EVENT.test(content)) return [];
     if (process === undefined) {
@@ -89,6 +104,7 @@ function parseLog(text: string): ForeignEvent[] {
         'expected a process, a type, a function and a value, such as "3 :invoke :cas [1 2]".',
       );
     }
+
     try {
       const values = type === "fail" || type === "info" ? [null] : parseEdn(rest!);
       return [

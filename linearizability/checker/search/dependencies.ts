@@ -1,7 +1,11 @@
 /**
- * Determines which entries of a partition depend on each other. This avoids most of the search:
- * independent entries can be ordered either way, and among lost writes with the same effect only
- * their number matters.
+ * Finds two kinds of relations between the entries of a search problem, which let the search skip
+ * most orders. (An entry is an operation or the end of a session; its step says what it does.)
+ *
+ * - `touches`: the znodes and sessions that an entry reads or changes. Entries that have none in
+ *   common can be ordered either way.
+ * - `pooled`: lost writes (those without an answer) that have the same effect are interchangeable,
+ *   so only their number matters.
  */
 
 import { MODES } from "../../history/format.ts";
@@ -12,9 +16,10 @@ import type { Entry, Step } from "./problem.ts";
 /** An entry whose dependencies are not determined yet. */
 export type Bound = { -readonly [K in keyof Entry]: Entry[K] };
 
+/** The initial values of the fields that this file fills in. */
 export const UNBOUND: Pick<Entry, "touches" | "pooled"> = { touches: [], pooled: -1 };
 
-/** `paths`: the znodes of the partition. */
+/** Fills in `touches` and `pooled` of all entries. `paths` are the znodes of the partition. */
 export function bind(
   operations: Operations,
   paths: readonly string[],
@@ -43,6 +48,8 @@ function findTouches(
     }
     return id;
   };
+
+  // Finds the parents of sequential nodes, and the ephemeral nodes that each session may own.
   const ended = endedIn(steps);
   const numbered = new Set<string>();
   const owned = new Map<number, Set<string>>();
@@ -53,6 +60,8 @@ function findTouches(
       if (isEphemeral(mode)) owned.set(session, (owned.get(session) ?? new Set()).add(path));
     }
   }
+
+  // The names that the current step touches. Most steps touch one name, and share an array.
   const names = new Set<string>();
   const single: (readonly number[])[] = [];
   const keys = (): readonly number[] => {
@@ -61,17 +70,20 @@ function findTouches(
     single[ids[0]!] ??= ids;
     return single[ids[0]!]!;
   };
+
   // The name of a sequential node whose create was never answered is unknown: any node with the
   // same parent may be that node.
   const add = (path: string): void => {
     names.add(path);
     if (numbered.has(parentOf(path))) names.add(parentOf(path));
   };
+
   /** Whether a node exists also affects its parent's children and counter. */
   const addWithParent = (path: string): void => {
     add(path);
     if (paths.has(parentOf(path))) names.add(parentOf(path));
   };
+
   for (const [index, step] of steps.entries()) {
     names.clear();
     if (step.kind === "told") {
@@ -81,15 +93,19 @@ function findTouches(
       for (const path of owned.get(step.session) ?? []) addWithParent(path);
     } else {
       const i = step.op;
+
+      // An operation depends on the end of its session, if that is an entry too.
       if (ended.has(operations.session[i]!)) names.add(sessionKey(operations.session[i]!));
       const isPlain =
         operations.op[i] === Op.setData ||
         operations.op[i] === Op.getData ||
         operations.op[i] === Op.exists;
+
       for (const { path, mode } of createsOf(operations, i)) {
         addWithParent(path);
         if (isSequential(mode)) names.add(parentOf(path));
       }
+
       if (operations.op[i] === Op.multi) {
         for (const { op, args } of operations.extra[i]!.ops ?? []) {
           if (op === "delete") {
@@ -104,6 +120,7 @@ function findTouches(
         addWithParent(operations.path[i]!);
       }
     }
+
     entries[index]!.touches = keys();
   }
 }
@@ -112,6 +129,7 @@ function sessionKey(session: number): string {
   return `session ${session}`;
 }
 
+/** The sessions whose end is one of the steps. */
 function endedIn(steps: readonly Step[]): Set<number> {
   return new Set(steps.filter((step) => step.kind === "end").map(({ session }) => session));
 }
@@ -122,7 +140,7 @@ interface Created {
   readonly session: number;
 }
 
-/** Includes both the requested and the assigned name. */
+/** The znodes that an operation creates, under both the requested and the assigned name. */
 function createsOf(operations: Operations, i: number): Created[] {
   const session = operations.session[i]!;
   if (operations.op[i] === Op.create) {
@@ -132,6 +150,7 @@ function createsOf(operations: Operations, i: number): Created[] {
       ? [asked]
       : [asked, { path: operations.created[i]!, mode, session }];
   }
+
   const { ops, results } = operations.extra[i]!;
   if (operations.op[i] !== Op.multi || ops === undefined) return [];
   return ops.flatMap(({ op, args }, at) => {
@@ -156,8 +175,9 @@ function findLike(operations: Operations, entries: readonly Bound[], steps: read
 }
 
 /**
- * If the last lost writes of a client all have the same effect, their order does not matter. If
- * this holds for several clients with the same effect, their writes are interchangeable.
+ * Links interchangeable entries through `pooled`. If the last lost writes of a client all have the
+ * same effect, their order does not matter. If this holds for several clients with the same effect,
+ * their writes are interchangeable.
  */
 function pool(
   operations: Operations,
@@ -166,18 +186,22 @@ function pool(
   effects: readonly (string | null)[],
 ): void {
   const ended = endedIn(steps);
-  /** By lane: common effect of all entries from here on; null if they differ. */
+
+  /** By lane (client): the common effect of all its entries from here on; null if they differ. */
   const rest = new Map<number, string | null>();
   const members: number[] = [];
   for (let index = entries.length - 1; index >= 0; index--) {
     const { lane, op } = entries[index]!;
     if (lane < 0) continue;
+
     const effect = effects[index]!;
     const later = rest.get(lane);
     const alike = later === undefined || later === effect ? effect : null;
     rest.set(lane, alike);
     if (alike !== null && !ended.has(operations.session[op]!)) members.push(index);
   }
+
+  // Each member points to the previous one with the same effect.
   const last = new Map<string, number>();
   for (const index of members.reverse()) {
     const effect = effects[index]!;
@@ -196,7 +220,7 @@ function dataSeen(operations: Operations, steps: readonly Step[]): Set<string | 
   return seen;
 }
 
-/** null if no other operation can have the same effect. */
+/** Describes the effect of a write as a key for comparison; null if the write is never pooled. */
 function effectOf(
   operations: Operations,
   i: number,

@@ -1,6 +1,6 @@
 /**
- * Converts the operations of a partition to entries of the search, with the interval in which each
- * takes effect:
+ * Converts the operations of a partition (a group of znodes that is searched alone) to the entries
+ * that the search must order. Each entry has an interval in which it takes effect:
  * - updates, including failed ones: from request to answer; without an answer they are optional and
  *   have no upper limit;
  * - reads after a sync of their session: from the sync's request to the read's answer, like an
@@ -8,6 +8,8 @@
  * - plain reads: any time after the session's earlier operations, up to their answer. They are
  *   ordered relative to their own session, not to real time in other sessions (ordered sequential
  *   consistency, which is what ZooKeeper guarantees).
+ *
+ * A write without an answer is called lost, although it may have taken effect.
  */
 
 import { MODES } from "../../history/format.ts";
@@ -29,6 +31,7 @@ const DECIDED = new Set([
   "NOTEMPTY",
   "NOCHILDRENFOREPHEMERALS",
 ]);
+
 const ALWAYS_THERE = ["/", "/zookeeper", "/zookeeper/config", "/zookeeper/quota"];
 
 /**
@@ -48,6 +51,11 @@ export function syncsBefore({ operations }: History): Float64Array {
   return before;
 }
 
+/**
+ * Builds the search problem for one partition.
+ * @param syncs the result of `syncsBefore`
+ * @param ends when each session may have ended
+ */
 export function problemOf(
   history: History,
   partition: Partition,
@@ -57,38 +65,51 @@ export function problemOf(
   const { operations } = history;
   const entries: Bound[] = [];
   const steps: Step[] = [];
-  /** By client: its last entry that certainly took effect. */
+
+  /** By client: its last entry that was answered. */
   const last = new Map<number, number>();
+  /** By client: the number of its lane, in which its writes are ordered. */
   const lanes = new Map<number, number>();
+  /** The clients that have had an optional entry so far. */
   const lossy = new Set<number>();
+  /** By lost write: the time at which a read proved that it had taken effect. */
   const shown = shownIn(operations, partition.ops);
   /** By client: its last write without an answer. */
   const lastLost = new Map<number, number>();
   /** By client: its last unanswered write that a read has confirmed. */
   const lastShown = new Map<number, number>();
+  /** The sessions that may own ephemeral nodes. */
   const owners = new Set<number>();
+
   for (const i of partition.ops) {
     const unknown = operations.outcome[i] === Outcome.info;
     if (!says(operations, i)) continue;
+
     const client = clientOf(operations, i);
     const after = last.get(client) ?? -1;
     const invoked = operations.invoked[i]!;
     const call = isRead(operations.op[i]!)
       ? Math.max(syncs[i]!, after < 0 ? -1 : entries[after]!.call)
       : invoked;
+
     // An unanswered write whose value was read took effect before that read was answered.
     const end = unknown ? (shown.get(i) ?? Number.POSITIVE_INFINITY) : operations.completed[i]!;
     const optional = unknown && !shown.has(i);
     if (!unknown) last.set(client, entries.length);
+
     if (!lanes.has(client)) lanes.set(client, lanes.size);
     const lane = isWrite(operations.op[i]!) ? lanes.get(client)! : -1;
+
     // A failed operation changes nothing, but it can restrict the order of earlier lost writes of
     // its client.
     if (optional) lossy.add(client);
     const pure =
       isRead(operations.op[i]!) || (operations.outcome[i] === Outcome.fail && !lossy.has(client));
+
+    // A lost write that was confirmed precedes the later writes of its client.
     const afterLost = lane < 0 ? -1 : (lastShown.get(client) ?? -1);
     if (unknown && !optional) lastShown.set(client, entries.length);
+
     // Of the requests in progress when a connection broke, a prefix took effect.
     const sent = unknown && operations.xid[i] !== 0 && operations.conn[i]! > 0;
     const before = sent ? lastLost.get(client) : undefined;
@@ -97,11 +118,14 @@ export function problemOf(
         ? before
         : -1;
     if (sent) lastLost.set(client, entries.length);
+
     entries.push({ op: i, call, end, optional, after, afterLost, prefix, lane, pure, ...UNBOUND });
     const told = partition.told.get(i);
     steps.push(told === undefined ? { kind: "op", op: i } : { kind: "told", ...told });
     if (createsEphemeral(operations, i)) owners.add(operations.session[i]!);
   }
+
+  // The end of a session deletes its ephemeral nodes, so it needs a place in the order too.
   for (const session of owners) {
     const end = ends.get(session);
     if (end === undefined) continue;
@@ -120,17 +144,19 @@ export function problemOf(
     });
     steps.push({ kind: "end", session, certain: end.certain });
   }
+
   bind(operations, partition.paths, entries, steps);
   return { name: partition.name, entries, steps, ...givenBy(operations, partition) };
 }
 
-/** Whether the result restricts the order. */
+/** Whether an operation restricts the order. An unanswered read does not, for example. */
 function says(operations: Operations, i: number): boolean {
   const outcome = operations.outcome[i]!;
   if (outcome === Outcome.fail) return DECIDED.has(operations.err[i]!);
   return outcome === Outcome.ok || isWrite(operations.op[i]!);
 }
 
+/** Whether an operation has created an ephemeral node, or may have. */
 export function createsEphemeral(operations: Operations, i: number): boolean {
   if (operations.outcome[i] === Outcome.fail) return false;
   if (operations.op[i] === Op.create) return isEphemeral(MODES[operations.mode[i]!]!);
@@ -138,6 +164,7 @@ export function createsEphemeral(operations: Operations, i: number): boolean {
   return subs.some(({ op, args }) => op === "create" && isEphemeral(args.mode));
 }
 
+/** The last answered entry of a session, among all its clients; -1 if there is none. */
 function lastOf(last: ReadonlyMap<number, number>, session: number): number {
   let latest = -1;
   for (const [client, entry] of last) {
@@ -147,8 +174,9 @@ function lastOf(last: ReadonlyMap<number, number>, session: number): number {
 }
 
 /**
- * Parents in other partitions are assumed to exist. A znode that no operation created cannot be
- * judged.
+ * Determines what the search must assume, and whether it can judge the partition at all. Parents in
+ * other partitions are assumed to exist. The partition cannot be judged if it uses a znode that no
+ * recorded operation created, or one that the leader may delete by itself.
  */
 function givenBy(
   operations: Operations,
@@ -159,6 +187,7 @@ function givenBy(
   const created = new Set(ALWAYS_THERE);
   const prefixes: string[] = [];
   let selfDeleting = null as string | null;
+
   const note = (path: string, mode: string, name: string | null): void => {
     if (mode === "container" || mode.endsWith("WithTTL")) selfDeleting = path;
     if (name !== null || !isSequential(mode)) {
@@ -167,6 +196,7 @@ function givenBy(
       prefixes.push(path);
     }
   };
+
   for (const i of ops) {
     const { results, ops: subs } = operations.extra[i]!;
     if (operations.op[i] === Op.create) {
@@ -179,9 +209,11 @@ function givenBy(
       }
     }
   }
+
   if (selfDeleting !== null) {
     return { given, blind: `the leader may delete ${selfDeleting} at any time` };
   }
+
   const isCreated = (path: string): boolean =>
     created.has(path) || prefixes.some((prefix) => path.startsWith(prefix));
   for (const i of ops) {
@@ -190,6 +222,7 @@ function givenBy(
     if (operations.outcome[i] !== Outcome.ok || operations.op[i] === Op.multi || told.has(i)) {
       continue;
     }
+
     const path =
       operations.op[i] === Op.create ? parentOf(operations.path[i]!) : operations.path[i]!;
     if (own.has(path) && !isCreated(path)) {
@@ -199,29 +232,31 @@ function givenBy(
   return { given, blind: null };
 }
 
+/** A client is identified by the number `session * MAX_PROCESSES + proc`. */
 const CLIENTS = 2 ** 20;
 
 function clientOf({ proc, session }: Operations, i: number): number {
   return session[i]! * CLIENTS + proc[i]!;
 }
 
-// Finds unanswered writes that certainly took effect, because their unique value was read.
-
 /**
- * By operation: the time by which it had taken effect, that is of the first answer with its value.
- * `ops`: the operations of a partition.
+ * Finds the lost setData operations among `ops` that certainly took effect, because a read returned
+ * a value that only they wrote. Returns, by operation, the time of the first such answer.
  */
 function shownIn(operations: Operations, ops: readonly number[]): Map<number, number> {
   const { op, outcome, path, data, completed } = operations;
   const shown = new Map<number, number>();
   if (!ops.some((i) => op[i] === Op.setData && outcome[i] === Outcome.info)) return shown;
+
   /** By value: the only operation that writes it, or -1 if there are several. */
   const writers = new Map<string, number>();
+  /** The values of sequential creates, which may be the data of any path. */
   const anywhere = new Set<string | null>();
   const writes = (where: string, value: string | null, i: number): void => {
     const key = keyOf(where, value);
     writers.set(key, writers.has(key) ? -1 : i);
   };
+
   for (const i of ops) {
     if (outcome[i] === Outcome.fail) continue;
     if (op[i] === Op.setData) {
@@ -231,6 +266,7 @@ function shownIn(operations: Operations, ops: readonly number[]): Map<number, nu
     } else if (op[i] === Op.create) {
       writes(path[i]!, data[i]!, i);
     }
+
     for (const { op: sub, args } of operations.extra[i]!.ops ?? []) {
       if (sub === "setData") {
         writes(args.path, args.data, i);
@@ -241,6 +277,7 @@ function shownIn(operations: Operations, ops: readonly number[]): Map<number, nu
       }
     }
   }
+
   for (const i of ops) {
     if (op[i] !== Op.getData || outcome[i] !== Outcome.ok || anywhere.has(data[i]!)) continue;
     const writer = writers.get(keyOf(path[i]!, data[i]!)) ?? -1;

@@ -1,8 +1,11 @@
 /**
- * Versions that were read but that no answered write has created must come from unanswered ("lost")
- * writes. When the search decides to leave out a lost write, enough others must remain for these
- * versions. Otherwise the missing version would be noticed only thousands of operations later,
- * after trying all orders in between.
+ * A pruning rule of the search. If answers show a version of a znode that no answered write has
+ * created, an unanswered ("lost") write must have created it. So whenever the search uses up or
+ * skips a lost write, enough others must remain for these versions. Without the rule, a missing
+ * version would be noticed only thousands of operations later, after trying all orders in between.
+ *
+ * The rule applies to znodes that are created once and never deleted. Writes are identified by the
+ * index of their entry in the search; a lane is the sequence of one client's writes.
  */
 import {
   isRead,
@@ -17,20 +20,23 @@ import { lastingIn } from "./seen-versions.ts";
 
 const VERSION_AT = STAT_FIELDS.indexOf("version");
 
-/** For a znode that is created once and never deleted. */
+/** The versions of one znode that no answered write accounts for, and the writes that could. */
 interface Gaps {
   /** Versions created by lost writes, ascending. */
   readonly versions: readonly number[];
+
   /**
    * For each version, the time by which it existed: that of the first answer with this or a later
    * version.
    */
   readonly until: readonly number[];
+
   /**
    * For each version, the lost writes that can only have created this one, because they were
    * conditional on the previous version.
    */
   readonly only: readonly (readonly number[])[];
+
   /** Unconditional lost writes, by the time of their request. */
   readonly writers: readonly number[];
 }
@@ -39,10 +45,13 @@ interface Gaps {
 interface Told {
   /** Versions created by answered writes. */
   readonly made: Set<number>;
+
   /** For each version, the time of the first answer that contains it. */
   readonly shown: Map<number, number>;
+
   /** Lost writes with the version that they were conditional on; -1: unconditional. */
   readonly lost: { readonly index: number; readonly wanted: number }[];
+
   /** Whether the version created by some answered write is unknown. */
   isVague: boolean;
 }
@@ -51,16 +60,20 @@ export class LostVersions {
   readonly #entries: readonly Entry[];
   readonly #done: Uint8Array;
   readonly #gaps = new Map<string, Gaps>();
+
   /** By lost write: znodes whose missing versions it may have created. */
   readonly #fills = new Map<number, string[]>();
+
   /** By lost write: later entries of its lane, after which it can no longer be ordered. */
   readonly #after = new Map<number, readonly number[]>();
+
   /** By entry: lost writes that can no longer be ordered after it. */
   readonly #passes = new Map<number, number[]>();
 
   constructor(operations: Operations, entries: readonly Entry[], steps: readonly Step[]) {
     this.#entries = entries;
     this.#done = new Uint8Array(entries.length);
+
     if (!entries.some(({ optional }) => optional)) return;
     for (const [path, told] of tellingOf(operations, entries, steps)) this.#findGaps(path, told);
     if (this.#gaps.size > 0) this.#findPassed();
@@ -73,7 +86,7 @@ export class LostVersions {
 
   /**
    * Whether the remaining lost writes suffice after this entry was ordered. `versionOf` returns the
-   * present version of a znode.
+   * current version of a znode.
    */
   canFollow(index: number, versionOf: (path: string) => number): boolean {
     const canSpare = (lost: number): boolean =>
@@ -92,6 +105,7 @@ export class LostVersions {
     let needed = 0;
     let found = 0;
     let at = 0;
+
     for (const [i, missing] of versions.entries()) {
       if (missing <= version || only[i]!.some((lost) => this.#canCome(lost))) continue;
       needed++;
@@ -103,14 +117,19 @@ export class LostVersions {
     return true;
   }
 
+  /** Whether a lost write can still be ordered: neither it nor a later write of its client is. */
   #canCome(lost: number): boolean {
     return (
       this.#done[lost] === 0 && !this.#after.get(lost)!.some((later) => this.#done[later] === 1)
     );
   }
 
+  /**
+   * Records which versions of a znode are unaccounted for, and which lost writes can create them.
+   */
   #findGaps(path: string, { made, shown, lost, isVague }: Told): void {
     if (isVague || lost.length === 0) return;
+
     const versions: number[] = [];
     const until: number[] = [];
     let first = Number.POSITIVE_INFINITY;
@@ -121,24 +140,28 @@ export class LostVersions {
       until.push(first);
     }
     if (versions.length === 0) return;
+
     const wanting = (version: number): number[] => {
       return lost.filter(({ wanted }) => wanted === version).map(({ index }) => index);
     };
     const writers = wanting(-1).sort((a, b) => this.#entries[a]!.call - this.#entries[b]!.call);
     const only = versions.reverse().map((version) => wanting(version - 1));
     this.#gaps.set(path, { versions, until: until.reverse(), only, writers });
+
     for (const index of [...writers, ...only.flat()]) {
       this.#fills.set(index, [...(this.#fills.get(index) ?? []), path]);
     }
   }
 
   /**
-   * A client's lost writes are ordered in sequence and before its next answered one, or not at all.
+   * Finds the entries that rule out each lost write. A client's lost writes are ordered in sequence
+   * and before its next answered write, or not at all.
    */
   #findPassed(): void {
     const open = new Map<number, { readonly lost: number; readonly after: number[] }[]>();
     for (const [index, { lane, optional }] of this.#entries.entries()) {
       if (lane < 0) continue;
+
       const before = open.get(lane) ?? [];
       for (const { after } of before) after.push(index);
       if (before.length > 0) {
@@ -147,6 +170,7 @@ export class LostVersions {
           before.map(({ lost }) => lost),
         );
       }
+
       const still = optional ? before : [];
       if (this.#fills.has(index)) {
         const after: number[] = [];
@@ -159,7 +183,7 @@ export class LostVersions {
   }
 }
 
-/** By path, for znodes that are never deleted. */
+/** Collects what the answers say about the versions of each znode that is never deleted. */
 function tellingOf(
   operations: Operations,
   entries: readonly Entry[],
@@ -170,6 +194,7 @@ function tellingOf(
   for (const one of lastingIn(operations, steps)) {
     told.set(one, { made: new Set(), shown: new Map(), lost: [], isVague: false });
   }
+
   /** `seen` is undefined if the answer does not contain the version. */
   const show = (where: string, seen: number | undefined, end: number, isMade: boolean): void => {
     const one = told.get(where);
@@ -181,11 +206,13 @@ function tellingOf(
     if (isMade) one.made.add(seen);
     one.shown.set(seen, Math.min(one.shown.get(seen) ?? end, end));
   };
+
   for (const [index, step] of steps.entries()) {
     if (step.kind !== "op" || outcome[step.op] === Outcome.fail) continue;
     const i = step.op;
     const { end } = entries[index]!;
     const { ops = [], results } = extra[i]!;
+
     if (outcome[i] === Outcome.info) {
       if (op[i] === Op.setData) told.get(path[i]!)?.lost.push({ index, wanted: version[i]! });
       const sets = ops.filter((sub) => sub.op === "setData").map(({ args }) => args.path);

@@ -6,6 +6,7 @@
  *
  * Lists of children could join whole trees. If a partition would become too large, a list is
  * instead split into statements for each child's partition: the child exists, or it does not.
+ * Operations are identified by their index `i` in the history.
  */
 import type { SubOperation } from "../../history/format.ts";
 import { MODES } from "../../history/format.ts";
@@ -15,15 +16,19 @@ import { Op, type Operations, Outcome } from "../../history/operations.ts";
 export interface Partition {
   /** The shortest of its paths. */
   readonly name: string;
+
   readonly paths: readonly string[];
+
   /** Indices of operations, ascending. */
   readonly ops: readonly number[];
+
   /**
    * Statements of split lists about these paths, by operation. Other lists are ordinary operations.
    */
   readonly told: ReadonlyMap<number, Told>;
 }
 
+/** What a split list of children says about one partition: which paths exist, and which do not. */
 interface Told {
   readonly there: readonly string[];
   readonly gone: readonly string[];
@@ -50,11 +55,16 @@ function pathsOf(operations: Operations, i: number): string[] {
   }
 }
 
+/** Divides the operations of a history into partitions. */
 export function partition(history: History): Partition[] {
   const { operations } = history;
+
+  // First, every listed parent is joined with its children.
   const bound = parentsThatMatter(operations);
   const listed = listedParents(operations, bound);
   const joined = grouped(operations, new Set([...bound, ...listed]));
+
+  // Then the lists whose partitions have become too large are split, and the rest is regrouped.
   const sizes = new Map<number, number>();
   for (const group of joined.first) {
     if (group >= 0) {
@@ -64,6 +74,7 @@ export function partition(history: History): Partition[] {
   const sizeOf = (path: string): number =>
     sizes.get(joined.groups.root(joined.groups.of(path))) ?? 0;
   const split = new Set([...listed].filter((path) => sizeOf(path) > MAX_JOINED));
+
   if (split.size === 0) return partsOf(operations, joined, new Map());
   const grouping = grouped(
     operations,
@@ -73,8 +84,8 @@ export function partition(history: History): Partition[] {
 }
 
 /**
- * All operations as one partition. The order of a session's reads is not local: each znode may have
- * an order, and the whole none.
+ * Returns all operations as one partition. The order of a session's reads is not local: each znode
+ * alone may have a legal order although the whole history has none.
  */
 export function undivided({ operations }: History): Partition {
   const ops = Array.from({ length: operations.count }, (_, i) => i).filter(
@@ -92,6 +103,9 @@ interface Grouping {
   readonly first: Int32Array;
 }
 
+/**
+ * Groups the paths that one operation spans, and each of the `joined` parents with its children.
+ */
 function grouped(operations: Operations, joined: ReadonlySet<string>): Grouping {
   const groups = new Groups();
   const first = new Int32Array(operations.count).fill(-1);
@@ -103,6 +117,7 @@ function grouped(operations: Operations, joined: ReadonlySet<string>): Grouping 
       } else {
         groups.join(first[i]!, group);
       }
+
       const parent = parentOf(path);
       if (path !== "/" && joined.has(parent)) groups.join(group, groups.of(parent));
     }
@@ -110,7 +125,7 @@ function grouped(operations: Operations, joined: ReadonlySet<string>): Grouping 
   return { groups, first };
 }
 
-/** By operation and group: the statements of lists of the `split` parents. */
+/** Splits each list of the `split` parents into statements, by operation and then by group. */
 function toldBySplit(
   operations: Operations,
   groups: Groups,
@@ -124,6 +139,7 @@ function toldBySplit(
       groups.of(childOf(operations.path[i]!, name));
     }
   }
+
   const children = new Map<string, string[]>();
   for (const [path] of groups.paths()) {
     if (path === "/" || !split.has(parentOf(path))) continue;
@@ -134,6 +150,7 @@ function toldBySplit(
       others.push(path);
     }
   }
+
   const told = new Map<number, Map<number, { there: string[]; gone: string[] }>>();
   for (const i of lists) {
     const path = operations.path[i]!;
@@ -147,8 +164,10 @@ function toldBySplit(
       }
       one[isThere ? "there" : "gone"].push(about);
     };
+
     told.set(i, own);
     tell(path, operations.outcome[i] === Outcome.ok);
+
     if (operations.outcome[i] !== Outcome.ok) continue;
     const names = new Set((operations.extra[i]!.children ?? []).map((name) => childOf(path, name)));
     for (const child of children.get(path) ?? []) tell(child, names.has(child));
@@ -156,12 +175,14 @@ function toldBySplit(
   return told;
 }
 
+/** Builds one partition for each group. A split list belongs to every group that it speaks of. */
 function partsOf(
   operations: Operations,
   { groups, first }: Grouping,
   told: ReadonlyMap<number, ReadonlyMap<number, Told>>,
 ): Partition[] {
   const parts = new Map<number, { paths: string[]; ops: number[]; told: Map<number, Told> }>();
+
   const partOf = (group: number) => {
     const root = groups.root(group);
     let part = parts.get(root);
@@ -171,7 +192,9 @@ function partsOf(
     }
     return part;
   };
+
   for (const [path, group] of groups.paths()) partOf(group).paths.push(path);
+
   for (let i = 0; i < operations.count; i++) {
     const one = told.get(i);
     if (one === undefined) {
@@ -184,6 +207,7 @@ function partsOf(
       part.told.set(i, what);
     }
   }
+
   return [...parts.values()].map((part) => ({ name: shortest(part.paths), ...part }));
 }
 
@@ -201,7 +225,10 @@ function listedParents(operations: Operations, bound: ReadonlySet<string>): Set<
 /** These errors depend on the parent, which did not exist or cannot have children. */
 const OF_THE_PARENT: ReadonlySet<string> = new Set(["NONODE", "NOCHILDRENFOREPHEMERALS"]);
 
-/** Parents that their children's answers depend on. */
+/**
+ * The znodes that must be searched together with their children, because a delete, a sequential
+ * name or an error depends on both.
+ */
 function parentsThatMatter(operations: Operations): Set<string> {
   const parents = new Set<string>();
   const sub = ({ op, args }: SubOperation, mayLackParent: boolean): void => {
@@ -211,6 +238,7 @@ function parentsThatMatter(operations: Operations): Set<string> {
       parents.add(parentOf(args.path));
     }
   };
+
   for (let i = 0; i < operations.count; i++) {
     const path = operations.path[i]!;
     switch (operations.op[i]!) {
@@ -240,6 +268,7 @@ function createdName(operations: Operations, i: number): string {
   return operations.created[i] ?? operations.path[i]!;
 }
 
+/** The path by which an op of a multi is grouped. A sequential create counts for its parent. */
 function subName({ op, args }: SubOperation): string {
   return op === "create" && isSequential(args.mode) ? parentOf(args.path) : args.path;
 }
@@ -269,6 +298,7 @@ class Groups {
   readonly #ids = new Map<string, number>();
   readonly #parents: number[] = [];
 
+  /** Returns the id of a path. A new path starts as a group of its own. */
   of(path: string): number {
     const known = this.#ids.get(path);
     if (known !== undefined) return known;
@@ -278,6 +308,7 @@ class Groups {
     return id;
   }
 
+  /** Returns the id that represents the group, and shortens the way to it. */
   root(id: number): number {
     let at = id;
     while (this.#parents[at] !== at) {

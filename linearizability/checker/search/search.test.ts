@@ -110,10 +110,12 @@ test("znodes connected by multis are searched nearly as fast as separate ones", 
   for (const path of paths) {
     historyWriter.answer(historyWriter.ask(maker, create(path, "", "persistent")));
   }
+
   const sets = paths.map(
     (path) => ({ op: "setData", args: { path, data: "m", version: -1 } }) as const,
   );
   historyWriter.answer(historyWriter.ask(maker, { op: "multi", args: { ops: sets } }));
+
   // All requests are concurrent: one order of each pair is valid, and only the last one's version
   // shows which.
   const asked = paths.flatMap((path, i) =>
@@ -123,9 +125,11 @@ test("znodes connected by multis are searched nearly as fast as separate ones", 
   );
   for (const asking of asked) historyWriter.order(asking);
   for (const asking of asked.toReversed()) historyWriter.answer(asking);
+
   const lines = historyWriter.end();
   const { result, partitions } = checkBySearch(historyOf(lines), [2000]);
   expect([result, partitions]).toEqual(["valid", 1]);
+
   const at = lines.findLastIndex((line) => line.kind === "ok");
   const last = lines[at] as Line & { kind: "ok"; res: { stat: { version: number } } };
   const stat = { ...last.res.stat, version: last.res.stat.version + 2 };

@@ -1,8 +1,11 @@
 /**
- * Algorithm B: searches for any valid order of the operations. It applies Wing, Gong and Lowe's
- * search to each partition, in turns with growing budgets, so that one difficult partition does not
- * delay the others. As an independent second opinion, it uses no zxids and shares no code with the
- * witness.
+ * The search, one of the checker's two algorithms (B): looks for any legal order of the operations.
+ * As an independent second opinion, it uses no zxids and shares no code with the witness, which
+ * replays in zxid order.
+ *
+ * The history is divided into partitions (groups of znodes that can be judged alone), and Wing,
+ * Gong and Lowe's search is applied to each. The partitions take turns with growing budgets, so
+ * that a difficult one does not delay the others.
  */
 import type { History } from "../../history/history.ts";
 import { isRead } from "../../history/operations.ts";
@@ -25,10 +28,14 @@ export interface SearchVerdict {
   readonly result: "valid" | "invalid" | "unknown";
   readonly violations: readonly Violation[];
   readonly doubts: readonly Doubt[];
+
+  /** The numbers of partitions and operations that were searched. */
   readonly partitions: number;
   readonly operations: number;
-  /** For each partition that it leaves to the witness, the reason. */
+
+  /** For each partition that the search cannot judge, the reason. */
   readonly skipped: readonly string[];
+
   /**
    * For an invalid partition: the longest valid order (indices of operations; -1 is the end of a
    * session), and the operation that cannot follow it.
@@ -44,6 +51,7 @@ interface Stuck {
   readonly ops: readonly number[];
 }
 
+/** Judges a history by searching each of `parts` for a legal order. */
 export function checkBySearch(
   history: History,
   budgets: readonly number[] = BUDGETS,
@@ -59,17 +67,21 @@ export function checkBySearch(
       budgets,
       progress,
     ).run();
+
   const verdict = run();
   if (verdict.result !== "invalid" || syncs.every((at) => at < 0)) return verdict;
-  // A stale read after a sync must neither pass for a wrong write, nor hide one.
+
+  // The search is repeated without the constraints of syncs. If it then finds an order, the
+  // violation is a stale read after a sync; otherwise the second result shows what else is wrong.
   syncs.fill(-1);
   const unsynced = run();
   if (unsynced.result === "invalid") return unsynced;
+
   const ofSync = { property: "C8 sync", anomaly: "stale value after sync" } as const;
   return {
     ...verdict,
     doubts: unsynced.doubts,
-    violations: verdict.violations.map((it) => ({ ...it, ...ofSync })),
+    violations: verdict.violations.map((violation) => ({ ...violation, ...ofSync })),
   };
 }
 
@@ -79,11 +91,11 @@ interface Candidate extends Rotated {
 
 interface Rotated {
   readonly search: Search;
-  /** The same search, limited to `mostInRow` consecutive optional operations. */
+  /** Creates the same search with a limit on consecutive optional (unanswered) operations. */
   readonly withFew?: (mostInRow: number) => Search;
 }
 
-/** Limits for consecutive optional operations. Only the full search tries more. */
+/** The limit on consecutive optional operations in each round. Only the full search tries more. */
 const IN_ROW = [2, 4, 6];
 
 /**
@@ -103,11 +115,13 @@ export function rotate<T extends Rotated>(
       const result = candidate.search.run(budget);
       if (result === "invalid") return { invalid: candidate, open: [] };
       if (result !== "open") continue;
+
       const few = IN_ROW[round];
       if (few === undefined || candidate.withFew?.(few).run(budget) !== "valid") {
         next.push(candidate);
       }
     }
+
     open = next;
     if (open.length > 0) {
       progress(
@@ -118,6 +132,7 @@ export function rotate<T extends Rotated>(
   return { invalid: null, open };
 }
 
+/** Searches the partitions of one history, and turns the result into a verdict. */
 class Rotation {
   readonly #history: History;
   readonly #problems: readonly Problem[];
@@ -141,6 +156,7 @@ class Rotation {
     const judged = this.#problems.filter(
       ({ blind, entries }) => blind === null && entries.length > 0,
     );
+
     const candidates = judged.map((problem): Candidate => {
       const withFew = (mostInRow?: number): Search => {
         return new Search(problem.entries, new ZnodeModel(operations, problem), mostInRow);
@@ -148,11 +164,13 @@ class Rotation {
       const lost = problem.entries.some(({ optional }) => optional);
       return { problem, search: withFew(), ...(lost ? { withFew } : {}) };
     });
+
     const counts = {
       skipped: this.#problems.flatMap(({ blind }) => blind ?? []),
       partitions: judged.length,
       operations: judged.reduce((sum, { entries }) => sum + entries.length, 0),
     };
+
     const { invalid, open } = rotate(candidates, this.#budgets, this.#progress);
     if (invalid !== null) {
       const stuck = stuckOf(invalid);
@@ -164,6 +182,7 @@ class Rotation {
         ...counts,
       };
     }
+
     const doubts = open.map(({ problem, search }): Doubt => {
       return {
         reason: "search too long",
@@ -199,13 +218,8 @@ class Rotation {
   }
 }
 
-function stuckOf({
-  problem,
-  search,
-}: {
-  readonly problem: Problem;
-  readonly search: Search;
-}): Stuck {
+/** Describes where a failed search got furthest, in indices of operations instead of entries. */
+function stuckOf({ problem, search }: Candidate): Stuck {
   const { entries, name } = problem;
   return {
     partition: name,

@@ -1,8 +1,8 @@
 /**
- * Collects the versions of a znode that appear in answers, with their values. A znode that is
- * created once and never deleted has each version once, so all operations that saw a version must
- * be ordered before the next update. Without this rule, the search would notice a premature update
- * only much later, after trying all orders in between.
+ * A pruning rule of the search. A znode that is created once and never deleted has each version
+ * once, so all operations that saw a version must be ordered before the next update, and a write
+ * can only create a version whose reads returned its value. Without this rule, the search would
+ * notice a premature update only much later, after trying all orders in between.
  */
 import { MODES, type SubOperation } from "../../history/format.ts";
 import {
@@ -18,10 +18,13 @@ import type { Step } from "./problem.ts";
 
 const VERSION_AT = STAT_FIELDS.indexOf("version");
 
-/** Number of unordered operations that have seen a version, by path, then by version. */
+/** The versions and values that answers show. Operations are identified by their index `i`. */
 export class SeenVersions {
   readonly #operations: Operations;
+
+  /** The number of unordered operations that have seen a version, by path, then by version. */
   readonly #waiting = new Map<string, Map<number, number>>();
+
   /** Values that were read, by path, then by version. */
   readonly #values = new Map<string, Map<number, string | null>>();
 
@@ -29,6 +32,7 @@ export class SeenVersions {
     this.#operations = operations;
     for (const path of lastingIn(operations, steps)) this.#waiting.set(path, new Map());
     if (this.#waiting.size === 0) return;
+
     for (const step of steps) {
       if (step.kind !== "op") continue;
       this.count(step.op, 1);
@@ -40,6 +44,7 @@ export class SeenVersions {
   count(i: number, change: 1 | -1): void {
     const { op, outcome, path, stat, stats, extra } = this.#operations;
     if (outcome[i] !== Outcome.ok || this.#waiting.size === 0) return;
+
     if (op[i] === Op.multi) {
       const { ops = [], results } = extra[i]!;
       for (const [at, { op: sub, args }] of ops.entries()) {
@@ -58,19 +63,21 @@ export class SeenVersions {
     }
   }
 
-  /** Whether no unordered operation needs the present version any more. */
+  /** Whether all operations that have seen this version are ordered. */
   isOver(path: string, version: number): boolean {
     return (this.#waiting.get(path)?.get(version) ?? 0) === 0;
   }
 
   /**
-   * Whether a read returned a different value for this version; then this write did not create it.
+   * Whether a read returned other data for this version, so that a write of `data` cannot have
+   * created it.
    */
   isOther(path: string, version: number, data: string | null): boolean {
     const read = this.#values.get(path)?.get(version);
     return read !== undefined && read !== data;
   }
 
+  /** Records the value that a getData has returned for its version. */
   #read(i: number): void {
     const { op, outcome, path, data, stat, stats } = this.#operations;
     if (
@@ -81,6 +88,7 @@ export class SeenVersions {
     ) {
       return;
     }
+
     let values = this.#values.get(path[i]!);
     if (values === undefined) {
       values = new Map();
@@ -100,12 +108,14 @@ export class SeenVersions {
 export function lastingIn(operations: Operations, steps: readonly Step[]): Set<string> {
   const made = new Map<string, number>();
   const gone = new Set<string>();
+
   const create = (path: string, mode: string, name: string | null): void => {
     const known = name ?? path;
     made.set(known, (made.get(known) ?? 0) + 1);
     // The name is unknown, or the node ends with its session.
     if (isEphemeral(mode) || (isSequential(mode) && name === null)) gone.add(known);
   };
+
   const sub = ({ op, args }: SubOperation, name: string | null): void => {
     if (op === "delete") {
       gone.add(args.path);
@@ -113,6 +123,7 @@ export function lastingIn(operations: Operations, steps: readonly Step[]): Set<s
       create(args.path, args.mode, name);
     }
   };
+
   const unnamed: string[] = [];
   for (const step of steps) {
     if (step.kind !== "op" || operations.outcome[step.op] === Outcome.fail) continue;
@@ -135,6 +146,7 @@ export function lastingIn(operations: Operations, steps: readonly Step[]): Set<s
       }
     }
   }
+
   const lasting = new Set<string>();
   for (const [path, times] of made) {
     if (times === 1 && !gone.has(path) && !unnamed.some((prefix) => path.startsWith(prefix))) {

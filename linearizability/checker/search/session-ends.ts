@@ -1,6 +1,7 @@
 /**
- * When sessions end, as far as clients can know. Their ephemeral nodes are then deleted without a
- * request.
+ * Determines when each session may have ended, as far as clients can know. The end of a session
+ * deletes its ephemeral nodes without a request, so the search must place it in the order like an
+ * operation.
  */
 import type { History } from "../../history/history.ts";
 import { isWrite, Op, Outcome } from "../../history/operations.ts";
@@ -8,15 +9,19 @@ import { isWrite, Op, Outcome } from "../../history/operations.ts";
 export interface SessionEnd {
   /** The client's closeSession; -1 if the session would expire. */
   readonly op: number;
+
+  /** The session ends between these times, in µs. An `end` of Infinity includes "never". */
   readonly call: number;
-  /** Infinity: it can end at any time, or never. */
   readonly end: number;
+
+  /** Whether the session is known to have ended. */
   readonly certain: boolean;
 }
 
-/** By index of the session. */
+/** Returns the possible end of each session, by the session's index. */
 export function sessionEnds({ operations, endedAt }: History): Map<number, SessionEnd> {
   const ends = new Map<number, SessionEnd>();
+
   const lastServed = new Float64Array(operations.sessions.ids.length).fill(-1);
   for (let i = 0; i < operations.count; i++) {
     const session = operations.session[i]!;
@@ -26,6 +31,9 @@ export function sessionEnds({ operations, endedAt }: History): Map<number, Sessi
       lastServed[session] = Math.max(lastServed[session]!, operations.invoked[i]!);
     }
   }
+
+  // From then on, a session may expire at any time. Even an expiry that was reported to the client
+  // is not certain: an isolated leader reports it before the other servers agree.
   for (let session = 1; session < lastServed.length; session++) {
     ends.set(session, {
       op: -1,
@@ -34,16 +42,18 @@ export function sessionEnds({ operations, endedAt }: History): Map<number, Sessi
       certain: false,
     });
   }
-  // An expiry reported to a client proves no more either: an isolated leader reports it before the
-  // other servers agree.
+
+  // Only a successful close fixes the end.
   for (let i = 0; i < operations.count; i++) {
-    if (operations.op[i] !== Op.closeSession) continue;
-    const certain = operations.outcome[i] === Outcome.ok;
-    const end = certain ? operations.completed[i]! : Number.POSITIVE_INFINITY;
-    if (certain) {
-      ends.set(operations.session[i]!, { op: i, call: operations.invoked[i]!, end, certain });
-    }
+    if (operations.op[i] !== Op.closeSession || operations.outcome[i] !== Outcome.ok) continue;
+    ends.set(operations.session[i]!, {
+      op: i,
+      call: operations.invoked[i]!,
+      end: operations.completed[i]!,
+      certain: true,
+    });
   }
+
   for (const [session, end] of ends) if (end.call > endedAt) ends.delete(session);
   return ends;
 }

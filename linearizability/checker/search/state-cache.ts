@@ -1,8 +1,12 @@
 /**
- * A set of visited states, as 128-bit hashes in typed arrays. A Set of strings would be limited to
- * 2^24 entries and use far more memory.
+ * The states that the search has visited, as 128-bit hashes in an open-addressing hash table. A Set
+ * of strings would be limited to 2^24 entries and use far more memory than this typed array.
  */
+
+/** A slot holds one hash, as four 32-bit words. */
 const WIDTH = 4;
+
+/** The initial number of slots; always a power of two. */
 const FIRST_SLOTS = 256;
 
 export class StateCache {
@@ -11,8 +15,8 @@ export class StateCache {
   size = 0;
 
   /**
-   * Returns false if the hash was already in the set. The four words form the hash; all zeros mark
-   * an empty slot.
+   * Adds the hash that consists of these four words. Returns false if it was already in the set.
+   * The words must not all be zero, which marks an empty slot.
    */
   add(a: number, b: number, c: number, d: number): boolean {
     if (this.size * 2 >= this.#slots) this.#grow();
@@ -32,11 +36,13 @@ export class StateCache {
       const d = old[at + 3]!;
       if ((a | b | c | d) !== 0) insert(words, slots, a, b, c, d);
     }
+
     this.#slots = slots;
     this.#words = words;
   }
 }
 
+/** Inserts a hash by linear probing. Returns false if the table already has it. */
 function insert(
   words: Uint32Array,
   slots: number,
@@ -52,6 +58,7 @@ function insert(
     const x = words[at + 1]!;
     const y = words[at + 2]!;
     const z = words[at + 3]!;
+
     if ((w | x | y | z) === 0) {
       words[at] = a;
       words[at + 1] = b;

@@ -3,6 +3,10 @@
  * that the model allows, with each operation between its call and its return. Calls and returns are
  * in a linked list, from which an operation is removed when it is ordered, and to which it returns
  * when the search backtracks. The search can be interrupted after a budget and continued later.
+ *
+ * The operations are given as entries (problem.ts). An _optional_ entry is a write without an
+ * answer, which may be left out. A _pure_ entry changes no state. A _lane_ holds the updates of one
+ * client, which keep their order.
  */
 
 import { PersistentSet } from "./persistent-set.ts";
@@ -16,21 +20,24 @@ export interface Model {
    * nothing.
    */
   apply(index: number): boolean;
+
   /** Reverts the last applied entry. */
   undo(): void;
+
   /** Hash of the state, 64 bits in two words. Equal states have equal hashes. */
   readonly high: number;
   readonly low: number;
 }
 
+/** "open": the budget was used up without a result. */
 export type SearchResult = "valid" | "invalid" | "open";
 
 const NONE = -1;
 
 /**
- * Attempts to place an operation that a state may cost on average. With many lost writes, most
- * attempts lead to states that are known already, and a budget of states alone would last for
- * hours.
+ * A budget of states also limits the attempts to place an operation, to this many per state. With
+ * many lost writes, most attempts lead to states that are known already, and a budget of states
+ * alone would last for hours.
  */
 const STEPS_PER_STATE = 100;
 
@@ -40,36 +47,61 @@ const STEPS_PER_STATE = 100;
  */
 const Turn = { pure: 0, certain: 1, optional: 2 } as const;
 
+/** A depth-first search that can be resumed. */
 export class Search {
   readonly entries: readonly Entry[];
   readonly #model: Model;
   readonly #cache = new StateCache();
+
   /** Nodes 0…n-1 are calls, n…2n-1 returns, 2n the head of the list. */
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
+
+  /** By entry: 1 if it is ordered. */
   readonly #done: Uint8Array;
+
+  /** The order so far, up to `#depth`. */
   readonly #stack: Int32Array;
-  /** By lane: the last ordered update; and the same before each step. */
+
+  /** By lane: the last ordered update. And by depth: the value that the step has replaced. */
+
   readonly #latest: Int32Array;
   readonly #latestBefore: Int32Array;
+
+  /** By entry: its value of `Turn`. */
   readonly #turns: Uint8Array;
+
+  /** The entries that are worth trying in the current state. */
   readonly #choice: PersistentSet;
+
   readonly #mostInRow: number;
+
   /**
    * Number of consecutive optional entries at the end of the order; and the same before each step.
    */
   #inRow = 0;
   readonly #inRowBefore: Int32Array;
+
   #depth = 0;
+
+  /** The number of entries that must still be ordered. Optional ones do not count. */
   #left: number;
+
+  /** The node of the list that is tried next. */
   #at = NONE;
-  /** The kind of entry that is tried at present. */
+
+  /** The kind of entry that is being tried. */
   #turn: number = Turn.pure;
+
+  /** A 64-bit hash of the set of ordered entries. */
   #high = 0;
   #low = 0;
+
   /** The longest order found so far, and the entry that could not be ordered before its return. */
   best: Int32Array = new Int32Array(0);
   stuckAt = NONE;
+
+  /** The number of attempts so far. */
   steps = 0;
 
   /**
@@ -84,21 +116,23 @@ export class Search {
     const count = entries.length;
     this.#mostInRow = mostInRow;
     this.#inRowBefore = new Int32Array(count);
+
     this.entries = entries;
     this.#model = model;
     this.#next = new Int32Array(2 * count + 1).fill(NONE);
     this.#previous = new Int32Array(2 * count + 1).fill(NONE);
     this.#done = new Uint8Array(count);
     this.#stack = new Int32Array(count);
-    this.#latest = new Int32Array(
-      entries.reduce((most, { lane }) => Math.max(most, lane), -1) + 1,
-    ).fill(NONE);
+    const laneCount = entries.reduce((maxLane, { lane }) => Math.max(maxLane, lane), -1) + 1;
+    this.#latest = new Int32Array(laneCount).fill(NONE);
     this.#latestBefore = new Int32Array(count);
     this.#left = entries.filter(({ optional }) => !optional).length;
+
     this.#turns = Uint8Array.from(entries, ({ pure, optional }) => {
       if (optional) return Turn.optional;
       return pure ? Turn.pure : Turn.certain;
     });
+
     this.#link();
     this.#choice = new PersistentSet(entries, this.#next, this.#done);
     this.#restart(Turn.pure);
@@ -110,18 +144,21 @@ export class Search {
   }
 
   /**
-   * Continues until there is a result, or until `budget` states have been visited in total, or
-   * their share of steps.
+   * Continues until there is a result, or until `budget` states have been visited in total, or the
+   * number of attempts that this budget allows has been made.
    */
   run(budget: number): SearchResult {
     const count = this.entries.length;
     const mostSteps = budget * STEPS_PER_STATE;
+
     while (this.#left > 0) {
       const node = this.#at;
       this.steps++;
+
       if (node >= 0 && node < count) {
         const turn = this.#turn;
         const taken = this.#turns[node] === turn && this.#choice.has(node) && this.#take(node);
+
         // When the entry with the earliest return has been ordered, a new selection is needed.
         if (taken && (turn !== Turn.pure || node === this.#choice.due)) {
           this.#restart(Turn.pure);
@@ -131,10 +168,12 @@ export class Search {
           const next = this.#next[node]!;
           this.#at = taken && next === count + node ? this.#next[next]! : next;
         }
+
         if (this.#cache.size >= budget || this.steps >= mostSteps) {
           return this.#left > 0 ? "open" : "valid";
         }
       } else if (this.#turn !== Turn.optional) {
+        // All calls before the first return were tried. They are scanned again for the next kind.
         this.#turn++;
         this.#at = this.#next[2 * count]!;
       } else {
@@ -154,6 +193,7 @@ export class Search {
     return Array.from(from.subarray(0, length));
   }
 
+  /** Starts to scan the list from its head, after the state has changed. */
   #restart(turn: number): void {
     this.#turn = turn;
     this.#at = this.#next[2 * this.entries.length]!;
@@ -165,7 +205,10 @@ export class Search {
     while (this.#depth > 0) {
       const index = this.#giveBack();
       const turn = this.#turns[index]!;
+
+      // A pure entry was not a choice: no other position for it can succeed if this one failed.
       if (turn === Turn.pure) continue;
+
       this.#turn = turn;
       this.#at = this.#next[index]!;
       this.#choice.make();
@@ -174,6 +217,7 @@ export class Search {
     return false;
   }
 
+  /** Appends an entry to the order if its constraints and the model allow that. */
   #take(index: number): boolean {
     const entry = this.entries[index]!;
     if (
@@ -183,24 +227,30 @@ export class Search {
     ) {
       return false;
     }
-    // A lost write may be missing in the order, but cannot come after later ones of the same
-    // client.
+
     const { lane, optional } = entry;
     if (optional && this.#inRow >= this.#mostInRow) return false;
+
+    // A lost write may be missing in the order, but cannot come after later ones of the same
+    // client.
     if (lane >= 0 && this.#latest[lane]! > index) return false;
     if (optional && this.#standsBack(index)) return false;
+
     const model = this.#model;
     if (!model.apply(index)) return false;
+
+    // Lowe's cache: if the same set of ordered operations has led to the same state before, the
+    // search from here has already failed. With a limit on optional entries, their count is part of
+    // the state. `| 1` keeps the key from being all zeros.
     const high = this.#high ^ mix(index, 1);
     const low = this.#low ^ mix(index, 2);
     const inRow = optional ? this.#inRow + 1 : 0;
     const again = this.#mostInRow === Number.POSITIVE_INFINITY ? 0 : mix(inRow, 3);
-    // If the same set of ordered operations has led to the same state before, the result is the
-    // same.
     if (!entry.pure && !this.#cache.add(high | 1, low ^ again, model.high, model.low)) {
       model.undo();
       return false;
     }
+
     this.#high = high;
     this.#low = low;
     this.#done[index] = 1;
@@ -208,6 +258,7 @@ export class Search {
       this.#latestBefore[this.#depth] = this.#latest[lane]!;
       this.#latest[lane] = index;
     }
+
     this.#inRowBefore[this.#depth] = this.#inRow;
     this.#inRow = inRow;
     this.#stack[this.#depth++] = index;
@@ -235,11 +286,14 @@ export class Search {
     return this.#isDone(after) && this.#isDone(afterLost) && this.#isDone(prefix);
   }
 
+  /** Removes the last entry from the order, and returns its index. */
   #giveBack(): number {
     const index = this.#stack[--this.#depth]!;
     const entry = this.entries[index]!;
+
     if (entry.lane >= 0) this.#latest[entry.lane] = this.#latestBefore[this.#depth]!;
     this.#inRow = this.#inRowBefore[this.#depth]!;
+
     this.#model.undo();
     this.#high ^= mix(index, 1);
     this.#low ^= mix(index, 2);
@@ -249,6 +303,7 @@ export class Search {
     return index;
   }
 
+  /** Keeps the current order for the report if it is the longest so far. */
   #remember(node: number): void {
     if (this.#depth < this.best.length || (this.#depth === this.best.length && this.stuckAt >= 0)) {
       return;
@@ -269,9 +324,11 @@ export class Search {
       nodes.push(index);
       if (end !== Number.POSITIVE_INFINITY) nodes.push(count + index);
     }
+
     const time = (node: number): number =>
       node < count ? entries[node]!.call : entries[node - count]!.end;
     nodes.sort((a, b) => time(a) - time(b) || Number(a >= count) - Number(b >= count) || a - b);
+
     let last = 2 * count;
     for (const node of nodes) {
       this.#next[last] = node;
@@ -280,6 +337,7 @@ export class Search {
     }
   }
 
+  /** Removes the call and the return of an entry from the list. Both keep their own links. */
   #lift(index: number): void {
     this.#unlink(index);
     if (this.entries[index]!.end !== Number.POSITIVE_INFINITY) {
@@ -287,6 +345,7 @@ export class Search {
     }
   }
 
+  /** Reverses `#lift`. */
   #unlift(index: number): void {
     if (this.entries[index]!.end !== Number.POSITIVE_INFINITY) {
       this.#relink(this.entries.length + index);

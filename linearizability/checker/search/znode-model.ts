@@ -1,8 +1,11 @@
 /**
- * Model of znodes for the search: value and version in one state (as in Jepsen's test of etcd),
- * existence, and the counter for sequential children. Registers, sets, queues and locks can all be
- * expressed with it. It was written from the programmer's guide and shares no code with the witness
- * and its reference tree.
+ * The model of znodes against which the search tests an order: value and version in one state (as
+ * in Jepsen's test of etcd), existence, and the counter for sequential children. Registers, sets,
+ * queues and locks can all be expressed with it. It was written from the programmer's guide and
+ * shares no code with the other algorithm (the witness) and its reference tree.
+ *
+ * Errors are names such as "NONODE", and "" is success. `i` is the index of an operation in the
+ * history, and `index` that of an entry in the search.
  */
 import type { SubOperation } from "../../history/format.ts";
 import { MODES } from "../../history/format.ts";
@@ -32,14 +35,18 @@ interface Node {
   readonly children: number;
 }
 
+/** A path with its node before a change; undefined if there was none. */
 type Undo = readonly [path: string, node: Node | undefined];
 
+/** The length of the number in a sequential name. */
 const DIGITS = 10;
+
 /**
  * The answer is possible in this state, but the operation would change a version that another
  * operation has yet to see.
  */
 const OUT_OF_PLACE = "out of place";
+
 const VERSION_AT = STAT_FIELDS.indexOf("version");
 
 /** The end of a session is represented in the state by a node whose name no znode can have. */
@@ -50,21 +57,32 @@ function endMark(session: number): string {
 export class ZnodeModel implements Model {
   high = 0;
   low = 0;
+
   readonly #operations: Operations;
   readonly #steps: readonly Step[];
   readonly #nodes = new Map<string, Node>();
+
   /** Nodes outside of the partition, which are assumed to exist. */
   readonly #given: ReadonlySet<string>;
+
   readonly #undo: Undo[] = [];
+
   /** Length of #undo before each applied entry. */
   readonly #marks: number[] = [];
+
   /** By session: paths that it may own. */
   readonly #owned = new Map<number, Set<string>>();
+
+  /** Caches the hashes of paths and values. */
   readonly #hashes = new Map<string, number>();
+
+  /** Two rules that reject hopeless orders early. */
   readonly #seen: SeenVersions;
   readonly #lost: LostVersions;
+
   readonly #applied: number[] = [];
-  /** Whether the present operation changes the state; false if it was refused. */
+
+  /** Whether the current operation changes the state; false if it was refused. */
   #changes = true;
 
   /** `given`: znodes that are assumed to exist, such as parents in other partitions. */
@@ -77,6 +95,7 @@ export class ZnodeModel implements Model {
     this.#given = given;
     this.#seen = new SeenVersions(operations, steps);
     this.#lost = new LostVersions(operations, entries, steps);
+
     for (const path of ["/", "/zookeeper", "/zookeeper/config", "/zookeeper/quota"]) {
       this.#replace(path, { path, data: "", version: 0, owner: 0, created: 0, children: 0 });
     }
@@ -89,6 +108,7 @@ export class ZnodeModel implements Model {
     const step = this.#steps[index]!;
     if (step.kind === "op") this.#seen.count(step.op, -1);
     this.#lost.mark(index, true);
+
     if (
       this.#step(step) &&
       this.#lost.canFollow(index, (path) => this.#nodes.get(path)?.version ?? -1)
@@ -97,6 +117,7 @@ export class ZnodeModel implements Model {
       this.#applied.push(index);
       return true;
     }
+
     this.#lost.mark(index, false);
     if (step.kind === "op") this.#seen.count(step.op, 1);
     this.#back(mark);
@@ -105,13 +126,14 @@ export class ZnodeModel implements Model {
 
   undo(): void {
     this.#back(this.#marks.pop()!);
+
     const index = this.#applied.pop()!;
     const step = this.#steps[index]!;
     this.#lost.mark(index, false);
     if (step.kind === "op") this.#seen.count(step.op, 1);
   }
 
-  /** For reports: the present state of a path. */
+  /** For reports: the current state of a path. */
   describe(path: string): string {
     const node = this.#nodes.get(path);
     return node === undefined ? "not there" : `${JSON.stringify(node.data)} v${node.version}`;
@@ -131,19 +153,23 @@ export class ZnodeModel implements Model {
     }
   }
 
+  /** Executes an operation, and returns whether the result is the one that its client received. */
   #operation(i: number): boolean {
     const { op, outcome, err, path, version, data, mode, session, created, extra } =
       this.#operations;
     const known = outcome[i] !== Outcome.info;
     const wanted = outcome[i] === Outcome.fail ? err[i]! : "";
+
     // A session that has ended cannot write.
     if (isWrite(op[i]!) && this.#nodes.has(endMark(session[i]!))) return false;
+
     this.#changes = true;
     switch (op[i]!) {
       case Op.getData:
       case Op.exists:
       case Op.getChildren:
         return this.#read(i, wanted);
+
       case Op.create: {
         const done = this.#create(path[i]!, data[i]!, MODES[mode[i]!]!, session[i]!);
         if (!this.#fits(known, done.err, wanted)) return false;
@@ -151,6 +177,7 @@ export class ZnodeModel implements Model {
           !known || wanted !== "" || (done.path === created[i] && this.#versionFits(i, done.path))
         );
       }
+
       case Op.delete:
         return this.#fits(known, this.#delete(path[i]!, version[i]!), wanted);
       case Op.setData:
@@ -158,6 +185,7 @@ export class ZnodeModel implements Model {
           return false;
         }
         return !known || wanted !== "" || this.#versionFits(i, path[i]!);
+
       default:
         return this.#multi(
           extra[i]!.ops ?? [],
@@ -170,8 +198,9 @@ export class ZnodeModel implements Model {
   }
 
   /**
-   * An operation with an unknown result may have been refused too. It is then in the order only
-   * because later requests of its connection took effect.
+   * Whether the model's error is the expected one. An operation with an unknown result may have
+   * been refused too. It is then in the order only because later requests of its connection took
+   * effect.
    */
   #fits(known: boolean, err: string, wanted: string): boolean {
     return known ? err === wanted : err !== OUT_OF_PLACE;
@@ -186,9 +215,11 @@ export class ZnodeModel implements Model {
   #read(i: number, wanted: string): boolean {
     const { op, path, data, extra } = this.#operations;
     const node = this.#nodes.get(path[i]!);
+
     if (node === undefined) return wanted === "NONODE";
     if (wanted !== "" || !this.#versionFits(i, path[i]!)) return false;
     if (op[i] === Op.getData) return node.data === data[i];
+
     if (op[i] !== Op.getChildren) return true;
     const names = extra[i]!.children ?? [];
     const below = path[i] === "/" ? "/" : `${path[i]}/`;
@@ -205,13 +236,16 @@ export class ZnodeModel implements Model {
     const parentPath = parentOf(asked);
     const parent = this.#nodes.get(parentPath);
     if (parent === undefined && !this.#given.has(parentPath)) return { err: "NONODE", path: asked };
+
     const suffix = isSequential(mode) ? String(parent?.created ?? 0).padStart(DIGITS, "0") : "";
     const path = asked + suffix;
     if (this.#nodes.has(path)) return { err: "NODEEXISTS", path };
     if (parent !== undefined && parent.owner !== 0) return { err: "NOCHILDRENFOREPHEMERALS", path };
+
     const owner = isEphemeral(mode) ? session : 0;
     this.#put(path, { path, data, version: 0, owner, created: 0, children: 0 });
     if (owner !== 0) this.#ownedBy(owner).add(path);
+
     if (parent !== undefined) {
       this.#put(parentPath, {
         ...parent,
@@ -235,6 +269,7 @@ export class ZnodeModel implements Model {
     const node = this.#nodes.get(path);
     if (node === undefined) return "NONODE";
     if (version !== -1 && version !== node.version) return "BADVERSION";
+
     const isOutOfPlace =
       !this.#seen.isOver(path, node.version) || this.#seen.isOther(path, node.version + 1, data);
     if (this.#changes && isOutOfPlace) return OUT_OF_PLACE;
@@ -255,6 +290,7 @@ export class ZnodeModel implements Model {
     const mark = this.#undo.length;
     // A refused operation changes nothing.
     this.#changes = wanted === "";
+
     for (const [at, sub] of ops.entries()) {
       const { err, path } = this.#sub(sub, session);
       const result = results[at];
@@ -263,12 +299,14 @@ export class ZnodeModel implements Model {
         if (!known) return err !== OUT_OF_PLACE;
         return err === wanted && (result === undefined || result === err);
       }
+
       if (!known || wanted !== "" || result === undefined || typeof result === "string") continue;
       if (result.path !== undefined && result.path !== path) return false;
       if (result.stat !== undefined && result.stat.version !== this.#nodes.get(path)?.version) {
         return false;
       }
     }
+
     return wanted === "";
   }
 
@@ -290,6 +328,10 @@ export class ZnodeModel implements Model {
     }
   }
 
+  /**
+   * Ends a session. Returns false for an uncertain end that deletes nothing, which explains no
+   * answer.
+   */
   #end({ session, certain }: Step & { kind: "end" }): boolean {
     let removed = false;
     for (const path of this.#ownedBy(session)) {
@@ -297,6 +339,7 @@ export class ZnodeModel implements Model {
       this.#remove(path);
       removed = true;
     }
+
     const path = endMark(session);
     this.#put(path, { path, data: null, version: 0, owner: 0, created: 0, children: 0 });
     return removed || certain;
@@ -318,11 +361,13 @@ export class ZnodeModel implements Model {
     if (parent !== undefined) this.#put(parentPath, { ...parent, children: parent.children - 1 });
   }
 
+  /** Changes or deletes a node so that the change can be undone. */
   #put(path: string, node: Node | undefined): void {
     this.#undo.push([path, this.#nodes.get(path)]);
     this.#replace(path, node);
   }
 
+  /** Undoes changes until the undo log has the length `mark`. */
   #back(mark: number): void {
     while (this.#undo.length > mark) {
       const [path, node] = this.#undo.pop()!;
@@ -340,7 +385,9 @@ export class ZnodeModel implements Model {
     }
   }
 
-  /** The hash of the state is the XOR of the nodes' hashes. */
+  /**
+   * Adds a node to the hash of the state, or removes it: that hash is the XOR of the nodes' hashes.
+   */
   #toggle(node: Node | undefined): void {
     if (node === undefined) return;
     const name = this.#hash(node.path);

@@ -1,7 +1,8 @@
 /**
- * Executes histories step by step: a client sends a request, the leader orders it, and the answer
- * arrives or is lost. Everything not specified follows the rules, so a history is valid unless the
- * script changes something.
+ * A model of a ZooKeeper service that writes histories, for the tests of the checker. Its caller
+ * decides what happens next: a client sends a request, the leader orders it, and the answer arrives
+ * or is lost. The writer computes the answers and the txns with the reference tree, and records the
+ * lines. `script.ts` drives it from hand-written scripts, and `history-generator.ts` at random.
  */
 import {
   type ClientStat,
@@ -37,6 +38,7 @@ export interface Asking {
   readonly actor: Actor;
   readonly conn: number;
   readonly asked: Asked;
+
   /** 0 until the leader has ordered it. */
   zxid: number;
   outcome: Outcome | null;
@@ -52,15 +54,20 @@ export interface Answer {
 interface StageOptions {
   /** Receives the lines instead of `lines`. */
   readonly emit?: (line: Line) => void;
+
   /** The time between two lines. */
   readonly lineUs?: () => number;
 }
 
+/** A client, with its session and its connection. */
 export class Actor {
   readonly proc: number;
   session = 0n as SessionId;
+
   /** The previous session, after its client was notified of its end. */
   former = 0n as SessionId;
+
+  /** The server to which it is connected; 0 if none. */
   server = 0;
   conn = 0;
   xid = 0;
@@ -75,12 +82,15 @@ export class Actor {
 export class HistoryWriter {
   readonly lines: Line[] = [];
   readonly txns: Txn[] = [];
-  /** What each txn has done to the tree. */
+
+  /** The write of each txn, so that the tree at any zxid can be rebuilt. */
   readonly writes: { readonly write: Write; readonly stamp: Stamp }[] = [];
+
   readonly #actors = new Map<number, Actor>();
   readonly #leader = new ZnodeTree();
   readonly #emit: (line: Line) => void;
   readonly #lineUs: () => number;
+
   #t = 0;
   #count = 0;
   #ids = 0;
@@ -98,10 +108,12 @@ export class HistoryWriter {
     });
   }
 
+  /** The current time in µs. */
   get now(): number {
     return this.#t;
   }
 
+  /** The zxid of the last txn. */
   get last(): number {
     return zxidAfter(this.txns.length);
   }
@@ -115,6 +127,7 @@ export class HistoryWriter {
     return actor;
   }
 
+  /** The tree of a server that has applied the txns up to `zxid`. */
   tree(zxid: number): ZnodeTree {
     if (zxid >= this.last) return this.#leader;
     const tree = new ZnodeTree();
@@ -126,24 +139,29 @@ export class HistoryWriter {
     this.#t += ms * 1000;
   }
 
-  /** Opens a new session if there is none; otherwise reconnects the present one. */
+  /** Opens a new session if there is none; otherwise reconnects the current one. */
   connect(actor: Actor, server = 1): void {
     if (actor.session === 0n) {
-      actor.session = (0x0100000000000000n + BigInt(++this.#sessions)) as SessionId;
+      this.#sessions++;
+      actor.session = (0x0100000000000000n + BigInt(this.#sessions)) as SessionId;
       actor.conn = 0;
       actor.xid = 0;
       actor.lastZxid = 0;
       this.#commit({ op: "createSession", timeoutMs: TIMEOUT_MS }, actor.session, 0);
     }
+
     actor.conn++;
     actor.server = server;
     this.note(actor, "connected", { timeoutMs: TIMEOUT_MS, lastZxidSeen: actor.lastZxid });
+
     // The server that serves the session has applied its creation.
     if (actor.lastZxid === 0) actor.lastZxid = this.last;
   }
 
+  /** The client sends a request, after connecting if necessary. */
   ask(actor: Actor, asked: Asked): Asking {
     if (actor.server === 0) this.connect(actor);
+
     const asking = {
       id: ++this.#ids,
       xid: ++actor.xid,
@@ -154,6 +172,7 @@ export class HistoryWriter {
       outcome: null,
     };
     actor.waiting.push(asking);
+
     const { op, args } = asked;
     this.line({
       kind: "invoke",
@@ -174,11 +193,14 @@ export class HistoryWriter {
       asking.zxid = this.last;
       return;
     }
+
     asking.outcome = this.#commit(write, asking.actor.session, asking.xid);
     asking.zxid = this.last;
   }
 
-  /** A read sees the tree at zxid `at`, by default the latest. */
+  /**
+   * Computes the answer and delivers it. A read sees the tree at zxid `at`, by default the latest.
+   */
   answer(asking: Asking, at = this.last): Line {
     return this.deliver(asking, this.answerAt(asking, at));
   }
@@ -191,6 +213,7 @@ export class HistoryWriter {
     if (writeOfAsked(asking.asked) === null) {
       return { zxid: at, ...readOf(asking.asked, tree ?? this.tree(at)) };
     }
+
     if (asking.zxid === 0) this.order(asking);
     const { zxid, asked, outcome } = asking;
     const err =
@@ -198,10 +221,12 @@ export class HistoryWriter {
     return { zxid, err, res: err === null ? resultOf(asked, outcome!) : null };
   }
 
+  /** The answer arrives at the client. */
   deliver(asking: Asking, { zxid, err, res }: Answer): Line {
     const { actor, id, xid, asked } = asking;
     actor.waiting.splice(actor.waiting.indexOf(asking), 1);
     actor.lastZxid = Math.max(actor.lastZxid, zxid);
+
     const common = { t: this.#tick(), id, xid, zxid, ...whereOf(actor) };
     if (err !== null) {
       const results = asking.outcome?.results?.map((result) => result.err ?? "OK");
@@ -212,6 +237,7 @@ export class HistoryWriter {
         ...(results === undefined ? {} : { res: { results } }),
       });
     }
+
     const line = this.line({ kind: "ok", ...common, res: res! });
     if (asked.op === "closeSession") this.#gone(actor, "closed");
     return line;
@@ -245,6 +271,7 @@ export class HistoryWriter {
     this.line({ kind: "fault", t: this.#t, fault, nemesis, action: "point", targets, detail });
   }
 
+  /** Records a change in the state of a client's connection. */
   note(
     actor: Actor,
     state: "connected" | "disconnected" | "expired" | "closed",
@@ -253,7 +280,7 @@ export class HistoryWriter {
     this.line({ kind: "conn", t: this.#tick(), ...whereOf(actor), state, ...facts });
   }
 
-  /** Ends the history; the results of the requests in progress remain unknown. */
+  /** Ends the history. Requests that are in progress get no completion. */
   end(): Line[] {
     this.line({ kind: "end", t: this.#tick(), lines: this.#count + 1 });
     return this.lines;
@@ -292,6 +319,7 @@ export class HistoryWriter {
     };
     const owned = write.op === "closeSession" ? this.#leader.ephemeralsOf(session) : [];
     const outcome = this.#leader.write(write, stamp);
+
     this.writes.push({ write, stamp });
     this.txns.push(
       makeTxn(
@@ -303,6 +331,7 @@ export class HistoryWriter {
         null,
       ),
     );
+
     return outcome;
   }
 }
@@ -314,9 +343,11 @@ export function zxidAfter(txns: number): number {
 
 function readOf({ op, args }: Asked, tree: ZnodeTree): Omit<Answer, "zxid"> {
   if (op === "sync" || op === "addWatch" || op === "removeWatches") return { err: null, res: {} };
+
   const { path } = args as { path: string };
   const node = tree.nodes.get(path);
   if (node === undefined) return { err: "NONODE", res: null };
+
   const stat = statRecord(tree.stat(path)!);
   if (op === "exists") return { err: null, res: { stat } };
   if (op === "getChildren") return { err: null, res: { children: tree.children(path), stat } };

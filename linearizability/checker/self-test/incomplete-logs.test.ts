@@ -42,6 +42,7 @@ function story({ newEpoch = 0, backAt = 0 } = {}): Told {
       backAt > 0 && answered.length === 8 ? makeZxid(1, backAt) : undefined,
     );
   };
+
   ask(one, create("/a", "0", "persistent"));
   ask(two, get("/a"));
   for (const data of ["1", "2", "3", "4"]) {
@@ -49,8 +50,10 @@ function story({ newEpoch = 0, backAt = 0 } = {}): Told {
     ask(two, get("/a"));
   }
   writer.end();
+
   const firstOfNew = writer.txns.length - newEpoch;
   if (newEpoch === 0) return writer;
+
   const moved = (zxid: number): number => {
     const isLater = zxid > EPOCH + firstOfNew && zxid <= EPOCH + writer.txns.length;
     return isLater ? zxid - firstOfNew + EPOCH : zxid;

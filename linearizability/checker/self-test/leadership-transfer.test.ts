@@ -23,6 +23,7 @@ test.each<readonly [string, TxnBody, string]>([
   const client = writer.actor(1);
   const asking = writer.ask(client, create("/a", "0", "persistent"));
   writer.answer(asking);
+
   writer.txns.push(
     makeTxn(
       0n as SessionId,
@@ -34,6 +35,7 @@ test.each<readonly [string, TxnBody, string]>([
     ),
   );
   const lines = writer.end();
+
   // A client without a session yet, as in every recorded run.
   const connection: Line = {
     kind: "conn",
@@ -45,6 +47,7 @@ test.each<readonly [string, TxnBody, string]>([
     state: "disconnected",
   };
   const history = historyOf([lines[0]!, connection, ...lines.slice(1)]);
+
   expect(
     checkHistory(history, { logs: [serverLogOf(1, [logOf(writer.txns)])], tickTimeMs: 1000 })
       .verdict,

@@ -1,7 +1,7 @@
 /**
- * The generator of valid histories: random clients on a HistoryWriter. Servers lag behind the
- * leader, clients have several operations in progress, connections break, and sessions expire.
- * Everything depends on one seed.
+ * Generates random legal histories, which the checker must accept. Random clients run against a
+ * model of an ensemble (history-writer.ts): servers lag behind the leader, clients have several
+ * operations in progress, connections break, and sessions expire. Everything depends on one seed.
  */
 import { type Change, ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import type { Txn } from "../../../src/common/protocol/txn.ts";
@@ -21,21 +21,28 @@ export interface WorldOptions {
   readonly seed: number;
   readonly servers?: number;
   readonly procs?: number;
+
   /** Maximum number of concurrent operations per client. */
   readonly pipeline?: number;
+
   /** Kinds of operations, their frequencies, and the number of znodes. */
   readonly mix: Mix;
+
   /** Probability per step that a connection breaks. */
   readonly breaks?: number;
+
   /** Probability that a session expires before its client has reconnected. */
   readonly expires?: number;
+
   /**
    * Whether a client that reconnects may be answered before its server has applied the writes of
    * its last connection. Apache ZooKeeper does that; Zoetrope does not.
    */
   readonly writesReturn?: boolean;
+
   /** Whether every client ends with a sync and reads. */
   readonly finalReads?: boolean;
+
   /**
    * A fault, with which the history may be invalid: reads and syncs see the tree of up to three
    * txns earlier.
@@ -61,6 +68,7 @@ interface Server {
   applied: number;
 }
 
+/** Produces one history, and the txns that its servers would have logged. */
 export class LegalWorld {
   readonly #options: Required<WorldOptions>;
   readonly #random: Random;
@@ -75,6 +83,7 @@ export class LegalWorld {
     const random = new Random(seed);
     const writer = new HistoryWriter({ emit, lineUs: () => 1 + random.below(20) });
     const staleness = () => (careless ? random.below(4) : 0);
+
     this.#random = random;
     this.#writer = writer;
     this.#servers = Array.from({ length: servers }, (_, i) => ({
@@ -96,12 +105,13 @@ export class LegalWorld {
   run(operations: number): void {
     const random = this.#random;
     const { mix, breaks, expires, pipeline, finalReads } = this.#options;
+
     for (const client of this.#clients) this.#connect(client, random.pick(this.#servers));
     for (const asked of mix.prepare) this.#complete(this.#clients[0]!, [asked]);
-    for (
-      let asked = 0;
-      asked < operations || this.#clients.some(({ underway }) => underway > 0);
-    ) {
+
+    // Random clients take steps until all operations are requested and none is in progress.
+    let asked = 0;
+    while (asked < operations || this.#clients.some(({ underway }) => underway > 0)) {
       const client = random.pick(this.#clients);
       if (client.server === null) {
         this.#bringBack(client, expires);
@@ -117,17 +127,22 @@ export class LegalWorld {
         this.#move(client);
       }
     }
+
+    // All clients reconnect, all servers catch up, and all messages arrive.
     for (const client of this.#clients) while (client.server === null) this.#bringBack(client, 0);
     for (const server of this.#servers) while (this.#apply(server));
     for (const client of this.#clients) while (client.receive());
+
     if (finalReads) {
       this.#writer.line({ kind: "phase", t: this.#writer.now, phase: "final" });
       const reads: Asked[] = [{ op: "sync", args: { path: "/" } }, ...(mix.final ?? [])];
       for (const client of this.#clients) this.#complete(client, reads);
     }
+
     this.#writer.end();
   }
 
+  /** Lets one client send requests, and runs until all are answered. */
   #complete(client: Client, requests: readonly Asked[]): void {
     for (const asked of requests) client.ask(asked);
     while (client.underway > 0) this.#move(client);
@@ -153,14 +168,20 @@ export class LegalWorld {
   #apply(server: Server): boolean {
     const next = this.#writer.writes[server.applied];
     if (next === undefined) return false;
+
     server.tree.write(next.write, next.stamp);
     server.applied++;
     for (const client of this.#clients) if (client.server === server) client.applied(server);
     return true;
   }
 
+  /**
+   * One step of a disconnected client: a late write may arrive, its session may expire, and it may
+   * reconnect to a server that is not behind it.
+   */
   #bringBack(client: Client, expires: number): void {
     const random = this.#random;
+
     // The leader may receive writes of the broken connection until the client has reconnected.
     const late = client.late.shift();
     if (late !== undefined && client.sessionOpen && random.chance(0.7)) {
@@ -168,10 +189,12 @@ export class LegalWorld {
     } else {
       client.late = [];
     }
+
     if (client.sessionOpen && random.chance(expires)) {
       this.#writer.expire(client.actor);
       client.sessionOpen = false;
     }
+
     if (random.chance(0.5)) return;
     const able = this.#servers.filter(({ applied }) => zxidAfter(applied) >= client.actor.lastZxid);
     if (able.length > 0) {
@@ -184,6 +207,7 @@ export class LegalWorld {
   #connect(client: Client, server: Server): void {
     if (!client.sessionOpen && client.actor.session !== 0n) this.#writer.told(client.actor);
     this.#writer.connect(client.actor, server.id);
+
     // A server applies the creation of a new session before it answers.
     const needed = Math.max(
       client.actor.lastZxid,
@@ -199,25 +223,32 @@ class Client implements Knowledge {
   readonly actor: Actor;
   readonly versions = new Map<string, number>();
   queue: readonly string[] = [];
+
   /** Operations that it asks for next. */
   planned: Asked[] = [];
+
   /** Writes of a broken connection that are still on their way to the leader. */
   late: Asking[] = [];
+
   /** The zxid of its last request that the leader has ordered. */
   orderedZxid = 0;
+
   sessionOpen = false;
   server: Server | null = null;
+
   readonly #writer: HistoryWriter;
   readonly #staleness: () => number;
+
   /** Requests that the server has not answered. */
   #unanswered: Asking[] = [];
+
   /** Replies and events in transit to the client. */
   #inbox: (() => void)[] = [];
-  /**
-   * Watches on the server for this connection, and watches that the client knows it has set: "kind
-   * path".
-   */
+
+  /** The watches that the server has for this connection, as "kind path". */
   readonly #served = new Set<string>();
+
+  /** The watches that the client knows it has set, which it sets again after a reconnection. */
   readonly #left = new Set<string>();
 
   constructor(writer: HistoryWriter, actor: Actor, staleness: () => number) {
@@ -242,6 +273,7 @@ class Client implements Knowledge {
     this.sessionOpen = true;
     this.server = server;
     this.late = [];
+
     for (const watch of this.#left) {
       const [kind, path] = watch.split(" ") as [string, string];
       const node = server.tree.nodes.get(path);
@@ -259,14 +291,17 @@ class Client implements Knowledge {
     }
   }
 
+  /** Breaks the connection. Some messages still arrive, and some writes still reach the leader. */
   disconnect(random: Random): void {
     for (let arrive = random.below(this.#inbox.length + 1); arrive > 0; arrive--) this.receive();
     // One of those messages may have ended the session.
     if (this.server === null) return;
+
     const unsent = this.#unanswered.filter(
       ({ zxid, asked }) => zxid === 0 && writeOfAsked(asked) !== null,
     );
     this.late = unsent.slice(0, random.below(unsent.length + 1));
+
     this.#writer.lose(this.actor);
     this.#writer.fault("cut", [], `The connection of p${this.actor.proc} breaks.`);
     this.#disconnected();
@@ -314,6 +349,7 @@ class Client implements Knowledge {
       ) {
         return;
       }
+
       this.#unanswered.shift();
       const seen = Math.max(1, applied - this.#staleness());
       const answer = this.#writer.answerAt(
@@ -321,6 +357,7 @@ class Client implements Knowledge {
         zxidAfter(seen),
         seen === applied ? tree : undefined,
       );
+
       const watch = watchOf(head.asked, answer);
       if (watch !== null) this.#served.add(watch.replace(/^exist /, "data "));
       this.#inbox.push(() => {
@@ -335,6 +372,7 @@ class Client implements Knowledge {
   #triggers({ kind, path }: Change): boolean {
     let fires = this.#served.has(`persistent ${path}`);
     for (const used of firedBy(kind)) fires = this.#served.delete(`${used} ${path}`) || fires;
+
     if (fires || kind === "childrenChanged") return fires;
     for (let root = path; root !== ""; root = root.slice(0, root.lastIndexOf("/"))) {
       if (this.#served.has(`persistentRecursive ${root}`)) return true;
@@ -371,7 +409,7 @@ function needsLeader(asked: Asked): boolean {
   return asked.op === "sync" || writeOfAsked(asked) !== null;
 }
 
-/** The watch that a request with this answer has set, as client libraries note it. */
+/** The watch that a request with this answer has set, as client libraries record it. */
 function watchOf({ op, args }: Asked, { err }: Answer): string | null {
   const { path, watch, mode } = args as { path?: string; watch?: boolean; mode?: string };
   if (op === "addWatch") return `${mode} ${path}`;

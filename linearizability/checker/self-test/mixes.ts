@@ -1,14 +1,19 @@
 /**
- * The kinds of operations that random clients ask for, and mixes of them with the nodes that they
- * need.
+ * The workloads of the generator of legal histories (history-generator.ts): the kinds of operations
+ * that its random clients request, and mixes of these kinds. The znodes are registers /r0, /r1 …, a
+ * queue /q, ephemeral nodes below /e, and a set below /s.
  */
 import type { Random } from "../../../src/testing/random.ts";
 import { type Asked, create } from "./requests.ts";
 
 export interface Mix {
+  /** The relative frequency of each kind of operation. */
   readonly weights: Readonly<Partial<Record<keyof typeof KINDS, number>>>;
+
   /** Number of registers /r0, /r1 …, and of children of /e and /s. */
   readonly keys: number;
+
+  /** The requests before the random ones, and the reads after them. */
   readonly prepare: readonly Asked[];
   readonly final?: readonly Asked[];
 }
@@ -17,18 +22,23 @@ export interface Mix {
 export interface Knowledge {
   /** Latest known versions by path. */
   readonly versions: ReadonlyMap<string, number>;
+
   /** Latest known children of /q. */
   readonly queue: readonly string[];
 }
 
+/** The random values from which a kind of operation builds its requests. */
 interface Choice {
   readonly random: Random;
   readonly known: Knowledge;
+
   /** A register, and the number of a child of /e or /s or of another register. */
   readonly path: string;
   readonly n: number;
+
   /** A value that no other operation writes. */
   readonly data: string;
+
   /** The register's version as far as the client knows, or a guess. */
   readonly version: number;
 }
@@ -103,7 +113,7 @@ const KINDS = {
   ],
 } satisfies Record<string, (choice: Choice) => Asked[]>;
 
-/** The next operations of a client. */
+/** Draws the next requests of a client. */
 export function askAnything(
   random: Random,
   { keys, weights }: Mix,
@@ -141,6 +151,7 @@ export function everything(keys = 2): Mix {
     close: 0.3,
   };
   const watches = { watchGet: 3, watchExists: 3, watchList: 3, watchForEver: 1, watchBelow: 1 };
+
   return {
     keys,
     weights: { ...reads, ...writes, ...watches },
@@ -161,7 +172,7 @@ export function registerMix(keys: number): Mix {
   return { keys, weights: { set: 3, cas: 3, get: 4, syncGet: 1 }, prepare: registers(keys) };
 }
 
-/** Registers with ephemeral children, which go with their sessions. */
+/** Registers with ephemeral children, which are deleted with their sessions. */
 export function familyMix(keys: number): Mix {
   const { weights, prepare } = smallMix(keys);
   return {

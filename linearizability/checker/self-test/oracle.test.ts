@@ -90,7 +90,8 @@ function compare(small: SmallHistory, history: History, counted: Counted): strin
   const black = checkHistory(history, { logs: null, tickTimeMs: TICK_MS, only: "witness" });
   const both = black.verdict === "valid" && search === "valid";
   if (!both && traced) {
-    return `without logs the checkers refuse what the oracle takes: ${black.violations[0]?.summary}`;
+    const summary = black.violations[0]?.summary;
+    return `without logs the checkers refuse what the oracle takes: ${summary}`;
   }
   if (logged && !traced) return "with logs the oracle takes what it refuses without";
   if (traced && !ordered) return "there is a witness, but no order";

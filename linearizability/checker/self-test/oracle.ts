@@ -1,7 +1,7 @@
 /**
  * The simplest definition of a valid history: tries every order. It is feasible for half a dozen
- * operations and is the reference for both algorithms, with which it shares nothing but the columns
- * of a history.
+ * operations, and the tests use it as the reference for both algorithms of the checker, with which
+ * it shares nothing but the columns of a history.
  *
  * Ordered sequential consistency: the updates of all clients have one order. Each client's
  * operations are in the order of its requests. An operation that was answered before an update or a
@@ -16,10 +16,12 @@ import { isWrite, Op, type Operations, Outcome } from "../../history/operations.
 /** Whether some order explains all answers. `only`: the operations to consider. */
 export function hasOrder(history: History, only?: readonly number[]): boolean {
   const items = itemsOf(history, only);
+
   const place = (order: readonly number[]): boolean => {
     const left = items.map((_, at) => at).filter((at) => !order.includes(at));
     // Unanswered operations need not take effect; all others must.
     if (left.every((at) => items[at]!.unknown)) return true;
+
     return left.some((at) => {
       if (left.some((other) => comesBefore(items[other]!, items[at]!) && !items[other]!.unknown)) {
         return false;
@@ -29,6 +31,7 @@ export function hasOrder(history: History, only?: readonly number[]): boolean {
       return isExplained(history.operations, items, next) && place(next);
     });
   };
+
   return place([]);
 }
 
@@ -40,26 +43,30 @@ function isExplained(
 ): boolean {
   const tree = new TinyTree();
   for (const at of order.slice(0, -1)) tree.run(operations, items[at]!.op, null);
+
   const last = items[order.at(-1)!]!;
   const told = tree.run(operations, last.op, null);
   return last.unknown || fits(operations, last.op, told, false);
 }
 
 /**
- * The same with the zxids in the answers, which determine the order. `fates`: positions of
- * unanswered writes in the servers' logs (0: not there); null: unknown, so that every free position
- * is tried.
+ * Like `hasOrder`, but the zxids in the answers determine the order. `fates` has the zxid of each
+ * write in the servers' logs (0 or absent: it is not there). If it is null, there are no logs, and
+ * every free position is tried for the unanswered writes.
  */
 export function hasWitness(history: History, fates: ReadonlyMap<number, number> | null): boolean {
   const { operations } = history;
   const items = itemsOf(history, undefined, true);
+
   const taken = items
     .filter(({ unknown, op }) => !unknown && isWrite(operations.op[op]!))
     .map(({ zxid }) => zxid);
   if (new Set(taken).size < taken.length) return false;
+
   const isLogged = ({ op, unknown, update, zxid }: Item): boolean =>
     unknown || !update || fates?.get(op) === zxid;
   if (fates !== null && !items.every(isLogged)) return false;
+
   const unknown = items.filter((item) => item.unknown);
   const from = Math.min(...items.map(({ zxid }) => zxid || 2 ** 33));
   const to = Math.max(...items.map(({ zxid }) => zxid));
@@ -72,6 +79,7 @@ export function hasWitness(history: History, fates: ReadonlyMap<number, number> 
         fates !== null,
       );
     }
+
     const places = fates === null ? range(from, to + unknown.length) : [fates.get(item.op) ?? 0];
     for (const zxid of fates === null ? [0, ...places] : places) {
       if (
@@ -83,34 +91,43 @@ export function hasWitness(history: History, fates: ReadonlyMap<number, number> 
       item.zxid = zxid;
       if (assign(at + 1)) return true;
     }
+
     item.zxid = 0;
     return false;
   };
+
   return assign(0);
 }
 
+/**
+ * Whether the order of the items' zxids respects all constraints and explains all answers.
+ * `prefix`: whether to require that a prefix of a connection's unanswered writes took effect.
+ */
 function isWitness(operations: Operations, items: readonly Item[], prefix: boolean): boolean {
   const isUpdate = ({ op }: Item): boolean => isWrite(operations.op[op]!);
+
   // A read at a zxid has seen the write with that zxid.
-  const precedes = (x: Item, y: Item): boolean => {
-    if (isUpdate(x)) return isUpdate(y) ? x.zxid < y.zxid : x.zxid <= y.zxid;
-    return isUpdate(y) ? x.zxid < y.zxid : x.zxid <= y.zxid;
-  };
+  const precedes = (x: Item, y: Item): boolean =>
+    isUpdate(y) ? x.zxid < y.zxid : x.zxid <= y.zxid;
+
   for (const x of items) {
     for (const y of items) if (x !== y && comesBefore(x, y) && !precedes(x, y)) return false;
   }
+
   if (prefix && hasHole(operations, items)) return false;
+
   const order = [...items].sort(
     (x, y) => x.zxid - y.zxid || Number(isUpdate(y)) - Number(isUpdate(x)),
   );
   const tree = new TinyTree();
+
   return order.every((item) => {
     const told = tree.run(operations, item.op, item.zxid);
     return item.unknown || fits(operations, item.op, told, true);
   });
 }
 
-/** Of the requests in progress when a connection broke, a prefix took effect. */
+/** Whether a write took effect although an earlier one on its connection did not. */
 function hasHole(operations: Operations, items: readonly Item[]): boolean {
   for (let i = 0; i < operations.count; i++) {
     if (!isWrite(operations.op[i]!) || operations.outcome[i] !== Outcome.info) continue;
@@ -128,11 +145,17 @@ function hasHole(operations: Operations, items: readonly Item[]): boolean {
 
 // ---- which operations restrict the order, and which pairs have a fixed order
 
+/** An operation that must be ordered. */
 interface Item {
+  /** Its index in the history. */
   readonly op: number;
   readonly client: string;
+
+  /** Whether it got no answer. */
   readonly unknown: boolean;
+
   readonly update: boolean;
+
   /** In real time, it takes effect after this moment; -1: no guarantee. */
   readonly call: number;
   readonly end: number;
@@ -150,11 +173,14 @@ function itemsOf({ operations }: History, only?: readonly number[], syncs = fals
     const kind = operations.op[op]!;
     const unknown = operations.outcome[op] === Outcome.info;
     const update = isWrite(kind);
+
     if (kind === Op.sync && operations.outcome[op] === Outcome.ok) {
       synced.set(client, operations.invoked[op]!);
     }
+
     const refused = operations.outcome[op] === Outcome.fail && REFUSED.has(operations.err[op]!);
     if (kind > Op.sync || (kind === Op.sync && !syncs) || (unknown && !update) || refused) continue;
+
     const call = update || kind === Op.sync ? operations.invoked[op]! : (synced.get(client) ?? -1);
     const zxid = unknown ? 0 : operations.zxid[op]!;
     if (only === undefined || only.includes(op)) {
@@ -164,13 +190,14 @@ function itemsOf({ operations }: History, only?: readonly number[], syncs = fals
   return items;
 }
 
+/** Whether real time or the order of a client requires `x` to precede `y`. */
 function comesBefore(x: Item, y: Item): boolean {
   if (x.end < y.call) return true;
   // A read may miss an earlier write of its client that was lost in transit and takes effect later.
   return x.client === y.client && x.op < y.op && !(x.unknown && !y.update);
 }
 
-// ---- a tree
+// ---- a minimal tree of znodes
 
 interface Node {
   data: string | null;
@@ -182,6 +209,7 @@ interface Node {
   made: number;
 }
 
+/** The result of an operation on the tree; `err` is "" for a success. */
 interface Told {
   readonly err: string;
   readonly node?: Node & { readonly children: readonly string[] };
@@ -227,10 +255,12 @@ class TinyTree {
   #create(asked: string, data: string | null, mode: string, zxid: number): Told {
     const parent = this.#nodes.get(above(asked));
     if (parent === undefined) return { err: "NONODE" };
+
     const path = mode.includes("Sequential")
       ? asked + String(parent.made).padStart(10, "0")
       : asked;
     if (this.#nodes.has(path)) return { err: "NODEEXISTS" };
+
     this.#nodes.set(path, newNode(data, zxid));
     this.#nodes.set(above(path), { ...parent, made: parent.made + 1, pzxid: zxid });
     return this.#look(path);
@@ -257,6 +287,7 @@ class TinyTree {
   #multi(ops: readonly SubOperation[], zxid: number): Told {
     const before = new Map(this.#nodes);
     const results: Told[] = [];
+
     for (const { op, args } of ops) {
       if (op === "create") {
         results.push(this.#create(args.path, args.data, args.mode, zxid));
@@ -269,6 +300,7 @@ class TinyTree {
         const wrong = err === "" && args.version !== -1 && args.version !== node!.version;
         results.push({ err: wrong ? "BADVERSION" : err });
       }
+
       const { err } = results.at(-1)!;
       if (err === "") continue;
       this.#nodes = before;
@@ -304,6 +336,7 @@ function fits(operations: Operations, i: number, told: Told, zxids: boolean): bo
     const failedAt = (told.results?.length ?? 0) - 1;
     return told.err === operations.err[i]! && (codes === undefined || codes[failedAt] === told.err);
   }
+
   if (operations.op[i] === Op.sync || operations.op[i] === Op.delete) return true;
   if (operations.op[i] === Op.create && operations.created[i] !== told.path) return false;
   if (operations.op[i] === Op.getData && operations.data[i] !== told.node!.data) return false;
@@ -311,6 +344,7 @@ function fits(operations: Operations, i: number, told: Told, zxids: boolean): bo
     const said = [...(operations.extra[i]!.children ?? [])].sort();
     if (said.join() !== [...told.node!.children].sort().join()) return false;
   }
+
   if (operations.op[i] === Op.multi) {
     const results = (operations.extra[i]!.results ?? []) as readonly SubResult[];
     return results.every(({ path, stat }, at) => {
@@ -321,11 +355,14 @@ function fits(operations: Operations, i: number, told: Told, zxids: boolean): bo
       );
     });
   }
+
   const stat = operations.statOf(i);
   if (stat === null) return true;
+
   const { version, czxid, mzxid, pzxid, made, children } = told.node!;
   if (stat.version !== version) return false;
   if (!zxids) return true;
+
   if (stat.numChildren !== children.length || stat.cversion !== made * 2 - children.length) {
     return false;
   }

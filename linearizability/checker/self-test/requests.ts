@@ -1,4 +1,8 @@
-/** Operations without their answers, and the writes of the reference model that they stand for. */
+/**
+ * The requests that clients send in generated and scripted histories, and their conversion to
+ * writes of the reference tree, which computes the answers.
+ */
+
 import type { CreateMode, SubWrite, Write } from "../../../spec/models/znode-tree.ts";
 import { OPEN } from "../../../src/testing/support/raw-requests.ts";
 import type { Operation } from "../../history/format.ts";
@@ -19,7 +23,7 @@ export function create(
   return { op: "create", args: { path, data, mode } };
 }
 
-/** null if the operation is not a write. */
+/** Converts a request to a write of the reference tree; null if it is not a write. */
 export function writeOfAsked(asked: Asked): Write | null {
   switch (asked.op) {
     case "create":

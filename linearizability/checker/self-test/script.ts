@@ -1,7 +1,7 @@
 /**
- * Histories as short scripts, each of which defines a valid history and an invalid one ("bad
- * twin"). The lines are executed in order by history-writer.ts, which computes all answers; only
- * the errors are written explicitly:
+ * A small language for the checker's test cases. Each script defines a valid history and an invalid
+ * one ("bad twin"). The lines are executed in order by history-writer.ts, which computes all
+ * answers; only the errors are written explicitly:
  *
  *     1 create /a 0            client 1 sends a request and is answered
  *     1 set /a x as w          … and this write is called w
@@ -30,7 +30,10 @@ export interface Played {
   readonly logs: readonly ServerLog[];
 }
 
-/** Throws an error if the script is invalid. */
+/**
+ * Executes a script, and returns one of its two histories with the servers' logs. Throws if the
+ * script is invalid.
+ */
 export function play(script: string, twin: Twin): Played {
   const player = new Player(twin);
   for (const line of script.split("\n")) player.line(line.trim());
@@ -38,6 +41,7 @@ export function play(script: string, twin: Twin): Played {
 }
 
 const SERVERS = [1, 2, 3];
+
 /** The fields that the result of any operation needs, besides path and Stat. */
 const EMPTY_RESULTS = { data: "", children: [], acl: [], results: [] };
 
@@ -51,9 +55,11 @@ class Player {
     this.#twin = twin;
   }
 
+  /** Executes one line: `[! or ~] words [! alteration]`. */
   line(text: string): void {
     const [, mark, body = "", alteration = ""] = /^([!~]?)\s*(.*?)(?:\s+!\s+(.*))?$/.exec(text)!;
     if (body === "" || mark === (this.#twin === "legal" ? "!" : "~")) return;
+
     const words = body.split(/\s+/);
     this.#act(words, this.#twin === "bad" && alteration !== "" ? alteration.split(/\s+/) : []);
   }
@@ -68,62 +74,86 @@ class Player {
     const writer = this.#writer;
     const [first, ...rest] = words as [string, ...string[]];
     const [name = "", path = ""] = rest;
-    if (/^\d+$/.test(first)) return this.#client(Number(first), rest, alteration);
+    if (/^\d+$/.test(first)) {
+      this.#client(Number(first), rest, alteration);
+      return;
+    }
+
     switch (first) {
       case "order":
-        return writer.order(this.#asking(name));
+        writer.order(this.#asking(name));
+        break;
       case "answer":
-        return this.#answer(this.#asking(name), rest.slice(1), alteration);
+        this.#answer(this.#asking(name), rest.slice(1), alteration);
+        break;
       case "asked":
-        return this.#askedNow(this.#asking(name).id);
+        this.#askedNow(this.#asking(name).id);
+        break;
       case "wait":
-        return writer.wait(Number(name));
+        writer.wait(Number(name));
+        break;
       case "log":
-        return void this.#tampering.push(rest);
+        this.#tampering.push(rest);
+        break;
       case "digest":
-        return void writer.digest(Number(name), path);
+        writer.digest(Number(name), path);
+        break;
       case "server":
-        return void writer.line({
+        writer.line({
           kind: "server",
           t: writer.now,
           server: Number(name),
           state: path as "looking",
         });
+        break;
       case "fault":
-        return writer.fault(name, [1]);
+        writer.fault(name, [1]);
+        break;
       default:
         throw new Error(`what is "${words.join(" ")}"?`);
     }
   }
 
+  /** Executes a line that begins with the number of a client. */
   #client(proc: number, words: readonly string[], alteration: readonly string[]): void {
     const writer = this.#writer;
     const actor = writer.actor(proc);
     const [verb, ...rest] = words as [string, ...string[]];
     const at = rest.find((word) => word.startsWith("@"));
+
     switch (verb) {
       case "connect":
         writer.connect(actor, Number((rest[0] ?? "s1").slice(1)));
-        return this.#alter(writer.lines.at(-1)!, alteration);
+        this.#alter(writer.lines.at(-1)!, alteration);
+        break;
+
       case "lose": {
         const from = writer.lines.length;
         writer.lose(actor);
         const gone = writer.lines.slice(from).find(({ kind }) => kind === "conn");
-        return this.#alter(gone!, alteration);
+        this.#alter(gone!, alteration);
+        break;
       }
+
       case "expires":
-        return writer.expire(actor);
+        writer.expire(actor);
+        break;
+
       case "told":
-        return writer.told(actor);
+        writer.told(actor);
+        break;
+
       case "sees": {
         const zxid = at === undefined ? writer.last : this.#place(at.slice(1));
-        return this.#alter(
-          writer.event(actor, rest[0] as WatchEvent["type"], rest[1]!, zxid),
-          alteration,
-        );
+        const event = writer.event(actor, rest[0] as WatchEvent["type"], rest[1]!, zxid);
+        this.#alter(event, alteration);
+        break;
       }
+
       case "ask":
-        return void this.#ask(proc, rest);
+        this.#ask(proc, rest);
+        break;
+
       default: {
         const asking = this.#ask(
           proc,
@@ -179,8 +209,10 @@ class Player {
     lines.push({ ...(line as Line & { kind: "invoke" }), t: this.#writer.now });
   }
 
+  /** Replaces a recorded line by a copy with the changes of the bad twin, such as `data=y`. */
   #alter(line: Line, alteration: readonly string[], asking?: Asking): void {
     if (alteration.length === 0) return;
+
     const changed = structuredClone(line) as unknown as Loose;
     for (const word of alteration) this.#alterOne(changed, word, asking);
     const { lines } = this.#writer;
@@ -190,12 +222,14 @@ class Player {
   #alterOne(line: Loose, word: string, asking: Asking | undefined): void {
     const [key = "", value = ""] = word.split("=");
     const number = (): number => (/^-?\d+$/.test(value) ? Number(value) : this.#place(value));
+
     switch (key) {
       case "err":
         line.kind = "fail";
         line["err"] = value;
         delete line.res;
         return;
+
       case "ok":
         line.kind = "ok";
         delete line["err"];
@@ -205,34 +239,41 @@ class Player {
           stat: this.#statFor(asking!, line["zxid"] as number),
         };
         return;
+
       case "zxid":
       case "xid":
       case "lastZxidSeen":
       case "server":
         line[key] = number();
         return;
+
       case "type":
       case "broken":
         line[key] = value;
         return;
+
       case "data":
       case "path":
         line.res![key] = value;
         return;
+
       case "children":
       case "results":
         line.res![key] = value === "" ? [] : value.split(",");
         return;
+
       case "owner":
         line.res!.stat!["ephemeralOwner"] =
           value === "none" ? "0x0" : formatSessionId(this.#writer.actor(Number(value)).session);
         return;
+
       case "sub": {
         // In the first result of a multi.
         (line.res!["results"] as { stat: Record<string, unknown> }[])[0]!.stat["version"] =
           Number(value);
         return;
       }
+
       default:
         line.res!.stat![key] = number();
     }
@@ -257,6 +298,7 @@ class Player {
   }
 }
 
+/** A line of a history that may be changed in any way. */
 interface Loose {
   [key: string]: unknown;
   kind: string;
@@ -272,6 +314,7 @@ function pathOf({ asked }: Asking): string {
 function askedOf(words: readonly string[]): Asked {
   const [verb, path = "", ...rest] = words as [string, ...string[]];
   const watch = rest.includes("watch") ? { watch: true } : {};
+
   switch (verb) {
     case "get":
       return { op: "getData", args: { path, ...watch } };

@@ -1,4 +1,8 @@
-/** Writes two large valid runs into the given folders, to measure the speed of the checker. */
+/**
+ * A program that `../speed.ts` starts: it writes two large legal runs into the folders given as
+ * arguments, one to measure the replay (the witness) and one to measure the search.
+ */
+
 import { closeSync, mkdirSync, openSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import {
@@ -43,10 +47,11 @@ const WITNESS_RUN: SpeedRun = {
   pipeline: 5,
   mix: { ...everything(250), weights: WEIGHTS },
 };
+
 /** Reads without a preceding sync are not all searched; at least 50,000 operations remain. */
 const SEARCH_RUN: SpeedRun = { operations: 55_000, procs: 20, pipeline: 1, mix: registerMix(250) };
 
-function writeRun(folder: string, { operations, ...world }: SpeedRun): void {
+function writeRun(folder: string, { operations, ...load }: SpeedRun): void {
   mkdirSync(folder, { recursive: true });
   const file = openSync(join(folder, HISTORY_FILE), "w");
   let buffer = "";
@@ -54,8 +59,9 @@ function writeRun(folder: string, { operations, ...world }: SpeedRun): void {
     writeSync(file, buffer);
     buffer = "";
   };
+
   const legal = new LegalWorld(
-    { seed: 1, servers: SERVERS, breaks: 0.00002, expires: 0.1, ...world },
+    { seed: 1, servers: SERVERS, breaks: 0.00002, expires: 0.1, ...load },
     (line) => {
       buffer += `${JSON.stringify(line)}\n`;
       if (buffer.length > BUFFER_CHARS) flush();
@@ -64,6 +70,8 @@ function writeRun(folder: string, { operations, ...world }: SpeedRun): void {
   legal.run(operations);
   flush();
   closeSync(file);
+
+  // All servers have the same log, which starts from an empty tree.
   const log = logOf(legal.txns);
   for (let id = 1; id <= SERVERS; id++) {
     const data = join(folder, "servers", String(id), "data", "version-2");
@@ -71,6 +79,7 @@ function writeRun(folder: string, { operations, ...world }: SpeedRun): void {
     writeFileSync(join(data, "snapshot.0"), "");
     writeFileSync(join(data, "log.100000001"), log);
   }
+
   const manifest: RunManifest = {
     format: HISTORY_FORMAT,
     version: HISTORY_VERSION,

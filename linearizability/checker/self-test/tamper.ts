@@ -1,16 +1,20 @@
 /**
- * The servers' logs of a scripted history, and the errors that can be introduced into them. `log 2
- * cut w`: server 2 (or `all`) has lost w and all later txns.
+ * Builds the servers' txn logs for a scripted history (script.ts), and damages them as its `log`
+ * lines say. In `log 2 cut w`, the 2 is a server (or `all`), and w is the name of a write:
  *
- * - lose w: w is missing, but later txns are there. cut w: the log ends before w.
- * - again w [77]: w is repeated at the end with a new zxid (as another request, with cxid 77). old
- *   w: w is repeated at the end unchanged.
- * - cxid w 77, data w x, version w 7, path w /x, fail w: the txn has other contents.
- * - owned w /a,/b: a close lists these ephemeral nodes. session 2: the txn that creates client 2's
- *   session is missing.
- * - twice 2: that txn occurs a second time.
- * - foreign delete /x: a txn of an unrecorded client at the end. digests: adds digests; digest w:
- *   with a wrong one at w.
+ *     lose w               w is missing, but later txns are there
+ *     cut w                the log ends before w
+ *     again w [77]         w is repeated at the end with a new zxid (and with the cxid 77)
+ *     old w                w is repeated at the end unchanged
+ *     cxid w 77, data w x, version w 7, path w /x
+ *                          the txn has other contents
+ *     fail w               the txn is an error
+ *     owned w /a,/b        the close w lists these ephemeral nodes
+ *     session 2            the txn that creates client 2's session is missing
+ *     twice 2              that txn occurs a second time
+ *     foreign delete /x    an unrecorded client writes at the end
+ *     digests              all txns have digests
+ *     digest w             all txns have digests, and that of w is wrong
  */
 
 import { makeZxid, type SessionId } from "../../../spec/vocabulary.ts";
@@ -24,6 +28,7 @@ import { logOf, withDigests } from "./txns.ts";
 
 const UNKNOWN_SESSION = 0x0500000000000001n as SessionId;
 
+/** Returns one log per server. `tampering` has the words of each `log` line. */
 export function tamperedLogs(
   servers: readonly number[],
   writer: HistoryWriter,
@@ -56,6 +61,7 @@ function tampered(
       isIt(txn) ? with_(txn, { body: { ...txn.body, ...change(txn.body) } as TxnBody }) : txn,
     );
   const next = makeZxid(1, txns.length + 1);
+
   switch (verb) {
     case "lose":
       return txns.filter((txn) => !isIt(txn));
@@ -125,11 +131,11 @@ function firstSession(writer: HistoryWriter, proc: number): SessionId {
 
 function foreign(verb: string, path: string, after: number): Txn {
   const zxid = (after + 1) as Txn["zxid"];
-  const body: TxnBody =
-    verb === "delete"
-      ? { type: OpCode.delete, path }
-      : verb === "set"
-        ? { type: OpCode.setData, path, data: bytesOf("?"), version: 1 }
-        : { type: OpCode.create, path, data: null, acl: [], ephemeral: false, parentCVersion: -1 };
-  return makeTxn(UNKNOWN_SESSION, 1, zxid, STARTED_AT, body, null);
+  return makeTxn(UNKNOWN_SESSION, 1, zxid, STARTED_AT, foreignBody(verb, path), null);
+}
+
+function foreignBody(verb: string, path: string): TxnBody {
+  if (verb === "delete") return { type: OpCode.delete, path };
+  if (verb === "set") return { type: OpCode.setData, path, data: bytesOf("?"), version: 1 };
+  return { type: OpCode.create, path, data: null, acl: [], ephemeral: false, parentCVersion: -1 };
 }

@@ -1,4 +1,7 @@
-/** Txns as servers log them. */
+/**
+ * Turns the txns of a generated history into a log file in the servers' format, so that tests can
+ * give the checker logs without running a server.
+ */
 
 import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
 import { encodeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
@@ -9,7 +12,9 @@ import {
 } from "../../../src/server/persistence/log/log-format.ts";
 import { Database } from "../../../src/server/tree/database.ts";
 
-/** Adds the digest of the tree after each txn. `isWrong`: this digest is off by one. */
+/**
+ * Adds to each txn the digest of the tree after it. Where `isWrong` is true, one bit is flipped.
+ */
 export function withDigests(
   txns: readonly Txn[],
   isWrong: (txn: Txn) => boolean = () => false,

@@ -1,5 +1,15 @@
+/**
+ * Builds the timeline (all writes in zxid order) in black-box mode, where the servers' logs are not
+ * available. `resolve.ts` does the same with logs.
+ *
+ * An answered write has its zxid in its answer. An unanswered write can often be placed too: the
+ * czxid or mzxid in a later Stat is a sighting of it. A sighting that no request can explain is a
+ * violation (a phantom write). The znodes that unanswered writes or unnoticed expiries may have
+ * changed are marked as uncertain, so that the replay judges them less strictly.
+ */
+
 import type { History } from "../../history/history.ts";
-import { isWrite, Op, Outcome, STAT_WIDTH } from "../../history/operations.ts";
+import { isWrite, Op, Outcome, STAT_WIDTH, StatOffset } from "../../history/operations.ts";
 import { describeOp, hex } from "../describe.ts";
 import type { Findings } from "../violation.ts";
 import { type Effect, effectsOf, withoutNumber } from "./effects.ts";
@@ -7,6 +17,7 @@ import { lowerBound } from "./merged-log.ts";
 import { Fate, isOrderedError, type Timeline } from "./timeline.ts";
 import { UncertainState } from "./uncertain-state.ts";
 
+/** Orders the operations of a history by the clients' answers alone. */
 export function resolveByTraces(
   history: History,
   findings: Findings,
@@ -22,23 +33,30 @@ interface Trace {
   readonly zxid: number;
   /** undefined if the data was not read. */
   readonly data: string | null | undefined;
+
+  /** The operation whose answer contains the Stat. */
   readonly seenBy: number;
 }
 
 class BlackBox {
   readonly #history: History;
   readonly #findings: Findings;
+
   readonly #fate: Uint8Array;
   readonly #place: Float64Array;
-  /** zxid → operation. */
+
+  /** The zxids that are accounted for, with their operations. */
   readonly #taken = new Map<number, number>();
+
   /**
    * Unanswered writes by the path that they may have changed; sequential creates by their name
    * without the number.
    */
   readonly #open = new Map<string, Effect[]>();
+
   /** By unanswered operation: it can only have taken effect after this zxid. */
   readonly #after = new Map<number, number>();
+
   readonly #uncertain = new UncertainState();
 
   constructor(history: History, findings: Findings) {
@@ -53,17 +71,22 @@ class BlackBox {
     const { operations } = this.#history;
     const seen = seenBefore(this.#history);
     const owners = new Set<number>();
+
     for (let i = 0; i < operations.count; i++) {
       const outcome = operations.outcome[i]!;
       const zxid = operations.zxid[i]!;
+
+      // With local sessions, only a session that has created an ephemeral node is known to the
+      // leader. The close of any other session is not a txn.
       if (localSessions && outcome === Outcome.ok) {
         for (const { owner } of effectsOf(operations, i)) owners.add(owner);
       }
-      // The close of a local session is no txn.
+
       const mayBeLocal =
         localSessions &&
         operations.op[i] === Op.closeSession &&
         !owners.has(operations.session[i]!);
+
       if (!isWrite(operations.op[i]!) || mayBeLocal) {
         if (outcome !== Outcome.info && zxid > 0) this.#settle(i, Fate.observed, zxid);
       } else if (outcome === Outcome.info) {
@@ -72,6 +95,7 @@ class BlackBox {
         this.#answered(i, zxid);
       }
     }
+
     this.#sessionsThatMayEnd();
     this.#traces();
     return this.#timeline();
@@ -84,15 +108,23 @@ class BlackBox {
 
   #answered(i: number, zxid: number): void {
     const other = this.#taken.get(zxid);
-    if (other !== undefined) return this.#twice(i, other, zxid);
+    if (other !== undefined) {
+      this.#twice(i, other, zxid);
+      return;
+    }
+
     this.#taken.set(zxid, i);
     this.#settle(i, Fate.ordered, zxid);
+
     if (this.#history.operations.outcome[i] !== Outcome.ok) return;
+
+    // The leader may delete a container or a node with a TTL at any later time.
     for (const effect of effectsOf(this.#history.operations, i)) {
       if (effect.mortal) this.#uncertain.add({ ...effect, kind: "delete" }, zxid);
     }
   }
 
+  /** Records a write without an answer, which may have taken effect after the zxid `after`. */
   #leftOpen(i: number, after: number): void {
     this.#fate[i] = Fate.unknown;
     this.#after.set(i, after);
@@ -107,7 +139,10 @@ class BlackBox {
     }
   }
 
-  /** A session that its client did not close may have ended at any time after its last answer. */
+  /**
+   * A session that its client did not close may have ended at any time after its last answer, so
+   * its ephemeral nodes are uncertain from then on.
+   */
   #sessionsThatMayEnd(): void {
     const { operations } = this.#history;
     const last = new Map<number, number>();
@@ -118,6 +153,7 @@ class BlackBox {
       const until = closed ? Number.POSITIVE_INFINITY : operations.zxid[i]!;
       last.set(session, Math.max(last.get(session) ?? 0, until));
     }
+
     for (let i = 0; i < operations.count; i++) {
       if (!isWrite(operations.op[i]!) || operations.outcome[i] === Outcome.fail) continue;
       for (const { owner, path, unnumbered } of effectsOf(operations, i)) {
@@ -129,16 +165,19 @@ class BlackBox {
     }
   }
 
+  /** Looks in all Stats for zxids that belong to no answered write. */
   #traces(): void {
     const { operations } = this.#history;
     if (operations.statCount === 0) return;
     for (let i = 0; i < operations.count; i++) {
       const row = operations.stat[i]!;
+
       if (row < 0 || operations.outcome[i] !== Outcome.ok) continue;
-      const czxid = operations.stats[row * STAT_WIDTH]!;
-      const mzxid = operations.stats[row * STAT_WIDTH + 1]!;
+      const czxid = operations.stats[row * STAT_WIDTH + StatOffset.czxid]!;
+      const mzxid = operations.stats[row * STAT_WIDTH + StatOffset.mzxid]!;
       const path = operations.created[i] ?? operations.path[i]!;
       const data = operations.op[i] === Op.getData ? operations.data[i]! : undefined;
+
       if (czxid > 0 && !this.#taken.has(czxid)) {
         const first = mzxid === czxid ? data : undefined;
         this.#explain({ path, kind: "create", zxid: czxid, data: first, seenBy: i });
@@ -149,9 +188,11 @@ class BlackBox {
     }
   }
 
+  /** Finds the unanswered write that caused a sighting, and gives it the sighting's zxid. */
   #explain(trace: Trace): void {
     const { path, kind, zxid, data, seenBy } = trace;
     const { operations } = this.#history;
+
     const prefix = withoutNumber(path);
     const named = this.#open.get(path) ?? [];
     const numbered =
@@ -164,14 +205,19 @@ class BlackBox {
         operations.invoked[effect.op]! < operations.completed[seenBy]!
       );
     });
-    if (able.length === 0) return this.#phantom(trace);
-    // Several writes may have caused it, so none can be identified.
+
+    if (able.length === 0) {
+      this.#phantom(trace);
+      return;
+    }
+
+    // If several writes may have caused it, none can be identified.
     if (able.some(({ op }) => op !== able[0]!.op)) return;
     this.#taken.set(zxid, able[0]!.op);
     this.#settle(able[0]!.op, Fate.resolved, zxid);
   }
 
-  // ---- values without a known cause
+  // ---- violations
 
   #phantom({ path, kind, zxid, seenBy }: Trace): void {
     const { operations } = this.#history;
@@ -214,6 +260,7 @@ class BlackBox {
     }
     const op = Int32Array.from(rows).sort((a, b) => this.#place[a]! - this.#place[b]!);
     const zxids = Float64Array.from(op, (i) => this.#place[i]!);
+
     const times = timesOf(this.#history);
     return {
       count: op.length,
@@ -232,13 +279,14 @@ class BlackBox {
   }
 }
 
-/** Returns the largest zxid that any client had received before a given time. */
+/** Returns a function that gives the largest zxid that any client had received before a time. */
 function seenBefore({ operations }: History): (t: number) => number {
   const answered: number[] = [];
   for (let i = 0; i < operations.count; i++) {
     if (operations.outcome[i] !== Outcome.info && operations.zxid[i]! > 0) answered.push(i);
   }
   answered.sort((a, b) => operations.completeLine[a]! - operations.completeLine[b]!);
+
   const times = Float64Array.from(answered, (i) => operations.completed[i]!);
   const seen = Float64Array.from(answered, (i) => operations.zxid[i]!);
   for (let at = 1; at < seen.length; at++) seen[at] = Math.max(seen[at]!, seen[at - 1]!);
@@ -249,8 +297,8 @@ function seenBefore({ operations }: History): (t: number) => number {
 function timesOf({ operations: { stats, statCount } }: History): ReadonlyMap<number, number> {
   const times = new Map<number, number>();
   for (let at = 0; at < statCount * STAT_WIDTH; at += STAT_WIDTH) {
-    times.set(stats[at]!, stats[at + 3]!);
-    times.set(stats[at + 1]!, stats[at + 4]!);
+    times.set(stats[at + StatOffset.czxid]!, stats[at + StatOffset.ctime]!);
+    times.set(stats[at + StatOffset.mzxid]!, stats[at + StatOffset.mtime]!);
   }
   return times;
 }

@@ -1,7 +1,11 @@
 /**
- * Replays operations on uncertain znodes (uncertain-state.ts): the tree is changed to match the
- * clients' answers, so that the rest of it remains exact. A read of an uncertain znode is only
- * required not to return a value older than the last write that certainly took effect.
+ * The part of the replay that handles uncertain znodes in black-box mode. A znode is uncertain if
+ * an unanswered write or an unnoticed expiry may have changed it (uncertain-state.ts), so the
+ * reference tree cannot predict the answers about it.
+ *
+ * A write to such a znode is not checked but forced: the tree is changed to match the client's
+ * answer, so that the rest of the tree remains exact. A read is only required not to return a value
+ * older than the last write that certainly took effect.
  */
 import {
   type Change,
@@ -11,15 +15,11 @@ import {
   type ZnodeTree,
 } from "../../../spec/models/znode-tree.ts";
 import type { History } from "../../history/history.ts";
-import { Op, Outcome, STAT_WIDTH } from "../../history/operations.ts";
+import { Op, Outcome, STAT_WIDTH, StatOffset } from "../../history/operations.ts";
 import { hex, quote } from "../describe.ts";
 import { type Effect, effectsOf } from "./effects.ts";
 import { OPEN } from "./requests.ts";
 import { Fate, type Timeline } from "./timeline.ts";
-
-const MZXID_AT = 1;
-const VERSION_AT = 5;
-const OWNER_AT = 8;
 
 export interface Difference {
   readonly expected: string;
@@ -30,8 +30,9 @@ export class BlindReplay {
   readonly #history: History;
   readonly #timeline: Timeline;
   readonly #tree: ZnodeTree;
+
   /**
-   * By path: the last write that certainly changed it, up to the present position of the replay.
+   * By path: the last write that certainly changed it, up to the current position of the replay.
    */
   readonly #last = new Map<string, { readonly effect: Effect; readonly zxid: number }>();
 
@@ -47,18 +48,22 @@ export class BlindReplay {
     const { operations } = this.#history;
     if (fate[i] === Fate.resolved) return true;
     if (uncertain.isEmpty) return false;
+
     const subs = operations.op[i] === Op.multi ? (operations.extra[i]!.ops ?? []) : [];
     if (subs.some(({ op, args }) => op === "check" && uncertain.node(args.path, zxid))) return true;
     return effectsOf(operations, i).some((effect) => uncertain.write(effect, zxid));
   }
 
-  /** Changes that watchers may be notified of. */
+  /**
+   * Applies a write without checking its conditions. Returns the changes that can trigger watches.
+   */
   force(i: number, stamp: Stamp): Change[] {
     const changes: Change[] = [];
     const { operations } = this.#history;
     if (operations.outcome[i] === Outcome.fail) return changes;
+
     for (const effect of effectsOf(operations, i)) {
-      // The node's assigned name is unknown.
+      // The name of a sequential node is unknown if its create was not answered.
       if (effect.unnumbered) continue;
       if (this.#forceOne(effect, stamp)) changes.push(...this.#tree.changes);
       if (effect.kind !== "acl") this.#last.set(effect.path, { effect, zxid: stamp.zxid });
@@ -75,6 +80,7 @@ export class BlindReplay {
     }
   }
 
+  /** Whether a read is about an uncertain znode, and must be judged by `judgeRead`. */
   hidesRead(i: number): boolean {
     return this.#timeline.uncertain.node(
       this.#history.operations.path[i]!,
@@ -82,42 +88,52 @@ export class BlindReplay {
     );
   }
 
-  /** Returns null if the answer is possible. */
+  /**
+   * Compares a read of an uncertain znode with the last certain write. Returns null if the answer
+   * is possible.
+   */
   judgeRead(i: number): Difference | null {
     const { operations } = this.#history;
     const row = operations.stat[i]!;
     const last = this.#last.get(operations.path[i]!);
     if (row < 0 || operations.outcome[i] !== Outcome.ok) return null;
-    const mzxid = operations.stats[row * STAT_WIDTH + MZXID_AT]!;
-    const version = operations.stats[row * STAT_WIDTH + VERSION_AT]!;
+
+    const mzxid = operations.stats[row * STAT_WIDTH + StatOffset.mzxid]!;
+    const version = operations.stats[row * STAT_WIDTH + StatOffset.version]!;
     const data = operations.op[i] === Op.getData ? `${quote(operations.data[i]!)}, ` : "";
     const actual = `${data}version ${version}, mzxid ${hex(mzxid)}`;
     if (mzxid > this.#timeline.place[i]!) {
       return { expected: "nothing newer than the reply itself", actual };
     }
+
+    // A value that is newer than the last certain write may come from an unanswered one.
     if (last === undefined || mzxid > last.zxid) return null;
-    const { kind, data: written, version: told, owner, mortal } = last.effect;
+
+    const { kind, data: written, version: writtenVersion, owner, mortal } = last.effect;
     if (mzxid < last.zxid) {
       const what = kind === "delete" ? "deleted" : `written as ${quote(written)}`;
       return { expected: `what was ${what} at ${hex(last.zxid)}`, actual };
     }
+
+    // The read shows the last certain write itself, so it must agree with that write.
     if (kind === "delete") return { expected: `deleted at ${hex(last.zxid)}`, actual };
     if (operations.op[i] === Op.getData && operations.data[i] !== written) {
       return { expected: quote(written), actual };
     }
-    const found = operations.stats[row * STAT_WIDTH + OWNER_AT]!;
+    const found = operations.stats[row * STAT_WIDTH + StatOffset.ephemeralOwner]!;
     if (kind === "create" && !mortal && owner !== found) {
       const name = (session: number): string =>
         operations.sessions.text(operations.sessions.ids[session]!);
+
       return { expected: `ephemeralOwner ${name(owner)}`, actual: `ephemeralOwner ${name(found)}` };
     }
-    const expected = kind === "create" ? 0 : told;
+    const expected = kind === "create" ? 0 : writtenVersion;
     return expected === null || expected === version
       ? null
       : { expected: `version ${expected}`, actual };
   }
 
-  /** A list of children in which some may have appeared or disappeared unnoticed. */
+  /** Whether a list of children matches the tree, apart from uncertain children. */
   fitsChildren(i: number, node: ModelNode): boolean {
     const path = this.#history.operations.path[i]!;
     const zxid = this.#timeline.place[i]!;
@@ -146,18 +162,21 @@ export class BlindReplay {
         );
         return true;
       }
+
       case "set": {
         this.#require(path, stamp);
         tree.write({ op: "setData", path, data, version: -1 }, stamp);
         if (version !== null) tree.nodes.set(path, { ...tree.nodes.get(path)!, version });
         return true;
       }
+
       case "delete": {
         if (!tree.nodes.has(path)) return false;
         for (const name of tree.children(path)) this.#clear(`${path}/${name}`, stamp);
         tree.write({ op: "delete", path, version: -1 }, stamp);
         return true;
       }
+
       case "acl":
         return false;
     }

@@ -1,3 +1,10 @@
+/**
+ * Determines which zxids one server's log covers. Within a covered range the log is complete, so a
+ * txn that it lacks did not happen for that server. Outside such a range, for example where the
+ * server received a snapshot instead of txns, the log says nothing. `merged-log.ts` uses this to
+ * tell contradictions between logs from mere gaps.
+ */
+
 import { follows, type ServerLog } from "./server-log.ts";
 
 /** A range in which the log is complete: indices of its first and last txn. */
@@ -6,36 +13,41 @@ export interface Stretch {
   readonly last: number;
 }
 
-/** The ranges of one log. Queries must be in ascending order of zxids. */
+/** The covered ranges of one log. */
 export class Coverage {
   readonly log: ServerLog;
   readonly stretches: readonly Stretch[];
+
   /**
-   * Indices of txns before which txns are missing without an explanation, such as missing evidence.
+   * The indices of txns before which txns are missing without an explanation. Each is a violation.
    */
   readonly holes: readonly number[];
+
+  /** The stretch that the last call of `covers` has reached. */
   #at = 0;
 
   constructor(log: ServerLog) {
     const { zxids, torn } = log;
     const stretches: Stretch[] = [];
     const holes: number[] = [];
-    for (let first = 0, i = 1; i <= zxids.length && zxids.length > 0; i++) {
-      if (
-        i < zxids.length &&
-        !torn.has(i) &&
-        follows(zxids[i - 1]!, zxids[i]!) &&
-        !leapsOver(log, i)
-      ) {
-        continue;
-      }
-      if (i < zxids.length && !isExplained(log, i)) {
+
+    let first = 0;
+    for (let i = 1; i <= zxids.length; i++) {
+      const isEnd = i === zxids.length;
+      const isContinuous =
+        !isEnd && !torn.has(i) && follows(zxids[i - 1]!, zxids[i]!) && !leapsOver(log, i);
+      if (isContinuous) continue;
+
+      // A hole does not end the stretch: the log ought to contain the missing txns.
+      if (!isEnd && !isExplained(log, i)) {
         holes.push(i);
         continue;
       }
+
       stretches.push({ first, last: i - 1 });
       first = i;
     }
+
     this.log = log;
     this.stretches = stretches;
     this.holes = holes;
@@ -48,12 +60,16 @@ export class Coverage {
     return this.#at < stretches.length && this.#firstOf(this.#at) < zxid;
   }
 
-  /** The last txn accepted by `counts` that the log contains without a gap after `zxid`. */
+  /**
+   * Returns the last zxid in the stretch of `zxid` for which `counts` is true, but none before
+   * `zxid`; -1 if no stretch contains `zxid`.
+   */
   lastFrom(zxid: number, counts: (zxid: number) => boolean): number {
     const { zxids } = this.log;
     const stretch = this.stretches.find(
       ({ first, last }) => zxids[first]! <= zxid && zxids[last]! >= zxid,
     );
+
     let at = stretch?.last ?? -1;
     while (at >= 0 && zxids[at]! > zxid && !counts(zxids[at]!)) at--;
     return zxids[at] ?? -1;
@@ -73,15 +89,19 @@ export class Coverage {
   }
 }
 
-/** Missing txns can be explained by a snapshot that the server received, or by a damaged file. */
+/**
+ * Whether there is a harmless reason why txns are missing before the i-th: the server received a
+ * snapshot, a file is damaged, or the log is only a copy taken during the run.
+ */
 function isExplained(log: ServerLog, i: number): boolean {
   const { torn, damage, final } = log;
   return torn.has(i) || damage.length > 0 || !final || leapsOver(log, i);
 }
 
 /**
- * A new epoch does not reveal whether epochs were skipped. A snapshot whose zxid is not that of a
- * logged txn came from a leader.
+ * Whether the server received a snapshot between the i-th txn and the one before. The zxids alone
+ * do not show this at the start of an epoch. A snapshot whose zxid is not that of a logged txn came
+ * from a leader.
  */
 function leapsOver({ zxids, snapshots }: ServerLog, i: number): boolean {
   // Checked first, since it is true for nearly all txns, and a long run has thousands of snapshots.

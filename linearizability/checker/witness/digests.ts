@@ -1,6 +1,7 @@
 /**
- * Compares digests: those in logs and snapshots, and those reported by the servers. Equal histories
- * must lead to equal trees.
+ * Checks that equal histories led to equal trees. A digest is a hash of the whole tree. The digests
+ * that servers reported for the same zxid must be equal, and those in logged txns and in snapshots
+ * must be the ones that a replay of the merged log produces.
  */
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { OperatingError } from "../../../src/common/errors.ts";
@@ -16,7 +17,7 @@ import { parseSnapshot } from "./parse-snapshot.ts";
  */
 const FUZZY_TXNS = 20_000;
 
-/** Replays all txns with the production tree, which computes a digest, and compares. */
+/** Compares all digests. Those in logs and snapshots are compared only if `log` has no gaps. */
 export function checkDigests(history: History, log: MergedLog | null, findings: Findings): void {
   checkReported(history, findings);
   if (log !== null && log.gaps.length === 0 && log.count > 0) new DigestReplay(log, findings).run();
@@ -25,21 +26,27 @@ export function checkDigests(history: History, log: MergedLog | null, findings: 
 /** Servers must have reported equal digests for equal zxids. */
 function checkReported({ digests }: History, findings: Findings): void {
   /** By zxid: digests with the servers that reported them. */
-  const told = new Map<number, Map<string, Set<number>>>();
+  const reported = new Map<number, Map<string, Set<number>>>();
   for (const { zxid, digest, server } of digests) {
-    const there = told.get(zxid) ?? new Map<string, Set<number>>();
-    told.set(zxid, there.set(digest, (there.get(digest) ?? new Set()).add(server)));
+    const serversByDigest = reported.get(zxid) ?? new Map<string, Set<number>>();
+    const servers = serversByDigest.get(digest) ?? new Set<number>();
+    servers.add(server);
+    serversByDigest.set(digest, servers);
+    reported.set(zxid, serversByDigest);
   }
+
+  /** The last zxid at which several servers reported the same digest. */
   let agreed = -1;
-  for (const [zxid, there] of [...told].sort(([a], [b]) => a - b)) {
-    if (there.size === 1) {
-      if ([...there.values()][0]!.size > 1) agreed = zxid;
+  for (const [zxid, serversByDigest] of [...reported].sort(([a], [b]) => a - b)) {
+    if (serversByDigest.size === 1) {
+      if ([...serversByDigest.values()][0]!.size > 1) agreed = zxid;
       continue;
     }
-    // If one server differs from all others, it is named first.
-    const [most, ...others] = [...there]
-      .sort(([, a], [, b]) => b.size - a.size)
-      .map(([digest, servers]) => `${digest} on server ${[...servers].join(" and ")}`);
+
+    // The digest that most servers reported is taken as the expected one.
+    const [commonest, ...others] = [...serversByDigest].map(
+      ([digest, servers]) => `${digest} on server ${[...servers].join(" and ")}`,
+    );
     const since =
       agreed < 0
         ? ""
@@ -50,8 +57,8 @@ function checkReported({ digests }: History, findings: Findings): void {
       anomaly: "servers with different trees",
       summary:
         `At ${formatZxid(zxid as Zxid)} the tree's digest is ` +
-        `${[most, ...others].join(", ")}.${since}`,
-      expected: most!,
+        `${[commonest, ...others].join(", ")}.${since}`,
+      expected: commonest!,
       actual: others.join(", "),
       ops: [],
       line: -1,
@@ -60,6 +67,7 @@ function checkReported({ digests }: History, findings: Findings): void {
   }
 }
 
+/** Replays all txns with the server's own tree, since the reference tree computes no digest. */
 class DigestReplay {
   readonly #log: MergedLog;
   readonly #findings: Findings;
@@ -73,11 +81,14 @@ class DigestReplay {
     const wanted = this.#snapshotDigests();
     // If the servers do not compute digests, there is nothing to compare.
     if (wanted.size === 0 && !this.#hasDigests()) return;
+
     const database = new Database({ extendedTypes: true });
     let differs = false;
     for (let row = 0; row < this.#log.count; row++) {
       const txn = this.#log.txn(row);
       database.apply(txn);
+
+      // Only the first difference is reported, since the later ones follow from it.
       if (!differs && txn.digest !== null && !database.agreesWith(txn.digest)) {
         differs = true;
         this.#findings.add({
@@ -92,13 +103,16 @@ class DigestReplay {
           zxid: txn.zxid,
         });
       }
+
       for (const { name, digest } of wanted.get(txn.zxid) ?? []) {
         if (database.agreesWith(digest)) continue;
         this.#findings.add({
           property: "I9 snapshots restore the tree",
           rule: "digests",
           anomaly: "snapshot with another tree",
-          summary: `${name}, brought up to ${formatZxid(txn.zxid)}, is not the tree of the log there.`,
+          summary:
+            `${name}, brought up to ${formatZxid(txn.zxid)}, ` +
+            "is not the tree of the log there.",
           ops: [],
           line: -1,
           zxid: txn.zxid,
@@ -115,14 +129,15 @@ class DigestReplay {
   }
 
   /**
-   * The newest snapshot of each server, loaded and updated to the point where it is no longer
-   * fuzzy.
+   * Loads the newest snapshot of each server, and replays txns on it until it is no longer fuzzy.
+   * Returns the resulting digests by the zxid that was reached.
    */
   #snapshotDigests(): Map<number, { name: string; digest: Database["digest"] }[]> {
     const wanted = new Map<number, { name: string; digest: Database["digest"] }[]>();
     for (const { name, snapshots, final } of this.#log.logs) {
       const newest = snapshots.findLast(({ zxid }) => zxid > 0);
       if (newest === undefined || !final) continue;
+
       const restored = this.#restore(newest.read(), newest.zxid);
       if (restored === null) continue;
       wanted.set(restored.zxid, [
@@ -134,8 +149,8 @@ class DigestReplay {
   }
 
   /**
-   * null if the snapshot is incomplete, which is normal in runs with disk faults, or if the log
-   * does not reach far enough.
+   * Loads a snapshot and replays the following txns. Returns null if the snapshot is incomplete,
+   * which is normal in runs with disk faults, or if the log does not reach far enough.
    */
   #restore(snapshot: Buffer, zxid: Zxid): { zxid: Zxid; digest: Database["digest"] } | null {
     const database = new Database({ extendedTypes: true });
@@ -144,6 +159,7 @@ class DigestReplay {
       const from = this.#log.find(zxid);
       const named = this.#log.find(settled);
       if (from < 0 || named < 0) return null;
+
       const to = Math.min(named + FUZZY_TXNS, this.#log.count - 1);
       for (let row = from + 1; row <= to; row++) database.apply(this.#log.txn(row));
       return { zxid: this.#log.zxids[to] as Zxid, digest: database.digest };

@@ -1,28 +1,36 @@
 /**
- * The changes of each znode by a write, derived from its request and answer. Used in black-box
- * mode.
+ * Derives from a write's request and answer what it does to each znode. A multi has several such
+ * effects. They stand in for the txn where no log is available, above all in black-box mode.
  */
 import type { SubOperation } from "../../history/format.ts";
 import { MODES } from "../../history/format.ts";
-import { Op, type Operations, STAT_WIDTH } from "../../history/operations.ts";
+import { Op, type Operations, STAT_WIDTH, StatOffset } from "../../history/operations.ts";
 
+/** The change of one znode by one write. */
 export interface Effect {
+  /** The index of the operation. */
   readonly op: number;
+
   readonly path: string;
   readonly kind: "create" | "set" | "delete" | "acl";
   readonly data: string | null;
+
   /** Index of the session that owns an ephemeral node, or 0. */
   readonly owner: number;
+
   /** Version after a setData, if the answer contains it. */
   readonly version: number | null;
+
   /** Whether `path` lacks the number of a sequential node, because the create was not answered. */
   readonly unnumbered: boolean;
+
   /** Whether servers may delete the node by themselves: a container, or a node with a TTL. */
   readonly mortal: boolean;
 }
 
 const SEQUENCE_DIGITS = 10;
-const VERSION_AT = 5;
+const DIGIT_ZERO = 0x30;
+const DIGIT_NINE = 0x39;
 
 /** The changes by operation `i` if it succeeds, in order. Empty for reads and for closeSession. */
 export function effectsOf(operations: Operations, i: number): Effect[] {
@@ -31,6 +39,7 @@ export function effectsOf(operations: Operations, i: number): Effect[] {
   const data = operations.data[i]!;
   const results = operations.extra[i]!.results;
   const session = operations.session[i]!;
+
   switch (operations.op[i]!) {
     case Op.create:
       return [
@@ -40,21 +49,25 @@ export function effectsOf(operations: Operations, i: number): Effect[] {
           ...made(path, MODES[operations.mode[i]!]!, session, operations.created[i]!),
         },
       ];
+
     case Op.setData: {
       const row = operations.stat[i]!;
-      const version = row < 0 ? null : operations.stats[row * STAT_WIDTH + VERSION_AT]!;
+      const version = row < 0 ? null : operations.stats[row * STAT_WIDTH + StatOffset.version]!;
       return [{ ...plain, path, kind: "set", data, version }];
     }
+
     case Op.delete:
       return [{ ...plain, path, kind: "delete" }];
     case Op.setACL:
       return [{ ...plain, path, kind: "acl" }];
+
     case Op.multi:
       return (operations.extra[i]!.ops ?? []).flatMap((sub: SubOperation, at): Effect[] => {
         const result = results?.[at];
         const told = typeof result === "object" ? result : {};
         if (sub.op === "check") return [];
         if (sub.op === "delete") return [{ ...plain, path: sub.args.path, kind: "delete" }];
+
         const value = { ...plain, data: sub.args.data };
         if (sub.op === "create") {
           return [{ ...value, ...made(sub.args.path, sub.args.mode, session, told.path ?? null) }];
@@ -63,11 +76,13 @@ export function effectsOf(operations: Operations, i: number): Effect[] {
           { ...value, path: sub.args.path, kind: "set", version: told.stat?.version ?? null },
         ];
       });
+
     default:
       return [];
   }
 }
 
+/** The effect of a create. `name` is the path in the answer; null without an answer. */
 function made(
   asked: string,
   mode: string,
@@ -88,7 +103,7 @@ export function withoutNumber(path: string): string | null {
   if (path.length <= SEQUENCE_DIGITS) return null;
   for (let at = path.length - SEQUENCE_DIGITS; at < path.length; at++) {
     const code = path.charCodeAt(at);
-    if (code < 0x30 || code > 0x39) return null;
+    if (code < DIGIT_ZERO || code > DIGIT_NINE) return null;
   }
   return path.slice(0, -SEQUENCE_DIGITS);
 }

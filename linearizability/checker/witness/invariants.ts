@@ -1,6 +1,8 @@
 /**
- * Rule 11: the invariants of `spec/invariants` that the history and the logs can decide. The model
- * checker evaluates the same functions. Only in white-box mode.
+ * Rule 11 of docs/evidence/history-checker.md: evaluates those invariants of `spec/invariants` that
+ * the history and the servers' logs can decide. The model checker evaluates the same functions on
+ * its states. Here each session's operations and txns are converted to the view that the invariants
+ * expect. The rule needs complete logs.
  */
 import { byName } from "../../../spec/invariants/by-name.ts";
 import { CLIENT_INVARIANTS } from "../../../spec/invariants/client.invariants.ts";
@@ -15,13 +17,16 @@ import type { History } from "../../history/history.ts";
 import { isWrite, Op, Outcome } from "../../history/operations.ts";
 import { describeOp, hex } from "../describe.ts";
 import type { Findings, Property } from "../violation.ts";
+import { isFailedMulti } from "./requests.ts";
 import { momentOf } from "./sessions.ts";
 import type { Timeline } from "./timeline.ts";
 
 const RULE = "11 invariants";
-/** Part of its timeout for which a client believes in its session after an answer. */
+
+/** After an answer, a client assumes for this share of its timeout that its session is alive. */
 const BELIEF = 2 / 3;
-/** Tolerance in µs between the leader's clock and the history's. */
+
+/** The tolerated difference between the leader's clock and the history's. */
 const CLOCKS_US = 100_000;
 
 const OF_A_SESSION = [
@@ -40,14 +45,17 @@ const REPORTED_AS: Readonly<
   ConnectedMeansAlive: ["P5 a lock has one holder", "client believes in an expired session"],
 };
 
+/** Checks the invariants for each session, and that no answer shows an uncommitted txn. */
 export function checkInvariants(history: History, timeline: Timeline, findings: Findings): void {
   if (timeline.type === null || !timeline.complete) return;
+
   const { operations } = history;
   const sessions = new Sessions(history, timeline);
   for (const all of sessions.operations.values()) {
     const world = sessions.runtimeOf(all);
     for (const { name, sentence, holds } of OF_A_SESSION) {
       if (holds(world)) continue;
+
       const ops = culprits(all, (some) => !holds(sessions.runtimeOf(some)));
       const [property, anomaly] = REPORTED_AS[name];
       const facts = [
@@ -66,14 +74,18 @@ export function checkInvariants(history: History, timeline: Timeline, findings: 
       });
     }
   }
+
   checkSeenZxids(history, timeline, findings);
 }
 
-/** The last and the first operation of a shortest run of `ops` that still `fails`. */
+/**
+ * Narrows a failure down by bisection. Returns the last and the first operation of a shortest range
+ * of `ops` that still `fails`.
+ */
 function culprits(ops: readonly number[], fails: (ops: readonly number[]) => boolean): number[] {
-  const least = (most: number, suffices: (count: number) => boolean): number => {
+  const minCount = (maxCount: number, suffices: (count: number) => boolean): number => {
     let low = 1;
-    let high = most;
+    let high = maxCount;
     while (low < high) {
       const middle = (low + high) >> 1;
       if (suffices(middle)) {
@@ -84,8 +96,9 @@ function culprits(ops: readonly number[], fails: (ops: readonly number[]) => boo
     }
     return low;
   };
-  const end = least(ops.length, (count) => fails(ops.slice(0, count)));
-  const start = end - least(end, (count) => fails(ops.slice(end - count, end)));
+
+  const end = minCount(ops.length, (count) => fails(ops.slice(0, count)));
+  const start = end - minCount(end, (count) => fails(ops.slice(end - count, end)));
   return [...new Set([ops[end - 1]!, ops[start]!])];
 }
 
@@ -93,26 +106,42 @@ function culprits(ops: readonly number[], fails: (ops: readonly number[]) => boo
 class Sessions {
   /** By session, in the order of their requests. */
   readonly operations = new Map<number, number[]>();
+
   readonly #history: History;
   readonly #timeline: Timeline;
+
   /** By operation: the row of its txn. */
   readonly #rows = new Map<number, number>();
-  /** By session: the row of its expiry, and its timeout in µs. */
+
+  /** By session: the timeline's row of its expiry. */
   readonly #expiries = new Map<number, number>();
+
+  /** By session: its timeout in µs. */
   readonly #timeouts = new Map<number, number>();
+
   /** By "proc conn": the time at which the client knew that this connection had ended. */
   readonly #disconnected = new Map<string, number>();
 
   constructor(history: History, timeline: Timeline) {
     this.#history = history;
     this.#timeline = timeline;
+
     const { operations, connections } = history;
     for (let i = 0; i < operations.count; i++) {
       const session = operations.session[i]!;
       // The client library sends setWatches on its own, with a special xid.
       if (session === 0 || operations.op[i] === Op.setWatches || operations.xid[i] === 0) continue;
-      if (this.operations.get(session)?.push(i) === undefined) this.operations.set(session, [i]);
+
+      const ofSession = this.operations.get(session);
+      if (ofSession === undefined) {
+        this.operations.set(session, [i]);
+      } else {
+        ofSession.push(i);
+      }
     }
+
+    // A closeSession that no operation requested is an expiry. The rows are visited backwards, so
+    // that the first close of a session decides.
     for (let row = timeline.count - 1; row >= 0; row--) {
       if (timeline.op[row]! >= 0) this.#rows.set(timeline.op[row]!, row);
       if (timeline.type![row] !== OpCode.closeSession) continue;
@@ -122,6 +151,7 @@ class Sessions {
         this.#expiries.delete(timeline.session[row]!);
       }
     }
+
     for (const { state, proc, conn, session, timeoutMs = 0, t } of connections) {
       const key = `${proc} ${conn}`;
       if (state === "connected") {
@@ -132,12 +162,14 @@ class Sessions {
     }
   }
 
+  /** Builds the log and the client that the invariants see, from some operations of one session. */
   runtimeOf(ops: readonly number[]): RecordedView {
     const { session: sessions, xid, conn, zxid, outcome, op } = this.#history.operations;
     const expiry = this.#expiries.get(sessions[ops[0]!]!);
     const rows = [...ops.map((i) => this.#rows.get(i)), expiry].filter((row) => row !== undefined);
     const isWritten = (i: number) =>
       outcome[i] === Outcome.ok && isWrite(op[i]!) && op[i] !== Op.closeSession;
+
     const client = {
       session: "",
       phase:
@@ -151,6 +183,7 @@ class Sessions {
         .filter((i) => outcome[i] === Outcome.info)
         .map((i) => ({ xid: xid[i]!, connection: conn[i]! })),
     };
+
     return { log: rows.sort((a, b) => a - b).map((row) => this.#headerOf(row)), clients: [client] };
   }
 
@@ -161,16 +194,16 @@ class Sessions {
       `${describeOp(operations, i)}, ` +
       `sent at ${seconds(operations.invoked[i]!)} on connection ${operations.conn[i]},`;
     if (operations.zxid[i]! > 0) return `${asked} was answered at ${hex(operations.zxid[i]!)}`;
-    return (
-      `${asked} got no ` +
-      `answer${row === undefined ? "" : ` and is txn ${hex(this.#timeline.zxids[row]!)}`}`
-    );
+
+    const txn = row === undefined ? "" : ` and is txn ${hex(this.#timeline.zxids[row]!)}`;
+    return `${asked} got no answer${txn}`;
   }
 
   describeEnd(i: number): string[] {
     const session = this.#history.operations.session[i]!;
     const row = this.#expiries.get(session);
     if (row === undefined) return [];
+
     const at =
       `${seconds(momentOf(this.#history, this.#timeline, row))} with ` +
       `${hex(this.#timeline.zxids[row]!)}`;
@@ -188,6 +221,7 @@ class Sessions {
   #believesAt(i: number, row: number): boolean {
     const { operations, startedAt } = this.#history;
     if (startedAt === 0 || operations.zxid[i]! <= 0) return false;
+
     const promisedUntil =
       operations.invoked[i]! + BELIEF * (this.#timeouts.get(operations.session[i]!) ?? 0);
     const disconnected =
@@ -199,22 +233,20 @@ class Sessions {
   }
 
   #headerOf(row: number): TxnHeader {
-    const { zxids, op, type, txn } = this.#timeline;
-    const body = type![row] === OpCode.multi ? txn!(row).body : null;
-    const hasFailed =
-      body?.type === OpCode.multi && body.txns.some((sub) => sub.type === OpCode.error);
-    const kind =
-      type![row] === OpCode.closeSession
-        ? "close"
-        : type![row] === OpCode.error || hasFailed
-          ? "error"
-          : "write";
+    const { zxids, op } = this.#timeline;
     return {
       zxid: zxids[row]!,
       session: "",
       cxid: this.#history.operations.xid[op[row]!] ?? 0,
-      kind,
+      kind: this.#kindOf(row),
     };
+  }
+
+  #kindOf(row: number): TxnHeader["kind"] {
+    const type = this.#timeline.type![row];
+    if (type === OpCode.closeSession) return "close";
+    if (type === OpCode.error) return "error";
+    return type === OpCode.multi && isFailedMulti(this.#timeline.txn!(row)) ? "error" : "write";
   }
 }
 
@@ -223,10 +255,12 @@ function checkSeenZxids({ operations }: History, { zxids }: Timeline, findings: 
   const { name, sentence, holds } = byName(CLIENT_INVARIANTS, "OnlyCommittedIsSeen")[0]!;
   const committed = new Map<number, number>();
   for (const zxid of zxids) committed.set(epochOf(zxid as Zxid), zxid);
+
   for (let i = 0; i < operations.count; i++) {
     const seenZxid = operations.zxid[i]!;
     // An ensemble can be set up with a snapshot that no log leads to.
     if (seenZxid < (zxids[0] ?? Number.POSITIVE_INFINITY)) continue;
+
     const epoch = epochOf(seenZxid as Zxid);
     const committedZxid = committed.get(epoch) ?? makeZxid(epoch, 0);
     if (holds({ committedZxid, clients: [{ seenZxid, wentBack: false }] })) continue;

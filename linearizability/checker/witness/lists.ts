@@ -1,14 +1,18 @@
-/** Compares lists of names in answers and txns with the expected ones. */
+/**
+ * Compares lists of znodes with those of the reference tree: the ephemeral nodes in a closeSession
+ * txn, and the children in an answer to getChildren.
+ */
 
 /** Size of a path's length field in a record. */
 const LENGTH_BYTES = 4;
+
 /** Maximum size of the other fields of the record. */
 const OTHER_BYTES = 1024;
 
 /**
- * Whether the list contains the nodes that the session owned, each once. Nodes may be missing only
- * if they would not have fitted into a record of `juteMaxBuffer` bytes; servers delete all nodes of
- * the session, listed or not.
+ * Whether the list in a closeSession txn contains the nodes that the session owned, each once.
+ * Nodes may be missing only if they would not have fitted into a record of `juteMaxBuffer` bytes;
+ * servers delete all nodes of the session, listed or not.
  */
 export function listsOwned(
   listed: readonly string[],
@@ -28,7 +32,7 @@ function sizeOf(path: string): number {
   return LENGTH_BYTES + Buffer.byteLength(path);
 }
 
-/** Compares without regard to order; duplicates are an error. */
+/** Whether `found` has exactly the expected names, in any order and each once. */
 export function sameNames(found: readonly string[], expected: ReadonlySet<string>): boolean {
   if (found.length !== expected.size) return false;
   return found.every((name) => expected.has(name)) && new Set(found).size === found.length;

@@ -1,12 +1,16 @@
 /**
- * Rule 1: all logs are parts of one sequence G. Merges the logs by zxid, reports contradictions,
- * and provides what the other rules need: each txn with its zxid and its client.
+ * Rule 1 of docs/evidence/history-checker.md: the txn logs of all servers are parts of one
+ * sequence, the merged log. This file merges the logs by zxid, reports contradictions between them,
+ * and gives the other rules the sequence of committed txns.
  *
- * A log covers the ranges that it contains without a gap; a txn missing there did not happen for
- * that server. A server that was down at the end may have txns that were never committed; such
- * orphans are not part of G. The same applies to a copy of a log that was taken before the server
- * lost it. Where no log exists, or none reaches back to the beginning, G has a gap, and nothing
- * that depends on it is judged, unless digests prove that the tree did not change in between.
+ * A log _covers_ the ranges that it contains without a gap; a txn that is missing there did not
+ * happen for that server. A txn is _contested_ if one log contains it, and another covers its zxid
+ * but lacks it. That need not be a violation: a server that was down at the end may have txns that
+ * were never committed, and so may a copy of a log that was taken before the server lost it. Such
+ * _orphans_ are left out of the merged log.
+ *
+ * Where no log covers a range, the merged log has a _gap_, and nothing that depends on it is
+ * judged. A gap is _bridged_ if digests prove that the tree did not change in it.
  */
 import { epochOf, type Zxid } from "../../../spec/vocabulary.ts";
 import { opName } from "../../../src/common/protocol/opcodes.ts";
@@ -20,39 +24,51 @@ import { isFailedMulti } from "./requests.ts";
 import { entryAt, type ServerLog } from "./server-log.ts";
 
 const RULE = "1 logs";
+
+/** At most this many gaps, and as many undecided contested txns, are described. */
 const MAX_SENTENCES = 20;
 
 /** Txns are or may be missing after `certain` and before `next`. */
 export interface LogGap {
   /** The last logged txn before the gap; -1 if the beginning is missing. */
   readonly before: number;
+
   /**
    * The last txn that was certainly committed; -1 if there is none. Logged txns between this one
-   * and `before` may not be part of G.
+   * and `before` may never have been committed.
    */
   readonly certain: number;
+
   readonly next: number;
 }
 
+/** The committed txns of a run in zxid order, as far as the servers' logs show them. */
 export class MergedLog {
   readonly logs: readonly ServerLog[];
   readonly count: number;
+
   /** Ascending. */
   readonly zxids: Float64Array;
+
   /** For each txn, the index of a log that contains it, and the position there. */
   readonly #log: Int32Array;
   readonly #at: Int32Array;
+
   /**
    * Txns that were logged but never committed, by zxid, with the names of the logs that contain
    * them.
    */
   readonly orphans: ReadonlyMap<number, string>;
+
   readonly #gaps: readonly LogGap[];
+
   /** Sentences about missing evidence. */
   readonly gaps: readonly string[];
+
   /** Sentences about gaps in which the tree did not change. */
   readonly bridges: readonly string[];
-  /** Up to this zxid, G contains everything that changed the tree. */
+
+  /** Up to this zxid, the merged log contains everything that changed the tree. */
   readonly wholeUntil: number;
 
   constructor(
@@ -69,6 +85,7 @@ export class MergedLog {
     this.#log = rows.log;
     this.#at = rows.at;
     this.orphans = orphans;
+
     const bridged = bridgedBy(this, gaps, answered);
     const open = gaps.slice(bridged);
     this.#gaps = gaps;
@@ -83,14 +100,14 @@ export class MergedLog {
   }
 
   /**
-   * Whether G may contain a txn with this zxid that is in no log. (In a bridged gap it can only be
-   * one that changed nothing, such as a refused write.)
+   * Whether a txn with this zxid may have been committed although no log contains it. (In a bridged
+   * gap it can only be one that changed nothing, such as a refused write.)
    */
   hides(zxid: number): boolean {
     return this.#gaps.some(({ certain, next }) => zxid > certain && zxid < next);
   }
 
-  /** Index of the txn; -1 if G has none with this zxid. */
+  /** Returns the index of the txn with this zxid; -1 if there is none. */
   find(zxid: number): number {
     const at = lowerBound(this.zxids, zxid);
     return this.zxids[at] === zxid ? at : -1;
@@ -100,6 +117,7 @@ export class MergedLog {
     return decodeTxn(this.entry(index));
   }
 
+  /** The bytes of a txn as they were logged. */
   entry(index: number): Buffer {
     return entryAt(this.logs[this.#log[index]!]!, this.#at[index]!);
   }
@@ -120,6 +138,7 @@ export class MergedLog {
   }
 }
 
+/** Txns as columns: the zxid, the index of a log that contains the txn, and the position there. */
 interface Rows {
   readonly zxids: Float64Array;
   readonly log: Int32Array;
@@ -127,8 +146,9 @@ interface Rows {
 }
 
 /**
- * `answered` returns the largest zxid up to a given one that a client received. `isShared`: what
- * came before the run does not matter.
+ * Merges the logs, and reports their contradictions to `findings`.
+ * @param answered returns the largest zxid up to a given one that a client received
+ * @param isShared whether the ensemble existed before the run; earlier gaps then do not matter
  */
 export function mergeLogs(
   logs: readonly ServerLog[],
@@ -139,14 +159,17 @@ export function mergeLogs(
   for (const log of logs) checkOrder(log, findings);
   const covered = logs.map((log) => new Coverage(log));
   for (const coverage of covered) checkBreaks(coverage, findings);
+
   const contested = new Map<number, Contest>();
   const merged = unite(covered, contested, findings);
   const { orphans, unsettled } = settle(covered, contested, findings);
-  const kept = { zxids: merged.zxids, log: merged.log, at: merged.at };
-  const agreed = orphans.size === 0 ? kept : without(kept, (zxid) => orphans.has(zxid));
+  const agreed = orphans.size === 0 ? merged : without(merged, (zxid) => orphans.has(zxid));
+
   const found = gapsOf(covered, agreed.zxids, answered).filter(
     ({ next }) => !isShared || answered(next - 1) > 0,
   );
+
+  // The last txns before a gap are dropped if nothing shows that they were committed.
   const doubtful = found.filter(({ certain, before }) => certain < before);
   const isDoubtful = (zxid: number): boolean =>
     doubtful.some(({ certain, before }) => zxid > certain && zxid <= before);
@@ -208,15 +231,18 @@ function unite(
   const owner = new Int32Array(size);
   const place = new Int32Array(size);
   const next = logs.map(() => 0);
+
   /**
    * By log: its next zxid. A long run has dozens of logs, all of which are checked for each txn.
    */
   const heads = Float64Array.from(logs, ({ zxids }) => zxids[0] ?? Number.POSITIVE_INFINITY);
+
   let count = 0;
   for (;;) {
     let zxid = Number.POSITIVE_INFINITY;
     for (let i = 0; i < heads.length; i++) if (heads[i]! < zxid) zxid = heads[i]!;
     if (zxid === Number.POSITIVE_INFINITY) break;
+
     let first = -1;
     let lacking = false;
     for (let i = 0; i < heads.length; i++) {
@@ -235,6 +261,7 @@ function unite(
         fork(logs[first]!, place[count]!, log, at, zxid, findings);
       }
     }
+
     if (lacking) contested.set(zxid, contestOf(covered, next, zxid));
     for (let i = 0; i < heads.length; i++) {
       if (heads[i] !== zxid) continue;
@@ -258,20 +285,23 @@ function contestOf(covered: readonly Coverage[], next: readonly number[], zxid: 
   return contest;
 }
 
+/** Compares two entries by checksum and length. */
 function sameEntry(a: ServerLog, i: number, b: ServerLog, j: number): boolean {
   return a.sums[i] === b.sums[j] && a.to[i]! - a.from[i]! === b.to[j]! - b.from[j]!;
 }
 
+/** Reports that two logs have different txns with the same zxid. */
 function fork(
-  a: ServerLog,
-  i: number,
-  b: ServerLog,
-  j: number,
+  log: ServerLog,
+  index: number,
+  otherLog: ServerLog,
+  otherIndex: number,
   zxid: number,
   findings: Findings,
 ): void {
-  const one = decodeTxn(entryAt(a, i));
-  const other = decodeTxn(entryAt(b, j));
+  const one = decodeTxn(entryAt(log, index));
+  const other = decodeTxn(entryAt(otherLog, otherIndex));
+
   // Apache turns the other parts of a failed multi into errors when it applies it, which may be
   // before it has logged it.
   if (
@@ -282,13 +312,14 @@ function fork(
   ) {
     return;
   }
+
   findings.add({
     property: "Z2 agreement",
     rule: RULE,
     anomaly: "fork",
-    summary: `${a.name} and ${b.name} logged different txns as ${hex(zxid)}.`,
-    expected: `${a.name}: ${describeTxn(one)}`,
-    actual: `${b.name}: ${describeTxn(other)}`,
+    summary: `${log.name} and ${otherLog.name} logged different txns as ${hex(zxid)}.`,
+    expected: `${log.name}: ${describeTxn(one)}`,
+    actual: `${otherLog.name}: ${describeTxn(other)}`,
     ops: [],
     line: -1,
     zxid,
@@ -296,10 +327,11 @@ function fork(
 }
 
 /**
- * A disputed txn is an orphan if the logs that contain it end with it, or with other disputed txns:
- * their servers crashed with it and did not return, or received a snapshot afterwards, which
- * replaces the earlier log. If such a log continues with txns that the others have too, the logs
- * have diverged permanently.
+ * Decides what each contested txn means. It is an orphan if the logs that contain it end with it,
+ * or with other contested txns: their servers crashed with it and did not return, or received a
+ * snapshot afterwards, which replaces the earlier log. If such a log continues with txns that the
+ * others have too, the logs have diverged permanently. `unsettled` describes the cases that the
+ * evidence cannot decide.
  */
 function settle(
   covered: readonly Coverage[],
@@ -310,25 +342,30 @@ function settle(
   const unsettled: string[] = [];
   const logs = covered.map(({ log }) => log);
   const isAgreed = (zxid: number): boolean => !contested.has(zxid);
+
   for (const [zxid, { holders, without }] of contested) {
     const parted = holders.filter((i) => covered[i]!.lastFrom(zxid, isAgreed) > zxid);
     if (parted.length === 0) {
       orphans.set(zxid, names(logs, holders));
       continue;
     }
+
     const entry = logs[parted[0]!]!;
     const txn = describeTxn(decodeTxn(entryAt(entry, lowerBound(entry.zxids, zxid))));
     const summary =
       `The log of ${names(logs, without)} goes on without txn ${hex(zxid)}, ` +
       `which ${names(logs, parted)} kept: ${txn}.`;
+
     // Copies taken before damage show an earlier state; the server may have been told to truncate
     // it since.
     if (!parted.some((i) => logs[i]!.final) || !without.some((i) => logs[i]!.final)) {
       if (unsettled.length < MAX_SENTENCES) unsettled.push(summary);
       continue;
     }
-    const fewer = parted.length < without.length;
-    if (fewer) orphans.set(zxid, names(logs, holders));
+
+    // The majority decides whether the txn stays in the merged log.
+    const isInMinority = parted.length < without.length;
+    if (isInMinority) orphans.set(zxid, names(logs, holders));
     findings.add({
       property: "Z2 agreement",
       rule: RULE,
@@ -348,9 +385,9 @@ function without({ zxids, log, at }: Rows, isGone: (zxid: number) => boolean): R
 }
 
 /**
- * Gaps that no log covers. At the end of an epoch that no log contains together with the next
- * epoch, there may be txns that were logged but never committed; only txns up to the last one that
- * a client was told of are certain.
+ * Finds the ranges that no log covers. At the end of an epoch that no log contains together with
+ * the next epoch, there may be txns that were logged but never committed; only txns up to the last
+ * zxid that a client received are certain.
  */
 function gapsOf(
   covered: readonly Coverage[],
@@ -362,6 +399,7 @@ function gapsOf(
   if (zxids.length > 0 && !covered.some(isBeginning)) {
     gaps.push({ before: -1, certain: -1, next: zxids[0]! });
   }
+
   for (let i = 1; i < zxids.length; i++) {
     const before = zxids[i - 1]!;
     const next = zxids[i]!;
@@ -407,6 +445,7 @@ export function lowerBound(values: Float64Array, value: number): number {
   return low;
 }
 
+/** Formats a txn for messages: its body as JSON, its session and its cxid. */
 export function describeTxn(txn: Txn): string {
   const { sessionId, cxid, body } = txn;
   const session = `0x${BigInt.asUintN(64, sessionId).toString(16)}`;
@@ -423,11 +462,13 @@ function plain(value: unknown): unknown {
   return typeof value === "bigint" ? String(value) : value;
 }
 
-// Uses digests to bridge gaps between logs. The entry of a txn contains the digest of the tree
-// after it. If the txn after a gap has the digest that results from the txns before the gap,
-// nothing in between changed a znode; even a node that was created and deleted would have changed
-// its parent's Stat. Only a change that this txn itself overwrites could be hidden, unless a client
-// was told of it. The gap may still contain refused writes and session txns.
+// ---- bridging gaps
+//
+// A logged txn contains the digest of the tree after it. If the txn after a gap has the digest that
+// results from the txns before the gap, nothing in between changed a znode; even a node that was
+// created and deleted would have changed its parent's Stat. The exception is a change that this txn
+// itself overwrites. So a gap is bridged only if this txn changes nothing, or if no client received
+// a zxid from the gap. A bridged gap may still contain refused writes and session txns.
 
 /**
  * Number of gaps, from the first one on, that are bridged. After an unbridged gap, the tree is
@@ -440,12 +481,14 @@ function bridgedBy(
   answered: (upTo: number) => number,
 ): number {
   if (gaps.length === 0 || gaps[0]!.before < 0) return 0;
+
   const database = new Database({ extendedTypes: true });
   let bridged = 0;
   for (let row = 0; row < log.count && bridged < gaps.length; row++) {
     const txn = log.txn(row);
     const { digest } = database;
     database.apply(txn);
+
     const { certain, next } = gaps[bridged]!;
     if (txn.zxid !== next) continue;
     if (txn.digest?.version !== DIGEST_VERSION || !database.agreesWith(txn.digest)) break;

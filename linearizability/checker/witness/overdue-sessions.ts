@@ -1,27 +1,29 @@
 /**
- * Rule 10, S8: the session of a vanished client expires by itself, and its ephemeral nodes are
- * deleted. Violations appear in clients' answers as nodes that still exist, and in the logs, if
- * there are any. A server may have noticed an attempt to reconnect, so the time counts from the
- * client's last attempt.
+ * Part of rule 10 of docs/evidence/history-checker.md (property S8): the session of a client that
+ * has vanished must expire, and its ephemeral nodes must be deleted. A violation shows in answers
+ * that still contain such a node, or in the logs, if there are any. A server may have noticed an
+ * attempt to reconnect, so the time counts from the client's last attempt.
  */
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { Connection } from "../../history/format.ts";
 import type { History, Noted } from "../../history/history.ts";
-import { Op, Outcome, STAT_FIELDS, STAT_WIDTH } from "../../history/operations.ts";
+import { Op, Outcome, STAT_WIDTH, StatOffset } from "../../history/operations.ts";
 import { describeOp } from "../describe.ts";
 import { FaultFreePeriods, outagesOf } from "../fault-free-periods.ts";
 import type { Findings } from "../violation.ts";
 import type { Timeline } from "./timeline.ts";
 
-/** Tolerance in µs for a busy machine, in addition to twice the timeout, when there is no fault. */
+/** A session is overdue after twice its timeout without a fault, plus this for a busy machine. */
 const SLACK_US = 5_000_000;
-const OWNER_AT = STAT_FIELDS.indexOf("ephemeralOwner");
 
+/** A client that has lost its connection for good. */
 interface Gone {
+  /** The last change of its connection. */
   readonly last: Noted<Connection>;
   readonly timeoutMs: number;
 }
 
+/** Reports sessions that lived on long after their client was gone. */
 export function checkOverdueSessions(
   history: History,
   timeline: Timeline,
@@ -29,6 +31,8 @@ export function checkOverdueSessions(
   findings: Findings,
 ): void {
   const gone = goneClients(history);
+
+  // A local session has no txns and no ephemeral nodes, so its end cannot be observed.
   const logged = new Set(
     timeline.session.filter((_, row) => timeline.type?.[row] === OpCode.createSession),
   );
@@ -36,18 +40,22 @@ export function checkOverdueSessions(
     if (localSessions && !logged.has(session)) gone.delete(session);
   }
   if (gone.size === 0) return;
+
   const quiet = new FaultFreePeriods(history, 0, outagesOf(history));
   const seen = lastSeen(history, gone);
   const closed = closedAt(history, timeline);
+
   for (const [session, { last, timeoutMs }] of gone) {
     const isOverdue = (at: number): boolean =>
       quiet.longestWithin(last.t, at) > 2 * timeoutMs * 1000 + SLACK_US;
+
     const witness = seen.get(session);
     const end = closed?.get(session) ?? history.endedAt;
     const since = (at: number): string => `${((at - last.t) / 1e6).toFixed(1)} s`;
     const told =
       `The client of ${last.session} (p${last.proc}) was gone at ${(last.t / 1e6).toFixed(1)} s, ` +
       `and its timeout is ${timeoutMs} ms.`;
+
     if (witness !== undefined && isOverdue(history.operations.invoked[witness]!)) {
       const text =
         `${since(history.operations.invoked[witness]!)} later its session still lives: ` +
@@ -79,7 +87,7 @@ export function checkOverdueSessions(
   }
 }
 
-/** By session: those whose client never connected again. */
+/** Finds the clients that lost their connection and never connected again, by session. */
 function goneClients({ connections, operations }: History): Map<number, Gone> {
   const gone = new Map<number, Gone>();
   const timeouts = new Map<number, number>();
@@ -87,6 +95,7 @@ function goneClients({ connections, operations }: History): Map<number, Gone> {
     const session = operations.sessions.index(last.session);
     if (session === 0) continue;
     if (last.state === "connected") timeouts.set(session, last.timeoutMs ?? 0);
+
     const timeoutMs = timeouts.get(session) ?? 0;
     const isGone =
       last.state === "vanished" || last.state === "disconnected" || last.state === "connecting";
@@ -99,19 +108,19 @@ function goneClients({ connections, operations }: History): Map<number, Gone> {
   return gone;
 }
 
-/** By session: the last answer that shows an ephemeral node of it. */
+/** By session: the last operation whose answer shows one of its ephemeral nodes. */
 function lastSeen({ operations }: History, gone: ReadonlyMap<number, Gone>): Map<number, number> {
   const seen = new Map<number, number>();
   for (let i = 0; i < operations.count; i++) {
     const row = operations.stat[i]!;
     if (row < 0 || operations.outcome[i] !== Outcome.ok) continue;
-    const owner = operations.stats[row * STAT_WIDTH + OWNER_AT]!;
+    const owner = operations.stats[row * STAT_WIDTH + StatOffset.ephemeralOwner]!;
     if (gone.has(owner)) seen.set(owner, i);
   }
   return seen;
 }
 
-/** The create of the node that an answer shows. */
+/** Finds the create of the node that the operation `shown` has read. Returns one index or none. */
 function makerOf({ operations }: History, shown: number): number[] {
   const path = operations.path[shown]!;
   for (let i = shown - 1; i >= 0; i--) {
@@ -128,6 +137,7 @@ function closedAt(
   { type, time, session, count, complete }: Timeline,
 ): Map<number, number> | null {
   if (type === null || !complete || startedAt === 0) return null;
+
   const closed = new Map<number, number>();
   for (let row = 0; row < count; row++) {
     if (type[row] === OpCode.closeSession) {

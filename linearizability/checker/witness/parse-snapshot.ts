@@ -1,3 +1,8 @@
+/**
+ * Loads a whole snapshot file at once with the server's own parser, for tools that inspect the
+ * files of a run.
+ */
+
 import { gunzipSync } from "node:zlib";
 import { MAGIC } from "../../../src/server/persistence/snapshot/compression.ts";
 import {
@@ -7,7 +12,11 @@ import {
 import { SnapshotParser } from "../../../src/server/persistence/snapshot/snapshot-reader.ts";
 import type { Database } from "../../../src/server/tree/database.ts";
 
-/** Loads the bytes of a snapshot file, compressed or not. @throws OperatingError */
+/**
+ * Loads the bytes of a snapshot file, gzipped or not, into `database`. Returns the digest that the
+ * file records, if any.
+ * @throws OperatingError if the file is damaged or incomplete
+ */
 export function parseSnapshot(file: Buffer, database: Database): SnapshotDigest | null {
   const parser = new SnapshotParser(database);
   parser.push(file[0] === MAGIC.gzip[0] ? gunzip(file) : file);

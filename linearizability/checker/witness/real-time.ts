@@ -1,3 +1,14 @@
+/**
+ * Rules 6 and 7 of docs/evidence/history-checker.md, which compare the zxid order with real time:
+ *
+ * - An operation must not be ordered after a write that was requested only after its answer.
+ * - A sync, and each read after it, must reflect everything that any client had been answered
+ *   before the sync was sent.
+ *
+ * Operations are identified by their index in the history. `orderedAt[i]` is the zxid of a write,
+ * or the zxid in the reply to any other operation.
+ */
+
 import { parentOf } from "../../../spec/models/znode-tree.ts";
 import { epochOf, type Zxid } from "../../../spec/vocabulary.ts";
 import type { History } from "../../history/history.ts";
@@ -8,10 +19,12 @@ import { type Effect, effectsOf } from "./effects.ts";
 import { lowerBound } from "./merged-log.ts";
 import { Fate, type Timeline } from "./timeline.ts";
 
+/** The name of the anomaly, and the prefix of its variant for a deposed leader. */
 export const STALE = "stale read after sync";
+
 /**
- * ZooKeeper documents that a sync can be stale while two servers believe that they lead, and says
- * nothing of zxids.
+ * The ways in which a sync can fail. Only `stale` breaks what ZooKeeper documents: it allows a
+ * stale sync while two servers believe that they lead, and says nothing of zxids.
  */
 const KINDS = {
   stale: { property: "C8 sync", anomaly: STALE },
@@ -22,7 +35,11 @@ const KINDS = {
   },
 } as const;
 
-/** `observers`: all operations except writes that have a zxid, sorted by it. */
+/**
+ * Rule 6. Walks through all operations in zxid order, and remembers the latest request among the
+ * writes so far. No later operation may have been answered before that request.
+ * @param observers the answered operations other than writes, sorted by their zxid
+ */
 export function checkRealTime(
   { operations }: History,
   timeline: Timeline,
@@ -33,6 +50,7 @@ export function checkRealTime(
   let latest = Number.NEGATIVE_INFINITY;
   let latestOp = -1;
   let next = 0;
+
   for (let row = 0; row <= count; row++) {
     const zxid = row < count ? zxids[row]! : Number.POSITIVE_INFINITY;
     for (; next < observers.length && place[observers[next]!]! < zxid; next++) {
@@ -41,6 +59,7 @@ export function checkRealTime(
         addFuture(operations, observer, latestOp, timeline, findings);
       }
     }
+
     const i = row < count ? op[row]! : -1;
     if (i < 0) continue;
     if (operations.completed[i]! < latest) addDisorder(operations, i, latestOp, timeline, findings);
@@ -51,6 +70,7 @@ export function checkRealTime(
   }
 }
 
+/** Reports a write that is ordered after a write that was requested later. */
 function addDisorder(
   operations: Operations,
   i: number,
@@ -72,6 +92,7 @@ function addDisorder(
   });
 }
 
+/** Reports an answer that reflects a write that had not been requested yet. */
 function addFuture(
   operations: Operations,
   i: number,
@@ -105,16 +126,19 @@ class AnsweredBy {
   constructor(operations: Operations, { fate, place }: Timeline) {
     // Completions are recorded in the order of their lines, so sorting by line sorts them by time.
     const byLine = new Int32Array(
-      operations.completeLine.reduce((most, line) => Math.max(most, line), 0) + 1,
+      operations.completeLine.reduce((maxLine, line) => Math.max(maxLine, line), 0) + 1,
     ).fill(-1);
     for (let i = 0; i < operations.count; i++) {
       if (fate[i] === Fate.ordered || fate[i] === Fate.observed) {
         byLine[operations.completeLine[i]!] = i;
       }
     }
+
     const order = byLine.filter((i) => i >= 0);
     this.#times = Float64Array.from(order, (i) => operations.completed[i]!);
     this.#ops = order;
+
+    // Each position gets the operation with the largest zxid so far.
     for (let at = 1; at < order.length; at++) {
       if (place[order[at]!]! < place[order[at - 1]!]!) order[at] = order[at - 1]!;
     }
@@ -128,8 +152,8 @@ class AnsweredBy {
 }
 
 /**
- * The most informative operation that a stale read or sync has missed: a write to its znode,
- * otherwise any write, otherwise the newest answer.
+ * Chooses the best example of what a stale read or sync has missed: a write to its znode, otherwise
+ * any write, otherwise the newest answer.
  */
 function missedBy(
   operations: Operations,
@@ -153,15 +177,25 @@ function missedBy(
   return best;
 }
 
-/** Program order is the order of requests, which is also the order of `operations`. */
+/**
+ * Rule 7. Visits the operations in the order of their requests, which is each client's own order.
+ */
 export function checkSync({ operations }: History, timeline: Timeline, findings: Findings): void {
   const { place } = timeline;
   let answered: AnsweredBy | null = null;
   const newestAt = (i: number) => place[answered!.before(operations.completed[i]!)]!;
-  /** By client: the answer that its reads must not be behind, and the sync that requires this. */
+
+  /**
+   * By client: the newest answer before its last sync, which its reads must reflect; and that sync.
+   */
   const floors = new Map<number, { readonly seen: number; readonly sync: number }>();
-  /** Syncs that are behind such an answer. A stale read after them is a better example. */
+
+  /**
+   * The syncs whose own zxid is behind such an answer. They are reported only if no stale read
+   * follows, which would be a better example.
+   */
   const behind = new Map<number, number>();
+
   for (let i = 0; i < operations.count; i++) {
     const op = operations.op[i]!;
     if (op === Op.sync) {
@@ -169,6 +203,7 @@ export function checkSync({ operations }: History, timeline: Timeline, findings:
       answered ??= new AnsweredBy(operations, timeline);
       const seen = answered.before(operations.invoked[i]!);
       if (seen >= 0 && place[i]! > 0 && place[i]! < place[seen]!) behind.set(i, seen);
+
       const client = clientOf(operations, i);
       const floor = floors.get(client);
       if (seen < 0 || (floor !== undefined && place[floor.seen]! >= place[seen]!)) continue;
@@ -176,16 +211,15 @@ export function checkSync({ operations }: History, timeline: Timeline, findings:
     } else if (isRead(op) && place[i]! > 0) {
       const floor = floors.size === 0 ? undefined : floors.get(clientOf(operations, i));
       if (floor === undefined || place[i]! >= place[floor.seen]!) continue;
+
       behind.delete(floor.sync);
       const isDeposed = epochOf(place[i] as Zxid) < epochOf(newestAt(i) as Zxid);
-      const kind =
-        KINDS[
-          missesChange(operations, timeline, i, place[floor.seen]!)
-            ? isDeposed
-              ? "deposed"
-              : "stale"
-            : "behind"
-        ];
+      const staleKind = isDeposed ? KINDS.deposed : KINDS.stale;
+      const hasStaleValue = missesChange(operations, timeline, i, place[floor.seen]!);
+      const kind = hasStaleValue ? staleKind : KINDS.behind;
+
+      // Finding a good example takes a pass over the history, so it is skipped for violations that
+      // are only counted.
       const missed = findings.isFull(kind.anomaly)
         ? floor.seen
         : missedBy(operations, timeline, i, floor);
@@ -203,10 +237,13 @@ export function checkSync({ operations }: History, timeline: Timeline, findings:
       });
     }
   }
+
   for (const [sync, seen] of behind) addBehind(operations, timeline, sync, seen, findings);
 }
 
-/** Whether a write after a read's zxid and up to this one would have changed its answer. */
+/**
+ * Whether a write after the read's zxid, and up to `upTo`, would have changed the read's answer.
+ */
 function missesChange(
   operations: Operations,
   { zxids, op, place }: Timeline,
@@ -218,7 +255,7 @@ function missesChange(
     .some((i) => i >= 0 && changesAnswer(operations, i, read));
 }
 
-/** Whether a write has changed the znode of a read, or the children of that. */
+/** Whether a write has changed the znode of a read, or its list of children. */
 function changesAnswer(operations: Operations, write: number, read: number): boolean {
   const isSeen = ({ path, kind }: Effect) =>
     operations.path[read] === path ||
@@ -227,8 +264,8 @@ function changesAnswer(operations: Operations, write: number, read: number): boo
 }
 
 /**
- * The reads after such a sync are not necessarily stale, because the server may have caught up in
- * between.
+ * Reports a sync that was answered with too old a zxid. The reads after it are not necessarily
+ * stale, because the server may have caught up in between.
  */
 function addBehind(
   operations: Operations,
@@ -256,7 +293,7 @@ function addBehind(
   });
 }
 
-/** Identifies a client within one session: process and session. */
+/** Combines the session and the process of an operation into one number, as a key for maps. */
 export function clientOf(
   { proc, session }: { readonly [name in "proc" | "session"]: ArrayLike<number> },
   i: number,

@@ -1,7 +1,11 @@
 /**
- * Rules 4 and 5: applies every write in the order of zxids to the reference tree, and compares
- * every read with the tree at its zxid. An answer must match exactly: error, created path, data,
- * children, and all fields of the Stat.
+ * Rules 4 and 5 of docs/evidence/history-checker.md: applies every write in zxid order to the
+ * reference tree (the model of ZooKeeper in `spec/models`), and compares every read with the tree
+ * at its zxid. An answer must match exactly: error, created path, data, children, and all fields of
+ * the Stat. If there are logs, each logged txn must match its request too.
+ *
+ * `i` is the index of an operation in the history, and -1 for a txn that no recorded client
+ * requested. `row` is an index into the timeline, which has all writes in zxid order.
  */
 
 import { type Caller, may, shownAcl } from "../../../spec/models/permissions.ts";
@@ -19,7 +23,7 @@ import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { Txn } from "../../../src/common/protocol/txn.ts";
 import type { History } from "../../history/history.ts";
-import { Outcome as Ended, Op, STAT_WIDTH } from "../../history/operations.ts";
+import { Outcome as Ended, Op, STAT_WIDTH, StatOffset } from "../../history/operations.ts";
 import { describeDifference, quote } from "../describe.ts";
 import type { Findings } from "../violation.ts";
 import { BlindReplay } from "./blind-replay.ts";
@@ -27,7 +31,7 @@ import { effectsOf } from "./effects.ts";
 import { listsOwned, sameNames } from "./lists.ts";
 import { isFailedMulti, requestOf, textOf, writeOf } from "./requests.ts";
 import { BEYOND_MODEL, Fate, type Timeline } from "./timeline.ts";
-import { blameRead, blameWrite, subjectOfWrite } from "./violated-property.ts";
+import { blameRead, blameWrite, subjectOfWrite, type WriteFault } from "./violated-property.ts";
 import type { WatchedChanges } from "./watched-changes.ts";
 
 /** After this many differences the replay stops, since the trees have diverged. */
@@ -43,7 +47,12 @@ const WRITES_ONLY: ReadonlySet<string> = new Set([
   "NOCHILDRENFOREPHEMERALS",
 ]);
 
-/** Returns false if the replay was stopped, so that the state after it is unknown. */
+/**
+ * Replays the timeline, and reports wrong answers to `findings`. Returns false if the replay
+ * stopped early, at a gap in the logs or after too many differences.
+ * @param reads the answered reads, sorted by their zxid
+ * @param watched collects the changes of watched paths, for the check of watches
+ */
 export function replay(
   history: History,
   timeline: Timeline,
@@ -55,12 +64,15 @@ export function replay(
   return new Replay(history, timeline, watched, findings, settings).run(reads);
 }
 
-/** Of the servers. */
+/** The settings of the servers, as far as they affect answers. */
 interface Settings {
   readonly juteMaxBuffer: number;
   readonly localSessions: boolean;
+
+  /** Who the clients are for permission checks; undefined if permissions are not judged. */
   readonly caller: Caller | undefined;
-  /** If it is set, the tree outside of this znode is unknown. */
+
+  /** The znode below which the run stayed in a shared ensemble. The rest of the tree is unknown. */
   readonly root: string | undefined;
 }
 
@@ -71,14 +83,24 @@ class Replay {
   readonly #findings: Findings;
   readonly #settings: Settings;
   readonly #tree = new ZnodeTree();
-  /** Only in black-box mode. */
+
+  /** Handles the znodes whose state is uncertain; only in black-box mode. */
   readonly #blind: BlindReplay | null;
+
+  /** The ids of the sessions whose clients were recorded. */
   readonly #recorded: ReadonlySet<bigint>;
+
   #differences = 0;
-  /** Znodes with a reported violation, since one wrong answer often causes others. */
+
+  /**
+   * Znodes with a reported violation. They get no second one, since one wrong answer often causes
+   * others.
+   */
   readonly #blamed = new Set<string>();
-  /** Znodes that may exist on the servers and not here, or the other way round. */
+
+  /** Znodes that may exist on the servers and not in the reference tree, or the other way round. */
   readonly #diverged = new Set<string>();
+
   /** The last operation that differed from the reference tree. */
   #wrongOp = -1;
 
@@ -108,15 +130,20 @@ class Replay {
     let next = 0;
     for (let row = 0; row <= count; row++) {
       const zxid = row < count ? zxids[row]! : Number.POSITIVE_INFINITY;
+
+      // The reads with a smaller zxid have seen the tree as it is before this write.
       for (; next < reads.length && place[reads[next]!]! < zxid; next++) {
         if (place[reads[next]!]! <= wholeUntil) this.#read(reads[next]!);
       }
+
       if (row === count || zxid > wholeUntil || this.#differences > MAX_DIFFERENCES) break;
       this.#row(row, zxid);
     }
+
     return wholeUntil === Number.POSITIVE_INFINITY && this.#differences <= MAX_DIFFERENCES;
   }
 
+  /** Applies the write in one row of the timeline, and checks its txn and its answer. */
   #row(row: number, zxid: number): void {
     const { op, session, time } = this.#timeline;
     const { operations } = this.#history;
@@ -128,10 +155,16 @@ class Replay {
       time: time[row]!,
       caller: i < 0 ? undefined : this.#callerOf(i),
     };
+
+    // The answer about an uncertain znode cannot be predicted, so the tree adopts it.
     if (this.#blind?.takes(i, zxid)) {
       this.#checkOwnZxid(i, zxid);
-      return this.#watched.note(zxid, this.#blind.force(i, stamp));
+      this.#watched.note(zxid, this.#blind.force(i, stamp));
+      return;
     }
+
+    // The request is replayed if possible, so that the reference tree decides the result
+    // independently of the server. Otherwise the logged txn is believed.
     const txn = this.#timeline.txn?.(row) ?? null;
     let write: Write | null = null;
     if (i >= 0 && !this.#isBeyondModel(i)) {
@@ -140,6 +173,8 @@ class Replay {
       write = writeOf(txn);
     }
     if (write === null || (i < 0 && this.#isOfOthers(write, owner))) return;
+
+    // These checks need the tree as it is before the write.
     const ephemerals = txn?.type === OpCode.closeSession ? this.#tree.ephemeralsOf(owner) : null;
     if (txn !== null) this.#checkOwner(write, txn, owner, i, zxid);
     if (
@@ -152,13 +187,17 @@ class Replay {
         zxid,
       );
     }
+
     const outcome = this.#tree.write(write, stamp);
     if (this.#tree.changes.length > 0) this.#watched.note(zxid, inOrderOf(txn, this.#tree.changes));
     if (ephemerals !== null && txn !== null) this.#checkClose(ephemerals, txn, zxid);
+
+    // Without a request there is no answer to compare, but the txn must at least be applicable.
     if (i < 0) {
       if (txn !== null && failed(outcome)) this.#impossible(txn, describeOutcome(outcome), zxid);
       return;
     }
+
     if (txn === null || this.#checkTxn(i, txn, outcome)) {
       this.#blind?.note(i, zxid);
       if (this.#timeline.fate[i] === Fate.ordered) this.#checkReply(i, outcome);
@@ -167,8 +206,8 @@ class Replay {
   }
 
   /**
-   * The servers have done something else than the reference tree. Answers that follow from what
-   * they did are no further anomalies.
+   * Called when the servers have done something other than the reference tree. Marks the affected
+   * znodes, so that answers that follow from what the servers did are not reported as well.
    */
   #diverge(i: number, zxid: number): void {
     for (const effect of effectsOf(this.#history.operations, i)) {
@@ -180,6 +219,7 @@ class Replay {
     }
   }
 
+  /** Whether a write comes from another user of a shared ensemble, outside the run's znodes. */
   #isOfOthers(write: Write, owner: SessionId): boolean {
     const { root } = this.#settings;
     return (
@@ -189,7 +229,10 @@ class Replay {
     );
   }
 
-  /** undefined if the request names identities. */
+  /**
+   * The caller for permission checks. It is undefined if the request's ACLs name identities,
+   * because logins are not recorded.
+   */
   #callerOf(i: number): Caller | undefined {
     const { acl, ops } = this.#history.operations.extra[i]!;
     const isKnown =
@@ -198,6 +241,7 @@ class Replay {
     return isKnown ? this.#settings.caller : undefined;
   }
 
+  /** Whether the operation failed for a reason that the reference tree cannot decide. */
   #isBeyondModel(i: number): boolean {
     const { outcome, err } = this.#history.operations;
     return (
@@ -205,10 +249,15 @@ class Replay {
     );
   }
 
+  /**
+   * Records that an operation was wrong. Returns true if it is the first for its znode, and is to
+   * be reported.
+   */
   #isFirst(i: number): boolean {
     const path = subjectOfWrite(this.#history, i);
     this.#wrongOp = i;
     if (this.#blamed.has(path) || this.#diverged.has(parentOf(path))) return false;
+
     this.#blamed.add(path);
     this.#differences++;
     return true;
@@ -219,31 +268,46 @@ class Replay {
   #checkReply(i: number, outcome: Outcome): void {
     const { operations } = this.#history;
     if (this.#isBeyondModel(i)) return;
-    if (operations.op[i] === Op.multi) return this.#checkMulti(i, outcome.results ?? []);
+    if (operations.op[i] === Op.multi) {
+      this.#checkMulti(i, outcome.results ?? []);
+      return;
+    }
+
     if (operations.outcome[i] === Ended.fail) {
       if (outcome.err !== operations.err[i]) {
         this.#wrongWrite(i, outcome.err ?? "success", operations.err[i]!);
       }
       return;
     }
-    if (outcome.err !== null) return this.#wrongWrite(i, outcome.err, "success");
-    if (operations.op[i] === Op.create && operations.created[i] !== outcome.path) {
-      return this.#wrongWrite(i, outcome.path ?? "", operations.created[i] ?? "no path", "C10");
+    if (outcome.err !== null) {
+      this.#wrongWrite(i, outcome.err, "success");
+      return;
     }
+
+    if (operations.op[i] === Op.create && operations.created[i] !== outcome.path) {
+      this.#wrongWrite(i, outcome.path ?? "", operations.created[i] ?? "no path", "C10");
+      return;
+    }
+
     const difference = this.#statDifference(i, outcome.stat ?? null);
     if (difference !== null) this.#wrongWrite(i, difference.expected, difference.actual, "C10");
   }
 
-  /** Whatever a write found, the Stat in its answer must contain its own zxid. */
+  /**
+   * Whatever the state before a write was, the Stat in its answer must contain the write's zxid.
+   */
   #checkOwnZxid(i: number, zxid: number): void {
     const { operations } = this.#history;
     const at = operations.stat[i]! * STAT_WIDTH;
     const isValue = operations.op[i] === Op.setData || operations.op[i] === Op.create;
     if (at < 0 || !isValue || operations.outcome[i] !== Ended.ok) return;
-    const field = operations.op[i] === Op.create && operations.stats[at] !== zxid ? 0 : 1;
-    const found = operations.stats[at + field]!;
+
+    const hasWrongCzxid =
+      operations.op[i] === Op.create && operations.stats[at + StatOffset.czxid] !== zxid;
+    const name = hasWrongCzxid ? "czxid" : "mzxid";
+    const found = operations.stats[at + StatOffset[name]]!;
     if (found === zxid) return;
-    const name = field === 0 ? "czxid" : "mzxid";
+
     this.#wrongWrite(i, `${name} ${shown(name, zxid)}`, `${name} ${shown(name, found)}`, "C10");
   }
 
@@ -252,6 +316,7 @@ class Replay {
     const results = operations.extra[i]!.results ?? [];
     const codes = outcomes.map(({ err }): string => err ?? "OK");
     const shouldFail = outcomes.some(({ err }) => err !== null);
+
     if (operations.outcome[i] === Ended.fail) {
       const said = results.map((result) => (typeof result === "string" ? result : "OK"));
       const isCulprit = operations.err[i] === codes.find((code) => code !== "OK");
@@ -260,40 +325,45 @@ class Replay {
       if (!shouldFail || !same) this.#wrongWrite(i, codes.join(", "), actual, "C3");
       return;
     }
-    if (shouldFail) return this.#wrongWrite(i, codes.join(", "), "success", "C3");
+    if (shouldFail) {
+      this.#wrongWrite(i, codes.join(", "), "success", "C3");
+      return;
+    }
+
     for (const [at, outcome] of outcomes.entries()) {
       const result = results[at];
       if (result === undefined || typeof result === "string") continue;
       if (result.path !== undefined && result.path !== outcome.path) {
-        return this.#wrongWrite(i, outcome.path ?? "", result.path, "C3");
+        this.#wrongWrite(i, outcome.path ?? "", result.path, "C3");
+        return;
       }
       if (
         result.stat !== undefined &&
         outcome.stat !== undefined &&
         result.stat.version !== outcome.stat.version
       ) {
-        return this.#wrongWrite(
-          i,
-          `version ${outcome.stat.version}`,
-          `version ${result.stat.version}`,
-          "C3",
-        );
+        const expected = `version ${outcome.stat.version}`;
+        this.#wrongWrite(i, expected, `version ${result.stat.version}`, "C3");
+        return;
       }
     }
   }
 
+  /** `hint` is the id of the violated property: C1 result, C3 multi, C10 version or name. */
   #wrongWrite(i: number, expected: string, actual: string, hint: "C1" | "C3" | "C10" = "C1"): void {
     if (!this.#isFirst(i)) return;
     this.#findings.add(blameWrite(this.#history, this.#timeline, i, expected, actual, hint));
   }
 
-  /** The logged txn must be the result of the request at its position in the order. */
+  /**
+   * Checks that the logged txn is the result of the request at its position in the order. Returns
+   * false if it is not.
+   */
   #checkTxn(i: number, txn: Txn, outcome: Outcome): boolean {
     const { operations } = this.#history;
-    const errors =
-      txn.body.type === OpCode.error ||
-      (txn.body.type === OpCode.multi && txn.body.txns.some(({ type }) => type === OpCode.error));
+    const errors = txn.body.type === OpCode.error || isFailedMulti(txn);
     if (this.#isBeyondModel(i)) return errors || operations.outcome[i] !== Ended.fail;
+
     const shouldFail = failed(outcome);
     let difference: [expected: string, actual: string] | null = null;
     if (shouldFail !== errors) {
@@ -307,18 +377,26 @@ class Replay {
     ) {
       difference = [outcome.err, `error ${txn.body.err}`];
     }
+
     if (difference === null) return true;
     if (!this.#isFirst(i)) return false;
+
     const [expected, actual] = difference;
-    const isNumber = expected.startsWith("version ") || expected.startsWith("/");
-    const own = shouldFail !== errors ? "C1" : isNumber ? "C10" : "Z1";
-    const hint = operations.op[i] === Op.multi ? "C3" : own;
+    let hint: WriteFault = "Z1";
+    if (operations.op[i] === Op.multi) {
+      hint = "C3";
+    } else if (shouldFail !== errors) {
+      hint = "C1";
+    } else if (expected.startsWith("version ") || expected.startsWith("/")) {
+      hint = "C10";
+    }
     this.#findings.add(
       blameWrite(this.#history, this.#timeline, i, expected, `${actual} (in the log)`, hint),
     );
     return false;
   }
 
+  /** Compares a successful txn with its request. Returns the expected and the logged value. */
   #txnDifference(i: number, { body }: Txn, outcome: Outcome): [string, string] | null {
     const { operations } = this.#history;
     if (body.type === OpCode.setData) {
@@ -329,6 +407,7 @@ class Replay {
         return [quote(operations.data[i]!), quote(textOf(body.data))];
       }
     }
+
     if (body.type === OpCode.create || body.type === OpCode.create2) {
       if (body.path !== outcome.path) return [outcome.path ?? "", body.path];
       if (textOf(body.data) !== operations.data[i]) {
@@ -340,39 +419,31 @@ class Replay {
 
   // ---- sessions
 
-  /** S3, S5: nothing is executed for a session that has ended or not begun. */
+  /**
+   * Checks that a session is created only once, and writes only between its creation and its end.
+   */
   #checkOwner(write: Write, txn: Txn, owner: SessionId, i: number, zxid: number): void {
     const { sessions } = this.#tree;
-    const { operations } = this.#history;
+
     if (write.op === "createSession") {
-      if (!sessions.has(owner)) return;
-      this.#sessionFault("S1 sessions are transactions", "session created twice", owner, i, zxid);
-    } else if (
-      !sessions.has(owner) &&
-      owner !== 0n &&
-      this.#timeline.complete &&
-      txn.type !== OpCode.error
-    ) {
-      // A session may be closed twice, by its client and by expiry at the same time.
-      if (write.op === "closeSession" || isFailedMulti(txn)) return;
-      // A local session may write anything but ephemeral nodes; rule 11 checks that it was not
-      // closed.
-      if (
-        this.#settings.localSessions &&
-        !(write.op === "create" && String(write.mode).startsWith("ephemeral"))
-      ) {
-        return;
+      if (sessions.has(owner)) {
+        this.#sessionFault("S1 sessions are transactions", "session created twice", owner, i, zxid);
       }
-      const session = operations.sessions.text(owner);
-      this.#sessionFault(
-        "S3 expiry is final",
-        "write after the session's end",
-        owner,
-        i,
-        zxid,
-        session,
-      );
+      return;
     }
+
+    // If txns are missing, the session may have been created by one of them.
+    if (sessions.has(owner) || owner === 0n || !this.#timeline.complete) return;
+
+    // A session may be closed twice, by its client and by expiry at the same time.
+    if (txn.type === OpCode.error || isFailedMulti(txn) || write.op === "closeSession") return;
+
+    // A local session may write anything but ephemeral nodes; rule 11 checks that it was not
+    // closed.
+    const createsEphemeral = write.op === "create" && String(write.mode).startsWith("ephemeral");
+    if (this.#settings.localSessions && !createsEphemeral) return;
+
+    this.#sessionFault("S3 expiry is final", "write after the session's end", owner, i, zxid);
   }
 
   #sessionFault(
@@ -381,11 +452,12 @@ class Replay {
     owner: SessionId,
     i: number,
     zxid: number,
-    session = this.#history.operations.sessions.text(owner),
   ): void {
+    const session = this.#history.operations.sessions.text(owner);
     const what = property.startsWith("S1")
       ? "is created though it exists"
       : "has no session any more, and still writes";
+
     this.#findings.add({
       property,
       rule: "10 sessions",
@@ -397,10 +469,11 @@ class Replay {
     });
   }
 
-  /** S4: the txn lists the nodes that the session owns. */
+  /** Checks that a closeSession txn lists the ephemeral nodes that the session owns. */
   #checkClose(owned: readonly string[], { body, sessionId }: Txn, zxid: number): void {
     if (body.type !== OpCode.closeSession || body.paths === null) return;
     if (listsOwned(body.paths, owned, this.#settings.juteMaxBuffer)) return;
+
     const { expected, actual } = describeDifference(owned, body.paths);
     this.#findings.add({
       property: "S4 a close deletes exactly the session's ephemerals",
@@ -417,7 +490,7 @@ class Replay {
     });
   }
 
-  /** A txn was logged as successful but is impossible. */
+  /** Reports a txn that was logged as successful, but that the reference tree cannot apply. */
   #impossible({ zxid, body }: Txn, reason: string, at: number): void {
     this.#differences++;
     this.#findings.add({
@@ -435,18 +508,25 @@ class Replay {
 
   // ---- reads
 
+  /** Compares the answer to a read with the reference tree, which is at the read's zxid. */
   #read(i: number): void {
     const { operations } = this.#history;
     const err = operations.err[i]!;
-    if (WRITES_ONLY.has(err)) return this.#wrongRead(i, "an answer that a read can have", err);
+    if (WRITES_ONLY.has(err)) {
+      this.#wrongRead(i, "an answer that a read can have", err);
+      return;
+    }
+
     const path = operations.path[i]!;
     if (err === "" || err === "NOAUTH") this.#checkPermission(i, path, err);
     if (err !== "" && err !== "NONODE") return;
+
     if (this.#blind?.hidesRead(i)) {
       const difference = this.#blind.judgeRead(i);
       if (difference !== null) this.#wrongRead(i, difference.expected, difference.actual);
       return;
     }
+
     const node = this.#tree.nodes.get(path);
     if (node === undefined || err !== "") {
       if (node !== undefined) {
@@ -456,41 +536,47 @@ class Replay {
       }
       return;
     }
+
     if (operations.op[i] === Op.getData && operations.data[i] !== node.data) {
-      return this.#wrongRead(
-        i,
-        `${quote(node.data)}, ${this.#describeNode(path)}`,
-        this.#describeRead(i),
-      );
+      const expected = `${quote(node.data)}, ${this.#describeNode(path)}`;
+      this.#wrongRead(i, expected, this.#describeRead(i));
+      return;
     }
     if (operations.op[i] === Op.getChildren && !this.#isListOf(i, node)) {
       const { expected, actual } = describeDifference(
         [...node.children],
         operations.extra[i]!.children ?? [],
       );
-      return this.#wrongRead(i, expected, actual);
+      this.#wrongRead(i, expected, actual);
+      return;
     }
+
     if (this.#isStatOf(i, node)) return;
     const stat = this.#statDifference(i, this.#tree.stat(path));
     if (stat !== null) this.#wrongRead(i, stat.expected, stat.actual);
   }
 
+  /**
+   * Checks that a read was refused exactly if the ACL forbids it, and that getACL shows the ACL.
+   */
   #checkPermission(i: number, path: string, err: string): void {
     const { caller } = this.#settings;
     const { op, extra } = this.#history.operations;
     const acl = this.#tree.nodes.get(path)?.acl;
     if (caller === undefined || !isForAnyone(acl)) return;
+
     const mayRead =
       acl === undefined ||
       (op[i] === Op.getACL ? shownAcl(caller, acl) !== null : may(caller, "read", acl));
     if (mayRead !== (err === "")) {
-      return this.#wrongRead(i, mayRead ? "no refusal" : "NOAUTH", err || "an answer");
+      this.#wrongRead(i, mayRead ? "no refusal" : "NOAUTH", err || "an answer");
+      return;
     }
+
     if (op[i] !== Op.getACL || err !== "" || acl === undefined) return;
-    const [expected, actual] = [acl, extra[i]!.acl ?? []].map(
-      (list) => `permissions ${list.map(({ perms }) => perms)}`,
-    );
-    if (expected !== actual) this.#wrongRead(i, expected!, actual!);
+    const expected = describePermissions(acl);
+    const actual = describePermissions(extra[i]!.acl ?? []);
+    if (expected !== actual) this.#wrongRead(i, expected, actual);
   }
 
   #isListOf(i: number, node: ModelNode): boolean {
@@ -502,26 +588,33 @@ class Replay {
     return sameNames(operations.extra[i]!.children ?? [], node.children);
   }
 
-  /** Fast path without creating a Stat object. */
+  /**
+   * Whether the answer's Stat certainly matches the node. This is a fast path that allocates
+   * nothing; if it returns false, `#statDifference` decides.
+   */
   #isStatOf(i: number, node: ModelNode): boolean {
     const { operations } = this.#history;
     const at = operations.stat[i]! * STAT_WIDTH;
     const { stats } = operations;
     if (at < 0) return true;
+
+    // The model counts only the creations of children; a client's cversion counts deletions too.
     const children = node.children.size;
+    const cversion = node.cversion * 2 - children;
     return (
       node.owner === null &&
-      stats[at + 8] === 0 &&
-      node.mzxid === stats[at + 1] &&
-      node.czxid === stats[at] &&
-      node.pzxid === stats[at + 2] &&
-      node.version === stats[at + 5] &&
-      node.cversion * 2 - children === stats[at + 6] &&
-      node.aversion === stats[at + 7] &&
-      children === stats[at + 10] &&
-      (node.data === null ? 0 : Buffer.byteLength(node.data)) === stats[at + 9] &&
-      node.ctime === stats[at + 3] &&
-      node.mtime === stats[at + 4]
+      stats[at + StatOffset.ephemeralOwner] === 0 &&
+      node.mzxid === stats[at + StatOffset.mzxid] &&
+      node.czxid === stats[at + StatOffset.czxid] &&
+      node.pzxid === stats[at + StatOffset.pzxid] &&
+      node.version === stats[at + StatOffset.version] &&
+      cversion === stats[at + StatOffset.cversion] &&
+      node.aversion === stats[at + StatOffset.aversion] &&
+      children === stats[at + StatOffset.numChildren] &&
+      (node.data === null ? 0 : Buffer.byteLength(node.data)) ===
+        stats[at + StatOffset.dataLength] &&
+      node.ctime === stats[at + StatOffset.ctime] &&
+      node.mtime === stats[at + StatOffset.mtime]
     );
   }
 
@@ -543,7 +636,7 @@ class Replay {
       : `${data}version ${stat.version}, mzxid ${formatZxid(stat.mzxid as Zxid)}`;
   }
 
-  /** The first field that differs. Unknown times are not compared. */
+  /** Returns the first field of the answer's Stat that differs. Unknown times are not compared. */
   #statDifference(
     i: number,
     expected: ClientStat | null,
@@ -551,52 +644,54 @@ class Replay {
     const { operations } = this.#history;
     const row = operations.stat[i]!;
     if (row < 0 || expected === null) return null;
+
     const { stats, sessions } = operations;
     const at = row * STAT_WIDTH;
-    const differs = (
-      field: string,
-      wanted: number,
-      found: number,
-    ): { expected: string; actual: string } | null =>
-      wanted === found || Number.isNaN(wanted)
-        ? null
-        : {
-            expected: `${field} ${shown(field, wanted)}`,
-            actual: `${field} ${shown(field, found)}`,
-          };
-    const owner = sessions.ids[stats[at + 8]!]!;
+
+    const differs = (field: Exclude<keyof typeof StatOffset, "ephemeralOwner">) => {
+      const wanted = expected[field];
+      const found = stats[at + StatOffset[field]]!;
+      if (wanted === found || Number.isNaN(wanted)) return null;
+      return {
+        expected: `${field} ${shown(field, wanted)}`,
+        actual: `${field} ${shown(field, found)}`,
+      };
+    };
+
+    const owner = sessions.ids[stats[at + StatOffset.ephemeralOwner]!]!;
+
     if (owner !== expected.ephemeralOwner && !ownerOfOtherKind(owner)) {
       return {
         expected: `ephemeralOwner ${sessions.text(expected.ephemeralOwner)}`,
         actual: `ephemeralOwner ${sessions.text(owner)}`,
       };
     }
-    const own =
-      differs("czxid", expected.czxid, stats[at]!) ??
-      differs("mzxid", expected.mzxid, stats[at + 1]!) ??
-      differs("version", expected.version, stats[at + 5]!) ??
-      differs("aversion", expected.aversion, stats[at + 7]!) ??
-      differs("dataLength", expected.dataLength, stats[at + 9]!) ??
-      differs("ctime", expected.ctime, stats[at + 3]!) ??
-      differs("mtime", expected.mtime, stats[at + 4]!);
-    if (
-      own !== null ||
-      this.#timeline.uncertain.list(operations.path[i]!, this.#timeline.place[i]!)
-    ) {
-      return own;
-    }
-    return (
-      differs("cversion", expected.cversion, stats[at + 6]!) ??
-      differs("pzxid", expected.pzxid, stats[at + 2]!) ??
-      differs("numChildren", expected.numChildren, stats[at + 10]!)
-    );
+
+    const difference =
+      differs("czxid") ??
+      differs("mzxid") ??
+      differs("version") ??
+      differs("aversion") ??
+      differs("dataLength") ??
+      differs("ctime") ??
+      differs("mtime");
+    if (difference !== null) return difference;
+
+    // The remaining fields depend on the children, which may have changed unnoticed.
+    if (this.#timeline.uncertain.list(operations.path[i]!, this.#timeline.place[i]!)) return null;
+    return differs("cversion") ?? differs("pzxid") ?? differs("numChildren");
   }
 }
 
-const isForAnyone = (acl: readonly { scheme: string }[] = []): boolean =>
-  acl.every(({ scheme }) => scheme === "world");
+function isForAnyone(acl: readonly { scheme: string }[] = []): boolean {
+  return acl.every(({ scheme }) => scheme === "world");
+}
 
-/** Containers and TTL nodes have owners that are not sessions; the model shows 0 for them. */
+function describePermissions(acl: readonly { perms: number }[]): string {
+  return `permissions ${acl.map(({ perms }) => perms)}`;
+}
+
+/** Whether an ephemeralOwner marks a container or a TTL node. The model shows 0 for these. */
 function ownerOfOtherKind(owner: bigint): boolean {
   const top = BigInt.asUintN(64, owner) >> 56n;
   return top === 0xffn || BigInt.asUintN(64, owner) === 1n << 63n;
@@ -627,9 +722,13 @@ function shown(field: string, value: number): string {
   return field.endsWith("zxid") ? formatZxid(value as Zxid) : String(value);
 }
 
-/** A closeSession may delete its nodes in any order, and servers use that of its list. */
+/**
+ * Sorts the changes of a closeSession like the paths in its txn. The nodes may be deleted in any
+ * order, and servers use the order of that list.
+ */
 function inOrderOf(txn: Txn | null, changes: readonly Change[]): readonly Change[] {
   if (txn?.body.type !== OpCode.closeSession || txn.body.paths === null) return changes;
+
   const ranks = new Map(txn.body.paths.map((path, at) => [path, at]));
   // The change of a parent follows the deletion of its child.
   const rankOf = (at: number) =>

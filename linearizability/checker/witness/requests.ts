@@ -1,4 +1,8 @@
-/** Converts requests and txns to writes of the reference model. */
+/**
+ * Converts recorded requests and logged txns to writes that the reference tree (the model of
+ * ZooKeeper in `spec/models`) can apply.
+ */
+
 import type { CreateMode, SubWrite, Write } from "../../../spec/models/znode-tree.ts";
 import type { Acl } from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
@@ -7,18 +11,21 @@ import type { CreateMode as ModeName, SubOperation } from "../../history/format.
 import { MODES } from "../../history/format.ts";
 import { Op, type Operations } from "../../history/operations.ts";
 
+/** ZooKeeper's OPEN_ACL_UNSAFE: all permissions for everybody. A request without an ACL has it. */
 export const OPEN: readonly Acl[] = [{ perms: 31, scheme: "world", id: "anyone" }];
 
 /** The write that the client requested; null for other operations. */
 export function requestOf(operations: Operations, i: number): Write | null {
   const path = operations.path[i]!;
   const version = operations.version[i]!;
+
   switch (operations.op[i]!) {
     case Op.create: {
       const extra = operations.extra[i]!;
       const mode = modeOf(MODES[operations.mode[i]!]!, extra.ttlMs);
       return { op: "create", path, data: operations.data[i]!, acl: extra.acl ?? OPEN, mode };
     }
+
     case Op.delete:
       return { op: "delete", path, version };
     case Op.setData:
@@ -52,7 +59,7 @@ function modeOf(mode: ModeName, ttlMs = 0): CreateMode {
   return mode;
 }
 
-/** The write that the log contains, without conditions; null for an error. */
+/** The write that a txn has performed, without conditions on versions; null for an error. */
 export function writeOf(txn: Txn): Write | null {
   const { body } = txn;
   switch (body.type) {
@@ -104,10 +111,12 @@ function createOf(
   return { op: "create", path, data: textOf(data), acl, mode };
 }
 
+/** Decodes a znode's data. Histories record data as text. */
 export function textOf(data: Buffer | null): string | null {
   return data === null ? null : data.toString("utf8");
 }
 
+/** A multi that failed is logged as a multi txn that contains errors. */
 export function isFailedMulti({ body }: Txn): boolean {
   return body.type === OpCode.multi && body.txns.some(({ type }) => type === OpCode.error);
 }

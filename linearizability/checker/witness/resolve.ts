@@ -1,3 +1,15 @@
+/**
+ * Builds the timeline (all writes in zxid order) from the servers' logs, by matching each recorded
+ * write with its txn. An answered write is found by the zxid in its answer, and an unanswered one
+ * by its session and cxid. `black-box.ts` does the same without logs.
+ *
+ * The matching checks rules 1 to 3 of docs/evidence/history-checker.md: each acknowledged write is
+ * in the log exactly once, a refused write is not, and the log has no txn that a recorded client
+ * did not request.
+ *
+ * `i` is the index of an operation in the history, and `row` that of a txn in the merged log.
+ */
+
 import { ErrorCode, errorName } from "../../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { MOVE_CXID } from "../../../src/common/protocol/txn.ts";
@@ -9,7 +21,7 @@ import { describeTxn, type MergedLog } from "./merged-log.ts";
 import { BEYOND_MODEL, Fate, isOrderedError, type Timeline } from "./timeline.ts";
 import { UncertainState } from "./uncertain-state.ts";
 
-/** Headers of G's txns as columns. */
+/** The headers of the merged log's txns, as columns. */
 interface Headers {
   readonly session: Int32Array;
   readonly cxid: Int32Array;
@@ -17,6 +29,7 @@ interface Headers {
   readonly type: Int32Array;
 }
 
+/** Orders the operations of a history by the log, and reports mismatches to `findings`. */
 export function resolveByLog(
   history: History,
   log: MergedLog,
@@ -31,7 +44,10 @@ class Resolver {
   readonly #log: MergedLog;
   readonly #findings: Findings;
   readonly #headers: Headers;
+
+  /** By row: the operation that has claimed the txn; -1 if none has. */
   readonly #op: Int32Array;
+
   readonly #fate: Uint8Array;
   readonly #place: Float64Array;
 
@@ -49,6 +65,8 @@ class Resolver {
   run(localSessions: boolean): Timeline {
     const { operations } = this.#history;
     const { session, type } = this.#headers;
+
+    // A local session has no createSession txn, and its close is not a txn either.
     const global = new Set(session.filter((_, row) => type[row] === OpCode.createSession));
     // A server in read-only mode creates local sessions, whatever the setting.
     const readOnly = this.#history.connections.filter(({ state }) => state === "readOnly");
@@ -57,6 +75,8 @@ class Resolver {
       (localSessions || ofReadOnly.has(index)) && !global.has(index);
     const closesLocally = (i: number): boolean =>
       operations.op[i] === Op.closeSession && isLocal(operations.session[i]!);
+
+    // Answered writes claim their txns first, since their zxids identify them exactly.
     const open: number[] = [];
     for (let i = 0; i < operations.count; i++) {
       const outcome = operations.outcome[i];
@@ -78,9 +98,12 @@ class Resolver {
         open.push(i);
       }
     }
+
+    // The other writes may be among the remaining txns. What is left then, nobody has requested.
     const unclaimed = this.#unclaimed();
     for (const i of open) this.#lookUp(i, unclaimed);
     this.#invented(unclaimed);
+
     return {
       count: this.#log.count,
       zxids: this.#log.zxids,
@@ -102,13 +125,20 @@ class Resolver {
     this.#place[i] = zxid;
   }
 
+  /** Matches a write with the txn whose zxid is in its answer. */
   #acknowledged(i: number): void {
     const { operations } = this.#history;
     const zxid = operations.zxid[i]!;
     const row = this.#log.find(zxid);
     if (row < 0) {
-      return this.#log.hides(zxid) ? this.#settle(i, Fate.ordered, zxid) : this.#lost(i, zxid);
+      if (this.#log.hides(zxid)) {
+        this.#settle(i, Fate.ordered, zxid);
+      } else {
+        this.#lost(i, zxid);
+      }
+      return;
     }
+
     const other = this.#op[row]!;
     if (other >= 0) {
       this.#findings.add({
@@ -124,6 +154,7 @@ class Resolver {
       });
       return;
     }
+
     const { session, cxid } = this.#headers;
     if (
       session[row] !== operations.session[i] ||
@@ -141,10 +172,12 @@ class Resolver {
       });
       return;
     }
+
     this.#op[row] = i;
     this.#settle(i, Fate.ordered, zxid);
   }
 
+  /** Reports an answered write whose txn is not in the merged log. */
   #lost(i: number, zxid: number): void {
     const { operations } = this.#history;
     const wasRefused = operations.outcome[i] === Outcome.fail;
@@ -153,6 +186,7 @@ class Resolver {
       holders === undefined
         ? "No log has it"
         : `Only ${holders} has it, and was left behind by the others`;
+
     this.#findings.add({
       property: "C5 durability",
       rule: "1 logs",
@@ -169,7 +203,7 @@ class Resolver {
     });
   }
 
-  /** Rows that belong to no acknowledged write, by request. */
+  /** Collects the rows that no answered write has claimed, by session and cxid. */
   #unclaimed(): Map<number, number[]> {
     const { session, cxid, type } = this.#headers;
     const unclaimed = new Map<number, number[]>();
@@ -177,6 +211,7 @@ class Resolver {
       // Creations and expirations of sessions have cxid 0; a client's own closeSession has another
       // one.
       if (this.#op[row]! >= 0 || (isSessionTxn(type[row]!) && cxid[row] === 0)) continue;
+
       const key = keyOf(session[row]!, cxid[row]!);
       const rows = unclaimed.get(key);
       if (rows === undefined) {
@@ -188,6 +223,7 @@ class Resolver {
     return unclaimed;
   }
 
+  /** Looks for the txn of a write that got no answer, or an answer without a place in the order. */
   #lookUp(i: number, unclaimed: Map<number, number[]>): void {
     const { operations } = this.#history;
     const row = unclaimed.get(keyOf(operations.session[i]!, operations.xid[i]!))?.shift();
@@ -197,22 +233,36 @@ class Resolver {
       }
       return;
     }
+
     const zxid = this.#log.zxids[row]!;
     const refusal = this.#refusal(row);
     // A late request of a session that has moved gets a zxid, but no position in its client's
     // order.
     if (refusal !== null && !isOrderedError(refusal)) return;
-    // The client received no answer, and the model would have executed the request.
-    if (refusal !== null && BEYOND_MODEL.has(refusal)) return this.#settle(i, Fate.refused, -1);
+
+    // The reference tree cannot reproduce this refusal and would execute the request, so the
+    // request is kept out of the replay.
+    if (refusal !== null && BEYOND_MODEL.has(refusal)) {
+      this.#settle(i, Fate.refused, -1);
+      return;
+    }
+
     this.#op[row] = i;
-    if (operations.outcome[i] === Outcome.info) return this.#settle(i, Fate.resolved, zxid);
+    if (operations.outcome[i] === Outcome.info) {
+      this.#settle(i, Fate.resolved, zxid);
+      return;
+    }
+
+    // The client was told that the write had failed, so the log must not show a success.
     if (refusal !== null) return;
+
     this.#settle(i, Fate.resolved, zxid);
     this.#findings.add({
       property: "C1 linearizable writes",
       rule: "2 unknown writes",
       anomaly: "refused, yet it happened",
-      summary: `${this.#name(i)} was refused with ${operations.err[i]}, but it is txn ${hex(zxid)}.`,
+      summary:
+        `${this.#name(i)} was refused with ${operations.err[i]}, ` + `but it is txn ${hex(zxid)}.`,
       actual: describeTxn(this.#log.txn(row)),
       ops: [i],
       line: operations.completeLine[i]!,
@@ -225,6 +275,7 @@ class Resolver {
   #refusal(row: number): string | null {
     const type = this.#headers.type[row];
     if (type !== OpCode.error && type !== OpCode.multi) return null;
+
     const { body } = this.#log.txn(row);
     if (body.type === OpCode.error) return errorName(body.err);
     const subs = body.type === OpCode.multi ? body.txns : [];
@@ -234,9 +285,11 @@ class Resolver {
     return null;
   }
 
+  /** Reports the txns of recorded sessions that no request accounts for. */
   #invented(unclaimed: ReadonlyMap<number, readonly number[]>): void {
     const { operations, connections } = this.#history;
     if (![...unclaimed.values()].some((rows) => rows.length > 0)) return;
+
     const recorded = new Uint8Array(operations.sessions.ids.length + 1);
     const claimed = new Map<number, number>();
     for (let i = 0; i < operations.count; i++) {
@@ -247,15 +300,18 @@ class Resolver {
     }
     for (const { session } of connections) recorded[operations.sessions.index(session)] = 1;
     const nobody = operations.sessions.indexOf(0n);
+
     for (const rows of unclaimed.values()) {
       for (const row of rows) {
         const { session, cxid, type } = this.#headers;
         if (recorded[session[row]!] !== 1 || type[row] === OpCode.deleteContainer) continue;
-        // A leader creates one when it transfers the leadership and when a session moves. It
-        // changes nothing.
+
+        // A leader logs an error txn when it transfers the leadership and when a session moves.
+        // Such a txn changes nothing.
         if ((session[row] === nobody || cxid[row] === MOVE_CXID) && type[row] === OpCode.error) {
           continue;
         }
+
         const zxid = this.#log.zxids[row]!;
         const twin = claimed.get(keyOf(session[row]!, cxid[row]!));
         const txn = describeTxn(this.#log.txn(row));
@@ -282,6 +338,10 @@ class Resolver {
   }
 }
 
+/** The offsets of the fields in a serialized TxnHeader. */
+const HeaderOffset = { sessionId: 0, cxid: 8, timeHigh: 20, timeLow: 24, type: 28 } as const;
+
+/** Reads only the header of each txn, which is much faster than decoding the txns. */
 function readHeaders({ operations }: History, log: MergedLog): Headers {
   const headers = {
     session: new Int32Array(log.count),
@@ -290,18 +350,21 @@ function readHeaders({ operations }: History, log: MergedLog): Headers {
     type: new Int32Array(log.count),
   };
   const indexes = new Map<bigint, number>();
+
   for (let row = 0; row < log.count; row++) {
     const entry = log.entry(row);
-    const id = entry.readBigInt64BE(0);
+    const id = entry.readBigInt64BE(HeaderOffset.sessionId);
     let session = indexes.get(id);
     if (session === undefined) {
       session = operations.sessions.indexOf(id);
       indexes.set(id, session);
     }
+
     headers.session[row] = session;
-    headers.cxid[row] = entry.readInt32BE(8);
-    headers.time[row] = entry.readInt32BE(20) * 2 ** 32 + entry.readUInt32BE(24);
-    headers.type[row] = entry.readInt32BE(28);
+    headers.cxid[row] = entry.readInt32BE(HeaderOffset.cxid);
+    headers.time[row] =
+      entry.readInt32BE(HeaderOffset.timeHigh) * 2 ** 32 + entry.readUInt32BE(HeaderOffset.timeLow);
+    headers.type[row] = entry.readInt32BE(HeaderOffset.type);
   }
   return headers;
 }
@@ -310,6 +373,7 @@ function isSessionTxn(type: number): boolean {
   return type === OpCode.createSession || type === OpCode.closeSession;
 }
 
+/** Combines a session's index and a cxid into one number that identifies a request. */
 function keyOf(session: number, cxid: number): number {
   return session * 2 ** 32 + (cxid >>> 0);
 }

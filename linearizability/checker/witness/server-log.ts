@@ -1,7 +1,8 @@
 /**
- * The txn log of one server as columns: its txns, and where their bytes are. It is read with the
- * production code for the file format, but without recovery: here, a damaged record ends the file,
- * and nothing after it counts as evidence.
+ * Reads the txn log that one server left on disk, for the comparison with the other servers' logs
+ * and with the history. The result has columns: the zxid of each txn, and where its bytes are. The
+ * files are read with the server's own code for the format, but without recovery: here, a damaged
+ * record ends the file, and the rest of the file does not count as evidence.
  */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -22,51 +23,64 @@ import { Database } from "../../../src/server/tree/database.ts";
 import { parseSnapshot } from "./parse-snapshot.ts";
 
 const MAX_ENTRY_BYTES = 64 * 2 ** 20;
+
+/** Of the zeros at the end of a preallocated file, this many are kept in memory. */
 const KEPT_ZEROS = 4096;
 
 export interface ServerLog {
   readonly server: number;
+
   /** "server 2", or "server 2, before-1" for a copy taken during the run. */
   readonly name: string;
+
   /**
    * Whether this is the log at the end of the run; only those must agree with each other
    * completely.
    */
   readonly final: boolean;
+
   /** Ascending. */
   readonly zxids: Float64Array;
+
   /** Adler-32 of each entry; equal txns have equal checksums. */
   readonly sums: Uint32Array;
+
   /** Location of each entry: index into `files`, and its range there. */
   readonly file: Int32Array;
   readonly from: Int32Array;
   readonly to: Int32Array;
+
   readonly files: readonly Buffer[];
   readonly snapshots: readonly (SnapshotFile & Pick<Source, "read">)[];
+
   /** Indices of txns before which part of the log could not be read. */
   readonly torn: ReadonlySet<number>;
+
   /**
    * Whether nothing preceded its first txn: the server started with an empty tree, and all logs
    * since then exist.
    */
   readonly startsEmpty: boolean;
+
   /** Records whose zxid is not larger than the previous one's. */
   readonly backwards: readonly {
     readonly zxid: number;
     readonly after: number;
     readonly file: string;
   }[];
+
   /** Sentences about unreadable parts. */
   readonly damage: readonly string[];
 }
 
+/** Returns the serialized txn at an index of the log. */
 export function entryAt(log: ServerLog, index: number): Buffer {
   return log.files[log.file[index]!]!.subarray(log.from[index]!, log.to[index]!);
 }
 
 /**
- * One log for each folder below `folder` that contains log files or snapshots: the server's own,
- * and copies named `before-<n>`.
+ * Reads the logs in a server's folder: its own, and one for each copy in a folder `before-<n>`,
+ * which the run took before it destroyed data.
  */
 export function readServerLogs(server: number, folder: string): ServerLog[] {
   const sources = new Map<string, Source[]>();
@@ -90,16 +104,21 @@ export function readServerLogs(server: number, folder: string): ServerLog[] {
       }
     }
   };
+
   visit(folder, "");
   return [...sources].map(([copy, files]) => logOfFiles(server, copy, files));
 }
 
-/** `copy`: the name of a copy that was taken during the run; "" for the files at its end. */
+/**
+ * Reads a log from its files. `copy` is the name of a copy that was taken during the run, or "" for
+ * the files at the run's end.
+ */
 export function logOfFiles(server: number, copy: string, files: readonly Source[]): ServerLog {
   const builder = new ServerLogBuilder(
     server,
     copy === "" ? `server ${server}` : `server ${server}, ${copy}`,
   );
+
   const logs = files.flatMap((file) => named(file, parseLogName));
   for (const { read, name } of logs.sort((a, b) => a.zxid - b.zxid)) builder.file(name, read());
   const snapshots = files
@@ -160,15 +179,21 @@ class ServerLogBuilder {
     this.#name = name;
   }
 
+  /** Appends the txns of one log file. */
   file(name: string, padded: Buffer): void {
     const length = lengthWithoutZeros(padded);
     if (length === 0) return;
-    if (!isLogHeader(padded)) return this.#unreadable(`${this.#name}: ${name} has no header`);
+    if (!isLogHeader(padded)) {
+      this.#unreadable(`${this.#name}: ${name} has no header`);
+      return;
+    }
+
     // Preallocated files consist mostly of zeros. A few are kept, because an entry may end with
     // zeros.
     const isPadded = padded.length > length + KEPT_ZEROS;
     const bytes = isPadded ? Buffer.from(padded.subarray(0, length + KEPT_ZEROS)) : padded;
     const index = this.#files.push(bytes) - 1;
+
     const scanner = this.#scanner;
     scanner.reset(bytes, LOG_HEADER_BYTES);
     while (scanner.next()) {
@@ -184,6 +209,7 @@ class ServerLogBuilder {
         );
       }
     }
+
     if (scanner.stop === "damaged" || lengthWithoutZeros(bytes.subarray(scanner.offset)) > 0) {
       this.#unreadable(`${this.#name}: ${name} cannot be read after offset ${scanner.offset}`);
     }
@@ -199,6 +225,7 @@ class ServerLogBuilder {
       follows(start, first) &&
       !this.#torn.has(0) &&
       !snapshots.some(({ zxid }) => zxid > start && zxid <= first);
+
     return {
       server: this.#server,
       name: this.#name,
@@ -248,12 +275,14 @@ class ServerLogBuilder {
   }
 }
 
+/** A log file or a snapshot, which is read only when it is needed. */
 interface Source {
   readonly read: () => Buffer;
   readonly name: string;
   readonly size: number;
 }
 
+/** Parses the name of a file. Returns an empty list if the file is of another kind. */
 function named<T extends { readonly name: string }>(
   file: Source,
   parse: (file: { readonly name: string; readonly size: number }) => T | null,

@@ -1,3 +1,13 @@
+/**
+ * Rule 8 of docs/evidence/history-checker.md: the order within each client. Replies come in the
+ * order of the requests, their zxids never decrease, and writes take effect in the order in which
+ * they were sent, also across connections. If a connection breaks, a prefix of its unanswered
+ * writes took effect.
+ *
+ * Operations are identified by their index in the history, which is the order of the requests.
+ * `orderedAt[i]` is the zxid at which a write took effect, or -1.
+ */
+
 import type { History } from "../../history/history.ts";
 import { isWrite, Op, Outcome } from "../../history/operations.ts";
 import { describeOp, hex } from "../describe.ts";
@@ -9,135 +19,148 @@ import { Fate, type Timeline } from "./timeline.ts";
 class Client {
   /** The operation with the largest zxid in its answer. */
   seen = -1;
+
   /** The last write with a position in the order. */
   written = -1;
-  /** The last answered operation on the present connection. */
+
+  /** The last answered operation. */
   answered = -1;
-  /** A write that was sent on the present connection but did not take effect. */
+
+  /** The last write that was sent but did not take effect. */
   skipped = -1;
 }
 
+/** Checks each operation against the earlier ones of its client. */
 export function checkSessionOrder(
   { operations }: History,
   timeline: Timeline,
   findings: Findings,
 ): void {
   const { fate, place } = timeline;
-  const clients = new Map<number, Client>();
   const { outcome, conn, completeLine, zxid } = operations;
-  const add = (
-    property: Property,
-    anomaly: string,
-    i: number,
-    other: number,
-    summary: (it: string, that: string) => string,
-  ): void => {
-    findings.add({
-      property,
-      rule: "8 session order",
-      anomaly,
-      summary: summary(describeOp(operations, i), describeOp(operations, other)),
-      ops: [i, other],
-      line: completeLine[i]!,
-      zxid: place[i]!,
-      path: operations.path[i]!,
-    });
-  };
+  const describe = (i: number): string => describeOp(operations, i);
 
+  const clients = new Map<number, Client>();
   for (let i = 0; i < operations.count; i++) {
-    // A request of the client library itself: each new connection starts with it, before the
-    // waiting requests of the application.
+    // The client library sends setWatches by itself on each new connection, ahead of the
+    // application's waiting requests.
     if (operations.op[i] === Op.setWatches) continue;
+
     const key = clientOf(operations, i);
     let client = clients.get(key);
     if (client === undefined) {
       client = new Client();
       clients.set(key, client);
     }
-    const placed = place[i]! >= 0;
-    const write = isWrite(operations.op[i]!);
-    if (outcome[i] !== Outcome.info && zxid[i]! > 0) {
-      const { answered, seen } = client;
-      // The client library sends its watches before all requests that waited for the new
-      // connection.
-      const queued = operations.op[i] !== Op.setWatches;
-      if (
-        queued &&
-        answered >= 0 &&
-        conn[answered] === conn[i] &&
-        completeLine[answered]! > completeLine[i]!
-      ) {
-        add("C2 FIFO client order", "replies out of order", i, answered, (it, that) => {
-          return `${it} was answered before ${that}, which was asked for first on the same connection.`;
-        });
-      }
-      if (queued) client.answered = i;
-      if (seen >= 0 && zxid[i]! < zxid[seen]!) {
-        add("C4 single system image", "zxid goes back", i, seen, (it, that) => {
-          return (
-            `${it} was answered at ${hex(zxid[i]!)} after ${that} at ${hex(zxid[seen]!)}: ` +
-            "the client went back in time."
-          );
-        });
-      } else if (fate[i] === Fate.ordered && seen >= 0 && zxid[i] === zxid[seen]) {
-        add("C2 FIFO client order", "effect before its turn", i, seen, (it, that) => {
-          return `${it} is txn ${hex(zxid[i]!)}, which ${that}, asked for before it, has already seen.`;
-        });
-      } else {
-        client.seen = i;
-      }
-    }
-    if (!write) continue;
-    if (placed) {
-      const { written, skipped, seen } = client;
-      if (fate[i] === Fate.resolved && seen >= 0 && place[i]! <= zxid[seen]!) {
-        add("C2 FIFO client order", "effect before its turn", i, seen, (it, that) => {
-          return (
-            `${it} is txn ${hex(place[i]!)}, which ${that}, asked for before it, ` +
-            "has already seen."
-          );
-        });
-      }
-      if (written >= 0 && place[i]! < place[written]!) {
-        add("C2 FIFO client order", "writes out of order", i, written, (it, that) => {
-          return (
-            `${it} took effect at ${hex(place[i]!)}, before ${that} at ${hex(place[written]!)}, ` +
-            "which was asked for first."
-          );
-        });
-      }
-      if (written < 0 || place[i]! > place[written]!) client.written = i;
-      if (skipped >= 0 && conn[skipped] === conn[i]) {
-        add("C2 FIFO client order", "hole in the applied prefix", i, skipped, (it, that) => {
-          return `${it} took effect, but not ${that}, sent before it on the same connection.`;
-        });
-      }
-    } else if (
-      outcome[i] === Outcome.info &&
-      fate[i] === Fate.none &&
-      operations.xid[i] !== 0 &&
-      conn[i]! > 0
-    ) {
+
+    if (outcome[i] !== Outcome.info && zxid[i]! > 0) checkAnswer(client, i);
+    if (!isWrite(operations.op[i]!)) continue;
+
+    if (place[i]! >= 0) {
+      checkEffect(client, i);
+    } else if (wasSentInVain(i)) {
       client.skipped = i;
     }
+  }
+
+  /** Answers on one connection come in order, and a client never sees an older zxid. */
+  function checkAnswer(client: Client, i: number): void {
+    const { answered, seen } = client;
+
+    if (answered >= 0 && conn[answered] === conn[i] && completeLine[answered]! > completeLine[i]!) {
+      const summary =
+        `${describe(i)} was answered before ${describe(answered)}, ` +
+        "which was asked for first on the same connection.";
+      report("C2 FIFO client order", "replies out of order", i, answered, summary);
+    }
+    client.answered = i;
+
+    if (seen >= 0 && zxid[i]! < zxid[seen]!) {
+      const summary =
+        `${describe(i)} was answered at ${hex(zxid[i]!)} ` +
+        `after ${describe(seen)} at ${hex(zxid[seen]!)}: the client went back in time.`;
+      report("C4 single system image", "zxid goes back", i, seen, summary);
+    } else if (fate[i] === Fate.ordered && seen >= 0 && zxid[i] === zxid[seen]) {
+      reportEarlyEffect(i, zxid[i]!, seen);
+    } else {
+      client.seen = i;
+    }
+  }
+
+  /** A write takes effect after all that its client requested earlier. */
+  function checkEffect(client: Client, i: number): void {
+    const { written, skipped, seen } = client;
+
+    if (fate[i] === Fate.resolved && seen >= 0 && place[i]! <= zxid[seen]!) {
+      reportEarlyEffect(i, place[i]!, seen);
+    }
+
+    if (written >= 0 && place[i]! < place[written]!) {
+      const summary =
+        `${describe(i)} took effect at ${hex(place[i]!)}, ` +
+        `before ${describe(written)} at ${hex(place[written]!)}, which was asked for first.`;
+      report("C2 FIFO client order", "writes out of order", i, written, summary);
+    }
+    if (written < 0 || place[i]! > place[written]!) client.written = i;
+
+    if (skipped >= 0 && conn[skipped] === conn[i]) {
+      const summary =
+        `${describe(i)} took effect, ` +
+        `but not ${describe(skipped)}, sent before it on the same connection.`;
+      report("C2 FIFO client order", "hole in the applied prefix", i, skipped, summary);
+    }
+  }
+
+  /** Whether an unanswered write has left the client, and certainly did not take effect. */
+  function wasSentInVain(i: number): boolean {
+    const wasSent = operations.xid[i] !== 0 && conn[i]! > 0;
+    return wasSent && outcome[i] === Outcome.info && fate[i] === Fate.none;
+  }
+
+  function reportEarlyEffect(i: number, txnZxid: number, earlier: number): void {
+    const summary =
+      `${describe(i)} is txn ${hex(txnZxid)}, ` +
+      `which ${describe(earlier)}, asked for before it, has already seen.`;
+    report("C2 FIFO client order", "effect before its turn", i, earlier, summary);
+  }
+
+  function report(
+    property: Property,
+    anomaly: string,
+    i: number,
+    earlier: number,
+    summary: string,
+  ): void {
+    findings.add({
+      property,
+      rule: "8 session order",
+      anomaly,
+      summary,
+      ops: [i, earlier],
+      line: completeLine[i]!,
+      zxid: place[i]!,
+      path: operations.path[i]!,
+    });
   }
 }
 
 /**
- * A client reports the last zxid it has seen, so that a server that is behind it refuses the
- * connection. A zxid that is too small is an error, even if by chance the server was not behind or
- * no answer shows it.
+ * Checks the lastZxidSeen that a client sends when it reconnects, by which a server that is behind
+ * knows to refuse the connection. A value that is too small is an error, even if by chance the
+ * server was not behind or no answer shows it.
  */
 export function checkIntroductions({ operations, connections }: History, findings: Findings): void {
   const { completeLine, outcome, zxid } = operations;
   const introductions = connections.filter(({ state, conn }) => state === "connected" && conn > 1);
   if (introductions.length === 0) return;
+
   const byLine = new Int32Array(introductions.at(-1)!.line + 1).fill(-1);
   for (let i = 0; i < operations.count; i++) {
     if (outcome[i] !== Outcome.info && completeLine[i]! < byLine.length) {
       byLine[completeLine[i]!] = i;
     }
   }
+
   /** By client: the operation with the largest zxid in its answer. */
   const seen = new Map<number, number>();
   let next = 0;
@@ -148,6 +171,7 @@ export function checkIntroductions({ operations, connections }: History, finding
       const client = clientOf(operations, i);
       if (zxid[i]! > zxid[seen.get(client) ?? i]! || !seen.has(client)) seen.set(client, i);
     }
+
     const i = seen.get(
       clientOf({ proc: [proc], session: [operations.sessions.index(session)] }, 0),
     );
@@ -166,13 +190,14 @@ export function checkIntroductions({ operations, connections }: History, finding
   }
 }
 
-/** Clients close a connection after an answer that is invalid or out of order. */
+/** Reports each connection that its client closed because an answer was invalid or out of order. */
 export function checkBrokenConnections(
   { operations, connections }: History,
   findings: Findings,
 ): void {
   for (const { broken, proc, conn, server, line } of connections) {
     if (broken === undefined) continue;
+
     const unanswered = (i: number): boolean =>
       operations.proc[i] === proc &&
       operations.conn[i] === conn &&

@@ -1,8 +1,10 @@
 /**
- * Rule 10, the part about time and clients: sessions are created and closed by txns, and the leader
- * does not expire a session whose client was heard in time. (For sessions that should have expired
- * see `overdue-sessions.ts`. The replay checks that nothing is executed after the end of a session,
- * and that its ephemeral nodes are deleted.)
+ * Part of rule 10 of docs/evidence/history-checker.md: compares what clients were told about their
+ * sessions with the createSession and closeSession txns in the logs. A granted session has a txn, a
+ * session that was reported as expired is closed, and no session expires before its timeout.
+ *
+ * `overdue-sessions.ts` checks that sessions do expire. The replay checks that a session writes
+ * nothing after its end, and that its ephemeral nodes are deleted.
  */
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
@@ -15,33 +17,40 @@ import type { Timeline } from "./timeline.ts";
 
 /** Time in µs during which a fault can have consequences (an election, a slow disk). */
 const GRACE_US = 10_000_000;
+
 /**
  * A session expires at the tick after its timeout, and a follower reports its clients every half
  * tick.
  */
 const SLACK_TICKS = 2;
+
 /** Tolerance in µs, since the leader's wall clock may have been adjusted during the run. */
 const CLOCKS_US = 500_000;
 
+/** What the history and the log say about one session. Times are in µs; -1 means "none". */
 interface Session {
   readonly index: number;
   timeoutMs: number;
-  /**
-   * Time in µs of the last sign that a server had received something from the client, and the
-   * operation.
-   */
+
+  /** The last write that the leader has answered, and the time of its request. */
   servedAt: number;
   servedOp: number;
+
+  /** The line of the history, and the time, at which the client learnt of the expiry. */
   expiredLine: number;
-  /** In µs. */
   expiredAt: number;
+
+  /** The line of the client's last successful connection. */
   connectedLine: number;
-  /** Row of the closeSession txn; -1 if there is none. */
+
+  /** The timeline's row of the first closeSession txn. */
   closed: number;
+
+  /** Whether the log has a createSession txn. */
   created: boolean;
 }
 
-/** Only in white-box mode. The options are settings of the servers. */
+/** Checks all sessions; does nothing without logs. The options are settings of the servers. */
 export function checkSessions(
   history: History,
   timeline: Timeline,
@@ -49,12 +58,15 @@ export function checkSessions(
   findings: Findings,
 ): void {
   if (timeline.type === null) return;
+
   const sessions = gather(history, timeline);
   checkReadsAfterEnd(history, timeline, sessions, findings);
   const quiet = new FaultFreePeriods(history, GRACE_US);
+
   for (const session of sessions.values()) {
     if (session.connectedLine < 0 || (localSessions && !session.created)) continue;
     const name = history.operations.sessions.text(history.operations.sessions.ids[session.index]!);
+
     const add = (
       property: Property,
       anomaly: string,
@@ -65,6 +77,7 @@ export function checkSessions(
       const zxid = session.closed < 0 ? -1 : timeline.zxids[session.closed]!;
       findings.add({ property, rule: "10 sessions", anomaly, summary, ops, line, zxid });
     };
+
     if (timeline.complete && !session.created) {
       const line = session.connectedLine;
       add(
@@ -76,6 +89,7 @@ export function checkSessions(
       );
       continue;
     }
+
     if (session.expiredLine >= 0 && session.closed < 0 && timeline.complete) {
       const line = session.expiredLine;
       const summary = `The client of ${name} was told that it had expired, but no log closes it.`;
@@ -106,6 +120,7 @@ export function checkSessions(
         );
       }
     }
+
     checkEarly(history, timeline, session, tickTimeMs, quiet, (op, summary) => {
       add(
         "S2 no early expiry",
@@ -133,6 +148,7 @@ function checkReadsAfterEnd(
     if (closed < 0 || isWrite(operations.op[i]!) || operations.outcome[i] === Outcome.info) {
       continue;
     }
+
     const end = zxids[closed]!;
     const zxid = operations.zxid[i]!;
     if (zxid < end) continue;
@@ -151,6 +167,7 @@ function checkReadsAfterEnd(
   }
 }
 
+/** Collects the facts about each session, by its index. */
 function gather(history: History, timeline: Timeline): Map<number, Session> {
   const { operations } = history;
   const sessions = new Map<number, Session>();
@@ -172,6 +189,7 @@ function gather(history: History, timeline: Timeline): Map<number, Session> {
     }
     return session;
   };
+
   for (const { state, session: text, timeoutMs, t, line } of history.connections) {
     const index = operations.sessions.index(text);
     if (index === 0) continue;
@@ -184,12 +202,14 @@ function gather(history: History, timeline: Timeline): Map<number, Session> {
       session.expiredAt = t;
     }
   }
+
   for (let row = 0; row < timeline.count; row++) {
     const session = sessions.get(timeline.session[row]!);
     if (session === undefined) continue;
     if (timeline.type![row] === OpCode.createSession) session.created = true;
     if (timeline.type![row] === OpCode.closeSession && session.closed < 0) session.closed = row;
   }
+
   for (let i = 0; i < operations.count; i++) {
     const session = sessions.get(operations.session[i]!);
     // Only answers to writes come from the leader; it does not learn of requests that an isolated
@@ -216,7 +236,10 @@ export function momentOf({ startedAt }: History, { time }: Timeline, row: number
   return (time[row]! - startedAt + 1) * 1000;
 }
 
-/** Only checked in periods without faults, since pings must have been able to reach the leader. */
+/**
+ * Checks that a session did not expire sooner after its last write than its timeout allows. This
+ * holds only in periods without faults, when pings can reach the leader.
+ */
 function checkEarly(
   history: History,
   timeline: Timeline,
@@ -226,20 +249,16 @@ function checkEarly(
   add: (op: number, summary: string) => void,
 ): void {
   const { closed, servedAt, servedOp, timeoutMs } = session;
-  if (
-    closed < 0 ||
-    servedOp < 0 ||
-    timeline.op[closed]! >= 0 ||
-    timeoutMs === 0 ||
-    history.startedAt === 0
-  ) {
-    return;
-  }
+  const hasExpired = closed >= 0 && timeline.op[closed]! < 0;
+  if (!hasExpired || servedOp < 0 || timeoutMs === 0 || history.startedAt === 0) return;
+
   const at = momentOf(history, timeline, closed);
   // An answer after the session's end is another violation, which is reported elsewhere.
   if (servedAt > at) return;
+
   const allowed = (timeoutMs - SLACK_TICKS * tickTimeMs) * 1000;
   if (at - servedAt >= allowed || !quiet.between(servedAt, at)) return;
+
   const zxid = formatZxid(timeline.zxids[closed]! as Zxid);
   add(
     servedOp,

@@ -1,9 +1,9 @@
 /**
- * Tracks what is uncertain in black-box mode. A write whose answer was lost may have taken effect
- * or not; a session may have expired unnoticed, together with its ephemeral nodes. The affected
- * znodes are uncertain from the earliest zxid at which this can have happened. For them, the replay
- * accepts all answers that do not contradict writes that certainly took effect; everything else is
- * judged as strictly as with logs.
+ * Tracks which znodes are uncertain in black-box mode, where the servers' logs are not available. A
+ * write whose answer was lost may have taken effect or not; a session may have expired unnoticed,
+ * together with its ephemeral nodes. The affected znodes are uncertain from the earliest zxid at
+ * which this can have happened. For them, the replay accepts all answers that do not contradict
+ * writes that certainly took effect; everything else is judged as strictly as with logs.
  */
 import { parentOf } from "../../../spec/models/znode-tree.ts";
 import { type Effect, withoutNumber } from "./effects.ts";
@@ -14,8 +14,10 @@ type Limits = Map<string, number>;
 export class UncertainState {
   /** Limits for data, Stat and existence of a node. */
   readonly #nodes: Limits = new Map();
+
   /** Limits for the list of children and the parts of the Stat that depend on it. */
   readonly #lists: Limits = new Map();
+
   /** Names without numbers that unanswered sequential creates may have used. */
   readonly #prefixes: Limits = new Map();
 
@@ -40,15 +42,16 @@ export class UncertainState {
     return prefix !== null && (this.#prefixes.get(prefix) ?? Number.POSITIVE_INFINITY) < zxid;
   }
 
-  /** Whether its list of children may have changed unnoticed by `zxid`. */
+  /** Whether the node's list of children may have changed unnoticed by `zxid`. */
   list(path: string, zxid: number): boolean {
     return (this.#lists.get(path) ?? Number.POSITIVE_INFINITY) < zxid;
   }
 
-  /** Whether the effect or the answer of such a write depends on something uncertain. */
+  /** Whether the effect or the answer of a write at `zxid` depends on something uncertain. */
   write({ path, kind, unnumbered, mortal }: Effect, zxid: number): boolean {
     if (mortal || this.node(path, zxid)) return true;
     if (kind === "delete") return this.list(path, zxid);
+
     // The number in an answered name comes from the parent's counter, which includes unanswered
     // creates.
     const numbered = unnumbered || withoutNumber(path) !== null;
@@ -63,6 +66,7 @@ export class UncertainState {
     const ever = Number.POSITIVE_INFINITY;
     if (this.node(path, ever) || this.list(path, ever)) return true;
     if (!recursive || this.isEmpty) return false;
+
     const below = path === "/" ? "/" : `${path}/`;
     const isBelow = (other: string): boolean => other.startsWith(below);
     return [...this.#nodes.keys()].some(isBelow) || [...this.#prefixes.keys()].some(isBelow);

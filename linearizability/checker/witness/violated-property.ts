@@ -1,16 +1,19 @@
 /**
- * Classifies a contradiction between an answer and the tree: the violated property, and the other
- * operations that prove it.
+ * Turns a difference that the replay has found, between an answer and the reference tree, into a
+ * violation for the report. It names the property and the anomaly (a lost write, a read from the
+ * future, ...), and picks the other operations that prove it. `i` is the index of the operation
+ * with the wrong answer.
  */
 import type { ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import { MODES } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
-import { Op, STAT_WIDTH } from "../../history/operations.ts";
+import { Op, STAT_WIDTH, StatOffset } from "../../history/operations.ts";
 import { describeOp, hex } from "../describe.ts";
 import type { Property, Violation } from "../violation.ts";
 import { type PathEvent, storyOf } from "./path-history.ts";
 import type { Timeline } from "./timeline.ts";
 
+/** The ids of the properties that a wrong write can violate. */
 export type WriteFault = "C1" | "C3" | "C10" | "Z1";
 
 const WRITE_FAULTS: Readonly<Record<WriteFault, readonly [Property, string]>> = {
@@ -20,6 +23,7 @@ const WRITE_FAULTS: Readonly<Record<WriteFault, readonly [Property, string]>> = 
   Z1: ["Z1 integrity", "logged otherwise than asked for"],
 };
 
+/** Describes a write with a wrong result. `hint` is the property that the replay suspects. */
 export function blameWrite(
   history: History,
   timeline: Timeline,
@@ -31,6 +35,7 @@ export function blameWrite(
   const { operations } = history;
   const zxid = timeline.place[i]!;
   const path = subjectOfWrite(history, i, expected);
+
   const wrongVersion = expected === "BADVERSION" || actual === "BADVERSION";
   // The server chooses the name of a sequential node, which must therefore be free.
   const isNumbered =
@@ -38,6 +43,7 @@ export function blameWrite(
   const wrongName = isNumbered && operations.err[i] === "NODEEXISTS";
   const [property, anomaly] =
     WRITE_FAULTS[hint === "C1" && (wrongVersion || wrongName) ? "C10" : hint];
+
   const before = storyOf(path, history, timeline).filter(
     (event) => event.zxid < zxid && event.op >= 0,
   );
@@ -65,6 +71,7 @@ export function subjectOfWrite({ operations }: History, i: number, expected = ""
   return (subs[culprit] ?? subs[0])?.args.path ?? "";
 }
 
+/** Describes a read with a wrong answer. `tree` is the reference tree at the read's zxid. */
 export function blameRead(
   history: History,
   timeline: Timeline,
@@ -78,10 +85,12 @@ export function blameRead(
   const path = subjectOf(history, tree, i);
   const story = storyOf(path, history, timeline);
   const now = story.findLast((event) => event.zxid <= zxid);
+
   const { property, anomaly, witness } =
     path === operations.path[i]
       ? judgeNode(history, tree, i, story, now)
       : judgeChild(story, now, tree.nodes.has(path));
+
   const others = [now, witness]
     .filter((event) => event !== undefined && event.op >= 0)
     .map((event) => event!.op);
@@ -123,6 +132,10 @@ function subjectOf({ operations }: History, tree: ZnodeTree, i: number): string 
   return wrong === undefined ? path : `${path === "/" ? "" : path}/${wrong}`;
 }
 
+/**
+ * Classifies a wrong read of one znode. `writes` are all writes to the znode, and `lastWrite` is
+ * the last one that the read should have seen.
+ */
 function judgeNode(
   { operations }: History,
   tree: ZnodeTree,
@@ -133,35 +146,44 @@ function judgeNode(
   const node = tree.nodes.get(operations.path[i]!);
   const found = operations.err[i] === "";
   if (node === undefined || !found) return judgeChild(story, now, node !== undefined);
+
   const row = operations.stat[i]!;
-  const mzxid = row < 0 ? -1 : operations.stats[row * STAT_WIDTH + 1]!;
+  const mzxid = row < 0 ? -1 : operations.stats[row * STAT_WIDTH + StatOffset.mzxid]!;
   const data = operations.op[i] === Op.getData ? operations.data[i]! : undefined;
   const seen = story.find((event) => event.zxid === mzxid);
   const writers =
     data === undefined ? [] : story.filter((event) => isValue(event) && event.data === data);
   const zxid = operations.zxid[i]!;
+
+  // The read shows the right write, so only other fields of its Stat can be wrong.
   if (mzxid === node.mzxid && (data === undefined || data === node.data)) {
     return { property: "C10 versions and sequence numbers", anomaly: "wrong Stat", witness: seen };
   }
+
   if (data !== undefined && writers.length === 0) {
     return {
       property: "C6 reads return only written values",
       anomaly: "read of what was never written",
     };
   }
-  if (mzxid > zxid || writers.every((event) => event.zxid > zxid) === (data !== undefined)) {
+
+  const hasOnlyLaterWriters = data !== undefined && writers.every((event) => event.zxid > zxid);
+  if (mzxid > zxid || hasOnlyLaterWriters) {
     return {
       property: "C6 reads return only written values",
       anomaly: "read from the future",
       witness: writers[0] ?? seen,
     };
   }
+
   if (mzxid >= 0 && seen === undefined && mzxid < node.mzxid) {
     return {
       property: "C6 reads return only written values",
       anomaly: "read of what was never written",
     };
   }
+
+  // The read shows an older write than it should.
   return {
     property: "C5 durability",
     anomaly: "read misses a write",
@@ -169,13 +191,14 @@ function judgeNode(
   };
 }
 
-/** A node exists that should not, or does not exist although it should. */
+/** Classifies a read that shows a node that should not exist, or misses one that should. */
 function judgeChild(
   story: readonly PathEvent[],
   now: PathEvent | undefined,
   shouldExist: boolean,
 ): Judgement {
   const created = story.findLast(({ kind }) => kind === "create");
+
   if (shouldExist) {
     return { property: "C5 durability", anomaly: "read misses a node", witness: created };
   }
@@ -186,6 +209,7 @@ function judgeChild(
   if (now?.kind === "delete") {
     return { property: "C5 durability", anomaly: "deleted node is back", witness: created };
   }
+
   if (created !== undefined) {
     return {
       property: "C6 reads return only written values",

@@ -1,9 +1,14 @@
-/** One watch of a client, and the next event that it must receive. */
+/**
+ * One watch of a client, for the check of watch events (watches.ts). The replay has already listed
+ * all changes of the watched path, so a watch is a cursor in that list: it points at the next
+ * change for which the client must receive an event.
+ */
+
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import type { WatchEvent } from "../../history/format.ts";
 import type { WatchedChange } from "./watched-changes.ts";
 
-/** `exist`: set on a node that did not exist. */
+/** The kinds of watches. `exist` is a watch that `exists` has set on a missing node. */
 export type WatchKind = "data" | "exist" | "child" | "persistent" | "persistentRecursive";
 
 const NEVER = Number.POSITIVE_INFINITY;
@@ -11,14 +16,21 @@ const NEVER = Number.POSITIVE_INFINITY;
 export class Watch {
   readonly kind: WatchKind;
   readonly path: string;
+
   /** The operation that set it. */
   readonly op: number;
-  /** The reply that arrived although the event should have come before it. */
+
+  /** The operation whose reply arrived although the event should have come before it; else -1. */
   overdueBy = -1;
+
   readonly #changes: readonly WatchedChange[];
+
   /** Index of the next change that it must report. */
   #next: number;
 
+  /**
+   * `changes` are those of the watched path, and `since` is the zxid at which the watch was set.
+   */
   constructor(
     kind: WatchKind,
     path: string,
@@ -50,10 +62,12 @@ export class Watch {
     return copy;
   }
 
+  /** Moves a persistent watch on to its next change, after an event. */
   advance(): void {
     this.#next = this.#matching(this.#next + 1);
   }
 
+  /** Skips all changes up to and including `zxid`. */
   skipTo(zxid: number): void {
     this.#next = this.#firstAfter(zxid);
   }
@@ -70,13 +84,14 @@ export class Watch {
   }
 
   /**
-   * Zxid of the change that the event reports to this watch; Infinity if it is not the next change
-   * that the watch must report. `catchingUp`: the watch was just set again, so the event may report
-   * the present state instead.
+   * Returns the zxid of the change that the event reports to this watch; Infinity if it is not the
+   * next change that the watch must report. `catchingUp` says that the watch was just set again on
+   * a new connection, so that the event may report the node's current state instead.
    */
   tells(event: WatchEvent, catchingUp: boolean): number {
     if (!this.concerns(event)) return NEVER;
     if (catchingUp && event.zxid < 0 && !this.isPersistent) return this.#tellsState(event);
+
     // When a persistent watch is set again, it reports changes from an unknown point on; the same
     // applies to a watch on a node that was created and deleted in the meantime.
     const anyLater = catchingUp && (this.isPersistent || this.kind === "exist");
@@ -91,7 +106,7 @@ export class Watch {
     return NEVER;
   }
 
-  // ---- set again
+  // ---- after a reconnection, when the client sets its watches again
 
   /** Called for a new connection of a client that has seen everything up to `relativeZxid`. */
   setAgain(relativeZxid: number): void {
@@ -103,11 +118,9 @@ export class Watch {
    * any more.
    */
   caughtUp(zxid: number): void {
-    if (this.isPersistent) {
-      this.#next = this.#firstAfter(zxid);
-    }
-    // The node was created and deleted; whether this is reported depends on timing.
-    else if (this.kind === "exist" && this.#goneBy(zxid)) {
+    // If the node of an `exist` watch was created and deleted again, timing decides whether that is
+    // reported.
+    if (this.isPersistent || (this.kind === "exist" && this.#goneBy(zxid))) {
       this.#next = this.#firstAfter(zxid);
     }
   }
@@ -120,8 +133,8 @@ export class Watch {
   }
 
   /**
-   * setWatches compares the present state with what the client has seen; that state may result from
-   * any later change.
+   * Like `match`, for an event that setWatches has triggered. The server compares the node's
+   * current state with what the client has seen, and that state may result from any later change.
    */
   #tellsState({ type }: WatchEvent): number {
     const first = this.#next;
@@ -134,6 +147,7 @@ export class Watch {
     return NEVER;
   }
 
+  /** Whether the last of the unreported changes up to `zxid` has left the node deleted. */
   #goneBy(zxid: number): boolean {
     let gone = false;
     for (let at = this.#next; at < this.#changes.length && this.#changes[at]!.zxid <= zxid; at++) {
@@ -147,6 +161,7 @@ export class Watch {
     return gone;
   }
 
+  /** The index of the first change after `zxid` that triggers this watch. */
   #firstAfter(zxid: number): number {
     let low = 0;
     let high = this.#changes.length;
@@ -161,6 +176,7 @@ export class Watch {
     return this.#matching(low);
   }
 
+  /** The index of the first change from the index `from` on that triggers this watch. */
   #matching(from: number): number {
     let at = from;
     while (at < this.#changes.length && !this.#hears(this.#changes[at]!.kind)) at++;

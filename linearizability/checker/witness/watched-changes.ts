@@ -1,4 +1,8 @@
-/** Collects the changes of all watched paths during the replay. */
+/**
+ * Collects the changes of all watched paths while the writes are replayed. The check of watches
+ * (watches.ts) then compares them with the events that the clients received.
+ */
+
 import type { Change } from "../../../spec/models/znode-tree.ts";
 import { parentOf } from "../../../spec/models/znode-tree.ts";
 import type { History } from "../../history/history.ts";
@@ -6,6 +10,7 @@ import { Op } from "../../history/operations.ts";
 import type { Timeline } from "./timeline.ts";
 import type { UncertainState } from "./uncertain-state.ts";
 
+/** A change that can trigger a watch. */
 export interface WatchedChange {
   readonly zxid: number;
   readonly kind: Change["kind"];
@@ -15,7 +20,8 @@ export interface WatchedChange {
 export class WatchedChanges {
   /** By path, in order. */
   readonly #changes = new Map<string, WatchedChange[]>();
-  /** All changes below the roots of recursive watches. */
+
+  /** By the root of a recursive watch: all changes at or below it. */
   readonly #below = new Map<string, WatchedChange[]>();
 
   readonly #uncertain: UncertainState;
@@ -34,11 +40,14 @@ export class WatchedChanges {
     }
   }
 
+  /** Records the changes that the txn with this zxid has made. */
   note(zxid: number, changes: readonly Change[]): void {
     if (this.#changes.size === 0 && this.#below.size === 0) return;
     for (const { kind, path } of changes) {
       this.#changes.get(path)?.push({ zxid, kind, path });
       if (kind === "childrenChanged" || this.#below.size === 0) continue;
+
+      // A recursive watch on any ancestor sees the change too.
       for (let root = path; root !== ""; root = root === "/" ? "" : parentOf(root)) {
         this.#below.get(root)?.push({ zxid, kind, path });
       }
@@ -50,6 +59,7 @@ export class WatchedChanges {
     return !this.#uncertain.hidesChanges(path, recursive);
   }
 
+  /** The changes of one path, in order. */
   of(path: string): readonly WatchedChange[] {
     return this.#changes.get(path) ?? [];
   }

@@ -1,12 +1,29 @@
+/**
+ * Rule 9 of docs/evidence/history-checker.md: a watch gets exactly one event for the first change
+ * after it was set, of the right type, and before any reply that reflects the change.
+ *
+ * The check walks through the lines of the history, in the order in which the clients saw them, and
+ * keeps each client's watches. The replay has already listed the changes of every watched path, so
+ * each watch knows the zxid at which its next event is _due_. If a reply with that zxid or a later
+ * one comes first, the watch is _overdue_: its event is either late or lost.
+ *
+ * `i` is the index of an operation in the history.
+ */
+
 import type { Connection, WatchEvent } from "../../history/format.ts";
 import type { History, Noted } from "../../history/history.ts";
 import { Op, Outcome } from "../../history/operations.ts";
 import { describeOp, hex } from "../describe.ts";
 import type { Findings, Property } from "../violation.ts";
+import { lowerBound } from "./merged-log.ts";
 import type { Timeline } from "./timeline.ts";
 import { Watch, type WatchKind } from "./watch.ts";
 import type { WatchedChanges } from "./watched-changes.ts";
 
+/** This many events per client are remembered to recognize duplicates. */
+const MAX_RECENT_EVENTS = 64;
+
+/** Checks the watch events of all clients against the `changes` that the replay has collected. */
 export function checkWatches(
   history: History,
   timeline: Timeline,
@@ -16,22 +33,32 @@ export function checkWatches(
   new WatchCheck(history, timeline, changes, findings).run();
 }
 
-/** One client with its present connection. */
+/** One client with its current connection. */
 class Client {
   session = 0;
   conn = 0;
+
+  /** By kind and path. */
   readonly watches = new Map<string, Watch>();
+
   /** Roots of recursive watches that cannot be judged: any event below them may belong to them. */
   readonly unjudged = new Set<string>();
+
   /** Watches whose event has not arrived although it is overdue. */
   readonly overdue: Watch[] = [];
+
   /** Whether watches were set again on this connection and no reply has arrived yet. */
   catchingUp = false;
+
+  /** The largest zxid in a reply. */
   lastZxid = 0;
+
   /** Zxid of the change that the last event on this connection reported. */
   told = 0;
+
   /** No watch is due before this zxid. */
   nextDue = Number.POSITIVE_INFINITY;
+
   /** The latest events, to distinguish a duplicate event from an invented one. */
   readonly recent: WatchEvent[] = [];
 }
@@ -52,13 +79,15 @@ class WatchCheck {
 
   run(): void {
     const { operations, events, connections } = this.#history;
-    // For each line: 0, or an index into one of the three lists.
+
+    // By line: the operation that was answered there, or -1.
     const ops = new Int32Array(this.#history.lines).fill(-1);
     for (let i = 0; i < operations.count; i++) {
       if (operations.completeLine[i]! >= 0 && operations.outcome[i] !== Outcome.info) {
         ops[operations.completeLine[i]!] = i;
       }
     }
+
     const notes = [...events, ...connections].sort((a, b) => a.line - b.line);
     let at = 0;
     for (let line = 0; line < ops.length; line++) {
@@ -74,15 +103,19 @@ class WatchCheck {
         }
       }
     }
+
     for (const client of this.#clients.values()) this.#connectionOver(client);
   }
 
+  /** Returns the state of a client, after bringing it up to this session and connection. */
   #client(proc: number, session: number, conn: number): Client {
     let client = this.#clients.get(proc);
     if (client === undefined) {
       client = new Client();
       this.#clients.set(proc, client);
     }
+
+    // Watches belong to a session, so a new session starts without any.
     if (client.session !== session && session !== 0) {
       this.#connectionOver(client);
       client.watches.clear();
@@ -103,6 +136,7 @@ class WatchCheck {
   #connection({ proc, session, conn, state, lastZxidSeen }: Noted<Connection>): void {
     const index = this.#history.operations.sessions.index(session);
     if (state === "connecting" || index === 0) return;
+
     const known = this.#clients.get(proc);
     if (
       (state === "connected" || state === "readOnly") &&
@@ -112,6 +146,7 @@ class WatchCheck {
       this.#reconnected(known, conn, Math.max(known.lastZxid, lastZxidSeen ?? 0));
       return;
     }
+
     const client = this.#client(proc, index, conn);
     if (
       state === "disconnected" ||
@@ -130,6 +165,9 @@ class WatchCheck {
     client.overdue.length = 0;
   }
 
+  /**
+   * On a new connection the client sets its watches again, relative to the last zxid it has seen.
+   */
   #reconnected(client: Client, conn: number, relativeZxid: number): void {
     this.#connectionOver(client);
     client.conn = conn;
@@ -146,22 +184,27 @@ class WatchCheck {
     const zxid = operations.zxid[i]!;
     if (zxid <= 0) return;
     const client = this.#client(operations.proc[i]!, operations.session[i]!, operations.conn[i]!);
+
     // An answer on an earlier connection that was recorded late provides no information about this
     // one.
     if (operations.conn[i]! < client.conn) return;
+
     if (zxid < client.told) this.#older(i, client, line);
     if (client.catchingUp) {
       this.#caughtUp(client, zxid, i);
     } else if (zxid >= client.nextDue) {
       this.#checkDue(client, zxid, i);
     }
+
     client.lastZxid = Math.max(client.lastZxid, zxid);
     this.#register(client, i, zxid);
   }
 
+  /** Sets or removes the watches that an answered request asks for. */
   #register(client: Client, i: number, zxid: number): void {
     const { operations } = this.#history;
     const ok = operations.outcome[i] === Outcome.ok;
+
     switch (operations.op[i]!) {
       case Op.getData:
         if (ok) this.#leave(client, i, "data", zxid);
@@ -193,12 +236,14 @@ class WatchCheck {
     if (operations.watch[i] !== 1 && operations.op[i] !== Op.addWatch) return;
     const path = operations.path[i]!;
     const key = `${kind} ${path}`;
+
     // A second registration has no effect: there is one event for both.
     if (client.watches.has(key)) return;
     if (!this.#changes.isCertain(path, kind === "persistentRecursive")) {
       if (kind === "persistentRecursive") client.unjudged.add(path === "/" ? "/" : `${path}/`);
       return;
     }
+
     const changes =
       kind === "persistentRecursive" ? this.#changes.below(path) : this.#changes.of(path);
     const watch = new Watch(kind, path, i, changes, zxid);
@@ -234,8 +279,8 @@ class WatchCheck {
   }
 
   /**
-   * The first reply of a new connection: the watches were set again before it, at a zxid up to this
-   * one.
+   * Handles the first reply of a new connection. The watches were set again before it, at a zxid up
+   * to this one.
    */
   #caughtUp(client: Client, zxid: number, i: number): void {
     client.catchingUp = false;
@@ -249,15 +294,20 @@ class WatchCheck {
     const index = this.#history.operations.sessions.index(event.session);
     const client = this.#client(event.proc, index, event.conn);
     if (event.conn < client.conn) return;
+
     if (!this.#changes.isCertain(event.path, false) || this.#matchOverdue(client, event)) return;
+
+    // One event can serve several watches. It reports the earliest change that any of them awaits.
     let matched = Number.POSITIVE_INFINITY;
     for (const watch of client.watches.values()) {
       matched = Math.min(matched, watch.tells(event, client.catchingUp));
     }
     if (matched === Number.POSITIVE_INFINITY) {
       if ([...client.unjudged].some((below) => `${event.path}/`.startsWith(below))) return;
-      return this.#unexpected(client, event);
+      this.#unexpected(client, event);
+      return;
     }
+
     for (const [key, watch] of client.watches) {
       if (watch.tells(event, client.catchingUp) !== matched) continue;
       if (watch.isPersistent) {
@@ -266,17 +316,21 @@ class WatchCheck {
         client.watches.delete(key);
       }
     }
+
     this.#checkOrder(client, event, matched);
     client.recent.push(event);
-    if (client.recent.length > 64) client.recent.shift();
+    if (client.recent.length > MAX_RECENT_EVENTS) client.recent.shift();
   }
 
-  /** An event that arrives after a reply that reflects its change. */
+  /**
+   * Reports an event that arrives after a reply that reflects its change. Returns whether it did.
+   */
   #matchOverdue(client: Client, event: Noted<WatchEvent>): boolean {
     const at = client.overdue.findIndex(
       (watch) => watch.tells(event, false) !== Number.POSITIVE_INFINITY,
     );
     if (at < 0) return false;
+
     const [watch] = client.overdue.splice(at, 1);
     this.#add(
       "W1 event before reply",
@@ -294,6 +348,7 @@ class WatchCheck {
     return true;
   }
 
+  /** Events must come in the order of their changes, and not before the change was requested. */
   #checkOrder(client: Client, event: Noted<WatchEvent>, zxid: number): void {
     if (!client.catchingUp && zxid < client.told) {
       this.#add("W2 events in order", "events out of order", event.line, zxid, event.path, {
@@ -303,6 +358,7 @@ class WatchCheck {
           `of ${hex(client.told)}.`,
       });
     }
+
     client.told = Math.max(client.told, zxid);
     const [writer] = this.#writer(zxid);
     if (writer !== undefined && event.t < this.#history.operations.invoked[writer]!) {
@@ -314,13 +370,15 @@ class WatchCheck {
         event.path,
         {
           ops: [writer],
-          summary: `${describeEvent(event)} came before its cause was asked for: ${this.#name(writer)}.`,
+          summary:
+            `${describeEvent(event)} came before its cause was asked for: ` +
+            `${this.#name(writer)}.`,
         },
       );
     }
   }
 
-  /** After an event, a reply is older than the change that the event reported. */
+  /** Reports a reply that is older than a change that an event has already reported. */
   #older(i: number, client: Client, line: number): void {
     this.#add("W2 events in order", "reply from before an event", line, client.told, undefined, {
       ops: [i, ...this.#writer(client.told)],
@@ -330,12 +388,14 @@ class WatchCheck {
     });
   }
 
+  /** Reports an event that no watch expects: of the wrong type, a duplicate, or without a watch. */
   #unexpected(client: Client, event: Noted<WatchEvent>): void {
     const same = ({ type, path, zxid }: WatchEvent) =>
       type === event.type && path === event.path && (zxid === event.zxid || zxid < 0);
     const watching = [...client.watches.values()].filter((watch) => watch.concerns(event));
     const ops = watching.map(({ op }) => op);
     const { line, zxid, path } = event;
+
     // An event with its zxid can be recognised as a duplicate, even if a persistent watch is still
     // waiting.
     if (watching.length > 0 && !(zxid > 0 && client.recent.some(same))) {
@@ -360,6 +420,7 @@ class WatchCheck {
     }
   }
 
+  /** Reports an overdue watch whose event never came. */
   #lost(watch: Watch): void {
     const { completeLine } = this.#history.operations;
     this.#add(
@@ -398,20 +459,13 @@ class WatchCheck {
     });
   }
 
-  /** The operation that caused the change, if it was recorded. */
+  /**
+   * The operation that caused the change at `zxid`, as a list that is empty if it was not recorded.
+   */
   #writer(zxid: number): number[] {
-    const { zxids, op, count } = this.#timeline;
-    let low = 0;
-    let high = count;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (zxids[middle]! < zxid) {
-        low = middle + 1;
-      } else {
-        high = middle;
-      }
-    }
-    return zxids[low] === zxid && op[low]! >= 0 ? [op[low]!] : [];
+    const { zxids, op } = this.#timeline;
+    const row = lowerBound(zxids, zxid);
+    return zxids[row] === zxid && op[row]! >= 0 ? [op[row]!] : [];
   }
 
   #name(i: number): string {

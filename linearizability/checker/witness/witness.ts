@@ -1,7 +1,11 @@
 /**
- * Algorithm A: uses the zxids in the replies as proof. It sorts everything by zxid and replays it,
- * in O(n log n) for a whole history with all znodes. Rules 1 to 11 of
- * docs/evidence/history-checker.md are in a file each.
+ * The witness, one of the checker's two algorithms (A; reports call it the replay). Every reply of
+ * ZooKeeper carries a zxid, so the servers themselves state the order of the operations. That order
+ * is a witness: it only has to be verified, not searched for. This takes O(n log n) for a whole
+ * history with all znodes.
+ *
+ * This file builds the order (the timeline) and runs rules 1 to 11 of
+ * docs/evidence/history-checker.md, which the other files of this folder implement.
  */
 
 import type { RunManifest } from "../../history/format.ts";
@@ -27,13 +31,19 @@ export interface WitnessOptions {
   /** The servers' logs; null: only the clients' view is known. */
   readonly logs: readonly ServerLog[] | null;
   readonly tickTimeMs: number;
-  /** Of the servers, in bytes; default: ZooKeeper's. */
+
+  /** The servers' jute.maxbuffer in bytes; default: ZooKeeper's. */
   readonly juteMaxBuffer?: number | undefined;
+
+  /** The servers' settings for ACLs and quotas. Without them, permissions are not judged. */
   readonly access?: RunManifest["access"];
+
   /**
    * Whether a session is a txn only once it has created an ephemeral node (`localSessionsEnabled`).
    */
   readonly localSessions?: boolean | undefined;
+
+  /** The znode below which the run has stayed, if the ensemble has other users too. */
   readonly root?: RunManifest["root"];
 }
 
@@ -41,14 +51,20 @@ const DEFAULT_JUTE_MAX_BUFFER = 0xfffff;
 
 export interface WitnessVerdict {
   readonly violations: readonly Violation[];
+
   /** Number of violations by anomaly, including those that are not listed. */
   readonly counts: ReadonlyMap<string, number>;
+
   readonly doubts: readonly Doubt[];
-  /** The order that was found, for stories and pages. */
+
+  /** The order that was found, which the report shows. */
   readonly timeline: Timeline;
+
+  /** The servers' logs, merged; null without logs. */
   readonly log: MergedLog | null;
 }
 
+/** Judges a history in which the answers have zxids. */
 export function checkByWitness(history: History, options: WitnessOptions): WitnessVerdict {
   const {
     logs,
@@ -57,10 +73,13 @@ export function checkByWitness(history: History, options: WitnessOptions): Witne
     localSessions = false,
     juteMaxBuffer = DEFAULT_JUTE_MAX_BUFFER,
   } = options;
+
   // Logins are not recorded, so only ACLs for world:anyone are judged.
   const caller =
     logs === null || options.access === undefined ? undefined : { ...options.access, ids: [] };
   const findings = new Findings();
+
+  // Rules 1 to 3: the logs agree with each other, and each write finds its place in the order.
   const log =
     logs === null ? null : mergeLogs(logs, answeredIn(history), findings, root !== undefined);
   const timeline =
@@ -70,25 +89,28 @@ export function checkByWitness(history: History, options: WitnessOptions): Witne
   const observers = byPlace(history, timeline, (op) => timeline.fate[op] === Fate.observed);
   const reads = observers.filter((i) => isRead(history.operations.op[i]!));
   const changes = new WatchedChanges(history, timeline);
+
+  // Rules 6 to 8: that order respects real time, syncs, and each client's own order.
   checkRealTime(history, timeline, observers, findings);
   checkSync(history, timeline, findings);
   checkSessionOrder(history, timeline, findings);
   checkIntroductions(history, findings);
   checkBrokenConnections(history, findings);
-  if (
-    replay(history, timeline, reads, changes, findings, {
-      juteMaxBuffer,
-      localSessions,
-      caller,
-      root,
-    })
-  ) {
-    checkWatches(history, timeline, changes, findings);
-  }
+
+  // Rules 4, 5 and 9: answers match the reference tree. Watches can be judged only if the replay
+  // has seen all changes.
+  const settings = { juteMaxBuffer, localSessions, caller, root };
+  const hasReplayedAll = replay(history, timeline, reads, changes, findings, settings);
+  if (hasReplayedAll) checkWatches(history, timeline, changes, findings);
+
+  // Rules 10 and 11: sessions, and the invariants of the specification.
   checkSessions(history, timeline, { tickTimeMs, localSessions }, findings);
   checkOverdueSessions(history, timeline, localSessions, findings);
   checkInvariants(history, timeline, findings);
+
+  // The log of a shared ensemble need not start with an empty tree, so its digests are not checked.
   checkDigests(history, root === undefined ? log : null, findings);
+
   const doubts = (log?.gaps ?? []).map(
     (summary): Doubt => ({ reason: "incomplete logs", summary }),
   );
@@ -96,8 +118,8 @@ export function checkByWitness(history: History, options: WitnessOptions): Witne
 }
 
 /**
- * Returns the largest zxid up to a given one that any client received in an answer or an event.
- * Only needed if logs are incomplete.
+ * Returns a function that gives the largest zxid up to a limit that any client received in an
+ * answer or an event. It is needed only if logs are incomplete, so it sorts on its first call.
  */
 function answeredIn({ operations, events }: History): (upTo: number) => number {
   let sorted: Float64Array | null = null;
@@ -110,6 +132,7 @@ function answeredIn({ operations, events }: History): (upTo: number) => number {
   };
 }
 
+/** The indices of the `wanted` operations, sorted by their zxid. */
 function byPlace(
   { operations }: History,
   { place }: Timeline,

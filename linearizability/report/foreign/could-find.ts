@@ -1,6 +1,7 @@
 /**
- * Determines which values an operation could have found at its position, in any valid order of the
- * others.
+ * Determines which values a wrong operation should have found, for the report on a history of
+ * another tool. It repeats the search for a legal order with a model in which that operation
+ * accepts any value that has not been found yet.
  */
 import { entryOf, modelOf } from "../../checker/foreign/check-foreign.ts";
 import type { ForeignOperation } from "../../checker/foreign/events.ts";
@@ -8,12 +9,14 @@ import type { ForeignModel, State } from "../../checker/foreign/models.ts";
 import type { ModelName } from "../../checker/foreign/read-events.ts";
 import { type Model, Search } from "../../checker/search/wgl.ts";
 
+/** The maximum number of states per search. */
 const BUDGET = 20_000;
-const MOST = 4;
+const MAX_VALUES = 4;
 
 /**
- * The first few values; empty if the others have no valid order either. `order`: an order to try
- * first.
+ * Returns the first few values that the operation with the index `asked` can find in a legal order
+ * of the others, and the order that leads to the first. Both are empty if the others have no legal
+ * order.
  */
 export function couldFind(
   operations: readonly ForeignOperation[],
@@ -23,12 +26,14 @@ export function couldFind(
   const entries = operations
     .map(entryOf)
     .map((entry) => (entry.op === asked ? { ...entry, pure: true } : entry));
+
   const values: State[] = [];
   let order: readonly number[] = [];
-  while (values.length < MOST) {
+  while (values.length < MAX_VALUES) {
     const looking = new Looking(modelOf(operations, model), asked, values);
     const search = new Search(entries, looking);
     if (search.run(BUDGET) !== "valid") break;
+
     if (values.length === 0) order = search.order();
     values.push(looking.found);
   }
@@ -42,6 +47,7 @@ class Looking implements Model {
   readonly #known: readonly State[];
   /** Applied entries in order. */
   readonly #applied: number[] = [];
+
   found: State = null;
 
   constructor(inner: ForeignModel, asked: number, known: readonly State[]) {
@@ -62,6 +68,7 @@ class Looking implements Model {
     const { state } = this.#inner;
     const fits = index === this.#asked ? !this.#known.includes(state) : this.#inner.apply(index);
     if (!fits) return false;
+
     if (index === this.#asked) this.found = state;
     this.#applied.push(index);
     return true;

@@ -1,4 +1,8 @@
-/** Explains a violation in a foreign history, like explain.ts for our own runs. */
+/**
+ * Explains a violation in a history of another tool, such as Jepsen: the few operations that prove
+ * it, the one among them that cannot be placed (the culprit), and a short text (the story).
+ */
+
 import { type BrokenKey, searchOf } from "../../checker/foreign/check-foreign.ts";
 import { describeAnswer, describeRequest, nameOf, quote } from "../../checker/foreign/describe.ts";
 import { type ForeignOperation, isRead } from "../../checker/foreign/events.ts";
@@ -13,28 +17,39 @@ import { smallestOf } from "./smallest.ts";
 const STORY_OPS = 6;
 
 export interface ForeignExplanation {
+  /** The operations that suffice to show the violation. */
   readonly smallest: readonly ForeignOperation[];
+
   /** The longest valid order, as indices into `smallest`. */
   readonly order: readonly number[];
+
   /** The operation that cannot follow it. */
   readonly culprit: number;
+
   readonly why: string;
   readonly expected: string | undefined;
   readonly actual: string;
+
   /** At most nine lines. */
   readonly story: readonly string[];
 }
 
+/**
+ * Explains why the operations of one key have no legal order. `file` names the history in the text.
+ */
 export function explainForeign(
   { key, operations }: BrokenKey,
   model: ModelName,
   file: string,
 ): ForeignExplanation {
   const smallest = smallestOf(operations, model);
+
+  // On the smallest history, the search gets stuck at the culprit.
   const search = searchOf(smallest, model);
   search.run(Number.POSITIVE_INFINITY);
   const culprit = search.stuckAt;
   const wrong = smallest[culprit]!;
+
   const { values } = couldFind(smallest, culprit, model);
   const found = values.map((value) => quote(value)).join(" or ");
   const why =
@@ -44,14 +59,16 @@ export function explainForeign(
       : `After these ${search.order().length}, in this order or any other that the clock allows, ` +
         `${describeRequest(wrong)} ${describeAnswer(wrong)} cannot be what a ` +
         "correct system answers.";
+
+  const kvRemark = model === "kv" ? " (what others appended is cut out of what was read)" : "";
   const story = [
     `linearizability: no order explains all answers of ${nameOf(key)}.`,
-    `Of its ${operations.length} operations these ${smallest.length} ` +
-      `suffice${model === "kv" ? " (what others appended is cut out of what was read)" : ""}; ` +
+    `Of its ${operations.length} operations these ${smallest.length} suffice${kvRemark}; ` +
       `lines are those of ${file}:`,
     ...told(smallest, culprit),
     why,
   ];
+
   const expected = values.length > 0 ? expectedOf(wrong, found) : undefined;
   const actual = `${describeRequest(wrong)} ${describeAnswer(wrong)}`;
   return { smallest, order: search.order(), culprit, why, expected, actual, story };
@@ -70,12 +87,16 @@ function told(smallest: readonly ForeignOperation[], culprit: number): string[] 
       `${describeAnswer(one)}${mark}`
     );
   });
+
   const shown = lines.length <= STORY_OPS ? lines : lines.slice(1 - STORY_OPS);
   return shown.length === lines.length
     ? shown
     : [`… after ${lines.length - shown.length} earlier ones:`, ...shown];
 }
 
+/**
+ * The lines of an operation's invocation and completion: `17–20`, or `17–` without a completion.
+ */
 export function linesOf({ line, endLine }: ForeignOperation): string {
   return endLine < 0 ? `${line}–` : `${line}–${endLine}`;
 }

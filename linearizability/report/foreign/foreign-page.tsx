@@ -1,4 +1,9 @@
-/** The page for a foreign history, which has no times, servers and faults. */
+/**
+ * The HTML page that reports a violation in a history of another tool, such as Jepsen. It has the
+ * same sections as the page of a recorded run, but such a history has no times, servers or faults,
+ * so its line numbers serve as the time axis.
+ */
+
 import type { BrokenKey, Foreign, ForeignVerdict } from "../../checker/foreign/check-foreign.ts";
 import {
   describeAnswer,
@@ -16,9 +21,11 @@ import { type ForeignExplanation, linesOf } from "./explain-foreign.ts";
 
 /** Width of one line of the history in the lanes, in µs. */
 const LINE_US = 1000;
+
 /** Maximum number of lines that are visible at first. */
 const FOCUS_LINES = 120;
 
+/** Renders the page. `alone` is the command that judges the smallest history by itself. */
 export function foreignPage(
   file: string,
   { model }: Foreign,
@@ -28,6 +35,7 @@ export function foreignPage(
 ): Promise<string> {
   const { smallest, story, expected, actual, why } = explanation;
   const own = broken.operations;
+
   const about =
     `${file}, judged as ${model === "kv" ? "a key-value store" : "a register"}, ` +
     "each key by itself. Reads without an answer, and operations that failed, are left out.";
@@ -36,6 +44,7 @@ export function foreignPage(
   const how =
     `Of ${whole(own.length)} operations these ${smallest.length} suffice: ` +
     `judged alone they are refused, too, whatever the others did.${told}`;
+
   return documentOf(
     `violation: ${file}`,
     <>
@@ -69,6 +78,7 @@ export function foreignPage(
   );
 }
 
+/** The data for the diagram of the smallest history, with one lane per process. */
 function drawingOf({ smallest, order, culprit }: ForeignExplanation): Drawing {
   const processes = processesOf(smallest);
   const moments = new Map<number, string>();
@@ -76,19 +86,24 @@ function drawingOf({ smallest, order, culprit }: ForeignExplanation): Drawing {
     moments.set(call, `line ${line}`);
     if (end !== Number.POSITIVE_INFINITY) moments.set(end, `line ${endLine}`);
   }
+
+  const placeOf = (i: number): number | null | undefined => {
+    if (i === culprit) return null;
+    return order.includes(i) ? order.indexOf(i) + 1 : undefined;
+  };
   const bars = smallest.map((one, i) => {
-    const at = order.indexOf(i);
     return {
       lane: processes.indexOf(one.process),
       from: one.call,
       to: one.end === Number.POSITIVE_INFINITY ? null : one.end,
       outcome: one.outcome,
       isCulprit: i === culprit,
-      place: i === culprit ? null : at < 0 ? undefined : at + 1,
+      place: placeOf(i),
       labels: [describeRequest(one), describeAnswer(one), ""] as const,
       tip: describeForeign(one),
     };
   });
+
   return {
     lanes: processes.map((process) => ({ name: `process ${process}`, note: "" })),
     bars,
@@ -107,6 +122,7 @@ function rowsOf({ smallest, order, culprit }: ForeignExplanation): OrderRow[] {
   });
 }
 
+/** The data for the zoomable view of all operations of the key. */
 function lanesOf(
   own: readonly ForeignOperation[],
   { smallest, culprit }: ForeignExplanation,
@@ -115,6 +131,7 @@ function lanesOf(
   const invoked = Float64Array.from(own, ({ line }) => line * LINE_US);
   const endUs = own.reduce((last, { line, endLine }) => Math.max(last, line, endLine), 0) * LINE_US;
   const wrong = smallest[culprit]!;
+
   // The affected processes come first.
   const processes = [...new Set([...processesOf(smallest), ...processesOf(own)])];
   const rows = new Rows(processes.length);
@@ -125,6 +142,7 @@ function lanesOf(
     const to = one.endLine * LINE_US;
     const row = rows.take(lane, from, isOpen ? one.end : to);
     const words = `${describeRequest(one)} ${describeAnswer(one)}`;
+
     return [
       lane,
       row,
@@ -136,8 +154,11 @@ function lanesOf(
       words,
     ];
   });
+
+  // The view opens at the end of the smallest history.
   const end = Math.max(wrong.line, wrong.endLine) + 2;
   const begin = Math.max(smallest[0]!.line - 2, end - FOCUS_LINES);
+
   return {
     isTimed: false,
     endUs,

@@ -107,6 +107,7 @@ function legalHistory(seed: number, model: ModelName): ForeignOperation[] {
   const random = new Random(seed);
   const operations: ForeignOperation[] = [];
   let state: Value = model === "register" ? null : "";
+
   const add = (
     moment: number,
     f: string,
@@ -130,6 +131,7 @@ function legalHistory(seed: number, model: ModelName): ForeignOperation[] {
       endLine: 2,
     });
   };
+
   for (let moment = 0; moment < 8; moment++) {
     const isLost = random.chance(0.3);
     const outcome = isLost ? "info" : "ok";

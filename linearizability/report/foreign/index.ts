@@ -1,4 +1,8 @@
-/** The report on an invalid foreign history: the same page, story and data as for our own runs. */
+/**
+ * Writes the report on a violation in a history of another tool, such as Jepsen: an HTML page, a
+ * short text (the story), JSON, and the smallest history that shows the violation.
+ */
+
 import { mkdirSync, writeFileSync } from "node:fs";
 import { basename, join, relative } from "node:path";
 import type { BrokenKey, Foreign, ForeignVerdict } from "../../checker/foreign/check-foreign.ts";
@@ -9,7 +13,10 @@ import { JSON_FILE, PAGE_FILE, STORY_FILE } from "../index.ts";
 import { explainForeign, type ForeignExplanation } from "./explain-foreign.ts";
 
 export interface ForeignReport {
+  /** The path of the HTML page. */
   readonly page: string;
+
+  /** The explanation as lines for the terminal. */
   readonly story: readonly string[];
 }
 
@@ -22,24 +29,28 @@ export async function writeForeignReport(
   const folder = `${file}.report`;
   mkdirSync(folder, { recursive: true });
   const explanation = explainForeign(verdict.broken, kind.model, basename(file));
+
   const smallest = join(folder, `smallest.${kind.format}`);
   writeFileSync(smallest, `${eventsOf(explanation.smallest, kind.format).join("\n")}\n`);
   const command =
     `npm run check:linearizability -- --model ${kind.model} --format ${kind.format} ` +
-    `${relative(process.cwd(), smallest)}`;
+    relative(process.cwd(), smallest);
   const story = [...explanation.story, `Judge these operations alone: ${command}`];
+
   const page = join(folder, PAGE_FILE);
   const { foreignPage } = await import("./foreign-page.tsx");
   writeFileSync(
     page,
     await foreignPage(basename(file), kind, verdict, { ...explanation, story }, command),
   );
+
   const data = dataOf(file, kind, verdict, { ...explanation, story });
   writeFileSync(join(folder, JSON_FILE), `${JSON.stringify(data, null, 2)}\n`);
   writeFileSync(join(folder, STORY_FILE), `${story.join("\n")}\n`);
   return { page, story };
 }
 
+/** The contents of `report.json`. */
 function dataOf(
   file: string,
   kind: Foreign,
@@ -50,7 +61,8 @@ function dataOf(
     lines: [one.line, one.endLine],
     is: describeForeign(one),
   });
-  const placed = [...order.map((i) => ({ ...name(smallest[i]!), fits: true }))];
+  const placed = order.map((i) => ({ ...name(smallest[i]!), fits: true }));
+
   return {
     verdict,
     file,
@@ -69,7 +81,7 @@ function dataOf(
   };
 }
 
-/** In the original format, one line per event. */
+/** Writes operations in the format of the input, one line per event. */
 function eventsOf(operations: readonly ForeignOperation[], format: Foreign["format"]): string[] {
   const events: { readonly at: number; readonly line: string }[] = [];
   for (const { process, f, key, asked, answer, outcome, call, end } of operations) {

@@ -1,8 +1,8 @@
 /**
- * Finds the smallest foreign history that shows a violation. An operation that has seen a value
- * either keeps the operations that wrote it, or is changed as if they had never happened. A valid
- * order of the whole history would therefore also be one of every part, so a violation in a part
- * proves one in the whole.
+ * Shrinks a history of another tool, such as Jepsen, to a few operations that still show its
+ * violation. An operation that has seen a value either keeps the operations that wrote it, or is
+ * changed as if they had never happened. A valid order of the whole history would therefore also be
+ * one of every part, so a violation in a part proves one in the whole.
  */
 import { searchOf } from "../../checker/foreign/check-foreign.ts";
 import type { ForeignOperation, Value } from "../../checker/foreign/events.ts";
@@ -10,26 +10,32 @@ import { isRead } from "../../checker/foreign/events.ts";
 import type { ModelName } from "../../checker/foreign/read-events.ts";
 import { shrink } from "../shrink.ts";
 
+/** The effort for shrinking is limited to this many searches and this time. */
 const MAX_CHECKS = 2000;
 const MAX_MS = 5000;
+
+/** The maximum number of states per search. */
 const BUDGET = 20_000;
 
-/** `all`: the operations of one key, which have no valid order. */
+/** Shrinks `all`, the operations of one key, which have no legal order. */
 export function smallestOf(all: readonly ForeignOperation[], model: ModelName): ForeignOperation[] {
   const operations = firstWrong(all, model);
   const seen: Seen =
     model === "register" ? new SwappedValues(operations) : new JoinedTexts(operations);
   const deadline = performance.now() + MAX_MS;
   const makers = operations.map((_, i) => seen.makersFor(i));
+
   /** When writers are removed, operations that have seen their values are removed too. */
   const remaining = (kept: readonly number[], gone: (i: number) => boolean): number[] => {
     const stays = new Set(kept.filter((i) => !gone(i)));
-    for (let before = -1; before !== stays.size; ) {
-      before = stays.size;
+    let sizeBefore = -1;
+    while (sizeBefore !== stays.size) {
+      sizeBefore = stays.size;
       for (const i of stays) if (!makers[i]!.every((maker) => stays.has(maker))) stays.delete(i);
     }
     return [...stays];
   };
+
   let checks = 0;
   const isSpent = (): boolean => checks >= MAX_CHECKS || performance.now() > deadline;
   const without = (kept: number[], gone: (i: number) => boolean): number[] => {
@@ -38,6 +44,7 @@ export function smallestOf(all: readonly ForeignOperation[], model: ModelName): 
     checks++;
     return searchOf(seen.told(rest), model).run(BUDGET) === "invalid" ? rest : kept;
   };
+
   const processes = [...new Set(operations.map(({ process }) => process))];
   const groups = processes.map((process) => (i: number) => operations[i]!.process === process);
   const kept = operations.map((_, i) => i);
@@ -51,6 +58,7 @@ function firstWrong(
 ): readonly ForeignOperation[] {
   const ends = operations.map(({ end }) => end).filter((end) => end !== Number.POSITIVE_INFINITY);
   ends.sort((a, b) => a - b);
+
   let from = 0;
   let to = ends.length - 1;
   while (from < to) {
@@ -61,6 +69,7 @@ function firstWrong(
       from = middle + 1;
     }
   }
+
   const first = until(operations, ends[to]!);
   return searchOf(first, model).run(BUDGET) === "invalid" ? first : operations;
 }
@@ -78,9 +87,11 @@ function until(operations: readonly ForeignOperation[], moment: number): Foreign
   });
 }
 
+/** Which writes the operations of a model depend on. Operations are identified by their index. */
 interface Seen {
   /** The operations that must have happened for operation `i` to see its value. */
   makersFor(i: number): readonly number[];
+
   /** These operations, changed as if there had been no others. */
   told(kept: readonly number[]): ForeignOperation[];
 }
@@ -102,11 +113,12 @@ function lastMakers(
       renewed = Math.max(renewed, one.call);
     }
   }
+
   const last = makers.filter((i) => operations[i]!.end >= renewed);
   return last.length > 0 ? last : makers.slice(-1);
 }
 
-/** For a register, where each value was written by one operation. */
+/** For a register, where each value was written by a single operation. */
 class SwappedValues implements Seen {
   readonly #operations: readonly ForeignOperation[];
 
@@ -118,6 +130,7 @@ class SwappedValues implements Seen {
     const reader = this.#operations[i]!;
     const { f, asked, answer, end } = reader;
     if (f === "write") return [];
+
     const value = f === "read" ? answer : (asked as readonly Value[])[0]!;
     const makers = this.#operations.flatMap((maker, at) => {
       return at !== i && maker.call < end && canMake(maker) && madeBy(maker) === value ? [at] : [];
@@ -130,7 +143,10 @@ class SwappedValues implements Seen {
   }
 }
 
-/** A cas of a value to itself with an unknown result can be ignored. */
+/**
+ * Whether an operation can write a value. A cas of a value to itself with an unknown result can be
+ * ignored.
+ */
 function canMake(operation: ForeignOperation): boolean {
   const { f, outcome, asked } = operation;
   if (isRead(operation)) return false;
@@ -162,6 +178,7 @@ class JoinedTexts implements Seen {
   makersFor(i: number): readonly number[] {
     const reader = this.#operations[i]!;
     if (!isRead(reader)) return [];
+
     const value = String(reader.answer ?? "");
     const makers = this.#operations.flatMap((maker, at) => {
       const isSeen = !isRead(maker) && !this.#canBeCut[at] && maker.call < reader.end;
@@ -191,6 +208,7 @@ class JoinedTexts implements Seen {
 function isUnmistakable(text: string, written: readonly string[]): boolean {
   const [first] = text;
   if (first === undefined) return false;
+
   let same = 0;
   for (const other of written) {
     if (other.lastIndexOf(first) > 0) return false;

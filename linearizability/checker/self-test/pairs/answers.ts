@@ -1,4 +1,9 @@
-/** C1, C3, C5, C6, C10: the tree that replies describe. */
+/**
+ * Test cases for the checker in which a reply does not match the tree: errors, data, Stats, names
+ * and the results of a multi (properties C1, C3, C5, C6, C10). Each script yields a legal and an
+ * illegal history; what follows a `!` is only in the illegal one (see ../script.ts).
+ */
+
 import { each, type Pair, READS, SEEN } from "./pair.ts";
 
 const errors: Pair[] = [

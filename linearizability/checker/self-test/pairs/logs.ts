@@ -1,5 +1,7 @@
 /**
- * C5, Z1–Z3, I8–I10: the servers' files, compared with each other and with the answers to clients.
+ * Test cases for the checker in which the servers' logs contradict each other or the answers to
+ * clients (properties C5, Z1–Z3, I8–I10). Each script yields a legal and an illegal history; what
+ * follows a `!` is only in the illegal one (see ../script.ts, and ../tamper.ts for `log` lines).
  */
 import { each, type Pair, REFUSED, WRITES } from "./pair.ts";
 

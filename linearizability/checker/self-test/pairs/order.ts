@@ -1,4 +1,9 @@
-/** C1, C2, C4, C8, Z3: the order of writes, the order of one client, and sync. */
+/**
+ * Test cases for the checker about the order of writes, the order within one client, and sync
+ * (properties C1, C2, C4, C8, Z3). Each script yields a legal and an illegal history; what follows
+ * a `!` is only in the illegal one (see ../script.ts).
+ */
+
 import { each, type Pair, READS, REFUSED, SEEN, WRITES } from "./pair.ts";
 
 const uniqueness: Pair[] = each({ ...WRITES, ...REFUSED }, (name, write) => ({

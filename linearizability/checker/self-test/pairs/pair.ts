@@ -1,17 +1,26 @@
-/** Pairs of histories: a valid one, and one in which exactly one rule is violated. */
+/**
+ * The form of the checker's test cases. Each is a pair of histories, written as one script: a legal
+ * one, which the checker must accept, and one that violates exactly one rule. The other files of
+ * this folder list the pairs; the tables below let them vary a script over many operations.
+ */
+
 import type { Property } from "../../violation.ts";
 
 export interface Pair {
   readonly name: string;
+
   /** Id of the violated property, such as "C1". */
   readonly property: PropertyId;
+
   /** See script.ts. */
   readonly script: string;
+
   /**
-   * The property that is violated without logs; default: the same. null: the violation is not
-   * visible then.
+   * The property that is reported in black-box mode, without the servers' logs; default: the same.
+   * null: the violation is not visible then.
    */
   readonly black?: PropertyId | null;
+
   /** Whether the search rejects the invalid history too. */
   readonly search?: boolean;
 }

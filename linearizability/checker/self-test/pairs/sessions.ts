@@ -1,4 +1,9 @@
-/** S1–S5, S8, S9: sessions and their ephemeral nodes. Timeouts are 6 s, ticks 1 s. */
+/**
+ * Test cases for the checker about sessions and their ephemeral nodes (properties S1–S5, S8, S9).
+ * Timeouts are 6 s, and ticks 1 s. Each script yields a legal and an illegal history; what follows
+ * a `!` is only in the illegal one (see ../script.ts).
+ */
+
 import { each, type Pair, READS } from "./pair.ts";
 
 const txns: Pair[] = [
@@ -102,7 +107,9 @@ const answersAfterTheEnd: Pair[] = ["get /a", "exists /zz", "ls /", "sync /a"].m
 
 const twoHolders: Pair[] = ["get /lock", "exists /zz"].flatMap((read) => [
   {
-    name: `a server without a leader answers the holder of a lock until its session expires: ${read}`,
+    name:
+      "a server without a leader answers the holder of a lock " +
+      `until its session expires: ${read}`,
     property: "P5",
     black: null,
     script: `

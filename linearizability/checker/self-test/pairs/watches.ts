@@ -1,13 +1,22 @@
-/** W1–W5, C6: the events that watchers receive. */
+/**
+ * Test cases for the checker about the events that watchers receive (properties W1–W5, C6). Each
+ * script yields a legal and an illegal history; what follows a `!` is only in the illegal one, and
+ * what follows a `~` only in the legal one (see ../script.ts).
+ */
+
 import { each, type Pair } from "./pair.ts";
 
 interface Watched {
   /** Sets the watch after `create /a 0` and `create /a/c 0`. */
   readonly leave: string;
+
+  /** A write that triggers the watch, and the event that it must cause. */
   readonly change: string;
   readonly told: string;
+
   /** An event of the wrong kind. */
   readonly wrong: string;
+
   /** A second change of the same kind. */
   readonly again: string;
 }
@@ -169,6 +178,13 @@ const twice: Pair[] = each(WATCHED, (name, { leave, change, told }) => ({
     2 get /a`,
 }));
 
+/** The event that a second change would cause if its watch were still set. */
+function eventOf(change: string): string {
+  const [verb, path] = change.split(" ");
+  if (verb === "set") return `dataChanged ${path}`;
+  return change.includes("/a/") ? "childrenChanged /a" : `created ${path}`;
+}
+
 const oneShot: Pair[] = Object.entries(WATCHED)
   .filter(([, { again }]) => again !== "")
   .map(([name, { leave, change, told, again }]) => ({
@@ -179,7 +195,7 @@ const oneShot: Pair[] = Object.entries(WATCHED)
       1 ${change}
       2 sees ${told}
       1 ${again} as w
-      ! 2 sees ${again.startsWith("set") ? "dataChanged" : again.includes("/a/") ? "childrenChanged" : "created"} ${again.includes("/a/") ? "/a" : again.split(" ")[1]}
+      ! 2 sees ${eventOf(again)}
       2 get /a`,
   }));
 
@@ -196,18 +212,18 @@ const wrongKind: Pair[] = each(WATCHED, (name, { leave, change, told, wrong }) =
 
 const unasked: Pair[] = each(
   {
-    dataChanged: "set /a x",
-    created: "create /a/d x",
-    childrenChanged: "create /a/d x",
-    deleted: "delete /a/c",
+    dataChanged: ["set /a x", "/a"],
+    created: ["create /a/d x", "/a/d"],
+    childrenChanged: ["create /a/d x", "/a"],
+    deleted: ["delete /a/c", "/a/c"],
   },
-  (type, change) => ({
+  (type, [change, path]) => ({
     name: `${type} is told to somebody who watches nothing`,
     property: "W3",
     script: `${GROUND}
       2 get /a
       1 ${change}
-      ! 2 sees ${type} ${type === "created" ? "/a/d" : type === "deleted" ? "/a/c" : "/a"}
+      ! 2 sees ${type} ${path}
       2 get /a`,
   }),
 );
