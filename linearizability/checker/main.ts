@@ -25,7 +25,7 @@ import { measureSpeed } from "./speed.ts";
 
 /** Progress is printed only after this time, so that small histories are judged without noise. */
 const PROGRESS_AFTER_SECONDS = 5;
-const FAULTS = fileURLToPath(new URL("../run/main.js", import.meta.url));
+const FAULTS = fileURLToPath(new URL("../faults/main.js", import.meta.url));
 
 const command = commandLine(
   "npm run check:linearizability --",
