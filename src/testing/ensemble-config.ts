@@ -1,9 +1,14 @@
-/** The zoo.cfg of an in-memory server. */
+/** Builds the zoo.cfg of a simulated server, for the test ensemble, the simulator and the lab. */
 import { parseConfig, type ServerConfig, withMyId } from "../server/config/config.ts";
 
+/** Every simulated server has a host of its own, so all use the same port. */
 export const CLIENT_PORT = 2181;
 
-/** @param lines additional lines of zoo.cfg; the last value of a key has precedence */
+/**
+ * The configuration of server `id`. The hosts are named `s1`, `s2`, …, with the voters first.
+ *
+ * @param lines additional lines of zoo.cfg, which override the defaults here
+ */
 export function memberConfig(
   id: number,
   voters: number,
@@ -31,13 +36,16 @@ export function memberConfig(
     ["maxClientCnxns", "0"],
     ["extendedTypesEnabled", "true"],
   ]);
+
   for (const line of lines.split("\n")) {
     const equals = line.indexOf("=");
     if (equals > 0) settings.set(line.slice(0, equals).trim(), line.slice(equals + 1).trim());
   }
+
   const text = [...settings].map(([key, value]) => `${key}=${value}`);
   for (let other = 1; other <= voters + observers; other++) {
     text.push(`server.${other}=s${other}:2888:3888${other > voters ? ":observer" : ""}`);
   }
+
   return withMyId(parseConfig(text.join("\n"), "the ensemble's config"), String(id)).config;
 }

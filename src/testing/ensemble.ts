@@ -28,8 +28,7 @@ import { type Gateway, openGateways } from "./system/ports.ts";
 import { everyMoment } from "./system/real-time.ts";
 import { fillTree, readTree, type Tree } from "./tree.ts";
 
-// Parses durations in a readable form.
-
+/** The milliseconds in each unit of a Duration. */
 const UNITS: Readonly<Record<string, number>> = { ms: 1, s: 1000, min: 60_000, h: 3_600_000 };
 
 /** Milliseconds, or a number with a unit: "250 ms", "30 s", "5 min", "1 h". */
@@ -38,7 +37,7 @@ export type Duration =
   | `${number} ${"ms" | "s" | "min" | "h"}`
   | `${number}${"ms" | "s" | "min" | "h"}`;
 
-/** @throws RangeError if it is not one */
+/** @throws RangeError if the duration is malformed */
 function milliseconds(duration: Duration): number {
   const match = /^(\d+(?:\.\d+)?)\s*([a-z]*)$/.exec(String(duration));
   const unit = match?.[2] === "" ? 1 : UNITS[match?.[2] ?? ""];
@@ -54,30 +53,41 @@ function milliseconds(duration: Duration): number {
 export interface EnsembleOptions {
   /** Number of voters. Default 1. */
   readonly servers?: number;
+
   /** Number of observers. Their ids follow those of the voters. */
   readonly observers?: number;
+
   /** Seed for everything random: the same seed gives the same run. Default 1. */
   readonly seed?: number;
+
   /** Initial nodes. */
   readonly tree?: Tree;
+
   /**
    * Whether to listen on real ports of 127.0.0.1, for clients of other libraries and processes:
    * `true` for free ports, or one port for each server. `connect` of this package does not need
    * them.
    */
   readonly ports?: boolean | readonly number[];
+
   /**
-   * Time always passes in `advance`, and while a plain call waits for a server. `automatic`
-   * (default): also for `zk.wait`, and for a recipe, a loop or a call with `retry`, once the test
-   * has been idle for 100 ms of real time; up to the call's time limit, or for ten minutes.
-   * `manual`: not for these. `running`: for these in real time.
+   * When time passes by itself. It always passes in `advance`, and while a plain call waits for a
+   * server. The modes differ for longer waits: `zk.wait`, a recipe, a loop, or a call with `retry`.
+   *
+   * - `automatic` (default): time also passes for these, up to the call's time limit or for ten
+   *   minutes. For `zk.wait` it does so at once, and for the others when the test has been idle for
+   *   100 ms of real time.
+   * - `manual`: time does not pass for these; the test calls `advance`.
+   * - `running`: the clock follows real time.
    */
   readonly clock?: "automatic" | "manual" | "running";
+
   /**
    * Additional host names under which `connect` of this package finds the ensemble, for code with a
    * fixed address.
    */
   readonly hosts?: readonly string[];
+
   /** Additional lines of zoo.cfg for every server. */
   readonly config?: string;
 }
@@ -96,10 +106,15 @@ export type TestContext =
 /** A client or the id of its session. */
 export type Session = ZooKeeper | SessionId;
 
+/** Time limits on the ensemble's clock. */
 const READY_WITHIN_MS = 60_000;
 const RECONNECTED_WITHIN_MS = 1000;
 
-let ensembles = 0;
+/** The files in which a server stores its epochs. */
+const EPOCH_FILES = ["acceptedEpoch", "currentEpoch"] as const;
+
+/** Gives each ensemble of this process host names of its own. */
+let ensembleCount = 0;
 
 /**
  * ZooKeeper servers that run in memory inside a test. The test controls their clock, and can crash,
@@ -116,28 +131,45 @@ export class TestEnsemble implements AsyncDisposable {
 
   readonly #clock: AutoAdvancingClock;
   readonly #sim: SimEnsemble;
-  readonly #slownessMs = new Map<number, number>();
-  readonly #hosts = new WeakMap<ClientInputs, string>();
-  /** The pairs of servers between which `partition` has blocked the traffic. */
-  readonly #apart = new Set<string>();
-  readonly #paused = new Set<number>();
-  readonly #release: () => void;
+
+  /** The runtime of clients. The registry holds it only weakly, so this field keeps it alive. */
+  readonly #runtime: ClientRuntime;
+  readonly #unregisterRuntime: () => void;
+
+  /** The connect string of the simulated network, even if there are real ports. */
+  readonly #internalAddress: string;
+
+  /** The real ports, if any. */
   readonly #gateways: readonly Gateway[];
+
+  /** The host of each client in the simulated network. */
+  readonly #clientHosts = new WeakMap<ClientInputs, string>();
+
+  /** The current faults, by server id. A partitioned pair is written as "1 2", in both orders. */
+  readonly #diskDelaysMs = new Map<number, number>();
+  readonly #partitionedPairs = new Set<string>();
+  readonly #paused = new Set<number>();
+
+  /** The state right after `start`. */
+  #initialSnapshot: EnsembleSnapshot | null = null;
+
+  /** The client with which `fill` and `tree` work. */
+  #ownClient: ZooKeeper | null = null;
+
   #stopClock: () => void = () => {};
-  #beginning: EnsembleSnapshot | null = null;
-  #own: ZooKeeper | null = null;
-  #stopped = false;
+  #isStopped = false;
 
   /** Resolves when the ensemble has a leader and the initial nodes exist. */
   static async start(options: EnsembleOptions = {}): Promise<TestEnsemble> {
     const servers = (options.servers ?? 1) + (options.observers ?? 0);
     const { ports = false } = options;
-    const gateways =
-      ports === false ? [] : await openGateways(servers, ports === true ? [] : ports);
+    const fixedPorts = typeof ports === "boolean" ? [] : ports;
+    const gateways = ports === false ? [] : await openGateways(servers, fixedPorts);
+
     const ensemble = new TestEnsemble(options, gateways);
     try {
       if (options.tree !== undefined) await ensemble.fill(options.tree);
-      ensemble.#beginning = ensemble.snapshot();
+      ensemble.#initialSnapshot = ensemble.snapshot();
       return ensemble;
     } catch (error) {
       await ensemble.stop();
@@ -151,66 +183,59 @@ export class TestEnsemble implements AsyncDisposable {
    */
   static async for(test: TestContext, options?: EnsembleOptions): Promise<TestEnsemble> {
     const ensemble = await TestEnsemble.start(options);
+
     const stop = (): Promise<void> => ensemble.stop();
     if ("after" in test) {
       test.after(stop);
     } else {
       test.onTestFinished(stop);
     }
+
     return ensemble;
   }
 
   private constructor(options: EnsembleOptions, gateways: readonly Gateway[]) {
     const { servers: voters = 1, observers = 0, seed = 1, config = "" } = options;
     const clients = new Set<ClientInputs>();
-    const clock = new AutoAdvancingClock(clients, (options.clock ?? "automatic") === "automatic");
+    const advancesForWaits = (options.clock ?? "automatic") === "automatic";
+    const clock = new AutoAdvancingClock(clients, { advancesForWaits });
     this.#sim = new SimEnsemble(seed, { minDelayMs: 0, maxDelayMs: 0 }, clock);
     this.seed = seed;
     this.#clock = clock;
     this.#gateways = gateways;
+
     for (let id = 1; id <= voters + observers; id++) {
       this.#sim.add({
         config: memberConfig(id, voters, observers, config),
-        diskDelayMs: () => this.#slownessMs.get(id) ?? 0,
+        diskDelayMs: () => this.#diskDelaysMs.get(id) ?? 0,
         startMs: 10,
       });
     }
-    const name = `ensemble-${++ensembles}.test`;
-    const hosts = this.#sim.servers.map((server) => `${server.name}.${name}`);
-    let opened = 0;
-    const runtime = this.#sim.clientRuntime({
-      host: (client) => {
-        this.#hosts.set(client, `client-${++opened}`);
-        return `client-${opened}`;
-      },
-      // All other names refer to the first server.
-      resolve: (host) => (host.endsWith(name) ? (host.split(".")[0] as string) : "s1"),
-      living: clients,
-      told: () => {
-        clock.told = true;
-      },
-    });
-    // Keeps the environment alive as long as the ensemble, since the registry refers to it weakly.
-    this.#runtime = runtime;
-    this.#release = registerRuntime([...hosts, ...(options.hosts ?? [])], runtime);
+
+    // `connect` finds the ensemble by its host names, and then uses this runtime in place of
+    // sockets.
+    ensembleCount++;
+    const domain = `ensemble-${ensembleCount}.test`;
+    const hosts = this.#sim.servers.map((server) => `${server.name}.${domain}`);
+    this.#runtime = this.#createRuntime(domain, clients);
+    this.#unregisterRuntime = registerRuntime([...hosts, ...(options.hosts ?? [])], this.#runtime);
+
     for (const [index, gateway] of gateways.entries()) {
       gateway.open(this.#sim.network, clock, `s${index + 1}:${CLIENT_PORT}`);
     }
-    const addresses =
-      gateways.length > 0
-        ? gateways.map(({ address }) => address)
-        : hosts.map((host) => `${host}:${CLIENT_PORT}`);
-    this.connectString = addresses.join(",");
     this.#internalAddress = hosts.map((host) => `${host}:${CLIENT_PORT}`).join(",");
+    this.connectString =
+      gateways.length > 0
+        ? gateways.map(({ address }) => address).join(",")
+        : this.#internalAddress;
+
     for (const server of this.#sim.servers) server.start();
     if (!clock.untilOrTimeoutSync(() => this.#allServe(), READY_WITHIN_MS)) {
-      throw new Error(`No leader. ${this.#complaints()}`);
+      throw new Error(`No leader. ${this.#lastLogLines()}`);
     }
+
     if (options.clock === "running") this.#stopClock = everyMoment((ms) => this.advance(ms));
   }
-
-  readonly #runtime: ClientRuntime;
-  readonly #internalAddress: string;
 
   // ---- clients
 
@@ -220,17 +245,19 @@ export class TestEnsemble implements AsyncDisposable {
   }
 
   /**
-   * Expires a session: when this resolves, its ephemeral nodes are deleted and its client has a new
-   * one.
+   * Expires a session. When this resolves, its ephemeral nodes are deleted and its client has a new
+   * session.
    */
   async expire(session: Session): Promise<void> {
     if (typeof session !== "bigint" && session.sessionId === 0n) await session.connected();
+
     const id = idOf(session);
-    // A session can be closed by any client with its password, which is derived from its id.
-    const heir = this.connect({ session: { id, password: sessionPassword(id) } });
-    // It may have ended already.
-    await heir.connected().catch(fallbackOn([SessionExpired], null));
-    await heir.close();
+
+    // Any client that has a session's password can close the session, and the password is derived
+    // from the id. The session may have ended already.
+    const closer = this.connect({ session: { id, password: sessionPassword(id) } });
+    await closer.connected().catch(fallbackOn([SessionExpired], null));
+    await closer.close();
     if (typeof session === "bigint") return;
 
     // The client learns of the expiry when it reconnects. A client that the test has isolated, or
@@ -290,12 +317,14 @@ export class TestEnsemble implements AsyncDisposable {
 
   /**
    * Resolves when a leader has a quorum, and every server that can reach it follows it.
+   *
    * @throws Error if that takes too long
    */
   async ready(): Promise<void> {
-    if (await this.#clock.untilOrTimeout(() => this.#settled(), READY_WITHIN_MS)) return;
+    if (await this.#clock.untilOrTimeout(() => this.#isReady(), READY_WITHIN_MS)) return;
+
     throw new Error(
-      `No leader within ${READY_WITHIN_MS / 1000} s of the ensemble's time. ${this.#complaints()}`,
+      `No leader within ${READY_WITHIN_MS / 1000} s of the ensemble's time. ${this.#lastLogLines()}`,
     );
   }
 
@@ -339,13 +368,7 @@ export class TestEnsemble implements AsyncDisposable {
   partition(...groups: readonly (readonly number[])[]): void {
     for (const group of groups) {
       for (const other of groups) {
-        if (group === other) continue;
-        for (const a of group) {
-          for (const b of other) {
-            this.#sim.network.cut(this.#sim.server(a).name, this.#sim.server(b).name);
-            this.#apart.add(`${a} ${b}`);
-          }
-        }
+        if (group !== other) this.#cutBetween(group, other);
       }
     }
     this.#clock.disturb();
@@ -354,13 +377,13 @@ export class TestEnsemble implements AsyncDisposable {
   /** Ends every partition and isolation. */
   heal(): void {
     this.#sim.network.heal();
-    this.#apart.clear();
+    this.#partitionedPairs.clear();
     this.#clock.disturb();
   }
 
   /** Makes every operation on the server's disk take this long; 0 restores normal speed. */
   slowDisk(server: number, duration: Duration): void {
-    this.#slownessMs.set(this.#sim.server(server).id, milliseconds(duration));
+    this.#diskDelaysMs.set(this.#sim.server(server).id, milliseconds(duration));
   }
 
   /** Makes writes to the server's disk fail because it is full; `false` frees space. */
@@ -392,7 +415,7 @@ export class TestEnsemble implements AsyncDisposable {
     return readTree(zk, from);
   }
 
-  /** The present state of all servers. */
+  /** The current state of all servers. */
   snapshot(): EnsembleSnapshot {
     return { disks: this.#sim.servers.map((server) => server.disk.clone()) };
   }
@@ -401,22 +424,27 @@ export class TestEnsemble implements AsyncDisposable {
    * Returns to a snapshot, by default to the state after `start`. Ends all faults and starts all
    * servers. Clients reconnect automatically; sessions that are not in the snapshot have expired.
    */
-  async reset(snapshot: EnsembleSnapshot | null = this.#beginning): Promise<void> {
+  async reset(snapshot: EnsembleSnapshot | null = this.#initialSnapshot): Promise<void> {
     if (snapshot === null) throw new Error("The ensemble has not started yet.");
+
     this.heal();
     this.#paused.clear();
-    this.#slownessMs.clear();
-    const epoch = Math.max(...this.#sim.servers.map(({ disk }) => epochOn(disk)));
+    this.#diskDelaysMs.clear();
+
+    // The new epoch must be later than any that clients have seen, since a client refuses a server
+    // that is behind it.
+    const newestEpoch = Math.max(...this.#sim.servers.map(({ disk }) => epochOn(disk)));
     for (const server of this.#sim.servers) server.crash(false);
     for (const [index, server] of this.#sim.servers.entries()) {
       server.disk.restore(snapshot.disks[index] as FakeDisk);
-      // The new epoch must be later than any that clients have seen; otherwise they refuse to
-      // connect to a server that is behind.
-      for (const file of EPOCHS) raiseEpoch(server.disk, file, epoch);
+      for (const file of EPOCH_FILES) setEpoch(server.disk, file, newestEpoch);
       server.start();
     }
     await this.ready();
-    await this.#newClient();
+
+    // Creating a session is the first txn of the new epoch.
+    this.#ownClient = null;
+    await this.#client().connected();
   }
 
   // ---- the end
@@ -426,11 +454,12 @@ export class TestEnsemble implements AsyncDisposable {
    * is garbage-collected, except for real ports.
    */
   async stop(): Promise<void> {
-    if (this.#stopped) return;
-    this.#stopped = true;
+    if (this.#isStopped) return;
+    this.#isStopped = true;
+
     this.#stopClock();
     this.#clock.abandonWaits();
-    this.#release();
+    this.#unregisterRuntime();
     for (const server of this.#sim.servers) server.crash(false);
     await Promise.all(this.#gateways.map((gateway) => gateway.close()));
   }
@@ -440,17 +469,40 @@ export class TestEnsemble implements AsyncDisposable {
     return this.stop();
   }
 
-  // ---- frames
+  // ---- internals
 
-  #client(): ZooKeeper {
-    this.#own ??= this.connect();
-    return this.#own;
+  /** Each client gets a host of its own, so that a fault can hit it alone. */
+  #createRuntime(domain: string, clients: Set<ClientInputs>): ClientRuntime {
+    let clientCount = 0;
+    return this.#sim.clientRuntime({
+      host: (client) => {
+        clientCount++;
+        const host = `client-${clientCount}`;
+        this.#clientHosts.set(client, host);
+        return host;
+      },
+      // The names of the option `hosts` refer to the first server.
+      resolve: (host) => (host.endsWith(domain) ? (host.split(".")[0] as string) : "s1"),
+      activeClients: clients,
+      onClientInput: () => {
+        this.#clock.applicationMayReact = true;
+      },
+    });
   }
 
-  /** Creating its session is the first txn of the new epoch. */
-  async #newClient(): Promise<void> {
-    this.#own = null;
-    await this.#client().connected();
+  /** Blocks the traffic from the servers of one group to those of another. */
+  #cutBetween(senders: readonly number[], receivers: readonly number[]): void {
+    for (const from of senders) {
+      for (const to of receivers) {
+        this.#sim.network.cut(this.#sim.server(from).name, this.#sim.server(to).name);
+        this.#partitionedPairs.add(`${from} ${to}`);
+      }
+    }
+  }
+
+  #client(): ZooKeeper {
+    this.#ownClient ??= this.connect();
+    return this.#ownClient;
   }
 
   #leader(): SimServer | undefined {
@@ -461,16 +513,19 @@ export class TestEnsemble implements AsyncDisposable {
     return this.#sim.serving().length === this.#sim.servers.length;
   }
 
-  #settled(): boolean {
+  /** Whether all servers that can reach the leader serve in its epoch, and are a quorum. */
+  #isReady(): boolean {
     const leader = this.#leader();
     if (leader === undefined || this.#paused.has(leader.id)) return false;
+
     const reachable = this.#sim.servers.filter(
       ({ id, running }) =>
-        running && !this.#paused.has(id) && !this.#apart.has(`${id} ${leader.id}`),
+        running && !this.#paused.has(id) && !this.#partitionedPairs.has(`${id} ${leader.id}`),
     );
     const epochOf = ({ server }: SimServer) => server?.member.peer.context.currentEpoch;
     const follows = (member: SimServer) =>
       member.server?.view.mode() != null && epochOf(member) === epochOf(leader);
+
     const ids = new Set<number>(reachable.map(({ id }) => id));
     return (
       reachable.every(follows) &&
@@ -480,8 +535,10 @@ export class TestEnsemble implements AsyncDisposable {
 
   /** Host of a session's client in the simulated network. */
   #hostOf(session: Session): string {
-    const own = typeof session === "bigint" ? undefined : this.#hosts.get(session.core);
-    if (own !== undefined) return own;
+    const knownHost = typeof session === "bigint" ? undefined : this.#clientHosts.get(session.core);
+    if (knownHost !== undefined) return knownHost;
+
+    // Any other client is found by its connection to a server.
     const id = idOf(session);
     for (const { server, peers } of this.#sim.servers) {
       for (const { sessionId, remote } of server?.view.connections() ?? []) {
@@ -489,27 +546,30 @@ export class TestEnsemble implements AsyncDisposable {
         if (sessionId === id && host !== undefined) return host;
       }
     }
+
     throw new Error(
       `No server has a connection of session 0x${BigInt.asUintN(64, id).toString(16)}.`,
     );
   }
 
-  #complaints(): string {
+  /** The end of each server's log, to explain an error. */
+  #lastLogLines(): string {
     return this.#sim.servers
       .map(({ id }) => `Server ${id}: ${this.log(id).slice(-3).join("; ")}`)
       .join("\n");
   }
 }
 
-const EPOCHS = ["acceptedEpoch", "currentEpoch"] as const;
-
-/** Reads the epoch; the second line of the file is about configurations. */
+/** The newest epoch in a server's epoch files. Their first line is the number. */
 function epochOn(disk: FakeDisk): number {
   const files = disk.files("snap");
-  return Math.max(...EPOCHS.map((file) => Number.parseInt(files.get(file)?.toString() ?? "0", 10)));
+  return Math.max(
+    ...EPOCH_FILES.map((file) => Number.parseInt(files.get(file)?.toString() ?? "0", 10)),
+  );
 }
 
-function raiseEpoch(disk: FakeDisk, file: string, epoch: number): void {
+/** Replaces the number in an epoch file, and keeps the epoch metadata on its second line. */
+function setEpoch(disk: FakeDisk, file: string, epoch: number): void {
   const text = disk.files("snap").get(file)?.toString() ?? "";
   disk.put("snap", file, Buffer.from(text.replace(/^\d*/, String(epoch))));
 }

@@ -1,7 +1,11 @@
+/** The source of all random decisions in simulations, so that a seed is enough to repeat a run. */
 import { uniformFloat64 } from "pure-rand/distribution/uniformFloat64";
 import { mersenne } from "pure-rand/generator/mersenne";
 import type { RandomGenerator } from "pure-rand/types/RandomGenerator";
 import { shuffled } from "../client/connection/connect-string.ts";
+
+/** The multiplier of the hash FNV-1a. */
+const FNV_PRIME = 0x01000193;
 
 /** Seeded random numbers: the same seed gives the same sequence on every machine. */
 export class Random {
@@ -19,7 +23,7 @@ export class Random {
    */
   static of(seed: number, name: string): Random {
     let hash = seed;
-    for (let i = 0; i < name.length; i++) hash = Math.imul(hash ^ name.charCodeAt(i), 0x01000193);
+    for (let i = 0; i < name.length; i++) hash = Math.imul(hash ^ name.charCodeAt(i), FNV_PRIME);
     return new Random(hash);
   }
 
@@ -36,6 +40,7 @@ export class Random {
     return from + this.below(to - from + 1);
   }
 
+  /** True with this probability, which is between 0 and 1. */
   chance(probability: number): boolean {
     return this.next() < probability;
   }
@@ -46,11 +51,13 @@ export class Random {
     return bytes;
   }
 
+  /** One of the items. @throws Error if there are none */
   pick<T>(items: readonly T[]): T {
     if (items.length === 0) throw new Error("Nothing to pick from");
     return items[this.below(items.length)] as T;
   }
 
+  /** A copy in random order. */
   shuffled<T>(items: readonly T[]): T[] {
     return shuffled(items, this.next);
   }
@@ -58,11 +65,15 @@ export class Random {
   /** Chooses a name by weight; the weights can have any sum. */
   weighted<T extends string>(weights: Readonly<Partial<Record<T, number>>>): T {
     const entries = Object.entries(weights) as [T, number][];
-    let at = this.next() * entries.reduce((sum, [, weight]) => sum + weight, 0);
+    const total = entries.reduce((sum, [, weight]) => sum + weight, 0);
+
+    let remaining = this.next() * total;
     for (const [name, weight] of entries) {
-      at -= weight;
-      if (at < 0) return name;
+      remaining -= weight;
+      if (remaining < 0) return name;
     }
+
+    // Only rounding errors lead here.
     return entries.at(-1)![0];
   }
 }

@@ -1,4 +1,4 @@
-/** Trees of nodes as plain objects. */
+/** Writes and reads a tree of znodes as a plain object, for `TestEnsemble.fill` and `.tree`. */
 import { NodeExists, NoNode } from "../client/errors.ts";
 import type { Data } from "../client/operations.ts";
 import type { ZooKeeper } from "../client/zookeeper.ts";
@@ -8,46 +8,51 @@ export type Tree = Readonly<Record<string, Data>>;
 
 /** Creates missing nodes and sets the data of existing ones. */
 export async function fillTree(zk: ZooKeeper, tree: Tree): Promise<void> {
-  const made = new Set<string>(["/"]);
-  const waiting: Promise<unknown>[] = [];
-  const create = (path: string, data: Data, overwrite: boolean): void => {
-    made.add(path);
-    const present = (error: unknown): unknown => {
+  const requested = new Set<string>(["/"]);
+  const pending: Promise<unknown>[] = [];
+
+  /** A node that `tree` does not name is created without data, and keeps any data that it has. */
+  const createOnce = (path: string): void => {
+    if (requested.has(path)) return;
+    requested.add(path);
+
+    const data = tree[path];
+    const updateExisting = (error: unknown): unknown => {
       if (!(error instanceof NodeExists)) throw error;
-      return overwrite ? zk.setData(path, data) : undefined;
+      return data === undefined ? undefined : zk.setData(path, data);
     };
-    waiting.push(zk.create(path, data).catch(present));
+    pending.push(zk.create(path, data ?? null).catch(updateExisting));
   };
+
   // Operations take effect in the order of the calls, so parents are created before their children.
-  for (const [path, data] of Object.entries(tree)) {
+  for (const path of Object.keys(tree)) {
     for (let end = path.indexOf("/", 1); end > 0; end = path.indexOf("/", end + 1)) {
-      const above = path.slice(0, end);
-      if (!made.has(above) && tree[above] === undefined) {
-        create(above, null, false);
-      } else if (!made.has(above)) {
-        create(above, tree[above] as Data, true);
-      }
+      createOnce(path.slice(0, end));
     }
-    if (!made.has(path)) create(path, data, true);
+    createOnce(path);
   }
-  await Promise.all(waiting);
+  await Promise.all(pending);
 }
 
 /** A node and everything below it, with data as text, sorted by path; without `/zookeeper`. */
 export async function readTree(zk: ZooKeeper, from = "/"): Promise<Record<string, string | null>> {
   const found: [string, string | null][] = [];
+
   const visit = async (path: string): Promise<void> => {
     const [node, children] = await Promise.all([zk.getData(path), zk.getChildren(path)]);
     if (path !== "/") found.push([path, node.data === null ? null : node.data.toString()]);
-    const below = children.map((name) => (path === "/" ? `/${name}` : `${path}/${name}`));
-    await Promise.all(
-      below.filter((child) => child !== "/zookeeper").map((child) => visit(child).catch(gone)),
-    );
+
+    const childPaths = children
+      .map((name) => (path === "/" ? `/${name}` : `${path}/${name}`))
+      .filter((child) => child !== "/zookeeper");
+    await Promise.all(childPaths.map((child) => visit(child).catch(ignoreNoNode)));
   };
+
   await visit(from);
   return Object.fromEntries(found.sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-function gone(error: unknown): void {
+/** A node may be deleted while the tree is read. */
+function ignoreNoNode(error: unknown): void {
   if (!(error instanceof NoNode)) throw error;
 }

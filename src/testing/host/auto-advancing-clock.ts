@@ -1,177 +1,238 @@
 /**
- * The clock of an in-memory ensemble. Events that need no time (messages, replies, watch events)
- * happen at once. Time advances when a test asks for it, and otherwise only while the application
- * waits for a client.
+ * The clock of a `TestEnsemble`, which runs its events by itself. Events that need no time
+ * (messages, replies, watch events) happen at once. Time advances only when somebody waits for it:
+ *
+ * - the test, with `untilOrTimeout`
+ * - a client's call that needs an answer from a server
+ * - a client's "wait": a call that needs more than an answer, such as acquiring a lock. The test
+ *   may be about to end such a wait itself, so time advances only once the test seems idle.
  */
 
 import { defer } from "../../client/connection/completions.ts";
-import type { ClientInputs } from "../../client/io.ts";
+import type { ClientInputs, Wait } from "../../client/io.ts";
 import { afterRealTime, turnOfEventLoop } from "../system/real-time.ts";
 import { VirtualClock } from "./clock.ts";
 
-/** A condition that may need time to pass. */
-interface Wish {
-  fulfilled(): boolean;
+/** A call of `untilOrTimeout` that has not returned yet. */
+interface Waiter {
+  isFulfilled(): boolean;
   readonly untilMs: number;
+  /** Ends the call, with an error if one is given. */
   readonly settle: (error?: unknown) => void;
 }
 
-/** Longest time to advance for a call without a time limit, in ms. */
-const PATIENCE_MS = 600_000;
-/** A test that has done nothing for so long, in real ms, is taken to wait for a lock or a loop. */
-const IDLE_MS = 100;
-/** More events than this at one moment indicate an endless loop. */
-const MAX_AT_ONCE = 1_000_000;
+/** How far time advances for a call without a time limit. */
+const MAX_ADVANCE_MS = 600_000;
 
+/**
+ * A test that has done nothing for this long, in real ms, is taken to wait for a lock or a loop.
+ */
+const IDLE_MS = 100;
+
+/** More events than this at one moment indicate an endless loop. */
+const MAX_EVENTS_AT_ONE_TIME = 1_000_000;
+
+/**
+ * Lets a timer fire even if rounding has put it just after the end of the wait that it belongs to.
+ */
+const ROUNDING_MARGIN_MS = 1e-6;
+
+/** A virtual clock that nobody has to drive. */
 export class AutoAdvancingClock extends VirtualClock {
-  /** A client has received something; the application may react before time advances. */
-  told = false;
-  readonly #clients: ReadonlySet<ClientInputs>;
-  readonly #wishes = new Set<Wish>();
-  #passing = false;
-  #patienceEndsMs = 0;
-  readonly #servesWaits: boolean;
-  #stopped = false;
   /**
-   * The waits of the clients since the test last did something, and how far time may advance for
-   * them.
+   * Is set when a client has received something, or a waiter was settled. The application's promise
+   * callbacks then run before time advances any further.
    */
+  applicationMayReact = false;
+
+  readonly #clients: ReadonlySet<ClientInputs>;
+  readonly #advancesForWaits: boolean;
+  readonly #waiters = new Set<Waiter>();
+
+  /** Whether events are being run, or that is scheduled. */
+  #isRunning = false;
+  #areWaitsAbandoned = false;
+
+  /** How far time may advance for calls that need an answer. */
+  #answerLimitMs = 0;
+
+  /** The clients' waits since the test last did something. */
   #waits: readonly object[] = [];
-  #idleUntilMs: number | null = null;
+
+  /** How far time may advance for these waits; null until the test has been idle. */
+  #waitLimitMs: number | null = null;
   #stopIdleTimer = (): void => {};
 
-  /** @param servesWaits whether time also advances for calls that wait for more than an answer */
-  constructor(clients: ReadonlySet<ClientInputs>, servesWaits: boolean) {
+  /** `clients` is the changing set of the clients whose calls make time advance. */
+  constructor(
+    clients: ReadonlySet<ClientInputs>,
+    { advancesForWaits }: { advancesForWaits: boolean },
+  ) {
     super();
     this.#clients = clients;
-    this.#servesWaits = servesWaits;
+    this.#advancesForWaits = advancesForWaits;
   }
 
-  /** The test has done something that may let a wait end. */
+  /** The test has done something that may let a wait end, so it does not count as idle. */
   disturb(): void {
     this.#waits = [];
-    this.#idleUntilMs = null;
+    this.#waitLimitMs = null;
     this.#stopIdleTimer();
     this.#wake();
   }
 
   /** From now on, a recipe under way keeps neither the clock nor the process running. */
   abandonWaits(): void {
-    this.#stopped = true;
-    this.#patienceEndsMs = this.nowMs + PATIENCE_MS;
+    this.#areWaitsAbandoned = true;
+    this.#answerLimitMs = this.nowMs + MAX_ADVANCE_MS;
     this.disturb();
   }
 
   override after(delayMs: number, run: () => void): ReturnType<VirtualClock["after"]> {
-    const happening = super.after(delayMs, run);
+    const event = super.after(delayMs, run);
     this.#wake();
-    return happening;
+    return event;
   }
 
-  /** Advances time until the condition holds, at most by `withinMs`. @returns whether it holds */
-  async untilOrTimeout(fulfilled: () => boolean, withinMs: number): Promise<boolean> {
+  /**
+   * Advances time until the condition holds, but at most by `withinMs`.
+   *
+   * @returns whether the condition holds
+   */
+  async untilOrTimeout(isFulfilled: () => boolean, withinMs: number): Promise<boolean> {
     await new Promise<void>((resolve, reject) => {
       const settle = (error?: unknown) => (error === undefined ? resolve() : reject(error));
-      this.#wishes.add({ fulfilled, untilMs: this.nowMs + withinMs, settle });
+      this.#waiters.add({ isFulfilled, untilMs: this.nowMs + withinMs, settle });
       this.disturb();
     });
-    return fulfilled();
+    return isFulfilled();
   }
 
-  /** The same within the present turn of the event loop, for use before there are clients. */
-  untilOrTimeoutSync(fulfilled: () => boolean, withinMs: number): boolean {
+  /**
+   * Like `untilOrTimeout`, but no application can react meanwhile. For use before clients exist.
+   */
+  untilOrTimeoutSync(isFulfilled: () => boolean, withinMs: number): boolean {
     const untilMs = this.nowMs + withinMs;
-    this.#passing = true;
+
+    this.#isRunning = true;
     try {
-      while (!fulfilled()) if (!this.next(untilMs)) return fulfilled();
+      while (!isFulfilled()) {
+        if (!this.next(untilMs)) return isFulfilled();
+      }
       return true;
     } finally {
-      this.#passing = false;
+      this.#isRunning = false;
       this.#wake();
     }
   }
 
+  /** Makes sure that `#run` runs soon. */
   #wake(): void {
-    if (this.#passing) return;
-    this.#passing = true;
-    defer(() => void this.#pass());
+    if (this.#isRunning) return;
+
+    this.#isRunning = true;
+    defer(() => void this.#run());
   }
 
-  async #pass(): Promise<void> {
-    if (!this.#stopped) this.#patienceEndsMs = this.nowMs + PATIENCE_MS;
+  /** Runs events and advances time, for as long as somebody waits for that. */
+  async #run(): Promise<void> {
+    this.#renewAnswerLimit();
+
     try {
       for (;;) {
-        this.#atOnce();
-        if (this.told && (this.#wishes.size > 0 || this.#awaitedUntilMs() > this.nowMs)) {
-          this.told = false;
-          if (!this.#stopped) this.#patienceEndsMs = this.nowMs + PATIENCE_MS;
+        this.#runDueEvents();
+
+        // What the application does with an answer must happen at the time of that answer.
+        if (
+          this.applicationMayReact &&
+          (this.#waiters.size > 0 || this.#limitForClientsMs() > this.nowMs)
+        ) {
+          this.applicationMayReact = false;
+          this.#renewAnswerLimit();
           await turnOfEventLoop();
           continue;
         }
-        if (this.#settleWishes()) continue;
+
+        if (this.#settleWaiters()) continue;
+
         // While a test advances the clock, it moves no further than the test has asked.
-        const wished = [...this.#wishes].map(({ untilMs }) => untilMs);
-        const untilMs = wished.length > 0 ? Math.min(...wished) : this.#awaitedUntilMs();
+        const deadlines = [...this.#waiters].map(({ untilMs }) => untilMs);
+        const untilMs = deadlines.length > 0 ? Math.min(...deadlines) : this.#limitForClientsMs();
         if (untilMs <= this.nowMs) break;
         this.next(untilMs);
       }
     } catch (error) {
       // An assertion in a server failed: reject the promises of all waiting callers, or throw if
       // there are none.
-      const wishes = [...this.#wishes];
-      this.#wishes.clear();
-      if (wishes.length === 0) throw error;
-      for (const wish of wishes) wish.settle(error);
+      const waiters = [...this.#waiters];
+      this.#waiters.clear();
+      if (waiters.length === 0) throw error;
+      for (const waiter of waiters) waiter.settle(error);
     } finally {
-      this.#passing = false;
+      this.#isRunning = false;
     }
   }
 
-  /** Runs all events that are due now. */
-  #atOnce(): void {
+  #renewAnswerLimit(): void {
+    if (!this.#areWaitsAbandoned) this.#answerLimitMs = this.nowMs + MAX_ADVANCE_MS;
+  }
+
+  /** Runs all events that need no time to pass. */
+  #runDueEvents(): void {
     for (let count = 0; this.next(this.nowMs); count++) {
-      if (count > MAX_AT_ONCE) {
+      if (count > MAX_EVENTS_AT_ONE_TIME) {
         throw new Error("The ensemble is busy for ever without time passing.");
       }
     }
   }
 
-  /** @returns whether one was settled */
-  #settleWishes(): boolean {
-    const due = [...this.#wishes].filter((wish) => this.nowMs >= wish.untilMs || wish.fulfilled());
+  /** Settles the waiters that are fulfilled or out of time, and returns whether there were any. */
+  #settleWaiters(): boolean {
+    const due = [...this.#waiters].filter(
+      (waiter) => this.nowMs >= waiter.untilMs || waiter.isFulfilled(),
+    );
     if (due.length === 0) return false;
-    for (const wish of due) {
-      this.#wishes.delete(wish);
-      wish.settle();
+
+    for (const waiter of due) {
+      this.#waiters.delete(waiter);
+      waiter.settle();
     }
-    this.told = true;
+    this.applicationMayReact = true;
     return true;
   }
 
-  /** How far time may advance for the application. */
-  #awaitedUntilMs(): number {
+  /** How far time may advance for the calls of the clients. */
+  #limitForClientsMs(): number {
     const clients = [...this.#clients];
-    if (clients.some(({ pending }) => pending)) return this.#patienceEndsMs;
-    const waits =
-      this.#servesWaits && !this.#stopped ? clients.flatMap((client) => [...client.waits]) : [];
+    if (clients.some(({ pending }) => pending)) return this.#answerLimitMs;
+
+    const considersWaits = this.#advancesForWaits && !this.#areWaitsAbandoned;
+    const waits = considersWaits ? clients.flatMap((client) => [...client.waits]) : [];
+
+    // Only time can end a sleep, so there is no need to see whether the test is idle.
     const sleep = waits.find(({ isSleep }) => isSleep);
-    // A timer that is due has a moment to fire, even if rounding has put it just after its wait.
-    if (sleep !== undefined) return Math.max(sleep.untilMs, this.nowMs) + 1e-6;
-    if (
+    if (sleep !== undefined) return Math.max(sleep.untilMs, this.nowMs) + ROUNDING_MARGIN_MS;
+
+    const haveWaitsChanged =
       waits.length !== this.#waits.length ||
-      waits.some((wait, index) => wait !== this.#waits[index])
-    ) {
-      this.disturb();
-      this.#waits = waits;
-      const endsMs = waits.map(({ untilMs }) =>
-        Number.isFinite(untilMs) ? untilMs : this.nowMs + PATIENCE_MS,
-      );
-      const idle = (): void => {
-        this.#idleUntilMs = endsMs.reduce((a, b) => Math.max(a, b));
-        this.#wake();
-      };
-      if (waits.length > 0) this.#stopIdleTimer = afterRealTime(IDLE_MS, idle);
-    }
-    return this.#idleUntilMs ?? this.nowMs;
+      waits.some((wait, index) => wait !== this.#waits[index]);
+    if (haveWaitsChanged) this.#restartIdleTimer(waits);
+
+    return this.#waitLimitMs ?? this.nowMs;
+  }
+
+  /** Unless the test does something within IDLE_MS, time may advance to the end of all waits. */
+  #restartIdleTimer(waits: readonly Wait[]): void {
+    this.disturb();
+    this.#waits = waits;
+    if (waits.length === 0) return;
+
+    const endsMs = waits.map(({ untilMs }) =>
+      Number.isFinite(untilMs) ? untilMs : this.nowMs + MAX_ADVANCE_MS,
+    );
+    this.#stopIdleTimer = afterRealTime(IDLE_MS, () => {
+      this.#waitLimitMs = endsMs.reduce((a, b) => Math.max(a, b));
+      this.#wake();
+    });
   }
 }

@@ -1,6 +1,7 @@
 /**
- * The environment of clients in a simulated ensemble, with its network and clock instead of sockets
- * and timers.
+ * Runs the TypeScript client inside a simulation. The client does no I/O itself, but hands effects
+ * to a runtime. This runtime performs them on the simulated network and the virtual clock, in place
+ * of real sockets and timers.
  */
 import type { ClientInputs, ClientIoEffect, ClientRuntime } from "../../client/io.ts";
 import type { Random } from "../random.ts";
@@ -11,16 +12,21 @@ export interface SimClientOptions {
   readonly clock: VirtualClock;
   readonly network: Sockets;
   readonly random: Random;
+
   /** Name of the client's host in the simulated network, for injecting faults. */
   host(client: ClientInputs): string;
+
   /** Maps a name in the client's server list to a host in the simulated network. */
   resolve?(name: string): string;
-  /** Clients that have a socket or a timer. */
-  readonly living?: Set<ClientInputs>;
+
+  /** The runtime keeps in this set the clients that have a socket or a timer. */
+  readonly activeClients?: Set<ClientInputs>;
+
   /** Called whenever a client has received something, to which the application may react. */
-  told?(): void;
+  onClientInput?(): void;
 }
 
+/** A runtime for any number of clients. */
 export function clientRuntime(options: SimClientOptions): ClientRuntime {
   const { clock, random } = options;
   return {
@@ -36,6 +42,7 @@ export function clientRuntime(options: SimClientOptions): ClientRuntime {
   };
 }
 
+/** The sockets and timers of one client. */
 class SimClientIo {
   readonly #options: SimClientOptions;
   readonly #host: string;
@@ -57,12 +64,8 @@ class SimClientIo {
       }
       case "socket.write":
         return this.#streams.get(effect.socket)?.write(effect.bytes);
-      case "socket.destroy": {
-        const stream = this.#streams.get(effect.socket);
-        this.#streams.delete(effect.socket);
-        this.#live();
-        return stream?.destroy();
-      }
+      case "socket.destroy":
+        return this.#destroy(effect.socket);
       case "timer.set":
         return this.#setTimer(effect.id, effect.delayMs);
       case "timer.clear":
@@ -75,7 +78,8 @@ class SimClientIo {
   #connect(socket: number, address: string): void {
     const streams = this.#streams;
     const client = this.#client;
-    const told = this.#options.told ?? (() => {});
+
+    // A socket that the client has destroyed is no longer in the map, and reports nothing more.
     const stream = this.#options.network.connect(address, {
       host: this.#host,
       connected: () => {
@@ -84,43 +88,53 @@ class SimClientIo {
       data: (chunk) => {
         if (!streams.has(socket)) return;
         client.socketData(socket, chunk);
-        told();
+        this.#options.onClientInput?.();
       },
       closed: (error) => {
         if (!streams.delete(socket)) return;
         client.socketClosed(socket, error);
-        told();
+        this.#options.onClientInput?.();
       },
     });
+
     streams.set(socket, stream);
-    this.#live();
+    this.#updateActiveClients();
   }
 
-  #live(): void {
-    const { living } = this.#options;
-    if (living === undefined) return;
+  #destroy(socket: number): void {
+    const stream = this.#streams.get(socket);
+    this.#streams.delete(socket);
+    this.#updateActiveClients();
+    stream?.destroy();
+  }
+
+  #updateActiveClients(): void {
+    const { activeClients } = this.#options;
+    if (activeClients === undefined) return;
+
     if (this.#streams.size + this.#timers.size > 0) {
-      living.add(this.#client);
+      activeClients.add(this.#client);
     } else {
-      living.delete(this.#client);
+      activeClients.delete(this.#client);
     }
   }
 
   #setTimer(id: string, delayMs: number): void {
     this.#clearTimer(id);
+
     const fire = (): void => {
       this.#timers.delete(id);
       this.#client.timerFired(id);
-      this.#options.told?.();
+      this.#options.onClientInput?.();
     };
     this.#timers.set(id, this.#options.clock.after(delayMs, fire));
-    this.#live();
+    this.#updateActiveClients();
   }
 
   #clearTimer(id: string): void {
     const timer = this.#timers.get(id);
     if (timer !== undefined) timer.cancelled = true;
     this.#timers.delete(id);
-    this.#live();
+    this.#updateActiveClients();
   }
 }

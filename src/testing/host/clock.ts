@@ -1,19 +1,30 @@
-/** Virtual time and a queue of events, ordered by time, then by the order of scheduling. */
+/**
+ * The clock of a discrete-event simulation: virtual time, and a queue of events. Time jumps from
+ * one event to the next. Events at the same time run in the order in which they were scheduled, so
+ * every run is deterministic.
+ */
 
+/** An entry of the queue. */
 export interface Happening {
   readonly atMs: number;
+  /** Its position in the order of scheduling. */
   readonly order: number;
   readonly run: () => void;
+  /** Setting this keeps the event from running. */
   cancelled: boolean;
 }
 
 /** 2026-01-01, so that times in the tree look realistic. */
 const WALL_CLOCK_START_MS = 1_767_225_600_000;
 
+/** Nothing happens until its owner calls `next`. */
 export class VirtualClock {
+  /** Virtual time since the start of the simulation. */
   nowMs = 0;
+
   #order = 0;
-  /** Binary heap, ordered by (atMs, order). */
+
+  /** A binary min-heap, ordered by (atMs, order). */
   readonly #heap: Happening[] = [];
 
   /** Virtual time in ms since 1970. */
@@ -21,18 +32,24 @@ export class VirtualClock {
     return WALL_CLOCK_START_MS + Math.floor(this.nowMs);
   }
 
+  /** Schedules `run`. Even without a delay, it runs only after the events that are already due. */
   after(delayMs: number, run: () => void): Happening {
-    const happening = {
+    const event = {
       atMs: this.nowMs + Math.max(0, delayMs),
       order: this.#order++,
       run,
       cancelled: false,
     };
-    this.#push(happening);
-    return happening;
+    this.#push(event);
+    return event;
   }
 
-  /** Runs the next event. @returns false if there is none before `untilMs` */
+  /**
+   * Advances to the next event and runs it. If there is none up to `untilMs`, advances to
+   * `untilMs`.
+   *
+   * @returns whether an event has run
+   */
   next(untilMs: number): boolean {
     for (;;) {
       const first = this.#heap[0];
@@ -40,43 +57,49 @@ export class VirtualClock {
         this.nowMs = Math.max(this.nowMs, untilMs);
         return false;
       }
+
       this.#pop();
       if (first.cancelled) continue;
+
       this.nowMs = first.atMs;
       first.run();
       return true;
     }
   }
 
+  /** Removes the first event: the last one takes its place, and sinks as far as it must. */
   #pop(): void {
     const heap = this.#heap;
     const last = heap.pop() as Happening;
     if (heap.length === 0) return;
-    let at = 0;
-    for (let child = 1; child < heap.length; child = 2 * at + 1) {
-      if (child + 1 < heap.length && before(heap[child + 1]!, heap[child]!)) child++;
-      if (!before(heap[child]!, last)) break;
-      heap[at] = heap[child]!;
-      at = child;
+
+    let index = 0;
+    for (let child = 1; child < heap.length; child = 2 * index + 1) {
+      if (child + 1 < heap.length && isBefore(heap[child + 1]!, heap[child]!)) child++;
+      if (!isBefore(heap[child]!, last)) break;
+
+      heap[index] = heap[child]!;
+      index = child;
     }
-    heap[at] = last;
+    heap[index] = last;
   }
 
-  #push(happening: Happening): void {
+  /** Adds an event at the end, from where it rises as far as it must. */
+  #push(event: Happening): void {
     const heap = this.#heap;
-    let at = heap.length;
-    for (
-      let parent = (at - 1) >> 1;
-      at > 0 && before(happening, heap[parent]!);
-      parent = (at - 1) >> 1
-    ) {
-      heap[at] = heap[parent]!;
-      at = parent;
+
+    let index = heap.length;
+    while (index > 0) {
+      const parent = (index - 1) >> 1;
+      if (!isBefore(event, heap[parent]!)) break;
+
+      heap[index] = heap[parent]!;
+      index = parent;
     }
-    heap[at] = happening;
+    heap[index] = event;
   }
 }
 
-function before(a: Happening, b: Happening): boolean {
+function isBefore(a: Happening, b: Happening): boolean {
   return a.atMs !== b.atMs ? a.atMs < b.atMs : a.order < b.order;
 }

@@ -1,9 +1,12 @@
 /**
- * An in-memory disk that simulates failures of real ones. Effects on one file are performed in
- * order, effects on different files in any order, and only when `step` is called. After a crash,
- * each file contains what was synced, and either any subset of the sectors that were written later
- * (Pillai et al., OSDI 2014), or a prefix of these writes that ends at any byte. Files that were
- * created but never synced may be missing.
+ * An in-memory disk that simulates the failures of real ones. A server asks for disk operations as
+ * "effects", and gets each result as an input. Effects on one file are performed in order, effects
+ * on different files in any order, and only when `step` is called. An "area" is one of the server's
+ * directories: that of the logs, that of the snapshots, or dataDir itself.
+ *
+ * After a crash, each file contains what was synced, and either any subset of the sectors that were
+ * written later (Pillai et al., OSDI 2014), or a prefix of these writes that ends at any byte.
+ * Files that were created but never synced may be missing.
  *
  * ```ts
  * const disk = new FakeDisk({ random });
@@ -51,23 +54,29 @@ interface FakeFile {
   /** The content as the process sees it. */
   content: PagedBytes;
   /** Whether the directory entry is durable. */
-  named: boolean;
+  isNameDurable: boolean;
 }
 
 /**
- * A kernel writes old changes back by itself, so a file that is never synced does not use ever more
- * memory.
+ * The number of unsynced changes that a file keeps. Older ones become durable, as a kernel writes
+ * them back by itself, so a file that is never synced does not use ever more memory.
  */
 const MAX_UNSYNCED = 1000;
+
+/** zlib's constant for a flush that ends at a byte boundary. */
 const Z_SYNC_FLUSH = 2;
+
 const SECTOR_BYTES = 512;
 const AREAS = ["log", "snap", "data"] as const;
 
+/** The disk of one machine, which outlasts its processes. */
 export class FakeDisk {
   /** Called for every effect when it is performed; returns the fault to simulate, or null. */
   fault: ((effect: DiskEffect) => DiskFault | null) | null = null;
+
   /** Writes that would make the total size of all files larger than this fail with ENOSPC. */
   capacityBytes = Number.POSITIVE_INFINITY;
+
   /**
    * Called when an effect or a crash may have changed what is durable of a file; not for `put` and
    * `remove`.
@@ -81,8 +90,9 @@ export class FakeDisk {
     snap: new Map(),
     data: new Map(),
   };
-  /** Pending effects by file. */
-  readonly #lanes = new Map<string, DiskEffect[]>();
+
+  /** Pending effects, in one queue for each file. */
+  readonly #queues = new Map<string, DiskEffect[]>();
 
   constructor({ random }: FakeDiskOptions) {
     this.#random = random;
@@ -93,11 +103,12 @@ export class FakeDisk {
     this.#deliver = deliver;
   }
 
+  /** Queues an effect, which a later `step` performs. */
   perform(effect: DiskEffect): void {
-    const lane = laneOf(effect);
-    const queue = this.#lanes.get(lane);
+    const key = queueKeyOf(effect);
+    const queue = this.#queues.get(key);
     if (queue === undefined) {
-      this.#lanes.set(lane, [effect]);
+      this.#queues.set(key, [effect]);
     } else {
       queue.push(effect);
     }
@@ -106,18 +117,20 @@ export class FakeDisk {
   /** Number of pending effects. */
   get pending(): number {
     let count = 0;
-    for (const queue of this.#lanes.values()) count += queue.length;
+    for (const queue of this.#queues.values()) count += queue.length;
     return count;
   }
 
   /** Performs one pending effect and delivers its result. Returns false if there is none. */
   step(): boolean {
-    const lanes = [...this.#lanes.keys()];
-    const lane = lanes[this.#random.below(lanes.length)];
-    if (lane === undefined) return false;
-    const queue = this.#lanes.get(lane)!;
+    const keys = [...this.#queues.keys()];
+    const key = keys[this.#random.below(keys.length)];
+    if (key === undefined) return false;
+
+    const queue = this.#queues.get(key)!;
     const effect = queue.shift()!;
-    if (queue.length === 0) this.#lanes.delete(lane);
+    if (queue.length === 0) this.#queues.delete(key);
+
     this.#deliver(this.#answer(effect));
     return true;
   }
@@ -129,13 +142,14 @@ export class FakeDisk {
   crash(): void {
     this.interrupt();
     this.kill();
+
     for (const area of AREAS) {
       for (const [name, file] of [...this.#areas[area]]) {
-        if (!file.named && this.#random.chance(0.5)) {
+        if (!file.isNameDurable && this.#random.chance(0.5)) {
           this.#areas[area].delete(name);
         } else {
           const hadChanges = file.changes.length > 0;
-          this.#settle(file);
+          this.#loseUnsyncedChanges(file);
           if (hadChanges) this.changed?.(area, name);
         }
       }
@@ -147,11 +161,11 @@ export class FakeDisk {
    * before it died.
    */
   interrupt(): void {
-    for (const queue of this.#lanes.values()) {
+    for (const queue of this.#queues.values()) {
       const performed = this.#random.below(queue.length + 1);
       for (const effect of queue.slice(0, performed)) {
-        if (this.#misses(effect)) break;
-        this.#perform(withoutSync(effect));
+        if (this.#lacksFileFor(effect)) break;
+        this.#execute(withoutSync(effect));
       }
     }
   }
@@ -161,7 +175,7 @@ export class FakeDisk {
    * are dropped.
    */
   kill(): void {
-    this.#lanes.clear();
+    this.#queues.clear();
     this.#deliver = () => {};
   }
 
@@ -173,15 +187,21 @@ export class FakeDisk {
   /** What a power failure is sure to leave of a file; null if it may leave no such file. */
   durable(area: DiskArea, name: string): PagedBytes | null {
     const file = this.#areas[area].get(name);
-    return file?.named ? file.durable : null;
+    return file?.isNameDurable ? file.durable : null;
   }
 
   /** Creates or replaces a file with durable content, without the server's knowledge. */
   put(area: DiskArea, name: string, content: Buffer): void {
     const bytes = PagedBytes.of(content);
-    this.#areas[area].set(name, { durable: bytes, changes: [], content: bytes, named: true });
+    this.#areas[area].set(name, {
+      durable: bytes,
+      changes: [],
+      content: bytes,
+      isNameDurable: true,
+    });
   }
 
+  /** Removes a file without the server's knowledge. */
   remove(area: DiskArea, name: string): void {
     this.#areas[area].delete(name);
   }
@@ -189,7 +209,10 @@ export class FakeDisk {
   /** Copies the files, and on request the pending effects. */
   clone(random: DiskChoices = this.#random, { withPending = false } = {}): FakeDisk {
     const copy = new FakeDisk({ random });
-    for (const [lane, queue] of withPending ? this.#lanes : []) copy.#lanes.set(lane, [...queue]);
+    if (withPending) {
+      for (const [key, queue] of this.#queues) copy.#queues.set(key, [...queue]);
+    }
+
     for (const area of AREAS) {
       for (const [name, file] of this.#areas[area]) {
         copy.#areas[area].set(name, { ...file, changes: [...file.changes] });
@@ -198,10 +221,11 @@ export class FakeDisk {
     return copy;
   }
 
-  /** Replaces all files with copies of another disk's. */
+  /** Replaces all files with copies of another disk's. Drops pending effects and the capacity. */
   restore(from: FakeDisk): void {
-    this.#lanes.clear();
+    this.#queues.clear();
     this.capacityBytes = Number.POSITIVE_INFINITY;
+
     for (const area of AREAS) {
       this.#areas[area].clear();
       for (const [name, file] of from.#areas[area]) {
@@ -210,20 +234,22 @@ export class FakeDisk {
     }
   }
 
+  /** Performs an effect, or lets it fail, and returns the result. */
   #answer(effect: DiskEffect): DiskInput {
-    const fault = this.fault?.(effect) ?? this.#spaceLeftFor(effect);
-    if (fault === null && this.#misses(effect)) {
-      return { type: "DISK_FAILED", id: effect.id, code: "ENOENT", message: "no such file" };
+    const { id } = effect;
+
+    const fault = this.fault?.(effect) ?? this.#faultIfFull(effect);
+    if (fault !== null) {
+      if (fault.torn === true && effect.type === "disk.write") this.#execute(this.#torn(effect));
+      return { type: "DISK_FAILED", id, code: fault.code, message: `injected ${fault.code}` };
     }
-    if (fault === null && effect.type === "disk.read" && effect.gunzip) return this.#gunzip(effect);
-    if (fault === null) return { type: "DISK_DONE", id: effect.id, ...this.#perform(effect) };
-    if (fault.torn === true && effect.type === "disk.write") this.#perform(this.#torn(effect));
-    return {
-      type: "DISK_FAILED",
-      id: effect.id,
-      code: fault.code,
-      message: `injected ${fault.code}`,
-    };
+
+    if (this.#lacksFileFor(effect)) {
+      return { type: "DISK_FAILED", id, code: "ENOENT", message: "no such file" };
+    }
+
+    if (effect.type === "disk.read" && effect.gunzip) return this.#gunzip(effect);
+    return { type: "DISK_DONE", id, ...this.#execute(effect) };
   }
 
   #gunzip({
@@ -243,7 +269,7 @@ export class FakeDisk {
   }
 
   /** Whether the effect requires a file that does not exist. */
-  #misses(effect: DiskEffect): boolean {
+  #lacksFileFor(effect: DiskEffect): boolean {
     const files = this.#areas[effect.area];
     if (effect.type === "disk.rename") return !files.has(effect.from);
     return (
@@ -251,12 +277,14 @@ export class FakeDisk {
     );
   }
 
-  #spaceLeftFor(effect: DiskEffect): DiskFault | null {
+  #faultIfFull(effect: DiskEffect): DiskFault | null {
     if (effect.type !== "disk.write" || this.capacityBytes === Number.POSITIVE_INFINITY) {
       return null;
     }
+
     let used = sizeOf(effect.bytes);
     if (used === 0) return null;
+
     for (const area of AREAS) {
       for (const file of this.#areas[area].values()) used += file.content.length;
     }
@@ -274,39 +302,46 @@ export class FakeDisk {
     };
   }
 
-  #perform(effect: DiskEffect): { bytes?: Buffer; files?: { name: string; size: number }[] } {
+  /** Performs an effect that succeeds, and returns what its result contains. */
+  #execute(effect: DiskEffect): { bytes?: Buffer; files?: { name: string; size: number }[] } {
     const files = this.#areas[effect.area];
     switch (effect.type) {
       case "disk.list":
         return { files: [...files].map(([name, { content }]) => ({ name, size: content.length })) };
+
       case "disk.read": {
         const content = files.get(effect.file)?.content ?? PagedBytes.EMPTY;
         return { bytes: content.read(effect.offset, effect.length) };
       }
+
       case "disk.deflate":
         return {
           bytes: deflateRawSync(effect.bytes, { level: effect.level, finishFlush: Z_SYNC_FLUSH }),
         };
+
       case "disk.write":
         this.#write(effect);
         if (effect.sync) this.changed?.(effect.area, effect.file);
         return {};
+
       case "disk.rename": {
         const file = this.#fileFor(effect.area, effect.from);
         files.delete(effect.from);
         files.set(effect.to, file);
-        file.named = true;
+        file.isNameDurable = true;
         this.changed?.(effect.area, effect.to);
         this.changed?.(effect.area, effect.from);
         return {};
       }
+
       case "disk.remove":
         files.delete(effect.file);
         this.changed?.(effect.area, effect.file);
         return {};
+
       case "disk.truncate": {
         const file = this.#fileFor(effect.area, effect.file);
-        change(file, { type: "resize", length: effect.length });
+        addChange(file, { type: "resize", length: effect.length });
         sync(file);
         this.changed?.(effect.area, effect.file);
         return {};
@@ -317,23 +352,31 @@ export class FakeDisk {
   #write(effect: Extract<DiskEffect, { type: "disk.write" }>): void {
     const file = this.#fileFor(effect.area, effect.file);
     if (effect.size !== undefined && effect.size > file.content.length) {
-      change(file, { type: "resize", length: effect.size });
+      addChange(file, { type: "resize", length: effect.size });
     }
+
     // Copied, because the caller may reuse its memory after the result.
-    change(file, { type: "write", offset: effect.offset, bytes: Buffer.concat(effect.bytes) });
+    addChange(file, { type: "write", offset: effect.offset, bytes: Buffer.concat(effect.bytes) });
     if (effect.sync) sync(file);
   }
 
+  /** Creates the file if it does not exist. */
   #fileFor(area: DiskArea, name: string): FakeFile {
     let file = this.#areas[area].get(name);
     if (file === undefined) {
-      file = { durable: PagedBytes.EMPTY, changes: [], content: PagedBytes.EMPTY, named: false };
+      file = {
+        durable: PagedBytes.EMPTY,
+        changes: [],
+        content: PagedBytes.EMPTY,
+        isNameDurable: false,
+      };
       this.#areas[area].set(name, file);
     }
     return file;
   }
 
-  #settle(file: FakeFile): void {
+  /** Decides at random what a power failure leaves of a file. */
+  #loseUnsyncedChanges(file: FakeFile): void {
     const isPrefix = file.changes.length === 0 || this.#random.chance(0.5);
     file.content = isPrefix ? this.#withPrefix(file) : this.#withSomeSectors(file);
     sync(file);
@@ -342,41 +385,44 @@ export class FakeDisk {
   /** Each sector is as it was after any one of the unsynced changes, or before them all. */
   #withSomeSectors({ durable, changes }: FakeFile): PagedBytes {
     const lostShare = this.#random.chance(0.5) ? 0.5 : 0.1;
+
+    // The file on the disk itself, and in the kernel's cache.
     let stored = durable;
     let cached = durable;
-    for (const made of changes) {
-      cached = applied(cached, made);
-      if (made.type === "resize") {
-        stored = applied(stored, made);
-      } else {
-        for (
-          let at = made.offset - (made.offset % SECTOR_BYTES);
-          at < made.offset + made.bytes.length;
-          at += SECTOR_BYTES
-        ) {
-          if (!this.#random.chance(lostShare)) {
-            stored = stored.write(at, cached.read(at, SECTOR_BYTES));
-          }
-        }
+    for (const change of changes) {
+      cached = withChange(cached, change);
+      if (change.type === "resize") {
+        stored = withChange(stored, change);
+        continue;
+      }
+
+      const start = change.offset - (change.offset % SECTOR_BYTES);
+      const end = change.offset + change.bytes.length;
+      for (let sector = start; sector < end; sector += SECTOR_BYTES) {
+        const isLost = this.#random.chance(lostShare);
+        if (!isLost) stored = stored.write(sector, cached.read(sector, SECTOR_BYTES));
       }
     }
     return stored;
   }
 
+  /** The unsynced changes have happened in order, up to any byte of one of them. */
   #withPrefix(file: FakeFile): PagedBytes {
     const kept = this.#random.below(file.changes.length + 1);
     let content = file.durable;
-    for (const whole of file.changes.slice(0, kept)) content = applied(content, whole);
+    for (const change of file.changes.slice(0, kept)) content = withChange(content, change);
+
     const next = file.changes[kept];
     if (next?.type === "write") {
       const torn = next.bytes.subarray(0, this.#random.below(next.bytes.length));
-      content = applied(content, { ...next, bytes: torn });
+      content = withChange(content, { ...next, bytes: torn });
     }
     return content;
   }
 }
 
-function laneOf(effect: DiskEffect): string {
+/** Effects with the same key are performed in order. */
+function queueKeyOf(effect: DiskEffect): string {
   if (effect.type === "disk.list") return effect.area;
   return `${effect.area}/${effect.type === "disk.rename" ? effect.from : effect.file}`;
 }
@@ -389,22 +435,22 @@ function sizeOf(bytes: readonly Buffer[]): number {
   return bytes.reduce((size, part) => size + part.length, 0);
 }
 
-function change(file: FakeFile, made: Change): void {
-  file.changes.push(made);
-  file.content = applied(file.content, made);
+function addChange(file: FakeFile, change: Change): void {
+  file.changes.push(change);
+  file.content = withChange(file.content, change);
   if (file.changes.length > MAX_UNSYNCED) {
-    file.durable = applied(file.durable, file.changes.shift()!);
+    file.durable = withChange(file.durable, file.changes.shift()!);
   }
 }
 
 function sync(file: FakeFile): void {
   file.durable = file.content;
   file.changes.length = 0;
-  file.named = true;
+  file.isNameDurable = true;
 }
 
-function applied(content: PagedBytes, made: Change): PagedBytes {
-  return made.type === "resize"
-    ? content.resize(made.length)
-    : content.write(made.offset, made.bytes);
+function withChange(content: PagedBytes, change: Change): PagedBytes {
+  return change.type === "resize"
+    ? content.resize(change.length)
+    : content.write(change.offset, change.bytes);
 }

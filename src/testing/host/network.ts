@@ -1,6 +1,9 @@
 /**
- * The simulated network: TCP between named hosts, with its faults. Delays and the division into
- * chunks depend on the seed.
+ * The simulated network: TCP connections between named hosts, and the faults that tests inject.
+ * Delays and the division into chunks depend on the seed.
+ *
+ * A fault concerns either everything that one host sends to another (a `Direction`), or only the
+ * connections to one port (the two `Wire`s of a `Path`). tcp.ts simulates each connection.
  */
 import {
   type Accept,
@@ -17,6 +20,7 @@ export type { Stream, StreamEnd, Transmission } from "./tcp.ts";
 
 /** What a simulated process needs of a network. Addresses are `host:port`. */
 export interface Sockets {
+  /** Returns false if the address is in use. */
   listen(address: string, host: string, accept: Accept): boolean;
   unlisten(address: string): void;
   connect(address: string, end: StreamEnd): Stream;
@@ -31,11 +35,14 @@ export interface NetworkOptions
   readonly maxDelayMs: number;
 }
 
+/** All hosts of a simulation. A host exists as soon as its name is used. */
 export class SimNetwork implements Sockets {
   readonly #medium: Medium;
   readonly #listeners = new Map<string, { readonly host: string; readonly accept: Accept }>();
+
   /** By `from>to:port`. */
   readonly #paths = new Map<string, Path>();
+
   /** By `from>to`. */
   readonly #directions = new Map<string, Direction>();
 
@@ -66,7 +73,10 @@ export class SimNetwork implements Sockets {
     return new Connection(this.#medium, path, end, this.listenerOf(address)).near;
   }
 
-  /** Called when a host begins to connect. The result is asked at each attempt. */
+  /**
+   * Is called when a host begins to connect. The function that it returns looks up the listener
+   * when the handshake arrives.
+   */
   protected listenerOf(address: string): () => Accept | undefined {
     return () => this.#listeners.get(address)?.accept;
   }
@@ -74,15 +84,19 @@ export class SimNetwork implements Sockets {
   /** Both ends of each connection to this port. */
   *endsAt(port: number): Generator<Connection["near"]> {
     for (const path of this.#paths.values()) {
-      if (path.port === port) for (const { near, far } of path.open) yield* [near, far];
+      if (path.port !== port) continue;
+      for (const { near, far } of path.open) yield* [near, far];
     }
   }
 
-  /** Its wires take the faults that concern one port. */
+  /**
+   * The path from a host to a port of another. Its wires take the faults that concern this port.
+   */
   path(from: string, toHost: string, port: number): Path {
     const key = `${from}>${toHost}:${port}`;
     const known = this.#paths.get(key);
     if (known !== undefined) return known;
+
     const path: Path = { toHost, port, forth: new Wire(), back: new Wire(), open: new Set() };
     for (const wire of [path.forth, path.back]) {
       wire.watch(() => {
@@ -101,7 +115,9 @@ export class SimNetwork implements Sockets {
     for (const connection of this.#between(host)) connection.crash(host);
   }
 
-  /** Until the host listens again, nobody learns that its connections are gone. */
+  /**
+   * Until the host listens again, it answers nothing, so nobody learns that its connections ended.
+   */
   powerOff(host: string): void {
     this.#medium.dark.add(host);
   }
@@ -139,7 +155,10 @@ export class SimNetwork implements Sockets {
 
   /** The connections between two hosts end at `a`, while `b` learns nothing of it for a while. */
   abandon(a: string, b: string, forMs = 5000): void {
-    for (const { near, far } of this.#between(a, b)) (near.host === a ? near : far).abandon(forMs);
+    for (const { near, far } of this.#between(a, b)) {
+      const socketOfA = near.host === a ? near : far;
+      socketOfA.abandon(forMs);
+    }
   }
 
   /**
@@ -156,10 +175,12 @@ export class SimNetwork implements Sockets {
     for (const connection of connections) {
       if (connection.near.isInterrupted || connection.far.isInterrupted) connection.reset();
     }
+
     for (const direction of directions) direction.isCut = false;
     for (const connection of connections) connection.wiresChanged();
   }
 
+  /** The open connections in which all these hosts take part. */
   #between(...hosts: string[]): Connection[] {
     return [...this.#paths.values()]
       .flatMap(({ open }) => [...open])

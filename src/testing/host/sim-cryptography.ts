@@ -1,3 +1,4 @@
+/** The cryptography that simulated servers get from their host, for passwords and Kerberos. */
 import { createCipheriv, createDecipheriv, createHash, createHmac } from "node:crypto";
 import type { Cryptography } from "../../common/io/cryptography.ts";
 
@@ -7,7 +8,8 @@ export const simCryptography: Cryptography = {
   hmac: (algorithm, key, bytes) => createHmac(algorithm, key).update(bytes).digest(),
   aesCbc: (direction, key, bytes) => {
     const create = direction === "encrypt" ? createCipheriv : createDecipheriv;
-    return create(`aes-${8 * key.length}-cbc`, key, Buffer.alloc(16))
+    const zeroIv = Buffer.alloc(16);
+    return create(`aes-${8 * key.length}-cbc`, key, zeroIv)
       .setAutoPadding(false)
       .update(bytes);
   },

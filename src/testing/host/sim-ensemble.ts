@@ -11,13 +11,19 @@ import { VirtualClock } from "./clock.ts";
 import { type NetworkOptions, SimNetwork } from "./network.ts";
 import { SimServer, type SimServerOptions } from "./sim-server.ts";
 
+/** The options that the ensemble provides to all its parts. */
 type Shared = "clock" | "network" | "random";
 
+/** It begins without servers. The caller adds and starts them, and drives the clock. */
 export class SimEnsemble {
   readonly clock: VirtualClock;
   readonly random: Random;
   readonly network: SimNetwork;
+
+  /** In the order of their ids, which count from 1. */
   readonly servers: SimServer[] = [];
+
+  /** What all servers have logged, in order. */
   readonly logMessages: {
     readonly atMs: number;
     readonly server: number;
@@ -46,11 +52,13 @@ export class SimEnsemble {
     return this.servers.map(({ name }) => `${name}:${CLIENT_PORT}`).join(",");
   }
 
+  /** What clients need in order to run on this ensemble's network and clock. */
   clientRuntime(options: Omit<SimClientOptions, Shared>): ClientRuntime {
     const { clock, network, random } = this;
     return clientRuntime({ clock, network, random, ...options });
   }
 
+  /** @throws RangeError if no server has this id */
   server(id: number): SimServer {
     const server = this.servers[id - 1];
     if (server === undefined) {
@@ -59,12 +67,14 @@ export class SimEnsemble {
     return server;
   }
 
+  /** The servers that serve clients. */
   serving(): SimServer[] {
     return this.servers.filter(({ server }) => server !== null && server.view.mode() !== null);
   }
 
   /**
-   * Of the servers that lead, by default in the broadcast phase, the one with the highest epoch.
+   * The leader with the highest epoch; a deposed one may still believe that it leads. By default, a
+   * server counts as a leader in Zab's broadcast phase.
    */
   leader(
     leads = ({ server }: SimServer) => server?.member.peer.matches("leading.broadcast"),

@@ -1,6 +1,8 @@
 /**
- * The simulated counterpart of src/host: one process that runs the production `Server` and performs
- * its effects on a virtual clock and a simulated network.
+ * The simulated counterpart of src/host: one process that runs the production `Server`. The server
+ * does no I/O: it takes inputs, and returns effects as data. This host performs them on a virtual
+ * clock and a simulated network, and passes the results back as inputs. Effects are collected, and
+ * performed at the end of a "turn", which stands for a turn of Node's event loop.
  */
 import type { DiskEffect } from "../../common/io/disk-io.ts";
 import type { LogMessage } from "../../common/io/environment.ts";
@@ -19,16 +21,19 @@ import { simCryptography } from "./sim-cryptography.ts";
  * it (src/testing/support/poisoned-memory.ts).
  */
 export interface MemoryRules {
+  /** Is called with each new server, before its start. */
   created(server: Server): void;
   /** Returns the chunk that a server may read during one step. */
   lend(chunk: Buffer): Buffer;
+  /** The step has ended, and the server must not read the chunk any more. */
   takeBack(chunk: Buffer): void;
   /** `taken` is called with the bytes when the simulated kernel accepts them, in order. */
   writes(taken: (bytes: Buffer) => void): SocketWrites;
 }
 
+/** The bytes that a server has written to one socket, on their way to the simulated kernel. */
 export interface SocketWrites {
-  write(bytes: Buffer, slab: Slab | null): void;
+  /** `slab` is the pooled memory that contains the bytes, and is released when they are taken. */
   /** Completes all writes that are still pending. */
   flush(): void;
 }
@@ -42,11 +47,12 @@ export interface SimHostOptions {
   readonly network: Sockets | null;
   readonly random: () => number;
   readonly memory?: MemoryRules | undefined;
-  /** How far the wall clock is ahead of the virtual clock's. Default 0. */
+  /** How far this host's wall clock is ahead of the virtual one. Default 0. */
   readonly aheadMs?: number;
   /** Starts a disk operation, whose result must be passed to `input`. */
   disk(effect: DiskEffect): void;
   logger?(logMessage: LogMessage): void;
+  /** The server has asked for the end of its process. */
   exit?(code: number, reason: string): void;
   /** Receives every input with the effects that it caused. */
   readonly observed?: ((input: Input, effects: readonly Effect[]) => void) | undefined;
@@ -54,6 +60,7 @@ export interface SimHostOptions {
   readonly traced?: ((line: string) => void) | undefined;
 }
 
+/** What monitoring commands learn about the machine: nothing. */
 const NO_FACTS: HostFacts = {
   environment: () => [],
   lastSnapshot: () => null,
@@ -63,21 +70,34 @@ const NO_FACTS: HostFacts = {
   maxFileDescriptors: () => -1,
 };
 
+/** One run of a server's process, from its start to its death. */
 export class SimHost {
   readonly server: Server;
+
   /** Names of the peers by socket: `s2`, `c1`. */
   readonly peers = new Map<number, string>();
+
   /** Running timers by id. */
   readonly timers = new Map<string, Happening>();
+
   readonly #options: SimHostOptions;
+
+  /** The open connections by socket. `#writes` is used only with `MemoryRules`. */
   readonly #streams = new Map<number, Stream>();
   readonly #writes = new Map<number, SocketWrites>();
+
+  /** Which of the server's ports listens at each address. */
   readonly #listening = new Map<string, ListenPort>();
+
+  /** The effects of the current turn. */
   #effects: Effects = [];
-  #turnEndDue = false;
-  #killed = false;
+  #isTurnEndScheduled = false;
+  #isKilled = false;
+
   /** Inputs that arrived during a pause; null if not paused. */
   #missed: Input[] | null = null;
+
+  /** Accepted sockets get odd ids. The server chooses even ones for those that it connects. */
   #nextAccepted = 1;
 
   /** The server begins to work with the input STARTED. */
@@ -96,19 +116,20 @@ export class SimHost {
 
   /** Ends the process: its connections break, and it ignores all further inputs. */
   kill(): void {
-    this.#killed = true;
+    this.#isKilled = true;
     for (const timer of this.timers.values()) timer.cancelled = true;
     this.#streams.clear();
     this.#options.network?.crash(this.#options.name);
   }
 
+  /** Like SIGSTOP: inputs are queued until `resume`. */
   pause(): void {
     this.#missed ??= [];
   }
 
   /**
-   * `reorder`: the order in which the process finds what it has missed; default: that of the
-   * arrival.
+   * Passes the inputs that arrived during the pause. `reorder` can change their order, which by
+   * default is that of their arrival.
    */
   resume(reorder = (missed: Input[]) => missed): void {
     const missed = reorder(this.#missed ?? []);
@@ -118,33 +139,41 @@ export class SimHost {
 
   /** Passes an input. The turn ends after the events that are already due on the clock. */
   input(input: Input): void {
-    if (this.#killed) return;
+    if (this.#isKilled) return;
     if (this.#missed !== null) {
       this.#missed.push(input);
       return;
     }
+
     this.#step(input);
-    if (this.#turnEndDue) return;
-    this.#turnEndDue = true;
+
+    if (this.#isTurnEndScheduled) return;
+    this.#isTurnEndScheduled = true;
     this.#options.clock.after(0, () => this.endTurn());
   }
 
   /** Performs the effects of all inputs of this turn. */
   endTurn(): void {
-    if (this.#killed) return;
-    this.#turnEndDue = false;
+    if (this.#isKilled) return;
+
+    this.#isTurnEndScheduled = false;
     this.#step({ type: "TURN_ENDED" });
+
+    // An effect can cause new inputs, whose effects belong to the next turn, or end the process.
     const effects = this.#effects;
     this.#effects = [];
-    for (const effect of effects) if (!this.#killed) this.#perform(effect);
+    for (const effect of effects) {
+      if (!this.#isKilled) this.#perform(effect);
+    }
   }
 
-  /** Accepts a connection, whose outgoing bytes go to `stream`. @returns its socket */
+  /** Accepts a connection whose outgoing bytes go to `stream`, and returns the id of its socket. */
   accept(port: ListenPort, peer: string, stream: Stream | null): number {
     const socket = this.#nextAccepted;
     this.#nextAccepted += 2;
     if (stream !== null) this.#streams.set(socket, stream);
     this.peers.set(socket, peer);
+
     this.input({
       type: "SOCKET_ACCEPTED",
       socket,
@@ -158,6 +187,7 @@ export class SimHost {
   #step(input: Input): void {
     const { memory, observed } = this.#options;
     const before = this.#effects.length;
+
     if (memory !== undefined && input.type === "SOCKET_DATA") {
       const lent = memory.lend(input.chunk);
       this.server.step({ ...input, chunk: lent }, this.#effects);
@@ -165,34 +195,20 @@ export class SimHost {
     } else {
       this.server.step(input, this.#effects);
     }
+
     observed?.(input, this.#effects.slice(before));
   }
 
   #perform(effect: Effect): void {
-    const { clock, network } = this.#options;
     switch (effect.type) {
-      case "socket.connect": {
-        if (network === null) return;
-        const { socket, host, port, timeoutMs } = effect;
-        this.peers.set(socket, host);
-        let answered = false;
-        const end = this.#end(socket, () => {
-          answered = true;
-        });
-        const stream = network.connect(`${host}:${port}`, end);
-        this.#streams.set(socket, stream);
-        clock.after(timeoutMs, () => {
-          if (!answered && this.#streams.get(socket) === stream) stream.destroy();
-        });
-        return;
-      }
+      case "socket.connect":
+        return this.#connect(effect);
       case "socket.write":
         return this.#write(effect.socket, effect.bytes, effect.slab ?? null);
       case "socket.drain":
         return this.#drain(effect.socket);
       case "socket.close":
-        this.#writes.get(effect.socket)?.flush();
-        return this.#streams.get(effect.socket)?.end();
+        return this.#close(effect.socket);
       case "socket.destroy":
         return this.#streams.get(effect.socket)?.destroy();
       case "socket.pause":
@@ -201,22 +217,12 @@ export class SimHost {
         return this.#streams.get(effect.socket)?.pause(false);
       case "listen":
         return this.#listen(effect);
-      case "unlisten": {
-        for (const [address, port] of this.#listening) {
-          if (port !== effect.port) continue;
-          network?.unlisten(address);
-          this.#listening.delete(address);
-        }
-        return;
-      }
+      case "unlisten":
+        return this.#unlisten(effect.port);
       case "timer.set":
         return this.#setTimer(effect.id, effect.delayMs);
-      case "timer.clear": {
-        const timer = this.timers.get(effect.id);
-        if (timer !== undefined) timer.cancelled = true;
-        this.timers.delete(effect.id);
-        return;
-      }
+      case "timer.clear":
+        return this.#clearTimer(effect.id);
       case "logger.write":
         return this.#options.logger?.(effect.logMessage);
       case "process.exit":
@@ -226,15 +232,39 @@ export class SimHost {
     }
   }
 
+  #connect({ socket, host, port, timeoutMs }: Extract<Effect, { type: "socket.connect" }>): void {
+    const { clock, network } = this.#options;
+    if (network === null) return;
+
+    let isConnected = false;
+    const end = this.#streamEnd(socket, () => {
+      isConnected = true;
+    });
+    this.peers.set(socket, host);
+    const stream = network.connect(`${host}:${port}`, end);
+    this.#streams.set(socket, stream);
+
+    clock.after(timeoutMs, () => {
+      if (!isConnected && this.#streams.get(socket) === stream) stream.destroy();
+    });
+  }
+
+  #close(socket: number): void {
+    this.#writes.get(socket)?.flush();
+    this.#streams.get(socket)?.end();
+  }
+
   #write(socket: number, bytes: Buffer, slab: Slab | null): void {
     const stream = this.#streams.get(socket);
     if (stream === undefined) return;
+
     const { memory } = this.#options;
     if (memory === undefined) {
       stream.write(bytes);
       slab?.release();
       return;
     }
+
     let writes = this.#writes.get(socket);
     if (writes === undefined) {
       writes = memory.writes((taken) => stream.write(taken));
@@ -243,12 +273,14 @@ export class SimHost {
     writes.write(bytes, slab);
   }
 
+  /** Tells the server when the socket can take more bytes. */
   #drain(socket: number): void {
     const drained = (): void => {
       if (!this.#streams.has(socket)) return;
       this.#writes.get(socket)?.flush();
       this.input({ type: "SOCKET_DRAINED", socket });
     };
+
     const stream = this.#streams.get(socket);
     if (stream?.drain === undefined) {
       this.#options.clock.after(1, drained);
@@ -260,34 +292,56 @@ export class SimHost {
   #setTimer(id: string, delayMs: number): void {
     const earlier = this.timers.get(id);
     if (earlier !== undefined) earlier.cancelled = true;
+
     const timer = this.#options.clock.after(delayMs, () => {
       this.timers.delete(id);
+
+      // In this turn the server may have set or cleared the timer, with an effect that is not
+      // performed yet.
       if (this.#effects.some((effect) => "id" in effect && effect.id === id)) return;
       this.input({ type: "TIMER", id });
     });
     this.timers.set(id, timer);
   }
 
+  #clearTimer(id: string): void {
+    const timer = this.timers.get(id);
+    if (timer !== undefined) timer.cancelled = true;
+    this.timers.delete(id);
+  }
+
   #listen({ port, number }: Extract<Effect, { type: "listen" }>): void {
     const { network, name } = this.#options;
     if (network === null) return;
+
     const address = `${name}:${number}`;
-    const listening = network.listen(address, name, (peer, stream) =>
-      this.#end(this.accept(port, peer, stream), () => {}),
+    const isListening = network.listen(address, name, (peer, stream) =>
+      this.#streamEnd(this.accept(port, peer, stream), () => {}),
     );
     this.#listening.set(address, port);
-    if (listening) {
+
+    if (isListening) {
       this.input({ type: "LISTENING", port });
     } else {
       this.input({ type: "LISTEN_FAILED", port, error: "the port is in use" });
     }
   }
 
-  #end(socket: number, connected: () => void): StreamEnd {
+  #unlisten(port: ListenPort): void {
+    for (const [address, listeningPort] of this.#listening) {
+      if (listeningPort !== port) continue;
+
+      this.#options.network?.unlisten(address);
+      this.#listening.delete(address);
+    }
+  }
+
+  /** The callbacks that turn the events of a connection into inputs of the server. */
+  #streamEnd(socket: number, onConnected: () => void): StreamEnd {
     return {
       host: this.#options.name,
       connected: () => {
-        connected();
+        onConnected();
         this.input({ type: "SOCKET_CONNECTED", socket });
       },
       data: (chunk) => {

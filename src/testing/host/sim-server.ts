@@ -1,5 +1,6 @@
 /**
  * One machine of a simulated ensemble: a disk, and a server process that can crash and start again.
+ * Each start creates a new `SimHost` with a new production `Server`; only the disk remains.
  */
 import type { LogMessage } from "../../common/io/environment.ts";
 import type { Effect, Input } from "../../common/io/inputs-and-effects.ts";
@@ -28,25 +29,34 @@ export interface SimServerOptions
   readonly traced?: ((server: number, line: string) => void) | undefined;
 }
 
+/** A machine, whose process is down until `start`. */
 export class SimServer {
   readonly name: string;
   readonly disk: FakeDisk;
   readonly logMessages: LogMessage[] = [];
+
   /** Why the server exited by itself, if it did. */
   exit: { readonly code: number; readonly reason: string } | null = null;
+
   /** While this is true, the disk completes nothing. */
   isDiskStalled = false;
+
   /**
-   * So much longer takes each sync that begins now, in ms. Unlike in `diskDelayMs`, other files do
-   * not wait for it.
+   * An additional delay for the result of each sync that begins from now on. Unlike with
+   * `diskDelayMs`, operations on other files do not wait for it.
    */
   syncDelayMs = 0;
+
   readonly #options: SimServerOptions;
   #config: ServerConfig;
+
+  /** The running process, if any. */
   #host: SimHost | null = null;
   #starts = 0;
-  #paused = false;
-  #diskBusy = false;
+  #isPaused = false;
+
+  /** Whether the disk's next step is scheduled. */
+  #isDiskBusy = false;
 
   constructor(options: SimServerOptions) {
     this.#options = options;
@@ -78,19 +88,24 @@ export class SimServer {
     return this.#host?.peers ?? new Map();
   }
 
+  /** Starts a new process on the machine's disk. */
   start(): void {
     const { random, observed, traced, startMs = 0 } = this.#options;
     const config = this.#config;
+    this.#starts++;
+
+    /** The additional delays of pending syncs, by the id of their effect. */
     const syncDelays = new Map<number, number>();
+
     const host = new SimHost({
       ...this.#options,
       config,
       random: random.next,
-      aheadMs: ++this.#starts * startMs,
+      aheadMs: this.#starts * startMs,
       disk: (effect) => {
-        const syncs =
+        const isSync =
           effect.type === "disk.rename" || (effect.type === "disk.write" && effect.sync);
-        if (syncs && this.syncDelayMs > 0) syncDelays.set(effect.id, this.syncDelayMs);
+        if (isSync && this.syncDelayMs > 0) syncDelays.set(effect.id, this.syncDelayMs);
         this.disk.perform(effect);
         this.#driveDisk();
       },
@@ -105,15 +120,21 @@ export class SimServer {
       observed: observed && ((input, effects) => observed(this, input, effects)),
       traced: traced && ((line) => traced(config.serverId, line)),
     });
+
     this.#host = host;
     this.exit = null;
+
     this.disk.attach((input) => {
       const delayMs = syncDelays.get(input.id);
-      if (delayMs === undefined) return host.input(input);
-      syncDelays.delete(input.id);
-      this.#options.clock.after(delayMs, () => host.input(input));
+      if (delayMs === undefined) {
+        host.input(input);
+      } else {
+        syncDelays.delete(input.id);
+        this.#options.clock.after(delayMs, () => host.input(input));
+      }
     });
-    if (this.#paused) host.pause();
+
+    if (this.#isPaused) host.pause();
     host.input({ type: "STARTED" });
   }
 
@@ -123,43 +144,47 @@ export class SimServer {
    */
   crash(power: boolean): void {
     if (this.#host === null) return;
+
     if (power) {
       this.disk.crash();
     } else {
       this.disk.kill();
     }
+
     this.#host.kill();
     this.#host = null;
-    this.#diskBusy = false;
-    this.#paused = false;
+    this.#isDiskBusy = false;
+    this.#isPaused = false;
   }
 
-  /**
-   * Like SIGSTOP and SIGCONT: the server does nothing in between, and receives all pending inputs
-   * afterwards.
-   */
+  /** Like SIGSTOP: the server does nothing until `resume`. */
   pause(): void {
-    this.#paused = true;
+    this.#isPaused = true;
     this.#host?.pause();
   }
 
+  /** Like SIGCONT: the server receives the inputs that it has missed, in the order of `reorder`. */
   resume(reorder?: (missed: Input[]) => Input[]): void {
-    this.#paused = false;
+    this.#isPaused = false;
     this.#host?.resume(reorder);
   }
 
+  /** Passes an input to the server, if it runs. */
   input(input: Input): void {
     this.#host?.input(input);
   }
 
+  /** Performs the disk's pending effects, one after each `diskDelayMs`. */
   #driveDisk(): void {
-    if (this.#diskBusy) return;
-    this.#diskBusy = true;
+    if (this.#isDiskBusy) return;
+    this.#isDiskBusy = true;
+
     const host = this.#host;
     this.#options.clock.after(this.#options.diskDelayMs(), () => {
       // After a restart, the new process drives the disk.
       if (host !== this.#host) return;
-      this.#diskBusy = false;
+
+      this.#isDiskBusy = false;
       if (this.isDiskStalled || this.disk.step()) this.#driveDisk();
     });
   }

@@ -1,4 +1,8 @@
-/** What a wire does to the bytes that run through it in one direction. */
+/**
+ * The faults of a network link. A "wire" is one direction of a link, and a "disturbance" is one
+ * fault on it. A wire only combines its faults; whoever carries the bytes applies them: the
+ * simulated TCP, or the proxy between real processes.
+ */
 
 /**
  * A fault on one direction of a link. Several can be active at once; each is removed by the code
@@ -27,10 +31,12 @@ export interface Disturbance {
   readonly cutAfterBytes?: () => number;
 }
 
+/** Removes a fault. */
 type Repair = () => void;
 
 /** The combined faults on one direction of a link, checked before every write. */
 export class Wire {
+  // The fields mean the same as those of a Disturbance.
   hold = false;
   refuse = false;
   halfOpen = false;
@@ -41,12 +47,14 @@ export class Wire {
   /** 0: unchanged. */
   sliceBytes = 0;
   cutAfterBytes: (() => number) | null = null;
+
   /** Incremented at each change, so that connections choose a new position for their cut. */
   generation = 0;
+
   readonly #disturbances = new Set<Disturbance>();
   readonly #listeners = new Set<() => void>();
 
-  /** @returns a function that removes the fault; further calls have no effect */
+  /** Adds a fault, and returns a function that removes it. Calling that again has no effect. */
   disturb(disturbance: Disturbance): Repair {
     // Copied, so that the same fault can be added twice.
     const own = { ...disturbance };
@@ -62,6 +70,7 @@ export class Wire {
     return this.#disturbances.size === 0;
   }
 
+  /** Calls the listener whenever a fault is added or removed. */
   watch(listener: () => void): void {
     this.#listeners.add(listener);
   }
@@ -70,23 +79,26 @@ export class Wire {
     this.#listeners.delete(listener);
   }
 
+  /** Combines the faults: delays add up, and of limits the strictest holds. */
   #changed(): void {
-    const all = [...this.#disturbances];
-    this.hold = all.some((one) => one.hold === true);
-    this.refuse = all.some((one) => one.refuse === true);
-    this.halfOpen = all.some((one) => one.halfOpen === true);
-    this.delayMs = all.reduce((sum, one) => sum + (one.delayMs ?? 0), 0);
-    this.jitterMs = all.reduce((sum, one) => sum + (one.jitterMs ?? 0), 0);
-    this.bytesPerSecond = smallest(all.map((one) => one.bytesPerSecond ?? 0));
-    this.sliceBytes = smallest(all.map((one) => one.sliceBytes ?? 0));
-    this.cutAfterBytes = all.find((one) => one.cutAfterBytes !== undefined)?.cutAfterBytes ?? null;
+    const faults = [...this.#disturbances];
+    this.hold = faults.some((fault) => fault.hold === true);
+    this.refuse = faults.some((fault) => fault.refuse === true);
+    this.halfOpen = faults.some((fault) => fault.halfOpen === true);
+    this.delayMs = faults.reduce((sum, fault) => sum + (fault.delayMs ?? 0), 0);
+    this.jitterMs = faults.reduce((sum, fault) => sum + (fault.jitterMs ?? 0), 0);
+    this.bytesPerSecond = strictestLimit(faults.map((fault) => fault.bytesPerSecond ?? 0));
+    this.sliceBytes = strictestLimit(faults.map((fault) => fault.sliceBytes ?? 0));
+    this.cutAfterBytes =
+      faults.find((fault) => fault.cutAfterBytes !== undefined)?.cutAfterBytes ?? null;
+
     this.generation++;
     for (const listener of [...this.#listeners]) listener();
   }
 }
 
 /** 0 means no limit. */
-function smallest(limits: readonly number[]): number {
-  const real = limits.filter((limit) => limit > 0);
-  return real.length === 0 ? 0 : Math.min(...real);
+function strictestLimit(limits: readonly number[]): number {
+  const actual = limits.filter((limit) => limit > 0);
+  return actual.length === 0 ? 0 : Math.min(...actual);
 }

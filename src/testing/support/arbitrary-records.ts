@@ -1,4 +1,7 @@
-/** Test generators derived from the declarations of records and fields. */
+/**
+ * Generators ("arbitraries" of fast-check) for property tests of the wire format. They are derived
+ * from the declarations of the jute records, so a new field is covered without a change here.
+ */
 import fc from "fast-check";
 import type { SessionId, Zxid } from "../../../spec/vocabulary.ts";
 import type { Field } from "../../common/protocol/jute/fields.ts";
@@ -16,6 +19,7 @@ const int32 = fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 });
 const uint32 = fc.integer({ min: 0, max: 2 ** 32 - 1 });
 const int64 = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
 const bytes = fc.uint8Array({ maxLength: 40 }).map((array) => Buffer.from(array));
+
 /**
  * ASCII text shorter and longer than the writer's limit for its fast path, and all other code
  * points that can be encoded in UTF-8.
@@ -41,7 +45,7 @@ export const txnArbitrary: fc.Arbitrary<Txn> = fc
   )
   .map((parts) => makeTxn(...parts));
 
-/** Two empty paths, which cannot occur, would be read as a digest. */
+/** Excludes a closeSession with empty paths: it cannot occur, and two of them read as a digest. */
 function hasPaths(body: TxnBody): boolean {
   return body.type !== OpCode.closeSession || body.paths === null || !body.paths.includes("");
 }
@@ -52,12 +56,14 @@ export const cutsArbitrary = fc.array(fc.integer({ min: 1, max: 40 }), {
   maxLength: 20,
 });
 
+/** Cuts a stream into chunks of these sizes, as a network might deliver it. */
 export function cut(stream: Buffer, sizes: readonly number[]): Buffer[] {
   const chunks: Buffer[] = [];
-  for (let at = 0, i = 0; at < stream.length; i++) {
-    const size = sizes[i % sizes.length]!;
-    chunks.push(stream.subarray(at, at + size));
-    at += size;
+  let offset = 0;
+  while (offset < stream.length) {
+    const size = sizes[chunks.length % sizes.length]!;
+    chunks.push(stream.subarray(offset, offset + size));
+    offset += size;
   }
   return chunks;
 }
@@ -97,14 +103,16 @@ function anyOf(field: Field<unknown>): fc.Arbitrary<unknown> {
 function recordOf(fields: Readonly<Record<string, Field<unknown>>>): fc.Arbitrary<unknown> {
   const names = Object.keys(fields);
   const values = fc.tuple(...Object.values(fields).map(anyOf));
+
   return values.map((drawn) => {
     const value: Record<string, unknown> = {};
-    let ended = false;
-    names.forEach((name, i) => {
-      // A peer that omits a trailing field also omits all fields after it.
-      if (fields[name]!.kind === "trailing") ended ||= drawn[i] === null;
-      value[name] = ended ? null : drawn[i];
-    });
+
+    // A peer that omits a trailing field also omits all fields after it.
+    let hasEnded = false;
+    for (const [index, name] of names.entries()) {
+      if (fields[name]!.kind === "trailing" && drawn[index] === null) hasEnded = true;
+      value[name] = hasEnded ? null : drawn[index];
+    }
     return value;
   });
 }

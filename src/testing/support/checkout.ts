@@ -5,7 +5,8 @@
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
-function root(): URL {
+/** The nearest folder above this file that contains bin/build.js. */
+function findRoot(): URL {
   let directory = new URL("./", import.meta.url);
   while (!existsSync(new URL("bin/build.js", directory))) {
     if (directory.pathname === "/") {
@@ -16,7 +17,7 @@ function root(): URL {
   return directory;
 }
 
-const ROOT = root();
+const ROOT = findRoot();
 
 /** The absolute path of a file, given its path in the repository. */
 export function inCheckout(path: string): string {

@@ -1,25 +1,29 @@
-/** Data directories on disks in memory, for tests of tools. */
+/** Data directories on simulated disks, for tests of backups and restores. */
 
 import { DataDirectory } from "../../cli/backup/data-directory.ts";
 import { DiskClient } from "../../server/persistence/disk-client.ts";
 import { FakeDisk } from "../host/fake-disk.ts";
 import { Random } from "../random.ts";
 
-/** The disk of a running server as a tool sees it. */
+/**
+ * The disk of a running simulated server as a command sees it. Each operation runs on a fresh copy
+ * of the files, so that the server's own pending operations are not disturbed.
+ */
 export function lookInto(disk: FakeDisk): DataDirectory {
   const view = new FakeDisk({ random: new Random(1) });
   return directoryOn(view, () => view.restore(disk));
 }
 
-/** `before` is called before each operation. */
+/** A directory whose operations all complete soon. `before` is called before each of them. */
 export function directoryOn(disk: FakeDisk, before: () => void = () => {}): DataDirectory {
   const perform = (effect: Parameters<FakeDisk["perform"]>[0]): void => {
     queueMicrotask(() => {
       before();
       disk.perform(effect);
-      while (disk.step());
+      while (disk.step()) {}
     });
   };
+
   const client: DiskClient = new DiskClient(() => ({ push: perform }), {
     logger: () => {},
     environment: { monotonicMs: () => 0 },

@@ -1,4 +1,8 @@
-/** A server view with constant values, for the tests of this folder. */
+/**
+ * A stand-in for a server, for tests of monitoring commands. These commands read a server only
+ * through its `ServerView`, and this one has constant values, so that their output can be compared
+ * with fixed texts.
+ */
 import { makeZxid, type ServerId, type SessionId, type Zxid } from "../../../spec/vocabulary.ts";
 import { ConnectionCounters, ServerCounters } from "../../common/telemetry/counters.ts";
 import type {
@@ -10,15 +14,20 @@ import type {
 import { parseConfig, type ServerConfig, withMyId } from "../../server/config/config.ts";
 import type { SyncedLearnerView } from "../../server/replication/leader/leader-view.ts";
 
+/** The ids of the two sessions. */
 const A = 0x1000012dbfc0000n as SessionId;
 const B = 0x1000012dbfc0001n as SessionId;
+
 /** Sun Nov 22 19:52:29 UTC 2026 */
 const WALL_MS = Date.UTC(2026, 10, 22, 19, 52, 29);
 
+/** The configuration of a server that runs alone. */
 export const standaloneConfig = parseConfig(
   "dataDir=/data\nclientPort=21810\ntickTime=2000\n4lw.commands.whitelist=*",
   "zoo.cfg",
 ).config;
+
+/** The configuration of server 1 in an ensemble of two. */
 export const memberConfig = withMyId(
   parseConfig(
     "dataDir=/data\nclientPort=21821\ntickTime=2000\ninitLimit=10\nsyncLimit=5\n" +
@@ -29,14 +38,16 @@ export const memberConfig = withMyId(
   "1",
 ).config;
 
+/** A client's connection. Its `sessionId` is 0 before the handshake. */
 function connection(
   port: number,
   sessionId: SessionId,
-  change: (counters: ConnectionCounters) => void,
+  fillCounters: (counters: ConnectionCounters) => void,
 ): { readonly view: ConnectionView; readonly counters: ConnectionCounters } {
   const counters = new ConnectionCounters(1795377139277);
-  change(counters);
-  const established = sessionId !== 0n;
+  fillCounters(counters);
+
+  const hasSession = sessionId !== 0n;
   const remote = { host: "127.0.0.1", port };
   return {
     view: {
@@ -44,7 +55,7 @@ function connection(
       sessionId,
       timeoutMs: 10_000,
       counters,
-      isReading: established,
+      isReading: hasSession,
       hasBacklog: false,
     },
     counters,
@@ -63,29 +74,33 @@ const OBSERVER: SyncedLearnerView = {
 };
 
 /**
- * A server in the state of the recordings: three connections, two sessions, a few watches and
- * ephemeral znodes.
+ * A server with three connections, two sessions, and a few watches and ephemeral znodes. With the
+ * mode null, it is looking for a leader.
  */
 export function exampleServer(
   mode: ServingMode | null,
   config: ServerConfig = standaloneConfig,
 ): OperatedServer {
   const zxid = () => (mode === "leader" ? makeZxid(1, 0x12) : (6 as Zxid));
+
   const counters = new ServerCounters(1000);
   Object.assign(counters, { packetsReceived: 16, packetsSent: 15 });
   for (const ms of [0, 1, 2, 7]) counters.latency.add(ms);
   for (const bytes of [89, 48]) counters.proposalSize.add(bytes);
+
+  // The first connection is the one that sends the monitoring command.
   const asking = connection(34754, 0n as SessionId, (stats) => {
     stats.received = 1;
   });
-  const first = connection(34700, A, (stats) => {
+  const busy = connection(34700, A, (stats) => {
     Object.assign(stats, { received: 11, sent: 10 });
     for (const ms of [0, 7]) stats.countReply(8, 10, 5, 1240010.5, ms);
   });
   const idle = connection(34706, B, (stats) => {
     stats.countReply(11, -2, 6, 1240023, 0);
   });
-  const connections = [asking, first, idle];
+  const connections = [asking, busy, idle];
+
   let traceMask = 306n;
   const view: ServerView = {
     config,
@@ -216,6 +231,7 @@ export function exampleServer(
     }),
     traceMask: () => traceMask,
   };
+
   return {
     view,
     acts: {

@@ -1,4 +1,7 @@
-/** Invalid messages for the ports between servers. */
+/**
+ * Messages that a broken or hostile process might send to the quorum port or the election port.
+ * Tests check that they do an ensemble no harm.
+ */
 import { type Epoch, makeZxid, type ServerId } from "../../../spec/vocabulary.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import {
@@ -20,6 +23,7 @@ export function followerInfo(sid: number, acceptedEpoch: number): Buffer {
     protocolVersion: 0x10000,
     configVersion: 0,
   });
+
   const packet = new JuteWriter();
   writeQuorumPacket(packet, PacketType.FOLLOWERINFO, makeZxid(acceptedEpoch, 0), info.take());
   return packet.take();
@@ -29,6 +33,7 @@ export function followerInfo(sid: number, acceptedEpoch: number): Buffer {
 export function absurdVote(sid: number): Buffer {
   const writer = new JuteWriter();
   writeInitialMessage(writer, { sid: sid as ServerId, addresses: ["127.0.0.1:1"] });
+
   const vote = {
     leader: sid as ServerId,
     zxid: makeZxid(1, 1),
@@ -39,7 +44,7 @@ export function absurdVote(sid: number): Buffer {
   return writer.take();
 }
 
-/** A random one of these for either port. `voters`: ids that may be claimed. */
+/** One of these messages, or random bytes. `voters` are the ids that the sender may claim. */
 export function invalidMessage(
   port: "quorum" | "election",
   voters: readonly number[],
@@ -49,5 +54,6 @@ export function invalidMessage(
   const sid = random.chance(0.7) ? random.pick(voters) : 99;
   if (random.chance(0.3)) return random.bytes(random.int(1, 200));
   if (port === "election") return absurdVote(sid);
+
   return followerInfo(sid, random.pick([0, 1, ABSURD_EPOCH]));
 }

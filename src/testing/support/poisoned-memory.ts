@@ -1,6 +1,9 @@
 /**
- * Overwrites memory as soon as it must not be read any more, so that code that still reads it gets
- * invalid data. Production reuses the same memory, but only later, which could hide such errors.
+ * Finds uses after free in a simulated server. The server reuses three kinds of memory: received
+ * chunks, the slabs in which it writes to sockets, and the entries (serialized txns) of its
+ * committed log. Here each is overwritten as soon as it must not be read any more, so that code
+ * that still reads it gets invalid data. Production reuses the memory only later, which could hide
+ * such errors.
  */
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import type { Slab } from "../../common/io/slab.ts";
@@ -10,26 +13,28 @@ import type { MemoryRules, SocketWrites } from "../host/sim-host.ts";
 import type { Random } from "../random.ts";
 
 /** A byte that occurs in no request of the tests. */
-const SPOILT = 0xa5;
+const POISON = 0xa5;
 
 /** Every entry has its own memory, which is overwritten as soon as it may be reused. */
 export class PoisonedEntryMemory extends EntryMemory {
-  #living: { readonly zxid: Zxid; readonly entry: Buffer }[] = [];
+  #inUse: { readonly zxid: Zxid; readonly entry: Buffer }[] = [];
 
   override keep(zxid: Zxid, entry: Buffer): Buffer {
     const kept = Buffer.from(entry);
-    this.#living.push({ zxid, entry: kept });
+    this.#inUse.push({ zxid, entry: kept });
     return kept;
   }
 
   override forget(upTo: Zxid): void {
-    for (const { zxid, entry } of this.#living) if (zxid <= upTo) entry.fill(SPOILT);
-    this.#living = this.#living.filter(({ zxid }) => zxid > upTo);
+    for (const { zxid, entry } of this.#inUse) {
+      if (zxid <= upTo) entry.fill(POISON);
+    }
+    this.#inUse = this.#inUse.filter(({ zxid }) => zxid > upTo);
   }
 
   /** Current holders of an entry may keep it. */
   override abandon(): void {
-    this.#living = [];
+    this.#inUse = [];
   }
 }
 
@@ -39,11 +44,12 @@ interface Write {
 }
 
 /**
- * Bytes written to a socket that the kernel has not accepted yet; they are read at that time, not
- * when they were written.
+ * The writes to a socket that the kernel has not accepted yet. Their bytes are read only when it
+ * accepts them, which reveals memory that the server has reused too early.
  */
 class LateWrites implements SocketWrites {
   readonly #taken: (bytes: Buffer) => void;
+  /** Draws the delay of a write; null for none. */
   readonly #delayMs: () => number | null;
   readonly #clock: VirtualClock;
   #waiting: Write[] = [];
@@ -56,6 +62,8 @@ class LateWrites implements SocketWrites {
 
   write(bytes: Buffer, slab: Slab | null): void {
     this.#waiting.push({ bytes, slab });
+
+    // A write without a delay must still wait behind earlier ones.
     const delayMs = this.#delayMs();
     if (delayMs !== null) {
       this.#clock.after(delayMs, () => this.flush());
@@ -68,25 +76,32 @@ class LateWrites implements SocketWrites {
     for (const { bytes, slab } of this.#waiting.splice(0)) {
       this.#taken(bytes);
       if (slab === null) continue;
-      slab.memory.fill(SPOILT);
+
+      slab.memory.fill(POISON);
       slab.release();
     }
   }
 }
 
+/** The share of the writes that the kernel accepts late, and their longest delay. */
 const LATE_SHARE = 0.2;
-const LATE_MS = 5;
+const MAX_LATE_MS = 5;
 
-/** `late`: whether the kernel accepts some writes only after a delay. */
+/**
+ * The rules for a simulated host. With `late`, its kernel accepts some writes only after a delay.
+ */
 export function poisonedMemory(clock: VirtualClock, random: Random, late: boolean): MemoryRules {
   return {
-    created: (server) =>
-      void Object.assign(server.replica.committedLog, { memory: new PoisonedEntryMemory() }),
+    created: (server) => {
+      Object.assign(server.replica.committedLog, { memory: new PoisonedEntryMemory() });
+    },
     lend: (chunk) => Buffer.from(chunk),
-    takeBack: (chunk) => void chunk.fill(SPOILT),
+    takeBack: (chunk) => {
+      chunk.fill(POISON);
+    },
     writes: (taken) =>
       new LateWrites(taken, clock, () =>
-        late && random.chance(LATE_SHARE) ? random.next() * LATE_MS : null,
+        late && random.chance(LATE_SHARE) ? random.next() * MAX_LATE_MS : null,
       ),
   };
 }

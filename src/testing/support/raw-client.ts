@@ -1,6 +1,7 @@
 /**
- * A client at the protocol level, for tests and benchmarks. It sends any bytes, and shows every
- * frame that arrives.
+ * A ZooKeeper client at the level of the wire protocol, for tests and benchmarks. It can send any
+ * bytes, valid or not, and shows every frame that arrives. It has no transport of its own:
+ * subclasses connect it to a TCP socket or directly to a server in memory.
  */
 
 import type { SessionId } from "../../../spec/vocabulary.ts";
@@ -15,6 +16,7 @@ import type { RawRequest } from "./raw-requests.ts";
 
 const CHUNK_BYTES = 65_536;
 
+/** The header of a reply or a watch event, and its undecoded record. */
 export interface Reply {
   readonly xid: number;
   readonly zxid: number;
@@ -22,6 +24,7 @@ export interface Reply {
   readonly body: Buffer;
 }
 
+/** The fields of a ConnectRequest. All have defaults. */
 export interface ConnectFields {
   readonly lastZxidSeen?: number | bigint;
   readonly timeOut?: number;
@@ -37,18 +40,22 @@ export interface ConnectFields {
 export class RawClient {
   /** Bytes from the server that have not been decoded yet. */
   received: Buffer[] = [];
+
   closed = false;
   sessionId = 0n as SessionId;
+
   protected nextXid = 1;
   readonly #write: (bytes: Buffer) => void;
   readonly #decoder = new FrameDecoder(0x7fffffff);
-  /** False from `connect` until its answer has been read. */
-  #greeted = true;
+
+  /** True from `connect` until its answer has been read. */
+  #awaitsConnectResponse = false;
 
   constructor(write: (bytes: Buffer) => void) {
     this.#write = write;
   }
 
+  /** Sends bytes as they are. */
   send(bytes: Buffer): this {
     this.#write(bytes);
     return this;
@@ -56,15 +63,16 @@ export class RawClient {
 
   /** Requests a session; returns the answer if it arrives at once. */
   connect(fields: ConnectFields = {}): RecordOf<typeof ConnectResponse> | null {
-    this.#greeted = false;
+    this.#awaitsConnectResponse = true;
     return this.send(connectFrame(fields)).greeting();
   }
 
-  /** The answer to `connect`, if it has arrived. */
+  /** The answer to `connect`, if it has arrived and was not read before. */
   greeting(): RecordOf<typeof ConnectResponse> | null {
-    const bytes = this.#greeted ? null : this.#nextFrame();
+    const bytes = this.#awaitsConnectResponse ? this.#nextFrame() : null;
     if (bytes === null) return null;
-    this.#greeted = true;
+
+    this.#awaitsConnectResponse = false;
     const response = ConnectResponse.read(new JuteReader(bytes));
     this.sessionId = response.sessionId;
     return response;
@@ -86,18 +94,21 @@ export class RawClient {
   pipeline(requests: readonly RawRequest[], firstXid = this.nextXid): this {
     this.nextXid = firstXid + requests.length;
     return this.send(
-      Buffer.concat(requests.map(([type, write], at) => request(firstXid + at, type, write))),
+      Buffer.concat(requests.map(([type, write], index) => request(firstXid + index, type, write))),
     );
   }
 
   /** Sends the same request several times, in chunks of about 64 KB. Its bytes are encoded once. */
   repeat(times: number, [type, write]: RawRequest): void {
     const bytes = request(0, type, write);
-    const atOnce = Math.ceil(CHUNK_BYTES / bytes.length);
-    for (let left = times; left > 0; left -= atOnce) {
-      const chunk = Buffer.alloc(bytes.length * Math.min(left, atOnce), bytes);
-      for (let at = 4; at < chunk.length; at += bytes.length) {
-        chunk.writeInt32BE(this.nextXid++, at);
+    const perChunk = Math.ceil(CHUNK_BYTES / bytes.length);
+
+    for (let remaining = times; remaining > 0; remaining -= perChunk) {
+      const chunk = Buffer.alloc(bytes.length * Math.min(remaining, perChunk), bytes);
+
+      // Each copy gets its own xid, which follows the four bytes of the length.
+      for (let offset = 4; offset < chunk.length; offset += bytes.length) {
+        chunk.writeInt32BE(this.nextXid++, offset);
       }
       this.send(chunk);
     }
@@ -118,19 +129,24 @@ export class RawClient {
 
   #nextFrame(): Buffer | null {
     const decoder = this.#decoder;
-    if (this.received.length > 0) for (const bytes of this.received.splice(0)) decoder.push(bytes);
+    if (this.received.length > 0) {
+      for (const bytes of this.received.splice(0)) decoder.push(bytes);
+    }
     if (decoder.next()) return decoder.bytes.subarray(decoder.start, decoder.end);
+
     // Otherwise each of thousands of idle connections would keep its last chunk in memory.
     if (decoder.pendingBytes === 0) decoder.copyUnread();
     return null;
   }
 }
 
+/** Decodes a frame from the server. */
 export function replyIn(bytes: Buffer): Reply {
   const reader = new JuteReader(bytes);
   return { xid: reader.int(), zxid: reader.long(), err: reader.int(), body: reader.rest() };
 }
 
+/** The frame of a request: its length, its header, and the record that `write` adds. */
 export function request(xid: number, type: number, write?: (writer: JuteWriter) => void): Buffer {
   return frame((writer) => {
     writer.int(xid);
@@ -139,13 +155,17 @@ export function request(xid: number, type: number, write?: (writer: JuteWriter) 
   });
 }
 
-/** Written field by field, because the record of production refuses a zxid beyond 2^53. */
+/**
+ * The frame of a ConnectRequest. It is written field by field, because the production record
+ * refuses a zxid beyond 2^53.
+ */
 export function connectFrame(fields: ConnectFields = {}): Buffer {
   const { lastZxidSeen = 0, timeOut = 10_000, sessionId = 0n, readOnly = false } = fields;
   const { passwd = sessionId === 0n ? Buffer.alloc(16) : sessionPassword(sessionId as SessionId) } =
     fields;
+
   return frame((writer) => {
-    writer.int(0);
+    writer.int(0); // protocolVersion
     writer.int64(BigInt(lastZxidSeen));
     writer.int(timeOut);
     writer.int64(sessionId);

@@ -1,4 +1,8 @@
-/** Requests as [opcode, function that writes the record], for tests at the protocol level. */
+/**
+ * The requests of the client protocol, for tests that use a `RawClient`. Each function is named
+ * after its opcode, and takes the fields of the record. Nothing is validated, so invalid requests
+ * can be made too.
+ */
 import type { Acl, Zxid } from "../../../spec/vocabulary.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import { writeMultiEnd, writeMultiHeader } from "../../common/protocol/multi.ts";
@@ -22,14 +26,18 @@ import {
   SyncRequest,
 } from "../../common/protocol/records.ts";
 
+/** An opcode, and a function that writes the record. */
 export type RawRequest = readonly [type: number, write: (writer: JuteWriter) => void];
 
+/** The ACL that allows everything to everybody. */
 export const OPEN: readonly Acl[] = [{ perms: 31, scheme: "world", id: "anyone" }];
 
 interface CreateOptions {
   readonly data?: Buffer | string | null;
   readonly acl?: readonly Acl[];
+  /** The create mode: 0 is persistent, 1 ephemeral, 2 sequential, and so on. */
   readonly flags?: number;
+  /** The opcode; default: `create`. */
   readonly type?: number;
 }
 
@@ -38,8 +46,8 @@ const bytes = (data: Buffer | string | null | undefined): Buffer | null =>
 
 export const create = (path: string, options: CreateOptions = {}): RawRequest => [
   options.type ?? OpCode.create,
-  (w) => {
-    CreateRequest.write(w, {
+  (writer) => {
+    CreateRequest.write(writer, {
       path,
       data: bytes(options.data === undefined ? "" : options.data),
       acl: options.acl ?? OPEN,
@@ -50,60 +58,62 @@ export const create = (path: string, options: CreateOptions = {}): RawRequest =>
 
 export const createTtl = (path: string, flags: number, ttl: number): RawRequest => [
   OpCode.createTTL,
-  (w) => CreateTTLRequest.write(w, { path, data: null, acl: OPEN, flags, ttl }),
+  (writer) => CreateTTLRequest.write(writer, { path, data: null, acl: OPEN, flags, ttl }),
 ];
 
 export const remove = (path: string, version = -1): RawRequest => [
   OpCode.delete,
-  (w) => DeleteRequest.write(w, { path, version }),
+  (writer) => DeleteRequest.write(writer, { path, version }),
 ];
 
 export const setData = (path: string, data: Buffer | string | null, version = -1): RawRequest => [
   OpCode.setData,
-  (w) => SetDataRequest.write(w, { path, data: bytes(data), version }),
+  (writer) => SetDataRequest.write(writer, { path, data: bytes(data), version }),
 ];
 
 export const setAcl = (path: string, acl: readonly Acl[], version = -1): RawRequest => [
   OpCode.setACL,
-  (w) => SetACLRequest.write(w, { path, acl, version }),
+  (writer) => SetACLRequest.write(writer, { path, acl, version }),
 ];
 
 export const check = (path: string, version = -1): RawRequest => [
   OpCode.check,
-  (w) => CheckVersionRequest.write(w, { path, version }),
+  (writer) => CheckVersionRequest.write(writer, { path, version }),
 ];
 
 export const exists = (path: string, watch = false): RawRequest => [
   OpCode.exists,
-  (w) => GetDataRequest.write(w, { path, watch }),
+  (writer) => GetDataRequest.write(writer, { path, watch }),
 ];
 
 export const getData = (path: string, watch = false): RawRequest => [
   OpCode.getData,
-  (w) => GetDataRequest.write(w, { path, watch }),
+  (writer) => GetDataRequest.write(writer, { path, watch }),
 ];
 
 export const getChildren = (
   path: string,
   watch = false,
   type: number = OpCode.getChildren,
-): RawRequest => [type, (w) => GetChildrenRequest.write(w, { path, watch })];
+): RawRequest => [type, (writer) => GetChildrenRequest.write(writer, { path, watch })];
 
 export const getAcl = (path: string): RawRequest => [
   OpCode.getACL,
-  (w) => GetACLRequest.write(w, { path }),
+  (writer) => GetACLRequest.write(writer, { path }),
 ];
 
 export const sync = (path: string): RawRequest => [
   OpCode.sync,
-  (w) => SyncRequest.write(w, { path }),
+  (writer) => SyncRequest.write(writer, { path }),
 ];
 
+/** Any request whose record is only a path. */
 export const plain = (type: number, path: string | null): RawRequest => [
   type,
-  (w) => w.ustring(path),
+  (writer) => writer.ustring(path),
 ];
 
+/** Any request without a record. */
 export const empty = (type: number): RawRequest => [type, () => {}];
 
 export const ping = empty(OpCode.ping);
@@ -112,22 +122,22 @@ export const whoAmI = empty(OpCode.whoAmI);
 
 export const auth = (scheme: string, text: string): RawRequest => [
   OpCode.auth,
-  (w) => AuthPacket.write(w, { type: 0, scheme, auth: Buffer.from(text) }),
+  (writer) => AuthPacket.write(writer, { type: 0, scheme, auth: Buffer.from(text) }),
 ];
 
 export const addWatch = (path: string, mode: number): RawRequest => [
   OpCode.addWatch,
-  (w) => AddWatchRequest.write(w, { path, mode }),
+  (writer) => AddWatchRequest.write(writer, { path, mode }),
 ];
 
 export const checkWatches = (path: string, type: number): RawRequest => [
   OpCode.checkWatches,
-  (w) => CheckWatchesRequest.write(w, { path, type }),
+  (writer) => CheckWatchesRequest.write(writer, { path, type }),
 ];
 
 export const removeWatches = (path: string, type: number): RawRequest => [
   OpCode.removeWatches,
-  (w) => CheckWatchesRequest.write(w, { path, type }),
+  (writer) => CheckWatchesRequest.write(writer, { path, type }),
 ];
 
 type Paths = readonly string[];
@@ -139,8 +149,8 @@ export const setWatches = (
   child: Paths,
 ): RawRequest => [
   OpCode.setWatches,
-  (w) => {
-    SetWatches.write(w, {
+  (writer) => {
+    SetWatches.write(writer, {
       relativeZxid: relativeZxid as Zxid,
       dataWatches: data,
       existWatches: exist,
@@ -149,13 +159,14 @@ export const setWatches = (
   },
 ];
 
+/** `lists`: the paths of data, exist, child, persistent and persistent recursive watches. */
 export const setWatches2 = (
   relativeZxid: number,
   lists: readonly [Paths, Paths, Paths, Paths, Paths],
 ): RawRequest => [
   OpCode.setWatches2,
-  (w) => {
-    SetWatches2.write(w, {
+  (writer) => {
+    SetWatches2.write(writer, {
       relativeZxid: relativeZxid as Zxid,
       dataWatches: lists[0],
       existWatches: lists[1],
@@ -168,8 +179,8 @@ export const setWatches2 = (
 
 export const reconfig = (joiningServers: string): RawRequest => [
   OpCode.reconfig,
-  (w) =>
-    ReconfigRequest.write(w, {
+  (writer) =>
+    ReconfigRequest.write(writer, {
       joiningServers,
       leavingServers: null,
       newMembers: null,
@@ -180,22 +191,22 @@ export const reconfig = (joiningServers: string): RawRequest => [
 /** A multi (or a multiRead, by `type`) of any requests. */
 export const multi = (ops: readonly RawRequest[], type: number = OpCode.multi): RawRequest => [
   type,
-  (w) => {
+  (writer) => {
     for (const [op, write] of ops) {
-      writeMultiHeader(w, op, -1);
-      write(w);
+      writeMultiHeader(writer, op, -1);
+      write(writer);
     }
-    writeMultiEnd(w);
+    writeMultiEnd(writer);
   },
 ];
 
 /** The same request with the last `by` bytes of its record removed. */
 export const cut = ([type, write]: RawRequest, by: number): RawRequest => [
   type,
-  (w) => {
-    const at = w.offset;
-    write(w);
-    w.truncate(Math.max(at, w.offset - by));
+  (writer) => {
+    const start = writer.offset;
+    write(writer);
+    writer.truncate(Math.max(start, writer.offset - by));
   },
 ];
 

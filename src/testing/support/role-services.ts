@@ -1,6 +1,7 @@
 /**
- * A `RoleServices` for tests of single roles: a real tree and committed log, a clock, and parts that
- * the test can replace.
+ * Stand-ins for unit tests of a single role (a leader, a learner, an observer master). A role
+ * reaches the rest of its server only through `RoleServices` and the peer chart, so both are
+ * replaced here.
  */
 
 import { type PeerStateName, peerStates } from "../../../spec/peer/peer.machine.ts";
@@ -19,6 +20,7 @@ import { Database } from "../../server/tree/database.ts";
 
 const nothing = (): void => {};
 
+/** Services with a real tree and committed log, and a clock that the test sets. */
 export class TestRoleServices {
   nowMs = 0;
   readonly database = new Database({ digest: false, extendedTypes: true });
@@ -27,10 +29,14 @@ export class TestRoleServices {
   readonly closed: number[] = [];
   readonly services: RoleServices<RoleParts>;
 
+  /** `parts` are added to the defaults or replace them. What neither provides is missing. */
   constructor(parts: Partial<RoleServices<RoleParts>> = {}) {
     const counters = new ServerCounters(0);
-    const logger = (line: LogMessage): void => void this.logMessages.push(line);
-    const fixed = {
+    const logger = (logMessage: LogMessage): void => {
+      this.logMessages.push(logMessage);
+    };
+
+    const defaults = {
       self: 1 as ServerId,
       kind: "participant",
       standalone: false,
@@ -60,7 +66,9 @@ export class TestRoleServices {
       }),
       links: {
         connect: () => null,
-        close: ({ socket }: PacketLink) => void this.closed.push(socket),
+        close: ({ socket }: PacketLink) => {
+          this.closed.push(socket);
+        },
         listen: nothing,
         unlisten: nothing,
       },
@@ -75,21 +83,23 @@ export class TestRoleServices {
       tracer: null,
       nowMs: () => this.nowMs,
     };
-    this.services = { ...fixed, ...parts } as unknown as RoleServices<RoleParts>;
+
+    this.services = { ...defaults, ...parts } as unknown as RoleServices<RoleParts>;
   }
 
+  /** A link to another server, as if it had just been opened. */
   link(socket: number): PacketLink {
     return new PacketLink(socket, this.nowMs);
   }
 }
 
 /**
- * Replaces the peer chart: remains in one of a leader's states, has the hot events `hot`, and only
- * records its inputs.
+ * Replaces the peer chart with one that never leaves `state`, and passes its events to `onEvent`.
+ * `hot` is its table of hot events: those that go directly to a handler, without the chart.
  */
 export function restingPeer(
   state: PeerStateName,
-  told: (event: object) => void = nothing,
+  onEvent: (event: object) => void = nothing,
   hot: object = {},
 ): PeerChart {
   return {
@@ -99,6 +109,6 @@ export function restingPeer(
     context: { acceptedEpoch: 0, newEpoch: 1 },
     matches: peerStates.matches.bind(null, state),
     hasTag: peerStates.hasTag.bind(null, state),
-    send: told,
+    send: onEvent,
   } as unknown as PeerChart;
 }

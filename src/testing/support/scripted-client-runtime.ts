@@ -1,11 +1,12 @@
 /**
- * A simulated environment for client tests: the test controls the servers' answers and the clock.
+ * The real client without any server, for unit tests: the test plays the servers by hand, and
+ * controls the clock.
  *
  * ```ts
- * const world = new ScriptedClientRuntime("a:1,b:1");
- * world.serve();                              // accept the socket, answer the handshake
- * const read = world.zk.getData("/x");
- * world.reply(world.sent()[0], { body: ... });
+ * const runtime = new ScriptedClientRuntime("a:1,b:1");
+ * runtime.serve(); // accepts the socket and answers the handshake
+ * const read = runtime.zk.getData("/x");
+ * runtime.reply(runtime.sent()[0], { body: data("hello") });
  * ```
  */
 import type { SessionId } from "../../../spec/vocabulary.ts";
@@ -38,20 +39,25 @@ export interface SentRequest {
   readonly record: JuteReader;
 }
 
+/** A server's answer. By default it is a success without a record. */
 export interface ScriptedReply {
   readonly zxid?: number;
   readonly err?: number;
   readonly body?: (writer: JuteWriter) => void;
 }
 
+/** A socket that the client has opened. */
 interface ScriptedSocket {
   readonly id: ClientSocketId;
   readonly server: string;
+  /** "destroyed": by the client. "closed": by the test. */
   state: "connecting" | "open" | "destroyed" | "closed";
+  /** What the client has written, and in how many writes. */
   readonly received: FrameDecoder;
   writes: number;
 }
 
+/** The session, and the stat of every node, unless a test gives others. */
 export const SESSION = 0x100001234560000n as SessionId;
 export const PASSWORD = Buffer.from("0123456789abcdef");
 
@@ -69,20 +75,26 @@ export const STAT: Stat = {
   pzxid: 3 as Stat["pzxid"],
 };
 
+/** A client (`zk`), and a record of what it does. Methods for a server act on its newest socket. */
 export class ScriptedClientRuntime {
   readonly zk: ZooKeeper;
   readonly sockets: ScriptedSocket[] = [];
   readonly logMessages: LogMessage[] = [];
   readonly states: SessionState[] = [];
+
   nowMs = 1000;
   /** Result of the next call of `random`. */
   random = 0.5;
+
   core!: ConnectionCore;
+
+  /** When each timer is due, by id. */
   readonly #timers = new Map<string, number>();
-  #turnAsked = false;
+  #isTurnEndRequested = false;
 
   constructor(connectString: string, options: ClientOptions = {}) {
     const { servers, chroot } = parseConnectString(connectString);
+
     this.zk = new ZooKeeper((hooks) => {
       this.core = new ConnectionCore({
         servers,
@@ -124,15 +136,18 @@ export class ScriptedClientRuntime {
     return socket;
   }
 
+  /** The TCP connection is established. */
   accept(): void {
     this.socket.state = "open";
     this.core.socketConnected(this.socket.id);
   }
 
+  /** The attempt to connect fails. */
   refuse(): void {
     this.disconnect("ECONNREFUSED");
   }
 
+  /** The server closes the socket. */
   disconnect(error?: string): void {
     this.socket.state = "closed";
     this.core.socketClosed(this.socket.id, error);
@@ -153,6 +168,7 @@ export class ScriptedClientRuntime {
     return request;
   }
 
+  /** Sends the ConnectResponse; `answer` replaces some of its fields. */
   answerConnect(answer: Partial<RecordOf<typeof ConnectResponse>> = {}): void {
     this.receive(
       frame((writer) =>
@@ -178,8 +194,10 @@ export class ScriptedClientRuntime {
     return this.frames().filter(({ op }) => op !== OpCode.ping);
   }
 
+  /** Like `sent`, with pings. */
   frames(): SentRequest[] {
     this.endTurn();
+
     const { received } = this.socket;
     const requests: SentRequest[] = [];
     while (received.next()) {
@@ -192,11 +210,13 @@ export class ScriptedClientRuntime {
     return requests;
   }
 
+  /** Answers a request that `sent` has returned. */
   reply(to: Pick<SentRequest, "xid"> | undefined, reply: ScriptedReply = {}): void {
     assert(to !== undefined, "The request was sent.");
     this.receive(replyFrame(to.xid, reply));
   }
 
+  /** Sends a watch event. */
   event(type: number, path: string, zxid = -1): void {
     this.receive(eventFrame(type, path, zxid));
   }
@@ -207,6 +227,7 @@ export class ScriptedClientRuntime {
     this.advance(1000);
   }
 
+  /** Sends any bytes to the client. */
   receive(bytes: Buffer): void {
     this.core.socketData(this.socket.id, bytes);
   }
@@ -216,27 +237,36 @@ export class ScriptedClientRuntime {
   /** Fires all timers that are due by then, in order. */
   advance(ms: number): void {
     const endMs = this.nowMs + ms;
+
     for (;;) {
-      let next: string | undefined;
-      for (const [id, at] of this.#timers) {
-        if (at <= endMs && (next === undefined || at < this.#timers.get(next)!)) next = id;
-      }
-      if (next === undefined) break;
-      this.nowMs = Math.max(this.nowMs, this.#timers.get(next)!);
-      this.#timers.delete(next);
-      this.core.timerFired(next);
+      const next = this.#earliestTimer();
+      if (next === undefined || next.dueMs > endMs) break;
+
+      this.nowMs = Math.max(this.nowMs, next.dueMs);
+      this.#timers.delete(next.id);
+      this.core.timerFired(next.id);
     }
     this.nowMs = endMs;
   }
 
+  /** Ends the turn of the event loop, at which the client writes its collected requests. */
   endTurn(): void {
-    if (!this.#turnAsked) return;
-    this.#turnAsked = false;
+    if (!this.#isTurnEndRequested) return;
+
+    this.#isTurnEndRequested = false;
     this.core.turnEnded();
   }
 
   get armedTimers(): number {
     return this.#timers.size;
+  }
+
+  #earliestTimer(): { readonly id: string; readonly dueMs: number } | undefined {
+    let earliest: { readonly id: string; readonly dueMs: number } | undefined;
+    for (const [id, dueMs] of this.#timers) {
+      if (earliest === undefined || dueMs < earliest.dueMs) earliest = { id, dueMs };
+    }
+    return earliest;
   }
 
   #perform(effect: ClientIoEffect): void {
@@ -253,6 +283,7 @@ export class ScriptedClientRuntime {
         });
         break;
       }
+
       case "socket.write": {
         const socket = this.#find(effect.socket);
         assert(socket.state === "open", "Only an open socket is written to.");
@@ -260,17 +291,21 @@ export class ScriptedClientRuntime {
         socket.writes++;
         break;
       }
+
       case "socket.destroy":
         this.#find(effect.socket).state = "destroyed";
         break;
+
       case "timer.set":
         this.#timers.set(effect.id, this.nowMs + effect.delayMs);
         break;
+
       case "timer.clear":
         this.#timers.delete(effect.id);
         break;
+
       case "turn.end":
-        this.#turnAsked = true;
+        this.#isTurnEndRequested = true;
     }
   }
 
@@ -293,7 +328,7 @@ export function outcomes(...promises: readonly Promise<unknown>[]): string[] {
   return list;
 }
 
-/** A simulated environment with an established connection. */
+/** A client that already has a session. */
 export function connected(
   connectString = "a:1,b:2,c:3",
   options: ClientOptions = {},
@@ -308,6 +343,7 @@ export function data(text: string): (writer: JuteWriter) => void {
   return (writer) => GetDataResponse.write(writer, { data: Buffer.from(text), stat: STAT });
 }
 
+/** The bytes of a reply. */
 export function replyFrame(xid: number, { zxid = 7, err = 0, body }: ScriptedReply = {}): Buffer {
   return frame((writer) => {
     writer.int(xid);
@@ -317,13 +353,14 @@ export function replyFrame(xid: number, { zxid = 7, err = 0, body }: ScriptedRep
   });
 }
 
+/** The bytes of a watch event. */
 export function eventFrame(type: number, path: string, zxid = -1): Buffer {
   return frame((writer) => {
     writer.int(Xid.notification);
     writer.long(zxid);
-    writer.int(0);
+    writer.int(0); // no error
     writer.int(type);
-    writer.int(3);
+    writer.int(3); // the state SyncConnected
     writer.ustring(path);
   });
 }

@@ -1,6 +1,8 @@
 /**
- * A standalone server without I/O for tests: the real ClientService, Prepare, SessionTracker and
- * Database. Writes are applied at once or on request. Clients send raw bytes.
+ * The part of a server that serves clients, without I/O and without replication, for unit tests. It
+ * has the real ClientService, Prepare, SessionTracker and Database. In place of the ensemble (the
+ * service's "upstream"), it commits writes itself: at once, or when the test says so. Its clients
+ * send raw bytes.
  */
 import { type ServerId, type SessionId, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
@@ -22,6 +24,7 @@ import { Database } from "../../server/tree/database.ts";
 import { simCryptography } from "../host/sim-cryptography.ts";
 import { RawClient } from "./raw-client.ts";
 
+/** The settings of the server, unless a test overrides them. */
 export const CONFIG: ServingConfig = {
   ...BUDGET_DEFAULTS,
   ...LIMIT_DEFAULTS,
@@ -53,14 +56,18 @@ export const CONFIG: ServingConfig = {
   allowSaslFailedClients: false,
 };
 
+/** A clock that moves only when the test changes `ms`. */
 export class FakeTime implements Environment {
   ms = 1_700_000_000_000;
+
   monotonicMs(): number {
     return this.ms;
   }
+
   wallMs(): number {
     return Math.floor(this.ms);
   }
+
   random(): number {
     return 0.5;
   }
@@ -75,10 +82,13 @@ export const chartsWithoutTimers = (): Charts =>
       assert(false, `${chart} does not expect ${event} in ${state}.`),
   });
 
+/** A submitted request that waits for `commit`. */
 interface Waiting {
+  /** null for a sync. */
   readonly txn: Txn | null;
 }
 
+/** The server, and the upstream of its own service. */
 export class StandaloneServer implements Upstream {
   readonly asksQuorum = true;
   readonly time = new FakeTime();
@@ -88,54 +98,66 @@ export class StandaloneServer implements Upstream {
   readonly counters = new ServerCounters(0);
   readonly service: ClientService;
   readonly logMessages: LogMessage[] = [];
+  /** The events that the session tracker's chart did not expect. */
   readonly unexpected: string[] = [];
   readonly serverId = 1 as ServerId;
   mode: Upstream["mode"] = "standalone";
+
   /** Whether to apply each txn as soon as it is prepared; otherwise `commit` applies them. */
   immediate = true;
+
   /**
    * Whether questions about sessions are answered automatically; otherwise the test calls
    * `service.revalidated`.
    */
   revalidates = true;
+
+  /** The zxid of the last txn that was prepared. */
   zxid = ZERO_ZXID;
+
   /** Entries that a log would contain. */
   readonly entries: Buffer[] = [];
+
   #waiting: Waiting[] = [];
   #nextSocket = 1;
   readonly #clients = new Map<number, StandaloneClient>();
 
+  /** With `opens` false, the service does not serve until the test calls `service.open`. */
   constructor(
     config: Partial<ServingConfig> = {},
     audit: Audit | null = null,
     charts = chartsWithoutTimers(),
     opens = true,
   ) {
-    const full = { ...CONFIG, ...config };
+    const settings = { ...CONFIG, ...config };
     this.database = new Database({
-      digest: full.digestEnabled,
-      extendedTypes: full.extendedTypesEnabled,
+      digest: settings.digestEnabled,
+      extendedTypes: settings.extendedTypesEnabled,
     });
-    const unexpected = (state: string, event: string): void =>
-      void this.unexpected.push(`${event} in ${state}`);
+
+    const unexpected = (state: string, event: string): void => {
+      this.unexpected.push(`${event} in ${state}`);
+    };
     this.tracker = new SessionTracker({ tickTimeMs: 2000, unexpected });
-    this.prepare = new Prepare(this.database, this.tracker, full, this.time);
+    this.prepare = new Prepare(this.database, this.tracker, settings, this.time);
+
     this.service = new ClientService({
       charts,
       database: this.database,
       environment: this.time,
       cryptography: simCryptography,
-      logger: (logMessage) => void this.logMessages.push(logMessage),
-      config: full,
+      logger: (logMessage) => this.logMessages.push(logMessage),
+      config: settings,
       counters: this.counters,
       fourLetterWord: (word) => (word === "ruok" ? "imok" : null),
       audit,
     });
+
     this.service.chart.start();
     if (opens) this.service.open(this);
   }
 
-  // ---- Upstream
+  // ---- Upstream: what the service asks of the ensemble
 
   submit(request: WriteRequest): void {
     this.zxid = (this.zxid + 1) as Zxid;
@@ -172,13 +194,14 @@ export class StandaloneServer implements Upstream {
     this.tracker.touch(sessionId, timeoutMs, this.time.ms);
   }
 
-  // ---- the ensemble
+  // ---- what the test does in place of the ensemble
 
   /** Commits submitted writes: all, or the oldest `count`. */
   commit(count = Number.POSITIVE_INFINITY): void {
     for (let done = 0; done < count; done++) {
       const next = this.#waiting.shift();
       if (next === undefined) return;
+
       if (next.txn === null) {
         this.service.synced();
       } else {
@@ -187,12 +210,14 @@ export class StandaloneServer implements Upstream {
     }
   }
 
+  /** Applies a committed txn, and lets the service answer its client. */
   apply(txn: Txn): void {
     const result = this.database.apply(txn);
     assert(
       this.database.agreesWith(txn.digest),
       `The digest that zxid ${txn.zxid} was prepared with is the tree's.`,
     );
+
     this.prepare.records.applied(txn.zxid);
     this.tracker.applied(txn);
     this.service.committed(txn, result);
@@ -221,8 +246,12 @@ export class StandaloneServer implements Upstream {
     const effects: Effects = [];
     this.service.close(effects);
     this.perform(effects);
-    for (const { txn } of this.#waiting) if (txn !== null) this.database.apply(txn);
+
+    for (const { txn } of this.#waiting) {
+      if (txn !== null) this.database.apply(txn);
+    }
     this.#waiting = [];
+
     this.prepare.reset();
     this.tracker.restart(this.database.sessions, this.time.ms);
     this.service.open(this);
@@ -236,6 +265,7 @@ export class StandaloneServer implements Upstream {
     this.#nextSocket += 2;
     const client = new StandaloneClient(this, socket);
     this.#clients.set(socket, client);
+
     const effects: Effects = [];
     this.service.accepted(socket, { host, port: 50_000 + socket }, null, effects);
     this.perform(effects);
@@ -257,12 +287,14 @@ export class StandaloneServer implements Upstream {
     this.endTurn();
   }
 
+  /** Ends the turn of the event loop, at which the service writes its collected output. */
   endTurn(): void {
     const effects: Effects = [];
     this.service.flush(effects);
     this.perform(effects);
   }
 
+  /** Passes the effects on sockets to their clients, and ignores all others. */
   perform(effects: Effects): void {
     for (const effect of effects) {
       if ("socket" in effect) this.#clients.get(effect.socket)?.perform(effect);
@@ -274,6 +306,8 @@ export class StandaloneServer implements Upstream {
 export class StandaloneClient extends RawClient {
   readonly server: StandaloneServer;
   readonly socket: number;
+
+  /** Whether the server has stopped reading, and whether it waits for `drain`. */
   paused = false;
   drainAsked = false;
 
@@ -282,7 +316,7 @@ export class StandaloneClient extends RawClient {
       server.turn((effects) => {
         const lent = Buffer.from(bytes);
         server.service.data(socket, lent, effects);
-        // Finds code that keeps the memory without copying it.
+        // Overwriting the chunk reveals code that keeps it without copying it.
         lent.fill(0xa5);
       }),
     );
@@ -296,27 +330,32 @@ export class StandaloneClient extends RawClient {
     this.server.turn((effects) => this.server.service.closed(this.socket, effects));
   }
 
-  /** Everything written so far has been sent. */
+  /** Tells the server that everything it has written so far has been sent. */
   drain(): void {
     this.drainAsked = false;
     this.server.turn((effects) => this.server.service.drained(this.socket, effects));
   }
 
+  /** Records what the server does to this client's socket. */
   perform(effect: Effect): void {
     switch (effect.type) {
       case "socket.write":
         assert(!this.closed, "Nothing is written to a closed socket.");
         this.received.push(effect.bytes);
         return;
+
       case "socket.drain":
         this.drainAsked = true;
         return;
+
       case "socket.pause":
         this.paused = true;
         return;
+
       case "socket.resume":
         this.paused = false;
         return;
+
       case "socket.close":
       case "socket.destroy":
         this.closed = true;

@@ -1,4 +1,7 @@
-/** A Storage on a simulated disk with all its outputs recorded, for tests of storage alone. */
+/**
+ * A server's `Storage` (logs, snapshots and recovery) on a simulated disk, for tests of the storage
+ * alone. The harness records all that the storage reports, and makes simple txns to log.
+ */
 
 import type { SessionId, Zxid } from "../../../spec/vocabulary.ts";
 import type { DiskEffect } from "../../common/io/disk-io.ts";
@@ -19,7 +22,8 @@ import { FakeDisk } from "../host/fake-disk.ts";
 import { Random } from "../random.ts";
 
 const OPEN = [{ perms: 31, scheme: "world", id: "anyone" }];
-/** 2020-01-01, so that txns in tests do not depend on the present time. */
+
+/** 2020-01-01, so that txns in tests do not depend on the current time. */
 const BEGINNING_MS = 1_577_836_800_000;
 
 /** Small values, so that a few txns reach every limit. */
@@ -29,6 +33,7 @@ export const SMALL_STORAGE: StorageConfig = {
   snapCount: 1000,
 };
 
+/** A txn, and its serialized form (`entry`), which is what a log stores. */
 export interface TestTxn {
   readonly zxid: Zxid;
   readonly entry: Buffer;
@@ -36,8 +41,8 @@ export interface TestTxn {
 }
 
 /**
- * Creates /n<zxid in hex> with `bytes` bytes of data. With `parentCVersion`, it can be replayed
- * over a fuzzy snapshot.
+ * A txn that creates the node /n<zxid in hex> with `bytes` bytes of data. With `parentCVersion`, it
+ * can be replayed over a fuzzy snapshot.
  */
 export function createTxn(zxid: number, bytes = 8, parentCVersion = -1): TestTxn {
   return testTxn(zxid, {
@@ -65,14 +70,9 @@ export function setDataTxn(zxid: number, created: number, bytes = 8): TestTxn {
 }
 
 function testTxn(zxid: number, body: TxnBody): TestTxn {
-  const txn = makeTxn(
-    7n as SessionId,
-    zxid % 1000,
-    zxid as Zxid,
-    BEGINNING_MS + (zxid % 2 ** 20),
-    body,
-    null,
-  );
+  const cxid = zxid % 1000;
+  const timeMs = BEGINNING_MS + (zxid % 2 ** 20);
+  const txn = makeTxn(7n as SessionId, cxid, zxid as Zxid, timeMs, body, null);
   return { zxid: zxid as Zxid, entry: entryOf(txn), txn };
 }
 
@@ -82,19 +82,28 @@ function entryOf(txn: Txn): Buffer {
   return writer.take();
 }
 
+/** One run of a server's storage. Its disk does nothing until `settle` or `disk.step` is called. */
 export class StorageHarness {
   readonly disk: FakeDisk;
   readonly database: Database;
   readonly storage: Storage;
+
+  /** What the storage has reported to its owner and to the operator. */
   readonly facts: StorageFact[] = [];
   readonly logMessages: LogMessage[] = [];
+
+  /** The txns that the recovery has replayed. */
   readonly replayed: Zxid[] = [];
+
   /** Effects in the order of their requests. */
   readonly effects: DiskEffect[] = [];
+
   /** Time in ms that each reading of the clock takes, which simulates a slow processor. */
   msPerLook = 0;
-  /** How often a snapshot has paused. Tests resume it. */
+
+  /** How often a snapshot has paused. A test continues it with `resumeSnapshot`. */
   pauses = 0;
+
   readonly #timers = new Timers(() => this.pauses++);
   #nowMs = 0;
 
@@ -106,6 +115,7 @@ export class StorageHarness {
   ) {
     this.disk = disk;
     this.database = database;
+
     this.storage = new Storage({
       database: this.database,
       effects: () => ({
@@ -128,10 +138,11 @@ export class StorageHarness {
       pacing: { timers: this.#timers, turn: () => ({ index: 0, count: 1 }) },
       config: { ...SMALL_STORAGE, ...config },
     });
+
     disk.attach((input) => this.storage.disk.input(input));
   }
 
-  /** A server that has loaded this disk, or failed to. */
+  /** A storage that has recovered from this disk, or has failed to. */
   static started(disk: FakeDisk, config: Partial<StorageConfig> = {}): StorageHarness {
     const harness = new StorageHarness(disk, config);
     harness.storage.recover();
@@ -139,13 +150,14 @@ export class StorageHarness {
     return harness;
   }
 
+  /** A storage that has started on an empty disk. */
   static fresh(config: Partial<StorageConfig> = {}, seed = 1): StorageHarness {
     return StorageHarness.started(new FakeDisk({ random: new Random(seed) }), config);
   }
 
   /** Performs all pending disk operations. */
   settle(): void {
-    while (this.disk.step());
+    while (this.disk.step()) {}
   }
 
   /** Appends and applies txns `from` to `to`, like a standalone server. */
@@ -164,41 +176,47 @@ export class StorageHarness {
     this.settle();
   }
 
+  /** Ends the pause of a throttled snapshot. */
   resumeSnapshot(): void {
     this.#timers.fire("snapshot");
   }
 
+  /** Requests a snapshot, and waits until the disk is idle. */
   takeSnapshot(): void {
     this.storage.snapshots.request();
     this.settle();
   }
 
-  /** Simulates the death of the process, not of the machine. */
+  /** Simulates the death of the process, not of the machine, and returns the next run. */
   restarted(config: Partial<StorageConfig> = {}): StorageHarness {
     this.disk.kill();
     return StorageHarness.started(this.disk, config);
   }
 
+  /** The newest fact of this type. */
   last<T extends StorageFact["type"]>(type: T): Extract<StorageFact, { type: T }> | undefined {
     return this.facts.findLast(
       (fact): fact is Extract<StorageFact, { type: T }> => fact.type === type,
     );
   }
 
+  /** The last txn that the recovery has found; undefined if it has not succeeded. */
   get lastZxid(): number | undefined {
     return this.last("RECOVERED")?.lastZxid;
   }
 
+  /** "CODE file offset" of the storage's failure, if any. */
   get failure(): string | undefined {
     const failed = this.last("STORAGE_FAILED");
     return failed === undefined ? undefined : `${failed.code} ${failed.file} ${failed.offset}`;
   }
 
-  /** Codes of the reports to the operator. */
+  /** The codes of the log messages. */
   get told(): unknown[] {
     return this.logMessages.map((logMessage) => logMessage.data?.["code"]);
   }
 
+  /** The sorted names of the files in a directory. */
   names(area: "log" | "snap" | "data"): string[] {
     return [...this.disk.files(area).keys()].sort();
   }
@@ -209,6 +227,7 @@ export class StorageHarness {
   }
 }
 
+/** A short text that differs if two trees do. */
 export function fingerprint(database: Database): string {
   const { digest, lastProcessedZxid, nodeCount, sessions } = database;
   return JSON.stringify({
@@ -219,7 +238,7 @@ export function fingerprint(database: Database): string {
   });
 }
 
-/** The tree after these txns of `createTxn`. */
+/** The fingerprint of the tree after these txns. */
 export function treeAfter(txns: readonly Txn[]): string {
   const database = new Database();
   for (const txn of txns) database.apply(txn);

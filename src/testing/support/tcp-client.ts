@@ -1,4 +1,7 @@
-/** The raw client on a connection to a local port. */
+/**
+ * A `RawClient`, which speaks the wire protocol without any checks, on a real TCP connection to a
+ * local port. Benchmarks and tests of server processes use it.
+ */
 
 import { connect, type Socket } from "node:net";
 import { OpCode, Xid } from "../../common/protocol/opcodes.ts";
@@ -7,24 +10,33 @@ import type { RawRequest } from "./raw-requests.ts";
 
 const PING = request(Xid.ping, OpCode.ping);
 
+/** The options of `TcpClient.open`. */
 export interface SessionOptions extends ConnectFields {
   readonly port: number;
   /** Time limit for the handshake; default: none. */
   readonly patienceMs?: number;
-  /** One address has only 28,000 ports; the loopback network has 16 million addresses. */
+  /** The source address. One address has only 28,000 ports, but 127.0.0.0/8 has many addresses. */
   readonly localAddress?: string;
 }
 
+/** Connects when it is created. A session needs `openSession`, or use `TcpClient.open`. */
 export class TcpClient extends RawClient {
   /** After `openSession`, all frames go to these two. Replies to pings are dropped. */
   onReply: (reply: Reply) => void = () => {};
   onNotification: () => void = () => {};
+
   /** Called when the connection is lost; not after `close` or `drop`. */
   onLost: () => void = () => {};
+
   /** The password of the session; null before `openSession`. */
   passwd: Buffer | null = null;
+
   readonly socket: Socket;
+
+  /** The checks of `untilOrGiveUp`, which run whenever something has happened. */
   readonly #waiting = new Set<() => void>();
+
+  /** The number of replies so far, without pings and watch events. */
   #answered = 0;
 
   constructor(port: number, localAddress?: string) {
@@ -34,8 +46,12 @@ export class TcpClient extends RawClient {
       noDelay: true,
       ...(localAddress && { localAddress }),
     });
-    super((bytes) => void socket.write(bytes));
+    super((bytes) => {
+      socket.write(bytes);
+    });
     this.socket = socket;
+
+    // An error is followed by "close".
     socket.on("error", () => {});
     socket.on("data", (chunk) => {
       this.received.push(chunk);
@@ -49,7 +65,11 @@ export class TcpClient extends RawClient {
     });
   }
 
-  /** @throws Error if the server cannot be reached, does not answer, or refuses the session */
+  /**
+   * Connects and opens a session.
+   *
+   * @throws Error if the server cannot be reached, does not answer, or refuses the session
+   */
   static async open({
     port,
     localAddress,
@@ -66,12 +86,13 @@ export class TcpClient extends RawClient {
   async openSession(fields: ConnectFields = {}, patienceMs?: number): Promise<boolean> {
     this.connect(fields);
     await this.untilOrGiveUp(() => {
-      const greeting = this.greeting();
-      // Copied, because a view would keep the whole chunk in memory.
-      if (greeting !== null && greeting.timeOut > 0) {
-        this.passwd = Buffer.from(greeting.passwd ?? []);
-      }
-      return greeting !== null;
+      const response = this.greeting();
+      if (response === null) return false;
+
+      // A timeout of 0 is a refusal. The password is copied, because a view would keep the whole
+      // chunk in memory.
+      if (response.timeOut > 0) this.passwd = Buffer.from(response.passwd ?? []);
+      return true;
     }, patienceMs);
     return this.passwd !== null;
   }
@@ -90,6 +111,7 @@ export class TcpClient extends RawClient {
       const check = (): void => {
         if (condition() || this.closed) end();
       };
+
       const timer = patienceMs === undefined ? undefined : setTimeout(end, patienceMs);
       this.#waiting.add(check);
       check();
@@ -137,8 +159,8 @@ export class TcpClient extends RawClient {
 }
 
 /**
- * Sends bytes and returns all that arrives until the server closes the connection; null if it does
- * not in time.
+ * Sends bytes on a new connection, and returns all that arrives until the server closes it; null if
+ * the server does not close it in time.
  */
 export async function exchange(
   port: number,

@@ -1,9 +1,10 @@
-/** Txns for tests of the tree: each call uses the next zxid. */
+/** Builders of txns, for tests that apply them directly to the tree. */
 import type { Acl, SessionId, Zxid } from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { makeTxn, type SubTxn, type Txn, type TxnBody } from "../../common/protocol/txn.ts";
 import { OPEN_ACL } from "../../server/tree/acl/acl.ts";
 
+/** The default session of the txns. */
 export const SESSION = 0x1000000000000abn as SessionId;
 
 interface CreateOptions {
@@ -12,6 +13,7 @@ interface CreateOptions {
   readonly parentCVersion?: number;
 }
 
+/** The body of a create. This function and the next two also make the ops of a multi. */
 export function createBody(path: string, data: string | null = "", options: CreateOptions = {}) {
   const { acl = OPEN_ACL, ephemeral = false, parentCVersion = -1 } = options;
   const bytes = data === null ? null : Buffer.from(data);
@@ -38,7 +40,9 @@ export const setDataBody = (path: string, data: string | null, version: number) 
 const setAclBody = (path: string, acl: readonly Acl[], version: number) =>
   ({ type: OpCode.setACL, path, acl, version }) satisfies TxnBody;
 
+/** Makes the txns of one session. Each call uses the next zxid of epoch 1. */
 export class Txns {
+  /** The zxid of the last txn. */
   zxid = 0x100000000;
   readonly session: SessionId;
 
@@ -46,9 +50,12 @@ export class Txns {
     this.session = session;
   }
 
+  /** The next txn with this body, and without a digest. */
   of(body: TxnBody): Txn {
     this.zxid++;
-    return makeTxn(this.session, 1, this.zxid as Zxid, 1000 + (this.zxid % 1000), body, null);
+    const cxid = 1;
+    const timeMs = 1000 + (this.zxid % 1000);
+    return makeTxn(this.session, cxid, this.zxid as Zxid, timeMs, body, null);
   }
 
   create(path: string, data: string | null = "", options: CreateOptions = {}): Txn {

@@ -1,19 +1,20 @@
 /**
- * Every way in which a write can fail, in the order of ZooKeeper's checks: a request that violates
- * two of them gets the first error. Unit tests use the table with our server, and the differential
- * test with Apache's.
+ * A table of every way in which a write can fail, in the order of ZooKeeper's checks: a request
+ * that violates two of them gets the first error. Unit tests run the table against our server, and
+ * the differential test against Apache's.
  */
 import type { Acl } from "../../../spec/vocabulary.ts";
 import type { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { OpCode, Perms } from "../../common/protocol/opcodes.ts";
 import * as op from "./raw-requests.ts";
 
+/** An ACL that gives everybody these permissions. */
 export const onlyPerms = (perms: number): readonly Acl[] => [
   { perms, scheme: "world", id: "anyone" },
 ];
 export const READ_ONLY = onlyPerms(Perms.READ);
 
-/** One node of each kind that the tables refer to. */
+/** Creates the nodes that the tables refer to, one of each kind. */
 export const STAGE: readonly op.RawRequest[] = [
   op.create("/a", { data: "one" }),
   op.create("/a/b"),
@@ -25,18 +26,20 @@ export const STAGE: readonly op.RawRequest[] = [
   op.create("/noRead", { acl: onlyPerms(Perms.ALL & ~Perms.READ) }),
 ];
 
+/** A description, a request, and the error that it must get. */
 export type WriteError = readonly [
   what: string,
   request: op.RawRequest,
   err: keyof typeof ErrorCode,
 ];
 
-/** Requests that damage Apache 3.8.0, and are therefore not sent to it. */
+/** Requests whose opcode and flags disagree. They damage Apache 3.8.0, and are not sent to it. */
 export const CONTRADICTIONS: readonly WriteError[] = [
   ["createTTL with a mode that has no TTL", op.createTtl("/x", 0, -1), "BADARGUMENTS"],
   ["createContainer without it", op.create("/x", { type: OpCode.createContainer }), "BADARGUMENTS"],
 ];
 
+/** A row named "A before B" violates two checks, and shows that A is made first. */
 export const WRITE_ERRORS: readonly WriteError[] = [
   // create
   ["create cut short", op.cut(op.create("/x"), 1), "MARSHALLINGERROR"],
@@ -88,6 +91,7 @@ export const WRITE_ERRORS: readonly WriteError[] = [
   ["the root", op.create("/"), "NODEEXISTS"],
   ["a node that is there", op.create("/a"), "NODEEXISTS"],
   ["a child of an ephemeral", op.create("/eph/x"), "NOCHILDRENFOREPHEMERALS"],
+
   // delete
   ["delete cut short", op.cut(op.remove("/a"), 1), "MARSHALLINGERROR"],
   ["delete without a slash", op.remove("a"), "BADARGUMENTS"],
@@ -103,6 +107,7 @@ export const WRITE_ERRORS: readonly WriteError[] = [
   ["delete of another version", op.remove("/a/b", 3), "BADVERSION"],
   ["the version before the children", op.remove("/a", 3), "BADVERSION"],
   ["delete of a node with children", op.remove("/a"), "NOTEMPTY"],
+
   // setData
   ["setData cut short", op.cut(op.setData("/a", ""), 1), "MARSHALLINGERROR"],
   ["setData on a bad path", op.setData("/a/", ""), "BADARGUMENTS"],
@@ -112,12 +117,14 @@ export const WRITE_ERRORS: readonly WriteError[] = [
   ["setData of another version", op.setData("/a", "", 9), "BADVERSION"],
   ["a negative version that is not -1", op.setData("/a", "", -2), "BADVERSION"],
   ["setData of the configuration", op.setData("/zookeeper/config", ""), "NOAUTH"],
+
   // setACL
   ["setACL on a bad path", op.setAcl("a", op.OPEN), "BADARGUMENTS"],
   ["a bad ACL before a missing node", op.setAcl("/no", []), "INVALIDACL"],
   ["setACL on nothing", op.setAcl("/no", op.OPEN), "NONODE"],
   ["setACL without ADMIN", op.setAcl("/readOnly", op.OPEN), "NOAUTH"],
   ["setACL of another aversion", op.setAcl("/a", op.OPEN, 5), "BADVERSION"],
+
   // others
   ["reconfig", op.reconfig("server.4=h:1:2"), "RECONFIGDISABLED"],
   ["a multi cut short", op.cut(op.multi([op.create("/x")]), 3), "MARSHALLINGERROR"],

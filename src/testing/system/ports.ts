@@ -1,6 +1,7 @@
 /**
- * Real ports for an in-memory ensemble, for clients of other libraries. Bytes are forwarded between
- * the real sockets and the simulated network.
+ * Real TCP ports for a `TestEnsemble`, so that clients of other libraries and processes can use it.
+ * A "gateway" listens on one port, and forwards bytes between its sockets and one server of the
+ * simulated network.
  */
 import { createServer, type Server, type Socket } from "node:net";
 import type { VirtualClock } from "../host/clock.ts";
@@ -18,7 +19,9 @@ export interface Gateway {
 }
 
 /**
- * @param ports one for each server; empty: free ones.
+ * Opens one gateway for each server.
+ *
+ * @param ports one for each server; if it is empty, free ones are chosen
  * @throws Error with the system's code if a port is not available
  */
 export async function openGateways(
@@ -35,16 +38,20 @@ export async function openGateways(
   return opened;
 }
 
-let connections = 0;
+/** Gives each connection a host of its own in the simulated network. */
+let connectionCount = 0;
 
 function openGateway(port: number): Promise<Gateway> {
   const sockets = new Set<Socket>();
-  let pass: (socket: Socket) => void = (socket) => socket.destroy();
+
+  // Until `open` is called, there is no server to forward to.
+  let handle: (socket: Socket) => void = (socket) => socket.destroy();
   const listener = createServer({ noDelay: true }, (socket) => {
     sockets.add(socket);
     socket.unref().on("close", () => sockets.delete(socket));
-    pass(socket);
+    handle(socket);
   });
+
   return new Promise((resolve, reject) => {
     listener.once("error", reject).listen(port, HOST, () => {
       // The process can end even if a test forgets to stop its ensemble.
@@ -52,7 +59,7 @@ function openGateway(port: number): Promise<Gateway> {
       resolve({
         address: `${HOST}:${portOf(listener)}`,
         open: (network, clock, server) => {
-          pass = (socket) => passOn(socket, network, clock, server);
+          handle = (socket) => forward(socket, network, clock, server);
         },
         close: () => {
           for (const socket of sockets) socket.destroy();
@@ -68,82 +75,103 @@ function portOf(listener: Server): number {
   return typeof address === "object" && address !== null ? address.port : 0;
 }
 
-function passOn(socket: Socket, network: SimNetwork, clock: VirtualClock, server: string): void {
-  const session = new KeptAlive(clock);
+/** Connects a real socket to a server of the simulated network, until either side closes. */
+function forward(socket: Socket, network: SimNetwork, clock: VirtualClock, server: string): void {
+  const pinger = new Pinger(clock);
+  connectionCount++;
+
   let stream: Stream | null = network.connect(server, {
-    host: `tcp-${++connections}`,
+    host: `tcp-${connectionCount}`,
     connected: () => {},
-    data: (chunk) => void socket.write(chunk),
+    data: (chunk) => {
+      socket.write(chunk);
+    },
     closed: () => {
       stream = null;
-      session.end();
+      pinger.stop();
       socket.end();
       socket.destroySoon();
     },
   });
-  session.begin(stream);
+  pinger.start(stream);
+
   socket.on("data", (chunk) => {
-    session.sent(chunk);
+    pinger.observe(chunk);
     stream?.write(chunk);
   });
   socket.on("error", () => {});
   socket.on("close", () => {
-    session.end();
+    pinger.stop();
     stream?.destroy();
   });
 }
 
-/** A third of the shortest session. */
-const PING_EVERY_MS = 333;
-/** Header of a ping: length 8, xid -2, opcode 11. */
+/** A third of the shortest session timeout. */
+const PING_INTERVAL_MS = 333;
+
+/** The frame of a ping: length 8, xid -2, opcode 11. */
 const PING = Buffer.from([0, 0, 0, 8, 0xff, 0xff, 0xff, 0xfe, 0, 0, 0, 11]);
 
+const LENGTH_PREFIX_BYTES = 4;
+
 /**
- * A client in another process sends pings by its own clock, not by the ensemble's. While it is
- * connected, pings are sent on its behalf as the ensemble's clock advances; clients ignore the
- * answers.
+ * Keeps the session of a connected client alive. The client sends its pings by the real clock, so
+ * its session would expire when a test advances the ensemble's clock. Pings are therefore sent on
+ * its behalf, by the ensemble's clock; clients ignore the answers.
  */
-class KeptAlive {
+class Pinger {
   readonly #clock: VirtualClock;
-  /** Remaining bytes of the current frame. */
-  #left = 0;
-  #length = Buffer.alloc(0);
-  #frames = 0;
-  #ended = false;
+
+  /** The position in the client's stream: the start of a length prefix, or the rest of a frame. */
+  #partialPrefix = Buffer.alloc(0);
+  #remainingFrameBytes = 0;
+
+  #completeFrames = 0;
+  #isStopped = false;
 
   constructor(clock: VirtualClock) {
     this.#clock = clock;
   }
 
-  begin(stream: Stream): void {
-    this.#clock.after(PING_EVERY_MS, () => {
-      if (this.#ended) return;
-      // Only between two frames, and after the handshake was sent.
-      if (this.#frames > 0 && this.#left === 0 && this.#length.length === 0) stream.write(PING);
-      this.begin(stream);
+  start(stream: Stream): void {
+    this.#clock.after(PING_INTERVAL_MS, () => {
+      if (this.#isStopped) return;
+
+      const hasSentHandshake = this.#completeFrames > 0;
+      const isBetweenFrames = this.#remainingFrameBytes === 0 && this.#partialPrefix.length === 0;
+      if (hasSentHandshake && isBetweenFrames) stream.write(PING);
+      this.start(stream);
     });
   }
 
-  end(): void {
-    this.#ended = true;
+  stop(): void {
+    this.#isStopped = true;
   }
 
-  /** Follows the frames, so that a ping is never inserted inside of one. */
-  sent(chunk: Buffer): void {
-    for (let at = 0; at < chunk.length; ) {
-      if (this.#left > 0) {
-        const taken = Math.min(this.#left, chunk.length - at);
-        this.#left -= taken;
-        at += taken;
-        if (this.#left === 0) this.#frames++;
+  /** Follows the frames that the client sends, so that a ping is never inserted inside of one. */
+  observe(chunk: Buffer): void {
+    let offset = 0;
+    while (offset < chunk.length) {
+      const available = chunk.length - offset;
+
+      if (this.#remainingFrameBytes > 0) {
+        const taken = Math.min(this.#remainingFrameBytes, available);
+        this.#remainingFrameBytes -= taken;
+        offset += taken;
+        if (this.#remainingFrameBytes === 0) this.#completeFrames++;
         continue;
       }
-      const taken = Math.min(4 - this.#length.length, chunk.length - at);
-      this.#length = Buffer.concat([this.#length, chunk.subarray(at, at + taken)]);
-      at += taken;
-      if (this.#length.length < 4) return;
-      this.#left = this.#length.readUInt32BE(0);
-      this.#length = Buffer.alloc(0);
+
+      const taken = Math.min(LENGTH_PREFIX_BYTES - this.#partialPrefix.length, available);
+      this.#partialPrefix = Buffer.concat([
+        this.#partialPrefix,
+        chunk.subarray(offset, offset + taken),
+      ]);
+      offset += taken;
+      if (this.#partialPrefix.length < LENGTH_PREFIX_BYTES) return;
+
+      this.#remainingFrameBytes = this.#partialPrefix.readUInt32BE(0);
+      this.#partialPrefix = Buffer.alloc(0);
     }
   }
 }

@@ -1,4 +1,4 @@
-/** The real event loop and the real clock, for ensembles in memory. */
+/** The few places at which a `TestEnsemble` needs the real event loop and the real clock. */
 import { performance } from "node:perf_hooks";
 import timers from "node:timers";
 
@@ -6,37 +6,42 @@ import timers from "node:timers";
 // ensemble.
 const { setImmediate, setTimeout, clearTimeout } = timers;
 
+const TICK_MS = 5;
+
 /** Resolves at the end of this turn of the event loop, after all promise callbacks. */
 export function turnOfEventLoop(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-/** @returns a function that cancels it */
+/** Like `setTimeout`, but returns a function that cancels the timer. */
 export function afterRealTime(ms: number, callback: () => void): () => void {
   const timer = setTimeout(callback, ms);
   return () => clearTimeout(timer);
 }
 
 /**
- * Calls back every few ms with the time since the last call in ms. Does not keep the process alive.
+ * Calls `advance` every few ms with the real time in ms since the last call, so that a virtual
+ * clock can follow. Does not keep the process alive.
+ *
  * @returns a function that stops it
  */
-export function everyMoment(passed: (ms: number) => Promise<void>): () => void {
-  let last = performance.now();
+export function everyMoment(advance: (ms: number) => Promise<void>): () => void {
+  let lastMs = performance.now();
   let timer: NodeJS.Timeout;
-  let stopped = false;
-  const moment = async (): Promise<void> => {
-    const now = performance.now();
-    const ms = now - last;
-    last = now;
-    await passed(ms);
-    if (!stopped) timer = setTimeout(moment, MOMENT_MS).unref();
+  let isStopped = false;
+
+  const tick = async (): Promise<void> => {
+    const nowMs = performance.now();
+    const passedMs = nowMs - lastMs;
+    lastMs = nowMs;
+
+    await advance(passedMs);
+    if (!isStopped) timer = setTimeout(tick, TICK_MS).unref();
   };
-  timer = setTimeout(moment, MOMENT_MS).unref();
+  timer = setTimeout(tick, TICK_MS).unref();
+
   return () => {
-    stopped = true;
+    isStopped = true;
     clearTimeout(timer);
   };
 }
-
-const MOMENT_MS = 5;

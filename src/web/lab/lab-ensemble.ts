@@ -103,12 +103,12 @@ export class LabEnsemble extends SimEnsemble {
     }
 
     const hosts = this.servers.map((server) => server.name);
-    const told = (): void => {
+    const onClientInput = (): void => {
       this.#hasClientInput = true;
     };
-    this.#shellRuntime = this.clientRuntime({ host: () => SHELL, told });
+    this.#shellRuntime = this.clientRuntime({ host: () => SHELL, onClientInput });
     this.#unregisterRuntime = registerRuntime(hosts, this.#shellRuntime);
-    this.writer = new Writer(this, this.clientRuntime({ host: () => WRITER, told }));
+    this.writer = new Writer(this, this.clientRuntime({ host: () => WRITER, onClientInput }));
 
     this.logs = this.servers.map((server) => new LogWatch(server, (zxid) => this.#recordTxn(zxid)));
     for (const server of this.servers) server.start();

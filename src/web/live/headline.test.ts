@@ -20,7 +20,6 @@ function source(
     chartHistory.step({
       atMs: atMs - beganMs,
       server,
-
       chart: "peer",
       from,
       to,
@@ -28,6 +27,7 @@ function source(
     });
     from = to;
   }
+
   const messageRecords = () =>
     messages.map(([atMs, name, peer]) => ({ atMs, name, peer, sent: false }) as MessageRecord);
   const wallMs = (ms: number): number => beganMs + ms;
