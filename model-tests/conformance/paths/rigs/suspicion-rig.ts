@@ -157,7 +157,7 @@ export class SuspicionRig extends RecordingRig {
         detectors: this.#detectors,
         channels: { peers: [], reaches: () => false },
         beat() {},
-        tell: (_: number, { leader }: Situation) => this.#told(leader),
+        sendHeartbeat: (_: number, { leader }: Situation) => this.#told(leader),
       },
       peer: {
         context,
@@ -214,7 +214,7 @@ export class SuspicionRig extends RecordingRig {
     Object.assign(this.#context, { leader, connectAttempts: Number(isRefused) });
     this.#detectors.clear();
     for (const [id, says] of Object.entries(peers)) {
-      this.#detectors.set(Number(id), { latest: { ...LOOKS, ...says } });
+      this.#detectors.set(Number(id), { latest: { ...LOOKS, ...says }, observeLink() {} });
     }
   }
 
