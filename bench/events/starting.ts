@@ -48,7 +48,7 @@ export async function restartMs(ensemble: Ensemble): Promise<number> {
   await server.kill();
   const startedMs = performance.now();
   server.start();
-  const options = { port: server.clientPort, patienceMs: 2000 };
+  const options = { port: server.clientPort, timeoutMs: 2000 };
   // `pid` throws if the server has ended.
   const open = () => server.pid > 0 && TcpClient.open(options).catch(() => null);
   const session = await until("a session", open, { timeoutMs: START_TIMEOUT_MS, everyMs: 2 });

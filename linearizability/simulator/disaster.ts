@@ -12,7 +12,10 @@ import { firstZxidAfter, removeEphemerals } from "../../src/server/persistence/n
 import { Database } from "../../src/server/tree/database.ts";
 import { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import type { Random } from "../../src/testing/random.ts";
-import { directoryOn, lookInto } from "../../src/testing/support/data-directories.ts";
+import {
+  directoryOfRunningServer,
+  directoryOn,
+} from "../../src/testing/support/data-directories.ts";
 import { attempt } from "../workloads/workload-context.ts";
 import type { SimulatedCluster } from "./simulated-cluster.ts";
 import type { SimulatedMachine } from "./simulated-machine.ts";
@@ -33,7 +36,7 @@ export class Disaster {
     this.#source = random.pick(cluster.voters);
     this.#disk = new FakeDisk({ random });
     this.#backup = new Backup({
-      source: lookInto(this.#source.process.disk),
+      source: directoryOfRunningServer(this.#source.process.disk),
       target: directoryOn(this.#disk),
       aside: () => directoryOn(new FakeDisk({ random })),
       logger: () => {},
@@ -85,7 +88,7 @@ export class Disaster {
     }
 
     const at = this.#random.chance(0.5) ? moment : this.#random.pick(committed).zxid;
-    const backup = lookInto(this.#disk);
+    const backup = directoryOfRunningServer(this.#disk);
     // The backup has gaps where its source has received a snapshot.
     const restored =
       (await unlessRefused(backup.treeAt(at))) === null ? (await backup.treeAt(null)).zxid : at;
@@ -106,7 +109,7 @@ export class Disaster {
   }
 
   async #restore({ process, files }: SimulatedMachine, at: Zxid): Promise<void> {
-    const backup = lookInto(this.#disk);
+    const backup = directoryOfRunningServer(this.#disk);
     for (const name of files.names()) files.remove(name);
     await writeNewDirectory({
       database: (await backup.treeAt(at)).database,

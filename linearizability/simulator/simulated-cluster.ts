@@ -195,7 +195,13 @@ export class SimulatedCluster implements Testbed {
   clientRuntime(addresses: string): ClientRuntime {
     const { clock, woken } = this.time;
     const host = () => addresses.slice(0, addresses.indexOf("."));
-    return clientRuntime({ clock, network: this.network, random: this.#random, host, told: woken });
+    return clientRuntime({
+      clock,
+      network: this.network,
+      random: this.#random,
+      host,
+      onClientInput: woken,
+    });
   }
 
   role({ process }: SimulatedMachine): Role {

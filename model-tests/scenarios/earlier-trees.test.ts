@@ -1,7 +1,7 @@
 /** `restore --at` on the files of a server that was busy or away. */
 import { expect, test } from "vitest";
 import type { Zxid } from "../../spec/vocabulary.ts";
-import { lookInto } from "../../src/testing/support/data-directories.ts";
+import { directoryOfRunningServer } from "../../src/testing/support/data-directories.ts";
 import { ScenarioEnsemble } from "./scenario-ensemble.ts";
 
 const disk = { minDelayMs: 1, maxDelayMs: 1 };
@@ -41,7 +41,7 @@ test.each([
   }
   await ensemble.run(2000);
 
-  const directory = lookInto(server.disk);
+  const directory = directoryOfRunningServer(server.disk);
   const { tree } = (await directory.treeAt(before)).database;
   expect(
     paths.filter((path) => tree.get(path) === undefined || tree.aversion(tree.get(path)!) > 0),
@@ -87,16 +87,16 @@ test("before a snapshot from a later leader, the last txns are doubtful, and the
   await ensemble.run(100);
 
   const codesAt = async (id: number, zxid: number) =>
-    (await lookInto(ensemble.server(id).disk).treeAt(zxid as Zxid)).remarks.map(
+    (await directoryOfRunningServer(ensemble.server(id).disk).treeAt(zxid as Zxid)).remarks.map(
       ({ data }) => data?.["code"],
     );
   expect(await codesAt(3, uncommitted)).toEqual(["MAYBE_UNCOMMITTED"]);
   expect(await codesAt(3, Number(logged.mzxid))).toEqual([]);
   expect(await codesAt(2, uncommitted - 1)).toEqual([]);
-  await expect(lookInto(ensemble.server(3).disk).lastZxidBy(Number(missed.mtime))).rejects.toThrow(
-    "have a gap",
-  );
-  expect(await lookInto(ensemble.server(2).disk).lastZxidBy(Number(missed.mtime))).toBe(
-    Number(missed.mzxid),
-  );
+  await expect(
+    directoryOfRunningServer(ensemble.server(3).disk).lastZxidBy(Number(missed.mtime)),
+  ).rejects.toThrow("have a gap");
+  expect(
+    await directoryOfRunningServer(ensemble.server(2).disk).lastZxidBy(Number(missed.mtime)),
+  ).toBe(Number(missed.mzxid));
 });

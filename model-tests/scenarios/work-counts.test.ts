@@ -49,8 +49,8 @@ function add(counts: Counts, input: Input, effects: readonly Effect[]): void {
 }
 
 test("the work of three servers is what docs/evidence/work-counts.md says", async () => {
-  const living = new Set<ClientInputs>();
-  const clock = new AutoAdvancingClock(living, false);
+  const activeClients = new Set<ClientInputs>();
+  const clock = new AutoAdvancingClock(activeClients, { advancesForWaits: false });
   const sim = new SimEnsemble(1, { minDelayMs: 0.25, maxDelayMs: 0.25 }, clock);
   let counts = SERVER_NAMES.map(nothing);
   const observed = ({ id }: SimServer, input: Input, effects: readonly Effect[]) =>
@@ -59,10 +59,10 @@ test("the work of three servers is what docs/evidence/work-counts.md says", asyn
     sim.add({ config: memberConfig(id, 3, 0, DEFAULTS), diskDelayMs: () => 1, observed });
   }
   for (const server of sim.servers) server.start();
-  const told = (): void => {
-    clock.told = true;
+  const onClientInput = (): void => {
+    clock.applicationMayReact = true;
   };
-  const runtime = sim.clientRuntime({ host: () => "client", living, told });
+  const runtime = sim.clientRuntime({ host: () => "client", activeClients, onClientInput });
   const clientOf = (id: number) =>
     connect(`s${id}:${CLIENT_PORT}`, { runtime, sessionTimeoutMs: 600_000 });
   const waitUntil = (atMs: number) => clock.untilOrTimeout(() => false, atMs - clock.nowMs);

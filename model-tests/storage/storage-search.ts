@@ -128,7 +128,7 @@ class Script {
       snapRetainCount: 2,
       compression: this.#random.pick(["none", "none", "gzip"]),
     });
-    this.#server.msPerLook = 20;
+    this.#server.msPerClockRead = 20;
     yield* this.#until("RECOVERED", () => this.#server.storage.recover());
     this.#endAt(this.#server.lastZxid as Zxid);
     this.committed = Math.min(this.committed, this.#last) as Zxid;

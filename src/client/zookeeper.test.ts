@@ -193,7 +193,7 @@ describe("watches", () => {
     // The zxid of an event does not count: its txn may have caused more events, which were lost
     // with the connection.
     runtime.event(EventType.dataChanged, "/other", 0x99);
-    runtime.moveOn();
+    runtime.failOver();
     void runtime.zk.exists("/later").catch(() => {});
     expect(runtime.serve().lastZxidSeen).toBe(0x12);
     const [again, later] = runtime.sent();
@@ -231,7 +231,7 @@ describe("watches", () => {
       "r NodeCreated /r/a/b",
     ]);
 
-    runtime.moveOn();
+    runtime.failOver();
     runtime.serve();
     const [again] = runtime.sent();
     expect(again!.op).toBe(OpCode.setWatches2);
@@ -246,7 +246,7 @@ describe("watches", () => {
     const paths = Array.from({ length: 300 }, (_, i) => `/${String(i).padStart(1000, "x")}`);
     for (const path of paths) void runtime.zk.exists(path, () => {});
     for (const request of runtime.sent()) runtime.reply(request, { err: ErrorCode.NONODE });
-    runtime.moveOn();
+    runtime.failOver();
     runtime.serve();
     const again = runtime.sent();
     expect(again).toHaveLength(3);
@@ -276,7 +276,7 @@ describe("watches", () => {
     const { watches } = runtime.core.stream;
     const kept = runtime.zk.removeWatches("/data", "data");
     const removed = runtime.zk.removeWatches("/data", "data", undefined, { local: true });
-    runtime.moveOn();
+    runtime.failOver();
     await expect(kept).rejects.toMatchObject({ name: "ConnectionLoss" });
     await removed;
     expect(watches.paths("data")).toEqual([]);
@@ -324,7 +324,7 @@ describe("a chroot", () => {
     expect(await root).toEqual([]);
     expect(await multi).toEqual([{ type: "create", path: "/m", stat: STAT }]);
 
-    runtime.moveOn();
+    runtime.failOver();
     runtime.serve();
     expect(SetWatches.read(runtime.sent()[0]!.record).childWatches).toEqual(["/app"]);
     runtime.event(EventType.childrenChanged, "/app");
@@ -349,7 +349,7 @@ describe("the observer", () => {
     const lost = runtime.zk.create("/y").catch(() => {});
     runtime.reply(runtime.sent()[0], { zxid: 0x55, err: ErrorCode.NONODE });
     await read.catch(() => {});
-    runtime.moveOn();
+    runtime.failOver();
     await lost;
 
     const connection = { sessionId: SESSION, generation: 1, server: "a:1" };
@@ -379,7 +379,7 @@ describe("the observer", () => {
     const read = runtime.zk.getData("/x", () => {});
     runtime.reply(runtime.sent()[0], { body: data("one") });
     await read;
-    runtime.moveOn();
+    runtime.failOver();
     runtime.serve();
     runtime.reply(runtime.sent()[0]);
     const { getData, setWatches } = OpCode;

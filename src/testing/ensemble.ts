@@ -25,7 +25,7 @@ import type { FakeDisk } from "./host/fake-disk.ts";
 import { SimEnsemble } from "./host/sim-ensemble.ts";
 import type { SimServer } from "./host/sim-server.ts";
 import { type Gateway, openGateways } from "./system/ports.ts";
-import { everyMoment } from "./system/real-time.ts";
+import { followRealTime } from "./system/real-time.ts";
 import { fillTree, readTree, type Tree } from "./tree.ts";
 
 /** The milliseconds in each unit of a Duration. */
@@ -234,7 +234,7 @@ export class TestEnsemble implements AsyncDisposable {
       throw new Error(`No leader. ${this.#lastLogLines()}`);
     }
 
-    if (options.clock === "running") this.#stopClock = everyMoment((ms) => this.advance(ms));
+    if (options.clock === "running") this.#stopClock = followRealTime((ms) => this.advance(ms));
   }
 
   // ---- clients
@@ -324,7 +324,8 @@ export class TestEnsemble implements AsyncDisposable {
     if (await this.#clock.untilOrTimeout(() => this.#isReady(), READY_WITHIN_MS)) return;
 
     throw new Error(
-      `No leader within ${READY_WITHIN_MS / 1000} s of the ensemble's time. ${this.#lastLogLines()}`,
+      `No leader within ${READY_WITHIN_MS / 1000} s of the ensemble's time. ` +
+        this.#lastLogLines(),
     );
   }
 

@@ -9,7 +9,7 @@ import { ErrorCode, errorName } from "../../src/common/protocol/error-codes.ts";
 import { AddWatchMode, OpCode, Perms, WatcherType } from "../../src/common/protocol/opcodes.ts";
 import { decodeTxn } from "../../src/common/protocol/txn.ts";
 import * as op from "../../src/testing/support/raw-requests.ts";
-import { onlyPerms, STAGE, WRITE_ERRORS } from "../../src/testing/support/write-errors.ts";
+import { FIXTURE_NODES, onlyPerms, WRITE_ERRORS } from "../../src/testing/support/write-errors.ts";
 import { Dialogue, REFERENCES, type Sides, startSides } from "./dialogue.ts";
 import { describeTxns, txnsIn } from "./logged-txns.ts";
 
@@ -42,7 +42,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
 
   test("all errors of writes", async () => {
     const client = await new Dialogue(sides).connect();
-    for (const request of STAGE) await client.ask(request);
+    for (const request of FIXTURE_NODES) await client.ask(request);
     for (const [what, request, err] of WRITE_ERRORS) {
       // 3.9 logs these with the zxid of the txn before.
       if (!isOld && err === "MARSHALLINGERROR") continue;

@@ -72,7 +72,7 @@ class Survivor {
     const session = await TcpClient.open({
       port,
       timeOut: TIMEOUT_MS,
-      patienceMs: PATIENCE_MS,
+      timeoutMs: PATIENCE_MS,
       ...known,
     });
     this.#session = session;

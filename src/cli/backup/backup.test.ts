@@ -3,7 +3,7 @@ import { makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { firstZxidAfter } from "../../server/persistence/new-history.ts";
 import { FakeDisk } from "../../testing/host/fake-disk.ts";
 import { Random } from "../../testing/random.ts";
-import { directoryOn, lookInto } from "../../testing/support/data-directories.ts";
+import { directoryOfRunningServer, directoryOn } from "../../testing/support/data-directories.ts";
 import {
   createTxn,
   fingerprint,
@@ -23,13 +23,13 @@ function backupOf(server: StorageHarness, disk = emptyDisk()) {
   const told: unknown[] = [];
   const aside = emptyDisk();
   const backup = new Backup({
-    source: lookInto(server.disk),
+    source: directoryOfRunningServer(server.disk),
     target: directoryOn(disk),
     aside: () => directoryOn(aside),
     logger: ({ data }) => told.push(data?.["code"]),
   });
   const stateAt = async (zxid: number | null) =>
-    fingerprint((await lookInto(disk).treeAt(zxid as Zxid)).database);
+    fingerprint((await directoryOfRunningServer(disk).treeAt(zxid as Zxid)).database);
   return { disk, aside, told, pass: () => backup.pass(), stateAt };
 }
 
@@ -86,7 +86,7 @@ describe("a backup", () => {
     server.logDurably(makeZxid(2, 1), makeZxid(2, 2));
     expect(await pass()).toMatchObject({ txns: 2, lastZxid: makeZxid(2, 2) });
     expect(told).toEqual(["SOURCE_BEHIND", "COPY_CUT"]);
-    expect(await lookInto(aside).lastZxid()).toBe(makeZxid(1, 5));
+    expect(await directoryOfRunningServer(aside).lastZxid()).toBe(makeZxid(1, 5));
     expect(await stateAt(null)).toBe(server.treeState);
   });
 
@@ -136,7 +136,7 @@ describe("a backup", () => {
 
 describe("a restored server", () => {
   const restored = async (from: FakeDisk, zxid: number, subtree = "/") => {
-    const source = lookInto(from);
+    const source = directoryOfRunningServer(from);
     const disk = emptyDisk();
     const { database } = await source.treeAt(zxid as Zxid);
     const first = firstZxidAfter(await source.lastZxid());

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import { connect } from "../../client/connect.ts";
 import { TestEnsemble } from "../../testing/ensemble.ts";
-import { lookInto } from "../../testing/support/data-directories.ts";
+import { directoryOfRunningServer } from "../../testing/support/data-directories.ts";
 import { applyChanges, compareWithLive } from "./live-restore.ts";
 
 const READ_ONLY = [{ perms: 1, scheme: "world", id: "anyone" }];
@@ -34,7 +34,7 @@ test("a subtree is restored into a running ensemble, with ACLs, containers and s
   await zk.create("/app/new/child");
   await zk.setData("/other", "p");
 
-  const { tree } = (await lookInto(disk).treeAt(czxid as Zxid)).database;
+  const { tree } = (await directoryOfRunningServer(disk).treeAt(czxid as Zxid)).database;
   const changes = await compareWithLive(tree, "/app", zk);
   expect(changes.created.map((node) => tree.path(node)).sort()).toEqual([
     "/app/box",
@@ -74,7 +74,7 @@ test("if ACLs deny a restore, the message names the node", async () => {
   const disk = ensemble.snapshot().disks[0]!;
   await zk.setData("/a", "2");
   await zk.setAcl("/a", READ_ONLY);
-  const { tree } = (await lookInto(disk).treeAt(mzxid)).database;
+  const { tree } = (await directoryOfRunningServer(disk).treeAt(mzxid)).database;
   await expect(
     compareWithLive(tree, "/a", zk).then((changes) => applyChanges(changes, tree, zk)),
   ).rejects.toThrow("This client has no permission for");

@@ -219,7 +219,7 @@ describe("a connection is lost", () => {
 
   test("only a ConnectResponse can end the session, not another reply during the handshake", () => {
     const runtime = connected("a:1,b:2");
-    runtime.moveOn();
+    runtime.failOver();
     runtime.accept();
     runtime.connectRequest();
     // Answer of a read-only 3.8 server to a request to open a session.
@@ -232,7 +232,7 @@ describe("a connection is lost", () => {
   test("events of a closed socket are ignored", () => {
     const runtime = connected();
     const old = runtime.socket.id;
-    runtime.moveOn();
+    runtime.failOver();
     runtime.serve();
     runtime.core.socketData(old, replyFrame(1));
     runtime.core.socketClosed(old);
@@ -365,7 +365,7 @@ describe("credentials", () => {
     ]);
     runtime.reply(requests[0], { zxid: 0 });
     await added;
-    runtime.moveOn();
+    runtime.failOver();
     runtime.serve();
     requests = runtime.sent();
     expect(requests.map(({ op }) => op)).toEqual([OpCode.auth]);
@@ -377,7 +377,7 @@ describe("credentials", () => {
     const lost = outcomes(runtime.zk.addAuth("digest", "ann:secret"));
     runtime.serve();
     runtime.sent();
-    runtime.moveOn();
+    runtime.failOver();
     runtime.serve();
     const list = outcomes(runtime.zk.addAuth("digest", "bob:secret"));
     const requests = runtime.sent();
@@ -409,7 +409,7 @@ describe("read-only", () => {
     });
     expect(runtime.zk.state).toBe("readOnly");
     expect(runtime.states).toEqual(["ConnectedReadOnly"]);
-    runtime.moveOn();
+    runtime.failOver();
     expect(runtime.serve()).toMatchObject({ sessionId: 0n });
   });
 

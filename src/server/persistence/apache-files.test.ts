@@ -32,7 +32,7 @@ const text = (server: StorageHarness, path: string) => {
 test("snapshot and log give the same tree as in Apache ZooKeeper", () => {
   const server = StorageHarness.started(apacheDisk(), CONFIG);
   expect(server.lastZxid).toBe(LAST_ZXID);
-  expect(server.told).toEqual(["REPLAYED"]);
+  expect(server.loggedCodes).toEqual(["REPLAYED"]);
   expect(server.replayed).toHaveLength(9);
   expect(server.database.nodeCount).toBe(15);
   // Without extendedTypesEnabled, the owner of the TTL node is read as a session, as in Apache
@@ -54,7 +54,7 @@ test("replaying all logs after the first snapshot gives the same tree", () => {
   const whole = StorageHarness.started(disk.clone(), CONFIG);
   disk.remove("snap", "snapshot.f");
   const server = StorageHarness.started(disk, CONFIG);
-  expect(server.told).toEqual(["REPLAYED"]);
+  expect(server.loggedCodes).toEqual(["REPLAYED"]);
   expect(server.replayed).toHaveLength(LAST_ZXID);
   expect(server.treeState).toBe(whole.treeState);
 });

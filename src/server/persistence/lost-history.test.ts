@@ -90,6 +90,6 @@ test("lastCommitted follows every commit at first, and a long burst with fewer w
   for (let zxid = 501; zxid < 600; zxid++) expect(commit(zxid)).toBeLessThan(505);
   server.storage.log.catchUpMark();
   expect([commit(600), commit(601)]).toEqual([600, 600]);
-  server.msPerLook = 100;
+  server.msPerClockRead = 100;
   expect(commit(602)).toBe(602);
 });

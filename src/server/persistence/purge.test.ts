@@ -126,7 +126,7 @@ describe("a purge", () => {
     server.storage.purge();
     server.settle();
     expect(server.failure).toBeUndefined();
-    expect(server.told).toContain("EACCES");
+    expect(server.loggedCodes).toContain("EACCES");
     server.disk.fault = null;
     server.storage.purge();
     server.settle();

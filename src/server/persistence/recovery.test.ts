@@ -85,7 +85,7 @@ describe("a start", () => {
     expect(server.disk.files("log").get("log.1")!.length).toBeGreaterThan(512);
     const again = server.restarted();
     expect(again.disk.files("log").get("log.1")!.length).toBe(recordAt(4));
-    expect(again.told).not.toContain("TORN_RECORD");
+    expect(again.loggedCodes).not.toContain("TORN_RECORD");
   });
 
   test("in an unexpectedly empty directory makes a server that must not be elected", () => {
@@ -156,7 +156,7 @@ describe("an incomplete record at the end is removed and reported:", () => {
         effect.type !== "disk.read" && laneOf(effect) === "log.1" ? { code: "EACCES" } : null;
     });
     expect([server.lastZxid, server.failure]).toEqual([4, undefined]);
-    expect(server.told).toContain("LOG_NOT_WRITABLE");
+    expect(server.loggedCodes).toContain("LOG_NOT_WRITABLE");
     server.logDurably(5, 6);
     expect(server.restarted().replayed).toEqual([1, 2, 3, 4, 5, 6]);
   });
@@ -392,13 +392,13 @@ describe("snapshots:", () => {
     const server = withTwo((newest, disk) =>
       disk.put("snap", "snapshot.5", newest.subarray(0, 200)),
     );
-    expect(server.told).toContain("SNAPSHOT_SKIPPED");
+    expect(server.loggedCodes).toContain("SNAPSHOT_SKIPPED");
     expect(server.replayed).toEqual(range(1, 7));
   });
 
   test("one with a wrong checksum is skipped", () => {
     const server = withTwo((newest) => flipBit(newest, 100));
-    expect(server.told).toContain("SNAPSHOT_SKIPPED");
+    expect(server.loggedCodes).toContain("SNAPSHOT_SKIPPED");
     expect(server.replayed).toEqual(range(1, 7));
   });
 

@@ -82,7 +82,7 @@ test("after a repair, or some rounds without a finding, a restart has every txn"
     const { server } = run;
     run.run(150);
     run.damage();
-    const isRepaired = () => server.told.includes("SCRUB_REPAIRED");
+    const isRepaired = () => server.loggedCodes.includes("SCRUB_REPAIRED");
     run.run(1500, isRepaired);
     repairs += Number(isRepaired());
     const { durable } = server.storage.log;
@@ -130,7 +130,7 @@ test("a snapshot that is written again while it is being verified gives no findi
     if (step === 20) server.takeSnapshot();
     server.storage.scrubber.step();
   }
-  expect(server.told).not.toContain("SCRUB_FOUND_DAMAGE");
+  expect(server.loggedCodes).not.toContain("SCRUB_FOUND_DAMAGE");
 });
 
 test("a recovery waits for the file that is being set aside", () => {
@@ -161,7 +161,7 @@ test("a damaged snapshot is set aside also if the new one of the same txn is com
     server.storage.scrubber.step();
     server.settle();
   }
-  expect(server.told.filter((code) => code === "SCRUB_REPAIRED")).toHaveLength(1);
+  expect(server.loggedCodes.filter((code) => code === "SCRUB_REPAIRED")).toHaveLength(1);
   expect(server.names("snap").filter((name) => name.startsWith("snapshot"))).toEqual([
     "snapshot.a.gz",
   ]);

@@ -96,14 +96,14 @@ class Expected {
 class Run {
   readonly disk: FakeDisk;
   readonly expected = new Expected();
-  readonly #msPerLook: number;
+  readonly #msPerClockRead: number;
   #server: StorageHarness;
   #heard = 0;
   recoveries = 0;
 
-  constructor(seed: number, msPerLook: number) {
+  constructor(seed: number, msPerClockRead: number) {
     this.disk = new FakeDisk({ random: new Random(seed) });
-    this.#msPerLook = msPerLook;
+    this.#msPerClockRead = msPerClockRead;
     this.#server = this.#start();
     this.#recoverFully();
     // Enough nodes that a snapshot takes several slices and is fuzzy.
@@ -183,7 +183,7 @@ class Run {
 
   #start(): StorageHarness {
     const server = new StorageHarness(this.disk, { snapRetainCount: 3 });
-    server.msPerLook = this.#msPerLook;
+    server.msPerClockRead = this.#msPerClockRead;
     server.storage.recover();
     this.#heard = 0;
     this.#truncatesPurged = false;
@@ -299,8 +299,8 @@ test("after a crash at any moment, recovery restores a prefix that contains ever
       fc.array(anyOp, { minLength: 5, maxLength: 60, size: "max" }),
       fc.nat(),
       fc.constantFrom(0, 1),
-      (ops, seed, msPerLook) => {
-        const run = new Run(seed, msPerLook);
+      (ops, seed, msPerClockRead) => {
+        const run = new Run(seed, msPerClockRead);
         for (const op of ops) run.perform(op);
         run.end();
         recoveries += run.recoveries;

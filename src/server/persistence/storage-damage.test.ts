@@ -110,7 +110,7 @@ test("a truncated snapshot is skipped", () => {
     const again = restartedWith(server, "snap", "snapshot.2", whole.subarray(0, length));
     expect(again.treeState, `${length} bytes`).toBe(server.treeState);
     // A file that ends right after a seal is a valid snapshot without the later sections.
-    if (again.told.includes("SNAPSHOT_SKIPPED")) {
+    if (again.loggedCodes.includes("SNAPSHOT_SKIPPED")) {
       expect(again.replayed).toEqual([1, 2, 3]);
     } else {
       accepted++;

@@ -59,7 +59,7 @@ test("a read does not wait for another session's writes", () => {
   const other = server.connect();
   server.commit();
   server.endTurn();
-  other.greeting();
+  other.connectResponse();
   expect(pipeline(client, [op.setData("/n", "1")])).toEqual([]);
   const reply = other.one(...op.getData("/n"));
   expect(dataIn(reply)).toBe("0");

@@ -5,7 +5,7 @@
  */
 import type { ClientInputs, ClientIoEffect, ClientRuntime } from "../../client/io.ts";
 import type { Random } from "../random.ts";
-import type { Happening, VirtualClock } from "./clock.ts";
+import type { ScheduledEvent, VirtualClock } from "./clock.ts";
 import type { Sockets, Stream } from "./network.ts";
 
 export interface SimClientOptions {
@@ -48,7 +48,7 @@ class SimClientIo {
   readonly #host: string;
   readonly #client: ClientInputs;
   readonly #streams = new Map<number, Stream>();
-  readonly #timers = new Map<string, Happening>();
+  readonly #timers = new Map<string, ScheduledEvent>();
 
   constructor(options: SimClientOptions, host: string, client: ClientInputs) {
     this.#options = options;

@@ -5,7 +5,7 @@
  */
 
 /** An entry of the queue. */
-export interface Happening {
+export interface ScheduledEvent {
   readonly atMs: number;
   /** Its position in the order of scheduling. */
   readonly order: number;
@@ -25,7 +25,7 @@ export class VirtualClock {
   #order = 0;
 
   /** A binary min-heap, ordered by (atMs, order). */
-  readonly #heap: Happening[] = [];
+  readonly #heap: ScheduledEvent[] = [];
 
   /** Virtual time in ms since 1970. */
   get wallMs(): number {
@@ -33,7 +33,7 @@ export class VirtualClock {
   }
 
   /** Schedules `run`. Even without a delay, it runs only after the events that are already due. */
-  after(delayMs: number, run: () => void): Happening {
+  after(delayMs: number, run: () => void): ScheduledEvent {
     const event = {
       atMs: this.nowMs + Math.max(0, delayMs),
       order: this.#order++,
@@ -70,7 +70,7 @@ export class VirtualClock {
   /** Removes the first event: the last one takes its place, and sinks as far as it must. */
   #pop(): void {
     const heap = this.#heap;
-    const last = heap.pop() as Happening;
+    const last = heap.pop() as ScheduledEvent;
     if (heap.length === 0) return;
 
     let index = 0;
@@ -85,7 +85,7 @@ export class VirtualClock {
   }
 
   /** Adds an event at the end, from where it rises as far as it must. */
-  #push(event: Happening): void {
+  #push(event: ScheduledEvent): void {
     const heap = this.#heap;
 
     let index = heap.length;
@@ -100,6 +100,6 @@ export class VirtualClock {
   }
 }
 
-function isBefore(a: Happening, b: Happening): boolean {
+function isBefore(a: ScheduledEvent, b: ScheduledEvent): boolean {
   return a.atMs !== b.atMs ? a.atMs < b.atMs : a.order < b.order;
 }

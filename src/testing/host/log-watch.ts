@@ -56,7 +56,7 @@ export class LogWatch {
    * Finds out which of these txns the server has committed. Before an election a server applies its
    * whole log, committed or not, so its tree counts only while it serves.
    */
-  noteCommits(among: readonly Zxid[]): void {
+  updateCommits(among: readonly Zxid[]): void {
     const { server } = this.#machine;
     if (server === null || server.view.mode() === null) return;
 

@@ -50,7 +50,7 @@ export class SimNetwork implements Sockets {
     const { random, minDelayMs, maxDelayMs } = options;
     this.#medium = {
       ...options,
-      dark: new Set(),
+      poweredOff: new Set(),
       delayMs: () => minDelayMs + random.next() * (maxDelayMs - minDelayMs),
       direction: (from, to) => this.#direction(from, to),
     };
@@ -58,7 +58,7 @@ export class SimNetwork implements Sockets {
 
   listen(address: string, host: string, accept: Accept): boolean {
     if (this.#listeners.has(address)) return false;
-    this.#medium.dark.delete(host);
+    this.#medium.poweredOff.delete(host);
     this.#listeners.set(address, { host, accept });
     return true;
   }
@@ -119,7 +119,7 @@ export class SimNetwork implements Sockets {
    * Until the host listens again, it answers nothing, so nobody learns that its connections ended.
    */
   powerOff(host: string): void {
-    this.#medium.dark.add(host);
+    this.#medium.poweredOff.add(host);
   }
 
   /**

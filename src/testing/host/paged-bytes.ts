@@ -1,16 +1,19 @@
-/** Bytes per page. */
-const PAGE = 16_384;
-
 /**
- * The content of a file as an immutable list of pages. A write copies only the pages that it
- * changes.
+ * The content of a file on the simulated disk. The disk keeps several versions of each file (what
+ * is durable, what is cached, and copies of the whole disk), and they share their unchanged pages.
  */
+
+const PAGE_BYTES = 16_384;
+
+/** An immutable sequence of bytes. A write returns a new one, and copies only the changed pages. */
 export class PagedBytes {
   static readonly EMPTY = new PagedBytes([], 0);
 
   readonly length: number;
+
   /** All pages except the last are full. */
   readonly #pages: readonly Buffer[];
+
   #whole: Buffer | null = null;
 
   private constructor(pages: readonly Buffer[], length: number) {
@@ -26,9 +29,11 @@ export class PagedBytes {
   read(offset: number, length: number): Buffer {
     const end = Math.min(this.length, offset + length);
     if (end <= offset) return Buffer.alloc(0);
-    const first = Math.floor(offset / PAGE);
-    const pages = this.#pages.slice(first, Math.ceil(end / PAGE));
-    return Buffer.concat(pages).subarray(offset - first * PAGE, end - first * PAGE);
+
+    const firstPage = Math.floor(offset / PAGE_BYTES);
+    const pages = this.#pages.slice(firstPage, Math.ceil(end / PAGE_BYTES));
+    const start = firstPage * PAGE_BYTES;
+    return Buffer.concat(pages).subarray(offset - start, end - start);
   }
 
   /** Returns all bytes in one buffer, which is created once and must not be changed. */
@@ -37,16 +42,17 @@ export class PagedBytes {
     return this.#whole;
   }
 
-  /** Fills a gap between the end of the file and `offset` with zeros. */
+  /** The content after a write. A gap between the end of the file and `offset` becomes zeros. */
   write(offset: number, bytes: Buffer): PagedBytes {
     if (bytes.length === 0) return this;
     if (offset > this.length) return this.resize(offset).write(offset, bytes);
-    const length = Math.max(this.length, offset + bytes.length);
-    const pages = [...this.#pages];
+
     const end = offset + bytes.length;
-    for (let index = Math.floor(offset / PAGE); index * PAGE < end; index += 1) {
-      const start = index * PAGE;
-      const page = Buffer.alloc(Math.min(PAGE, length - start));
+    const length = Math.max(this.length, end);
+    const pages = [...this.#pages];
+    for (let index = Math.floor(offset / PAGE_BYTES); index * PAGE_BYTES < end; index += 1) {
+      const start = index * PAGE_BYTES;
+      const page = Buffer.alloc(Math.min(PAGE_BYTES, length - start));
       pages[index]?.copy(page);
       bytes.copy(page, Math.max(0, offset - start), Math.max(0, start - offset));
       pages[index] = page;
@@ -57,9 +63,10 @@ export class PagedBytes {
   /** Truncates the content, or extends it with zeros. */
   resize(length: number): PagedBytes {
     if (length > this.length) return this.write(this.length, Buffer.alloc(length - this.length));
-    const pages = this.#pages.slice(0, Math.ceil(length / PAGE));
+
+    const pages = this.#pages.slice(0, Math.ceil(length / PAGE_BYTES));
     const last = pages.length - 1;
-    if (last >= 0) pages[last] = pages[last]!.subarray(0, length - last * PAGE);
+    if (last >= 0) pages[last] = pages[last]!.subarray(0, length - last * PAGE_BYTES);
     return new PagedBytes(pages, length);
   }
 }

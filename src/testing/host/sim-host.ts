@@ -11,7 +11,7 @@ import type { Slab } from "../../common/io/slab.ts";
 import type { HostFacts } from "../../server/admin/view.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
 import { Server } from "../../server/server.ts";
-import type { Happening, VirtualClock } from "./clock.ts";
+import type { ScheduledEvent, VirtualClock } from "./clock.ts";
 import type { Sockets, Stream, StreamEnd } from "./network.ts";
 import { simCryptography } from "./sim-cryptography.ts";
 
@@ -34,6 +34,7 @@ export interface MemoryRules {
 /** The bytes that a server has written to one socket, on their way to the simulated kernel. */
 export interface SocketWrites {
   /** `slab` is the pooled memory that contains the bytes, and is released when they are taken. */
+  write(bytes: Buffer, slab: Slab | null): void;
   /** Completes all writes that are still pending. */
   flush(): void;
 }
@@ -78,7 +79,7 @@ export class SimHost {
   readonly peers = new Map<number, string>();
 
   /** Running timers by id. */
-  readonly timers = new Map<string, Happening>();
+  readonly timers = new Map<string, ScheduledEvent>();
 
   readonly #options: SimHostOptions;
 

@@ -5,7 +5,7 @@
  * connection has ended.
  */
 import type { Random } from "../random.ts";
-import type { Happening, VirtualClock } from "./clock.ts";
+import type { ScheduledEvent, VirtualClock } from "./clock.ts";
 import type { Wire } from "./wire.ts";
 
 /** The owner of a socket: the callbacks through which a process learns what happens. */
@@ -63,7 +63,7 @@ export interface Medium {
   /** Receives everything that is sent. It must not keep the bytes. */
   readonly observed?: (transmission: Transmission) => void;
   /** Hosts without power, which answer nothing. */
-  readonly dark: Set<string>;
+  readonly poweredOff: Set<string>;
   /** One-way delay without faults. */
   delayMs(): number;
   direction(from: string, to: string): Direction;
@@ -156,12 +156,12 @@ export class Connection {
 
   /** The SYN is due at the far host. */
   #handshake(end: StreamEnd): void {
-    const { clock, dark } = this.#medium;
+    const { clock, poweredOff } = this.#medium;
     const { forth, back } = this.path;
     if (this.near.owner === null || this.near.isEnding) return;
 
     // Without an answer, TCP tries again until the owner gives up.
-    if (this.near.isCutOff || this.far.isCutOff || dark.has(this.far.host)) {
+    if (this.near.isCutOff || this.far.isCutOff || poweredOff.has(this.far.host)) {
       clock.after(RETRANSMIT_MS, () => this.#handshake(end));
       return;
     }
@@ -210,7 +210,7 @@ class Socket implements Stream {
   #lastDueMs = 0;
 
   /** The clock's event that delivers the first segment. */
-  #arrival: Happening | null = null;
+  #arrival: ScheduledEvent | null = null;
 
   #isPaused = false;
   #hasLostPower = false;
@@ -295,7 +295,7 @@ class Socket implements Stream {
 
   /** The owner has died. Its kernel resets the connection, unless the machine has lost power. */
   crash(): void {
-    this.#hasLostPower = this.#medium.dark.has(this.host);
+    this.#hasLostPower = this.#medium.poweredOff.has(this.host);
     this.owner = null;
 
     const peer = this.#connection.peerOf(this);
@@ -452,11 +452,11 @@ class Socket implements Stream {
    * reset.
    */
   #resetAfterReboot(): void {
-    const { clock, dark } = this.#medium;
+    const { clock, poweredOff } = this.#medium;
     this.#hasLostPower = false;
 
     const retransmit = (): void => {
-      if (dark.has(this.host) || this.isCutOff) {
+      if (poweredOff.has(this.host) || this.isCutOff) {
         clock.after(RETRANSMIT_MS, retransmit);
       } else {
         this.#connection.peerOf(this).enqueue(RESET);

@@ -9,7 +9,7 @@ import { Random } from "../random.ts";
  * The disk of a running simulated server as a command sees it. Each operation runs on a fresh copy
  * of the files, so that the server's own pending operations are not disturbed.
  */
-export function lookInto(disk: FakeDisk): DataDirectory {
+export function directoryOfRunningServer(disk: FakeDisk): DataDirectory {
   const view = new FakeDisk({ random: new Random(1) });
   return directoryOn(view, () => view.restore(disk));
 }

@@ -64,11 +64,11 @@ export class RawClient {
   /** Requests a session; returns the answer if it arrives at once. */
   connect(fields: ConnectFields = {}): RecordOf<typeof ConnectResponse> | null {
     this.#awaitsConnectResponse = true;
-    return this.send(connectFrame(fields)).greeting();
+    return this.send(connectFrame(fields)).connectResponse();
   }
 
   /** The answer to `connect`, if it has arrived and was not read before. */
-  greeting(): RecordOf<typeof ConnectResponse> | null {
+  connectResponse(): RecordOf<typeof ConnectResponse> | null {
     const bytes = this.#awaitsConnectResponse ? this.#nextFrame() : null;
     if (bytes === null) return null;
 
@@ -123,7 +123,7 @@ export class RawClient {
 
   /** Replies and events since the last call. */
   replies(): Reply[] {
-    this.greeting();
+    this.connectResponse();
     return this.frames().map(replyIn);
   }
 

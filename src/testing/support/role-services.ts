@@ -97,7 +97,7 @@ export class TestRoleServices {
  * Replaces the peer chart with one that never leaves `state`, and passes its events to `onEvent`.
  * `hot` is its table of hot events: those that go directly to a handler, without the chart.
  */
-export function restingPeer(
+export function stubPeerChart(
   state: PeerStateName,
   onEvent: (event: object) => void = nothing,
   hot: object = {},

@@ -222,7 +222,7 @@ export class ScriptedClientRuntime {
   }
 
   /** Breaks the connection; the client tries the next server. */
-  moveOn(): void {
+  failOver(): void {
     this.disconnect("ECONNRESET");
     this.advance(1000);
   }

@@ -99,7 +99,7 @@ export class StorageHarness {
   readonly effects: DiskEffect[] = [];
 
   /** Time in ms that each reading of the clock takes, which simulates a slow processor. */
-  msPerLook = 0;
+  msPerClockRead = 0;
 
   /** How often a snapshot has paused. A test continues it with `resumeSnapshot`. */
   pauses = 0;
@@ -129,7 +129,7 @@ export class StorageHarness {
       logger: (logMessage) => this.logMessages.push(logMessage),
       environment: {
         monotonicMs: () => {
-          this.#nowMs += this.msPerLook;
+          this.#nowMs += this.msPerClockRead;
           return this.#nowMs;
         },
         wallMs: () => BEGINNING_MS,
@@ -212,7 +212,7 @@ export class StorageHarness {
   }
 
   /** The codes of the log messages. */
-  get told(): unknown[] {
+  get loggedCodes(): unknown[] {
     return this.logMessages.map((logMessage) => logMessage.data?.["code"]);
   }
 

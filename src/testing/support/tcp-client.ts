@@ -14,7 +14,7 @@ const PING = request(Xid.ping, OpCode.ping);
 export interface SessionOptions extends ConnectFields {
   readonly port: number;
   /** Time limit for the handshake; default: none. */
-  readonly patienceMs?: number;
+  readonly timeoutMs?: number;
   /** The source address. One address has only 28,000 ports, but 127.0.0.0/8 has many addresses. */
   readonly localAddress?: string;
 }
@@ -73,27 +73,27 @@ export class TcpClient extends RawClient {
   static async open({
     port,
     localAddress,
-    patienceMs,
+    timeoutMs,
     ...fields
   }: SessionOptions): Promise<TcpClient> {
     const client = new TcpClient(port, localAddress);
-    if (await client.openSession(fields, patienceMs)) return client;
+    if (await client.openSession(fields, timeoutMs)) return client;
     client.drop();
     throw new Error(`No session at port ${port}`);
   }
 
   /** Returns whether the server has granted the session. */
-  async openSession(fields: ConnectFields = {}, patienceMs?: number): Promise<boolean> {
+  async openSession(fields: ConnectFields = {}, timeoutMs?: number): Promise<boolean> {
     this.connect(fields);
     await this.untilOrGiveUp(() => {
-      const response = this.greeting();
+      const response = this.connectResponse();
       if (response === null) return false;
 
       // A timeout of 0 is a refusal. The password is copied, because a view would keep the whole
       // chunk in memory.
       if (response.timeOut > 0) this.passwd = Buffer.from(response.passwd ?? []);
       return true;
-    }, patienceMs);
+    }, timeoutMs);
     return this.passwd !== null;
   }
 
@@ -101,7 +101,7 @@ export class TcpClient extends RawClient {
    * Waits until the condition holds, and gives up without an error when the connection is closed or
    * the time is over. Tests provoke both on purpose, so the caller looks at what has arrived.
    */
-  untilOrGiveUp(condition: () => boolean, patienceMs?: number): Promise<void> {
+  untilOrGiveUp(condition: () => boolean, timeoutMs?: number): Promise<void> {
     return new Promise((resolve) => {
       const end = (): void => {
         clearTimeout(timer);
@@ -112,7 +112,7 @@ export class TcpClient extends RawClient {
         if (condition() || this.closed) end();
       };
 
-      const timer = patienceMs === undefined ? undefined : setTimeout(end, patienceMs);
+      const timer = timeoutMs === undefined ? undefined : setTimeout(end, timeoutMs);
       this.#waiting.add(check);
       check();
     });
@@ -165,11 +165,11 @@ export class TcpClient extends RawClient {
 export async function exchange(
   port: number,
   chunks: readonly Buffer[],
-  patienceMs = 3000,
+  timeoutMs = 3000,
 ): Promise<Buffer | null> {
   const client = new TcpClient(port);
   for (const chunk of chunks) client.send(chunk);
-  await client.untilOrGiveUp(() => false, patienceMs);
+  await client.untilOrGiveUp(() => false, timeoutMs);
   client.drop();
   return client.closed ? Buffer.concat(client.received) : null;
 }

@@ -15,7 +15,7 @@ export const onlyPerms = (perms: number): readonly Acl[] => [
 export const READ_ONLY = onlyPerms(Perms.READ);
 
 /** Creates the nodes that the tables refer to, one of each kind. */
-export const STAGE: readonly op.RawRequest[] = [
+export const FIXTURE_NODES: readonly op.RawRequest[] = [
   op.create("/a", { data: "one" }),
   op.create("/a/b"),
   op.create("/eph", { flags: 1 }),
@@ -34,7 +34,7 @@ export type WriteError = readonly [
 ];
 
 /** Requests whose opcode and flags disagree. They damage Apache 3.8.0, and are not sent to it. */
-export const CONTRADICTIONS: readonly WriteError[] = [
+export const CONTRADICTORY_REQUESTS: readonly WriteError[] = [
   ["createTTL with a mode that has no TTL", op.createTtl("/x", 0, -1), "BADARGUMENTS"],
   ["createContainer without it", op.create("/x", { type: OpCode.createContainer }), "BADARGUMENTS"],
 ];

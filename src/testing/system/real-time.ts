@@ -25,7 +25,7 @@ export function afterRealTime(ms: number, callback: () => void): () => void {
  *
  * @returns a function that stops it
  */
-export function everyMoment(advance: (ms: number) => Promise<void>): () => void {
+export function followRealTime(advance: (ms: number) => Promise<void>): () => void {
   let lastMs = performance.now();
   let timer: NodeJS.Timeout;
   let isStopped = false;

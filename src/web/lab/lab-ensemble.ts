@@ -177,7 +177,7 @@ export class LabEnsemble extends SimEnsemble {
         await letPromisesSettle();
       }
 
-      for (const log of this.logs) log.noteCommits(this.#txns);
+      for (const log of this.logs) log.updateCommits(this.#txns);
       if (shouldStop()) return;
     }
   }

@@ -19,7 +19,7 @@ import { LearnerInfo } from "../../../../src/common/protocol/records.ts";
 import { LeaderRole } from "../../../../src/server/replication/leader/leader-role.ts";
 import type { PeerChart } from "../../../../src/server/replication/peer-chart.ts";
 import type { RoleServices } from "../../../../src/server/replication/role-services.ts";
-import { restingPeer, TestRoleServices } from "../../../../src/testing/support/role-services.ts";
+import { stubPeerChart, TestRoleServices } from "../../../../src/testing/support/role-services.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 import { PacketReader, packet } from "./isolated-server.ts";
@@ -130,7 +130,7 @@ export class LearnerHandlerRig extends RecordingRig {
       const { type, ...payload } = event as PeerEvent;
       this.outputs.push(`peer ${type} ${JSON.stringify(payload)}`);
     };
-    const chart = restingPeer(state, told, new Proxy({}, { get: asked }));
+    const chart = stubPeerChart(state, told, new Proxy({}, { get: asked }));
     return Object.assign(chart, { context: { acceptedEpoch: EPOCH, newEpoch: EPOCH } });
   }
 

@@ -88,7 +88,8 @@ export class WriteRig extends RecordingRig {
         this.#client.connect({ sessionId: this.#sessionId });
         this.#charts.timers.fire(`client.${this.#client.socket}:move`);
         this.#server.endTurn();
-        if (this.#client.greeting() === null) this.outputs.push("wrong the client is not answered");
+        if (this.#client.connectResponse() === null)
+          this.outputs.push("wrong the client is not answered");
         this.#client.pipeline([getData("/")]);
         this.#submittedInRole = true;
         return null;

@@ -70,9 +70,9 @@ describe("group commit", () => {
 
   test("a slow disk is reported", () => {
     const server = StorageHarness.fresh({ fsyncWarningThresholdMs: 10 });
-    server.msPerLook = 20;
+    server.msPerClockRead = 20;
     server.logDurably(1, 1);
-    expect(server.told).toContain("SLOW_FSYNC");
+    expect(server.loggedCodes).toContain("SLOW_FSYNC");
   });
 });
 
@@ -183,7 +183,7 @@ describe("a disk that fails", () => {
     server.storage.epochs.writeEpoch("acceptedEpoch", 4 as never);
     for (const zxid of [4, 5]) {
       server.logDurably(zxid, zxid);
-      server.msPerLook = 1000;
+      server.msPerClockRead = 1000;
     }
     expect(server.storage.health.diskIsFull).toBe(true);
     expect(server.facts.slice(1)).toEqual([{ type: "LOG_APPENDED", upTo: 3 }]);

@@ -29,7 +29,7 @@ describe("settings do not influence what counts as damage:", () => {
     for (const left of [13, 25, 31, 100, 17 * MIB, 20 * MIB]) {
       const server = withLongRecord((log, at) => log.subarray(0, at + left));
       expect(server.lastZxid).toBe(3);
-      expect(server.told).toContain("TORN_RECORD");
+      expect(server.loggedCodes).toContain("TORN_RECORD");
     }
   });
 

@@ -96,7 +96,7 @@ describe("TRUNC", () => {
     harness.storage.truncate(20 as never);
     harness.settle();
     expect(harness.lastZxid).toBe(11);
-    expect(harness.told).toContain("TRUNC_BEYOND_LOG");
+    expect(harness.loggedCodes).toContain("TRUNC_BEYOND_LOG");
   });
 
   test("fails without changing anything if there is no snapshot to start from", () => {
@@ -121,7 +121,7 @@ describe("TRUNC", () => {
   test("does not use a snapshot that contains parts of removed txns", () => {
     const harness = StorageHarness.fresh();
     harness.logDurably(1, 200);
-    harness.msPerLook = 3;
+    harness.msPerClockRead = 3;
     harness.storage.snapshots.request();
     // The first slice is being written; later slices will show a newer tree.
     harness.logDurably(201, 205);

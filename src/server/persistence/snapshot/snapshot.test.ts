@@ -19,7 +19,7 @@ const created = (from: number, to: number) => range(from, to).map((zxid) => crea
 function slow(): StorageHarness {
   const server = StorageHarness.fresh();
   server.logDurably(1, 300);
-  server.msPerLook = 3;
+  server.msPerClockRead = 3;
   return server;
 }
 
@@ -75,7 +75,7 @@ describe("a snapshot", () => {
     const again = server.restarted();
     expect(again.replayed).toEqual(range(301, 320));
     expect(again.treeState).toBe(server.treeState);
-    expect(again.told).not.toContain("DIGEST_MISMATCH");
+    expect(again.loggedCodes).not.toContain("DIGEST_MISMATCH");
   });
 
   test("stays due until it is taken", () => {
@@ -444,7 +444,7 @@ describe("formats", () => {
     const servers = ([compression, "none"] as const).map((compression) => {
       const server = StorageHarness.fresh({ compression });
       server.logDurably(1, 300, 2000);
-      server.msPerLook = 3;
+      server.msPerClockRead = 3;
       server.takeSnapshot();
       return server;
     });
@@ -459,7 +459,7 @@ describe("formats", () => {
   test("a slice compresses only a part of large nodes with Snappy, which runs on the event loop", () => {
     const server = StorageHarness.fresh({ compression: "snappy" });
     server.logDurably(1, 5, 1_000_000);
-    server.msPerLook = 3;
+    server.msPerClockRead = 3;
     const before = server.treeState;
     server.storage.snapshots.request();
     for (let steps = 0; steps < 30; steps++) server.disk.step();

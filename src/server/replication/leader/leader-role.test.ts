@@ -10,7 +10,7 @@ import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { PacketType, writeQuorumPacket } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../../common/protocol/records.ts";
-import { restingPeer, TestRoleServices } from "../../../testing/support/role-services.ts";
+import { stubPeerChart, TestRoleServices } from "../../../testing/support/role-services.ts";
 import { LeaderRole } from "./leader-role.ts";
 
 const INIT_LIMIT_MS = 20_000;
@@ -50,7 +50,7 @@ function sendingSnapshot() {
   });
   test.database.lastProcessedZxid = 5 as Zxid;
 
-  const role = new LeaderRole(test.services, restingPeer("leading.discovery"));
+  const role = new LeaderRole(test.services, stubPeerChart("leading.discovery"));
   const hear = (socket: number, bytes: Buffer): void => role.handler(socket)?.data(bytes);
 
   role.accepted(test.link(SOCKET), FROM);

@@ -8,7 +8,7 @@ import {
   writeQuorumPacket,
 } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../../common/protocol/records.ts";
-import { restingPeer, TestRoleServices } from "../../../testing/support/role-services.ts";
+import { stubPeerChart, TestRoleServices } from "../../../testing/support/role-services.ts";
 import type { LearnerRole } from "../learner/learner-role.ts";
 import { ObserverMaster } from "./observer-master.ts";
 
@@ -33,7 +33,7 @@ function master() {
   const observers = new ObserverMaster(
     follower,
     roles.services,
-    restingPeer("following.broadcast"),
+    stubPeerChart("following.broadcast"),
   );
 
   const hear = (id: number, ...packets: Parameters<typeof packet>): void =>

@@ -302,7 +302,7 @@ test("a client that returns is answered after the writes of its last connection"
   expect(second.connect({ sessionId: first.sessionId })).toBeNull();
   server.commit();
   server.endTurn();
-  expect(second.greeting()?.sessionId).toBe(first.sessionId);
+  expect(second.connectResponse()?.sessionId).toBe(first.sessionId);
 });
 
 test("a write behind a ConnectRequest is refused if the session already has a connection that was opened later", () => {
@@ -335,8 +335,8 @@ test("a waiting connection is not confirmed by the answer for its predecessor, a
   server.submit(move);
   server.service.revalidated(sessionId, true);
   server.endTurn();
-  expect([waiting.greeting(), waiting.closed]).toEqual([null, false]);
+  expect([waiting.connectResponse(), waiting.closed]).toEqual([null, false]);
   server.submit(move);
   server.endTurn();
-  expect([waiting.greeting(), waiting.closed]).toEqual([null, true]);
+  expect([waiting.connectResponse(), waiting.closed]).toEqual([null, true]);
 });

@@ -12,10 +12,10 @@ import type { RawClient } from "../../../testing/support/raw-client.ts";
 import * as op from "../../../testing/support/raw-requests.ts";
 import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 import {
-  CONTRADICTIONS,
+  CONTRADICTORY_REQUESTS,
+  FIXTURE_NODES,
   onlyPerms,
   READ_ONLY,
-  STAGE,
   WRITE_ERRORS,
 } from "../../../testing/support/write-errors.ts";
 
@@ -23,11 +23,11 @@ import {
 function stage(): { server: StandaloneServer; client: RawClient } {
   const server = new StandaloneServer();
   const client = server.connect();
-  for (const request of STAGE) expect(client.one(...request).err).toBe(ErrorCode.OK);
+  for (const request of FIXTURE_NODES) expect(client.one(...request).err).toBe(ErrorCode.OK);
   return { server, client };
 }
 
-test.each([...WRITE_ERRORS, ...CONTRADICTIONS])("%s → %s", (_what, request, err) => {
+test.each([...WRITE_ERRORS, ...CONTRADICTORY_REQUESTS])("%s → %s", (_what, request, err) => {
   const { server, client } = stage();
   const { zxid } = server;
   const reply = client.one(...request);
