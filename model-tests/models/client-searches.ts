@@ -1,4 +1,8 @@
-/** Models of snapshots, of their replay, and of sync. */
+/**
+ * The searches of three small models whose bugs a client would see: the replay of the log over a
+ * snapshot that was taken while txns were applied, the overflow of a zxid's counter, and a sync at
+ * a leader that has been deposed.
+ */
 
 import type { Search } from "../checker/search.ts";
 import { COUNTER_BOUNDS, counterBoundsText, counterModel } from "./replay/counter-model.ts";

@@ -1,8 +1,11 @@
 /**
- * Production's chart of a contender, with its client, its caller and the servers as simple models.
- * Time passes in fifths of the session timeout. Other contenders are one node, which may stand
- * before this one's. Faults are not bounded. The code that performs the chart's effects is checked
- * in linearizability/simulator/recipes.
+ * The model of a contender: a client's call that waits for a lock, a permit or the leadership, and
+ * then holds it. It runs production's contender chart (spec/recipes), with simple models of the
+ * client, the caller and the servers around it.
+ *
+ * Time passes in ticks, each a fifth of the session timeout T. All other contenders are one node,
+ * the "rival", which may be ahead in the queue. Faults are not bounded. The code that performs the
+ * chart's effects is checked in linearizability/simulator/recipes.
  */
 import type { SnapshotFrom } from "xstate";
 import {
@@ -27,7 +30,7 @@ import type { Search } from "../checker/search.ts";
 type Machine = typeof contenderMachine;
 
 const TIMEOUT_TICKS = 5;
-/** The first tick after 2T/3. */
+/** The first tick after 2T/3, the time for which servers promise to keep a silent session. */
 const EXPIRY_TICKS = 4;
 
 export const CONTENDER_BOUNDS =
@@ -35,6 +38,7 @@ export const CONTENDER_BOUNDS =
 export const CALLER_IS_ANSWERED = "CallerIsAnswered";
 export const CLEANS_UP = "CleansUp";
 
+/** The request that the chart has made and that is not answered yet. */
 interface Work {
   readonly type: ContenderEffect["type"];
   /** null until a server has executed it. */
@@ -44,18 +48,27 @@ interface Work {
 
 interface State {
   readonly chart: SnapshotFrom<Machine>;
+
   /** Ticks left, by the event that the timer sends. */
   readonly timers: Readonly<Record<string, number>>;
+
   readonly work: Work | null;
   readonly caller: "waits" | "holds" | "stopped" | "refused" | "left";
   readonly client: "connected" | "disconnected" | "ended";
-  /** "old": of a session that the client has given up. */
+
+  /** The nodes in the lock's queue. "old": of a session that the client has given up. */
   readonly queue: readonly ("rival" | "own" | "old")[];
+  /** Whether the servers have expired the session. */
   readonly expired: boolean;
-  /** Since the leader last answered this session. */
+
+  /** Ticks since the leader last answered this session. */
   readonly quietTicks: number;
+
+  /** Whether the contender watches its own node. */
   readonly watched: boolean;
   readonly hasUnnoticedDeletion: boolean;
+
+  // Recorded for the invariants: see `ContenderView`.
   readonly timedOut: boolean;
   readonly wasSlow: boolean;
   readonly removedNodeAtTimeout: boolean;
@@ -75,6 +88,7 @@ export function contenderModel(machine: Machine = contenderMachine): Model<State
     state.chart.status === "active"
       ? performed(state, step(machine, state.chart, event as ContenderEvent))
       : state;
+
   const start = initialStep(machine);
   const blank: State = {
     chart: start.snapshot,
@@ -91,7 +105,9 @@ export function contenderModel(machine: Machine = contenderMachine): Model<State
     wasSlow: false,
     removedNodeAtTimeout: false,
   };
+
   const isClean = ({ chart }: State) => chart.status === "done";
+
   return plainModel<State>({
     name: "contender",
     initial: [performed(blank, start)],
@@ -111,7 +127,7 @@ export function contenderModel(machine: Machine = contenderMachine): Model<State
     key: (state) => JSON.stringify({ ...state, chart: [state.chart.value, state.chart.context] }),
     properties: {
       always: CONTENDER_INVARIANTS.map(({ id, name, holds }) =>
-        always(`${id} ${name}`, (it) => holds(viewOf(it))),
+        always(`${id} ${name}`, (state) => holds(viewOf(state))),
       ),
       sometimes: [
         sometimes("a holder is suspended", ({ chart }) => chart.matches({ held: "suspended" })),
@@ -123,11 +139,11 @@ export function contenderModel(machine: Machine = contenderMachine): Model<State
       reachable: [
         {
           ...reachable(CALLER_IS_ANSWERED, ({ caller }) => caller !== "waits"),
-          applies: (it) => it.client !== "ended",
+          applies: ({ client }) => client !== "ended",
         },
         {
           ...reachable(CLEANS_UP, isClean),
-          applies: (it) => it.client === "ended" || !/waits|holds/.test(it.caller),
+          applies: ({ client, caller }) => client === "ended" || !/waits|holds/.test(caller),
         },
       ],
     },
@@ -142,7 +158,7 @@ export function contenderModel(machine: Machine = contenderMachine): Model<State
   });
 }
 
-/** What liveness must not rely on. */
+/** The actions on which liveness must not rely. */
 const FAULTS = [
   "Delay",
   "Break",
@@ -160,6 +176,8 @@ function* stepsOf(
   send: (state: State, event: { type: string }) => State,
 ): Generator<PlainStep<State>> {
   const { work, client, queue, caller } = state;
+
+  /** A step that changes the state, and then sends these events to the chart. */
   const to = (
     action: string,
     changes: Partial<State>,
@@ -172,6 +190,8 @@ function* stepsOf(
     next: events.reduce(send, { ...state, ...changes }),
   });
   const without = (kind: string) => queue.filter((node) => node !== kind);
+
+  // A timer that is due fires before anything else happens.
   const due = Object.keys(state.timers).find((type) => state.timers[type] === 0);
   if (due !== undefined) {
     const { [due]: _, ...timers } = state.timers;
@@ -179,6 +199,7 @@ function* stepsOf(
   }
   if (client === "ended") return;
 
+  // Time passes. If something else could happen instead, that is a delay, which is a fault.
   const answer =
     work !== null && work.answer === null && !state.expired ? executed(state, work) : null;
   const isBusy =
@@ -198,6 +219,8 @@ function* stepsOf(
     quietTicks: Math.min(EXPIRY_TICKS, state.quietTicks + 1),
     wasSlow: state.wasSlow || isBusy,
   });
+
+  // What others do to the queue.
   if (queue.includes("rival")) {
     yield to("Rival leaves", { queue: without("rival") });
   } else if (queue.length === 0) {
@@ -210,9 +233,12 @@ function* stepsOf(
   if (queue.includes("own")) {
     yield to("Delete", { queue: without("own"), hasUnnoticedDeletion: state.watched });
   }
+
+  // What the application does.
   if (caller !== "left") yield to("Release", { caller: "left" }, { type: "RELEASE_REQUESTED" });
   yield to("Close", { client: "ended", queue: without("own") }, { type: "CLIENT_ENDED" });
 
+  // A client without a connection reconnects, or continues with a new session.
   const renewed = { expired: false, quietTicks: 0, watched: false, hasUnnoticedDeletion: false };
   if (client === "disconnected") {
     const given = [...new Set(queue.map((node) => (node === "own" ? "old" : node)))];
@@ -226,11 +252,15 @@ function* stepsOf(
     }
     return;
   }
+
+  // The connection may break. A create is not sent again, because it may have taken effect.
   const isLost = work?.type === "node.create";
   const lost = [...(isLost ? [{ type: "ANSWER_LOST" }] : []), { type: "DISCONNECTED" }];
   const again = work && !isLost ? { ...work, answer: null } : null;
   // The server of an expired session closes its connection.
   yield to(state.expired ? "Event" : "Break", { client: "disconnected", work: again }, ...lost);
+
+  // The servers execute the request, and the client receives answers and watch events.
   if (answer !== null) yield to("Execute", answer);
   if (work?.answer != null) {
     const event = { type: work.answer, timeoutMs: TIMEOUT_TICKS, ageMs: work.ageTicks };
@@ -239,6 +269,7 @@ function* stepsOf(
   if (state.hasUnnoticedDeletion) {
     yield to("Event", { hasUnnoticedDeletion: false, watched: false }, { type: "NODE_DELETED" });
   }
+
   // A contender that may not delete its node cannot help leaving it.
   if (work !== null && work.type !== "nodes.remove") {
     yield to("Refuse", { work: null }, { type: "REFUSED" });
@@ -251,12 +282,15 @@ function executed({ queue, hasUnnoticedDeletion }: State, work: Work): Partial<S
     ...changes,
     work: { ...work, answer },
   });
-  // An event comes before the replies that reflect it.
+
+  // A watch event comes before the replies that reflect its change.
   if (hasUnnoticedDeletion) return null;
+
   if (work.type === "node.create") return answered("CREATED", { queue: [...queue, "own"] });
   if (work.type === "nodes.remove") {
-    return answered("NODES_REMOVED", { queue: queue.filter((it) => it === "rival") });
+    return answered("NODES_REMOVED", { queue: queue.filter((node) => node === "rival") });
   }
+
   if (queue[0] === "old") {
     return answered(work.type === "turn.await" ? "TURN_CAME" : "SESSION_ENDED");
   }
@@ -265,14 +299,17 @@ function executed({ queue, hasUnnoticedDeletion }: State, work: Work): Partial<S
   return queue[0] === "own" ? answered("TURN_CAME") : null;
 }
 
+/** The state after a step of the chart, with the chart's timers and effects applied. */
 function performed(before: State, { snapshot, actions }: StepResult<Machine>): State {
   const state = { ...before, chart: snapshot };
+
   const timers = { ...before.timers };
   for (const { type, params } of actions) {
     const { id, delay, sendId } = (params ?? {}) as { id: string; delay: number; sendId: string };
     if (type === "xstate.raise") timers[id] = delay;
     if (type === "xstate.cancel") delete timers[sendId];
   }
+
   for (const effect of effectsIn<ContenderEffect>(actions)) {
     if (effect.type === "caller.grant") {
       state.caller = "holds";
@@ -289,6 +326,7 @@ function performed(before: State, { snapshot, actions }: StepResult<Machine>): S
       Object.assign(state, { watched: false, hasUnnoticedDeletion: false });
     }
   }
+
   state.removedNodeAtTimeout =
     state.timedOut && !before.timedOut && state.work?.type === "nodes.remove";
   return { ...state, timers: Object.fromEntries(Object.entries(timers).sort()) };

@@ -1,7 +1,11 @@
 /**
- * The agreement on an ensemble's id (spec/ensemble/identity.ts). Each step is an epoch: any server
- * leads, any quorum accepts the epoch, any servers store the proposal, and any of those learn the
- * outcome. Any server can be Apache's in any epoch; it then keeps its file and ignores it.
+ * The model of how servers agree on the id of their ensemble, by which they recognize servers of
+ * another one (spec/ensemble/identity.ts), with its searches and mutants. Two different ids must
+ * never be decided.
+ *
+ * Each step is an epoch: any server leads, any quorum accepts the epoch, any servers store the
+ * proposal, and any of those learn the outcome. Any server can run Apache ZooKeeper in any epoch;
+ * it then keeps its file and ignores it.
  */
 import {
   accept,
@@ -14,22 +18,25 @@ import type { Epoch, ServerId } from "../../spec/vocabulary.ts";
 import { type PlainStep, plainModel } from "../checker/plain-model.ts";
 import type { Mutant, Search } from "../checker/search.ts";
 
+/** Production's functions, of which a mutant replaces one. */
 const RULES = { proposalOf, accept, decide };
 type Rules = typeof RULES;
 
 interface State {
   readonly epoch: number;
-  /** By server, from 0. */
+  /** What each server has stored; servers are counted from 0. */
   readonly stored: readonly (Identity | null)[];
 }
 
 const subsets = <T>(items: readonly T[]): T[][] =>
   Array.from({ length: 2 ** items.length }, (_, bits) => items.filter((_, at) => (bits >> at) & 1));
 
+/** Every way in which the next epoch can go. */
 function* epochs(rules: Rules, { epoch: last, stored }: State): Iterable<PlainStep<State>> {
   const quorum = { voters: stored.map((_, id) => id as ServerId) };
   const epoch = (last + 1) as Epoch;
-  // Fewer than a quorum promise if the others are Apache's.
+
+  // The empty set is left out. Fewer than a quorum promise if the others are Apache's.
   for (const promised of subsets(quorum.voters).slice(1)) {
     const proposal = rules.proposalOf(
       quorum,
@@ -38,15 +45,19 @@ function* epochs(rules: Rules, { epoch: last, stored }: State): Iterable<PlainSt
       () => `id${epoch}`,
     );
     if (proposal === null) continue;
+
     for (const storing of subsets(quorum.voters)) {
       const outcome = rules.decide(quorum, proposal, (id) => storing.includes(id));
       for (const learning of subsets(storing)) {
-        const told = (id: ServerId) =>
-          learning.includes(id) ? outcome : storing.includes(id) ? proposal : null;
+        const received = (id: ServerId) => {
+          if (learning.includes(id)) return outcome;
+          return storing.includes(id) ? proposal : null;
+        };
         const next = {
           epoch,
-          stored: quorum.voters.map((id) => rules.accept(stored[id]!, told(id))),
+          stored: quorum.voters.map((id) => rules.accept(stored[id]!, received(id))),
         };
+
         yield {
           action: "Epoch",
           detail: `[${promised}] promise, [${storing}] store, [${learning}] learn`,
@@ -60,12 +71,12 @@ function* epochs(rules: Rules, { epoch: last, stored }: State): Iterable<PlainSt
 const decisions = ({ stored }: State) =>
   new Set(stored.flatMap((identity) => decidedId(identity) ?? []));
 
-const identityModel = (servers: number, mostEpochs: number, rules: Rules) =>
+const identityModel = (servers: number, maxEpochs: number, rules: Rules) =>
   plainModel<State>({
     name: "identity",
     initial: [{ epoch: 0, stored: Array(servers).fill(null) }],
     actions: ["Epoch"],
-    steps: (state) => (state.epoch < mostEpochs ? epochs(rules, state) : []),
+    steps: (state) => (state.epoch < maxEpochs ? epochs(rules, state) : []),
     properties: {
       always: [{ name: "OneIdentity", holds: (state) => decisions(state).size <= 1 }],
       sometimes: [{ name: "a later id is decided", holds: (state) => decisions(state).has("id2") }],

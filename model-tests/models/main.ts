@@ -1,4 +1,8 @@
-/** `npm run check:models`: searches the states of models, and prints a verdict for each. */
+/**
+ * `npm run check:models`: runs searches and prints a verdict for each. A search is a model with its
+ * bounds, named `family/subject`; suite/searches.ts lists them all. It visits every state within
+ * the bounds, and checks the model's properties in each.
+ */
 import { writeFileSync } from "node:fs";
 import { charts } from "../../spec/charts.ts";
 import {
@@ -25,8 +29,8 @@ import { SEARCHES } from "../suite/searches.ts";
 
 const command = commandLine(
   "npm run check:models --",
-  `Searches the states of models and checks their properties. Ends with a line per search: bounds, states, time,
-  verdict.
+  `Searches the states of models and checks their properties. Ends with a line per search: bounds,
+  states, time, verdict.
 
   Exit code: 0 all as expected, 1 a property failed or a count differs, 2 wrong usage.`,
 )
@@ -46,11 +50,8 @@ const command = commandLine(
 
 async function main(names: readonly string[], options: OptionsOf<typeof command>): Promise<number> {
   if (options.list) {
-    for (const line of formatTable(
-      SEARCHES.map(({ name, length, bounds }) => [name, length, bounds]),
-    )) {
-      print(line);
-    }
+    const rows = SEARCHES.map(({ name, length, bounds }) => [name, length, bounds]);
+    for (const line of formatTable(rows)) print(line);
     return 0;
   }
 
@@ -62,36 +63,46 @@ async function main(names: readonly string[], options: OptionsOf<typeof command>
   if (searches.length === 0) {
     throw new UsageError(`No search is named ${names.join(" ")}; --list shows the names.`);
   }
+
   if (options.walks !== undefined) {
     const walk = { walks: options.walks, seed: options.seed, maxSteps: options.steps };
-    let sound = true;
-    for (const search of searches) sound = (await walkThrough(search, walk, show)) && sound;
-    return sound ? 0 : 1;
+    let allPassed = true;
+    for (const search of searches) {
+      const passed = await walkThrough(search, walk, show);
+      allPassed &&= passed;
+    }
+    return allPassed ? 0 : 1;
   }
+
   const limits = options.seconds === undefined ? {} : { maxSeconds: options.seconds };
   const lines: string[] = [];
-  let sound = true;
+  let allPassed = true;
   let counts: FiredCounts = {};
   for (const search of searches) {
     const live = new LiveCoverage(charts.map(({ machine }) => machine));
     const done = await live.during(() => run(search, limits, show));
     lines.push(done.line);
-    sound = sound && done.asExpected;
+    allPassed &&= done.asExpected;
+
     // Models that run their own charts also count hot events.
     counts = summed(counts, { ...live.counts, ...done.counts });
   }
+
   if (options.coverage !== undefined) {
     writeFileSync(options.coverage, `${JSON.stringify(counts, null, 1)}\n`);
   }
+
   print("");
   for (const line of lines) print(line);
-  return sound ? 0 : 1;
+  return allPassed ? 0 : 1;
 }
 
+/** Runs one search and prints its details. Returns its line of the summary, and its coverage. */
 async function run(search: Search, limits: { maxSeconds?: number }, show: ShowCounterexample) {
   const model = await search.load();
   const cpu = process.cpuUsage();
   print(`${search.name}: ${search.bounds}`);
+
   const depth = search.maxDepth === undefined ? {} : { maxDepth: search.maxDepth };
   const options = {
     ...limits,
@@ -101,6 +112,7 @@ async function run(search: Search, limits: { maxSeconds?: number }, show: ShowCo
   };
   const report = explore(model, options);
   for (const line of detailLines(report)) print(line);
+
   // CPU time, since elapsed time is meaningless on a busy machine.
   const { user, system } = process.cpuUsage(cpu);
   const cpuSeconds = (user + system) / 1e6;
@@ -108,9 +120,11 @@ async function run(search: Search, limits: { maxSeconds?: number }, show: ShowCo
     `  ${cpuSeconds.toFixed(1)} s of CPU, ` +
       `${group(report.generated / cpuSeconds)} generated states per second of it`,
   );
+
   for (const violation of report.violations) {
     show(search.name, model, violation);
   }
+
   const { verdict, asExpected } = judged(report, search);
   return {
     line: summaryLine(report, search.name, search.bounds, verdict),
@@ -131,8 +145,10 @@ function judged(
   if (verdict === "incomplete" && report.depth === maxDepth) {
     return { verdict: `holds to depth ${maxDepth}`, asExpected: true };
   }
+
   if (expected === undefined) return { verdict, asExpected: verdict === "holds" };
   if (verdict === "violated" || verdict === "incomplete") return { verdict, asExpected: false };
+
   const { distinct, generated, depth } = expected;
   const equal =
     report.distinct === distinct && report.generated === generated && report.depth === depth;
@@ -143,6 +159,7 @@ function judged(
   };
 }
 
+/** Takes random walks through a model that is too large to search. Returns whether all held. */
 async function walkThrough(
   search: Search,
   walk: { walks: number; seed: number; maxSteps: number },
@@ -150,6 +167,7 @@ async function walkThrough(
 ): Promise<boolean> {
   const model = await search.load();
   const { walks, steps, seconds, sometimes, violation } = randomWalks(model, walk);
+
   const reached = sometimes.filter((goal) => goal.reached).length;
   if (violation !== null) show(search.name, model, violation);
   print(
@@ -164,6 +182,7 @@ function familyOf({ name }: Search): string {
   return name.split("/", 1)[0] as string;
 }
 
+/** A long search runs only if it is named in full, or with --long. */
 function isChosen(search: Search, names: readonly string[], long: boolean): boolean {
   if (names.includes(search.name)) return true;
   return (
@@ -171,10 +190,15 @@ function isChosen(search: Search, names: readonly string[], long: boolean): bool
   );
 }
 
-let lastProgress = 0;
+const PROGRESS_INTERVAL_SECONDS = 10;
+let lastProgressSeconds = 0;
+
 function showProgress(progress: Progress): void {
-  if (progress.seconds - lastProgress < 10 && progress.seconds > lastProgress) return;
-  lastProgress = progress.seconds;
+  // The difference is negative when the next search has begun, whose time starts at 0.
+  const sinceLastSeconds = progress.seconds - lastProgressSeconds;
+  if (sinceLastSeconds > 0 && sinceLastSeconds < PROGRESS_INTERVAL_SECONDS) return;
+  lastProgressSeconds = progress.seconds;
+
   const { depth, distinct, generated, queue, seconds } = progress;
   print(
     `  depth ${depth}  distinct ${group(distinct)}  generated ${group(generated)}  queue ` +

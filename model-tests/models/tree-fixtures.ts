@@ -1,6 +1,7 @@
 /**
- * Helpers for tests of the tree: random writes, the txns that a leader would create for them, and
- * dumps for comparisons.
+ * Helpers for tests that compare production's tree (`Database`) with its reference model
+ * (`ZnodeTree` in spec/models): generators of random writes, the txns that a leader would create
+ * for them, and dumps of both trees in one form.
  */
 import { crc32 } from "node:zlib";
 import fc from "fast-check";
@@ -67,7 +68,7 @@ const anyPath = fc.oneof(
   { weight: 12, arbitrary: fc.constantFrom(...GOOD_PATHS) },
   { weight: 1, arbitrary: fc.constantFrom(...ODD_PATHS) },
 );
-/** So few paths that nodes are deleted, created again and get children again within a short run. */
+/** With few paths, nodes are deleted, created again and get children again within a short run. */
 const fewPaths = fc.constantFrom("/a", "/a/b", "/a/b", "/b", "/b/c");
 
 const data = fc.oneof(
@@ -105,6 +106,7 @@ function writes(path: fc.Arbitrary<string>): fc.Arbitrary<Write> {
     },
     { weight: 1, arbitrary: fc.record({ op: fc.constant("check" as const), path, version }) },
   );
+
   return fc.oneof(
     { weight: 12, arbitrary: sub.filter(({ op }) => op !== "check") },
     { weight: 2, arbitrary: fc.record({ op: fc.constant("setACL" as const), path, acl, version }) },
@@ -138,6 +140,7 @@ interface StepsOptions {
   readonly fewPaths?: boolean;
 }
 
+/** Generates sequences of writes by three sessions. */
 export function steps(maxLength: number, options: StepsOptions = {}): fc.Arbitrary<Step[]> {
   const write = writes(options.fewPaths === true ? fewPaths : anyPath);
   const listed = options.listed === true ? fc.constant(true) : fc.boolean();
@@ -156,8 +159,10 @@ export function perform(
     zxid: 2 ** 32 + index + 1,
     time: 1_700_000_000_000 + index,
   };
+
   const before = model.clone();
   const outcome = model.write(step.write, stamp);
+
   const owned = step.listed ? before.ephemeralsOf(step.session) : null;
   const body = txnBodyOf(step.write, outcome, {
     owned,
@@ -188,6 +193,7 @@ function parentCVersions(scratch: ZnodeTree, write: Write, stamp: Stamp): number
 export function dumpDatabase(database: Database): unknown {
   const { tree } = database;
   const nodes: Record<string, unknown> = {};
+
   const visit = (node: Znode): void => {
     const children = tree.childNames(node).sort();
     nodes[tree.path(node)] = {
@@ -199,23 +205,26 @@ export function dumpDatabase(database: Database): unknown {
     tree.forEachChild(node, visit);
   };
   visit(tree.root);
+
   const ephemerals = [...database.ephemeralOwners()].map(
     (id) => [id, database.ephemeralsOf(id).sort()] as const,
   );
   return { nodes, sessions: sortById(database.sessions), ephemerals: sortById(ephemerals) };
 }
 
+/** The reference model's tree in the form of `dumpDatabase`. */
 export function dumpModel(model: ZnodeTree): unknown {
   const nodes: Record<string, unknown> = {};
   const ephemerals = new Map<SessionId, string[]>();
-  for (const [at, node] of model.nodes) {
-    const { data: text, acl: list, owner, ...stat } = node;
-    const children = model.children(at).sort();
-    nodes[at] = { data: text, acl: list, ...stat, ephemeralOwner: storedOwner(owner), children };
+  for (const [path, node] of model.nodes) {
+    const { data, acl, owner, ...stat } = node;
+    const children = model.children(path).sort();
+    nodes[path] = { data, acl, ...stat, ephemeralOwner: storedOwner(owner), children };
     if (typeof owner === "bigint") {
-      ephemerals.set(owner, [...(ephemerals.get(owner) ?? []), at].sort());
+      ephemerals.set(owner, [...(ephemerals.get(owner) ?? []), path].sort());
     }
   }
+
   return { nodes, sessions: sortById(model.sessions), ephemerals: sortById(ephemerals) };
 }
 
@@ -233,9 +242,10 @@ function sortById<V>(entries: Iterable<readonly [SessionId, V]>): (readonly [Ses
 export function digestByDefinition(database: Database): bigint {
   const { tree } = database;
   let sum = 0n;
+
   const visit = (node: Znode): void => {
-    const at = tree.path(node);
-    if (!at.startsWith("/zookeeper/")) {
+    const path = tree.path(node);
+    if (!path.startsWith("/zookeeper/")) {
       const stat = tree.stat(node);
       const tail = Buffer.alloc(60);
       const longs = [stat.czxid, stat.mzxid, stat.pzxid, stat.ctime, stat.mtime];
@@ -244,19 +254,23 @@ export function digestByDefinition(database: Database): bigint {
         tail.writeInt32BE(int, 40 + i * 4);
       }
       tail.writeBigInt64BE(stat.ephemeralOwner, 52);
+
       const bytes = Buffer.concat([
-        Buffer.from(at === "/" ? "" : at),
+        Buffer.from(path === "/" ? "" : path),
         tree.data(node) ?? Buffer.alloc(0),
         tail,
       ]);
       sum += BigInt(crc32(bytes));
     }
+
     tree.forEachChild(node, visit);
   };
+
   visit(tree.root);
   return BigInt.asUintN(64, sum);
 }
 
+/** The digest that production maintains incrementally. */
 export function digestOf(database: Database): bigint {
   const { hi, lo } = database.digest!;
   return (BigInt(hi) << 32n) | BigInt(lo);

@@ -51,16 +51,17 @@ describe("the tree and its model", () => {
     fc.assert(
       // With a list, the order of deletions in closeSession is defined.
       fc.property(steps(30, { listed: true }), (all) => {
-        const told = new Map<string, string[]>();
+        const notified = new Map<string, string[]>();
         const watches = new WatchTable<{ readonly name: string }>((watchers, type, path) => {
           for (const { name } of watchers) {
-            told.set(name, [...(told.get(name) ?? []), `${NAMES[type]} ${path}`]);
+            notified.set(name, [...(notified.get(name) ?? []), `${NAMES[type]} ${path}`]);
           }
         });
         const database = newDatabase();
         database.watches = watches;
         watches.add({ name: "everything" }, "/", "persistentRecursive");
         watches.add({ name: "/a" }, "/a", "persistent");
+
         const model = new ZnodeTree();
         const expected: string[] = [];
         all.forEach((step, index) => {
@@ -68,10 +69,13 @@ describe("the tree and its model", () => {
           database.apply(txn);
           expected.push(...model.changes.map(({ kind, path }) => `${kind} ${path}`));
         });
-        expect(told.get("everything") ?? []).toEqual(
+
+        expect(notified.get("everything") ?? []).toEqual(
           expected.filter((change) => !change.startsWith("childrenChanged")),
         );
-        expect(told.get("/a") ?? []).toEqual(expected.filter((change) => change.endsWith(" /a")));
+        expect(notified.get("/a") ?? []).toEqual(
+          expected.filter((change) => change.endsWith(" /a")),
+        );
       }),
       { numRuns: 100 },
     );
@@ -122,6 +126,7 @@ function statOf(result: ApplyResult): ClientStat {
   result.writeStat(writer);
   const bytes = writer.take();
   expect(bytes).toHaveLength(68);
+
   const reader = new JuteReader(bytes);
   const czxid = reader.long();
   const mzxid = reader.long();
@@ -134,6 +139,7 @@ function statOf(result: ApplyResult): ClientStat {
   const dataLength = reader.int();
   const numChildren = reader.int();
   const pzxid = reader.long();
+
   return {
     czxid,
     mzxid,

@@ -23,8 +23,9 @@ test("Zab's invariants hold for three servers and a txn, whoever crashes at what
 });
 
 /**
- * A state that zab/all faults found: a truncation corrects a currentEpoch that is behind the log, and
- * the leader is lost at that moment. Each step as printed by `trace-display.ts`.
+ * A state that the search `zab/all faults` found: a truncation corrects a currentEpoch that is
+ * behind the log, and the leader is lost at that moment. Each step is as `trace-display.ts` prints
+ * it.
  */
 const EPOCH_PUT_RIGHT = `
 elect s1 by s1 s2

@@ -1,4 +1,8 @@
-/** Elections alone with the production chart; each channel keeps only the last message. */
+/**
+ * The model of fast leader election without the rest of Zab. It combines the steps of
+ * election-system.ts with the election's properties (spec/invariants/election.invariants.ts) and
+ * with the texts for counterexamples. The joined model reuses the last two.
+ */
 
 import { electionMachine } from "../../../spec/election/election.machine.ts";
 import {
@@ -36,6 +40,7 @@ import {
 } from "./election-system.ts";
 import type { ElectionChart } from "./voter.ts";
 
+/** A situation that a search must reach in some state, or its bounds are too small. */
 export interface ElectionGoal {
   readonly id: string;
   readonly name: string;
@@ -48,8 +53,8 @@ export interface ElectionModelOptions {
   readonly chart?: ElectionChart;
   readonly goals?: readonly ElectionGoal[];
   /**
-   * Whether to check E6, which needs memory for every step; disabled for the largest runs. Default
-   * true.
+   * Whether to check AllServersDecide, which needs memory for every step; disabled for the largest
+   * runs. Default true.
    */
   readonly liveness?: boolean;
   /** Checks only this property. */
@@ -95,6 +100,7 @@ export function electionModel(options: ElectionModelOptions): ElectionModel {
     }
     return state;
   };
+
   return {
     elects: bounds,
     name,
@@ -176,6 +182,7 @@ function settles(
 function textOf({ kind, server, other }: Action): string {
   const here = server + 1;
   const there = other + 1;
+
   switch (kind) {
     case "Deliver":
       return `server ${here} hears server ${there}`;
@@ -194,8 +201,9 @@ function textOf({ kind, server, other }: Action): string {
     case "Establish":
       return `server ${here} is in a new epoch`;
     case "Start":
+      return `server ${here} starts`;
     case "Crash":
-      return `server ${here} ${kind === "Start" ? "starts" : "crashes"}`;
+      return `server ${here} crashes`;
   }
 }
 
@@ -203,6 +211,7 @@ export function voteText({ leader, peerEpoch, zxid, electionEpoch }: Vote): stri
   return `${leader} (epoch ${peerEpoch}, zxid ${zxid}) in round ${electionEpoch}`;
 }
 
+/** The state of each server's election chart, for the page of a counterexample. */
 export function chartsOf(
   net: ElectionNet,
   words: Words,
@@ -253,6 +262,7 @@ export function electionBoundsText(bounds: ElectionBounds): string {
     rounds,
     timersOutlastMessages,
   } = bounds;
+
   const combinations = histories.reduce((product, { length }) => product * length, 1);
   const text = [
     `${voters} voters`,

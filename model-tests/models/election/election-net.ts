@@ -3,6 +3,9 @@
  * for each ordered pair of servers. As in src/server/replication/election/election-channels.ts, a
  * channel keeps only the last unread message and sends the last message again after a reconnection.
  * The model that uses this class decides when servers start, look for a leader, or crash.
+ *
+ * A state is an array of integers, its `words`. The methods read and change them in place. `i` and
+ * `j` are servers, counted from 0.
  */
 
 import type { ElectionServer } from "../../../spec/invariants/election.invariants.ts";
@@ -24,17 +27,27 @@ export class ElectionNet {
   readonly voters: Voters;
   readonly size: number;
   readonly width: number;
+
   /** Number of the decision in the last step; 0 if there was none. */
   decision = 0;
+
   /**
    * Index of the server that learned in the last step that its leader will not be established; -1
    * if there is none.
    */
   outvoted = -1;
+
+  // Indexes of words.
+  /** One word for each server: the id of its chart's state. */
   readonly #at: number;
+  /** One word for each channel: the id of the last message sent on it. */
   readonly #latest: number;
+  /** One bit for each channel: whether its last message is in transit. */
   readonly #pending: number;
+  /** One bit for each pair of servers: whether they are connected. */
   readonly #up: number;
+
+  // Ids of states and events, by server.
   readonly #idle: readonly number[];
   readonly #channelUp: readonly number[];
   readonly #channelDown: readonly number[];
@@ -42,11 +55,13 @@ export class ElectionNet {
   constructor({ chart, quorum, size, at }: ElectionNetOptions) {
     this.size = size;
     this.voters = new Voters(chart, quorum);
+
     this.#at = at;
     this.#latest = at + size;
     this.#pending = this.#latest + size * size;
     this.#up = this.#pending + 1;
     this.width = this.#up + 1 - at;
+
     const ids = Array.from({ length: size }, (_, i) => (i + 1) as ServerId);
     this.#idle = ids.map((id) => this.voters.idle(id));
     this.#channelUp = ids.map((peer) => this.voters.event({ type: "CHANNEL_UP", peer }));
@@ -99,10 +114,12 @@ export class ElectionNet {
     for (let i = 0; i < this.size; i++) words[this.#at + i] = this.#idle[i] as number;
   }
 
+  /** Passes an event to a server's chart, and puts the messages that it sends on its channels. */
   step(words: Words, i: number, event: number): void {
     const { machine } = this.voters;
     const transition = machine.step(this.state(words, i), event);
     words[this.#at + i] = machine.next(transition);
+
     for (const output of machine.outputs(transition)) {
       if (output.type === "decides") {
         this.decision = output.decision;
@@ -112,9 +129,11 @@ export class ElectionNet {
         this.outvoted = i;
         continue;
       }
+
       const to = output.to - 1;
       const channel = i * this.size + to;
       words[this.#latest + channel] = output.message;
+
       // An unread message is replaced by the next one, because only the last one matters.
       if (this.isUp(words, i, to)) {
         words[this.#pending] = (words[this.#pending] as number) | (1 << channel);
@@ -122,6 +141,7 @@ export class ElectionNet {
     }
   }
 
+  /** The server starts an election with this history. */
   look(words: Words, i: number, zxid: Zxid, currentEpoch: Epoch): void {
     this.step(words, i, this.voters.event({ type: "LOOK", zxid, currentEpoch }));
   }
@@ -168,6 +188,7 @@ export class ElectionNet {
     words[this.#up] = (words[this.#up] as number) | (1 << this.#pair(i, j));
   }
 
+  /** Server `i` notices that `j` is unreachable. */
   notice(words: Words, i: number, j: number): void {
     this.hangUp(words, i, j);
     this.step(words, i, this.#channelDown[j] as number);
@@ -179,16 +200,21 @@ export class ElectionNet {
     this.step(words, to, this.voters.notification((from + 1) as ServerId, message));
   }
 
+  /** Closes the connection without notifying the servers. Messages in transit are lost. */
   hangUp(words: Words, i: number, j: number): void {
     words[this.#up] = (words[this.#up] as number) & ~(1 << this.#pair(i, j));
     this.#drop(words, i, j);
     this.#drop(words, j, i);
   }
 
+  /**
+   * A new channel begins with the server's greeting if it has one, or else with its last message.
+   */
   resend(words: Words, from: number, to: number): void {
     const channel = from * this.size + to;
     const latest = words[this.#latest + channel] as number;
     if (latest === 0) return;
+
     words[this.#latest + channel] = this.voters.greeting(this.state(words, from)) || latest;
     words[this.#pending] = (words[this.#pending] as number) | (1 << channel);
   }

@@ -1,10 +1,14 @@
-/** Fast leader election alone. The models in models/zab use an oracle in its place. */
+/**
+ * The searches `election/…`: production's fast leader election without the rest of Zab. The
+ * searches in ../zab use an oracle in its place, and ../joined runs both together.
+ */
 
 import { ELECTION_GOALS } from "../../../spec/invariants/election.invariants.ts";
 import type { Search } from "../../checker/search.ts";
 import { type ElectionGoal, electionBoundsText, electionModel } from "./election-model.ts";
 import type { ElectionBounds } from "./election-system.ts";
 
+/** The histories that one server may start with, each as [currentEpoch, lastZxid]. */
 type Choice = ElectionBounds["histories"][number];
 
 /** Epoch and zxid, each 0 or 1. */
@@ -14,11 +18,13 @@ const ANY: Choice = [
   [1, 0],
   [1, 1],
 ];
+
 /**
  * Different logs: the largest vote does not have the largest zxid, since the epoch counts first.
  */
 export const MIXED: ElectionBounds["histories"] = [[[0, 0]], [[0, 1]], [[1, 0]]];
 
+/** Three voters with any histories and no faults. The other bounds are derived from these. */
 export const CALM: ElectionBounds = {
   voters: 3,
   observers: 0,
@@ -32,6 +38,7 @@ export const CALM: ElectionBounds = {
   spareRounds: 1,
   timersOutlastMessages: false,
 };
+
 /**
  * The other five orders of three histories differ only by the servers' names. `APART` has them all.
  */
@@ -46,6 +53,7 @@ const OBSERVER: ElectionBounds = {
   observers: 1,
   histories: [ANY, ANY, [[1, 1]]],
 };
+
 /** Only three of five servers are up, so all three must agree. */
 const THREE_OF_FIVE: ElectionBounds = {
   ...CALM,
@@ -64,6 +72,7 @@ const FIVE: ElectionBounds = {
 
 const { quorum, withoutOne, again, late, laterEpoch } = ELECTION_GOALS;
 
+/** `goals` must each be reached in some state, which shows that the bounds are not too small. */
 function search(
   name: string,
   bounds: ElectionBounds,
@@ -71,6 +80,7 @@ function search(
   more: Partial<Search> = {},
 ): Search {
   const title = `election/${name}`;
+  // Liveness needs the complete graph.
   const liveness = more.maxDepth === undefined;
   const load = async () => electionModel({ name: title, bounds, goals, liveness });
   return { name: title, bounds: electionBoundsText(bounds), length: "quick", load, ...more };

@@ -1,6 +1,9 @@
 /**
- * Servers that only elect (election-net.ts). The rest of Zab is reduced to two facts: an ensemble
- * gets a new epoch, and a server starts a new election when its leader is lost.
+ * The initial states and the steps of the election model: servers that only elect
+ * (election-net.ts). The rest of Zab is reduced to two facts: an ensemble gets a new epoch, and a
+ * server starts a new election when its leader is lost.
+ *
+ * A state is an array of integers, its `words`. `i` and `j` are servers, counted from 0.
  */
 
 import type { ElectionServer } from "../../../spec/invariants/election.invariants.ts";
@@ -10,30 +13,40 @@ import type { EmitSuccessor, Words } from "../../checker/model.ts";
 import { ElectionNet } from "./election-net.ts";
 import type { ElectionChart, Voters } from "./voter.ts";
 
+/** The limits of a search, which keep its states finite. */
 export interface ElectionBounds {
   readonly voters: number;
   readonly observers: number;
+
   /**
    * For each server, the possible contents of its disk at the start, as [currentEpoch, lastZxid];
    * all combinations are tried.
    */
   readonly histories: readonly (readonly (readonly [number, number])[])[];
+
   /** Number of voters that never start; these are the last ones. */
   readonly asleep: number;
+
   /**
    * Whether all servers start at once with open channels, or one by one with channels that open in
    * any order.
    */
   readonly start: "together" | "apart";
+
   readonly crashes: number;
+
   /** Total number of channels that break. */
   readonly breaks: number;
+
   /** Total number of epochs that leaders establish. */
   readonly epochs: number;
+
   /** A server starts a new election only if that does not lead to a later round than this one. */
   readonly rounds: number;
-  /** Number of rounds that must be left for a state to be subject to E6. */
+
+  /** AllServersDecide is only required from states in which this many rounds are left. */
   readonly spareRounds: number;
+
   /**
    * Whether timers are slower than messages: a timer fires only if no message to its server is in
    * transit.
@@ -58,7 +71,8 @@ const kinds = Object.fromEntries(ACTIONS.map((name, kind) => [name, kind])) as R
   ActionKind,
   number
 >;
-/** E6 must hold without starting further servers, so a start counts as a fault. */
+
+/** All servers must be able to decide without further servers, so a start counts as a fault. */
 export const FAULTS: readonly ActionKind[] = ["Start", "Crash", "Break"];
 
 export interface Action {
@@ -79,10 +93,15 @@ export function actionOf(action: number): Action {
   };
 }
 
-const CRASHES = 1;
-const BREAKS = 1 << 4;
-const EPOCHS = 1 << 8;
+// The crashes, breaks and epochs so far share one word, with 4 bits each.
+const A_CRASH = 1;
+const A_BREAK = 1 << 4;
+const AN_EPOCH = 1 << 8;
+const crashesIn = (spent: number): number => spent & 15;
+const breaksIn = (spent: number): number => (spent >> 4) & 15;
+const epochsIn = (spent: number): number => (spent >> 8) & 15;
 
+/** What a server's disk holds, as one word. The order of the words is that of votes. */
 function historyWord(epoch: number, zxid: number): number {
   return epoch * 64 + zxid;
 }
@@ -97,10 +116,15 @@ export class ElectionSystem {
   /** Servers, voters first. */
   readonly size: number;
   readonly width: number;
+
+  // Indexes of the words after those of `net`.
+  /** One word for each server: see `historyWord`. */
   readonly #disks: number;
+  /** The numbers of crashes, breaks and epochs so far. */
   readonly #spent: number;
-  /** The servers that have completed discovery and synchronization. */
+  /** One bit for each server that has completed discovery and synchronization. */
   readonly #established: number;
+
   readonly #scratch: Int32Array;
 
   constructor(bounds: ElectionBounds, chart: ElectionChart) {
@@ -110,6 +134,7 @@ export class ElectionSystem {
     this.quorum = { voters: Array.from({ length: bounds.voters }, (_, i) => (i + 1) as ServerId) };
     this.net = new ElectionNet({ chart, quorum: this.quorum, size, at: 0 });
     this.voters = this.net.voters;
+
     this.#disks = this.net.width;
     this.#spent = this.#disks + size;
     this.#established = this.#spent + 1;
@@ -129,15 +154,19 @@ export class ElectionSystem {
     const { net } = this;
     const words = this.#scratch;
     const seen = new Set<string>();
+
     for (const histories of combinations(this.bounds.histories)) {
+      // Histories in the same order behave alike, unless new epochs change them.
       const order = orderOf(histories);
       if (this.bounds.epochs === 0 && seen.has(order)) continue;
       seen.add(order);
+
       words.fill(0);
       this.net.clear(words);
       histories.forEach(([epoch, zxid], i) => {
         words[this.#disks + i] = historyWord(epoch, zxid);
       });
+
       if (this.bounds.start === "together") {
         const awake = Array.from({ length: this.size }, (_, i) => i).filter(
           (i) => !this.#isAsleep(i),
@@ -151,6 +180,7 @@ export class ElectionSystem {
           }
         }
       }
+
       emit(words);
     }
   }
@@ -158,35 +188,41 @@ export class ElectionSystem {
   successors(before: Words, emit: EmitSuccessor): void {
     const { size, bounds, net } = this;
     const spent = before[this.#spent] as number;
+
     for (let i = 0; i < size; i++) {
       const view = this.server(before, i);
       if (view.phase === "idle") {
         if (!this.#isAsleep(i)) this.#emit(before, emit, "Start", i, 0, this.#start);
         continue;
       }
-      let awaited = false;
+
+      let hasUnreadMessage = false;
       for (let j = 0; j < size; j++) {
         if (j === i) continue;
         if (net.underWay(before, j, i) !== 0) {
-          awaited = true;
+          hasUnreadMessage = true;
           this.#emit(before, emit, "Deliver", i, j, this.#deliver);
         }
+
         const up = net.isUp(before, i, j);
         const otherRuns = net.isRunning(before, j);
         if (up ? !otherRuns : net.mayNotice(before, i, j)) {
           this.#emit(before, emit, "NoticeDown", i, j, this.#notice);
         }
         if (i < j && otherRuns && !up) this.#emit(before, emit, "Connect", i, j, this.#connect);
-        if (i < j && otherRuns && up && ((spent >> 4) & 15) < bounds.breaks) {
+        if (i < j && otherRuns && up && breaksIn(spent) < bounds.breaks) {
           this.#emit(before, emit, "Break", i, j, this.#break);
         }
       }
-      if (!awaited || !bounds.timersOutlastMessages) {
+
+      if (!hasUnreadMessage || !bounds.timersOutlastMessages) {
         for (const { id, event } of this.voters.timers(net.state(before, i))) {
           const kind = id.includes("finalizeWait") ? "EndWait" : "Repeat";
           this.#emit(before, emit, kind, i, 0, (words) => net.step(words, i, event));
         }
       }
+
+      // What the rest of Zab would do after an election: give up, or establish an epoch.
       if (view.phase === "settled") {
         if (view.round < bounds.rounds && !this.#hasEnsemble(before, i)) {
           this.#emit(before, emit, "LookAnew", i, 0, this.#look);
@@ -195,10 +231,12 @@ export class ElectionSystem {
           this.#emit(before, emit, "Establish", i, 0, this.#establish);
         }
       }
-      if ((spent & 15) < bounds.crashes) this.#emit(before, emit, "Crash", i, 0, this.#crash);
+
+      if (crashesIn(spent) < bounds.crashes) this.#emit(before, emit, "Crash", i, 0, this.#crash);
     }
   }
 
+  /** Applies `change` to a copy of the state, and emits the result. */
   #emit(
     before: Words,
     emit: EmitSuccessor,
@@ -212,9 +250,12 @@ export class ElectionSystem {
     this.net.decision = 0;
     this.net.outvoted = -1;
     change(words, i, j);
+
+    // A server that learns that its leader will not be established starts a new election at once.
     if (this.net.outvoted !== -1 && this.server(words, i).round < this.bounds.rounds) {
       this.#look(words, i);
     }
+
     this.#forget(words);
     emit(words, kinds[kind] | (i << 4) | (j << 7) | (this.net.decision << 10));
   }
@@ -238,7 +279,7 @@ export class ElectionSystem {
 
   readonly #crash = (words: Words, i: number): void => {
     this.#leave(words, i);
-    words[this.#spent] = (words[this.#spent] as number) + CRASHES;
+    words[this.#spent] = (words[this.#spent] as number) + A_CRASH;
     this.net.crash(words, i);
   };
 
@@ -246,7 +287,7 @@ export class ElectionSystem {
 
   readonly #break = (words: Words, i: number, j: number): void => {
     this.net.hangUp(words, i, j);
-    words[this.#spent] = (words[this.#spent] as number) + BREAKS;
+    words[this.#spent] = (words[this.#spent] as number) + A_BREAK;
   };
 
   readonly #notice = (words: Words, i: number, j: number): void => this.net.notice(words, i, j);
@@ -260,6 +301,8 @@ export class ElectionSystem {
   readonly #establish = (words: Words, i: number): void => {
     const leader = this.server(words, i).vote.leader - 1;
     let word = this.history(words, leader);
+
+    // A leader starts the epoch after the newest one among its followers.
     if (leader === i) {
       let epoch = 0;
       for (let j = 0; j < this.size; j++) {
@@ -268,8 +311,9 @@ export class ElectionSystem {
         }
       }
       word = historyWord(epoch + 1, zxidOfWord(word));
-      words[this.#spent] = (words[this.#spent] as number) + EPOCHS;
+      words[this.#spent] = (words[this.#spent] as number) + AN_EPOCH;
     }
+
     words[this.#disks + i] = word;
     words[this.#established] = (words[this.#established] as number) | (1 << i);
     this.net.established(words, i, epochOfWord(word));
@@ -300,22 +344,25 @@ export class ElectionSystem {
   #mayEstablish(words: Words, i: number): boolean {
     if (this.#isEstablished(words, i)) return false;
     const leader = this.server(words, i).vote.leader - 1;
+
     // A follower adopts its leader's state once that is established.
     if (leader !== i) {
       return this.#follows(words, leader, leader) && this.#isEstablished(words, leader);
     }
-    const left = (((words[this.#spent] as number) >> 8) & 15) < this.bounds.epochs;
-    return left && isQuorum(this.quorum, (id) => this.#follows(words, id - 1, i));
+
+    const hasEpochsLeft = epochsIn(words[this.#spent] as number) < this.bounds.epochs;
+    return hasEpochsLeft && isQuorum(this.quorum, (id) => this.#follows(words, id - 1, i));
   }
 
   #isEstablished(words: Words, i: number): boolean {
     return (((words[this.#established] as number) >> i) & 1) === 1;
   }
 
+  /** Once no fault is left, no open channel is replaced, so delivered messages can be forgotten. */
   #forget(words: Words): void {
     const spent = words[this.#spent] as number;
     const { crashes, breaks } = this.bounds;
-    if ((spent & 15) >= crashes && ((spent >> 4) & 15) >= breaks) this.net.forget(words);
+    if (crashesIn(spent) >= crashes && breaksIn(spent) >= breaks) this.net.forget(words);
   }
 }
 
@@ -331,6 +378,7 @@ export function orderOf(histories: readonly (readonly [number, number])[]): stri
     .join();
 }
 
+/** Every way to take one item from each of the lists. */
 function* combinations<T>(choices: readonly (readonly T[])[]): Generator<T[]> {
   const [first, ...rest] = choices;
   if (first === undefined) {

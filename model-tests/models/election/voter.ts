@@ -1,6 +1,7 @@
 /**
- * Production's election role (src/server/replication/election/election-role.ts) as a memoised part
- * of a model: its next state and its messages for each event.
+ * Production's election role (src/server/replication/election/election-role.ts) as a memoised state
+ * machine for the models. States, events, messages and decisions have integer ids, and the role's
+ * code runs only once for each pair of a state and an event.
  */
 
 import type { AnyStateMachine, StateValueFrom } from "xstate";
@@ -39,15 +40,20 @@ export type VoterOutput =
 export type ElectionChart = typeof electionMachine;
 type VoterEvent = ElectionEvent | TimerFired;
 
+/** The machine that all servers of a model share; a server's id is part of its state. */
 export class Voters {
   readonly chart: ChartMachine<ElectionChart>;
   readonly machine: LocalMachine<ChartState, VoterEvent, VoterOutput>;
   readonly messages = new InternPool<Message | null>("messages", JSON.stringify);
   readonly #decisions = new InternPool<Decision | null>("decisions", JSON.stringify);
+
   readonly #quorum: QuorumConfig;
+
+  // Caches, by the id of a state.
   readonly #greetings: number[] = [];
   readonly #views: ElectionServer[] = [];
   readonly #timers: (readonly { readonly id: string; readonly event: number }[])[] = [];
+
   /** Notification events by sender and message. */
   readonly #notifications = new Map<number, number>();
 
@@ -61,12 +67,13 @@ export class Voters {
       step: (state, event) =>
         this.#run(contextOf(state).self, state, ({ chart }) => chart.send(event as ElectionEvent)),
     });
+
     // Id 0 of each pool means that nothing was sent or decided.
     this.messages.intern(null);
     this.#decisions.intern(null);
   }
 
-  /** A server that has not started. */
+  /** The id of the state of a server that has not started. */
   idle(self: ServerId): number {
     return this.machine.snapshots.intern(this.#run(self, null, ({ chart }) => chart.start()).next);
   }
@@ -75,10 +82,12 @@ export class Voters {
     return this.machine.events.intern(event);
   }
 
+  /** The id of the event with which a server receives this message. */
   notification(from: ServerId, message: number): number {
     const key = message * 64 + from;
     const known = this.#notifications.get(key);
     if (known !== undefined) return known;
+
     const { vote, state } = this.messages.get(message) as Message;
     const made = this.event({ type: "NOTIFICATION", from, vote, state });
     this.#notifications.set(key, made);
@@ -107,6 +116,7 @@ export class Voters {
   timers(state: number): readonly { readonly id: string; readonly event: number }[] {
     const known = this.#timers[state];
     if (known !== undefined) return known;
+
     const { armed } = this.machine.snapshots.get(state);
     const made = armed.map(({ id }) => ({ id, event: this.event({ type: "TIMER_FIRED", id }) }));
     this.#timers[state] = made;
@@ -117,9 +127,11 @@ export class Voters {
     return contextOf(this.machine.snapshots.get(state)).unreachable;
   }
 
+  /** What the invariants see of a server in this state. */
   view(state: number): ElectionServer {
     const known = this.#views[state];
     if (known !== undefined) return known;
+
     const chart = this.machine.snapshots.get(state);
     const { self, round, proposal, ballots, outOfElection } = contextOf(chart);
     const made: ElectionServer = {
@@ -127,8 +139,8 @@ export class Voters {
       phase: phaseOf(chart),
       round,
       vote: proposal,
-      ballots: heardOf(ballots),
-      outOfElection: heardOf(outOfElection),
+      ballots: receivedVotes(ballots),
+      outOfElection: receivedVotes(outOfElection),
     };
     this.#views[state] = made;
     return made;
@@ -141,14 +153,16 @@ export class Voters {
     const charts = new StoredCharts({ election: this.chart }, stored, (text) =>
       assert(false, text),
     );
+
     const role: ElectionRole = new ElectionRole({
       self,
       quorum: this.#quorum,
       charts,
       notifications: {
         connect: () => {},
-        send: (to, state, vote) =>
-          void outputs.push({ type: "sends", to, message: this.messages.intern({ state, vote }) }),
+        send: (to, state, vote) => {
+          outputs.push({ type: "sends", to, message: this.messages.intern({ state, vote }) });
+        },
       },
       elected: () => {
         const { round, proposal: vote, ballots, outOfElection } = role.chart.context;
@@ -156,13 +170,16 @@ export class Voters {
           self,
           round,
           vote,
-          ballots: heardOf(ballots),
-          outOfElection: heardOf(outOfElection),
+          ballots: receivedVotes(ballots),
+          outOfElection: receivedVotes(outOfElection),
         };
         outputs.push({ type: "decides", decision: this.#decisions.intern(decision) });
       },
-      outvoted: () => void outputs.push({ type: "outvoted" }),
+      outvoted: () => {
+        outputs.push({ type: "outvoted" });
+      },
     });
+
     step(role);
     return { next: withoutDeadMemory(charts.slot("election").stored), outputs };
   }
@@ -178,7 +195,7 @@ function phaseOf(state: ChartState): ElectionServer["phase"] {
   return typeof value === "object" && "settled" in value ? "settled" : "looking";
 }
 
-function heardOf(ballots: Readonly<Record<number, Ballot>>): ReceivedVote[] {
+function receivedVotes(ballots: Readonly<Record<number, Ballot>>): ReceivedVote[] {
   return Object.entries(ballots).map(([from, { state, vote }]) => ({
     from: Number(from) as ServerId,
     state,

@@ -1,6 +1,7 @@
 /**
- * Elections and Zab together: the ensemble of models/zab with the elections of models/election
- * instead of its oracle.
+ * The "joined" model runs elections and Zab together: the ensemble of ../zab, with production's
+ * fast leader election (../election) instead of the oracle. It checks the properties of both, and
+ * finds bugs in what the two tell each other.
  */
 
 import { electionMachine } from "../../../spec/election/election.machine.ts";
@@ -47,7 +48,7 @@ import { boundsText } from "../zab/zab-model.ts";
 import { type VoteBounds, VotedElections } from "./voted-elections.ts";
 
 export interface JoinedBounds extends ZabBounds, VoteBounds {
-  /** Number of rounds that must be left for a state to be subject to L1. */
+  /** AllServersConverge is only required from states in which this many rounds are left. */
   readonly spareRounds: number;
 }
 
@@ -58,8 +59,8 @@ export interface JoinedModelOptions {
   /** Names of the goals, both of Zab and of elections. */
   readonly goals?: readonly string[];
   /**
-   * Whether to check L1, which needs memory for every step; disabled for the largest runs. Default
-   * true.
+   * Whether to check AllServersConverge, which needs memory for every step; disabled for the
+   * largest runs. Default true.
    */
   readonly liveness?: boolean;
   /** Checks only this property. */
@@ -93,6 +94,8 @@ export function joinedModel(options: JoinedModelOptions): JoinedModel {
     liveness = true,
     only,
   } = options;
+
+  // The words of the election follow those of the ensemble.
   const at = new ZabLayout(bounds.servers);
   const quorum: QuorumConfig = {
     voters: Array.from({ length: bounds.servers }, (_, i) => (i + 1) as ServerId),
@@ -100,6 +103,7 @@ export function joinedModel(options: JoinedModelOptions): JoinedModel {
   const net = new ElectionNet({ chart, quorum, size: bounds.servers, at: at.width });
   const elections = new VotedElections(net, bounds, at);
   const width = at.width + net.width;
+
   const isWanted = ({ id, name }: { readonly id: string; readonly name: string }) =>
     only === undefined || `${id} ${name}` === only;
   const properties = {
@@ -110,20 +114,25 @@ export function joinedModel(options: JoinedModelOptions): JoinedModel {
   const ensemble = new Ensemble({ bounds, parts, properties, everyTake: false, elections, width });
   const { machines, states, actions } = ensemble;
   const zab = states.properties;
+
   const votes = electionProperties<JoinedState>({
     goals: ELECTION_VIEW_GOALS.filter(({ name }) => goals.includes(name)),
     only,
     decisionOf: (action): Decision | null =>
       IS_VOTE[kindOfAction(action)] ? net.voters.decision(parameterOfAction(action)) : null,
   });
+
   const scratch = new Int32Array(width);
   const board = zabStoryboard(machines, at);
+
+  /** Computes the initial state in `scratch`. `taken` receives each state on the way there. */
   const begin = (taken: (words: Words, action: number | null) => void): void => {
     ensemble.start(scratch);
     elections.start(scratch, (server) => machines.serverInfo(scratch[server] as number).vote);
     taken(scratch, null);
     ensemble.bringUp(scratch, taken);
   };
+
   return {
     joined: bounds,
     prelude: () => {
@@ -187,9 +196,11 @@ export function joinedModel(options: JoinedModelOptions): JoinedModel {
 }
 
 const ELECTION_VIEW_GOALS: readonly ElectionGoal[] = Object.values(ELECTION_GOALS);
+
+/** By kind of action: whether it is a step of the election, whose parameter is a decision. */
 const IS_VOTE = ACTION_KINDS.map((_, kind) => kind >= ACTION_KINDS.indexOf("start"));
 
-/** Only required while rounds are left. */
+/** Convergence may need another election, so it is only required while rounds are left. */
 function caughtUp(
   { id, name, holds }: (typeof ZAB_LIVENESS)[number],
   { rounds, spareRounds }: JoinedBounds,

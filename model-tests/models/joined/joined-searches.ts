@@ -1,6 +1,7 @@
 /**
- * Properties that need both elections and Zab: the elected leader starts to serve, old votes
- * do no harm, and a server that joins late or loses its leader finds the ensemble.
+ * The searches `joined/…`, for properties that need both elections and Zab: the elected leader
+ * starts to serve, old votes do no harm, and a server that joins late or loses its leader finds the
+ * ensemble.
  */
 
 import type { Search } from "../../checker/search.ts";
@@ -19,26 +20,38 @@ export const START: JoinedBounds = {
   late: [],
   prompt: false,
 };
+
 /** Writes start while servers are still joining. */
 const START_WRITING: JoinedBounds = { ...START, txns: 1, rounds: 2 };
+
 /** One server starts at any time; it either joins or takes part in the election. */
 export const LATE: JoinedBounds = { ...START, late: [1], rounds: 2 };
+
 /** The late server would win among equal ones, but follows another. */
 export const LATE_WINNER: JoinedBounds = { ...START, late: [3], rounds: 2 };
+
 /** A serving ensemble loses any of its servers, including unsynced data. */
 export const CRASH: JoinedBounds = { ...START, serving: 3, txns: 1, crashes: 1, rounds: 2 };
+
 /** One more round, with less freedom for messages. */
 export const CRASH_AGAIN: JoinedBounds = { ...CRASH, rounds: 3, prompt: true };
+
 /** Two servers serve when their link breaks; the third one starts at any time. */
 export const BREAK: JoinedBounds = { ...CRASH, serving: 2, late: [1], crashes: 0, breaks: 1 };
+
 /** Crashes during the first election or before the first leader serves. */
 const START_CRASH: JoinedBounds = { ...START, txns: 1, crashes: 1, rounds: 2 };
+
 /** Crashes and broken links together. */
 export const BOTH: JoinedBounds = { ...CRASH, breaks: 1, prompt: true };
-const WHOLE: JoinedBounds = { ...CRASH, breaks: 1 };
+
+/** The same, with all orders of messages. */
+const BOTH_ANY_TIMING: JoinedBounds = { ...CRASH, breaks: 1 };
+
 /** Txns of two epochs. */
 const TWO_TXNS: JoinedBounds = { ...CRASH, txns: 2, prompt: true };
 
+// Names of goals. A search must reach each of its goals, or its bounds are too small.
 const SERVED = ["all servers serve", "QuorumFollows"];
 const ELECTED = [...SERVED, "ElectedAgain", "JoinsLate"];
 const RECOVERED = [...ELECTED, "a txn commits", "QuorumWithoutOne", "ElectedInLaterEpoch"];
@@ -65,5 +78,5 @@ export const JOINED_SEARCHES: readonly Search[] = [
   search("two txns", TWO_TXNS, [...RECOVERED, "two epochs commit"], "long"),
   search("start, crash", START_CRASH, RECOVERED, "long"),
   search("crash and break", BOTH, RECOVERED, "long"),
-  search("whole", WHOLE, RECOVERED, "long"),
+  search("crash and break, any timing", BOTH_ANY_TIMING, RECOVERED, "long"),
 ];

@@ -3,6 +3,8 @@
  * their channels (election-net.ts). The peer chart starts an election, and the election chart's
  * decision is the peer chart's next event in the same step, as in EnsembleMember
  * (src/server/replication/ensemble-member.ts).
+ *
+ * `words` is a state of the model, and `i` and `j` are servers, counted from 0.
  */
 
 import type { Epoch, Zxid } from "../../../spec/vocabulary.ts";
@@ -32,8 +34,8 @@ export class VotedElections implements Elections {
   }
 
   /**
-   * All other servers start their election at the same time with open channels. `voteOf`: the
-   * history for a server's vote.
+   * All servers but the late ones start their election at the same time, with open channels.
+   * `voteOf` gives the history with which a server votes.
    */
   start(
     words: Words,
@@ -41,10 +43,12 @@ export class VotedElections implements Elections {
   ): void {
     const net = this.#net;
     net.clear(words);
+
     const awake = Array.from({ length: net.size }, (_, i) => i).filter(
       (i) => !this.#bounds.late.includes(i + 1),
     );
     for (const i of awake) for (const j of awake) if (j < i) net.raise(words, i, j);
+
     for (const i of awake) {
       const { zxid, epoch } = voteOf(i);
       net.look(words, i, zxid as Zxid, epoch as Epoch);
@@ -59,13 +63,15 @@ export class VotedElections implements Elections {
         this.#step(steps, "start", i, 0, (next) => this.#start(next, i, steps.info(i).vote));
         continue;
       }
+
       for (let j = 0; j < net.size; j++) {
         if (i !== j && net.underWay(words, j, i) !== 0) {
           this.#step(steps, "hear", i, j, (next) => net.deliver(next, i, j));
         }
       }
-      // If timers are slower than messages, a server's timer runs only while no message to it is in
-      // transit.
+
+      // Timers are assumed to be slower than messages, so a server's timer fires only while no
+      // message to it is in transit.
       if (net.isAddressed(words, i)) continue;
       for (const { id, event } of net.voters.timers(net.state(words, i))) {
         this.#step(steps, id.includes("finalizeWait") ? "wait's end" : "repeat", i, 0, (next) =>
@@ -76,7 +82,9 @@ export class VotedElections implements Elections {
   }
 
   tidy(words: Words, steps: ElectionSteps): void {
-    if (this.#bounds.prompt) while (this.#hearAtOnce(words, steps));
+    let mayDeliver = this.#bounds.prompt;
+    while (mayDeliver) mayDeliver = this.#deliverToSettled(words, steps);
+
     this.#forget(words);
   }
 
@@ -84,27 +92,26 @@ export class VotedElections implements Elections {
    * Delivers messages to servers that have finished their election.
    * @returns whether there were any
    */
-  #hearAtOnce(words: Words, steps: ElectionSteps): boolean {
+  #deliverToSettled(words: Words, steps: ElectionSteps): boolean {
     const net = this.#net;
-    let heard = false;
+    let delivered = false;
+
     for (let i = 0; i < net.size; i++) {
       for (let j = 0; j < net.size; j++) {
-        if (
-          i === j ||
-          net.server(words, i).phase !== "settled" ||
-          net.underWay(words, j, i) === 0
-        ) {
-          continue;
-        }
+        if (i === j || net.server(words, i).phase !== "settled") continue;
+        if (net.underWay(words, j, i) === 0) continue;
+
         net.outvoted = -1;
         net.deliver(words, i, j);
         if (net.outvoted !== -1) steps.outvoted(words, i);
-        heard = true;
+        delivered = true;
       }
     }
-    return heard;
+
+    return delivered;
   }
 
+  /** Only a restart opens new channels here, so without crashes no message is sent again. */
   #forget(words: Words): void {
     if (crashesIn(words[this.#at.budget] as number) === 0) this.#net.forget(words);
   }
@@ -141,7 +148,7 @@ export class VotedElections implements Elections {
     this.#net.crash(words, server);
   }
 
-  /** Its channels open at the same time. */
+  /** Starts a server's election, and connects it to all running servers in the same step. */
   #start(
     words: Words,
     i: number,
@@ -155,6 +162,7 @@ export class VotedElections implements Elections {
     }
   }
 
+  /** Emits a step of server `i`'s election, in which its peer chart also learns of any result. */
   #step(
     steps: ElectionSteps,
     kind: ActionKind,
@@ -167,6 +175,7 @@ export class VotedElections implements Elections {
     net.decision = 0;
     net.outvoted = -1;
     change(next);
+
     if (net.outvoted !== -1) steps.outvoted(next, i);
     const { decision } = net;
     if (decision !== 0) steps.elected(next, i, net.server(next, i).vote.leader - 1);

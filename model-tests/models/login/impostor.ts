@@ -1,6 +1,7 @@
 /**
- * What a peer without the password can send: anything that it has made up, recorded from an earlier
- * login, or received on this connection.
+ * The attacker of the login model. Servers log in to each other with DIGEST-MD5; an impostor is a
+ * peer without the password. It can send anything that it has made up, recorded from an earlier
+ * login, or received on this connection. Bytes are represented as Latin-1 text.
  */
 
 import {
@@ -26,11 +27,13 @@ const { inProgress, success, error } = QuorumAuthStatus;
 const packet = (status: number, token: Buffer | string = ""): string =>
   textOf(writeQuorumAuthPacket(status, Buffer.from(token)));
 
+/** The SASL token in a login packet; null if the text is no such packet. */
 export function tokenOf(text: string): Buffer | null {
   const read = readQuorumAuthPacket(bytesOf(text));
   return read === null || read === "other" ? null : read.token;
 }
 
+/** The DIGEST-MD5 response to a challenge with these credentials. */
 export function answerOf(
   challenge: Buffer,
   username: string,
@@ -50,10 +53,12 @@ export function recordedLogin(rules: LoginRules): Forgeries {
   };
   const caller = new ModelEnd({ side: "connecting", port: "quorum", auth, rules, connection: 0 });
   const acceptor = new ModelEnd({ side: "accepting", port: "quorum", auth, rules, connection: 0 });
+
   const asking = caller.start();
   const challenging = acceptor.receive(acceptor.start(), asking.sent.join(""));
   const [, response = ""] = caller.receive(asking, challenging.sent.join("")).sent;
   const [challenge = "", proof = ""] = acceptor.receive(challenging, response).sent;
+
   return {
     "a recorded challenge": challenge,
     "a recorded response": response,
@@ -61,8 +66,10 @@ export function recordedLogin(rules: LoginRules): Forgeries {
   };
 }
 
-/** `heard`: what the server has sent on this connection. */
-export function forgeries(heard: readonly string[]): Forgeries {
+/**
+ * The packets that an impostor can make. `received`: what the server has sent on this connection.
+ */
+export function forgeries(received: readonly string[]): Forgeries {
   const challenge = writeChallenge(QUORUM_LOGIN, "made up");
   const made: Record<string, string> = {
     "an introduction": INTRODUCTION,
@@ -74,10 +81,13 @@ export function forgeries(heard: readonly string[]): Forgeries {
     "an unknown status": packet(2),
     "a refusal": packet(error),
   };
-  const last = tokenOf(heard.at(-1) ?? "");
+
+  // The impostor can also reflect the server's last token, or answer it without the password.
+  const last = tokenOf(received.at(-1) ?? "");
   if (last === null) return made;
   made["the server's own packet"] = packet(inProgress, last);
   made["the server's own token as success"] = packet(success, last);
+
   const directives = parseDirectives(last);
   const response = directives?.get("response");
   if (response !== undefined) {
@@ -97,5 +107,6 @@ export function forgeries(heard: readonly string[]): Forgeries {
       );
     }
   }
+
   return made;
 }

@@ -1,6 +1,7 @@
 /**
- * One end of a connection as plain data: production's `QuorumLogin`, with a model of the host and
- * server around it.
+ * One end of a connection in the login model: production's `QuorumLogin`, with a model of the host
+ * and the server around it. The end's state is plain data. `QuorumLogin` cannot be copied, so the
+ * state holds its inputs so far, which are executed again for each step.
  */
 
 import { loginMachine } from "../../../spec/ensemble/login.machine.ts";
@@ -33,7 +34,10 @@ export const PRODUCTION_LOGIN: LoginRules = {
 export const textOf = (bytes: Buffer): string => bytes.toString("latin1");
 export const bytesOf = (text: string): Buffer => Buffer.from(text, "latin1");
 
-/** Version and sid, the length of the addresses, and these. */
+/**
+ * The first message on the election port: version and sid, the length of the addresses, and the
+ * addresses.
+ */
 export const INTRODUCTION = `${"\0".repeat(19)}\x03h:1`;
 export const MESSAGE = "a vote or a txn";
 
@@ -44,18 +48,23 @@ export type EndInput =
 export interface EndState {
   /** The inputs from which the login is restored; null once the chart is in a final state. */
   readonly inputs: readonly EndInput[] | null;
+
   readonly chart: string;
   readonly timer: string | null;
+  /** Whether the server has been told of the connection. */
   readonly announced: boolean;
+
   /** Whether output and input pass through the login. */
   readonly holdsOutput: boolean;
   readonly holdsInput: boolean;
+
   /**
    * What the server has written, whether it has closed the connection, and what it has received.
    */
   readonly written: readonly string[];
   readonly finished: boolean;
   readonly received: string;
+
   /** What is on the wire. */
   readonly sent: readonly string[];
   readonly socket: "open" | "ended" | "destroyed";
@@ -96,6 +105,7 @@ const WITHOUT_LOGIN: LoginStep = {
   done: true,
 };
 
+/** The steps of one end. Each method returns a new state. */
 export class ModelEnd {
   readonly options: EndOptions;
   readonly #steps = new Map<string, LoginStep>();
@@ -123,6 +133,7 @@ export class ModelEnd {
       : { ...next, sent: [...state.sent, text] };
   }
 
+  /** The server closes the connection. */
   finish(state: EndState): EndState {
     const next = { ...state, finished: true };
     return state.holdsOutput ? this.step(next, { type: "FINISH" }) : { ...next, socket: "ended" };
@@ -134,12 +145,15 @@ export class ModelEnd {
       : { ...state, received: state.received + text };
   }
 
+  /** Passes an input to the login, and applies its outputs. */
   step(state: EndState, input: EndInput): EndState {
     if (state.inputs === null) return state;
+
     const inputs = [...state.inputs, input];
     const key = JSON.stringify(inputs);
     const step = this.#steps.get(key) ?? this.#run(inputs);
     this.#steps.set(key, step);
+
     return step.outputs.reduce(performed, {
       ...state,
       inputs: step.done ? null : inputs,
@@ -150,11 +164,13 @@ export class ModelEnd {
   #run(inputs: readonly EndInput[]): LoginStep {
     const { side, port, auth, rules, connection } = this.options;
     if (auth === null) return WITHOUT_LOGIN;
+
     const login = new QuorumLogin(
       { auth, port, cryptography: rules.cryptography(side, connection) },
       rules.machine,
     );
     login.chart.start();
+
     let outputs: readonly LoginOutput[] = [];
     for (const input of inputs) {
       outputs = login.step(

@@ -1,7 +1,8 @@
 /**
- * One connection between servers, from its first byte until both have sent a message. Each end is
- * production's `QuorumLogin` or an impostor. All ports and all settings with which a server starts
- * are initial states.
+ * The model of the SASL login between servers, and its searches. It follows one connection from its
+ * first byte until both ends have sent a message. Each end is production's `QuorumLogin` or an
+ * impostor, which does not know the password. The first step chooses the port and both servers'
+ * `quorum.auth.*` settings, in every valid combination.
  */
 
 import { LOGIN_INVARIANTS, type LoginEnd } from "../../../spec/invariants/login.invariants.ts";
@@ -20,12 +21,13 @@ import {
 import { allSettings, MEMBER, type ServerSettings } from "./login-settings.ts";
 
 const MAX_FORGERIES = 5;
+const FORGERIES_TEXT = `${MAX_FORGERIES} packets of an impostor`;
 
 export const LOGIN_BOUNDS = {
   servers:
     "2 servers, all settings and ports, right and wrong passwords, 1 split packet, " +
     "1 timeout or break",
-  impostor: `a server at either end, all settings and ports, ${MAX_FORGERIES} packets of an impostor`,
+  impostor: `a server at either end, all settings and ports, ${FORGERIES_TEXT}`,
 } as const;
 export type LoginPeers = keyof typeof LOGIN_BOUNDS;
 
@@ -60,7 +62,10 @@ interface LoginState {
    * end of the stream.
    */
   readonly read: Pair<number>;
+  /** Whether each end has read its peer's proof of the right password. */
   readonly proved: Pair<boolean>;
+
+  // Each of these happens at most once in a run.
   readonly split: boolean;
   readonly faulted: boolean;
 }
@@ -78,9 +83,11 @@ export function loginModel(peers: LoginPeers, rules = PRODUCTION_LOGIN): Model<L
   const setups = [...setupsOf(peers, rules)];
   const recorded = recordedLogin(rules);
   const ends = [NOT_CONNECTED, NOT_CONNECTED] as const;
+
   const invariants = LOGIN_INVARIANTS.map(({ id, name, holds }) =>
     always<LoginState>(`${id} ${name}`, (state) => viewsOf(state).every(holds)),
   );
+
   const goal = (name: string, holds: (end: LoginEnd) => boolean) =>
     SIDES.map((side) =>
       sometimes<LoginState>(`the ${side} end ${name}`, (state) =>
@@ -95,6 +102,7 @@ export function loginModel(peers: LoginPeers, rules = PRODUCTION_LOGIN): Model<L
     "talks after a proof",
     (end) => end.demandsProof && end.messagesSent > 0 && end.bytesReceived > 0,
   );
+
   return plainModel<LoginState>({
     name: `login/${peers}`,
     initial: [
@@ -116,7 +124,7 @@ export function loginModel(peers: LoginPeers, rules = PRODUCTION_LOGIN): Model<L
             reachable: [
               {
                 ...reachable(MEMBERS_GET_THROUGH, isThrough),
-                applies: (it) => fits(it) && !it.faulted,
+                applies: (state) => fits(state) && !state.faulted,
               },
             ],
           },
@@ -127,12 +135,14 @@ export function loginModel(peers: LoginPeers, rules = PRODUCTION_LOGIN): Model<L
   });
 }
 
+/** Every pair of settings on both ports. A stranger is a server with wrong credentials. */
 function* setupsOf(peers: LoginPeers, rules: LoginRules): Generator<Setup> {
   const members = allSettings(MEMBER);
   const strangers = [
     { ...MEMBER, password: "wrong" },
     { ...MEMBER, username: "unknown" },
   ].flatMap((login) => allSettings(login).filter(({ auth }) => auth?.login));
+
   const nameOf = (settings: ServerSettings | null): string =>
     settings === null ? "impostor" : (settings.switches.at(-1) ?? "no SASL");
   const pairs: Pair<ServerSettings | null>[] =
@@ -141,6 +151,7 @@ function* setupsOf(peers: LoginPeers, rules: LoginRules): Generator<Setup> {
       : [...members, ...strangers].flatMap((caller) =>
           members.map((acceptor) => [caller, acceptor] as const),
         );
+
   for (const port of ["election", "quorum"] as const) {
     for (const pair of pairs) {
       const [caller, acceptor] = pair;
@@ -156,6 +167,7 @@ function* setupsOf(peers: LoginPeers, rules: LoginRules): Generator<Setup> {
         });
         return { end, switches: settings.switches };
       };
+
       const login = caller !== null && strangers.includes(caller) ? caller.auth?.login : null;
       const as = login ? ` as ${login.username}:${login.password}` : "";
       const name = `${nameOf(caller)}${as} to ${nameOf(acceptor)}, ${port} port`;
@@ -182,6 +194,7 @@ function* stepsOf(
   const end = parties[lane]?.end;
   const own = state.ends[lane];
   if (end === undefined || own.socket === "destroyed") return;
+
   const step = (
     action: string,
     detail: string,
@@ -194,12 +207,15 @@ function* stepsOf(
     next: { ...state, ...rest, ends: withLane(state.ends, lane, next) },
   });
 
+  // The server uses the connection once the login has announced it.
   if (own.announced && !own.finished) {
     if (!own.written.includes(MESSAGE)) yield step("Write", "", end.write(own));
     // On the election port, a server with a smaller id closes the connection right after its
     // introduction.
     if (lane === 0 && own.written.length > 0) yield step("Finish", "", end.finish(own));
   }
+
+  // One fault may happen while the login is undecided.
   if (own.inputs !== null && !state.faulted) {
     const faulted = true;
     if (own.timer !== null) {
@@ -219,13 +235,15 @@ function* stepsOf(
   if (read === -1) return;
   const upTo = (count: number) => ({ read: withLane(state.read, lane, count) });
   const ended = () => step("End", "of the stream", end.step(own, { type: "ENDED" }), upTo(-1));
+
+  // The other end is an impostor, which may send any of its forgeries.
   if (parties[1 - lane] === null) {
     yield ended();
     if (read === MAX_FORGERIES) return;
     const possible = own.holdsInput
       ? { ...forgeries(own.sent), ...recorded }
       : { "a message": MESSAGE };
-    // Once the server has heard the impostor, more messages show nothing new.
+    // Once the server has received bytes of the impostor, more messages show nothing new.
     for (const [name, text] of own.received === "" ? Object.entries(possible) : []) {
       yield step("Impostor", `sends ${name}`, end.receive(own, text), upTo(read + 1));
       yield step(
@@ -238,12 +256,14 @@ function* stepsOf(
     return;
   }
 
+  // The other end is a server. TCP may deliver its packets one by one, together, or split.
   const { sent, socket } = state.ends[1 - lane] as EndState;
   const stream = sent.join("");
   if (read === stream.length) {
     if (socket !== "open") yield ended();
     return;
   }
+
   const packetEnds = sent.map((_, at) => sent.slice(0, at + 1).join("").length);
   // The second login packet of each end is the one that depends on the password.
   const proofEnd =
@@ -257,6 +277,7 @@ function* stepsOf(
       split,
     });
   };
+
   const next = packetEnds.find((at) => at > read) as number;
   yield reading("a packet", next);
   if (next < stream.length) yield reading("all packets", stream.length);
@@ -277,6 +298,7 @@ function demandsProof(setup: Setup, lane: Lane): boolean {
   );
 }
 
+/** What the invariants see of each end that is a real server. */
 function viewsOf({ setup, ends, proved }: LoginState): LoginEnd[] {
   return LANES.flatMap((lane) => {
     const party = setup?.parties[lane];
@@ -320,6 +342,7 @@ function isInvisible(state: LoginState): boolean {
   );
 }
 
+/** Whether both servers' messages have arrived, and the caller's close has taken effect. */
 function isThrough({ ends: [caller, acceptor] }: LoginState): boolean {
   const arrived = acceptor.received === caller.written.join("") && caller.received === MESSAGE;
   return arrived && caller.socket === "ended";

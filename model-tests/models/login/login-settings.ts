@@ -1,6 +1,6 @@
 /**
- * The combinations of the `quorum.auth.*` switches with which a server starts, read by production's
- * parser.
+ * The settings of servers in the login model: all combinations of the `quorum.auth.*` switches with
+ * which a server starts. Production's parser reads them, so it decides which ones are valid.
  */
 
 import { parseConfig } from "../../../src/server/config/config.ts";
@@ -26,14 +26,17 @@ export function allSettings({
   const jaas = `QuorumServer { ${module} user_${MEMBER.username}="${MEMBER.password}"; };
     QuorumLearner { ${module} username="${username}" password="${password}"; };`;
   const ensemble = "dataDir=d\ninitLimit=5\nsyncLimit=2\nserver.1=a:2:3\nserver.2=b:2:3";
+
   const settings: ServerSettings[] = [];
   for (let bits = 0; bits < 2 ** SWITCHES.length; bits++) {
     const switches = SWITCHES.filter((_, at) => (bits >> at) & 1);
     const lines = [
       ensemble,
       "java.security.auth.login.config=jaas",
-      ...switches.map((it) => `quorum.auth.${it}=true`),
+      ...switches.map((name) => `quorum.auth.${name}=true`),
     ];
+
+    // A combination that the parser refuses is left out.
     try {
       settings.push({
         switches,
@@ -43,5 +46,6 @@ export function allSettings({
       if (!(error instanceof ConfigError)) throw error;
     }
   }
+
   return settings;
 }

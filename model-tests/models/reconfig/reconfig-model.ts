@@ -1,6 +1,7 @@
 /**
- * The configuration changes while leaders die and learners are behind. It is the ensemble of
- * models/zab with production's configurations (src/server/replication/membership) and their changes
+ * The model of reconfiguration: the configuration changes while leaders die and learners are
+ * behind. It is the ensemble of models/zab with production's configurations
+ * (src/server/replication/membership) and their changes
  * (src/server/replication/membership/live-reconfiguration.ts).
  */
 
@@ -20,12 +21,12 @@ import type { ZabState } from "../zab/abstract.ts";
 import type { MembershipBounds, ZabBounds } from "../zab/layout.ts";
 import { PRODUCTION, type ZabParts } from "../zab/server/member.ts";
 import { ChangingMembers } from "../zab/server/members.ts";
-import { boundsText, zabModel } from "../zab/zab-model.ts";
+import { boundsText, WHOLE_LOG, zabModel } from "../zab/zab-model.ts";
 
 export interface ReconfigBounds
   extends Omit<ZabBounds, "txns" | "history" | "membership" | "wipes" | "committedLog"> {
   readonly membership: MembershipBounds;
-  /** Number of epochs that must be left for a state to be subject to L2. */
+  /** AllKnowTheConfiguration is only required from states in which this many epochs are left. */
   readonly spareEpochs: number;
 }
 
@@ -34,7 +35,7 @@ export interface ReconfigModelOptions {
   readonly parts?: Partial<ZabParts>;
   /** Names of the goals. */
   readonly goals?: readonly string[];
-  /** Whether to check L2, which needs memory for every step. Default true. */
+  /** Whether to check AllKnowTheConfiguration, which needs memory for every step. Default true. */
   readonly liveness?: boolean;
   /** Checks only this property. */
   readonly only?: string | undefined;
@@ -44,6 +45,7 @@ export function reconfigModel(options: ReconfigModelOptions): Model<ZabState> {
   const { bounds, parts = {}, goals = [], liveness = true, only } = options;
   const isWanted = ({ id, name }: { readonly id: string; readonly name: string }) =>
     only === undefined || `${id} ${name}` === only;
+
   const model = zabModel({
     bounds: zabBoundsOf(bounds),
     parts: { ...PRODUCTION, Members: ChangingMembers, ...parts },
@@ -54,10 +56,14 @@ export function reconfigModel(options: ReconfigModelOptions): Model<ZabState> {
       reachable: liveness ? MEMBERSHIP_LIVENESS.filter(isWanted) : [],
     },
   });
+
+  // The servers may need further elections to converge, so liveness is only required while the
+  // bounds leave epochs for them.
   const latest = bounds.epochs - bounds.spareEpochs;
   const applies = ({ view }: ZabState): boolean =>
     view.servers.every(({ acceptedEpoch }) => acceptedEpoch <= latest);
   const reachable = model.properties.reachable.map((goal) => ({ ...goal, applies }));
+
   return { ...model, name: "reconfig", properties: { ...model.properties, reachable } };
 }
 
@@ -68,10 +74,13 @@ function zabBoundsOf({ membership, spareEpochs: _, ...bounds }: ReconfigBounds):
     txns: membership.requests.length,
     history: 0,
     wipes: 0,
-    committedLog: 500,
+    committedLog: WHOLE_LOG,
   };
 }
 
+/**
+ * For example "12 → 123 → write, 3 empty": servers 1 and 2 are joined by 3, then a client writes.
+ */
 export function reconfigBoundsText(bounds: ReconfigBounds): string {
   const { voters, fresh, ahead, requests } = bounds.membership;
   const names = (ids: readonly number[]): string => ids.join("");

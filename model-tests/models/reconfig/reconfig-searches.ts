@@ -1,4 +1,8 @@
-/** The changes of the configuration that are searched, each with one fault or more. */
+/**
+ * The searches `reconfig/…`: sequences of changes of the configuration, each with a crash at any
+ * point. `voters` is the first configuration, `fresh` are the servers with an empty disk, and each
+ * of the `requests` is a client's write or the next configuration.
+ */
 
 import type { Search } from "../../checker/search.ts";
 import { type ReconfigBounds, reconfigBoundsText, reconfigModel } from "./reconfig-model.ts";
@@ -12,7 +16,7 @@ const ONE_CRASH = {
   oracle: "best",
 } as const;
 
-/** A server alone gets a second one, and is alone again. */
+/** A single server is joined by a second one, which then leaves again. */
 export const ONE_TO_TWO: ReconfigBounds = {
   ...ONE_CRASH,
   servers: 2,
@@ -100,6 +104,7 @@ export const ALL_REPLACED: ReconfigBounds = {
   membership: { voters: [1, 2, 3], fresh: [], ahead: { server: 1, change: [4] }, requests: [] },
 };
 
+/** Goals that a search must reach, or its bounds are too small. */
 const CHANGED = [
   "the configuration changes",
   "the new configuration elects",
@@ -108,9 +113,11 @@ const CHANGED = [
 
 interface Options {
   readonly length?: Search["length"];
-  /** Whether to check L2. */
+  /**
+   * Whether to check that all servers can still learn the configuration (AllKnowTheConfiguration).
+   */
   readonly liveness?: boolean;
-  /** Whether states that differ only by the names of servers count as one. Not with L2. */
+  /** Whether states that differ only by the names of servers count as one. Not with `liveness`. */
   readonly symmetry?: boolean;
 }
 
@@ -126,8 +133,8 @@ function search(
 }
 
 /**
- * L2 does not hold, because a server can be left out until the next election: it has promised a
- * later epoch to a candidate that was not established.
+ * Liveness does not hold, because a server can be left out until the next election: it has promised
+ * a later epoch to a candidate that was not established.
  */
 const SAFETY: Options = { liveness: false };
 

@@ -1,7 +1,8 @@
 /**
- * The end of an epoch's zxids: production's LeaderBroadcast a few proposals before its 32-bit
- * counter overflows. The leader then gives up its epoch, and the next one starts with a new
- * counter.
+ * The model of the end of an epoch's zxids (ZOOKEEPER-1277): production's LeaderBroadcast a few
+ * proposals before its 32-bit counter overflows. The leader must then give up its epoch, and the
+ * next one starts with a new counter. LeaderBroadcast cannot be copied, so a state holds the moves
+ * so far, which are played again for each step.
  */
 
 import {
@@ -48,6 +49,7 @@ export type NextZxid = (broadcast: LeaderBroadcast) => Zxid | null;
 const productionZxid: NextZxid = (broadcast) => (broadcast.exhausted ? null : broadcast.nextZxid());
 
 export interface CounterState extends ProposedView {
+  /** The counter at which this epoch begins. */
   readonly start: number;
   /** p: a proposal. 1, 2: that server has logged everything. */
   readonly moves: string;
@@ -87,6 +89,7 @@ function* stepsOf(
 ): Generator<PlainStep<CounterState>> {
   const { epoch, moves } = state;
   const broadcast = play(state, nextZxid).broadcast;
+
   if (nextZxid(broadcast) === null) {
     const next = {
       epoch: epoch + 1,
@@ -99,6 +102,8 @@ function* stepsOf(
   } else if (moves.split("p").length <= bounds.proposals) {
     yield { action: "Propose", lane: 0, next: after({ ...state, moves: `${moves}p` }, nextZxid) };
   }
+
+  // Server 1 is the leader itself.
   for (const server of [1, 2]) {
     // Without a new proposal, repeating the same ack has no effect.
     if (!moves.slice(moves.lastIndexOf(String(server)) + 1).includes("p")) continue;
@@ -120,15 +125,18 @@ function after(state: CounterState, nextZxid: NextZxid): CounterState {
   };
 }
 
+/** Creates a LeaderBroadcast and plays the state's moves on it. */
 function play({ epoch, start, moves }: CounterState, nextZxid: NextZxid) {
   const proposed: Zxid[] = [];
   const ports = { log: { append: () => {} }, deliver: () => {} };
   const broadcast = new LeaderBroadcast(1 as ServerId, QUORUM, makeZxid(epoch, start), ports);
+
   for (const move of moves) {
     if (move !== "p") {
       broadcast.ack(Number(move) as ServerId, broadcast.lastProposed);
       continue;
     }
+
     const zxid = nextZxid(broadcast);
     if (zxid === null) break;
     proposed.push(zxid);

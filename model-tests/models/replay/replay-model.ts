@@ -1,8 +1,9 @@
 /**
- * Snapshot and replay: production's Database, TreeSnapshotter, TreeLoader and Prepare. It
- * tries every script of a few requests, every start of the snapshot, and every distribution of txns
- * between its slices; then a crash and recovery from this snapshot at every zxid from its end on;
- * then TRUNC of uncommitted txns.
+ * The model of fuzzy snapshots, which are written in slices while txns are applied, and of the
+ * replay of the log over them. It runs production's Database, TreeSnapshotter, TreeLoader and
+ * Prepare. It tries every script of a few requests, every start of the snapshot, and every
+ * distribution of txns between its slices; then a crash and recovery from this snapshot at every
+ * zxid from its end on; then TRUNC of uncommitted txns.
  *
  * Production's objects cannot be copied, so a state consists of the script and the moves, which are
  * executed again.
@@ -20,7 +21,7 @@ import { BASE_ZXID, REQUESTS } from "./replay-scripts.ts";
 
 export interface ReplayBounds {
   /** Letters of REQUESTS and the maximum length; each pair gives all words up to that length. */
-  readonly scripts: readonly { readonly letters: string; readonly longest: number }[];
+  readonly scripts: readonly { readonly letters: string; readonly maxLength: number }[];
 }
 
 /**
@@ -28,27 +29,31 @@ export interface ReplayBounds {
  */
 export const REPLAY_BOUNDS: ReplayBounds = {
   scripts: [
-    { letters: "EQDRWLMXO", longest: 2 },
-    { letters: "EQDMX", longest: 3 },
-    { letters: "EMX", longest: 4 },
+    { letters: "EQDRWLMXO", maxLength: 2 },
+    { letters: "EQDMX", maxLength: 3 },
+    { letters: "EMX", maxLength: 4 },
   ],
 };
 
 export const QUICK_REPLAY_BOUNDS: ReplayBounds = {
-  scripts: [{ letters: "EQDRWLMXO", longest: 2 }],
+  scripts: [{ letters: "EQDRWLMXO", maxLength: 2 }],
 };
 
 export function replayBoundsText({ scripts }: ReplayBounds): string {
-  const longest = Math.max(...scripts.map((set) => set.longest));
+  const sets = scripts.map(
+    ({ letters, maxLength }) => `<= ${maxLength} of ${letters.length} requests`,
+  );
+  const maxTxns = Math.max(...scripts.map(({ maxLength }) => maxLength));
   return (
-    "scripts of " +
-    `${scripts.map((set) => `<= ${set.longest} of ${set.letters.length} requests`).join(", ")}; ` +
-    `every cut of a snapshot by <= ${longest} txns; every crash after it; every TRUNC`
+    `scripts of ${sets.join(", ")}; ` +
+    `every cut of a snapshot by <= ${maxTxns} txns; every crash after it; every TRUNC`
   );
 }
 
 export interface ReplayState {
+  /** The requests, one letter each: see `REQUESTS`. */
   readonly script: string;
+  /** a: a txn is applied. b: the snapshot begins. s: it writes a slice. */
   readonly moves: string;
   /** The result of recovery for each possible number of logged txns. */
   readonly recovered: readonly RecoveredView[];
@@ -75,6 +80,7 @@ export function replayModel({
     scripts.set(letters, made);
     return made;
   };
+
   return plainModel<ReplayState>({
     name: "replay",
     initial: words(bounds).map((script) => ({ script, moves: "", recovered: [], truncated: null })),
@@ -116,8 +122,10 @@ function* stepsOf(
 ): Generator<PlainStep<ReplayState>> {
   const { moves } = state;
   if (state.truncated !== null) return;
+
   const run = play(rules, script, moves);
   const { length } = script.txns;
+
   if (state.recovered.length > 0) {
     // Txns replayed at the start were logged but not necessarily committed; a snapshot of them is
     // taken at once.
@@ -132,6 +140,7 @@ function* stepsOf(
     }
     return;
   }
+
   const next = (move: string): ReplayState => ({ ...state, moves: moves + move });
   const step = script.steps[run.applied];
   if (step !== undefined) {
@@ -139,6 +148,7 @@ function* stepsOf(
     const { text } = REQUESTS[state.script[txn] as string] as (typeof REQUESTS)[string];
     yield { action: "Apply", detail: `txn ${txn + 1}: ${text}`, lane: 0, next: next("a") };
   }
+
   if (!run.begun) {
     yield { action: "BeginSnapshot", lane: 0, next: next("b") };
   } else if (run.snapshot === null) {
@@ -181,9 +191,9 @@ function afterTrunc(rules: ReplayRules, script: Script, run: Run, keep: number) 
 
 function words({ scripts }: ReplayBounds): string[] {
   const all = new Set<string>();
-  for (const { letters, longest } of scripts) {
+  for (const { letters, maxLength } of scripts) {
     let shorter = [""];
-    for (let length = 1; length <= longest; length++) {
+    for (let length = 1; length <= maxLength; length++) {
       shorter = shorter.flatMap((word) => [...letters].map((letter) => word + letter));
       for (const word of shorter) all.add(word);
     }

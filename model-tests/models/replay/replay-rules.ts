@@ -1,6 +1,6 @@
 /**
- * The decisions of recovery that mutants change. The default is production's behaviour; each mutant
- * replaces one entry.
+ * The parts of the replay model that mutants change: the database, the way snapshots are taken, and
+ * what a truncation removes. The default is production's behaviour.
  */
 
 import type { SessionId } from "../../../spec/vocabulary.ts";
@@ -9,15 +9,19 @@ import { SessionTracker } from "../../../src/server/sessions/session-tracker.ts"
 import { Database } from "../../../src/server/tree/database.ts";
 import { TreeSnapshotter } from "../../../src/server/tree/tree-snapshotter.ts";
 
+/** Returns the bytes of a snapshot's next nodes, at most as many as requested; null at its end. */
 export type Slicer = (nodes: number) => Buffer | null;
 
 export interface ReplayRules {
   readonly database: () => Database;
   readonly tracker: () => SessionTracker;
+
   /** Starts a snapshot, whose bytes are read in slices. */
   readonly snapshot: (database: Database) => Slicer;
+
   /** The steps in which a txn is applied; a snapshot may start between them. */
   readonly steps: (txn: Txn) => readonly Txn[];
+
   /** Whether this snapshot remains on the disk after TRUNC to `zxid`. */
   readonly survivesTrunc: (snapshotZxid: number, zxid: number) => boolean;
 }

@@ -1,6 +1,7 @@
 /**
- * One run of production's tree: txns and slices of a snapshot in some order, then a crash, then
- * recovery.
+ * Executes one run of the replay model on production's tree: txns and slices of a snapshot in some
+ * order (`play`), then a crash and recovery (`recover`), then a comparison with a server that never
+ * crashed (`judge`).
  */
 
 import type { RecoveredView } from "../../../spec/invariants/replay.invariants.ts";
@@ -30,6 +31,7 @@ interface Expected {
   readonly nextName: string;
 }
 
+/** The txns of a sequence of requests. `base` are those that set up the tree before them. */
 export interface Script {
   readonly base: readonly Txn[];
   readonly txns: readonly Txn[];
@@ -55,6 +57,7 @@ export function scriptOf(rules: ReplayRules, letters: string): Script {
   return { base, txns, steps, completeAfter, expected: [] };
 }
 
+/** A server after some moves. */
 export interface Run {
   readonly database: Database;
   readonly applied: number;
@@ -64,22 +67,31 @@ export interface Run {
   readonly begun: boolean;
 }
 
+/**
+ * Executes the moves: "a" applies the next txn, "b" begins the snapshot, "s" writes a slice of it.
+ */
 export function play(rules: ReplayRules, script: Script, moves: string): Run {
   const database = rules.database();
   for (const txn of script.base) database.apply(txn);
+
   let applied = 0;
   let slicer: Slicer | null = null;
   let snapshotZxid = BASE_ZXID;
   let whole = false;
   const parts: Buffer[] = [];
+
   for (const move of moves) {
-    if (move === "a") database.apply(script.steps[applied++] as Txn);
+    if (move === "a") {
+      database.apply(script.steps[applied] as Txn);
+      applied++;
+    }
     if (move === "b") {
       snapshotZxid = database.lastProcessedZxid;
       slicer = rules.snapshot(database);
     }
     if (slicer !== null && move !== "a") whole = slice(slicer, parts);
   }
+
   return {
     database,
     applied,
@@ -100,6 +112,8 @@ function slice(slicer: Slicer, parts: Buffer[]): boolean {
     const part = slicer(1);
     if (part === null) return true;
     parts.push(part);
+
+    // A snapshot ends with the path "/": its length 1 in four bytes, and the character.
     const ended =
       part.length >= 5 && part.readInt32BE(part.length - 5) === 1 && part.at(-1) === 0x2f;
     if (ended) return true;
@@ -118,6 +132,7 @@ export function recover(rules: ReplayRules, script: Script, run: Run, count: num
     assert(loader.done, "A whole snapshot ends with its marker.");
     database.lastProcessedZxid = run.snapshotZxid;
   }
+
   for (const txn of script.txns.slice(0, count)) {
     if (txn.zxid > database.lastProcessedZxid) database.apply(txn);
   }
@@ -134,11 +149,13 @@ export function judge(
   const expected = expectedAt(rules, script, count);
   const dump = dumpDatabase(database) as Dump;
   const { nodes, sessions } = flat(dump);
+
   const paths = new Set([...nodes.keys(), ...expected.nodes.keys()]);
   const differences = [...paths]
     .filter((path) => nodes.get(path) !== expected.nodes.get(path))
     .sort();
   if (sessions !== expected.sessions) differences.push("sessions");
+
   const known = new Set(dump.sessions.map(([id]) => id));
   return {
     differences,
@@ -155,6 +172,7 @@ export function judge(
 function expectedAt(rules: ReplayRules, script: Script, count: number): Expected {
   const known = script.expected[count];
   if (known !== undefined) return known;
+
   const database = rules.database();
   for (const txn of [...script.base, ...script.txns.slice(0, count)]) database.apply(txn);
   const dump = dumpDatabase(database) as Dump;

@@ -1,6 +1,6 @@
 /**
- * Requests represented by one letter each, and the txns that production's Prepare creates for a
- * sequence of them.
+ * The requests of the replay model. Each has a letter, so a script of requests is a word such as
+ * "EQX". Production's Prepare turns a script into its txns.
  */
 
 import type { ServerId, SessionId, Zxid } from "../../../spec/vocabulary.ts";
@@ -51,6 +51,7 @@ const BASE: readonly ScriptedRequest[] = [
 ];
 export const BASE_ZXID = (2 ** 32 + BASE.length) as Zxid;
 
+/** As much of a leader as it takes to turn requests into txns. */
 class Primary {
   readonly database: Database;
   readonly #prepare: Prepare;
@@ -81,6 +82,7 @@ class Primary {
       authInfo: [],
       owner: 1 as ServerId,
     };
+
     this.#zxid++;
     return decodeTxn(
       this.#prepare.prepare(request, this.#zxid as Zxid, 1000 + (this.#zxid % 100)).entry,

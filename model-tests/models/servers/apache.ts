@@ -1,6 +1,7 @@
 /**
- * Makes a production server treat sessions as Apache ZooKeeper does. Each function is called after
- * each of its steps.
+ * Makes a production server treat sessions as Apache ZooKeeper does, so that the `servers` searches
+ * can cover ensembles with both kinds of servers. The functions patch the server's roles. Roles are
+ * created anew after an election, so a run calls them after each step of the server.
  */
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { Server } from "../../../src/server/server.ts";
@@ -10,6 +11,7 @@ export function leadAsApache({ member }: Server, nowMs: () => number): void {
   const role = member.leaderRole;
   if (role === null) return;
   Object.assign(role, { recordsMoves: false });
+
   const { primary } = role;
   if (primary === null) return;
   primary.revalidateFor = (owner, sessionId, timeoutMs, answer) =>
@@ -26,6 +28,7 @@ export function serveObserversAsApache({ member }: Server): void {
   const hot = learner?.observers?.hot;
   if (!learner || hot === undefined || changed.has(hot)) return;
   changed.add(hot);
+
   const request = hot.REQUEST!;
   const REQUEST: typeof request = (handler, packet) => {
     if (packet.data?.readInt32BE(OP_OFFSET) === OpCode.sync) {

@@ -1,6 +1,7 @@
 /**
- * What lies between a client's core and the network: the habits of other client libraries, and a
- * late connection.
+ * Sits between the core of a scripted client and the simulated network, in the `servers` searches.
+ * It makes our client behave like other client libraries (a "habit"), and it can delay what the
+ * client sends on one connection.
  */
 import type { ConnectionCore } from "../../../src/client/connection/connection-core.ts";
 import type { ClientIoEffect, ClientRuntime } from "../../../src/client/io.ts";
@@ -10,13 +11,15 @@ import type { VirtualClock } from "../../../src/testing/host/clock.ts";
 /**
  * - renumbers: begins its xids anew on each connection, as kazoo does.
  * - eager: sends its requests right behind the ConnectRequest, as Java's client does.
- * - staysConnected: keeps a silent connection open. It doubts its session meanwhile, and believes in it
- *   again after any answer.
+ * - staysConnected: keeps a silent connection open. It doubts its session meanwhile, and believes
+ *   in it again after any answer.
  */
 export type Habit = "renumbers" | "eager" | "staysConnected";
 
 export class ClientWire {
-  heardMs = 0;
+  /** When the client last received bytes. */
+  lastReceivedMs = 0;
+
   readonly #core: ConnectionCore;
   readonly #clock: VirtualClock;
   readonly #habit: Habit | undefined;
@@ -43,7 +46,7 @@ export class ClientWire {
     this.#perform = runtime.open({
       socketConnected: (socket) => core.socketConnected(socket),
       socketData: (socket, chunk) => {
-        this.heardMs = clock.nowMs;
+        this.lastReceivedMs = clock.nowMs;
         core.socketData(socket, chunk);
       },
       socketClosed: (socket, error) => core.socketClosed(socket, error),
@@ -54,27 +57,28 @@ export class ClientWire {
         return core.pending;
       },
     });
+
     const { stream } = core;
     this.#resume = stream.resume.bind(stream);
     if (habit === "eager") stream.resume = () => [stream.take()].filter(({ length }) => length > 0);
   }
 
-  /** From now on, what is sent on that connection takes so long, and its end never arrives. */
-  delay(connection: "present" | "next", byMs: number): void {
+  /** From now on, what is sent on that connection takes `byMs`, and its end never arrives. */
+  delay(connection: "current" | "next", byMs: number): void {
     this.#delaysMs.set(this.#socket + (connection === "next" ? 1 : 0), byMs);
   }
 
   perform(effect: ClientIoEffect): void {
-    if (
-      effect.type === "timer.set" &&
-      this.#habit === "staysConnected" &&
-      effect.id.includes(".silence.")
-    ) {
+    const isSilenceTimer = effect.type === "timer.set" && effect.id.includes(".silence.");
+    if (isSilenceTimer && this.#habit === "staysConnected") return;
+    if (effect.type === "socket.destroy" && this.#delaysMs.has(effect.socket)) return;
+
+    if (effect.type === "socket.connect") this.#connecting(effect.socket);
+    if (effect.type !== "socket.write") {
+      this.#perform(effect);
       return;
     }
-    if (effect.type === "socket.destroy" && this.#delaysMs.has(effect.socket)) return;
-    if (effect.type === "socket.connect") this.#connecting(effect.socket);
-    if (effect.type !== "socket.write") return this.#perform(effect);
+
     const write = { ...effect, bytes: this.#withRequests(effect.socket, effect.bytes) };
     const delayMs = this.#delaysMs.get(effect.socket);
     if (delayMs === undefined) {
@@ -94,6 +98,10 @@ export class ClientWire {
     this.#early.generation = -1;
   }
 
+  /**
+   * An eager client appends its waiting requests to the first write on a socket, the
+   * ConnectRequest.
+   */
   #withRequests(socket: number, bytes: Buffer): Buffer {
     if (this.#habit !== "eager" || this.#early.socket === socket) return bytes;
     this.#early = { socket, generation: this.#core.connection.generation };

@@ -1,5 +1,8 @@
 /**
- * What is committed in a run, which no single server knows. It watches the servers' logs and trees.
+ * Records what is committed in a run of whole servers, which no single server knows. It is a
+ * "ghost": it only watches the servers' logs and trees, and the invariants read its `log` and
+ * `epochs`. A txn counts as committed when a leader applies it, or establishes an epoch whose
+ * history contains it.
  */
 import type { CommittedTxn, ServiceView } from "../../../spec/invariants/service.invariants.ts";
 import { epochOf, formatSessionId, type Zxid } from "../../../spec/vocabulary.ts";
@@ -15,14 +18,18 @@ const KINDS: Readonly<Record<number, CommittedTxn["kind"]>> = {
 };
 
 export class CommitGhost {
+  /** The committed txns, in zxid order. */
   readonly log: CommittedTxn[] = [];
+  /** The established epochs, each with its leader and its initial history. */
   readonly epochs: ServiceView["epochs"][number][] = [];
+
   /** Every txn that a server has passed to its log. */
   readonly #proposed = new Map<number, Txn>();
   readonly #committed: (txn: CommittedTxn) => void;
   readonly #isCommitted = new Set<number>();
   #voters: readonly number[];
   #lastEpoch = 0;
+
   /** The client's number of the request. To be replaced if clients repeat xids. */
   numberOf = (txn: Txn): number => txn.cxid;
 
@@ -43,6 +50,7 @@ export class CommitGhost {
       if (!this.#proposed.has(zxid)) this.#proposed.set(zxid, decodeTxn(Buffer.from(entry)));
       append(zxid, entry);
     };
+
     const deliverTxn = replica.deliverTxn.bind(replica);
     replica.deliverTxn = (txn, entry) => {
       this.stepped(server);
@@ -55,14 +63,20 @@ export class CommitGhost {
   stepped(server: Server): void {
     const { serverId } = server.config;
     if (!leads(server)) return;
+
     const epoch = server.member.peer.context.newEpoch;
     if (this.epochs.findLast((known) => known.epoch === epoch) !== undefined) return;
+
     const history = this.#historyUpTo(server.database.lastProcessedZxid);
     this.epochs.push({ epoch, leader: serverId, history });
     this.#lastEpoch = Math.max(this.#lastEpoch, epoch);
     for (const zxid of history) this.#commit(zxid, true);
   }
 
+  /**
+   * The zxids of the history that ends with `last`: its epoch's initial history, then that epoch's
+   * txns.
+   */
   #historyUpTo(last: Zxid): number[] {
     const before = this.epochs.find(({ epoch }) => epoch === epochOf(last))?.history ?? [];
     const own: number[] = [];
@@ -70,14 +84,18 @@ export class CommitGhost {
     return [...before, ...own.reverse()];
   }
 
+  /** `isInherited`: the txn is committed as part of a later epoch's initial history. */
   #commit(zxid: number, isInherited: boolean): void {
     if (this.#isCommitted.has(zxid)) return;
     this.#isCommitted.add(zxid);
+
+    // A reconfig itself is recorded with the voters before it.
     const proposed = this.#proposed.get(zxid)!;
     const { sessionId, body } = proposed;
     const voters = this.#voters;
     const isReconfig = body.type === OpCode.reconfig;
     if (isReconfig) this.#voters = quorumOf(parseMembership(String(body.data))!).voters;
+
     const txn: CommittedTxn = {
       zxid,
       session: formatSessionId(sessionId),
@@ -89,6 +107,7 @@ export class CommitGhost {
       isReconfig,
       voters,
     };
+
     this.log.splice(this.log.findLastIndex((known) => known.zxid < zxid) + 1, 0, txn);
     this.#committed(txn);
   }

@@ -1,5 +1,7 @@
 /**
- * The steps of the search: what can go wrong with whole servers, and what an operator can order.
+ * The steps of the `servers` searches: what can go wrong with whole servers on the simulated host,
+ * and what an operator can order. Each function describes a fault, which a run injects at some
+ * point and heals `forMs` later.
  */
 import type { ServerId } from "../../../spec/vocabulary.ts";
 import type { SimEnsemble } from "../../../src/testing/host/sim-ensemble.ts";
@@ -16,7 +18,7 @@ export interface FaultTarget {
   stallDisk(id: number, forMs: number): void;
   /** The server to which this client is connected; "" if there is none. */
   serverOf(client: string): string;
-  delayConnection(client: string, which: "present" | "next", byMs: number): void;
+  delayConnection(client: string, which: "current" | "next", byMs: number): void;
 }
 
 export const FAULT_KINDS = [
@@ -85,14 +87,14 @@ export const stallLink = (from: string, to: string, forMs: number): Fault => ({
 });
 
 /**
- * The client may have given that connection up by the time it arrives, and its server never learns
- * so.
+ * Delays what a client sends on one connection. The client may have given that connection up by the
+ * time the bytes arrive, and its server never learns of that.
  */
-export const lateConnection = (client: string, which: "present" | "next", byMs: number): Fault => ({
+export const lateConnection = (client: string, which: "current" | "next", byMs: number): Fault => ({
   kind: "Stall",
   detail: `what ${client} sends on its ${which} connection, by ${byMs} ms; its end is lost`,
   forMs: byMs + 100,
-  silences: (it) => it === client,
+  silences: (waiting) => waiting === client,
   inject: (target) => target.delayConnection(client, which, byMs),
 });
 
@@ -123,17 +125,18 @@ export const partition = (
     outgoing: ", only for what it sends",
     noticed: ", which only the others notice",
   };
+
   return {
     kind: "Partition",
     detail:
-      `${hosts.join(" and ")} from the others for ${forMs} ` +
-      `ms${how === undefined ? "" : remark[how]}`,
+      `${hosts.join(" and ")} from the others for ${forMs} ms` +
+      (how === undefined ? "" : remark[how]),
     forMs,
     // A server that is cut off in the middle of a write may be too late to send the writer away
     // (SentAwayInTime).
     silences: (client, server) =>
       hosts.includes(client) !== hosts.includes(server) ||
-      (how !== "noticed" && hosts.some((it) => it.startsWith("s"))),
+      (how !== "noticed" && hosts.some((host) => host.startsWith("s"))),
     inject(target) {
       const { network } = target.ensemble;
       for (const [a, b] of pairs(target)) {
@@ -148,7 +151,7 @@ export const partition = (
   };
 };
 
-/** The client leaves for the next server, and its present one learns nothing of it. */
+/** The client leaves for the next server, and its current server learns nothing of it. */
 export const giveUp = (client: string): Fault => ({
   kind: "GiveUp",
   detail: `${client} its connection`,

@@ -1,3 +1,7 @@
+/**
+ * What the `servers` searches check in every run of whole servers and clients: the invariants that
+ * clients rely on, three properties of the run itself, and the goals that a search must reach.
+ */
 import { CLIENT_INVARIANTS } from "../../../spec/invariants/client.invariants.ts";
 import { SERVICE_INVARIANTS } from "../../../spec/invariants/service.invariants.ts";
 import { SESSION_INVARIANTS } from "../../../spec/invariants/session.invariants.ts";
@@ -17,14 +21,17 @@ export const INVARIANTS = [
  * expect.
  */
 export const NO_COMPLAINT = "NoComplaint";
+
 /**
  * Within half a minute after the last fault, all servers serve in their roles and all clients are
  * answered or have expired.
  */
 export const RECOVERS = "Recovers";
+
 /** The first leader stays, or is replaced in time, as the setting says. */
 export const CALM = "Calm";
 
+/** Situations that show that a search has reached the race that it was written for. */
 export type Goal =
   | "DIFF"
   | "TRUNC"

@@ -1,4 +1,8 @@
-/** Production's client core with a script. It remembers what it was told, for the invariants. */
+/**
+ * A client of the `servers` searches: production's client core, which makes the calls of a script
+ * on the simulated host. Its public fields record the answers and events that it has received, for
+ * the invariants (spec/invariants/service.invariants.ts).
+ */
 import type { Answer } from "../../../spec/invariants/service.invariants.ts";
 import {
   formatSessionId,
@@ -30,7 +34,7 @@ import { ClientWire, type Habit } from "./client-wire.ts";
 import type { CommitGhost } from "./commit-ghost.ts";
 
 const SESSION_TIMEOUT_MS = 3000;
-/** A script begins with this request, before any fault. */
+/** The xid of a script's first request; client A has made three before, to set up the run. */
 export const FIRST_XID = 4;
 
 const reconfig = (joiningServers: string | null, leavingServers: string | null): RawRequest => [
@@ -47,6 +51,7 @@ const leave = (id: number): RawRequest => reconfig(null, `${id}`);
 const listAs = (kind: LearnerKind, ...ids: number[]): RawRequest =>
   reconfig(ids.map((id) => `server.${id}=s${id}:2888:3888:${kind};2181`).join(), null);
 
+/** The requests that a script can make, by name. */
 const CALLS = {
   "create /a": create("/a"),
   "set /a": setData("/a", null),
@@ -66,6 +71,12 @@ const CALLS = {
   "demote s2 and s3": listAs("observer", 2, 3),
   "promote s1": listAs("participant", 1),
 } as const satisfies Record<string, RawRequest>;
+
+/** The watch that a call sets, by the first word of its name. */
+const WATCH_KINDS: Readonly<Record<string, "data" | "persistent">> = {
+  watch: "data",
+  follow: "persistent",
+};
 
 /** The data of a write is its number, which is unique even if xids repeat. */
 export const numberOf = ({ body, cxid }: Txn): number =>
@@ -92,11 +103,15 @@ export class ScriptedClient {
   readonly unanswered: { readonly xid: number; readonly connection: number }[] = [];
   readonly syncs: { readonly acknowledgedBefore: number; readonly known: number }[] = [];
   watches: { readonly path: string; readonly since: number }[] = [];
+
   /** The greatest zxid in a reply or an event. */
   seenZxid = 0;
+  /** Whether a reply had a smaller zxid than the one before it. */
   wentBack = false;
   gotSessionMoved = false;
+  /** Whether a reply has reflected a change whose watch event had not arrived yet. */
   late = false;
+
   /** Whether its server has applied everything and it has read everything. */
   settled = false;
   hasLock = false;
@@ -105,9 +120,11 @@ export class ScriptedClient {
   /** Whether only its server knows its session. */
   local = false;
   readWithoutLeader = false;
+
   readonly wire: ClientWire;
   readonly #options: ScriptedClientOptions;
   readonly #core: ConnectionCore;
+
   /**
    * By the xid on the wire. Everything else names a request by its `number`, which never repeats.
    */
@@ -122,6 +139,7 @@ export class ScriptedClient {
     const { name, ensemble, happened } = options;
     this.name = name;
     this.#options = options;
+
     const runtime = ensemble.clientRuntime({ host: () => name });
     let lastPhase = "";
     this.#core = new ConnectionCore({
@@ -152,13 +170,15 @@ export class ScriptedClient {
           const isAttempt =
             phase === "connecting" || (phase === "disconnected" && lastPhase === "connecting");
           lastPhase = phase;
-          // An eager client's attempts carry requests. Those of the others would only fill the
-          // history.
+
+          // An eager client's attempts to connect carry requests. Other clients' attempts would
+          // only clutter the history.
           if (isAttempt && options.habit !== "eager") return;
           happened(() => `${name} is ${phase}${server && ` (${hostOf(server)})`}`);
         },
       },
     });
+
     this.wire = new ClientWire(this.#core, runtime, ensemble.clock, options.habit);
     this.#core.start();
   }
@@ -168,7 +188,7 @@ export class ScriptedClient {
     const { phase } = this.#core;
     const doubts =
       habit === "staysConnected" &&
-      ensemble.clock.nowMs - this.wire.heardMs >= (SESSION_TIMEOUT_MS * 2) / 3;
+      ensemble.clock.nowMs - this.wire.lastReceivedMs >= (SESSION_TIMEOUT_MS * 2) / 3;
     return doubts && phase === "connected" ? "suspended" : phase;
   }
 
@@ -209,22 +229,23 @@ export class ScriptedClient {
     if (this.phase === "expired") return;
     const number = this.#calls + 1;
     const [op, write] = call === "set /a" ? setData("/a", `${number}`) : CALLS[call];
-    // So the first request of each connection has the same xid as the first of the script.
-    if (
-      this.#options.habit === "renumbers" &&
-      number > FIRST_XID &&
-      this.phase !== "connected" &&
-      !this.#pending.size
-    ) {
+
+    // The first request of each connection gets the same xid as the first of the script.
+    const beginsConnection =
+      number > FIRST_XID && this.phase !== "connected" && this.#pending.size === 0;
+    if (this.#options.habit === "renumbers" && beginsConnection) {
       this.#core.stream.lastXid = FIRST_XID - 1;
     }
-    const [verb, path = null] = call.split(" ");
-    const kind = verb === "watch" ? "data" : verb === "follow" ? "persistent" : null;
-    const request = new Request(op, path, kind && (() => {}), kind);
+
+    const [verb = "", path = null] = call.split(" ");
+    const watchKind = WATCH_KINDS[verb] ?? null;
+    const watcher = watchKind === null ? null : () => {};
+    const request = new Request(op, path, watcher, watchKind);
     const writer = this.#core.open(request);
     if (writer === null) return;
     write(writer);
     this.#core.seal(request);
+
     this.#calls = number;
     this.#pending.set(request.xid, {
       number,
@@ -241,14 +262,21 @@ export class ScriptedClient {
     if (pending === undefined) return;
     const { number: xid, call, acknowledgedBefore } = pending;
     this.#pending.delete(sent);
-    // The core is in the middle of its own step.
+
+    // The core is in the middle of its own step, so the next batch must wait until that is over.
     ensemble.clock.after(0, () => this.#continue());
     happened(
       () =>
         `${this.name} gets #${xid} ` +
         `${errorName(err)}${zxid < 0 ? "" : ` at ${formatZxid(zxid as Zxid)}`}`,
     );
-    if (zxid < 0) return void this.unanswered.push({ xid, connection });
+
+    // Without a zxid, the reply is the client's own: no server has answered.
+    if (zxid < 0) {
+      this.unanswered.push({ xid, connection });
+      return;
+    }
+
     const succeeded = err === ErrorCode.OK;
     this.wentBack ||= zxid < (this.answers.at(-1)?.zxid ?? 0);
     this.gotSessionMoved ||= err === ErrorCode.SESSIONMOVED;
@@ -262,6 +290,7 @@ export class ScriptedClient {
     this.late ||= this.watches.some(({ path, since }) =>
       ghost.log.some((txn) => txn.path === path && txn.zxid > since && txn.zxid <= zxid),
     );
+
     if (!succeeded) return;
     this.readWithoutLeader ||= this.phase === "readOnly";
     if (call === "sync") this.syncs.push({ acknowledgedBefore, known: zxid });
@@ -271,7 +300,7 @@ export class ScriptedClient {
     if (call === "take /lock") this.hasLock = true;
   }
 
-  /** It watches /a again, and takes the lock when that is free. */
+  /** After a watch event, the client watches /a again, or tries to take the lock. */
   #notified(type: string, path: string, zxid: number): void {
     const { ensemble, happened } = this.#options;
     happened(

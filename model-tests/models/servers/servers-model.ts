@@ -1,8 +1,8 @@
 /**
- * Clients and Zab together, on whole production servers. Their state is private and cannot be
- * stored, so a state of this model is a schedule of faults, which is run from the start (stateless
- * search with a bound on deviations, as in CHESS, Musuvathi and Qadeer, PLDI 2007). A step adds the
- * next fault at one of the points that follow the last one.
+ * The `servers` model: clients and Zab together, on whole production servers. Their state is
+ * private and cannot be stored, so a state of this model is a schedule of faults, which is run from
+ * the start (stateless search with a bound on deviations, as in CHESS, Musuvathi and Qadeer, PLDI
+ * 2007). A step adds the next fault at one of the points that follow the last one.
  */
 import { always, type Model, sometimes } from "../../checker/model.ts";
 import { type PlainStep, plainModel } from "../../checker/plain-model.ts";
@@ -14,14 +14,16 @@ import { type Outcome, type Placed, runSchedule, type Setting } from "./run.ts";
 export interface ServersBounds extends Setting {
   readonly name: string;
   /**
-   * The first fault, the second, and so on: each of `faults` is tried at every point in that time
-   * after the last.
+   * The first fault, the second, and so on. Each of a stage's `faults` is tried at every point from
+   * `fromMs` to `withinMs` after the previous fault. A point is the end of a turn in which a server
+   * did I/O.
    */
   readonly stages: readonly {
     readonly faults: readonly Fault[];
     readonly fromMs?: number;
     readonly withinMs: number;
   }[];
+  /** What some run must reach, or the search has missed its race. */
   readonly goals: readonly Goal[];
 }
 
@@ -41,6 +43,7 @@ export function serversModel(bounds: ServersBounds, run = runSchedule): Model<Sc
   const { stages } = bounds;
   const placed = (schedule: Schedule) =>
     schedule.map(([fault, point], at): Placed => [stages[at]!.faults[fault]!, point]);
+
   const outcomes = new WeakMap<Schedule, Outcome>();
   const outcomeOf = (schedule: Schedule): Outcome => {
     const outcome = outcomes.get(schedule) ?? run(bounds, placed(schedule));
@@ -55,9 +58,12 @@ export function serversModel(bounds: ServersBounds, run = runSchedule): Model<Sc
   function* steps(schedule: Schedule): Generator<PlainStep<Schedule>> {
     const stage = stages[schedule.length];
     if (stage === undefined) return;
+
     for (const [point, afterMs] of outcomeOf(schedule).pointsMs.entries()) {
+      // Several points can have the same time. With `withinMs` 0, only the first one is meant.
       if (afterMs > stage.withinMs || (point > 0 && stage.withinMs === 0)) return;
       if (afterMs < (stage.fromMs ?? 0)) continue;
+
       for (const [at, { kind, detail }] of stage.faults.entries()) {
         yield {
           action: kind,

@@ -1,6 +1,9 @@
 /**
- * Scenes for the races that the simulator finds late or cannot make. s3 leads at first; A is
- * at s1 unless stated.
+ * The searches `servers/…`: scripts for races that the simulator finds late or cannot produce.
+ *
+ * Each runs whole servers, s1 to s3, of which s3 leads at first. Client A holds /lock, and client B
+ * waits for it; `at` is a client's first server, and `calls` are its batches of requests. Each of
+ * the `stages` adds one of its faults at every point within its time (see servers-model.ts).
  */
 import type { Search } from "../../checker/search.ts";
 import {
@@ -19,10 +22,13 @@ import type { Call } from "./scripted-client.ts";
 import { type ServersBounds, serversModel } from "./servers-model.ts";
 
 const IDS = [1, 2, 3];
+
 /** Shorter than a server keeps its clients without a leader, longer than an election. */
 const SHORT_MS = 400;
+
 /** Longer than a session timeout and than syncLimit. */
 const LONG_MS = 12_000;
+
 /**
  * The clients' scripts end within this time if nothing fails, and so does an election with its
  * synchronization.
@@ -38,6 +44,8 @@ const WRITES = {
 } as const;
 const ONE_WRITE = { at: 1, calls: [["set /a"], ["get /a", "set /a"]] } as const;
 const READS = { at: 2, calls: [["get /a"]] } as const;
+
+/** Stages that inject these faults one after the other, without any time between them. */
 const atOnce = (...faults: ServersBounds["stages"][number]["faults"]) =>
   faults.map((fault) => ({ faults: [fault], withinMs: 0 }));
 
@@ -153,7 +161,7 @@ const IDLE_CONNECTION: ServersBounds = {
   name: "idle connection",
   A: ONE_WRITE,
   B: READS,
-  stages: [{ withinMs: 6, faults: [lateConnection("A", "present", 2500)] }],
+  stages: [{ withinMs: 6, faults: [lateConnection("A", "current", 2500)] }],
   goals: ["a client moves"],
 };
 
@@ -568,7 +576,7 @@ const APACHES_FOLLOWER: ServersBounds = {
   ...APACHES_OBSERVER,
   name: "Apache, move to an observer",
   A: { ...ONE_WRITE, next: [4, 2] },
-  stages: [{ withinMs: 6, faults: [lateConnection("A", "present", 2500)] }],
+  stages: [{ withinMs: 6, faults: [lateConnection("A", "current", 2500)] }],
 };
 
 /** The frozen observer wakes up among Apache's servers, and A has moved to its master. */

@@ -1,7 +1,8 @@
 /**
- * sync at a leader that may have been deposed without knowing it: production's LeadershipProof on
- * server 1 of three. A follower that has joined a newer leader does not answer the old one's pings
- * any more, but an earlier answer may be in transit.
+ * The model of a sync request at a leader that may have been deposed without knowing it
+ * (ZOOKEEPER-1675). Server 1 of three runs production's LeadershipProof, which answers a sync only
+ * after a quorum has answered a ping. A follower that has joined a newer leader does not answer the
+ * old one's pings any more, but an earlier answer may be in transit.
  */
 
 import { SYNC_INVARIANTS, type SyncView } from "../../../spec/invariants/sync.invariants.ts";
@@ -32,13 +33,13 @@ export interface SyncState extends SyncView {
   /** Pings in transit to each follower, and answers in transit back. */
   readonly pings: readonly number[];
   readonly answers: readonly number[];
+  /** Whether each follower has left for a newer leader. */
   readonly left: readonly boolean[];
-  /**
-   * Number of acknowledged writes, how many of them by the old leader, and the number at the time
-   * of each sync.
-   */
+  /** Number of writes that clients have seen acknowledged. */
   readonly acknowledged: number;
+  /** How many of these the old leader has committed. */
   readonly own: number;
+  /** For each sync, the number of acknowledged writes when it was sent. */
   readonly asked: readonly number[];
 }
 
@@ -79,10 +80,12 @@ function* stepsOf(
 ): Generator<PlainStep<SyncState>> {
   const { pings, answers, left, acknowledged, asked, moves } = state;
   const deposed = left.every((gone) => gone);
+
   if (asked.length < bounds.syncs) {
     const next = { ...state, asked: [...asked, acknowledged] };
     yield { action: "Sync", lane: 0, next: proved(next, `${moves}s`, needsProof) };
   }
+
   for (const f of FOLLOWERS) {
     const lane = f + 1;
     if ((pings[f] as number) > 0 && left[f] !== true) {
@@ -106,6 +109,8 @@ function* stepsOf(
       };
     }
   }
+
+  // Once both followers have left, the newer leader commits writes that the old one never sees.
   if (acknowledged < bounds.writes) {
     const next = { ...state, acknowledged: acknowledged + 1 };
     if (deposed) {
@@ -121,8 +126,8 @@ function* stepsOf(
 }
 
 /**
- * Runs the proof with these inputs; returns the pings sent in response to the last one, and the
- * syncs that it answers.
+ * Runs a new LeadershipProof with these inputs, since it cannot be copied. Returns the state with
+ * the pings that the last input sends and the syncs that it answers.
  */
 function proved(state: SyncState, moves: string, needsProof: NeedsProof): SyncState {
   const links = FOLLOWERS.map(
@@ -140,6 +145,7 @@ function proved(state: SyncState, moves: string, needsProof: NeedsProof): SyncSt
       sent = add(sent, link.sid - 2, 1);
     },
   );
+
   for (const move of moves) {
     sent = [0, 0];
     if (move === "w") committed++;
@@ -151,14 +157,17 @@ function proved(state: SyncState, moves: string, needsProof: NeedsProof): SyncSt
       }
       continue;
     }
+
     const link = links["ab".indexOf(move)];
     if (link !== undefined) link.pingsAnswered++;
     proof.advance(committed as Zxid);
   }
+
   const answered = [...state.answered];
   while (answered.length < completed) {
     answered.push({ acknowledgedBefore: state.asked[answered.length] as number, known: state.own });
   }
+
   return {
     ...state,
     moves,

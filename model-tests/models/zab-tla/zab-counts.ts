@@ -1,5 +1,6 @@
 /**
- * Sizes of the state graph of Zab.tla as found by TLC; the explorer must find the same.
+ * Sizes of the state graph of ZooKeeper's Zab.tla as found by TLC, the model checker of TLA+. Each
+ * row becomes a search `zab-tla/…`, in which our explorer must find the same numbers.
  *
  * There are two versions of the specification. In Apache's, `CheckRestart` also depends on the
  * remaining MaxTimeoutFailures, so with 0 timeouts nothing ever restarts. In the authors' version,
@@ -17,6 +18,7 @@ import { MAX_EPOCH } from "./zab-model.ts";
 export interface ZabCounts extends Counts {
   readonly bounds: readonly [servers: number, txns: number, timeouts: number, restarts: number];
   readonly epochs: number;
+  /** The version of the specification for which the numbers hold. */
   readonly text: "both" | "authors" | "apache";
   readonly symmetry: boolean;
   readonly length: "quick" | "long";

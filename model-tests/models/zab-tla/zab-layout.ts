@@ -1,7 +1,7 @@
 /**
- * The positions of the Zab specification's variables in a state's words, and a readable view of
- * them. There is one word per variable and server, with the specification's names; `msgs[i][j]` is
- * the channel from i to j.
+ * How a state of ZooKeeper's Zab.tla is stored in an array of integers, its "words" (`ZabLayout`),
+ * and a readable view of it (`ZabState`). There is one word per variable and server, with the
+ * specification's names; `msgs[i][j]` is the channel from i to j.
  */
 
 import type { Words } from "../../checker/model.ts";
@@ -32,6 +32,7 @@ export const NULL_POINT = 0;
 
 /** Bits per server in cepochRecv: present, connected, epoch. */
 export const CEPOCH_BITS = 5;
+
 /** epochLeader contains a mask of servers for each epoch. */
 export const epochLeaderShift = (servers: number, epoch: number): number => (epoch - 1) * servers;
 
@@ -59,6 +60,7 @@ export class ZabLayout {
   readonly epochLeader: number;
   readonly proposalMsgsLog: number;
   readonly violated: number;
+
   // The specification's `recorder`, which is part of the state.
   readonly nTimeout: number;
   readonly nRestart: number;
@@ -69,12 +71,14 @@ export class ZabLayout {
 
   constructor(servers: number) {
     this.servers = servers;
+
     let width = 0;
     const words = (count: number) => {
       const offset = width;
       width += count;
       return offset;
     };
+
     this.state = words(servers);
     this.zabState = words(servers);
     this.acceptedEpoch = words(servers);
@@ -90,16 +94,19 @@ export class ZabLayout {
     this.sendCounter = words(servers);
     this.connectInfo = words(servers);
     this.msgs = words(servers * servers); // ids in ZabValues.channels
+
     this.leaderOracle = words(1);
     this.epochLeader = words(1);
     this.proposalMsgsLog = words(1); // ids in ZabValues.proposals
     this.violated = words(1);
+
     this.nTimeout = words(1);
     this.nRestart = words(1);
     this.nTransaction = words(1);
     this.nClientRequest = words(1);
     this.maxEpoch = words(1);
     this.pc = words(1);
+
     this.width = width;
   }
 }
@@ -135,6 +142,7 @@ export class ZabState {
   load(words: Words): this {
     const at = this.#layout;
     this.#words = words;
+
     for (let i = 0; i < this.servers; i++) {
       this.state[i] = words[at.state + i] as number;
       this.zabState[i] = words[at.zabState + i] as number;
@@ -146,6 +154,7 @@ export class ZabState {
       this.learners[i] = words[at.learners + i] as number;
       this.connectInfo[i] = words[at.connectInfo + i] as number;
     }
+
     this.epochLeader = words[at.epochLeader] as number;
     this.proposalMsgsLog = this.#values.proposals.get(words[at.proposalMsgsLog] as number);
     this.violated = words[at.violated] as number;

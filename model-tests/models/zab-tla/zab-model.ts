@@ -1,4 +1,8 @@
-/** The Zab specification as a model for the explorer. */
+/**
+ * ZooKeeper's protocol specification, Zab.tla, as a model for our explorer. It runs none of
+ * production's code. Its purpose is to test the explorer, which must find the numbers of states
+ * that TLC finds (zab-counts.ts), and must catch the mutants of zab-mutants.ts.
+ */
 
 import type { Model, StateProperty } from "../../checker/model.ts";
 import { initialState, successors } from "./zab-actions.ts";
@@ -34,6 +38,7 @@ export function createModel({
   const values = new ZabValues();
   const layout = new ZabLayout(bounds.servers);
   const step = new ZabStep(layout, values, bounds, rules);
+
   return {
     name: "zab-tla",
     width: layout.width,

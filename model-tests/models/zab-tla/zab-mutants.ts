@@ -1,7 +1,7 @@
 /**
- * Faulty variants of the Zab specification, each with the invariant that detects it first. Together
- * they show that no invariant is vacuous. Some are known bugs of the protocol or its
- * description.
+ * Faulty variants of the translated Zab.tla, each with the invariant that detects it first (its
+ * `killer`) and the length of the shortest counterexample (`depth`). Together they show that no
+ * invariant is vacuous. Some are known bugs of the protocol or its description.
  */
 
 import type { Mutant } from "../../checker/search.ts";
@@ -23,12 +23,12 @@ const mutant = (
     story,
     killer,
     depth,
-    only = false,
-  }: { story: string; killer: string; depth: number; only?: boolean },
+    checksKillerOnly = false,
+  }: { story: string; killer: string; depth: number; checksKillerOnly?: boolean },
 ): ZabMutant => {
   const zabBounds = { servers, txns, timeouts, restarts, epochs: MAX_EPOCH };
   const rules = { ...SPECIFIED, ...change };
-  const invariants = only
+  const invariants = checksKillerOnly
     ? ZAB_INVARIANTS.filter((invariant) => invariant.name === killer)
     : ZAB_INVARIANTS;
   const load = async () => createModel({ bounds: zabBounds, rules, invariants });
@@ -145,7 +145,7 @@ export const ZAB_MUTANTS: readonly ZabMutant[] = [
         "Agreement follows from PrefixConsistency, which fails earlier; alone, it notices too.",
       killer: "Agreement",
       depth: 24,
-      only: true,
+      checksKillerOnly: true,
     },
   ),
   mutant(

@@ -1,6 +1,8 @@
 /**
- * Discovery (CEPOCH, NEWEPOCH, ACKEPOCH) and synchronization (NEWLEADER, ACKLD, COMMITLD): Zab's
- * phases 1 and 2.
+ * The actions of discovery (CEPOCH, NEWEPOCH, ACKEPOCH) and synchronization (NEWLEADER, ACKLD,
+ * COMMITLD), Zab's phases 1 and 2, translated from ZooKeeper's Zab.tla under their names there.
+ * Server `i` acts, on a message from `j`. Each action reads the state `now`, and emits a changed
+ * copy `next`; `at` has the position of each variable in them. A set of servers is a bit mask.
  */
 
 import {
@@ -15,213 +17,253 @@ import {
 import { cepochConnected, cepochMax, cepochSenders, withCepoch, type ZabStep } from "./zab-step.ts";
 import { type History, lastZxidOf, MessageType, zxidToIndex } from "./zab-values.ts";
 
-export function connectAndFollowerSendCEPOCH(z: ZabStep, i: number, j: number): void {
-  const at = z.at;
-  const now = z.now;
+/** Follower `j` connects to leader `i`, and reports its accepted epoch. */
+export function connectAndFollowerSendCEPOCH(step: ZabStep, i: number, j: number): void {
+  const at = step.at;
+  const now = step.now;
   if ((now[at.learners + i]! & (1 << j)) !== 0 || now[at.leaderOracle] !== i + 1) return;
   if (now[at.state + j] !== FOLLOWING || now[at.connectInfo + j] !== NULL_POINT) return;
-  const next = z.begin();
+
+  const next = step.begin();
   next[at.learners + i] = now[at.learners + i]! | (1 << j);
   next[at.connectInfo + j] = i + 1;
-  z.send(j, i, z.values.message(MessageType.CEPOCH, now[at.acceptedEpoch + j] as number));
-  z.step("ConnectAndFollowerSendCEPOCH", i, j);
+  step.send(j, i, step.values.message(MessageType.CEPOCH, now[at.acceptedEpoch + j] as number));
+  step.finish("ConnectAndFollowerSendCEPOCH", i, j);
 }
 
-export function leaderProcessCEPOCH(z: ZabStep, i: number, j: number, epoch: number): void {
-  const at = z.at;
-  const now = z.now;
-  if (now[at.maxEpoch]! >= z.bounds.epochs) return;
-  const next = z.begin();
+/** Once a quorum has reported, the leader announces an epoch after all that they have accepted. */
+export function leaderProcessCEPOCH(step: ZabStep, i: number, j: number, epoch: number): void {
+  const at = step.at;
+  const now = step.now;
+  if (now[at.maxEpoch]! >= step.bounds.epochs) return;
+
+  const next = step.begin();
   const before = now[at.cepochRecv + i] as number;
   const after = withCepoch(before, j, epoch);
   next[at.cepochRecv + i] = after;
-  if (z.isQuorum(cepochSenders(before, at.servers))) {
-    z.reply(i, j, z.values.message(MessageType.NEWEPOCH, now[at.acceptedEpoch + i] as number));
+
+  if (step.isQuorum(cepochSenders(before, at.servers))) {
+    // The epoch is already chosen, so a late follower is told at once.
+    step.reply(
+      i,
+      j,
+      step.values.message(MessageType.NEWEPOCH, now[at.acceptedEpoch + i] as number),
+    );
   } else {
-    if (now[at.zabState + i] !== DISCOVERY) z.flag(Violated.stateInconsistent);
-    z.discard(j, i);
-    if (z.isQuorum(cepochSenders(after, at.servers))) {
+    if (now[at.zabState + i] !== DISCOVERY) step.flag(Violated.stateInconsistent);
+    step.discard(j, i);
+    if (step.isQuorum(cepochSenders(after, at.servers))) {
       const newEpoch = cepochMax(after, at.servers) + 1;
       next[at.acceptedEpoch + i] = newEpoch;
-      z.broadcast(
+      step.broadcast(
         i,
         cepochConnected(after, at.servers),
-        z.values.message(MessageType.NEWEPOCH, newEpoch),
+        step.values.message(MessageType.NEWEPOCH, newEpoch),
       );
     }
   }
+
   let maxEpoch = 0;
   for (let s = 0; s < at.servers; s++) {
     maxEpoch = Math.max(maxEpoch, next[at.acceptedEpoch + s] as number);
   }
   next[at.maxEpoch] = maxEpoch;
-  z.step("LeaderProcessCEPOCH", i, j);
+  step.finish("LeaderProcessCEPOCH", i, j);
 }
 
-export function followerProcessNEWEPOCH(z: ZabStep, i: number, j: number, epoch: number): void {
-  const at = z.at;
-  const now = z.now;
-  const next = z.begin();
+/** A follower promises the epoch and reports its history, unless it has promised a later epoch. */
+export function followerProcessNEWEPOCH(step: ZabStep, i: number, j: number, epoch: number): void {
+  const at = step.at;
+  const now = step.now;
+  const next = step.begin();
+
   if (epoch < now[at.acceptedEpoch + i]!) {
-    z.followerShutdown(i);
-    z.clean(i, j);
-    z.removeLearner(j, i);
+    step.followerShutdown(i);
+    step.clean(i, j);
+    step.removeLearner(j, i);
   } else if (now[at.zabState + i] === DISCOVERY) {
     next[at.acceptedEpoch + i] = epoch;
     next[at.zabState + i] = SYNCHRONIZATION;
     const currentEpoch = now[at.currentEpoch + i] as number;
-    z.reply(
+    step.reply(
       i,
       j,
-      z.values.message(MessageType.ACKEPOCH, currentEpoch, 0, now[at.history + i] as number),
+      step.values.message(MessageType.ACKEPOCH, currentEpoch, 0, now[at.history + i] as number),
     );
   } else {
-    z.flag(Violated.stateInconsistent);
-    z.discard(j, i);
+    step.flag(Violated.stateInconsistent);
+    step.discard(j, i);
   }
-  z.step("FollowerProcessNEWEPOCH", i, j);
+
+  step.finish("FollowerProcessNEWEPOCH", i, j);
 }
 
+/** Once a quorum has promised, the leader adopts their most recent history and sends it to all. */
 export function leaderProcessACKEPOCH(
-  z: ZabStep,
+  step: ZabStep,
   i: number,
   j: number,
   epoch: number,
   history: History,
 ): void {
-  const at = z.at;
-  const now = z.now;
-  const next = z.begin();
+  const at = step.at;
+  const now = step.now;
+  const next = step.begin();
+
   const before = now[at.ackeRecv + i] as number;
-  const peerHistory = z.values.histories.intern(history);
-  const after = z.values.setAckEpoch(before, j, epoch, peerHistory);
+  const peerHistory = step.values.histories.intern(history);
+  const after = step.values.setAckEpoch(before, j, epoch, peerHistory);
   const accepted = now[at.acceptedEpoch + i] as number;
   next[at.ackeRecv + i] = after;
-  if (z.isQuorum(ackEpochSenders(z, before))) {
+
+  if (step.isQuorum(ackEpochSenders(step, before))) {
+    // The initial history is already chosen, so a late follower gets the leader's at once.
     const toSend = now[at.history + i] as number;
-    z.reply(i, j, z.values.message(MessageType.NEWLEADER, accepted, 0, toSend));
-    recordBroadcast(z, i, accepted, toSend);
+    step.reply(i, j, step.values.message(MessageType.NEWLEADER, accepted, 0, toSend));
+    recordBroadcast(step, i, accepted, toSend);
   } else {
-    if (now[at.zabState + i] !== DISCOVERY) z.flag(Violated.stateInconsistent);
-    z.discard(j, i);
-    if (z.isQuorum(ackEpochSenders(z, after))) {
-      const initial = z.values.ackedOnlyBy(initialHistory(z, after), i);
+    if (now[at.zabState + i] !== DISCOVERY) step.flag(Violated.stateInconsistent);
+    step.discard(j, i);
+    if (step.isQuorum(ackEpochSenders(step, after))) {
+      const initial = step.values.ackedOnlyBy(initialHistory(step, after), i);
       next[at.currentEpoch + i] = accepted;
       next[at.epochLeader] =
         now[at.epochLeader]! | (1 << (epochLeaderShift(at.servers, accepted) + i));
       next[at.history + i] = initial;
       next[at.zabState + i] = SYNCHRONIZATION;
-      const newLeader = z.values.message(MessageType.NEWLEADER, accepted, 0, initial);
-      z.broadcast(i, ackEpochConnected(z, after), newLeader);
-      recordBroadcast(z, i, accepted, initial);
+
+      const newLeader = step.values.message(MessageType.NEWLEADER, accepted, 0, initial);
+      step.broadcast(i, ackEpochConnected(step, after), newLeader);
+      recordBroadcast(step, i, accepted, initial);
     }
   }
-  z.step("LeaderProcessACKEPOCH", i, j);
+
+  step.finish("LeaderProcessACKEPOCH", i, j);
 }
 
-function recordBroadcast(z: ZabStep, i: number, epoch: number, history: number): void {
-  if (!z.rules.newLeaderIsBroadcast) return;
-  const log = z.at.proposalMsgsLog;
-  z.next[log] = z.values.addProposals(z.now[log] as number, i, epoch, history);
+function recordBroadcast(step: ZabStep, i: number, epoch: number, history: number): void {
+  if (!step.rules.newLeaderIsBroadcast) return;
+  const log = step.at.proposalMsgsLog;
+  step.next[log] = step.values.addProposals(step.now[log] as number, i, epoch, history);
 }
 
-function ackEpochSenders(z: ZabStep, ackeRecv: number): number {
-  return z.values.ackEpochs
+function ackEpochSenders(step: ZabStep, ackeRecv: number): number {
+  return step.values.ackEpochs
     .get(ackeRecv)
-    .reduce((mask, said, s) => (said === null ? mask : mask | (1 << s)), 0);
+    .reduce((mask, ackEpoch, s) => (ackEpoch === null ? mask : mask | (1 << s)), 0);
 }
 
-export function ackEpochConnected(z: ZabStep, ackeRecv: number): number {
-  const set = z.values.ackEpochs.get(ackeRecv);
-  return set.reduce((mask, said, s) => (said?.connected === true ? mask | (1 << s) : mask), 0);
+export function ackEpochConnected(step: ZabStep, ackeRecv: number): number {
+  const set = step.values.ackEpochs.get(ackeRecv);
+  return set.reduce(
+    (mask, ackEpoch, s) => (ackEpoch?.connected === true ? mask | (1 << s) : mask),
+    0,
+  );
 }
 
 /**
  * The history of the follower with the highest (currentEpoch, last zxid). If several followers have
  * the same values, their histories are equal.
  */
-function initialHistory(z: ZabStep, ackeRecv: number): number {
-  const least = z.rules.initialHistory === "leastRecent";
+function initialHistory(step: ZabStep, ackeRecv: number): number {
+  const prefersOldest = step.rules.initialHistory === "leastRecent";
   let best: { readonly peerLastEpoch: number; readonly peerHistory: History } | null = null;
-  for (const said of z.values.ackEpochs.get(ackeRecv)) {
-    if (said === null) continue;
+  for (const ackEpoch of step.values.ackEpochs.get(ackeRecv)) {
+    if (ackEpoch === null) continue;
     const order =
       best === null
         ? 1
-        : said.peerLastEpoch - best.peerLastEpoch ||
-          lastZxidOf(said.peerHistory) - lastZxidOf(best.peerHistory);
-    if (best === null || (least ? order < 0 : order > 0)) best = said;
+        : ackEpoch.peerLastEpoch - best.peerLastEpoch ||
+          lastZxidOf(ackEpoch.peerHistory) - lastZxidOf(best.peerHistory);
+    if (best === null || (prefersOldest ? order < 0 : order > 0)) best = ackEpoch;
   }
-  return z.values.histories.intern(best?.peerHistory ?? []);
+  return step.values.histories.intern(best?.peerHistory ?? []);
 }
 
+/** A follower adopts the leader's history and epoch, if that is the epoch which it has promised. */
 export function followerProcessNEWLEADER(
-  z: ZabStep,
+  step: ZabStep,
   i: number,
   j: number,
   epoch: number,
   history: History,
 ): void {
-  const at = z.at;
-  const now = z.now;
-  const next = z.begin();
+  const at = step.at;
+  const now = step.now;
+  const next = step.begin();
+
   if (now[at.acceptedEpoch + i] !== epoch) {
-    z.followerShutdown(i);
-    z.clean(i, j);
-    z.removeLearner(j, i);
+    step.followerShutdown(i);
+    step.clean(i, j);
+    step.removeLearner(j, i);
   } else {
-    if (now[at.zabState + i] !== SYNCHRONIZATION) z.flag(Violated.stateInconsistent);
+    if (now[at.zabState + i] !== SYNCHRONIZATION) step.flag(Violated.stateInconsistent);
     next[at.currentEpoch + i] = epoch;
     const synced =
-      z.rules.newLeaderHistory === "replaces" ? history : [...z.history(i), ...history];
-    next[at.history + i] = z.values.histories.intern(synced);
-    z.reply(i, j, z.values.message(MessageType.ACKLD, lastZxidOf(synced)));
+      step.rules.newLeaderHistory === "replaces" ? history : [...step.history(i), ...history];
+    next[at.history + i] = step.values.histories.intern(synced);
+    step.reply(i, j, step.values.message(MessageType.ACKLD, lastZxidOf(synced)));
   }
-  z.step("FollowerProcessNEWLEADER", i, j);
+
+  step.finish("FollowerProcessNEWLEADER", i, j);
 }
 
-export function leaderProcessACKLD(z: ZabStep, i: number, j: number, acked: number): void {
-  const at = z.at;
-  const now = z.now;
-  const next = z.begin();
+/** Once a quorum has its history, the leader commits all of it and begins to broadcast. */
+export function leaderProcessACKLD(step: ZabStep, i: number, j: number, acked: number): void {
+  const at = step.at;
+  const now = step.now;
+  const next = step.begin();
+
   const before = now[at.ackldRecv + i] as number;
   const after = before | (1 << j);
   next[at.ackldRecv + i] = after;
   next[at.ackldConnected + i] = now[at.ackldConnected + i]! | (1 << j);
-  next[at.history + i] = z.values.ackUpTo(now[at.history + i] as number, acked, j);
-  const history = z.history(i);
-  if (z.isQuorum(before)) {
-    if (now[at.zabState + i] !== BROADCAST) z.flag(Violated.stateInconsistent);
+  next[at.history + i] = step.values.ackUpTo(now[at.history + i] as number, acked, j);
+
+  const history = step.history(i);
+  if (step.isQuorum(before)) {
+    // The leader already serves, so a late follower learns at once what is committed.
+    if (now[at.zabState + i] !== BROADCAST) step.flag(Violated.stateInconsistent);
     const late =
-      z.rules.lateCommitLdCarries === "ackedZxid" ? acked : (now[at.committedZxid + i] as number);
-    z.reply(i, j, z.values.message(MessageType.COMMITLD, late));
+      step.rules.lateCommitLdCarries === "ackedZxid"
+        ? acked
+        : (now[at.committedZxid + i] as number);
+    step.reply(i, j, step.values.message(MessageType.COMMITLD, late));
   } else {
-    if (now[at.zabState + i] !== SYNCHRONIZATION) z.flag(Violated.stateInconsistent);
-    z.discard(j, i);
-    if (z.isQuorum(after)) {
+    if (now[at.zabState + i] !== SYNCHRONIZATION) step.flag(Violated.stateInconsistent);
+    step.discard(j, i);
+    if (step.isQuorum(after)) {
       const last = lastZxidOf(history);
-      if (z.rules.establishedCommits === "wholeHistory") {
+      if (step.rules.establishedCommits === "wholeHistory") {
         next[at.committedIndex + i] = history.length;
         next[at.committedZxid + i] = last;
       }
       next[at.zabState + i] = BROADCAST;
       const receivers = next[at.ackldConnected + i] as number;
-      z.broadcast(i, receivers, z.values.message(MessageType.COMMITLD, last));
+      step.broadcast(i, receivers, step.values.message(MessageType.COMMITLD, last));
     }
   }
-  z.step("LeaderProcessACKLD", i, j);
+
+  step.finish("LeaderProcessACKLD", i, j);
 }
 
-export function followerProcessCOMMITLD(z: ZabStep, i: number, j: number, committed: number): void {
-  const at = z.at;
-  const next = z.begin();
-  const history = z.history(i);
+/** A follower commits its history up to the leader's zxid, and begins to take part in broadcast. */
+export function followerProcessCOMMITLD(
+  step: ZabStep,
+  i: number,
+  j: number,
+  committed: number,
+): void {
+  const at = step.at;
+  const next = step.begin();
+  const history = step.history(i);
   const index =
-    z.rules.commitLdCommits === "wholeLog" ? history.length : zxidToIndex(history, committed);
-  if (index < 0 || index > history.length) z.flag(Violated.proposalInconsistent);
+    step.rules.commitLdCommits === "wholeLog" ? history.length : zxidToIndex(history, committed);
+  if (index < 0 || index > history.length) step.flag(Violated.proposalInconsistent);
+
   next[at.committedIndex + i] = index;
   next[at.committedZxid + i] = committed;
   next[at.zabState + i] = BROADCAST;
-  z.discard(j, i);
-  z.step("FollowerProcessCOMMITLD", i, j);
+  step.discard(j, i);
+  step.finish("FollowerProcessCOMMITLD", i, j);
 }

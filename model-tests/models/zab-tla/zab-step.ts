@@ -1,6 +1,8 @@
 /**
- * Builds one successor: `begin` copies the state, the other methods change the copy, `step` emits
- * it.
+ * The helper with which the translated actions of ZooKeeper's Zab.tla build a successor: `begin`
+ * copies the state, the other methods change the copy, and `finish` emits it. Those methods are the
+ * specification's operators (Send, Discard, Reply, Clean, …). `i` and `j` are servers, counted from
+ * 0, and a set of servers is a bit mask.
  */
 
 import type { EmitSuccessor, Words } from "../../checker/model.ts";
@@ -55,15 +57,15 @@ const KIND = Object.fromEntries(ACTION_KINDS.map((kind, index) => [kind, index])
   number
 >;
 
-/**
- * An action and its servers (as in the recorder's `pc`) as one number; the second server is
- * optional.
- */
+/** In place of the second server of an action that has only one. */
 export const NOBODY = 7;
+
+/** An action and its servers (as in the recorder's `pc`) as one number. */
 export const actionOf = (kind: number, i: number, j: number): number => (kind * 8 + i) * 8 + j;
 export const kindOf = (action: number): number => action >> 6;
 export const firstOf = (action: number): number => (action >> 3) & 7;
 export const secondOf = (action: number): number => action & 7;
+
 /** `pc` of the initial state. */
 export const INIT_PC = actionOf(ACTION_KINDS.length, NOBODY, NOBODY);
 
@@ -72,6 +74,7 @@ export class ZabStep {
   readonly values: ZabValues;
   readonly bounds: ZabBounds;
   readonly rules: ZabRules;
+
   /** The state being expanded, and the one being built. */
   now: Words = new Int32Array(0);
   readonly next: Words;
@@ -94,11 +97,12 @@ export class ZabStep {
    * Leaves the recorder unchanged, including `pc`, as the specification does for its one
    * bookkeeping action.
    */
-  stepUnrecorded(kind: ActionKind, i: number, j: number): void {
+  finishUnrecorded(kind: ActionKind, i: number, j: number): void {
     this.emit(this.next, actionOf(KIND[kind], i, j));
   }
 
-  step(kind: ActionKind, i: number, j = NOBODY): void {
+  /** Emits the copy, with the action recorded in `pc`. */
+  finish(kind: ActionKind, i: number, j = NOBODY): void {
     const action = actionOf(KIND[kind], i, j);
     this.next[this.at.pc] = action;
     this.emit(this.next, action);
@@ -119,6 +123,7 @@ export class ZabStep {
     this.next[channel] = this.values.append(this.next[channel] as number, message);
   }
 
+  /** Removes the oldest message of a channel. */
   discard(from: number, to: number): void {
     const channel = this.at.msgs + from * this.bounds.servers + to;
     this.next[channel] = this.values.tail(this.next[channel] as number);
@@ -137,12 +142,14 @@ export class ZabStep {
     }
   }
 
+  /** Empties the channels between two servers. */
   clean(i: number, j: number): void {
     const { msgs, servers } = this.at;
     this.next[msgs + i * servers + j] = this.values.emptyChannel;
     this.next[msgs + j * servers + i] = this.values.emptyChannel;
   }
 
+  /** Records a condition that the specification declares impossible: see `Violated`. */
   flag(bit: number): void {
     this.next[this.at.violated] = (this.next[this.at.violated] as number) | bit;
   }
@@ -171,6 +178,7 @@ export class ZabStep {
     const skips = this.rules.newLeaderStartsIn === "synchronization";
     const accepted = this.now[at.acceptedEpoch + i] as number;
     const own = this.now[at.history + i] as number;
+
     this.next[at.state + i] = LEADING;
     this.next[at.zabState + i] = skips ? SYNCHRONIZATION : DISCOVERY;
     this.next[at.learners + i] = 1 << i;
@@ -198,7 +206,12 @@ export class ZabStep {
   /** The leader continues without j if it still has a quorum; otherwise it stops leading. */
   leaderLoses(i: number, j: number): void {
     const rest = (this.now[this.at.learners + i] as number) & ~(1 << j);
-    if (!this.isQuorum(rest)) return this.leaderShutdown(i);
+
+    if (!this.isQuorum(rest)) {
+      this.leaderShutdown(i);
+      return;
+    }
+
     this.removeLearner(i, j);
     this.followerShutdown(j);
     this.clean(i, j);
@@ -209,7 +222,7 @@ export class ZabStep {
   }
 }
 
-// ---- cepochRecv in one number: per server present, connected, epoch
+// ---- cepochRecv in one number. Each server has 5 bits: has sent, is connected, and its epoch.
 
 /** Adds or replaces the content of `server`'s CEPOCH. */
 export function withCepoch(set: number, server: number, epoch: number): number {

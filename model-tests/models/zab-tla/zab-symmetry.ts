@@ -1,7 +1,7 @@
 /**
- * Renaming of servers. Zab.tla treats all servers alike (its election is an oracle, and no tie is
- * decided by a server's number), so states that differ by a renaming can be treated as one. TLC's
- * published counts were computed in this way.
+ * Symmetry reduction by renaming servers. Zab.tla treats all servers alike (its election is an
+ * oracle, and no tie is decided by a server's number), so states that differ by a renaming can be
+ * treated as one. TLC's published counts were computed in this way.
  */
 
 import type { InternPool } from "../../checker/intern-pool.ts";
@@ -51,12 +51,14 @@ class SortingRenamings {
     const marks = this.#marks;
     const n = marks.length;
     for (let i = 0; i < n; i++) marks[i] = this.#mark(words, i);
+
     let outcome = 0;
     for (let i = 0; i < n; i++) {
       for (let j = i + 1; j < n; j++) {
         outcome = outcome * 3 + 1 + Math.sign((marks[i] as number) - (marks[j] as number));
       }
     }
+
     const known = this.#known.get(outcome);
     if (known !== undefined) return known;
     const sorted = this.#orders.flatMap((to, permutation) =>
@@ -76,7 +78,7 @@ class SortingRenamings {
   #mark(words: Words, i: number): number {
     const at = this.#at;
     const pc = words[at.pc] as number;
-    const role = firstOf(pc) === i ? 1 : secondOf(pc) === i ? 2 : 0;
+    const role = roleIn(pc, i);
     const state = (words[at.state + i] as number) * 4 + (words[at.zabState + i] as number);
     const epochs =
       (words[at.acceptedEpoch + i] as number) * 8 + (words[at.currentEpoch + i] as number);
@@ -86,6 +88,12 @@ class SortingRenamings {
       (words[at.committedIndex + i] as number)
     );
   }
+}
+
+/** 1 if the server has taken the last action, 2 if it was that action's other server, else 0. */
+function roleIn(pc: number, server: number): number {
+  if (firstOf(pc) === server) return 1;
+  return secondOf(pc) === server ? 2 : 0;
 }
 
 /** All permutations of 0..n-1, starting with the identity. */
@@ -98,6 +106,7 @@ export function permutations(n: number): number[][] {
     .sort((a, b) => (a.join() < b.join() ? -1 : 1));
 }
 
+/** One permutation of the servers, applied to whole states. `to[i]` is the new number of `i`. */
 class Renaming {
   readonly #to: readonly number[];
   readonly #at: ZabLayout;
@@ -107,21 +116,24 @@ class Renaming {
   readonly #channel: (id: number) => number;
   readonly #ackEpochs: (id: number) => number;
   readonly #proposals: (id: number) => number;
+  /** Offsets of the variables whose values contain no server. */
   readonly #plain: readonly number[];
 
   constructor(to: readonly number[], at: ZabLayout, values: ZabValues, bounds: ZabBounds) {
     this.#to = to;
     this.#at = at;
     this.#bounds = bounds;
+
     const mask = (bits: number) =>
       to.reduce((m, server, i) => ((bits & (1 << i)) === 0 ? m : m | (1 << server)), 0);
     this.#maskOf = Array.from({ length: 1 << to.length }, (_, bits) => mask(bits));
+
     const history = (h: History) => h.map((txn) => ({ ...txn, ackSid: mask(txn.ackSid) }));
     const channel = (c: Channel) => c.map((m) => ({ ...m, history: history(m.history) }));
     const ackEpochs = (set: AckEpochs) =>
       moved(
-        set.map((said) =>
-          said === null ? null : { ...said, peerHistory: history(said.peerHistory) },
+        set.map((ackEpoch) =>
+          ackEpoch === null ? null : { ...ackEpoch, peerHistory: history(ackEpoch.peerHistory) },
         ),
         to,
       );
@@ -130,10 +142,12 @@ class Renaming {
         set.map((p) => ({ ...p, source: to[p.source] as number })),
         [],
       );
+
     this.#history = memoised(values.histories, history);
     this.#channel = memoised(values.channels, channel);
     this.#ackEpochs = memoised(values.ackEpochs, ackEpochs);
     this.#proposals = memoised(values.proposals, proposals);
+
     this.#plain = [
       at.state,
       at.zabState,
@@ -141,7 +155,8 @@ class Renaming {
       at.currentEpoch,
       at.committedIndex,
       at.committedZxid,
-    ].concat(at.sendCounter);
+      at.sendCounter,
+    ];
   }
 
   apply(words: Words, into: Words): void {
@@ -149,6 +164,8 @@ class Renaming {
     const to = this.#to;
     const n = to.length;
     into.set(words);
+
+    // Each server's variables move to its new position, and the servers in them are renamed.
     for (let i = 0; i < n; i++) {
       const r = to[i] as number;
       for (const offset of this.#plain) into[offset + r] = words[offset + i] as number;
@@ -165,6 +182,7 @@ class Renaming {
         );
       }
     }
+
     into[at.leaderOracle] = this.#server(words[at.leaderOracle] as number);
     into[at.proposalMsgsLog] = this.#proposals(words[at.proposalMsgsLog] as number);
     into[at.epochLeader] = this.#epochLeader(words[at.epochLeader] as number);

@@ -38,16 +38,19 @@ test("a renaming followed by its inverse restores the state", () => {
   const inverse = orders.map((to) =>
     orders.findIndex((back) => back.every((server, i) => to[server] === i)),
   );
+
   let now = new Int32Array(model.width);
   model.initial((words) => now.set(words));
   const there = new Int32Array(model.width);
   const back = new Int32Array(model.width);
+
   for (let step = 0; step < 30; step++) {
     orders.forEach((_, permutation) => {
       model.symmetry?.permute(now, permutation, there);
       model.symmetry?.permute(there, inverse[permutation] as number, back);
       expect(back).toEqual(now);
     });
+
     let count = 0;
     let next = now;
     model.successors(now, (words) => {

@@ -1,4 +1,7 @@
-/** Displays a state and a step of the Zab specification. */
+/**
+ * Turns states and steps of the translated Zab.tla into the texts of a counterexample. Servers are
+ * shown as `s1`, `s2`, …, and a zxid as `epoch.counter`.
+ */
 
 import type { ActionStory, ChannelPicture, Storyboard } from "../../checker/model.ts";
 import {
@@ -38,35 +41,39 @@ function describe(action: number): ActionStory {
   return { text: [ACTION_KINDS[kindOf(action)], ...servers].join(" "), lane: firstOf(action) };
 }
 
-function facts(at: ZabLayout, z: ZabState): Map<string, string> {
+/** Named values of a state. A trace shows those that a step has changed. */
+function facts(at: ZabLayout, view: ZabState): Map<string, string> {
   const shown = new Map<string, string>();
-  const oracle = z.word(at.leaderOracle);
+  const oracle = view.word(at.leaderOracle);
   shown.set("oracle", oracle === NULL_POINT ? "-" : nameOf(oracle - 1));
-  for (let i = 0; i < z.servers; i++) {
+
+  for (let i = 0; i < view.servers; i++) {
     const server = nameOf(i);
-    const zabState = ZAB_STATE_NAMES[z.zabState[i] as number];
+    const zabState = ZAB_STATE_NAMES[view.zabState[i] as number];
     shown.set(
       `${server}`,
-      z.zabState[i] === 0 ? "LOOKING" : `${STATE_NAMES[z.state[i] as number]}/${zabState}`,
+      view.zabState[i] === 0 ? "LOOKING" : `${STATE_NAMES[view.state[i] as number]}/${zabState}`,
     );
-    shown.set(`${server}.accepted`, `${z.acceptedEpoch[i]}`);
-    shown.set(`${server}.epoch`, `${z.currentEpoch[i]}`);
-    shown.set(`${server}.log`, historyText(z.history[i] as History));
-    shown.set(`${server}.committed`, `${z.committed[i]}`);
-    shown.set(`${server}.learners`, serversText(z.learners[i] as number));
+    shown.set(`${server}.accepted`, `${view.acceptedEpoch[i]}`);
+    shown.set(`${server}.epoch`, `${view.currentEpoch[i]}`);
+    shown.set(`${server}.log`, historyText(view.history[i] as History));
+    shown.set(`${server}.committed`, `${view.committed[i]}`);
+    shown.set(`${server}.learners`, serversText(view.learners[i] as number));
   }
+
   const violated = Object.entries(Violated).flatMap(([name, bit]) =>
-    (z.violated & bit) === 0 ? [] : [name],
+    (view.violated & bit) === 0 ? [] : [name],
   );
   shown.set("flag", violated.join(" ") || "-");
   return shown;
 }
 
-function channels(at: ZabLayout, z: ZabState): ChannelPicture[] {
+function channels(at: ZabLayout, view: ZabState): ChannelPicture[] {
   const pictures: ChannelPicture[] = [];
   for (let from = 0; from < at.servers; from++) {
     for (let to = 0; to < at.servers; to++) {
-      if (from !== to) pictures.push({ from, to, packets: z.channel(from, to).map(messageText) });
+      if (from !== to)
+        pictures.push({ from, to, packets: view.channel(from, to).map(messageText) });
     }
   }
   return pictures;

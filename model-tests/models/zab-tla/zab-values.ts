@@ -1,10 +1,9 @@
 /**
- * The composite values of the Zab specification: histories, channels, and two of its sets. They are
+ * The composite values of ZooKeeper's Zab.tla: histories, channels, and two of its sets. They are
  * interned, and operations on them are memoised by id, so a step of the model works with integers.
  *
  * A zxid <<epoch, counter>> is represented by the number epoch * 256 + counter, which preserves the
- * order; <<0, 0>> is
- * 0. A set of servers is a bit mask.
+ * order. A set of servers is a bit mask.
  */
 
 import { InternPool } from "../../checker/intern-pool.ts";
@@ -62,19 +61,19 @@ export interface Proposal {
 export type Proposals = readonly Proposal[];
 
 export const zxid = (epoch: number, counter: number): number => epoch * 256 + counter;
-export const epochOfZxid = (z: number): number => z >> 8;
-export const counterOfZxid = (z: number): number => z & 255;
+export const epochOfZxid = (value: number): number => value >> 8;
+export const counterOfZxid = (value: number): number => value & 255;
 export const lastZxidOf = (history: History): number => history.at(-1)?.zxid ?? 0;
 
 /**
  * Position in the history from 1; length + 1 if it is missing, -1 if it occurs more than once, 0
  * for the zero zxid (ZxidToIndex).
  */
-export function zxidToIndex(history: History, z: number): number {
-  if (z === 0) return 0;
-  const first = history.findIndex((txn) => txn.zxid === z);
+export function zxidToIndex(history: History, value: number): number {
+  if (value === 0) return 0;
+  const first = history.findIndex((txn) => txn.zxid === value);
   if (first === -1) return history.length + 1;
-  return history.some((txn, at) => at > first && txn.zxid === z) ? -1 : first + 1;
+  return history.some((txn, at) => at > first && txn.zxid === value) ? -1 : first + 1;
 }
 
 const txnKey = (t: Txn) => `${t.zxid},${t.value},${t.ackSid},${t.epoch}`;
@@ -84,6 +83,10 @@ const ackEpochKey = (a: AckEpoch | null) =>
   a === null ? "-" : `${a.connected ? 1 : 0}:${a.peerLastEpoch}:${historyKey(a.peerHistory)}`;
 const proposalKey = (p: Proposal) => `${p.source},${p.epoch},${p.zxid},${p.data}`;
 
+/**
+ * The pools of values, and the operations on them. Parameters and results are ids in the pools. A
+ * `PairMemo` maps two integers to a result, so further arguments are packed into the second.
+ */
 export class ZabValues {
   readonly histories = new InternPool<History>("histories", historyKey);
   readonly channels = new InternPool<Channel>("channels", (c) => c.map(messageKey).join("|"));
@@ -198,12 +201,12 @@ export class ZabValues {
     const packed = (history * 16 + peerLastEpoch) * 8 + server;
     const known = this.#ackEpochSet.get(set, packed);
     if (known !== -1) return known;
-    const said: AckEpoch = {
+    const ackEpoch: AckEpoch = {
       connected: true,
       peerLastEpoch,
       peerHistory: this.histories.get(history),
     };
-    const next = this.ackEpochs.get(set).map((old, at) => (at === server ? said : old));
+    const next = this.ackEpochs.get(set).map((old, at) => (at === server ? ackEpoch : old));
     return this.#ackEpochSet.set(set, packed, this.ackEpochs.intern(next));
   }
 

@@ -1,7 +1,10 @@
 /**
- * The refinement check in a model of Zab. The state of spec/proof is one more word of the model's
- * state, and each step of a server advances it through the same mapping as in the simulator. So
- * every path within the bounds is checked.
+ * The refinement check in the Zab model: every step of a server must be an action of the abstract
+ * protocol that spec/proof proves.
+ *
+ * The abstract protocol's state is one more word of the model's state, and each step of a server
+ * advances it through the same mapping as in the simulator. So every path within the bounds is
+ * checked. As in the proof, `s` is a server, `l` a leader and `e` an epoch.
  */
 import { type History, lastZxid } from "../../../spec/invariants/zab-view.ts";
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
@@ -22,12 +25,15 @@ import type { ServerOutput } from "./server/outputs.ts";
 import type { ServerMachine } from "./server/server-machine.ts";
 import type { ServerEvent, ServerState } from "./server/server-state.ts";
 
-/** Records that only the proof reads would multiply the states. */
+/**
+ * The variables that actions depend on. Keeping those that only the proof reads would multiply the
+ * states.
+ */
 const READ_BY_GUARDS = declarationsIn(
   Object.values(zab.ZAB_ACTIONS).flatMap(({ guards }) => Object.values(guards)),
 );
 
-/** A text is the description of a wrong step. */
+/** The values of the abstract protocol's variables; after a wrong step, its description instead. */
 type Abstract = readonly Cell[] | string;
 type Call = (mapping: ZabMapping) => unknown;
 
@@ -43,20 +49,22 @@ const keyOf = (state: Abstract): string =>
         .join();
 
 /**
- * Messages that nobody can act on any more would multiply the states too. To forget one by mistake
- * could only make a right step look wrong: each is a reason for an action, and the values in it go
- * together with it.
+ * Whether a later action may still read this value. Keeping messages that nobody can act on any
+ * more would multiply the states too. Dropping a message by mistake cannot hide a bug: messages
+ * only enable actions, so it could only make a right step look wrong.
  */
 function mayBeRead(state: State, [variable, [s = 0, e = 0, l = 0], value]: Cell): boolean {
   const get = ({ declaration }: { declaration: Declaration }, ...args: number[]) =>
     state.read(declaration, args);
   const { domain, constants } = state.interpretation;
+
   const mayLead = (id: number) =>
     Number(get(zab.acceptedEpoch, id)) < e ||
     (get(zab.acceptedEpoch, id) === e && get(zab.mayPromise, id));
   const isAwaited = (id: number) => Boolean(get(zab.promised, s, e, id) && mayLead(id));
   const isLed = () =>
     domain("Server").some((id) => get(zab.leading, id) && get(zab.acceptedEpoch, id) === e);
+
   switch (variable) {
     case zab.promised.declaration:
       return isAwaited(l);
@@ -75,12 +83,14 @@ function mayBeRead(state: State, [variable, [s = 0, e = 0, l = 0], value]: Cell)
   }
 }
 
+/** Advances the abstract state by the steps of servers. States are interned and steps memoised. */
 export class AbstractSteps {
   readonly #states = new InternPool<Abstract>("abstract states", keyOf);
   readonly initial = this.#states.intern([]);
   readonly #servers: ServerMachine;
   readonly #histories = new Histories();
-  readonly #machines: Interpretation;
+  readonly #interpretation: Interpretation;
+
   /** By transition of a server. */
   readonly #calls: (readonly Call[])[] = [];
   readonly #next = new PairMemo();
@@ -88,7 +98,7 @@ export class AbstractSteps {
   constructor(servers: ServerMachine) {
     const { quorum } = servers.setting;
     this.#servers = servers;
-    this.#machines = interpret({
+    this.#interpretation = interpret({
       servers: quorum.voters,
       histories: this.#histories,
       timeoutsMs: [],
@@ -103,21 +113,27 @@ export class AbstractSteps {
     return typeof state === "string" ? state : null;
   }
 
-  /** Takes the ids of an abstract state, a server's state and its event. */
+  /** Returns the id of the abstract state after a server in the state `local` handles an event. */
   step(id: number, local: number, eventId: number): number {
     const { machine } = this.#servers;
     const transition = machine.step(local, eventId);
     const known = this.#calls[transition]?.length === 0 ? id : this.#next.get(id, transition);
     if (known !== -1) return known;
+
+    // The first wrong step is kept, whatever happens afterwards.
     const cells = this.#states.get(id);
     if (typeof cells === "string") return id;
+
+    // What a server's step means for the abstract protocol does not depend on the abstract state,
+    // so it is derived once.
     const before = machine.snapshots.get(local);
     const event = machine.events.get(eventId);
     const after = machine.snapshots.get(machine.next(transition));
     this.#calls[transition] ??= [
       ...this.#callsOf(before, event, after, machine.outputs(transition)),
     ];
-    const state = new State(this.#machines, cells);
+
+    const state = new State(this.#interpretation, cells);
     let failure: string | null = null;
     const wrong = (_: string, reason: string): void => {
       failure ??=
@@ -130,6 +146,7 @@ export class AbstractSteps {
       this.#histories,
     );
     for (const call of this.#calls[transition]) call(mapping);
+
     const next = failure ?? state.cells.filter((cell) => mayBeRead(state, cell));
     return this.#next.set(id, transition, this.#states.intern(next));
   }
@@ -138,6 +155,7 @@ export class AbstractSteps {
   renamed(id: number, to: (id: ServerId) => ServerId): number {
     const cells = this.#states.get(id);
     if (typeof cells === "string") return id;
+
     const rename = (sort: Sort, value: number): number =>
       sort === "Server" ? to(value as ServerId) : value;
     return this.#states.intern(
@@ -149,6 +167,7 @@ export class AbstractSteps {
     );
   }
 
+  /** Translates what a server's step has changed and sent into calls of the mapping. */
   *#callsOf(
     before: ServerState,
     event: ServerEvent,
@@ -159,12 +178,14 @@ export class AbstractSteps {
     const to = this.#pathOf(after);
     const e = (after.peer.context as PeerContext).newEpoch;
     const tree = this.#numberOf(after.tree);
+
     const durable = this.#durableOf(after);
     const cause =
       String(after.disk.snapshots) !== String(before.disk.snapshots) ? "snapshot" : "other";
     if (JSON.stringify(durable) !== JSON.stringify(this.#durableOf(before))) {
       yield (mapping) => mapping.diskChanged(durable, cause);
     }
+
     if (peerStates.hasTag(to, "epochAccepted") && !peerStates.hasTag(from, "epochAccepted")) {
       const counted = [
         ...(before.peer.context as PeerContext).epochAcked,
@@ -172,7 +193,9 @@ export class AbstractSteps {
       ];
       yield (mapping) => mapping.leads(e, counted, tree);
     }
+
     for (const output of outputs) yield* this.#callsOfOutput(e, output);
+
     if (
       peerStates.hasTag(to, "established") &&
       (from !== to || after.tree.length !== before.tree.length)

@@ -1,7 +1,9 @@
 /**
- * Properties depend on views instead of packets and charts' contexts, and there are far fewer
- * combinations of views than states. Each combination is numbered, and every property is evaluated
- * only once for it.
+ * Evaluates Zab's properties for the states of the model, with a cache.
+ *
+ * Properties read only a "view" of each server (its role, epochs and history) and the ghost (see
+ * ghost.ts), not packets or the charts' contexts. There are far fewer combinations of views than
+ * states, so each combination gets a number, and every property is evaluated only once for it.
  */
 
 import type { ZabInvariant, ZabStepInvariant } from "../../../spec/invariants/zab.invariants.ts";
@@ -19,16 +21,22 @@ import { PairMemo } from "../../checker/local-machine.ts";
 import type { Properties, Words } from "../../checker/model.ts";
 import { quorumsIn } from "./server/configurations.ts";
 
+/** Marks a result of the properties that has not been computed yet. */
 export const UNKNOWN = -1;
 
-/** The result of `decode`. */
+/** A state of the model as the properties read it. The explorer reuses the object. */
 export class ZabState {
+  /** The id of the ghost's state. */
   ghost = 0;
+
   /** Cached result of the properties; must be reset when `views` or `ghost` change. */
   judgement = UNKNOWN;
+
   words: Words = new Int32Array(0);
+
   /** The number of each server's view. */
   readonly views: Int32Array;
+
   readonly #states: AbstractStates;
 
   constructor(states: AbstractStates, servers: number) {
@@ -47,6 +55,7 @@ export class ZabState {
   }
 }
 
+/** The properties that a search checks; see `Properties` in the checker for the four kinds. */
 export interface ZabProperties {
   readonly always: readonly ZabInvariant[];
   readonly neverStep: readonly ZabStepInvariant[];
@@ -55,35 +64,43 @@ export interface ZabProperties {
   readonly reachable?: readonly ZabInvariant[];
 }
 
+/** Numbers the combinations of views, and caches the properties' results for them. */
 export class AbstractStates {
   readonly properties: Properties<ZabState>;
-  readonly #asked: ZabProperties;
+  readonly #checked: ZabProperties;
   readonly #quorum: QuorumConfig;
   readonly #ghostView: (ghost: number) => GhostView;
   readonly #serverViews = new InternPool<ServerView>("views", JSON.stringify);
+
   /** By server: (number of the preceding views, view) → number. */
   readonly #levels: PairMemo[];
+
   /**
    * By number: one bit for each of `always` that fails, then one for each of `sometimes` that
    * holds.
    */
   #judged = new Int32Array(1024).fill(UNKNOWN);
+
+  // For step properties: (view before, view after) → step, and (step, ghost) → a bit for each
+  // property that is violated.
   readonly #steps = new PairMemo();
   readonly #happened = new PairMemo();
 
   /** `epochs`: maximum number of epochs. */
   constructor(
-    asked: ZabProperties,
+    checked: ZabProperties,
     quorum: QuorumConfig,
     epochs: number,
     ghostView: (ghost: number) => GhostView,
   ) {
-    this.#asked = asked;
+    this.#checked = checked;
     this.#quorum = quorum;
     this.#ghostView = ghostView;
     this.#levels = quorum.voters.map(() => new PairMemo());
-    const { always, neverStep, sometimes, reachable = [] } = asked;
+
+    const { always, neverStep, sometimes, reachable = [] } = checked;
     assert(always.length + sometimes.length < 31, "A bit for each property.");
+
     this.properties = {
       always: always.map(({ id, name }, i) => ({
         name: `${id} ${name}`,
@@ -125,6 +142,8 @@ export class AbstractStates {
     const servers = Array.from(views, (id) => this.#serverViews.get(id));
     const isMember = (has: (server: ServerView) => boolean) => (id: ServerId) =>
       servers.some((server) => server.self === id && has(server));
+
+    // Without a committed change of the configuration, the initial one is in force.
     const history = this.#ghostView(ghost);
     const changes = quorumsIn(history.committed);
     const configurations = (
@@ -136,6 +155,7 @@ export class AbstractStates {
         isQuorum: (has) => isQuorum(quorum, isMember(has)),
       }),
     );
+
     return {
       servers,
       ghost: history,
@@ -154,8 +174,9 @@ export class AbstractStates {
     if (number >= this.#judged.length) this.#judged = doubled(this.#judged, number);
     const known = this.#judged[number] as number;
     if (known !== UNKNOWN) return known;
+
     const { view } = state;
-    const { always, sometimes } = this.#asked;
+    const { always, sometimes } = this.#checked;
     const failed = maskOf(always, (invariant) => !invariant.holds(view));
     const met = maskOf(sometimes, (goal) => goal.holds(view));
     const judgement = failed | (met << always.length);
@@ -179,15 +200,17 @@ export class AbstractStates {
     const step = seen === -1 ? this.#steps.set(from, to, this.#steps.size) : seen;
     const known = this.#happened.get(step, ghost);
     if (known !== -1) return known;
+
     const before = this.#serverViews.get(from);
     const after = this.#serverViews.get(to);
-    const mask = maskOf(this.#asked.neverStep, ({ happens }) =>
+    const mask = maskOf(this.#checked.neverStep, ({ happens }) =>
       happens(before, after, this.#ghostView(ghost)),
     );
     return this.#happened.set(step, ghost, mask);
   }
 }
 
+/** A copy of the cache that is large enough for the index `upTo`. */
 function doubled(judged: Int32Array, upTo: number): Int32Array<ArrayBuffer> {
   let length = judged.length;
   while (length <= upTo) length *= 2;

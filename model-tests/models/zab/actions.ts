@@ -1,4 +1,10 @@
-/** All possible next steps of an ensemble. */
+/**
+ * The next-state relation of the Zab model: for a given state, it emits every step that is enabled.
+ * A step is an election's result, a disk operation that completes, a packet that arrives, a
+ * timeout, a client's write or a fault. Writes and faults are limited by the state's budget.
+ *
+ * A state is an array of integers, its "words" (see layout.ts). Servers are counted from 0.
+ */
 
 import type { ServerId } from "../../../spec/vocabulary.ts";
 import type { EmitSuccessor, Words } from "../../checker/model.ts";
@@ -12,6 +18,7 @@ import {
   actionOf,
   breaksIn,
   crashesIn,
+  DESPITE_QUORUM,
   requestsOf,
   wipesIn,
   writesIn,
@@ -28,7 +35,10 @@ export class ZabActions implements ElectionSteps {
   readonly #at: ZabLayout;
   readonly #quiet: PartialOrderReduction | null;
   readonly #elections: Elections;
+
+  /** The successor that is being built. The explorer copies it, so one array suffices. */
   readonly #next: Words;
+
   // Ids of events without data from the state, created once.
   readonly #events: Readonly<
     Record<
@@ -48,9 +58,15 @@ export class ZabActions implements ElectionSteps {
       number
     >
   >;
+
+  /** By the leader that is elected. */
   readonly #elected: readonly number[];
+  /** By the number of unsynced txns that survive the crash. */
   readonly #crash: number[] = [];
+  /** By the number of earlier writes. */
   readonly #propose: number[] = [];
+
+  // The arguments of the running call of `successors`.
   #words: Words;
   #emit: EmitSuccessor = () => {};
 
@@ -68,6 +84,7 @@ export class ZabActions implements ElectionSteps {
     this.#at = new ZabLayout(bounds.servers);
     this.#next = new Int32Array(machines.width);
     this.#words = this.#next;
+
     this.#events = {
       sync: machines.serverEvent({ type: "LOG_SYNCED" }),
       wipe: machines.serverEvent({ type: bounds.repairs ? "DAMAGE" : "WIPE" }),
@@ -83,14 +100,17 @@ export class ZabActions implements ElectionSteps {
       gone: machines.serverEvent({ type: "LEADER_GONE" }),
       outvoted: machines.serverEvent({ type: "OUTVOTED" }),
     };
+
     this.#elected = Array.from({ length: bounds.servers }, (_, i) =>
       machines.serverEvent({ type: "ELECTED", leader: (i + 1) as ServerId }),
     );
+
     // A server without a history also receives the txns that exist at the start.
-    const most = bounds.txns + bounds.history + (bounds.membership === undefined ? 0 : 2);
-    for (let kept = 0; kept <= most; kept++) {
+    const maxKept = bounds.txns + bounds.history + (bounds.membership === undefined ? 0 : 2);
+    for (let kept = 0; kept <= maxKept; kept++) {
       this.#crash.push(machines.serverEvent({ type: "CRASH", kept }));
     }
+
     for (const value of requestsOf(bounds)) {
       this.#propose.push(machines.serverEvent({ type: "PROPOSE", value }));
     }
@@ -100,6 +120,7 @@ export class ZabActions implements ElectionSteps {
     this.#words = words;
     this.#emit = emit;
     const { servers } = this.#at;
+
     this.#elections.successors(words, this);
     for (let server = 0; server < servers; server++) this.#ofServer(server, this.#info(server));
     for (let learner = 0; learner < servers; learner++) {
@@ -109,10 +130,12 @@ export class ZabActions implements ElectionSteps {
     }
   }
 
+  /** Brings a successor into its normal form, so that equivalent states are equal, and emits it. */
   #emitState(next: Words, action: number): void {
     if (this.#quiet !== null) this.#machines.takeQuietly(next, this.#quiet);
     this.#machines.renumber(next);
     this.#elections.tidy(next, this);
+
     if (this.#elections.isWithin(next)) this.#emit(next, action);
   }
 
@@ -126,6 +149,7 @@ export class ZabActions implements ElectionSteps {
     return this.#next;
   }
 
+  /** Emits a step in which one server handles an event, at no cost to the budget. */
   #alone(kind: ActionKind, server: number, event: number, parameter = 0): void {
     const next = this.#fresh();
     this.#run(next, server, event);
@@ -154,6 +178,7 @@ export class ZabActions implements ElectionSteps {
   #connect(next: Words, learner: number, leader: number): void {
     const pair = this.#at.pair(learner, leader);
     const slot = this.#machines.linkInfo(next[pair] as number).freeSlot as Slot;
+
     this.#machines.stepLink(next, pair, this.#machines.linkEvents.open[slot]);
     this.#machines.step(next, leader, this.#ofLearner(learner).accept[slot]);
     this.#machines.step(next, learner, this.#events.connected);
@@ -189,19 +214,25 @@ export class ZabActions implements ElectionSteps {
 
   #ofServer(server: number, info: ServerInfo): void {
     const budget = this.#words[this.#at.budget] as number;
+
+    // Each disk operation completes in a step of its own, so a crash can come before any of them.
     if (info.logSyncs) this.#alone("log synced", server, this.#events.sync);
     if (info.epochWrites) this.#alone("epoch written", server, this.#events.epoch);
     if (info.truncates) this.#alone("log truncated", server, this.#events.truncate);
     if (info.snapshots) this.#alone("snapshot step", server, this.#events.snapshot);
+
     if (info.lacksQuorum) this.#alone("quorum lost", server, this.#events.quorum);
     if (info.hasReconfigTimer) this.#alone("reconfig timer", server, this.#events.reconfig);
     if (info.mayPropose && writesIn(budget) < this.#bounds.txns) this.#ask(server, budget);
     if (info.hasLeaderTimer) this.#leaderTimesOut(server, info, budget);
     if (info.connectingTo !== -1) this.#connecting(server, info.connectingTo);
+
     if (wipesIn(budget) > 0) this.#paid("wipe", server, this.#events.wipe, A_WIPE);
     if (info.mayLoseAppend && crashesIn(budget) > 0) {
       this.#paid("append lost", server, this.#events.lose, A_CRASH);
     }
+
+    // A crash keeps any prefix of the txns that were written but not synced.
     if (crashesIn(budget) > 0) {
       for (let kept = 0; kept <= info.unsynced; kept++) {
         this.#paid("crash", server, this.#crash[kept] as number, A_CRASH, kept);
@@ -214,11 +245,13 @@ export class ZabActions implements ElectionSteps {
     const { machine } = this.#machines.servers;
     const event = this.#propose[writesIn(budget)] as number;
     const local = this.#words[server] as number;
+
     if (machine.next(machine.step(local, event)) !== local) {
       this.#paid("propose", server, event, -A_WRITE);
     }
   }
 
+  /** Emits a step in which one server handles an event, and subtracts `price` from the budget. */
   #paid(kind: ActionKind, server: number, event: number, price: number, parameter = 0): void {
     const next = this.#fresh();
     next[this.#at.budget] = (next[this.#at.budget] as number) - price;
@@ -230,19 +263,20 @@ export class ZabActions implements ElectionSteps {
    * The end of a leader's initLimit. If it has no quorum of connections, this is the normal course
    * and does not count as a fault.
    */
-  #leaderTimesOut(server: number, { decides }: ServerInfo, budget: number): void {
+  #leaderTimesOut(server: number, { quorumRule }: ServerInfo, budget: number): void {
     let connected = 1 << server;
     for (let other = 0; other < this.#at.servers; other++) {
       if (other === server) continue;
       const { open } = this.#machines.linkInfo(this.#words[this.#at.pair(other, server)] as number);
       if (open[0] || open[1]) connected |= 1 << other;
     }
-    if (decides.quorums[connected] !== true) {
+
+    if (quorumRule.quorums[connected] !== true) {
       if (this.#elections.isQuiet(this.#words)) {
         this.#alone("leader times out", server, this.#events.limit);
       }
     } else if (breaksIn(budget) > 0) {
-      this.#paid("leader times out", server, this.#events.limit, A_BREAK, 1);
+      this.#paid("leader times out", server, this.#events.limit, A_BREAK, DESPITE_QUORUM);
     }
   }
 
@@ -252,6 +286,7 @@ export class ZabActions implements ElectionSteps {
       this.#connect(next, server, leader);
       this.#emitState(next, actionOf("connect", server, leader));
     }
+
     if (!this.#info(leader).listening && this.#elections.isQuiet(this.#words)) {
       this.#alone("give up connecting", server, this.#events.failed);
     }
@@ -266,17 +301,21 @@ export class ZabActions implements ElectionSteps {
   #ofLinks(learner: number, leader: number): void {
     const pair = this.#at.pair(learner, leader);
     const info = this.#machines.linkInfo(this.#words[pair] as number);
+
     if (info.toLearner !== -1) {
       const next = this.#fresh();
       this.#machines.stepLink(next, pair, this.#machines.linkEvents.takenDown);
       this.#run(next, learner, info.toLearner);
       this.#emitState(next, actionOf("learner takes", learner, leader, info.toLearner));
     }
+
+    // A learner may notice the end of its connection before it has read everything in transit.
     if (info.learnerNotices) {
       const next = this.#fresh();
       this.#run(next, learner, this.#events.gone);
       this.#emitState(next, actionOf("learner notices", learner, leader));
     }
+
     for (const slot of SLOTS) {
       if (info.toLeader[slot] !== -1) this.#leaderTakes(learner, leader, slot, info.toLeader[slot]);
       if (info.leaderNotices[slot]) this.#leaderNotices(learner, leader, slot);

@@ -1,6 +1,7 @@
 /**
- * The common parts of all models of an ensemble: the servers, their possible steps, and the view
- * for properties.
+ * Assembles what all models of an ensemble share (zab, joined and reconfig): the servers and links,
+ * their possible steps, the initial state, and the view that the properties read. The models differ
+ * in how leaders are elected, which they pass in as `Elections`.
  */
 
 import { type Epoch, makeZxid, type ServerId } from "../../../spec/vocabulary.ts";
@@ -29,6 +30,7 @@ export interface EnsembleOptions {
   readonly bounds: ZabBounds;
   readonly parts: ZabParts;
   readonly properties: ZabProperties;
+  /** Whether every receipt of a packet is a step of its own: turns partial-order reduction off. */
   readonly everyTake: boolean;
   readonly elections: Elections;
   /** Number of words in a state, if there are others after the ensemble's. */
@@ -46,10 +48,12 @@ export class Ensemble {
     this.#bounds = bounds;
     this.at = new ZabLayout(bounds.servers);
     this.machines = new ZabMachines(bounds, parts, this.at, elections, width);
+
     const { ghosts, quorum } = this.machines;
     this.states = new AbstractStates(properties, quorum, bounds.epochs, (ghost) =>
       ghosts.snapshots.get(ghost),
     );
+
     const quiet = everyTake ? null : new PartialOrderReduction(this.machines, this.states);
     this.actions = new ZabActions(this.machines, bounds, quiet, elections);
   }
@@ -58,15 +62,21 @@ export class Ensemble {
   start(words: Words): void {
     const { at, machines } = this;
     const { history: txns, membership } = this.#bounds;
+
+    // The txns of epoch 1 that exist before the run. Their values differ from those of the run's
+    // writes.
     const values = membership === undefined ? [] : [changeTo(membership.voters)];
     for (let i = 0; i < txns; i++) values.push(100 + i);
     const history = values.map((value, i) => [makeZxid(1, i + 1), value] as const);
     const epoch = (history.length === 0 ? 0 : 1) as Epoch;
+
+    // One server may have logged a change of the configuration that was never committed.
     const ahead = membership?.ahead;
     const uncommitted =
       ahead === undefined
         ? []
         : [[makeZxid(1, values.length + 1), changeTo(ahead.change)] as const];
+
     for (let id = 1; id <= at.servers; id++) {
       const log = id === ahead?.server ? [...history, ...uncommitted] : history;
       const epochMetadata =
@@ -77,6 +87,7 @@ export class Ensemble {
           : { ...diskWith(log, epoch), epochMetadata };
       words[id - 1] = machines.servers.started(id as ServerId, disk);
     }
+
     for (let pair = 0; pair < at.pairs; pair++) {
       words[at.servers + pair] = machines.links.snapshots.intern(NO_LINKS);
     }
@@ -85,11 +96,12 @@ export class Ensemble {
   }
 
   /**
-   * Brings some servers to the broadcast phase if the bounds require it. `taken` receives the
-   * steps.
+   * Brings some servers to the broadcast phase if the bounds require it, so that the search need
+   * not explore every way to get there. `taken` receives the steps.
    */
   bringUp(words: Words, taken: (words: Words, action: number) => void = () => {}): void {
     if (this.#bounds.serving === 0) return;
+
     servingStartState(
       words,
       this.#bounds,
@@ -98,6 +110,7 @@ export class Ensemble {
     );
   }
 
+  /** Fills `state` with what the properties read of `words`. */
   read<State extends ZabState>(words: Words, state: State): State {
     const { at, machines, states } = this;
     for (let i = 0; i < at.servers; i++) {
@@ -110,11 +123,8 @@ export class Ensemble {
   }
 }
 
-// Computes an initial state in which the first server leads, others follow it, and nothing is in
-// transit.
-
 /** Steps that follow without a fault once a server leads. */
-const ON_ITS_WAY: readonly ActionKind[] = [
+const FAULTLESS_STEPS: readonly ActionKind[] = [
   "connect",
   "log synced",
   "epoch written",
@@ -129,8 +139,9 @@ const ON_ITS_WAY: readonly ActionKind[] = [
 const LEADER = 0;
 
 /**
- * Executes the model from the state in `words`: an election, the followers that join, and all
- * further steps until none is left.
+ * Turns `words` into a state in which the first server leads, others follow it, and nothing is in
+ * transit. It executes an election, lets the followers join, and takes further steps until none is
+ * left.
  */
 function servingStartState(
   words: Words,
@@ -141,11 +152,12 @@ function servingStartState(
   let elected = false;
   const isWanted = (action: number): boolean => {
     const kind = ACTION_KINDS[kindOfAction(action)] as ActionKind;
-    // The first one is by the servers with the lowest numbers.
+    // The first election that is emitted is that by the servers with the lowest numbers.
     if (kind === "elect") return !elected && serverOfAction(action) === LEADER;
     if (kind === "join") return serverOfAction(action) < serving;
-    return ON_ITS_WAY.includes(kind);
+    return FAULTLESS_STEPS.includes(kind);
   };
+
   const next = new Int32Array(words.length);
   for (;;) {
     let found = -1;
@@ -156,6 +168,7 @@ function servingStartState(
       next.set(successor);
     });
     if (found === -1) return;
+
     words.set(next);
     taken(words, found);
   }

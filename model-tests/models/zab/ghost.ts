@@ -1,4 +1,8 @@
-/** History variables of the whole run, which the model keeps because no server stores them. */
+/**
+ * The "ghost" of the Zab model: variables about the whole run, which the properties need and no
+ * server stores (history variables, in TLA+). It records what was ever broadcast and committed,
+ * which epochs were established, and "alarms", which are violations that a single step reveals.
+ */
 
 import {
   contains,
@@ -25,6 +29,7 @@ export function ghostMachine(): LocalMachine<GhostView, GhostOutput, never> {
 function step(ghost: GhostView, output: GhostOutput): GhostView {
   switch (output.type) {
     case "broadcast": {
+      // Sets are kept sorted, so that the order of events does not make equal states differ.
       const broadcast = [...ghost.broadcast, output.txn].sort((a, b) => a[0] - b[0] || a[1] - b[1]);
       return { ...ghost, broadcast };
     }
@@ -34,6 +39,8 @@ function step(ghost: GhostView, output: GhostOutput): GhostView {
       const { history } = output;
       if (isPrefix(history, ghost.committed)) return ghost;
       if (isPrefix(ghost.committed, history)) return { ...ghost, committed: history };
+
+      // Neither history is a prefix of the other, so a committed txn is lost.
       const lost = ghost.committed
         .filter((txn) => !contains(history, txn))
         .map(([zxid]) => formatZxid(zxid));

@@ -1,54 +1,74 @@
 /**
- * Positions of an ensemble's parts in a state's words: servers, links of each pair, the ghost, and
- * the remaining faults.
+ * The bounds of the Zab model, and how its states and actions are encoded as integers.
+ *
+ * A state is an array of 32-bit words: one for each server, one for the links of each ordered pair
+ * of servers, one for the ghost (see ghost.ts), and one for the budget, which counts the faults
+ * that may still happen and the writes so far.
  */
 
 import { changeTo } from "./server/configurations.ts";
 
+/** The limits of a search, which keep its states finite. Counts are totals for a whole run. */
 export interface ZabBounds {
   readonly servers: number;
+
   /** Number of clients' writes. */
   readonly txns: number;
+
   /**
    * Number of crashes. The server restarts at once; a server that takes no further part is
    * equivalent to one that never restarts.
    */
   readonly crashes: number;
+
   /** Number of broken links, and of leaders that give up although they could continue. */
   readonly breaks: number;
+
   /** Number of servers that return with an empty disk. */
   readonly wipes: number;
+
   /** Whether these servers return with a damaged log instead, and repair themselves. */
   readonly repairs?: true;
+
+  /** The highest epoch that a leader may start. */
   readonly epochs: number;
+
   /** Number of txns of epoch 1 that all servers have at the start. */
   readonly history: number;
+
   /**
    * Number of servers, including the leader, that serve at the start, with the first one as leader;
    * the others look for a leader. 0: all look.
    */
   readonly serving: number;
+
   /** Number of txns that a server keeps in memory for learners (commitLogCount). */
   readonly committedLog: number;
+
   /**
    * "best": elects the server with the most recent history among a quorum (as FLE guarantees).
    * "any": elects any server, so that discovery must notice.
    */
   readonly oracle: "best" | "any";
-  /** If the configuration changes. */
+
+  /** Only set if the configuration changes during the run. */
   readonly membership?: MembershipBounds;
 }
 
+/** The configurations in a search of reconfiguration. Servers are named by their ids, from 1. */
 export interface MembershipBounds {
   /** The members at the start, to which the first txn of epoch 1 has changed the configuration. */
   readonly voters: readonly number[];
+
   /** Servers with an empty disk. All others have that txn. */
   readonly fresh: readonly number[];
+
   /**
    * A server whose log also contains this change, which nobody else has, because its last epoch
    * ended too early.
    */
   readonly ahead?: { readonly server: number; readonly change: readonly number[] };
+
   /** What clients request, in this order: a write, or another configuration. */
   readonly requests: readonly ("write" | readonly number[])[];
 }
@@ -61,6 +81,7 @@ export function requestsOf({ txns, membership }: ZabBounds): number[] {
   });
 }
 
+/** The indexes of the words in a state. Server `i`, counted from 0, is in word `i`. */
 export class ZabLayout {
   readonly servers: number;
   readonly pairs: number;
@@ -89,11 +110,14 @@ export const crashesIn = (budget: number): number => budget & 63;
 export const breaksIn = (budget: number): number => (budget >> 6) & 63;
 export const wipesIn = (budget: number): number => (budget >> 12) & 63;
 export const writesIn = (budget: number): number => budget >> 18;
+
+/** The amount by which one fault or write changes the budget word. */
 export const A_CRASH = 1;
 export const A_BREAK = 1 << 6;
 export const A_WIPE = 1 << 12;
 export const A_WRITE = 1 << 18;
 
+/** The kinds of steps. A server "takes" a packet, and "notices" that a connection has ended. */
 export const ACTION_KINDS = [
   "elect",
   "join",
@@ -143,11 +167,16 @@ export function actionOf(kind: ActionKind, server: number, peer = 0, parameter =
 }
 
 export const kindOfAction = (action: number): number => action & 31;
-/** Parameter 1 means that a leader gives up although it could continue. */
-export function isFault(action: number): boolean {
-  const kind = ACTION_KINDS[kindOfAction(action)] as ActionKind;
-  return FAULTS.includes(kind) || (kind === "leader times out" && parameterOfAction(action) === 1);
-}
 export const serverOfAction = (action: number): number => (action >> 5) & 7;
 export const peerOfAction = (action: number): number => (action >> 8) & 7;
 export const parameterOfAction = (action: number): number => action >>> 11;
+
+/** The parameter of "leader times out" if the leader gives up although it could continue. */
+export const DESPITE_QUORUM = 1;
+
+/** Whether the action is a fault, on which liveness properties must not rely. */
+export function isFault(action: number): boolean {
+  const kind = ACTION_KINDS[kindOfAction(action)] as ActionKind;
+  if (kind === "leader times out") return parameterOfAction(action) === DESPITE_QUORUM;
+  return FAULTS.includes(kind);
+}

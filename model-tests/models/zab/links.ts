@@ -4,7 +4,9 @@
  * any time, before or after receiving what is in transit, so any suffix can be lost. Everything
  * that this end sends afterwards is lost.
  *
- * When a new connection is open, packets on an old one may still be in transit to the leader.
+ * When a new connection is open, packets on an old one may still be in transit to the leader. So a
+ * pair has two "slots", each for one connection. "Up" is towards the leader, "down" towards the
+ * learner.
  */
 
 import { LocalMachine } from "../../checker/local-machine.ts";
@@ -15,8 +17,12 @@ export interface Link {
   /** Packets in transit to the leader, and to the learner; oldest first. */
   readonly up: readonly UpPacket[];
   readonly down: readonly DownPacket[];
+
+  // Whether each end still has the connection open.
   readonly learnerEnd: boolean;
   readonly leaderEnd: boolean;
+
+  /** Whether the network has broken the connection. */
   readonly cut: boolean;
 }
 
@@ -62,10 +68,12 @@ export const isMisplaced = (links: PairLinks): boolean => links[0] === null && l
 
 function step(links: PairLinks, event: LinkEvent): PairLinks {
   if (event.type === "moved") return [links[1], null];
+
   const slot = "slot" in event ? event.slot : learnersSlot(links);
   if (slot === null) return links;
   const link = event.type === "open" ? OPEN : links[slot];
   if (link === null) return links;
+
   const next = tidy(changed(link, event));
   return slot === 0 ? [next, links[1]] : [links[0], next];
 }

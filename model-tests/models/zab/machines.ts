@@ -1,6 +1,11 @@
 /**
- * The interned parts of an ensemble, and information about them that steps need, computed once per
- * local state.
+ * The three kinds of parts of which the Zab model consists: servers, the links between a pair of
+ * servers, and the ghost (variables about the whole run, which only the properties read).
+ *
+ * Each part is a memoised state machine whose states and events have integer ids, and a state of
+ * the model holds one such id, a "word", for each part. `ZabMachines` executes a server's step on
+ * these words and passes its outputs to the links, the ghost and the election. It also caches what
+ * `ZabActions` must know about a part's state to decide which steps are enabled.
  */
 
 import type { GhostView } from "../../../spec/invariants/zab-view.ts";
@@ -43,8 +48,13 @@ import type { UpPacket } from "./server/values.ts";
  * difference.
  */
 export interface QuietSteps {
-  isQuiet(server: number, take: number): boolean;
-  isOldNews(server: number, take: number): boolean;
+  /** Whether a learner's receipt of a packet changes nothing that others could observe. */
+  isQuiet(server: number, receipt: number): boolean;
+
+  /** Whether a leader's receipt of a packet changes nothing at all. */
+  isOldNews(server: number, receipt: number): boolean;
+
+  /** Whether it makes no difference when a leader notices the end of this learner's connection. */
   isOver(server: number, learner: number, gone: number): boolean;
 }
 
@@ -52,65 +62,83 @@ export interface QuietSteps {
 export interface ElectionPort {
   /** The server has no leader, and has this history. */
   looks(words: Words, server: number, zxid: Zxid, currentEpoch: Epoch): void;
+
   /** The server serves in this epoch. */
   serves(words: Words, server: number, epoch: Epoch): void;
+
   /** The server's process has died; it looks for a leader after its restart. */
   dies(words: Words, server: number): void;
 }
 
 /** The quorum rule that a server uses. */
-export interface Decides {
+export interface QuorumRule {
   /** For each set of servers, as a mask: whether it contains a quorum. */
   readonly quorums: readonly boolean[];
+
   /**
    * A server that is not in its own configuration proposes nobody, and follows the others'
    * decision.
    */
   readonly isVoter: boolean;
+
   readonly canLead: boolean;
 }
 
 /** The possible events of a server in a given local state. Servers count from 0 here. */
 export interface ServerInfo {
   readonly looking: boolean;
+
   /** Whether learners can connect, because the server leads or is about to. */
   readonly listening: boolean;
+
   /** The leader it wants to connect to; -1: none. */
   readonly connectingTo: number;
+
   readonly vote: { readonly epoch: number; readonly zxid: number };
+
   /**
    * Epoch of its history: a leader's followers may have stored the new epoch before its own disk
    * has.
    */
   readonly historyEpoch: number;
+
   readonly acceptedEpoch: number;
+
+  // Which operations the disk has to complete. Each completion is a step.
   readonly logSyncs: boolean;
   readonly mayLoseAppend: boolean;
   readonly epochWrites: boolean;
   readonly truncates: boolean;
   readonly snapshots: boolean;
+
   readonly mayPropose: boolean;
   readonly lacksQuorum: boolean;
   readonly hasReconfigTimer: boolean;
   readonly hasLeaderTimer: boolean;
-  readonly decides: Decides;
+  readonly quorumRule: QuorumRule;
+
   /** Number of written txns that a crash may lose. */
   readonly unsynced: number;
 }
 
+/** The possible events on the links from one learner to one leader. See `Slot` for the slots. */
 export interface LinkInfo {
   /** Slot of the connection whose learner's end is open; -1: none. */
   readonly learnersSlot: number;
   readonly freeSlot: number;
+
   /** Id of the event for the next packet to the learner; -1: nothing is in transit. */
   readonly toLearner: number;
   readonly learnerNotices: boolean;
+
   /** By slot: id of the next packet to the leader; -1: nothing is in transit. */
   readonly toLeader: readonly [number, number];
   readonly leaderNotices: readonly [boolean, boolean];
   readonly open: readonly [boolean, boolean];
+
   /** Whether the leader has something to receive or to notice. */
   readonly callsLeader: boolean;
+  /** Whether the only connection is in the second slot, and must move to the first. */
   readonly misplaced: boolean;
 }
 
@@ -128,8 +156,8 @@ export interface LearnerEvents {
   readonly gone: readonly [number, number];
 }
 
-/** The outputs of a step as numbers. */
-interface Compiled {
+/** The outputs of a server's step, as ids of the events that they cause in the other parts. */
+interface CompiledOutputs {
   /** Triples: the other server, 1 if this one is the learner, id of the link event. */
   readonly links: Int32Array;
   readonly ghosts: Int32Array;
@@ -144,21 +172,29 @@ export class ZabMachines {
   readonly quorum: QuorumConfig;
   readonly charts: Charts;
   readonly width: number;
+
   /** If this is set, the word after the ensemble's is a state of spec/proof. */
   abstract: AbstractSteps | null = null;
+
   readonly #at: ZabLayout;
   readonly #elections: ElectionPort;
+
+  // Caches, by the id of a state or a transition.
   readonly #serverInfos: ServerInfo[] = [];
   readonly #linkInfos: LinkInfo[] = [];
   readonly #views: number[] = [];
-  readonly #compiled: Compiled[] = [];
-  /** By server and quorum rule. */
-  readonly #rules = new Map<string, Decides>();
+  readonly #compiled: CompiledOutputs[] = [];
+
+  /** By server and configuration. */
+  readonly #rules = new Map<string, QuorumRule>();
   readonly #upPackets = new InternPool<UpPacket>("up packets", JSON.stringify);
   readonly #upEvents: number[] = [];
+
   readonly linkEvents: LinkEvents;
+
   /** By learner, counted from 0. */
   readonly learnerEvents: readonly LearnerEvents[];
+
   readonly #moved: number;
   readonly #renumbered: readonly number[];
 
@@ -172,6 +208,7 @@ export class ZabMachines {
   ) {
     this.width = width;
     this.#elections = elections;
+
     this.quorum = { voters: Array.from({ length: bounds.servers }, (_, i) => (i + 1) as ServerId) };
     this.servers = new ServerMachine({
       parts,
@@ -182,6 +219,8 @@ export class ZabMachines {
     this.links = linkMachine();
     this.ghosts = ghostMachine();
     this.#at = at;
+
+    // The events that every search needs are interned once, so that steps only pass ids.
     const bySlot = (event: (slot: Slot) => number): [number, number] => [event(0), event(1)];
     this.linkEvents = {
       takenDown: this.linkEvent({ type: "taken down" }),
@@ -212,6 +251,7 @@ export class ZabMachines {
     const key = (packet * 2 + slot) * 8 + learner;
     const known = this.#upEvents[key];
     if (known !== undefined) return known;
+
     const from = (learner + 1) as ServerId;
     const event = this.serverEvent({
       type: "FROM_LEARNER",
@@ -227,11 +267,14 @@ export class ZabMachines {
   step(words: Words, server: number, event: number): number {
     const { machine } = this.servers;
     const transition = machine.step(words[server] as number, event);
+
+    // The refinement check needs the server's state before the step, so it comes first.
     const { width } = this.#at;
     if (this.abstract !== null) {
       words[width] = this.abstract.step(words[width]!, words[server]!, event);
     }
     words[server] = machine.next(transition);
+
     const compiled = this.#compiled[transition] ?? this.#compile(transition);
     const { links, ghosts } = compiled;
     for (let i = 0; i < links.length; i += 3) {
@@ -239,15 +282,18 @@ export class ZabMachines {
       const pair = links[i + 1] === 1 ? this.#at.pair(server, other) : this.#at.pair(other, server);
       this.stepLink(words, pair, links[i + 2] as number);
     }
+
     for (let i = 0; i < ghosts.length; i++) {
       const step = this.ghosts.step(words[this.#at.ghost] as number, ghosts[i] as number);
       words[this.#at.ghost] = this.ghosts.next(step);
     }
-    for (const vote of compiled.votes) this.#tell(words, server, vote);
+
+    for (const vote of compiled.votes) this.#notifyElection(words, server, vote);
+
     return compiled.connectTo;
   }
 
-  #tell(words: Words, server: number, vote: ElectionOutput): void {
+  #notifyElection(words: Words, server: number, vote: ElectionOutput): void {
     switch (vote.type) {
       case "looks":
         return this.#elections.looks(words, server, vote.zxid, vote.currentEpoch);
@@ -268,12 +314,14 @@ export class ZabMachines {
       for (let leader = 0; leader < servers; leader++) {
         if (leader === learner) continue;
         const pair = this.#at.pair(learner, leader);
+
         for (;;) {
           const packet = this.linkInfo(words[pair] as number).toLearner;
           if (packet === -1 || !quiet.isQuiet(words[learner] as number, packet)) break;
           this.stepLink(words, pair, this.linkEvents.takenDown);
           this.step(words, learner, packet);
         }
+
         if (this.linkInfo(words[pair] as number).callsLeader) {
           for (const slot of SLOTS) this.#attendQuietly(words, learner, leader, slot, quiet);
         }
@@ -281,6 +329,7 @@ export class ZabMachines {
     }
   }
 
+  /** Executes the leader's steps on one connection for as long as their timing is irrelevant. */
   #attendQuietly(
     words: Words,
     learner: number,
@@ -292,6 +341,7 @@ export class ZabMachines {
     for (;;) {
       const { toLeader, leaderNotices } = this.linkInfo(words[pair] as number);
       const packet = toLeader[slot];
+
       if (packet === -1) {
         const { gone } = this.learnerEvents[learner] as LearnerEvents;
         if (leaderNotices[slot] && quiet.isOver(words[leader] as number, learner, gone[slot])) {
@@ -299,6 +349,7 @@ export class ZabMachines {
         }
         return;
       }
+
       if (!quiet.isOldNews(words[leader] as number, this.upEvent(learner, slot, packet))) return;
       this.stepLink(words, pair, this.linkEvents.takenUp[slot]);
     }
@@ -312,6 +363,7 @@ export class ZabMachines {
         if (leader === learner) continue;
         const pair = this.#at.pair(learner, leader);
         if (!this.linkInfo(words[pair] as number).misplaced) continue;
+
         this.stepLink(words, pair, this.#moved);
         this.step(words, leader, this.#renumbered[learner] as number);
       }
@@ -325,6 +377,7 @@ export class ZabMachines {
   serverInfo(id: number): ServerInfo {
     const known = this.#serverInfos[id];
     if (known !== undefined) return known;
+
     const info = this.#describeServer(id);
     this.#serverInfos[id] = info;
     return info;
@@ -333,14 +386,17 @@ export class ZabMachines {
   linkInfo(id: number): LinkInfo {
     const known = this.#linkInfos[id];
     if (known !== undefined) return known;
+
     const info = this.#describeLinks(this.links.snapshots.get(id));
     this.#linkInfos[id] = info;
     return info;
   }
 
+  /** The id of what the properties see of a server's state. */
   viewNumber(id: number, states: AbstractStates): number {
     const known = this.#views[id];
     if (known !== undefined) return known;
+
     const view = states.serverView(
       serverView(this.servers.setting, this.servers.machine.snapshots.get(id)),
     );
@@ -348,11 +404,12 @@ export class ZabMachines {
     return view;
   }
 
-  #compile(transition: number): Compiled {
+  #compile(transition: number): CompiledOutputs {
     const links: number[] = [];
     const ghosts: number[] = [];
     const votes: ElectionOutput[] = [];
     let connectTo = -1;
+
     for (const output of this.servers.machine.outputs(transition)) {
       switch (output.type) {
         case "connect":
@@ -385,6 +442,7 @@ export class ZabMachines {
           ghosts.push(this.ghosts.events.intern(output as Extract<ServerOutput, GhostOutput>));
       }
     }
+
     const compiled = {
       links: Int32Array.from(links),
       ghosts: Int32Array.from(ghosts),
@@ -400,9 +458,11 @@ export class ZabMachines {
     const state = machine.snapshots.get(id);
     const path = setting.charts.peer.path(setting.charts.peer.parts.snapshots.intern(state.peer));
     const context = state.peer.context as PeerContext;
+
     const { disk, stopped } = state;
     const serving = path === "leading.broadcast" && !stopped;
     const lacksQuorum = serving && new Member(setting, state).lacksQuorum;
+
     return {
       looking: peerStates.matches(path, "looking") && !stopped,
       listening: peerStates.matches(path, "leading") && !stopped,
@@ -426,33 +486,36 @@ export class ZabMachines {
       hasReconfigTimer: state.members !== null && state.members.chart.armed.length > 0 && !stopped,
       hasLeaderTimer:
         peerStates.matches(path, "leading") && state.peer.armed.length > 0 && !stopped,
-      decides: this.#decides(context),
+      quorumRule: this.#quorumRuleOf(context),
       unsynced: disk.writing.length + disk.gathered.length,
     };
   }
 
-  #decides({ self, quorum }: PeerContext): Decides {
+  #quorumRuleOf({ self, quorum }: PeerContext): QuorumRule {
     const key = `${self} ${JSON.stringify(quorum)}`;
     const known = this.#rules.get(key);
     if (known !== undefined) return known;
+
     const quorums = Array.from({ length: 1 << this.#at.servers }, (_, mask) =>
       isQuorum(quorum, (id) => (mask & (1 << (id - 1))) !== 0),
     );
-    const decides = { quorums, isVoter: isVoter(quorum, self), canLead: canLead(quorum, self) };
-    this.#rules.set(key, decides);
-    return decides;
+    const rule = { quorums, isVoter: isVoter(quorum, self), canLead: canLead(quorum, self) };
+    this.#rules.set(key, rule);
+    return rule;
   }
 
   #describeLinks(links: PairLinks): LinkInfo {
     const slot = learnersSlot(links);
     const link = slot === null ? null : links[slot];
     const packet = link?.down[0];
+
     const next = (slot: Slot): number => {
       const first = links[slot]?.up[0];
       return first === undefined ? -1 : this.#upPackets.intern(first);
     };
     const toLeader = [next(0), next(1)] as const;
     const leaderNotices = [hasEnded(links[0]), hasEnded(links[1])] as const;
+
     return {
       learnersSlot: slot ?? -1,
       freeSlot: freeSlot(links) ?? -1,

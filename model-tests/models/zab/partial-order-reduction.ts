@@ -43,19 +43,21 @@ export class PartialOrderReduction implements QuietSteps {
     this.#gone = machines.serverEvent({ type: "LEADER_GONE" });
   }
 
-  /** Takes a server's local state and the event of receiving the packet. */
+  /** Whether a learner in the state `server` can take a packet at once; `take` is that event. */
   isQuiet(server: number, take: number): boolean {
     const known = this.#known.get(server, take);
     if (known !== -1) return known === YES;
+
     const quiet = this.#judge(server, take);
     this.#known.set(server, take, quiet ? YES : NO);
     return quiet;
   }
 
-  /** Takes a leader's local state and the event of receiving a packet. */
+  /** Whether a leader in the state `server` neither changes nor sends anything at `take`. */
   isOldNews(server: number, take: number): boolean {
     const known = this.#oldNews.get(server, take);
     if (known !== -1) return known === YES;
+
     const { machine } = this.#machines.servers;
     const step = machine.step(server, take);
     const isOld = machine.next(step) === server && machine.outputs(step).length === 0;
@@ -64,11 +66,13 @@ export class PartialOrderReduction implements QuietSteps {
   }
 
   /**
-   * Takes a leader's local state, a learner, and the event of noticing the end of its connection.
+   * Whether a leader in the state `server` can notice the end of a learner's connection at once;
+   * `gone` is that event.
    */
   isOver(server: number, learner: number, gone: number): boolean {
     const known = this.#over.get(server, gone);
     if (known !== -1) return known === YES;
+
     const { machine } = this.#machines.servers;
     const acked = machine.snapshots.get(server).leader?.broadcast?.ackedUpTo ?? [];
     const isOver =
@@ -87,12 +91,15 @@ export class PartialOrderReduction implements QuietSteps {
   }
 
   #judge(server: number, take: number): boolean {
+    // The receipt must be invisible: no outputs, the same view, and the same possible steps.
     const { machine } = this.#machines.servers;
     if (machine.outputs(machine.step(server, take)).length > 0) return false;
     const after = this.#next(server, take);
     if (!this.#looksTheSame(server, after)) return false;
     const before = this.#machines.serverInfo(server);
     if (JSON.stringify(before) !== JSON.stringify(this.#machines.serverInfo(after))) return false;
+
+    // It must also commute with everything else that can happen to the learner.
     return (
       endings(before).every((event) =>
         this.#isForgotten(server, after, this.#machines.serverEvent(event)),
@@ -112,6 +119,7 @@ export class PartialOrderReduction implements QuietSteps {
     );
   }
 
+  /** Whether the packet and the event give the same result in either order. */
   #commutes(server: number, after: number, take: number, event: number): boolean {
     const other = this.#next(server, event);
     return (
@@ -139,6 +147,7 @@ function endings({ unsynced }: ServerInfo): ServerEvent[] {
   return Array.from({ length: unsynced + 1 }, (_, kept) => ({ type: "CRASH", kept }) as const);
 }
 
+/** The answers that the learner's disk still owes. */
 function answers(info: ServerInfo): ServerEvent[] {
   const events: ServerEvent[] = [];
   if (info.logSyncs) events.push({ type: "LOG_SYNCED" });

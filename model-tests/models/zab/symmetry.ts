@@ -1,4 +1,6 @@
 /**
+ * Symmetry reduction for the Zab model: states that differ only in the servers' ids count as one.
+ *
  * While an oracle elects, all servers are alike, so renaming them changes nothing. (This is not
  * true for fast leader election, where server ids decide ties.) If the configuration changes, only
  * servers that are in the same configurations are alike.
@@ -28,6 +30,8 @@ export function zabSymmetry(
       (id) =>
         ((to[id - 1] as number) + 1) as ServerId,
   );
+
+  // Caches, by permutation and by the id of a state.
   const servers = permutations.map((): number[] => []);
   const abstractStates = permutations.map((): number[] => []);
   const signatures: number[] = [];
@@ -42,6 +46,7 @@ export function zabSymmetry(
     }
     return renamed;
   };
+
   const signature = (id: number): number => {
     signatures[id] ??= hashText(signatureText(serverPool.get(id)))[0];
     return signatures[id];
@@ -55,9 +60,12 @@ export function zabSymmetry(
     size: permutations.length,
     permute: (words, permutation, into) => {
       const to = permutations[permutation] as readonly number[];
+
       for (let i = 0; i < at.servers; i++) {
         into[to[i] as number] = renamedServer(permutation, words[i] as number);
       }
+
+      // The links and the ghost contain no ids of servers, so they only change their places.
       for (let learner = 0; learner < at.servers; learner++) {
         for (let leader = 0; leader < at.servers; leader++) {
           if (learner !== leader) {
@@ -69,21 +77,26 @@ export function zabSymmetry(
       }
       into[at.ghost] = words[at.ghost] as number;
       into[at.budget] = words[at.budget] as number;
+
       if (machines.abstract === null) return;
       const known = abstractStates[permutation]!;
       const id = words[at.width]!;
       known[id] ??= machines.abstract.renamed(id, renames[permutation]!);
       into[at.width] = known[id];
     },
+
+    // Only renamings that sort the servers by their signatures need to be tried.
     candidates: (words: Words) => {
       let key = 0;
       for (let i = 0; i < at.servers; i++) order[i] = signature(words[i] as number);
+
       // The result of all pairwise comparisons determines the renamings.
       for (let i = 0; i < at.servers; i++) {
         for (let j = i + 1; j < at.servers; j++) {
           key = key * 3 + Math.sign((order[i] as number) - (order[j] as number)) + 1;
         }
       }
+
       const known = byTies.get(key);
       if (known !== undefined) return known;
       const found = permutations.flatMap((to, permutation) =>
@@ -139,6 +152,7 @@ function signatureText({ peer, disk, tree, window, learner, leader }: ServerStat
     leader?.broadcast?.outstanding,
     leader?.broadcast?.lastCommitted,
   ];
+
   return JSON.stringify([
     peer.value,
     acceptedEpoch,
@@ -153,10 +167,12 @@ function signatureText({ peer, disk, tree, window, learner, leader }: ServerStat
   ]);
 }
 
+/** Replaces every id in a server's state, and sorts the lists that are ordered by id again. */
 function renameServer(state: ServerState, to: Rename): ServerState {
   const { peer, leader, learner, members } = state;
   const context = peer.context as PeerContext;
   const all = (ids: readonly ServerId[]): readonly ServerId[] => ids.map(to).sort((a, b) => a - b);
+
   return {
     ...state,
     self: to(state.self),

@@ -1,7 +1,11 @@
 /**
- * The decision table of synchronization: production's HistorySender and its plans, for every
- * leader and learner with histories of up to three epochs, for all possible contents of the
- * leader's memory and log, and while the leader commits more txns.
+ * Searches the leader's choice between DIFF, TRUNC and SNAP. It runs production's HistorySender for
+ * every leader and learner with histories of up to three epochs, for all possible contents of the
+ * leader's memory and log, and while the leader commits more txns. Afterwards the learner must have
+ * the leader's history.
+ *
+ * The model is a table of cases: three steps choose the leader's history, the learner's history,
+ * and what the leader still has of its own; the fourth synchronizes.
  *
  * If an epoch has txns, a quorum had adopted its initial history, so every later leader has exactly
  * that history of earlier epochs.
@@ -43,27 +47,33 @@ type Zxids = readonly Zxid[];
 interface Kept {
   /** Number of txns in memory, at the end of the history. */
   readonly window: number;
+
   /** Number of txns removed from the start of the log … */
   readonly purged: number;
+
   /**
    * … and the range from `hole[0]` to before `hole[1]` that is missing in the log, because a
    * snapshot from an older leader replaced it.
    */
   readonly hole: readonly [number, number] | null;
+
   /** A txn before the gap that only an older leader had logged and that was never committed. */
   readonly tail: Zxid | null;
 }
 
 interface Outcome {
+  /** "DIFF", "TRUNC" or "SNAP", after "log, " if the leader has read its log. */
   readonly plan: string;
   readonly leader: Zxids;
   readonly learner: Zxids;
   /** False if the transfer was interrupted. */
+
   readonly ended: boolean;
   /**
    * Txns sent as committed that the leader does not have. A broken connection does not undo this.
    */
   readonly uncommitted: Zxids;
+  /** Why the learner could not accept what it was sent; null if it could. */
   readonly wrong: string | null;
 }
 
@@ -94,6 +104,7 @@ export function syncTable(
 ): Model<TableState> {
   const planned = (name: string, plan: string) =>
     sometimes<TableState>(name, ({ outcome }) => outcome?.plan === plan && outcome.ended);
+
   return plainModel<TableState>({
     name: "sync table",
     initial: [{ leader: null, learner: null, reported: ZERO_ZXID, kept: null, outcome: null }],
@@ -137,6 +148,7 @@ export function syncTable(
   });
 }
 
+/** Each step fills in the first field of the state that is still null, in every possible way. */
 function* stepsOf(
   bounds: TableBounds,
   parts: TableParts,
@@ -144,6 +156,7 @@ function* stepsOf(
 ): Generator<PlainStep<TableState>> {
   const { leader, learner, reported, kept, outcome } = state;
   const all = historiesOf(bounds);
+
   if (leader === null) {
     for (const history of all) {
       yield {
@@ -223,13 +236,18 @@ function reports(leader: Zxids, learner: Zxids, { epochs }: TableBounds): Zxid[]
   return found;
 }
 
+/** Every way in which the leader's history can be spread over its memory and its log. */
 function* keeps(leader: Zxids, bounds: TableBounds): Generator<Kept> {
   const { length } = leader;
+
+  // The start of the log may have been purged.
   for (let purged = 0; purged <= length; purged++) {
     for (let window = 0; window <= length - purged; window++) {
       yield { window, purged, hole: null, tail: null };
     }
   }
+
+  // The log may have a hole where the leader, as a learner, once received a snapshot.
   for (let from = 0; from < length; from++) {
     for (let to = from + 1; to <= length; to++) {
       for (let window = 0; window <= length - to; window++) {
@@ -267,9 +285,11 @@ function synchronized(
   const side = new LeaderSide(leader, kept, txnsIn(epochs + 1, commits), parts);
   const { packets, ended } = side.send(reported);
   const { plan, history } = side;
+
   const uncommitted = packets.flatMap((packet) =>
     packet.type === PacketType.COMMIT && !history.includes(packet.zxid) ? [packet.zxid] : [],
   );
+
   const result = received(learner, packets);
   const wrong = typeof result === "string" ? result : null;
   const now = typeof result === "string" ? learner : result;
@@ -294,8 +314,10 @@ class LeaderSide {
     this.history = history;
     this.#parts = parts;
     this.#toCommit = toCommit;
+
     this.#committedLog = new CommittedLog(Math.max(window, 1));
     for (const zxid of history.slice(history.length - window)) this.#committedLog.add(zxid, ENTRY);
+
     const inLog = history.filter(
       (_, i) => i >= purged && (hole === null || i < hole[0] || i >= hole[1]),
     );
@@ -311,9 +333,11 @@ class LeaderSide {
     return new this.#parts.Disk(state, null as unknown as RecoveryChart);
   }
 
+  /** Synchronizes a learner that reports this zxid. `ended`: whether the whole history was sent. */
   send(reported: Zxid): { readonly packets: readonly Sent[]; readonly ended: boolean } {
     const packets: Sent[] = [];
     const pending: Reading[] = [];
+
     // The link is congested after the first txn from the log, and more txns are committed in the
     // meantime.
     const link = {
@@ -322,6 +346,7 @@ class LeaderSide {
       sendBulk: (type: number, zxid: number) => void packets.push({ type, zxid: zxid as Zxid }),
       sendRaw: () => {},
     } satisfies HistoryLink;
+
     let ended = false;
     this.plan = "";
     const sender = new this.#parts.HistorySender(link, {
@@ -342,6 +367,7 @@ class LeaderSide {
         this.plan += kind;
       },
     });
+
     sender.start(reported);
     for (let reading = pending.shift(); reading !== undefined; reading = pending.shift()) {
       reading.resume();
@@ -351,7 +377,10 @@ class LeaderSide {
         sender.sendMore();
       }
     }
+
     if (!ended) return { packets, ended };
+
+    // Txns that were not committed during the transfer follow as live traffic.
     for (const zxid of this.#commitMore()) {
       packets.push({ type: PacketType.PROPOSAL, zxid }, { type: PacketType.COMMIT, zxid });
     }
@@ -407,8 +436,12 @@ class Reading implements LogStretch {
   resume(): void {
     this.paused = false;
     while (!this.#over && !this.paused && this.#at < this.#zxids.length) {
-      this.paused = !this.#visitor.entry(this.#zxids[this.#at++] as Zxid, ENTRY) && !this.#over;
+      const zxid = this.#zxids[this.#at] as Zxid;
+      this.#at++;
+      const wantsMore = this.#visitor.entry(zxid, ENTRY);
+      this.paused = !wantsMore && !this.#over;
     }
+
     if (this.#over || this.paused) return;
     this.#over = true;
     this.#visitor.end(true);
@@ -420,15 +453,17 @@ class Reading implements LogStretch {
   }
 }
 
-/** @returns the learner's history at the end, or an error in what it was sent */
+/** Plays the learner. Returns its history at the end, or what is wrong with the packets. */
 function received(learner: Zxids, packets: readonly Sent[]): Zxids | string {
   let history = learner;
   const proposed: Zxid[] = [];
+
   for (const packet of packets) {
     if (packet.type === "tree") {
       history = packet.tree;
       continue;
     }
+
     const { type, zxid } = packet;
     if (type === PacketType.TRUNC) {
       if (zxid !== ZERO_ZXID && !history.includes(zxid)) {
@@ -445,6 +480,7 @@ function received(learner: Zxids, packets: readonly Sent[]): Zxids | string {
       history = [...history, zxid];
     }
   }
+
   return history;
 }
 

@@ -1,4 +1,7 @@
-/** Displays a state and a step of an ensemble. */
+/**
+ * Turns states and steps of the Zab model into the texts of a counterexample. Servers are shown as
+ * `s1`, `s2`, …, a zxid as `epoch.counter`, and a txn as `zxid=value`.
+ */
 
 import { type History, lastZxid } from "../../../spec/invariants/zab-view.ts";
 import { counterOf, epochOf, type Zxid } from "../../../spec/vocabulary.ts";
@@ -42,6 +45,7 @@ function describe(machines: ZabMachines, at: ZabLayout, action: number): ActionS
   const server = nameOf(lane);
   const peer = nameOf(peerOfAction(action));
   const parameter = parameterOfAction(action);
+
   switch (kind) {
     case "elect": {
       const electorate = Array.from({ length: at.servers }, (_, i) => i).filter(
@@ -81,6 +85,7 @@ function describe(machines: ZabMachines, at: ZabLayout, action: number): ActionS
   }
 }
 
+/** Named values of a state. A trace shows those that a step has changed. */
 function facts(
   machines: ZabMachines,
   at: ZabLayout,
@@ -98,13 +103,14 @@ function facts(
     shown.set(`${name}.writing`, historyText([...disk.writing, ...disk.gathered]));
     shown.set(`${name}.tree`, server.tree === null ? "in doubt" : zxidText(lastZxid(server.tree)));
   });
+
   shown.set("committed", historyText(view.ghost.committed));
   shown.set("established", view.ghost.established.join(" ") || "-");
   shown.set("alarm", view.ghost.alarms.join("; ") || "-");
   return shown;
 }
 
-/** The server's connections as it knows them. */
+/** The learners whose connections this leader believes to be open. */
 function learnersText(machines: ZabMachines, at: ZabLayout, words: Words, leader: number): string {
   const names: string[] = [];
   for (let learner = 0; learner < at.servers; learner++) {
@@ -123,15 +129,16 @@ function channels(machines: ZabMachines, at: ZabLayout, { words }: ZabState): Ch
       const links = machines.links.snapshots.get(words[at.pair(learner, leader)] as number);
       const up = links.flatMap((link) => link?.up ?? []);
       const down = links.flatMap((link) => link?.down ?? []);
+
       pictures.push({
         from: learner,
         to: leader,
-        packets: up.map((packet) => `${packetText(packet)}`),
+        packets: up.map(packetText),
       });
       pictures.push({
         from: leader,
         to: learner,
-        packets: down.map((packet) => `${packetText(packet)}`),
+        packets: down.map(packetText),
       });
     }
   }

@@ -1,6 +1,7 @@
 /**
- * A model of an ensemble: servers, the links between them, a limited number of faults, and an
- * oracle for elections.
+ * The Zab model: production's servers, the links between them, a limited number of faults, and an
+ * oracle for elections. zab-searches.ts runs it with various bounds, and the mutants run it with
+ * one of its parts replaced.
  */
 
 import {
@@ -28,19 +29,25 @@ import { zabStoryboard } from "./trace-display.ts";
 
 export interface ZabModelOptions {
   readonly bounds: ZabBounds;
+  /** The charts and classes of a server; default: production's. */
   readonly parts?: ZabParts;
   readonly properties?: ZabProperties;
+
   /**
    * Whether every receipt of a packet is a separate step, even if its timing makes no difference
    * (partial-order-reduction.ts). Default false.
    */
   readonly everyTake?: boolean;
+
   /**
    * Whether each step must be one of spec/proof. That needs a start without txns, and no emptied
    * disk. Default false.
    */
   readonly refines?: boolean;
 }
+
+/** A committedLog that keeps every txn in memory, so that learners get DIFF whenever possible. */
+export const WHOLE_LOG = 500;
 
 export const ALL_PROPERTIES: ZabProperties = {
   always: ZAB_INVARIANTS,
@@ -55,6 +62,7 @@ export function zabModel({
   everyTake = false,
   refines = false,
 }: ZabModelOptions): Model<ZabState> {
+  // The refinement check keeps the state of spec/proof in one more word.
   const width = new ZabLayout(bounds.servers).width + Number(refines);
   const ensemble = new Ensemble({
     bounds,
@@ -66,6 +74,7 @@ export function zabModel({
   });
   const { at, machines, states, actions } = ensemble;
   const scratch = new Int32Array(width);
+
   const abstract = refines ? new AbstractSteps(machines.servers) : null;
   machines.abstract = abstract;
   const wrongStep = ({ words }: ZabState): string | null =>
@@ -105,6 +114,7 @@ export function zabModel({
   };
 }
 
+/** Describes the bounds for reports. conformance/replay parses this text. */
 export function boundsText(bounds: ZabBounds): string {
   const { servers, txns, crashes, breaks, wipes, epochs, history, serving, committedLog, oracle } =
     bounds;
@@ -112,9 +122,10 @@ export function boundsText(bounds: ZabBounds): string {
     ...(wipes === 0 ? [] : [`${wipes} ${bounds.repairs ? "damaged logs" : "empty disks"}`]),
     ...(history === 0 ? [] : [`${history} txns before`]),
     ...(serving === 0 ? [] : [`${serving} serve`]),
-    ...(committedLog === 500 ? [] : [`commitLog ${committedLog}`]),
+    ...(committedLog === WHOLE_LOG ? [] : [`commitLog ${committedLog}`]),
     ...(oracle === "best" ? [] : ["any leader"]),
   ];
+
   return [
     `N=${servers}`,
     `${txns} txns`,

@@ -1,6 +1,10 @@
 /**
- * Zab's discovery, synchronization and broadcast, with an oracle for elections.
+ * The searches of Zab's discovery, synchronization and broadcast, with an oracle for elections.
  * Every write to disk is a separate step, crashes lose unsynced data, and links can break.
+ *
+ * - `zab/…` vary the numbers of txns, faults and epochs.
+ * - `repair/…` let a server return with a damaged log, which it replaces by its leader's tree.
+ * - `sync-plan/…` tries every choice between DIFF, TRUNC and SNAP (sync-table.ts).
  */
 
 import {
@@ -16,11 +20,9 @@ import type { ZabBounds } from "./layout.ts";
 import { PRODUCTION, type ZabParts } from "./server/member.ts";
 import { ModelDisk } from "./server/model-disk.ts";
 import { syncTable, TABLE_BOUNDS, tableBoundsText } from "./sync-table.ts";
-import { ALL_PROPERTIES, boundsText, zabModel } from "./zab-model.ts";
+import { ALL_PROPERTIES, boundsText, WHOLE_LOG, zabModel } from "./zab-model.ts";
 
-/** Large enough to keep every txn in memory, so that learners get DIFF whenever possible. */
-const WHOLE_LOG = 500;
-
+/** The smallest bounds, from which the others are derived. */
 export const ONE_CRASH: ZabBounds = {
   servers: 3,
   txns: 1,
@@ -38,10 +40,13 @@ export const ONE_CRASH: ZabBounds = {
  * Reaches every goal: TRUNC, DIFF and SNAP, a deposed leader, and a crash that loses unsynced txns.
  */
 const TWO_TXNS: ZabBounds = { ...ONE_CRASH, txns: 2 };
+
 /** Txns that are no longer in memory are read from the log. */
 const SHORT_COMMITTED_LOG: ZabBounds = { ...TWO_TXNS, committedLog: 1 };
+
 /** Any server can be elected; discovery must notice that others have a more recent history. */
 const ANY_LEADER: ZabBounds = { ...TWO_TXNS, oracle: "any" };
+
 const TWO_CRASHES: ZabBounds = { ...ONE_CRASH, txns: 2, crashes: 2, epochs: 3 };
 export const CRASH_AND_BREAK: ZabBounds = { ...ONE_CRASH, txns: 2, breaks: 1 };
 const THREE_EPOCHS: ZabBounds = { ...CRASH_AND_BREAK, epochs: 3 };
@@ -85,6 +90,7 @@ export class AutoCreatingDisk extends ModelDisk {
   static override readonly autoCreate = true;
 }
 
+/** While two servers serve, a link breaks and one server returns with a damaged log. */
 export const DAMAGE: ZabBounds = {
   ...ONE_CRASH,
   serving: 2,

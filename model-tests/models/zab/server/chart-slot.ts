@@ -1,6 +1,7 @@
 /**
- * A chart within a server's step, with memoised transitions and the same order of effects as
- * `ChartRunner` (src/common/charts/chart-runner.ts).
+ * Runs charts for production's roles inside a model. A `ChartSlot` stands in for `ChartRunner`
+ * (src/common/charts/chart-runner.ts) and performs effects in the same order, but it can continue
+ * from a stored state, and its transitions are memoised.
  */
 
 import type { AnyStateMachine, ContextFrom, EventFromLogic } from "xstate";
@@ -66,12 +67,14 @@ export class ChartSlot<M extends AnyStateMachine, TEffect, Functions = object>
     return this.#machine.isDone(this.#id);
   }
 
+  /** The functions for "hot" events, which skip the interpreter, that the current state admits. */
   get hot(): HotFunctions<Functions> {
     const { parts } = this.#machine;
     const from = this.#id;
     const functions: Record<string, unknown> = {};
     const admitted = Object.entries(this.#machine.admitted(from));
     if (admitted.length === 0) return functions as HotFunctions<Functions>;
+
     this.#handlers ??= (this.#options.handlers?.() ?? {}) as Handlers;
     for (const [type, name] of admitted) {
       const perform = this.#handlers[name as string];
@@ -100,6 +103,7 @@ export class ChartSlot<M extends AnyStateMachine, TEffect, Functions = object>
     const { state, outputs } = this.#machine.initial(this.#options.input?.() as never);
     this.#id = state;
     this.#stepping = true;
+
     for (const output of outputs) {
       if (output.type === "effect") this.#options.perform(output.effect);
     }
@@ -110,6 +114,7 @@ export class ChartSlot<M extends AnyStateMachine, TEffect, Functions = object>
     this.send({ type: "TIMER_FIRED", id: timer.slice((this.#options.name ?? "").length + 1) });
   }
 
+  /** An event that an effect causes waits until the running step has performed all its effects. */
   send(event: EventFromLogic<M> | TimerFired): void {
     this.#waiting.push(event);
     if (this.#stepping) return;
@@ -123,6 +128,7 @@ export class ChartSlot<M extends AnyStateMachine, TEffect, Functions = object>
       const transition = parts.step(this.#id, parts.events.intern(next));
       const from = this.#id;
       this.#id = parts.next(transition);
+
       for (const output of parts.outputs(transition)) {
         if (output.type === "effect") {
           this.#options.perform(output.effect);
@@ -136,6 +142,7 @@ export class ChartSlot<M extends AnyStateMachine, TEffect, Functions = object>
         }
       }
     }
+
     this.#stepping = false;
   }
 }
@@ -149,12 +156,15 @@ export class StoredCharts implements Charts {
   readonly #stored: ReadonlyMap<string, ChartState>;
   readonly #unexpected: (text: string) => void;
   readonly #slots = new Map<string, AnySlot>();
+
   /**
    * Timers of roles, as opposed to charts. Their duration does not affect any property, so they
    * fire in the same step.
    */
   readonly due: string[] = [];
-  readonly timers = new Timers((id, delayMs) => delayMs !== null && this.due.push(id));
+  readonly timers = new Timers((id, delayMs) => {
+    if (delayMs !== null) this.due.push(id);
+  });
 
   /** `machines`: by the id of the chart, which may be a variant. */
   constructor(
@@ -167,6 +177,7 @@ export class StoredCharts implements Charts {
     this.#unexpected = unexpected;
   }
 
+  /** The chart that a role has started under this name. */
   slot(name: string): AnySlot {
     return this.#slots.get(name) as AnySlot;
   }

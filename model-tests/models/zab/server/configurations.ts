@@ -1,6 +1,7 @@
 /**
- * Changes of the configuration as txns of the model: the value of such a txn contains the new
- * configuration. All servers in it have a vote.
+ * Changes of the configuration (reconfigs) as txns of the Zab model. A txn there is a pair `[zxid,
+ * value]` with a value of one byte, so a change encodes the new voters in that byte. The model has
+ * no observers.
  */
 
 import type { History, Txn } from "../../../../spec/invariants/zab-view.ts";
@@ -14,6 +15,7 @@ import {
 /** Values from here on are changes; the rest of the value has a bit for each server. */
 const CHANGE = 128;
 
+/** The value of a txn that makes these servers, with ids from 1 to 7, the voters. */
 export const changeTo = (voters: readonly number[]): number =>
   voters.reduce((mask, id) => mask | (1 << (id - 1)), CHANGE);
 

@@ -1,7 +1,11 @@
 /**
- * One server during one step: production's `Peer` with its roles (src/server/replication) in an
- * environment of plain data. A step loads a `ServerState`, executes an event, and stores the new
- * state.
+ * One server of the Zab model during one step: production's `Peer` with its roles
+ * (src/server/replication), whose disk, tree and links are plain data. A step creates a `Member`
+ * from a `ServerState`, executes one event, and reads the new state and the outputs.
+ *
+ * A violation that the step itself reveals is output as an "alarm" with the id of its invariant
+ * (spec/invariants/zab.invariants.ts): I5 and I6 for promises that are not durable, I8 for a gap in
+ * the log, Z10 for anything that a correct server never reports.
  */
 
 import { learnerHandlerMachine } from "../../../../spec/ensemble/learner-handler.machine.ts";
@@ -43,6 +47,7 @@ import type {
 } from "./server-state.ts";
 import { entriesOf, fromLeader, fromLearner, type Packet, requestOf, txnsOf } from "./values.ts";
 
+/** What all servers of a model share. */
 export interface MemberSetting {
   readonly parts: ZabParts;
   readonly charts: Charts;
@@ -52,6 +57,8 @@ export interface MemberSetting {
 
 const COUNTERS = new ServerCounters(0);
 const nothing = (): void => {};
+
+/** The learner from which all clients' writes seem to come. */
 const FORWARDER = { sid: 0 as ServerId } as LearnerHandler;
 
 export class Member {
@@ -71,16 +78,19 @@ export class Member {
     this.self = state.self;
     this.parts = parts;
     this.#stopped = state.stopped;
+
     this.charts = new StoredCharts(
       { peer: charts.peer, "learner-handler": charts.handler, reconfig: charts.reconfig },
       storedCharts(state),
       (text) => this.alarm("Z10", text),
     );
+
     this.tree = new parts.State(
       new parts.CommittedLog(setting.committedLogLimit),
       state,
       this.charts,
     );
+
     this.log = new parts.Log(new parts.Disk(state.disk, charts.recovery), state, {
       appended: (upTo) => this.peer.appended(upTo),
       fact: (fact) => this.peer.fact(fact),
@@ -90,10 +100,12 @@ export class Member {
       tree: () => this.tree.tree,
       lastProcessed: () => this.tree.lastProcessed,
     });
+
     this.members = new parts.Members(this, setting, state.members);
     this.tree.applied = (txn) => {
       if (isChange(txn)) this.members.changed(txn);
     };
+
     this.peer = new parts.Peer(this.#services());
     this.#resume(state);
   }
@@ -120,7 +132,7 @@ export class Member {
     return leader !== null && leader.broadcast !== null && !leader.hasQuorum;
   }
 
-  /** Its ends of all connections, which a crash closes. */
+  /** The outputs that close the server's ends of all connections, as a crash does. */
   get connections(): readonly ServerOutput[] {
     const { learner } = this.peer.roles;
     const up = learner === null ? [] : [(learner.connection.link as unknown as LeaderLink).closing];
@@ -149,6 +161,7 @@ export class Member {
       this.#fireTimers();
       for (const link of this.#learnerLinks) link.turnEnded();
       this.log.flush();
+
       // A settling server only waits for its disk, and sends nothing. Its writes are completed at
       // once, since a crash during them has the same results as one in the step before.
       while (this.peer.chart.matches("settling") && this.log.disk.busy) this.#finishOne();
@@ -173,11 +186,13 @@ export class Member {
       case "CONNECT_FAILED":
         return this.#giveUpConnecting();
       case "LEADER_GONE":
-        return void this.peer.leaderClosed("the leader closed the connection");
+        this.peer.leaderClosed("the leader closed the connection");
+        return;
       case "FROM_LEADER": {
         if (event.packet.type !== "SNAPSHOT") {
           return roles.learner?.connection.packet(fromLeader(event.packet));
         }
+
         this.tree.replace(event.packet.tree);
         return chart.send({ type: "SNAPSHOT_RECEIVED", zxid: this.tree.lastProcessed });
       }
@@ -244,6 +259,7 @@ export class Member {
     for (let id = due.shift(); id !== undefined; id = due.shift()) this.charts.timers.fire(id);
   }
 
+  /** Completes one pending operation of the disk. */
   #finishOne(): void {
     const { writing, epochWrites, truncateTo } = this.log.disk.state;
     if (writing.length > 0) {
@@ -263,7 +279,7 @@ export class Member {
     this.#stopped = true;
   }
 
-  // --- the roles' machines
+  // --- what the roles see of their server
 
   #services(): RoleServices<RoleParts> {
     const { members } = this;
@@ -380,11 +396,16 @@ export class Member {
     const { disk } = this.log;
     const { acceptedEpoch, currentEpoch } = disk.state;
     const { newEpoch } = this.peer.chart.context;
+
     const durable = disk.peek() ?? [];
+
+    // The epoch that a server announces or acknowledges must be on its disk.
     if (packet.type !== "ACK" && acceptedEpoch < newEpoch) {
       this.alarm("I5", `${packet.type} of ${newEpoch} before acceptedEpoch is on disk`);
     }
     if (packet.type !== "ACK") return;
+
+    // The ACK of NEWLEADER vouches for the epoch and the whole history, any other ACK for one txn.
     const ofNewLeader = counterOf(packet.zxid) === 0;
     if (ofNewLeader && currentEpoch < epochOf(packet.zxid)) {
       this.alarm("I6", `ACK of NEWLEADER ${epochOf(packet.zxid)} before currentEpoch is on disk`);
@@ -396,9 +417,11 @@ export class Member {
 
   // --- a step's beginning and end
 
+  /** Creates the roles anew from their stored state. */
   #resume({ leader, learner, uncommitted }: ServerState | StartingServer): void {
     const { roles, chart } = this.peer;
     this.peer.uncommitted = entriesOf(uncommitted);
+
     if (leader !== null) {
       roles.leader = new this.parts.LeaderRole(this.peer.services, chart);
       roles.leader.resume({
@@ -416,10 +439,13 @@ export class Member {
         },
       });
     }
-    // As the learners of a new ensemble introduce themselves.
+
+    // The model has no ensemble ids, so each handler is as after the introduction of a learner that
+    // has none.
     for (const { from, slot } of leader?.learners ?? []) {
       roles.leader!.handler(socketOf(from, slot))!.identity = null;
     }
+
     if (learner === null) return;
     const { history, broadcast } = learner;
     const link = this.#leaderLink(learner.leader).asPacketLink;
@@ -431,6 +457,7 @@ export class Member {
     });
   }
 
+  /** The leader's state as plain data, in an order that does not depend on the order of events. */
   #stored({ learners, broadcast }: LeaderRole["state"]): LeaderState {
     const links = learners.map(({ link, highestAck, forwarded }) => {
       const { from, slot, socket } = link as unknown as LearnerLink;
@@ -462,6 +489,7 @@ function learnerState({ link, history, broadcast }: LearnerRole["state"]): Learn
   };
 }
 
+/** The stored states of a server's charts, by the names under which the roles run them. */
 function storedCharts({
   peer,
   leader,
@@ -476,7 +504,7 @@ function storedCharts({
   return charts;
 }
 
-/** Constructor of what a member knows of its ensemble. */
+/** The constructor of `SameMembers` or `ChangingMembers`. */
 type MembersOf = new (...given: ConstructorParameters<typeof SameMembers>) => Members;
 
 /**

@@ -1,4 +1,8 @@
-/** What a server knows of the members of its ensemble. */
+/**
+ * What a server of the Zab model knows of the members of its ensemble. Most searches use
+ * `SameMembers`, a fixed configuration. The searches of reconfiguration use `ChangingMembers`,
+ * which runs production's code for it.
+ */
 
 import type { Txn } from "../../../../spec/invariants/zab-view.ts";
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
@@ -49,15 +53,18 @@ interface MembersSetting {
   };
 }
 
+/** A server's configuration, as its roles use it. */
 export interface Members {
   /** To be stored between two steps; null if the members never change. */
   readonly state: MembersState | null;
   readonly kind: LearnerKind;
   readonly quorum: QuorumConfig;
+
   /** Text of the configuration for NEWLEADER. */
   readonly text: string;
   readonly forRoles: RoleMembership;
   readonly reconfig: PrimaryOptions["reconfig"] & { readonly reconfigure: Reconfigure };
+
   start(): void;
   treeReplaced(): void;
   /** A change was applied to the tree. */
@@ -103,6 +110,9 @@ export class ChangingMembers implements Members {
       new parts.JointConfiguration(),
     );
     if (state !== null) this.#configurations.resume(state);
+
+    // Production reads the configuration from /zookeeper/config. Here it is the last change in the
+    // tree.
     const database = {
       get configText() {
         const change = lastChange(member.tree.tree);
@@ -111,6 +121,7 @@ export class ChangingMembers implements Members {
       // Every configuration that serves comes from a txn, so there is nothing to add to the tree.
       setConfigText: nothing,
     };
+
     this.#live = new parts.LiveReconfiguration({
       config: {
         serverId: member.self,

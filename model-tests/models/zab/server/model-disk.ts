@@ -1,7 +1,10 @@
 /**
- * A server's disk: durable data and pending writes. It corresponds to src/server/persistence, with
- * as much detail as crashes can reveal. Recovery and truncation execute the production chart to its
- * end.
+ * The disk of a server in the Zab model: its durable data and its pending writes. It stands in for
+ * src/server/persistence, with as much detail as crashes can reveal. Each pending write completes
+ * in a step of its own. Recovery and truncation execute production's recovery chart to its end
+ * within one step.
+ *
+ * A `History` is a list of txns, and also represents the tree that results from them.
  */
 
 import { type History, lastZxid } from "../../../../spec/invariants/zab-view.ts";
@@ -36,24 +39,34 @@ export type EpochWrite = readonly [
 export interface DiskState {
   readonly acceptedEpoch: Epoch;
   readonly currentEpoch: Epoch;
+
   /** Contents of the snapshots, oldest first. */
   readonly snapshots: readonly History[];
+
   /** Every txn in the log files, including those of a history that a snapshot has replaced. */
   readonly log: History;
+
   /** The group that is being written and synced, and the next one. */
   readonly writing: History;
   readonly gathered: History;
+
   /**
    * The second line of currentEpoch: see src/server/replication/membership/joint-configuration.ts.
    */
   readonly epochMetadata: string | null;
+
+  /** Pending writes of the epoch files, oldest first. */
   readonly epochWrites: readonly EpochWrite[];
+
   /**
    * A leader's tree that is being written. `cutting`: later txns must be removed from the log
    * first.
    */
   readonly snapshot: { readonly tree: History; readonly cutting: boolean } | null;
+
+  /** The zxid of a pending truncation. */
   readonly truncateTo: Zxid | null;
+
   /** The log cannot be read. */
   readonly damaged?: true;
 }
@@ -71,6 +84,7 @@ export const EMPTY_DISK: DiskState = {
   truncateTo: null,
 };
 
+/** The result of a recovery. */
 export interface Recovered {
   readonly fact: Extract<StorageFact, { type: "RECOVERED" }>;
   readonly tree: History;
@@ -78,11 +92,14 @@ export interface Recovered {
   readonly replayed: History;
 }
 
+/** The operations on a `DiskState`. Each replaces the state, since states are shared. */
 export class ModelDisk {
   /** In production, a failed write stops the server, which is a crash. Mutants may continue. */
   static readonly mayLoseAppends: boolean = false;
+
   /** db.autocreate: whether an empty directory counts as an empty history instead of none. */
   static readonly autoCreate: boolean = false;
+
   protected now: DiskState;
   readonly #recovery: RecoveryChart;
 
@@ -115,13 +132,9 @@ export class ModelDisk {
    */
   flush(): void {
     const { writing, gathered, snapshot } = this.now;
-    if (
-      writing.length > 0 ||
-      gathered.length === 0 ||
-      snapshot !== null ||
-      this.writesEpochMetadata
-    )
-      return;
+    const mustWait = writing.length > 0 || snapshot !== null || this.writesEpochMetadata;
+    if (mustWait || gathered.length === 0) return;
+
     this.#set({ writing: gathered, gathered: [] });
   }
 
@@ -143,6 +156,7 @@ export class ModelDisk {
     this.#set({ epochWrites: [...this.now.epochWrites, write] });
   }
 
+  /** Completes the oldest pending write of an epoch file, and returns it. */
   epochWritten(): EpochWrite {
     const [first, ...rest] = this.now.epochWrites as [EpochWrite];
     const [kind, epoch, epochMetadata] = first;
@@ -164,12 +178,17 @@ export class ModelDisk {
     });
   }
 
-  /** One step of writing it. @returns the snapshot's zxid when it is complete */
+  /**
+   * Executes one step of writing a leader's tree: first the log is cut, then the snapshot is
+   * stored.
+   * @returns the snapshot's zxid when it is complete
+   */
   snapshotStep(): Zxid | null {
     const { snapshot, log, snapshots } = this.now as DiskState & {
       snapshot: { tree: History; cutting: boolean };
     };
     const last = lastZxid(snapshot.tree);
+
     if (snapshot.cutting) {
       this.#set({
         log: log.filter(([zxid]) => zxid <= last),
@@ -177,6 +196,7 @@ export class ModelDisk {
       });
       return null;
     }
+
     const others = snapshots.filter((older) => lastZxid(older) < last);
     this.#set({ snapshots: [...others, snapshot.tree], snapshot: null });
     return last;
@@ -246,15 +266,18 @@ export class ModelDisk {
     return txns;
   }
 
+  /** Runs production's recovery chart, and answers each of its effects at once from `now`. */
   #recover(truncateTo: Zxid | null, setsAside: boolean): Recovered | null {
     let recovered: Recovered | null = null;
     let emptyAt: Zxid = ZERO_ZXID;
     let tree: History = [];
     let replayed: History = [];
+
     const perform = (effect: RecoveryEffect): void => {
       switch (effect.type) {
         case "recovery.settle":
           return chart.send({ type: "WRITES_SETTLED" });
+
         case "recovery.list": {
           const hasLogs = this.now.log.length > 0;
           return chart.send({
@@ -264,19 +287,24 @@ export class ModelDisk {
             initialize: false,
           });
         }
+
         case "recovery.inspectSnapshot":
           return chart.send({ type: "SNAPSHOT_WHOLE" });
+
         case "recovery.loadSnapshot":
           tree = this.now.snapshots[Number(effect.file)] as History;
           return chart.send({ type: "SNAPSHOT_LOADED" });
+
         case "recovery.startEmpty":
           emptyAt = effect.zxid;
           tree = [];
           replayed = [];
           return;
+
         case "recovery.createSnapshot":
           this.#set({ snapshots: [[]] });
           return chart.send({ type: "SNAPSHOT_CREATED" });
+
         case "recovery.replay": {
           const found = this.now.damaged ? null : this.#replay(tree, truncateTo);
           if (found === null) {
@@ -288,12 +316,14 @@ export class ModelDisk {
             };
             return chart.send({ type: "DATA_REFUSED", failure });
           }
+
           replayed = found.replayed;
           tree = [...tree, ...replayed];
           const cuts = [...this.#removals(truncateTo), ...found.cuts];
           const last = tree.length === 0 ? emptyAt : lastZxid(tree);
           return chart.send({ type: "REPLAYED", lastZxid: last, committed: NO_ZXID, cuts });
         }
+
         case "recovery.readEpochs": {
           const { currentEpoch, acceptedEpoch, epochMetadata } = this.now;
           const origin = epochMetadata === REPAIR_METADATA ? "repair" : "ensemble";
@@ -306,20 +336,25 @@ export class ModelDisk {
           } as const;
           return chart.send({ type: "EPOCHS_READ", epochs, unreadable: null });
         }
+
         case "recovery.revokeVote":
           this.#set({ currentEpoch: NO_EPOCH, epochMetadata: REPAIR_METADATA });
           return chart.send({ type: "EPOCH_WRITTEN" });
+
         case "recovery.setAside": {
           const { damaged: _, ...rest } = this.now;
           this.now = { ...rest, log: [], snapshots: [] };
           return chart.send({ type: "FILES_SET_ASIDE" });
         }
+
         case "recovery.cut":
           this.#cut(effect.cut);
           return chart.send({ type: "CUT_MADE" });
+
         case "recovery.writeEpoch":
           this.#set({ [effect.kind]: effect.epoch });
           return chart.send({ type: "EPOCH_WRITTEN" });
+
         case "recovery.recovered": {
           const { lastZxid, currentEpoch, acceptedEpoch } = effect;
           const damaged = effect.damage !== null && { damaged: true as const };
@@ -337,17 +372,20 @@ export class ModelDisk {
           };
           return;
         }
+
         default:
           // After recovery.failed, the data must not be served. recovery.probeLogs does not occur,
           // because logs here always have a snapshot.
           return;
       }
     };
+
     const { autoCreate } = this.constructor as typeof ModelDisk;
     // A gap that the protocol has made must not be hidden by a repair.
     const mayRepair = this.now.damaged === true || this.now.epochMetadata === REPAIR_METADATA;
     const task = { truncateTo, mayRepair, damage: null, setsAside };
     const input = { ...task, epochFiles: true, autoCreate, trustEmptySnapshot: false };
+
     const { state, outputs } = this.#recovery.initial(input);
     const chart = new ChartSlot(this.#recovery, state, { perform, unexpected: () => {} });
     for (const output of outputs) if (output.type === "effect") perform(output.effect);
@@ -373,6 +411,7 @@ export class ModelDisk {
     const { log } = this.now;
     const replayed: History[number][] = [];
     let last = lastZxid(tree);
+
     for (const [i, txn] of log.entries()) {
       const zxid = txn[0];
       if (replayed.length === 0 && zxid <= last) continue;
@@ -383,6 +422,7 @@ export class ModelDisk {
       replayed.push(txn);
       last = zxid;
     }
+
     return { replayed, cuts: [] };
   }
 

@@ -1,6 +1,7 @@
 /**
- * The two ends of a link between servers (PacketLink in src/server/replication); packets are plain
- * values of the model.
+ * The two ends of a link between servers in the Zab model. They stand in for PacketLink
+ * (src/server/replication): a packet that a role sends is converted to a plain value and becomes an
+ * output of the server's step. ../links.ts holds the packets in transit.
  */
 
 import { epochOf, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
@@ -36,7 +37,7 @@ abstract class ModelLink {
   }
 }
 
-/** The learner's end. */
+/** The learner's link to its leader. */
 export class LeaderLink extends ModelLink {
   readonly leader: ServerId;
   readonly #out: (packet: UpPacket) => void;
@@ -57,6 +58,7 @@ export class LeaderLink extends ModelLink {
     }
   }
 
+  /** The output that closes this end. */
   get closing() {
     return { type: "learnerCloses", leader: this.leader } as const;
   }
@@ -67,12 +69,13 @@ export class LeaderLink extends ModelLink {
  */
 export const socketOf = (from: ServerId, slot: Slot): number => from * 2 + slot;
 
-/** The leader's end. */
+/** The leader's link to one learner. */
 export class LearnerLink extends ModelLink {
   readonly from: ServerId;
   readonly slot: Slot;
   readonly #out: (packet: DownPacket) => void;
   readonly #charts: StoredCharts;
+
   /** Live packets wait until the snapshot before them was sent (`release`). */
   #held: DownPacket[] | null = null;
 
@@ -87,6 +90,7 @@ export class LearnerLink extends ModelLink {
   send(type: number, zxid: Zxid, data: Buffer | null = null): void {
     // Pings only matter for timeouts, which the model does not measure.
     if (type === PacketType.PING) return;
+
     const packet = downPacket(type, zxid, data);
     if (this.#held === null) {
       this.put(packet);
@@ -126,6 +130,7 @@ export class LearnerLink extends ModelLink {
   /** Packets are sent at once, so nothing is left to do at the end of a turn. */
   turnEnded(): void {}
 
+  /** The output that closes this end. */
   get closing() {
     return { type: "leaderCloses", learner: this.from, slot: this.slot } as const;
   }
@@ -136,7 +141,7 @@ function downPacket(type: number, zxid: Zxid, data: Buffer | null): DownPacket {
     case PacketType.PROPOSAL:
       return { type: "PROPOSAL", txn: txnOf(zxid, data as Buffer) };
     case PacketType.COMMIT:
-    // The leader that it names is ignored by the learner.
+    // COMMITANDACTIVATE also names the next leader, which the learner ignores.
     case PacketType.COMMITANDACTIVATE:
       return { type: "COMMIT", zxid };
     case PacketType.DIFF:

@@ -1,4 +1,8 @@
-/** The log as the roles use it (Storage in src/server/persistence), on the model's disk. */
+/**
+ * The log and the epoch files as production's roles use them in the Zab model. It stands in for
+ * Storage (src/server/persistence): it passes the roles' requests to the model's disk, and reports
+ * the disk's answers as facts when the model decides that an operation completes.
+ */
 
 import type { History } from "../../../../spec/invariants/zab-view.ts";
 import { type Epoch, NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
@@ -18,6 +22,7 @@ export interface LogState {
   readonly durableUpTo: Zxid;
 }
 
+/** The server's callbacks. */
 export interface ModelLogOptions {
   appended(upTo: Zxid): void;
   fact(fact: RareFact): void;
@@ -30,13 +35,16 @@ export interface ModelLogOptions {
   lastProcessed(): Zxid;
 }
 
+/** A reading ends within `readLog`, so nothing is left to resume or cancel. */
 const READING: LogReading = { resume: () => {}, cancel: () => {} };
 
 export class ModelLog implements RoleLog, RoleStorage {
   readonly logsTxns = true;
+
   // One object stands for all parts of the storage.
   readonly epochs = this;
   readonly snapshots = this;
+
   readonly disk: ModelDisk;
   readonly #options: ModelLogOptions;
   #lastLogged: Zxid;
@@ -80,7 +88,10 @@ export class ModelLog implements RoleLog, RoleStorage {
     this.disk.writeEpoch("epochMetadata", currentEpoch, epochMetadata);
   }
 
-  /** Zab must be safe without this knowledge, which a server may lose at any time. */
+  /**
+   * What the disk knows to be committed: nothing. Zab must be safe without this knowledge, which a
+   * server may lose at any time.
+   */
   readonly committed = NO_ZXID;
 
   markCommitted(): void {}
@@ -103,14 +114,23 @@ export class ModelLog implements RoleLog, RoleStorage {
     this.recover(true);
   }
 
+  /** Loads the tree from the disk. `setsAside`: the damaged files are set aside first. */
   recover(setsAside = false): void {
     const { truncateTo } = this.disk.state;
     const found = this.disk.recover(setsAside);
-    if (found === null) return this.#options.broken();
+    if (found === null) {
+      this.#options.broken();
+      return;
+    }
+
     const { lastZxid } = found.fact;
     this.#restart(lastZxid);
     this.#options.recovered(found);
-    if (found.fact.damaged) return this.#options.fact(found.fact);
+    if (found.fact.damaged) {
+      this.#options.fact(found.fact);
+      return;
+    }
+
     const { acceptedEpoch, currentEpoch, epochMetadata } = this.disk.state;
     const epochs = {
       acceptedEpoch,

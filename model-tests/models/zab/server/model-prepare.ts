@@ -1,6 +1,7 @@
 /**
- * What production's `Primary` has around it in the Zab models. There are no sessions and no clock,
- * and a request is a number, which becomes the value of its txn.
+ * The options of production's `Primary`, which turns requests into proposals, in the Zab model. The
+ * model has no sessions and no clock, and a request is a number, which becomes the value of its
+ * txn.
  */
 
 import type { Txn as ModelTxn } from "../../../../spec/invariants/zab-view.ts";
@@ -30,8 +31,8 @@ interface MemberView extends Pick<PrimaryOptions, "self"> {
 const nothing = (): void => {};
 
 /**
- * Thrown by a refused reconfig. Production proposes an error txn for it; the model saves that txn,
- * and asks again.
+ * Thrown for a reconfig that the leader refuses. Production proposes an error txn for it. The model
+ * proposes nothing, which saves states, and may repeat the request later.
  */
 export class Refused extends Error {}
 
@@ -57,10 +58,12 @@ export function primaryOptions(member: MemberView, counters: ServerCounters): Pr
       member.committed();
     },
   };
+
   const prepare = {
     prepare: ({ cxid }: WriteRequest, zxid: Zxid) => prepared(member, [zxid, cxid]),
     records: { applied: nothing },
   };
+
   return {
     self: member.self,
     tickTimeMs: 1,
@@ -76,6 +79,7 @@ export function primaryOptions(member: MemberView, counters: ServerCounters): Pr
   };
 }
 
+/** Prepares a txn. A change of the configuration must first pass production's checks. */
 function prepared(member: MemberView, txn: ModelTxn): Prepared {
   if (isChange(txn)) {
     const newMembers = membershipText(configurationOf(votersOfChange(txn), 0));
@@ -87,6 +91,7 @@ function prepared(member: MemberView, txn: ModelTxn): Prepared {
       "The txn contains the configuration that production proposes.",
     );
   }
+
   member.out({ type: "broadcast", txn });
   return { ...proposalOf(txn), exceededLimit: null };
 }

@@ -1,6 +1,6 @@
 /**
- * The roles' replicated state (Replica in src/server/replication); the list of applied txns
- * represents the tree.
+ * A server's tree in the Zab model. It stands in for Replica (src/server/replication). Zab does not
+ * depend on what a txn does, so the tree is simply the list of the txns that were applied.
  */
 
 import { type History, lastZxid, type Txn } from "../../../../spec/invariants/zab-view.ts";
@@ -17,7 +17,10 @@ import { entryOf, snapshotBytes, txnOf, txnsOf } from "./values.ts";
 export interface TreeState {
   /** Applied txns; empty while a leader's snapshot replaces them. */
   readonly tree: History;
+
+  /** The contents of the committedLog: the last txns, kept in memory for learners. */
   readonly window: History;
+
   /** Zxid of an empty tree: zero, or NO_ZXID on a disk that has lost everything. */
   readonly emptyAt: Zxid;
 }
@@ -29,8 +32,10 @@ export class ModelState implements RoleState {
   readonly committedLog: CommittedLog;
   readonly maxLogBytes = 0;
   protected readonly charts: StoredCharts;
+
   /** Called for each txn after it was applied. */
   applied: (txn: Txn) => void = () => {};
+
   tree: History;
   #emptyAt: Zxid;
 
@@ -75,6 +80,7 @@ export class ModelState implements RoleState {
 
   protected apply(txn: Txn): void {
     assert(txn[0] > this.lastProcessed, "Commits come in zxid order, each once.");
+
     this.tree = [...this.tree, txn];
     this.committedLog.add(txn[0], entryOf(txn));
     this.applied(txn);
@@ -84,6 +90,7 @@ export class ModelState implements RoleState {
     return this.tree;
   }
 
+  /** A snapshot for a learner, in a single slice. */
   slices(): SnapshotSlices {
     let bytes: Buffer | null = snapshotBytes(this.sentTree);
     return {
@@ -96,6 +103,7 @@ export class ModelState implements RoleState {
     };
   }
 
+  /** A leader's snapshot begins to arrive. */
   receive(): SnapshotSink {
     this.tree = [];
     return NO_SINK;

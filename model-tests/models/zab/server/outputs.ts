@@ -1,4 +1,8 @@
-/** Effects of a server's step on its links and on the ghost. */
+/**
+ * What a server's step in the Zab model does to the other parts of the model: to its links ("up" is
+ * towards the leader, "down" towards a learner), to its election, and to the ghost, which records
+ * the whole run for the properties.
+ */
 
 import type { History, Txn } from "../../../../spec/invariants/zab-view.ts";
 import type { Epoch, ServerId, Zxid } from "../../../../spec/vocabulary.ts";
@@ -29,6 +33,7 @@ export type GhostOutput =
   | { readonly type: "established"; readonly epoch: Epoch }
   /** A leader considers this history committed. */
   | { readonly type: "committed"; readonly history: History }
+  /** The step has violated a property, whose id is at the start of the text. */
   | { readonly type: "alarm"; readonly text: string };
 
 /** Notifications from a server to its election. */

@@ -1,6 +1,7 @@
 /**
- * A server as a memoised part of the model: its local states are interned, and each of its steps is
- * computed once.
+ * A server of the Zab model as a memoised state machine. Each distinct `ServerState` gets an id,
+ * and production's code (see member.ts) runs only once for each pair of a state and an event.
+ * Before a state gets its id, data that cannot matter any more is removed from it.
  */
 
 import type { LearnerHandlerStateName } from "../../../../spec/ensemble/learner-handler.machine.ts";
@@ -58,24 +59,33 @@ export class ServerMachine {
     state: ServerState,
     event: ServerEvent,
   ): { next: ServerState; outputs: readonly ServerOutput[] } {
-    const { Member, Disk } = this.setting.parts;
     if (event.type === "CRASH" || event.type === "WIPE" || event.type === "DAMAGE") {
-      const { connections } = new Member(this.setting, state);
-      const disk = new Disk(
-        event.type === "WIPE" ? WIPED_DISK : state.disk,
-        this.setting.charts.recovery,
-      );
-      if (event.type === "CRASH") disk.crash(event.kept);
-      if (event.type === "DAMAGE") disk.crash(0);
-      const found =
-        event.type === "DAMAGE" ? { ...disk.state, damaged: true as const } : disk.state;
-      const { next, outputs } = this.#start(state.self, found);
-      // The server takes part in elections again only after its restart, which is a separate step.
-      const heard = outputs.filter(({ type }) => type !== "looks");
-      return { next, outputs: [...connections, ...heard, { type: "dies" }] };
+      return this.#restart(state, event);
     }
     if (event.type === "RENUMBERED") return { next: renumbered(state, event.from), outputs: [] };
     return this.#run(state, event);
+  }
+
+  /** The process dies, and starts again with whatever the fault has left on its disk. */
+  #restart(
+    state: ServerState,
+    fault: Extract<ServerEvent, { type: "CRASH" | "WIPE" | "DAMAGE" }>,
+  ): { next: ServerState; outputs: readonly ServerOutput[] } {
+    const { Member, Disk } = this.setting.parts;
+    const { connections } = new Member(this.setting, state);
+
+    const disk = new Disk(
+      fault.type === "WIPE" ? WIPED_DISK : state.disk,
+      this.setting.charts.recovery,
+    );
+    if (fault.type === "CRASH") disk.crash(fault.kept);
+    if (fault.type === "DAMAGE") disk.crash(0);
+    const found = fault.type === "DAMAGE" ? { ...disk.state, damaged: true as const } : disk.state;
+
+    // The server takes part in elections again only after its restart, which is a separate step.
+    const { next, outputs } = this.#start(state.self, found);
+    const withoutElection = outputs.filter(({ type }) => type !== "looks");
+    return { next, outputs: [...connections, ...withoutElection, { type: "dies" }] };
   }
 
   #start(self: ServerId, disk: DiskState) {
@@ -156,6 +166,7 @@ function withoutDeadMemory(state: ServerState, path: PeerChart["state"]): Server
       synced: path === "leading.synchronization" ? [...context.synced].sort() : [],
     },
   };
+
   const { leader } = state;
   return {
     ...state,
@@ -188,6 +199,7 @@ function withoutDeadAcks(learner: LearnerLinkState): LearnerLinkState {
   };
   const learnerAcceptedEpoch =
     state === "awaitingEpoch" || state === "awaitingAckEpoch" ? context.learnerAcceptedEpoch : 0;
+
   return {
     ...learner,
     chart: waiting

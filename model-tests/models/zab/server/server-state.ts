@@ -1,4 +1,8 @@
-/** State of a server between two steps of the model, and the events that can happen to it. */
+/**
+ * The state of a server between two steps of the Zab model, and the events that can happen to it.
+ * All of it is plain data, so that states can be compared; member.ts restores production's objects
+ * from it for each step. A `History` is a list of txns.
+ */
 
 import type {
   LearnerHandlerEffect,
@@ -32,6 +36,7 @@ export interface LeaderState {
     | null;
 }
 
+/** What a leader knows about one connection of a learner. */
 export interface LearnerLinkState {
   readonly from: ServerId;
   readonly slot: Slot;
@@ -40,6 +45,7 @@ export interface LearnerLinkState {
   readonly highestAck: Zxid;
 }
 
+/** A learner's state: `history` during synchronization, `broadcast` afterwards. */
 export interface LearnerState {
   readonly leader: ServerId;
   readonly history: (Omit<LearnerHistoryState, "waiting"> & { readonly waiting: History }) | null;
@@ -50,12 +56,14 @@ export interface LearnerState {
 
 export interface ServerState extends TreeState, LogState {
   readonly self: ServerId;
+  /** The state of the peer chart. */
   readonly peer: ChartState;
   readonly disk: DiskState;
+  /** Txns that the last role has logged but not applied. */
   readonly uncommitted: History;
   readonly leader: LeaderState | null;
   readonly learner: LearnerState | null;
-  /** The configurations that it knows; null if they never change. */
+  /** The configurations that the server knows; null if they never change. */
   readonly members: MembersState | null;
   /** The server has stopped because of a violation. */
   readonly stopped: boolean;
@@ -68,6 +76,7 @@ export type StartingServer = Omit<ServerState, "peer"> & { readonly peer: null }
 export type ServerEvent =
   | { readonly type: "START" }
   | { readonly type: "ELECTED"; readonly leader: ServerId }
+  /** The leader that the server has elected will not be established. */
   | { readonly type: "OUTVOTED" }
   | { readonly type: "CONNECTED" | "CONNECT_FAILED" | "LEADER_GONE" }
   | { readonly type: "ACCEPT" | "LEARNER_GONE"; readonly from: ServerId; readonly slot: Slot }
@@ -85,13 +94,14 @@ export type ServerEvent =
     }
   | { readonly type: "PROPOSE"; readonly value: number }
   | { readonly type: "QUORUM_CHECK" | "INIT_LIMIT" | "RECONFIG_TIMER" }
+  /** `kept`: the number of unsynced txns that survive. */
   | { readonly type: "CRASH"; readonly kept: number }
   /** The server returns with an empty directory. */
   | { readonly type: "WIPE" }
   /** A crash after which the log cannot be read. */
   | { readonly type: "DAMAGE" };
 
-/** Shared by all servers of a model. */
+/** The memoised charts, which all servers of a model share. */
 export interface Charts {
   readonly peer: ChartMachine<typeof peerMachine, PeerEffect>;
   readonly handler: ChartMachine<typeof learnerHandlerMachine, LearnerHandlerEffect>;

@@ -1,4 +1,7 @@
-/** A server as the properties see it (spec/invariants/zab-view.ts). */
+/**
+ * Reduces the state of a server in the Zab model to its "view": the role, epochs and histories that
+ * the invariants read (spec/invariants/zab-view.ts).
+ */
 
 import type { Phase, ServerView } from "../../../../spec/invariants/zab-view.ts";
 import { type PeerStateName, peerStates } from "../../../../spec/peer/peer.machine.ts";
@@ -12,14 +15,12 @@ export function serverView({ charts, parts }: MemberSetting, state: ServerState)
   const { self, disk, tree, window } = state;
   const path = charts.peer.path(charts.peer.parts.snapshots.intern(state.peer));
   const context = state.peer.context as PeerContext;
-  const role = peerStates.matches(path, "leading")
-    ? "leading"
-    : peerStates.matches(path, "following")
-      ? "following"
-      : "none";
+  const role = roleOf(path);
   const durable = new parts.Disk(disk, charts.recovery).peek();
-  const pending = [...disk.writing, ...disk.gathered];
-  const tells = peerStates.matches(path, "looking") || phaseOf(path) === "discovery";
+
+  // A server reports its epoch and last zxid in its votes, and to its leader during discovery.
+  const reportsHistory = peerStates.matches(path, "looking") || phaseOf(path) === "discovery";
+
   return {
     self,
     role: state.stopped ? "none" : role,
@@ -30,12 +31,7 @@ export function serverView({ charts, parts }: MemberSetting, state: ServerState)
     acceptedEpoch: disk.acceptedEpoch,
     currentEpoch: disk.damaged ? NO_EPOCH : disk.currentEpoch,
     durable,
-    logged:
-      disk.snapshot !== null
-        ? disk.snapshot.tree
-        : durable === null
-          ? null
-          : [...durable, ...pending],
+    logged: loggedHistory(disk, durable),
     tree: context.treeInDoubt ? null : tree,
     committedLog: window,
     synchronized:
@@ -44,8 +40,25 @@ export function serverView({ charts, parts }: MemberSetting, state: ServerState)
       path === "leading.broadcast",
     configurationVersion: state.members === null ? 0 : versionIn(state.members.text),
     reported:
-      tells && !state.stopped ? { epoch: context.currentEpoch, zxid: reportedZxid(context) } : null,
+      reportsHistory && !state.stopped
+        ? { epoch: context.currentEpoch, zxid: reportedZxid(context) }
+        : null,
   };
+}
+
+function roleOf(path: string): ServerView["role"] {
+  if (peerStates.matches(path, "leading")) return "leading";
+  return peerStates.matches(path, "following") ? "following" : "none";
+}
+
+/** The history that the disk will have once its pending writes are complete. */
+function loggedHistory(
+  disk: ServerState["disk"],
+  durable: ServerView["durable"],
+): ServerView["logged"] {
+  if (disk.snapshot !== null) return disk.snapshot.tree;
+  if (durable === null) return null;
+  return [...durable, ...disk.writing, ...disk.gathered];
 }
 
 const versionIn = (configuration: string): number => parseMembership(configuration)?.version ?? 0;
@@ -62,6 +75,7 @@ function phaseOf(path: string): Phase {
   return peerStates.matches(path, "failed") ? "stopped" : "looking";
 }
 
+/** The disk operation for which a follower waits in each of these states. */
 const SYNC_STEPS: Readonly<Record<string, ServerView["syncStep"]>> = {
   "following.synchronization.truncating": "truncation",
   "following.synchronization.truncatingThenLogging": "truncation",

@@ -1,4 +1,8 @@
-/** Plain values of the Zab models: packets, and txns in the form of log entries. */
+/**
+ * Packets and txns as plain values, which can be part of a state of the Zab model, and their
+ * conversion to what production's roles expect. A txn is a pair `[zxid, value]`, and its log entry
+ * is the one byte of its value.
+ */
 
 import type { History, Txn } from "../../../../spec/invariants/zab-view.ts";
 import { type Epoch, makeZxid, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
@@ -40,9 +44,10 @@ export const txnsOf = (
 export const entriesOf = (history: History): { zxid: Zxid; entry: Buffer }[] =>
   history.map((txn) => ({ zxid: txn[0], entry: entryOf(txn) }));
 
-/** Trees that are represented by a buffer, whose content is never read. */
+/** The tree for which each buffer of `snapshotBytes` stands. */
 const trees = new WeakMap<Buffer, History>();
 
+/** A placeholder for the bytes of a snapshot, from which `treeOf` recovers the tree. */
 export function snapshotBytes(tree: History): Buffer {
   const bytes = Buffer.alloc(0);
   trees.set(bytes, tree);
@@ -69,7 +74,7 @@ function introduction(serverid: ServerId): Buffer {
   return writer.take();
 }
 
-/** As the leader receives it. */
+/** Converts a learner's packet to the form in which the leader receives it. */
 export function fromLearner(sent: UpPacket, from: ServerId): QuorumPacket {
   switch (sent.type) {
     case "FOLLOWERINFO":
@@ -84,7 +89,7 @@ export function fromLearner(sent: UpPacket, from: ServerId): QuorumPacket {
   }
 }
 
-/** As the learner receives it. */
+/** Converts a leader's packet to the form in which the learner receives it. */
 export function fromLeader(sent: Exclude<DownPacket, { type: "SNAPSHOT" }>): QuorumPacket {
   switch (sent.type) {
     case "LEADERINFO":
@@ -100,7 +105,7 @@ export function fromLeader(sent: Exclude<DownPacket, { type: "SNAPSHOT" }>): Quo
   }
 }
 
-/** A client's write, identified by its number. */
+/** A client's write as a learner forwards it: session, xid, type. The xid carries the value. */
 export function requestOf(value: number): QuorumPacket {
   const writer = new JuteWriter(16);
   writer.int64(0n);
