@@ -1,6 +1,6 @@
 /**
- * Creates faulty variants of production charts by changing their configuration; everything else
- * remains production's.
+ * Creates the faulty charts of the model mutants. A variant is a copy of a production chart (an
+ * xstate machine) with some states or guards changed; everything else remains production's.
  */
 
 import { type AnyStateMachine, createMachine } from "xstate";
@@ -19,7 +19,10 @@ export interface ChartNode {
 
 type Change = (node: ChartNode) => void;
 
-/** `change` receives the node at a dotted path; "" is the root. */
+/**
+ * A copy of the chart, in which each function of `changes` has modified the state at its dotted
+ * path; "" is the root. Throws if there is no such state.
+ */
 export function changed<M extends AnyStateMachine>(
   machine: M,
   changes: { readonly [Path in StateOf<NoInfer<M>> | ""]?: Change },
@@ -28,6 +31,7 @@ export function changed<M extends AnyStateMachine>(
   for (const [path, change] of Object.entries(changes as Record<string, Change>)) {
     change(nodeAt(config, path));
   }
+
   return createMachine(config as never, machine.implementations as never) as unknown as M;
 }
 

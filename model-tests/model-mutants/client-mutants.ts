@@ -1,4 +1,8 @@
-/** Known bugs of replay and sync. */
+/**
+ * The mutants of the small models in models/client-searches.ts: known bugs of replay and of sync.
+ * `killer` is the invariant that must detect a mutant, and `depth` the length of the shortest
+ * counterexample.
+ */
 
 import type { Mutant } from "../checker/search.ts";
 import { SYNC_BOUNDS, syncBoundsText, syncModel } from "../models/sync/sync-model.ts";

@@ -1,4 +1,9 @@
-/** The chart of a contender, each time without one of its rules. */
+/**
+ * Mutants of the contender chart, which a client runs to wait for a lock and to hold it: each lacks
+ * one of the chart's rules. `killer` is the property that must detect a mutant, and `depth` the
+ * length of the shortest counterexample. T is the session timeout, which lasts 5 ticks in the
+ * model.
+ */
 
 import type { StateOf } from "../../spec/chart-states.ts";
 import { contenderMachine } from "../../spec/recipes/contender.machine.ts";
@@ -13,48 +18,185 @@ import { type ChartNode, changed, withGuards } from "./chart-variants.ts";
 
 type Machine = typeof contenderMachine;
 
-const FIRST = "Q1 HolderIsFirst";
+const HOLDER_IS_FIRST = "Q1 HolderIsFirst";
 const ONE_PLACE = "Q2 OnePlace";
-const ORPHAN = "Q3 NoOrphan";
-const NEEDLESS = "Q4 NoNeedlessLoss";
+const NO_ORPHAN = "Q3 NoOrphan";
+const NO_NEEDLESS_LOSS = "Q4 NoNeedlessLoss";
 
-const set = (state: StateOf<typeof contenderMachine> | "", fields: object): Machine =>
+/** The chart with these fields of a state replaced. */
+const withFields = (state: StateOf<typeof contenderMachine> | "", fields: object): Machine =>
   changed(contenderMachine, { [state]: (node: ChartNode) => Object.assign(node, fields) });
-const on = (state: StateOf<typeof contenderMachine> | "", events: object): Machine =>
+
+/** The chart with these transitions of a state replaced; `{}` ignores the event. */
+const withEvents = (state: StateOf<typeof contenderMachine> | "", events: object): Machine =>
   changed(contenderMachine, { [state]: (node: ChartNode) => Object.assign(node.on ?? {}, events) });
-const lease = (ticks: (ageTicks: number) => number): Machine =>
+
+/** The chart with another duration of the lease, given the age of the server's confirmation. */
+const withLease = (ticks: (ageTicks: number) => number): Machine =>
   contenderMachine.provide({
     delays: { lease: ({ context }) => Math.max(0, ticks(context.ageMs)) },
   });
-const stops = { type: "holder.stop", params: { reason: "lease" } };
 
-// biome-ignore format: one line per mutant
-const VARIANTS: readonly (readonly [name: string, story: string, killer: string, depth: number, Machine])[] = [
-  ["no lease", "A holder that is cut off waits for a server to tell it.", FIRST, 13, set("held", { after: {} })],
-  ["the lease is T", "Servers promise only 2T/3.", FIRST, 13, lease((age) => 5 - age)],
-  ["the lease begins with the answer", "An answer may have been under way for long.", FIRST, 13, lease(() => 3)],
-  ["an old confirmation grants", "The session may have expired since.", FIRST, 12, withGuards(contenderMachine, { isFresh: () => true })],
-  ["no wait for the turn", "It holds as soon as it has a node.", FIRST, 6, on("contending.creating", { CREATED: "confirming" })],
-  ["a deletion is ignored", "The next contender holds too.", FIRST, 9, on("held", { NODE_DELETED: {} })],
-  ["a holder ignores the end of its session", "Its node ends with the old one.", FIRST, 9, on("held", { SESSION_ENDED: {} })],
-  ["a holder ignores the end of its client", "A close deletes the node at once.", FIRST, 8, on("held", { CLIENT_ENDED: "released" })],
-  ["a contender ignores the end of its session", "Its node is of no use any more.", CALLER_IS_ANSWERED, 9, on("contending", { SESSION_ENDED: {} })],
-  ["a lost create is repeated", "The first may have taken effect.", ONE_PLACE, 5, on("contending.creating", { ANSWER_LOST: { target: "creating", reenter: true } })],
-  ["giving up leaves the node", "It blocks the queue until the session ends.", ORPHAN, 3, on("contending", { RELEASE_REQUESTED: "released" })],
-  ["a refusal leaves the node", "It blocks the queue until the session ends.", ORPHAN, 3, on("contending", { REFUSED: "released" })],
-  ["a lost lease leaves the node", "The session may have survived.", ORPHAN, 12, set("lost", { after: { grace: "released" } })],
-  ["no renewal", "The lease runs out although all is well.", NEEDLESS, 11, set("held.holding", { after: {} })],
-  ["a confirmation does not extend the lease", "It runs out although all is well.", NEEDLESS, 17, on("held", { CONFIRMED: ".holding" })],
-  ["no renewal while suspended", "The shortest break costs the lock.", NEEDLESS, 13, set("held.suspended", { entry: [] })],
-  ["no grace", "The next holder begins while this one is still stopping.", "Q5 TimeToStop", 12, set("held", { after: { lease: { target: "leaving", actions: stops } } })],
-  ["a waiter ignores a deletion", "It may be granted without a node.", FIRST, 9, on("contending", { NODE_DELETED: {} })],
-  ["a refusal is not reported", "The caller waits for ever.", CALLER_IS_ANSWERED, 2, on("contending", { REFUSED: "leaving" })],
-  ["a lost lease waits for a release", "Nobody holds, and nobody can.", CLEANS_UP, 10, set("lost", { after: {} })],
-  ["cleaning up outlives the client", "The contender never ends.", CLEANS_UP, 3, on("leaving", { CLIENT_ENDED: {} })],
+const stopHolder = { type: "holder.stop", params: { reason: "lease" } };
+
+interface Variant extends Pick<Mutant, "name" | "story" | "killer" | "depth"> {
+  readonly machine: Machine;
+}
+
+const VARIANTS: readonly Variant[] = [
+  {
+    name: "no lease",
+    story: "A holder that is cut off waits for a server to tell it.",
+    killer: HOLDER_IS_FIRST,
+    depth: 13,
+    machine: withFields("held", { after: {} }),
+  },
+  {
+    name: "the lease is T",
+    story: "Servers promise only 2T/3.",
+    killer: HOLDER_IS_FIRST,
+    depth: 13,
+    machine: withLease((age) => 5 - age),
+  },
+  {
+    name: "the lease begins with the answer",
+    story: "An answer may have been under way for long.",
+    killer: HOLDER_IS_FIRST,
+    depth: 13,
+    machine: withLease(() => 3),
+  },
+  {
+    name: "an old confirmation grants",
+    story: "The session may have expired since.",
+    killer: HOLDER_IS_FIRST,
+    depth: 12,
+    machine: withGuards(contenderMachine, { isFresh: () => true }),
+  },
+  {
+    name: "no wait for the turn",
+    story: "It holds as soon as it has a node.",
+    killer: HOLDER_IS_FIRST,
+    depth: 6,
+    machine: withEvents("contending.creating", { CREATED: "confirming" }),
+  },
+  {
+    name: "a deletion is ignored",
+    story: "The next contender holds too.",
+    killer: HOLDER_IS_FIRST,
+    depth: 9,
+    machine: withEvents("held", { NODE_DELETED: {} }),
+  },
+  {
+    name: "a holder ignores the end of its session",
+    story: "Its node ends with the old one.",
+    killer: HOLDER_IS_FIRST,
+    depth: 9,
+    machine: withEvents("held", { SESSION_ENDED: {} }),
+  },
+  {
+    name: "a holder ignores the end of its client",
+    story: "A close deletes the node at once.",
+    killer: HOLDER_IS_FIRST,
+    depth: 8,
+    machine: withEvents("held", { CLIENT_ENDED: "released" }),
+  },
+  {
+    name: "a contender ignores the end of its session",
+    story: "Its node is of no use any more.",
+    killer: CALLER_IS_ANSWERED,
+    depth: 9,
+    machine: withEvents("contending", { SESSION_ENDED: {} }),
+  },
+  {
+    name: "a lost create is repeated",
+    story: "The first may have taken effect.",
+    killer: ONE_PLACE,
+    depth: 5,
+    machine: withEvents("contending.creating", {
+      ANSWER_LOST: { target: "creating", reenter: true },
+    }),
+  },
+  {
+    name: "giving up leaves the node",
+    story: "It blocks the queue until the session ends.",
+    killer: NO_ORPHAN,
+    depth: 3,
+    machine: withEvents("contending", { RELEASE_REQUESTED: "released" }),
+  },
+  {
+    name: "a refusal leaves the node",
+    story: "It blocks the queue until the session ends.",
+    killer: NO_ORPHAN,
+    depth: 3,
+    machine: withEvents("contending", { REFUSED: "released" }),
+  },
+  {
+    name: "a lost lease leaves the node",
+    story: "The session may have survived.",
+    killer: NO_ORPHAN,
+    depth: 12,
+    machine: withFields("lost", { after: { grace: "released" } }),
+  },
+  {
+    name: "no renewal",
+    story: "The lease runs out although all is well.",
+    killer: NO_NEEDLESS_LOSS,
+    depth: 11,
+    machine: withFields("held.holding", { after: {} }),
+  },
+  {
+    name: "a confirmation does not extend the lease",
+    story: "It runs out although all is well.",
+    killer: NO_NEEDLESS_LOSS,
+    depth: 17,
+    machine: withEvents("held", { CONFIRMED: ".holding" }),
+  },
+  {
+    name: "no renewal while suspended",
+    story: "The shortest break costs the lock.",
+    killer: NO_NEEDLESS_LOSS,
+    depth: 13,
+    machine: withFields("held.suspended", { entry: [] }),
+  },
+  {
+    name: "no grace",
+    story: "The next holder begins while this one is still stopping.",
+    killer: "Q5 TimeToStop",
+    depth: 12,
+    machine: withFields("held", { after: { lease: { target: "leaving", actions: stopHolder } } }),
+  },
+  {
+    name: "a waiter ignores a deletion",
+    story: "It may be granted without a node.",
+    killer: HOLDER_IS_FIRST,
+    depth: 9,
+    machine: withEvents("contending", { NODE_DELETED: {} }),
+  },
+  {
+    name: "a refusal is not reported",
+    story: "The caller waits for ever.",
+    killer: CALLER_IS_ANSWERED,
+    depth: 2,
+    machine: withEvents("contending", { REFUSED: "leaving" }),
+  },
+  {
+    name: "a lost lease waits for a release",
+    story: "Nobody holds, and nobody can.",
+    killer: CLEANS_UP,
+    depth: 10,
+    machine: withFields("lost", { after: {} }),
+  },
+  {
+    name: "cleaning up outlives the client",
+    story: "The contender never ends.",
+    killer: CLEANS_UP,
+    depth: 3,
+    machine: withEvents("leaving", { CLIENT_ENDED: {} }),
+  },
 ];
 
 export const CONTENDER_MUTANTS: readonly Mutant[] = VARIANTS.map(
-  ([name, story, killer, depth, machine]) => ({
+  ({ name, story, killer, depth, machine }) => ({
     story,
     killer,
     depth,

@@ -1,4 +1,7 @@
-/** Known bugs of elections, as variants of the production chart. */
+/**
+ * Mutants of fast leader election: known bugs, as variants of production's election chart. `killer`
+ * is the property that must detect a mutant, and `depth` the length of the shortest counterexample.
+ */
 
 import { assign } from "xstate";
 import type { ElectionContext, ElectionEvent } from "../../spec/election/counting.ts";
@@ -21,21 +24,31 @@ interface ElectionMutant {
   readonly killer: string;
   readonly depth: number;
   /** Whether to check only the assigned property, because another one fails in fewer steps. */
-  readonly alone?: boolean;
+  readonly checksKillerOnly?: boolean;
 }
 
 const SMALL: ElectionBounds = { ...CALM, histories: MIXED, timersOutlastMessages: true };
 
-function mutant(name: string, { chart, bounds, alone, ...known }: ElectionMutant): Mutant {
+function mutant(
+  name: string,
+  { chart, bounds, checksKillerOnly, ...known }: ElectionMutant,
+): Mutant {
   const all = { ...SMALL, ...bounds };
   const goals = Object.values(ELECTION_GOALS);
   const load = async () => {
-    const only = alone === true ? known.killer : undefined;
-    return electionModel({ name, bounds: all, chart, goals: alone === true ? goals : [], only });
+    const only = checksKillerOnly === true ? known.killer : undefined;
+    return electionModel({
+      name,
+      bounds: all,
+      chart,
+      goals: checksKillerOnly === true ? goals : [],
+      only,
+    });
   };
   return { name, bounds: electionBoundsText(all), load, ...known };
 }
 
+/** What xstate passes to a guard or an assignment. */
 type Step = { readonly context: ElectionContext; readonly event: ElectionEvent };
 type Assigner = (step: Step) => Partial<ElectionContext>;
 interface Transition {
@@ -75,11 +88,14 @@ function transitionWith(
   };
 }
 
-/** Its states leave every notification to the node itself. */
+/**
+ * The node's child states without their transitions, so that the node handles every notification.
+ */
 const withoutAnswers = ({ states = {} }: ChartNode): Record<string, ChartNode> =>
   Object.fromEntries(Object.entries(states).map(([name, state]) => [name, { ...state, on: {} }]));
 
-const heard = ({ event }: Step, ...states: string[]) =>
+/** The step's notification if its sender is in one of these states; otherwise null. */
+const notificationFrom = ({ event }: Step, ...states: string[]) =>
   event.type === "NOTIFICATION" && states.includes(event.state) ? event : null;
 
 const isForVoter = ({ context, event }: Step) =>
@@ -98,8 +114,8 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
       electionMachine.provide({
         guards: {
           sameRoundBetterVote: ({ context, event }) => {
-            const it = heard({ context, event }, "LOOKING");
-            return it !== null && it.vote.leader !== context.proposal.leader;
+            const notification = notificationFrom({ context, event }, "LOOKING");
+            return notification !== null && notification.vote.leader !== context.proposal.leader;
           },
         },
       }) as ElectionChart,
@@ -138,12 +154,15 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
       "it may be dead, or be this server.",
     chart: guarded({
       runningEnsemble: ({ context, event }) => {
-        const it = heard({ context, event }, "FOLLOWING", "LEADING");
-        if (it === null) return false;
-        const words = { ...context.outOfElection, [it.from]: { vote: it.vote, state: it.state } };
+        const notification = notificationFrom({ context, event }, "FOLLOWING", "LEADING");
+        if (notification === null) return false;
+        const ballots = {
+          ...context.outOfElection,
+          [notification.from]: { vote: notification.vote, state: notification.state },
+        };
         return isQuorum(context.quorum, (id) => {
-          const word = words[id];
-          return word !== undefined && sameSettledVote(word.vote, it.vote);
+          const ballot = ballots[id];
+          return ballot !== undefined && sameSettledVote(ballot.vote, notification.vote);
         });
       },
     }),
@@ -159,8 +178,10 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
       settled: (node) => {
         const better = {
           guard: ({ context, event }: Step) => {
-            const it = heard({ context, event }, "LOOKING");
-            return it !== null && beats(context.quorum, it.vote, context.proposal);
+            const notification = notificationFrom({ context, event }, "LOOKING");
+            return (
+              notification !== null && beats(context.quorum, notification.vote, context.proposal)
+            );
           },
           actions: assign(
             ({ event }) => (event.type === "NOTIFICATION" ? { proposal: event.vote } : {}) as never,
@@ -198,7 +219,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
   mutant("election: observers are counted", {
     story: "The votes of all servers are counted, also of those that are not voters.",
     chart: guarded({
-      sameRound: (step) => heard(step, "LOOKING") !== null && isForVoter(step),
+      sameRound: (step) => notificationFrom(step, "LOOKING") !== null && isForVoter(step),
     }),
     bounds: { voters: 2, observers: 1 },
     killer: "E4 OnlyVotersCount",
@@ -224,7 +245,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     story: "A delayed vote of the previous election replaces this round's vote of the same server.",
     chart: guarded({
       olderRound: () => false,
-      sameRound: (step) => heard(step, "LOOKING") !== null,
+      sameRound: (step) => notificationFrom(step, "LOOKING") !== null,
     }),
     killer: "E5 BallotsOfThisRound",
     depth: 5,
@@ -264,6 +285,6 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     bounds: { start: "apart" },
     killer: "E7 QuorumWithoutOne",
     depth: 36,
-    alone: true,
+    checksKillerOnly: true,
   }),
 ];

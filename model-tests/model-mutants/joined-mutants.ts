@@ -1,7 +1,11 @@
 /**
- * Bugs that occur only with elections and Zab together: wrong or missing notifications from a
- * server to its election. In the Zab model, the oracle reads the servers' states directly; in the election model, the model
- * itself sends the notifications.
+ * Mutants of the joined model, which runs elections and Zab together: wrong or missing
+ * notifications from a server to its election. The other models cannot find these bugs. In the Zab
+ * model an oracle reads the servers' states directly, and the election model sends the
+ * notifications itself.
+ *
+ * `killer` is the property that must detect a mutant, and `depth` the length of the shortest
+ * counterexample.
  */
 
 import { peerMachine } from "../../spec/peer/peer.machine.ts";
@@ -23,7 +27,7 @@ interface JoinedMutant {
 }
 
 /** A peer chart that reports another vote to its election. */
-function telling(
+function votingWith(
   vote: (context: PeerContext) => Pick<PeerContext, "currentEpoch" | "lastZxid">,
 ): Partial<ZabParts> {
   const peer = changed(peerMachine, {
@@ -39,8 +43,10 @@ function telling(
   return { peer };
 }
 
-/** A server whose election does not receive some of its notifications. */
-function silent(isLost: (output: ServerOutput, member: Member) => boolean): Partial<ZabParts> {
+/** A server whose election does not receive the outputs for which `isLost` holds. */
+function withoutOutputs(
+  isLost: (output: ServerOutput, member: Member) => boolean,
+): Partial<ZabParts> {
   return {
     Member: class extends Member {
       override out(output: ServerOutput): void {
@@ -57,12 +63,15 @@ function mutant(name: string, { parts, bounds, ...known }: JoinedMutant): Mutant
 }
 
 export const JOINED_PARTS = {
-  promised: telling(({ acceptedEpoch, lastZxid }) => ({ currentEpoch: acceptedEpoch, lastZxid })),
-  empty: telling(({ currentEpoch }) => ({ currentEpoch, lastZxid: ZERO_ZXID })),
-  leaderSilent: silent(
+  promised: votingWith(({ acceptedEpoch, lastZxid }) => ({
+    currentEpoch: acceptedEpoch,
+    lastZxid,
+  })),
+  empty: votingWith(({ currentEpoch }) => ({ currentEpoch, lastZxid: ZERO_ZXID })),
+  leaderSilent: withoutOutputs(
     ({ type }, member) => type === "serves" && member.peer.chart.matches("leading"),
   ),
-  stays: silent(({ type }) => type === "looks"),
+  stays: withoutOutputs(({ type }) => type === "looks"),
 } satisfies Record<string, Partial<ZabParts>>;
 
 export const JOINED_MUTANTS: readonly Mutant[] = [

@@ -1,4 +1,8 @@
-/** The login between servers, each time without one of its rules. */
+/**
+ * Mutants of the SASL login between servers: each lacks one of the login's rules. Most are tried
+ * against an impostor, a peer without the password. `killer` is the property that must detect a
+ * mutant, and `depth` the length of the shortest counterexample.
+ */
 
 import { not } from "xstate";
 import { hot } from "../../spec/chart-actions.ts";
@@ -22,22 +26,32 @@ const BELIEVED = "A2 NothingBelievedBeforeProof";
 const DEADLINE = "A3 LoginHasDeadline";
 
 interface Variant extends Pick<Mutant, "name" | "story" | "killer" | "depth"> {
+  /** Default: "impostor". */
   readonly peers?: LoginPeers;
   readonly rules: Partial<LoginRules>;
 }
 
+/** A transition that accepts the peer. */
 const opens = { target: "#login.open", actions: "connection.announce" };
-const guard = (name: string, value: boolean) => ({
+
+/** The chart with a guard that always has this value. */
+const withGuard = (name: string, value: boolean) => ({
   machine: withGuards(loginMachine, { [name]: () => value }),
 });
-const replaced = (state: StateOf<typeof loginMachine> | "", fields: object) => ({
+
+/** The chart with these fields of a state replaced. */
+const withFields = (state: StateOf<typeof loginMachine> | "", fields: object) => ({
   machine: changed(loginMachine, { [state]: (node: ChartNode) => Object.assign(node, fields) }),
 });
-const on = (state: StateOf<typeof loginMachine> | "", events: object) => ({
+
+/** The chart with these transitions of a state replaced; `{}` ignores the event. */
+const withEvents = (state: StateOf<typeof loginMachine> | "", events: object) => ({
   machine: changed(loginMachine, {
     [state]: (node: ChartNode) => Object.assign(node.on ?? {}, events),
   }),
 });
+
+/** One end draws the same random bytes on every connection. */
 const sameNonceAt = (end: LoginEnd["side"]): Partial<LoginRules> => ({
   cryptography: (side, connection) =>
     PRODUCTION_LOGIN.cryptography(side, side === end ? 0 : connection),
@@ -50,7 +64,7 @@ const VARIANTS: readonly Variant[] = [
     killer: BELIEVED,
     depth: 3,
     rules: {
-      machine: changed(guard("proved", true).machine, {
+      machine: changed(withGuard("proved", true).machine, {
         connecting: (node) =>
           Object.assign(node.on ?? {}, {
             SUCCESS: node.states?.["awaitingProof"]?.on?.["SUCCESS"],
@@ -63,49 +77,49 @@ const VARIANTS: readonly Variant[] = [
     story: "An impostor sends a challenge, ignores the response and claims success.",
     killer: BELIEVED,
     depth: 4,
-    rules: guard("proved", true),
+    rules: withGuard("proved", true),
   },
   {
     name: "success needs no challenge",
     story: "An impostor skips the challenge, and so owes no proof.",
     killer: BELIEVED,
     depth: 3,
-    rules: on("connecting.awaitingChallenge", { SUCCESS: opens }),
+    rules: withEvents("connecting.awaitingChallenge", { SUCCESS: opens }),
   },
   {
     name: "a refusal is taken for no SASL",
     story: "The connecting end goes on without a login if the other does not take part.",
     killer: BELIEVED,
     depth: 3,
-    rules: on("connecting", { REFUSAL: opens }),
+    rules: withEvents("connecting", { REFUSAL: opens }),
   },
   {
     name: "learnerRequireSasl is ignored",
     story: "The connecting end does not log in.",
     killer: BELIEVED,
     depth: 2,
-    rules: guard("learnerRequireSasl", false),
+    rules: withGuard("learnerRequireSasl", false),
   },
   {
     name: "votes do not wait for the proof",
     story: "On the election port, everything after the introduction is sent at once.",
     killer: SENT,
     depth: 4,
-    rules: on("connecting", { WRITE: hot("output.introduce") }),
+    rules: withEvents("connecting", { WRITE: hot("output.introduce") }),
   },
   {
     name: "votes are released with the response",
     story: "The connecting end has proved itself, but the other has not.",
     killer: SENT,
     depth: 5,
-    rules: replaced("connecting.awaitingProof", { entry: ["response.send", "output.release"] }),
+    rules: withFields("connecting.awaitingProof", { entry: ["response.send", "output.release"] }),
   },
   {
     name: "serverRequireSasl is ignored",
     story: "A peer that does not log in is let in.",
     killer: BELIEVED,
     depth: 3,
-    rules: guard("serverRequireSasl", false),
+    rules: withGuard("serverRequireSasl", false),
   },
   {
     name: "a wrong response is accepted",
@@ -113,35 +127,35 @@ const VARIANTS: readonly Variant[] = [
     killer: BELIEVED,
     depth: 5,
     peers: "servers",
-    rules: on("accepting.awaitingResponse", { WRONG_RESPONSE: opens }),
+    rules: withEvents("accepting.awaitingResponse", { WRONG_RESPONSE: opens }),
   },
   {
     name: "the response may be skipped",
     story: "An impostor asks for a challenge and goes on with its messages.",
     killer: BELIEVED,
     depth: 3,
-    rules: on("accepting.awaitingResponse", { OTHER_BYTES: opens }),
+    rules: withEvents("accepting.awaitingResponse", { OTHER_BYTES: opens }),
   },
   {
     name: "a silent peer is let in",
     story: "An impostor waits until the time for the login is over.",
     killer: BELIEVED,
     depth: 3,
-    rules: replaced("accepting", { after: { loginLimit: opens } }),
+    rules: withFields("accepting", { after: { loginLimit: opens } }),
   },
   {
     name: "a peer that ends is let in",
     story: "An impostor sends an introduction and closes the connection.",
     killer: BELIEVED,
     depth: 3,
-    rules: on("accepting", { ENDED: opens }),
+    rules: withEvents("accepting", { ENDED: opens }),
   },
   {
     name: "a bad introduction is passed on",
     story: "The election is left to reject it.",
     killer: BELIEVED,
     depth: 3,
-    rules: on("accepting.awaitingIntroduction", { BAD_INTRODUCTION: opens }),
+    rules: withEvents("accepting.awaitingIntroduction", { BAD_INTRODUCTION: opens }),
   },
   {
     name: "the challenge is always the same",
@@ -179,14 +193,14 @@ const VARIANTS: readonly Variant[] = [
     story: "Silent peers use up the file descriptors.",
     killer: DEADLINE,
     depth: 2,
-    rules: replaced("accepting", { after: {} }),
+    rules: withFields("accepting", { after: {} }),
   },
   {
     name: "the connecting end waits for ever",
     story: "A silent peer keeps the election channel to the member whose address it has.",
     killer: DEADLINE,
     depth: 2,
-    rules: replaced("connecting", { after: {} }),
+    rules: withFields("connecting", { after: {} }),
   },
   {
     name: "a login is always required",
@@ -194,7 +208,7 @@ const VARIANTS: readonly Variant[] = [
     killer: MEMBERS_GET_THROUGH,
     depth: 2,
     peers: "servers",
-    rules: guard("serverRequireSasl", true),
+    rules: withGuard("serverRequireSasl", true),
   },
   {
     name: "a close during the login is lost",
@@ -202,7 +216,7 @@ const VARIANTS: readonly Variant[] = [
     killer: MEMBERS_GET_THROUGH,
     depth: 4,
     peers: "servers",
-    rules: on("connecting", { FINISH: {} }),
+    rules: withEvents("connecting", { FINISH: {} }),
   },
   {
     name: "an optional login is not read",
@@ -210,7 +224,7 @@ const VARIANTS: readonly Variant[] = [
     killer: LOGIN_IS_INVISIBLE,
     depth: 3,
     peers: "servers",
-    rules: replaced("accepting", {
+    rules: withFields("accepting", {
       always: { guard: not("serverRequireSasl"), target: "anonymous" },
     }),
   },

@@ -56,15 +56,15 @@ await runTool(command, async (names, options) => {
  * the result is false unless it has a written reason.
  */
 function everyInvariantIsTested(killed: ReadonlySet<Mutant>): boolean {
-  const { lines, bare } = killersOf(FAMILIES, (mutant) => killed.has(mutant));
+  const { lines, unaccounted } = killersOf(FAMILIES, (mutant) => killed.has(mutant));
 
   console.log();
   for (const line of lines) console.log(line);
   console.log(
-    bare.length === 0
+    unaccounted.length === 0
       ? `all ${lines.length} invariants accounted for`
-      : `no mutant violates ${bare.join(", ")}`,
+      : `no mutant violates ${unaccounted.join(", ")}`,
   );
 
-  return bare.length === 0;
+  return unaccounted.length === 0;
 }

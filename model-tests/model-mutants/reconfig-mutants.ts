@@ -1,7 +1,8 @@
 /**
- * Mistakes that protocols for changing the members of an ensemble have had, planted in production's
- * configurations (src/server/replication/membership) and in the reconfig chart, each of whose rules
- * is deleted once.
+ * Mutants of reconfiguration: mistakes that protocols for changing the members of an ensemble have
+ * had. They are planted in production's classes (src/server/replication/membership) and in the
+ * reconfig chart, each of whose rules is deleted once. `killer` is the property that must detect a
+ * mutant, and `depth` the length of the shortest counterexample.
  */
 
 import type { StateOf } from "../../spec/chart-states.ts";
@@ -51,7 +52,7 @@ class NewConfigurationOnly extends LiveReconfiguration {
 }
 
 /** The primary proposes a reconfig like any other txn. */
-class Secretive extends Primary {
+class UnannouncedReconfig extends Primary {
   constructor(...[options, ...rest]: ConstructorParameters<typeof Primary>) {
     super(
       {
@@ -63,8 +64,8 @@ class Secretive extends Primary {
   }
 }
 
-/** Nobody remembers which configuration decided the present epoch. */
-class Forgetful extends JointConfiguration {
+/** Nobody remembers which configuration decided the current epoch. */
+class ForgottenConfiguration extends JointConfiguration {
   override otherThan(): readonly QuorumConfig[] {
     return [];
   }
@@ -100,14 +101,14 @@ class StaysMember extends LiveReconfiguration {
  * What a leader sends to synchronize a server counts as committed, although its epoch may never be
  * established.
  */
-class Hasty extends EnsembleMembership {
+class ActivatedAsCommitted extends EnsembleMembership {
   override activate(text: string): string | null {
     return super.activate(text, { isCommitted: true });
   }
 }
 
 /** A txn can be durable before the epoch metadata that was written earlier. */
-class Overtaking extends ModelDisk {
+class TxnOvertakesMetadata extends ModelDisk {
   protected override get writesEpochMetadata(): boolean {
     return false;
   }
@@ -122,11 +123,15 @@ class Unversioned extends EnsembleMembership {
 
 /** The reconfig chart without an event of a state, or without its `entry` or `after`. */
 function without(path: StateOf<typeof reconfigMachine> | "", key: string): Partial<ZabParts> {
-  const remove = (node: ChartNode): void => void delete (key in node ? node : node.on!)[key];
+  const remove = (node: ChartNode): void => {
+    const owner = key in node ? node : node.on!;
+    delete owner[key];
+  };
   return { reconfig: changed(reconfigMachine, { [path]: remove }) };
 }
 
-const never = (guard: string): Partial<ZabParts> => ({
+/** The reconfig chart with a guard that is never true. */
+const withFalseGuard = (guard: string): Partial<ZabParts> => ({
   reconfig: withGuards(reconfigMachine, { [guard]: () => false }),
 });
 
@@ -134,7 +139,7 @@ const never = (guard: string): Partial<ZabParts> => ({
  * The leader serves, and changes the configuration, before a quorum has the initial history of its
  * epoch.
  */
-const hasty = peerMachine.provide({
+const servesBeforeQuorumSynced = peerMachine.provide({
   guards: { quorumSynced: ({ context }) => context.currentEpoch === context.newEpoch },
 });
 
@@ -145,10 +150,14 @@ interface ReconfigMutant {
   readonly killer: string;
   readonly depth: number;
   /** Whether to check only the assigned invariant, because another one fails first. */
-  readonly only?: boolean;
+  readonly checksKillerOnly?: boolean;
 }
 
-function mutant(name: string, { parts, bounds, only = false, ...known }: ReconfigMutant): Mutant {
+function mutant(
+  name: string,
+  { parts, bounds, checksKillerOnly = false, ...known }: ReconfigMutant,
+): Mutant {
+  // The ids of liveness properties begin with L.
   const liveness = known.killer.startsWith("L");
   const load = async () =>
     reconfigModel({
@@ -156,7 +165,7 @@ function mutant(name: string, { parts, bounds, only = false, ...known }: Reconfi
       parts,
       goals: [known.killer],
       liveness,
-      only: only ? known.killer : undefined,
+      only: checksKillerOnly ? known.killer : undefined,
     });
   return { name, bounds: reconfigBoundsText(bounds), load, ...known };
 }
@@ -170,7 +179,7 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
     bounds: TWO_TO_THREE,
     killer: "R1 JointQuorum",
     depth: 6,
-    only: true,
+    checksKillerOnly: true,
   }),
   mutant("reconfig: a change needs only the old configuration", {
     story: "The new configuration decides from then on, and a quorum of it may lack the change.",
@@ -183,7 +192,7 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
     story:
       "A server that has logged a change is elected by the new configuration, " +
       "while the old one elects another leader.",
-    parts: { JointConfiguration: Forgetful },
+    parts: { JointConfiguration: ForgottenConfiguration },
     bounds: THERE_AND_BACK,
     killer: "R1 JointQuorum",
     depth: 7,
@@ -210,7 +219,7 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
       "the leader dies before its epoch is established. The server then leads " +
       "by the new configuration alone, " +
       "and a quorum of the old configuration elects another leader.",
-    parts: { EnsembleMembership: Hasty },
+    parts: { EnsembleMembership: ActivatedAsCommitted },
     bounds: ALL_REPLACED,
     killer: "R1 JointQuorum",
     depth: 17,
@@ -220,7 +229,7 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
       "A bug in production until this model found it: " +
       "after a crash, the log contains two changes, and currentEpoch the configuration " +
       "before them. The configuration in between is not asked.",
-    parts: { Disk: Overtaking },
+    parts: { Disk: TxnOvertakesMetadata },
     bounds: ONE_TO_TWO,
     killer: "R1 JointQuorum",
     depth: 12,
@@ -231,14 +240,14 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
     bounds: ONE_TO_TWO,
     killer: "R3 ConfigurationGoesBack",
     depth: 6,
-    only: true,
+    checksKillerOnly: true,
   }),
   mutant("reconfig: only the old configuration elects", {
     story:
       "A bug in production until this model found it: " +
       "a single server is replaced by another, and leaves before that one hears of " +
       "the commit. Each of them then waits for the other.",
-    parts: never("reconfigLogged"),
+    parts: withFalseGuard("reconfigLogged"),
     bounds: MOVED,
     killer: "L2 AllKnowTheConfiguration",
     depth: 8,
@@ -258,14 +267,14 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
       "Raft's bug of 2015: it has committed nothing in its epoch yet, " +
       "so a leader with another uncommitted configuration can still be " +
       "elected without any of its voters.",
-    parts: { peer: hasty },
+    parts: { peer: servesBeforeQuorumSynced },
     bounds: TWO_CHANGES,
     killer: "R1 JointQuorum",
     depth: 8,
   }),
   mutant("reconfig: the primary hides a reconfig from the chart", {
     story: "So the old configuration alone commits it.",
-    parts: { Primary: Secretive },
+    parts: { Primary: UnannouncedReconfig },
     bounds: ONE_TO_TWO,
     killer: "R1 JointQuorum",
     depth: 3,
@@ -277,7 +286,7 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
     bounds: REPLACED,
     killer: "R1 JointQuorum",
     depth: 37,
-    only: true,
+    checksKillerOnly: true,
   }),
   mutant("reconfig: the joint quorum outlasts the commit", {
     story: "The leader refuses every later reconfig.",
@@ -292,7 +301,7 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
   }),
   mutant("reconfig: a leader does not notice its removal", {
     story: "It proposes more txns, and leads on without a vote.",
-    parts: never("removesSelf"),
+    parts: withFalseGuard("removesSelf"),
     bounds: MOVED,
     killer: "L2 AllKnowTheConfiguration",
     depth: 3,
@@ -313,7 +322,7 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
   }),
   mutant("reconfig: a leader without a vote stays", {
     story: "It was elected to complete the reconfig that removes it, and leads on.",
-    parts: never("leadsWithoutVote"),
+    parts: withFalseGuard("leadsWithoutVote"),
     bounds: MOVED,
     killer: "L2 AllKnowTheConfiguration",
     depth: 4,

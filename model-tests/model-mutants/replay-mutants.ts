@@ -1,6 +1,6 @@
 /**
- * Known bugs of snapshots and replay, as variants of production's parts, each with the invariant
- * that detects it.
+ * Mutants of snapshots and replay: known bugs, as variants of production's parts. `killer` is the
+ * invariant that must detect a mutant, and `depth` the length of the shortest counterexample.
  */
 
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
@@ -27,19 +27,19 @@ interface ReplayMutant {
   readonly rules: Partial<ReplayRules>;
   readonly bounds?: ReplayBounds;
   /** Whether to check only the assigned invariant, because another one fails in fewer steps. */
-  readonly alone?: boolean;
+  readonly checksKillerOnly?: boolean;
 }
 
 function mutant(
   name: string,
-  { rules, bounds = QUICK_REPLAY_BOUNDS, alone, ...known }: ReplayMutant,
+  { rules, bounds = QUICK_REPLAY_BOUNDS, checksKillerOnly, ...known }: ReplayMutant,
 ): Mutant {
-  const only = alone === true ? known.killer : undefined;
+  const only = checksKillerOnly === true ? known.killer : undefined;
   const load = async () => replayModel({ bounds, rules: { ...PRODUCTION_REPLAY, ...rules }, only });
   return { name, bounds: replayBoundsText(bounds), load, ...known };
 }
 
-/** A database with changed edit functions. */
+/** Creates databases whose edit functions `change` has replaced. */
 function edited(change: (database: Database) => void): () => Database {
   return databases(() => {
     const database = new Database();
@@ -48,7 +48,7 @@ function edited(change: (database: Database) => void): () => Database {
   });
 }
 
-/** Before 3.8, deleting a missing node had no effect at all. */
+/** As in Apache ZooKeeper before 3.8, deleting a missing node has no effect at all. */
 function deleteNeedsNode(database: Database): void {
   const { edits } = database;
   const production = edits.delete.bind(edits);
@@ -65,7 +65,7 @@ function createCountsAnew(database: Database): void {
 }
 
 /** closeSession has no effect if the session is not in the session map. */
-class ForgetfulDatabase extends Database {
+class CloseNeedsSession extends Database {
   override apply(txn: Txn): ApplyResult {
     const unknown = txn.type === OpCode.closeSession && !this.sessions.has(txn.sessionId);
     return super.apply(
@@ -73,6 +73,8 @@ class ForgetfulDatabase extends Database {
     );
   }
 }
+
+/** The body of a txn that changes nothing. */
 const NOTHING = { type: OpCode.error, err: ErrorCode.OK } as const;
 
 /**
@@ -81,14 +83,18 @@ const NOTHING = { type: OpCode.error, err: ErrorCode.OK } as const;
 function sessionsLast(database: Database) {
   const snapshotter = new TreeSnapshotter(database);
   snapshotter.next(1);
+
   const nodes: Buffer[] = [];
   let ended = false;
+
   return (budget: number): Buffer | null => {
     const part = ended ? null : snapshotter.next(budget);
     if (part !== null) {
       nodes.push(part);
       return Buffer.alloc(0);
     }
+
+    // The first slice of a new snapshot has the sessions and ACLs as they are now.
     if (ended) return null;
     ended = true;
     const late = new TreeSnapshotter(database);
@@ -107,7 +113,7 @@ class LateClosingTracker extends SessionTracker {
  * Refuses requests after a closeSession that it has applied itself; a restarted server has not
  * applied it.
  */
-class RememberingDatabase extends Database {
+class RefusesAfterClose extends Database {
   readonly #closed = new Set<bigint>();
 
   override apply(txn: Txn): ApplyResult {
@@ -154,9 +160,9 @@ export const REPLAY_MUTANTS: readonly Mutant[] = [
       "If a session is no longer listed, the replay of its closeSession deletes nothing.",
     killer: "EphemeralsHaveSessions",
     depth: 10,
-    alone: true,
-    rules: { database: databases(() => new ForgetfulDatabase()), snapshot: sessionsLast },
-    bounds: { scripts: [{ letters: "EX", longest: 2 }] },
+    checksKillerOnly: true,
+    rules: { database: databases(() => new CloseNeedsSession()), snapshot: sessionsLast },
+    bounds: { scripts: [{ letters: "EX", maxLength: 2 }] },
   }),
   mutant("replay: a replayed create counts the child again", {
     story:
@@ -190,9 +196,9 @@ export const REPLAY_MUTANTS: readonly Mutant[] = [
     killer: "DigestAgreement",
     depth: 7,
     rules: {
-      database: databases(() => new RememberingDatabase()),
+      database: databases(() => new RefusesAfterClose()),
       tracker: () => new LateClosingTracker({ tickTimeMs: 2000 }),
     },
-    bounds: { scripts: [{ letters: "EQX", longest: 2 }] },
+    bounds: { scripts: [{ letters: "EQX", maxLength: 2 }] },
   }),
 ];

@@ -1,5 +1,7 @@
 /**
- * Known bugs of leader selection and broadcast: who leads, what is committed, and in which order.
+ * Mutants of the Zab model with bugs in who leads, what is committed, and in which order. The
+ * faulty parts come first; the list at the end gives each the invariant that must detect it (see
+ * zab-mutant.ts).
  */
 
 import { lastZxid, type Txn } from "../../spec/invariants/zab-view.ts";
@@ -22,7 +24,7 @@ import { withGuards } from "./chart-variants.ts";
 import type { ZabMutant } from "./zab-mutant.ts";
 
 /** Acknowledges a txn when it is passed to the log. */
-class HastyLearner extends LearnerBroadcast {
+class EarlyAckLearner extends LearnerBroadcast {
   readonly #options: LearnerBroadcastOptions;
 
   constructor(options: LearnerBroadcastOptions) {
@@ -75,8 +77,11 @@ class LastCommitLink extends LearnerLink {
   #commit: DownPacket | null = null;
 
   protected override put(packet: DownPacket): void {
-    if (packet.type !== "COMMIT") return super.put(packet);
-    this.#commit = packet;
+    if (packet.type === "COMMIT") {
+      this.#commit = packet;
+    } else {
+      super.put(packet);
+    }
   }
 
   override turnEnded(): void {
@@ -114,7 +119,7 @@ class NewestEntryLearner extends LearnerBroadcast {
 }
 
 /** Applies a txn when it is logged. */
-class AnyOrderLearner extends LearnerBroadcast {
+class EarlyApplyLearner extends LearnerBroadcast {
   readonly #options: LearnerBroadcastOptions;
 
   constructor(options: LearnerBroadcastOptions) {
@@ -131,7 +136,7 @@ class AnyOrderLearner extends LearnerBroadcast {
 }
 
 /** Inserts txns of a new epoch before the existing ones. */
-class UpsideDownState extends ModelState {
+class NewEpochFirstState extends ModelState {
   protected override apply(txn: Txn): void {
     const older = this.tree;
     super.apply(txn);
@@ -154,13 +159,14 @@ export const BROADCAST_MUTANTS: readonly ZabMutant[] = [
   {
     name: "zab: a learner skips txns that were not committed",
     story:
-      "Only the last of several commits is sent, and a commit also commits all earlier txns of the follower, " +
+      "Only the last of several commits is sent, " +
+      "and a commit also commits all earlier txns of the follower, " +
       "although it may be meant for only one of them.",
     parts: { LearnerLink: LastCommitLink, LearnerBroadcast: SkippingLearner },
     bounds: { serving: 2, txns: 3, crashes: 0, epochs: 1 },
     killer: "Z3 TotalOrder",
     depth: 16,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: a commit applies the newest proposal",
@@ -169,16 +175,16 @@ export const BROADCAST_MUTANTS: readonly ZabMutant[] = [
     bounds: { serving: 2, txns: 2, crashes: 0, epochs: 1 },
     killer: "Z1 Integrity",
     depth: 9,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: txns of a new epoch are applied before those of the old epoch",
     story: "All servers apply the txns in an order that no leader has proposed.",
-    parts: { State: UpsideDownState },
+    parts: { State: NewEpochFirstState },
     bounds: { history: 1, serving: 2, crashes: 0 },
     killer: "Z5 GlobalPrimaryOrder",
     depth: 6,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: the least recent history may lead",
@@ -187,17 +193,17 @@ export const BROADCAST_MUTANTS: readonly ZabMutant[] = [
     bounds: { serving: 2, oracle: "any" },
     killer: "Z6 PrimaryIntegrity",
     depth: 19,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: a proposal is acknowledged before the fsync",
     story:
       "After a restart the server lacks the last txns, although the leader has counted its acks.",
-    parts: { LearnerBroadcast: HastyLearner },
+    parts: { LearnerBroadcast: EarlyAckLearner },
     bounds: { serving: 2, txns: 2 },
     killer: "I2 CommittedLogMonotonicity",
     depth: 21,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: the leader's own ack counts twice, N=3",
@@ -206,7 +212,7 @@ export const BROADCAST_MUTANTS: readonly ZabMutant[] = [
     bounds: { serving: 2, txns: 2 },
     killer: "Z2 Agreement",
     depth: 16,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: the leader's own ack counts twice, N=5",
@@ -229,10 +235,10 @@ export const BROADCAST_MUTANTS: readonly ZabMutant[] = [
   {
     name: "zab: a proposal is applied when it is logged",
     story: "Clients may read a txn that is never committed.",
-    parts: { LearnerBroadcast: AnyOrderLearner },
+    parts: { LearnerBroadcast: EarlyApplyLearner },
     bounds: { serving: 2, txns: 2 },
     killer: "Z7 PrefixConsistency",
     depth: 17,
-    only: true,
+    checksKillerOnly: true,
   },
 ];

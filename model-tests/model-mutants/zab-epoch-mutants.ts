@@ -1,4 +1,8 @@
-/** Known bugs of discovery: what servers promise, and whether they store it. */
+/**
+ * Mutants of the Zab model with bugs in discovery: which epoch servers promise, and whether they
+ * store it. The faulty parts come first; the list at the end gives each the invariant that must
+ * detect it (see zab-mutant.ts).
+ */
 
 import { peerMachine } from "../../spec/peer/peer.machine.ts";
 import { peerSetup } from "../../spec/peer/setup.ts";
@@ -51,6 +55,7 @@ class EarlyPromisePeer extends Peer {
   protected override perform(effect: Parameters<Peer["perform"]>[0]): void {
     super.perform(effect);
     if (effect.type !== "acceptedEpoch.write" || !this.chart.matches("following")) return;
+
     const { currentEpoch, lastZxid } = this.chart.context;
     this.sendToLeader({
       type: "packet.send",
@@ -62,10 +67,10 @@ class EarlyPromisePeer extends Peer {
 }
 
 /** A leader starts an epoch that a server has accepted before. */
-const takenEpoch = withGuards(peerMachine, { newerEpoch: () => true });
+const acceptsAnyEpoch = withGuards(peerMachine, { newerEpoch: () => true });
 
 /** The leader alone counts as a quorum. */
-const lonelyLeader = peerMachine.provide({
+const leadsWithoutQuorum = peerMachine.provide({
   guards: {
     quorumJoined: () => true,
     quorumAcceptedEpoch: ({ context }) => context.acceptedEpoch === context.newEpoch,
@@ -74,12 +79,12 @@ const lonelyLeader = peerMachine.provide({
 });
 
 /** The leader counts itself while its disk is still writing the epoch. */
-const hastyLeader = peerMachine.provide({
+const countsUnwrittenEpoch = peerMachine.provide({
   guards: { quorumAcceptedEpoch: ({ context }) => context.epochAcked.length > 0 },
 });
 
 /** The leader does not check whether a quorum still follows. */
-class ContentLeader extends LeaderRole {
+class UncheckedQuorumLeader extends LeaderRole {
   override get hasQuorum(): boolean {
     return true;
   }
@@ -98,7 +103,7 @@ export const EPOCH_MUTANTS: readonly ZabMutant[] = [
   {
     name: "zab: a leader relies on its epoch before it is stored",
     story: "After a crash of the leader another server can lead in the same epoch.",
-    parts: { peer: hastyLeader },
+    parts: { peer: countsUnwrittenEpoch },
     killer: "I5 EpochDiscipline",
     depth: 6,
   },
@@ -111,7 +116,7 @@ export const EPOCH_MUTANTS: readonly ZabMutant[] = [
     bounds: { serving: 2 },
     killer: "Z9 Leadership2",
     depth: 11,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: an epoch is accepted before it is stored",
@@ -123,28 +128,28 @@ export const EPOCH_MUTANTS: readonly ZabMutant[] = [
   {
     name: "zab: an older epoch is accepted",
     story: "A follower follows a leader of an older epoch, and its acceptedEpoch decreases.",
-    parts: { peer: takenEpoch },
+    parts: { peer: acceptsAnyEpoch },
     bounds: { serving: 2, breaks: 1, epochs: 3, txns: 0 },
     killer: "I5 EpochsNeverDecrease",
     depth: 9,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: a leader needs no quorum",
     story: "Two servers lead at the same time, in the same epoch.",
-    parts: { peer: lonelyLeader },
+    parts: { peer: leadsWithoutQuorum },
     bounds: { crashes: 1, epochs: 2 },
     killer: "Z8 Leadership1",
     depth: 6,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: a leader without a quorum does not step down",
     story: "A leader whose last follower has left continues to lead alone, without end.",
-    parts: { LeaderRole: ContentLeader },
+    parts: { LeaderRole: UncheckedQuorumLeader },
     bounds: { txns: 0, crashes: 1, epochs: 3 },
     killer: "L1 AllServersConverge",
     depth: 13,
-    only: true,
+    checksKillerOnly: true,
   },
 ];

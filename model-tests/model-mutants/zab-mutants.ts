@@ -1,7 +1,7 @@
 /**
- * Known bugs of synchronization, recovery and broadcast and some own ones,
- * as variants of production's charts and cores or of the model's disk and wiring, each with the
- * invariant that detects it.
+ * All mutants of the Zab model: known bugs of synchronization, recovery and broadcast, and some of
+ * our own invention. Each replaces one of production's charts or classes, or the model's disk or
+ * links, and names the invariant that must detect it (see zab-mutant.ts).
  */
 
 import { LeaderRole } from "../../src/server/replication/leader/leader-role.ts";
@@ -16,10 +16,10 @@ import { RECOVERY_MUTANTS } from "./zab-recovery-mutants.ts";
 import { REPAIR_MUTANTS } from "./zab-repair-mutants.ts";
 import { SYNC_MUTANTS } from "./zab-sync-mutants.ts";
 
-// Our own mutants: errors in the roles, which connect charts and cores (src/server/replication).
+// Errors in the roles, which connect charts and cores (src/server/replication).
 
 /** The learner treats a proposal as durable when it is passed to the log. */
-class HastyRole extends LearnerRole {
+class EarlyDurableRole extends LearnerRole {
   protected override hot(...[type, packet]: Parameters<LearnerRole["hot"]>): void {
     super.hot(type, packet);
     if (type === "PROPOSAL") this.broadcast?.appended(packet.zxid);
@@ -27,7 +27,7 @@ class HastyRole extends LearnerRole {
 }
 
 /** The leader does not notify its broadcast core that a learner has left. */
-class ForgetfulRole extends LeaderRole {
+class UnreportedLeaveRole extends LeaderRole {
   override left(...[handler, reason]: Parameters<LeaderRole["left"]>): void {
     const { broadcast } = this;
     this.broadcast = null;
@@ -37,7 +37,7 @@ class ForgetfulRole extends LeaderRole {
 }
 
 /** The leader's chart is told of its acceptedEpoch while the disk is still writing it. */
-class HastyLeader extends Peer {
+class EarlyEpochPeer extends Peer {
   protected override perform(effect: Parameters<Peer["perform"]>[0]): void {
     super.perform(effect);
     if (effect.type === "acceptedEpoch.write" && this.roles.leader !== null) {
@@ -50,7 +50,7 @@ const WIRING_MUTANTS: readonly ZabMutant[] = [
   {
     name: "zab: a role acknowledges before the fsync",
     story: "The role's core is correct, but it is told of an fsync that has not happened.",
-    parts: { LearnerRole: HastyRole },
+    parts: { LearnerRole: EarlyDurableRole },
     bounds: { serving: 2, txns: 2 },
     killer: "I6 DurableBeforeAck",
     depth: 3,
@@ -58,7 +58,7 @@ const WIRING_MUTANTS: readonly ZabMutant[] = [
   {
     name: "zab: a role counts the acks of a disconnected learner",
     story: "The role's core would drop these acks, but nobody tells it that the learner has left.",
-    parts: { LeaderRole: ForgetfulRole },
+    parts: { LeaderRole: UnreportedLeaveRole },
     bounds: { serving: 2 },
     killer: "I4 CommittedLogDurability",
     depth: 13,
@@ -68,7 +68,7 @@ const WIRING_MUTANTS: readonly ZabMutant[] = [
     story:
       "The chart waits until acceptedEpoch is stored, " +
       "but it is told so while the disk is still writing.",
-    parts: { Peer: HastyLeader },
+    parts: { Peer: EarlyEpochPeer },
     killer: "I5 EpochDiscipline",
     depth: 6,
   },

@@ -1,6 +1,7 @@
 /**
- * Known bugs of the choice between DIFF, TRUNC and SNAP, and of the log from which a DIFF is
- * read.
+ * Mutants with known bugs in the leader's choice between DIFF, TRUNC and SNAP, and in the log from
+ * which a DIFF is read. They run in models/zab/sync-table.ts. The "window" is the range of txns
+ * that the leader has in memory. `killer` is the invariant that must detect a mutant.
  */
 
 import type { SyncPlan } from "../../spec/ensemble/sync-plan.ts";
@@ -19,36 +20,38 @@ import {
   tableBoundsText,
 } from "../models/zab/sync-table.ts";
 
-type Wrong = (reported: Zxid, committed: readonly Zxid[], lastProcessed: Zxid) => SyncPlan | null;
+/** Returns a wrong plan for a learner that reports this zxid, or null to use production's. */
+type WrongPlan = (
+  reported: Zxid,
+  committed: readonly Zxid[],
+  lastProcessed: Zxid,
+) => SyncPlan | null;
 
 /** Production's sender with another plan in some cases. */
-function planning(wrong: Wrong): typeof HistorySender {
+function planning(wrong: WrongPlan): typeof HistorySender {
   return class extends HistorySender {
-    readonly #known: HistorySenderOptions;
+    readonly #options: HistorySenderOptions;
 
     constructor(...[link, ports]: ConstructorParameters<typeof HistorySender>) {
       super(link, ports);
-      this.#known = ports;
+      this.#options = ports;
     }
 
     protected override plan(reported: Zxid): SyncPlan {
-      const { committedLog, lastProcessed } = this.#known;
+      const { committedLog, lastProcessed } = this.#options;
       return wrong(reported, committedLog.zxids(), lastProcessed()) ?? super.plan(reported);
     }
   };
 }
 
-/**
- * A leader that has just loaded its data has no txns in memory. The end of this range is taken for
- * 0, …
- */
+/** A leader that has just loaded its data has an empty window, whose end is taken for 0. */
 const endIsZero = planning((reported, committed, upTo) =>
   committed.length === 0 && reported !== upTo && reported > 0
     ? { kind: "TRUNC", to: ZERO_ZXID, upTo }
     : null,
 );
 
-/** … or its start is, so that every learner's zxid seems to be within it. */
+/** The start of an empty window is taken for 0, so every learner's zxid seems to be within it. */
 const beginningIsZero = planning((reported, committed, upTo) =>
   committed.length === 0 && reported < upTo ? { kind: "DIFF", after: reported, upTo } : null,
 );

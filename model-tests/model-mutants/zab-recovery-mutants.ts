@@ -1,4 +1,8 @@
-/** Known bugs at the end of a role, in truncation, and at a restart. */
+/**
+ * Mutants of the Zab model with bugs at the end of a role, in truncation, and at a restart. The
+ * faulty parts come first; the list at the end gives each the invariant that must detect it (see
+ * zab-mutant.ts).
+ */
 
 import { type History, lastZxid } from "../../spec/invariants/zab-view.ts";
 import { type Epoch, NO_EPOCH, type Zxid } from "../../spec/vocabulary.ts";
@@ -26,13 +30,13 @@ class UnreplayedPeer extends Peer {
 }
 
 /** Ignores a failed append and continues with the data in memory. */
-class LeakyDisk extends ModelDisk {
+class LostAppendDisk extends ModelDisk {
   static override readonly mayLoseAppends = true;
 }
 
 /**
- * No bug: it plans as Apache's leader does, where ours answers a learner's second attempt with a
- * SNAP.
+ * This is not a bug. It plans as Apache's leader does, which sends TRUNC again where ours answers a
+ * learner's second attempt with a SNAP.
  */
 export class TruncatingSender extends HistorySender {
   constructor(...[link, options]: ConstructorParameters<typeof HistorySender>) {
@@ -55,11 +59,12 @@ class PartialSnapshotDisk extends ModelDisk {
 }
 
 /** TRUNC removes one txn too many without reporting it. */
-class GreedyDisk extends ModelDisk {
+class OverTruncatingDisk extends ModelDisk {
   override recover(): Recovered | null {
     const { truncateTo } = this.state;
     const recovered = super.recover();
     if (truncateTo === null || recovered === null) return recovered;
+
     const { log } = this.state;
     if (lastZxid(log) === truncateTo) this.now = { ...this.now, log: log.slice(0, -1) };
     return recovered;
@@ -67,7 +72,7 @@ class GreedyDisk extends ModelDisk {
 }
 
 /** Ignores that the log cannot be truncated. */
-class StubbornDisk extends ModelDisk {
+class IgnoredTruncationDisk extends ModelDisk {
   override recover(): Recovered | null {
     const { log, truncateTo } = this.state;
     const recovered = super.recover();
@@ -85,7 +90,7 @@ class UncutDisk extends ModelDisk {
 }
 
 /** Treats an empty directory as that of a new server. */
-class TrustingDisk extends ModelDisk {
+class EmptyIsNewDisk extends ModelDisk {
   static override readonly autoCreate = true;
 }
 
@@ -93,7 +98,7 @@ class TrustingDisk extends ModelDisk {
  * The disk does not record that the history was lost, so a later snapshot
  * counts as a complete history.
  */
-class ForgetfulDisk extends ModelDisk {
+class UnrecordedLossDisk extends ModelDisk {
   override recover(): Recovered | null {
     const recovered = super.recover();
     if (this.now.currentEpoch === NO_EPOCH) this.now = { ...this.now, currentEpoch: 0 as Epoch };
@@ -102,7 +107,7 @@ class ForgetfulDisk extends ModelDisk {
 }
 
 /** Applies uncommitted txns of the last role only when the next one starts to serve. */
-class LatePeer extends Peer {
+class LateApplyPeer extends Peer {
   protected override applyUncommitted(): void {}
 
   protected override perform(effect: Parameters<Peer["perform"]>[0]): void {
@@ -117,6 +122,7 @@ class ShortReplayDisk extends ModelDisk {
   override recover(): Recovered | null {
     const recovered = super.recover();
     if (recovered === null || recovered.replayed.length === 0) return recovered;
+
     const cut = (history: History): History => history.slice(0, -1);
     const tree = cut(recovered.tree);
     const fact = { ...recovered.fact, lastZxid: lastZxid(tree) as Zxid };
@@ -133,7 +139,7 @@ export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
     bounds: { epochs: 3 },
     killer: "L1 AllServersConverge",
     depth: 19,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: the log still writes for a role that has ended",
@@ -143,17 +149,17 @@ export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
     bounds: { serving: 2 },
     killer: "I7 MemoryWithinDisk",
     depth: 4,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: a failed append is ignored",
     story:
       "ZOOKEEPER-4882: the txn is in memory but not in the log, and the log continues after it.",
-    parts: { Disk: LeakyDisk },
+    parts: { Disk: LostAppendDisk },
     bounds: { serving: 2, txns: 2 },
     killer: "I8 LogContinuity",
     depth: 4,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: an incomplete snapshot is loaded after a crash",
@@ -164,7 +170,7 @@ export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
     bounds: { serving: 2, txns: 2, epochs: 1 },
     killer: "I10 DigestAgreement",
     depth: 19,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: logged txns are not replayed when a role ends",
@@ -175,60 +181,60 @@ export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
     bounds: { serving: 2, epochs: 3 },
     killer: "I1 ProcessConsistency",
     depth: 12,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: truncation removes too much",
     story:
       "ZOOKEEPER-1154, -1156: " +
       "when a server removes the txns of a deposed leader, it also removes committed ones.",
-    parts: { Disk: GreedyDisk },
+    parts: { Disk: OverTruncatingDisk },
     bounds: { serving: 2, history: 1, epochs: 3 },
     killer: "I4 CommittedLogDurability",
     depth: 24,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: a truncation that fails is ignored",
     story:
       "ZOOKEEPER-3701: the server continues although its log still contains what " +
       "it should have removed.",
-    parts: { Disk: StubbornDisk },
+    parts: { Disk: IgnoredTruncationDisk },
     bounds: { serving: 2 },
     killer: "I1 ProcessConsistency",
     depth: 14,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: a server that lost its disk votes",
     story:
       "ZOOKEEPER-261, -2325: " +
       "a server with an empty history helps to elect a leader that lacks a committed txn.",
-    parts: { Disk: TrustingDisk },
+    parts: { Disk: EmptyIsNewDisk },
     bounds: { serving: 2, crashes: 0, breaks: 1, wipes: 1 },
     killer: "I3 LeaderLogCompleteness",
     depth: 13,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: a lost history is not recorded",
     story:
       "After receiving the leader's snapshot the server may vote again, " +
       "although it has not acknowledged NEWLEADER.",
-    parts: { Disk: ForgetfulDisk },
+    parts: { Disk: UnrecordedLossDisk },
     bounds: { serving: 2, crashes: 0, breaks: 1, wipes: 1 },
     killer: "I7 MemoryWithinDisk",
     depth: 2,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: uncommitted txns are applied in the next role",
     story: "These txns have an older epoch than the last txn that this server has applied.",
-    parts: { Peer: LatePeer },
+    parts: { Peer: LateApplyPeer },
     bounds: { serving: 2, txns: 2 },
     killer: "Z7 PrefixConsistency",
     depth: 18,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: a restart forgets the last durable txn",
@@ -237,6 +243,6 @@ export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
     bounds: { serving: 2 },
     killer: "I4 CommittedStaysLogged",
     depth: 7,
-    only: true,
+    checksKillerOnly: true,
   },
 ];

@@ -1,4 +1,9 @@
-/** The rules of a repair (decision 14), each deleted once. */
+/**
+ * Mutants of the Zab model that each lack one rule of a repair. In a repair, a server with a
+ * damaged log sets its files aside and fetches its leader's tree; it must keep its promised epoch,
+ * and must not vote meanwhile (docs/decisions/0014-repair-from-peers.md). See zab-mutant.ts for the
+ * fields.
+ */
 
 import { peerMachine } from "../../spec/peer/peer.machine.ts";
 import { type Epoch, ZERO_ZXID } from "../../spec/vocabulary.ts";
@@ -20,6 +25,7 @@ class UnmarkedRepair extends AutoCreatingDisk {
   override recover(setsAside = false): Recovered | null {
     const recovered = super.recover(setsAside);
     if (!setsAside) return recovered;
+
     this.now = { ...this.now, epochMetadata: null };
     return super.recover();
   }
@@ -30,6 +36,7 @@ class VotingWhileDamaged extends AutoCreatingDisk {
   override recover(setsAside = false): Recovered | null {
     const recovered = super.recover(setsAside);
     if (recovered?.fact.damaged !== true) return recovered;
+
     const { damaged: _, ...rest } = this.now;
     this.now = { ...rest, log: [], snapshots: [[]] };
     return { ...recovered, fact: { ...super.recover()!.fact, lastZxid: ZERO_ZXID } };
@@ -44,7 +51,7 @@ export const REPAIR_MUTANTS: readonly ZabMutant[] = [
     bounds: DAMAGE,
     killer: "I3 LeaderLogCompleteness",
     depth: 27,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "repair: a repair sets acceptedEpoch aside",
@@ -63,7 +70,7 @@ export const REPAIR_MUTANTS: readonly ZabMutant[] = [
     bounds: DAMAGE,
     killer: "D1 CommittedIsNotOutvoted",
     depth: 8,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "repair: a damaged server keeps what it can read",
@@ -72,7 +79,7 @@ export const REPAIR_MUTANTS: readonly ZabMutant[] = [
     bounds: DAMAGE,
     killer: "I3 LeaderLogCompleteness",
     depth: 13,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "repair: damaged files are not set aside",
@@ -81,6 +88,6 @@ export const REPAIR_MUTANTS: readonly ZabMutant[] = [
     bounds: DAMAGE,
     killer: "I6 DurableBeforeAck",
     depth: 15,
-    only: true,
+    checksKillerOnly: true,
   },
 ];

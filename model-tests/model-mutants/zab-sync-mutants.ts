@@ -1,6 +1,7 @@
 /**
- * Known bugs of synchronization: what a learner makes durable, applies and acknowledges, and in
- * which order.
+ * Mutants of the Zab model with known bugs of synchronization: what a learner makes durable,
+ * applies and acknowledges, and in which order. The faulty parts come first; the list at the end
+ * gives each the invariant that must detect it (see zab-mutant.ts).
  */
 
 import { learnerHandlerMachine } from "../../spec/ensemble/learner-handler.machine.ts";
@@ -41,7 +42,7 @@ const loggedAfterUpToDate = changed(peerMachine, {
 });
 
 /** The history counts as durable when it is passed to the log. */
-class HastyHistory extends LearnerHistory {
+class EarlyDurableHistory extends LearnerHistory {
   readonly #options: LearnerHistoryOptions;
 
   constructor(options: LearnerHistoryOptions) {
@@ -82,7 +83,7 @@ const epochBeforeHistory = changed(peerMachine, {
 });
 
 /** Txns are logged and acknowledged, but not applied. */
-class LoggingHistory extends LearnerHistory {
+class UnappliedHistory extends LearnerHistory {
   constructor(options: LearnerHistoryOptions) {
     super({ ...options, deliver: () => {} });
   }
@@ -114,8 +115,8 @@ class EmptiedHistory extends LearnerHistory {
   }
 }
 
-/** A proposal that arrives while the history is being written is acknowledged before it … */
-class EagerLearner extends LearnerRole {
+/** Acknowledges a proposal that arrives while currentEpoch is being written, before NEWLEADER. */
+class OvertakingAckLearner extends LearnerRole {
   protected override hot(...[type, packet]: Parameters<LearnerRole["hot"]>): void {
     super.hot(type, packet);
     const finishing = this.chart.matches("following.synchronization.persistingCurrentEpoch");
@@ -123,7 +124,7 @@ class EagerLearner extends LearnerRole {
   }
 }
 
-/** … and the leader treats this as a protocol violation. */
+/** The leader treats an ack that overtakes that of NEWLEADER as a protocol violation. */
 const strictAboutAcks = changed(learnerHandlerMachine, {
   awaitingNewLeaderAck: (node) => {
     const { ACK } = node.on as { ACK: [unknown, unknown, unknown] };
@@ -136,7 +137,7 @@ const strictAboutAcks = changed(learnerHandlerMachine, {
  * Txns that were outstanding at synchronization are acknowledged when they are passed to the
  * log.
  */
-class TrustingLearner extends LearnerRole {
+class EarlyOutstandingAckLearner extends LearnerRole {
   override open(): void {
     const outstanding = this.state.history?.waiting ?? [];
     super.open();
@@ -145,7 +146,7 @@ class TrustingLearner extends LearnerRole {
 }
 
 /** Txns applied during synchronization are not added to the committed log. */
-class ForgetfulState extends ModelState {
+class CommittedLogGapState extends ModelState {
   protected override apply(txn: Txn): void {
     const { window } = this.state;
     super.apply(txn);
@@ -193,8 +194,8 @@ class CommitsOnlyLink extends LearnerLink {
 }
 
 /**
- * A leader of another implementation may send a proposal twice, with the history and again
- * later. Production's learner accepts this …
+ * Sends a proposal twice, with the history and again later, as a leader of another implementation
+ * may. Production's learner accepts this.
  */
 class DoublingLink extends LearnerLink {
   protected override put(packet: DownPacket): void {
@@ -203,8 +204,8 @@ class DoublingLink extends LearnerLink {
   }
 }
 
-/** … but this one does not. */
-class SensitiveHistory extends LearnerHistory {
+/** Does not accept a proposal that comes twice. */
+class NoRepeatHistory extends LearnerHistory {
   readonly #options: LearnerHistoryOptions;
 
   constructor(options: LearnerHistoryOptions) {
@@ -237,7 +238,7 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
     story:
       "ZOOKEEPER-4646: the history was passed to the log's thread, " +
       "but not written before the crash.",
-    parts: { LearnerHistory: HastyHistory },
+    parts: { LearnerHistory: EarlyDurableHistory },
     bounds: { serving: 2, history: 1, epochs: 3 },
     killer: "I6 DurableBeforeAck",
     depth: 11,
@@ -251,13 +252,13 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
     bounds: { serving: 3, history: 1, epochs: 4, breaks: 1 },
     killer: "I3 LeaderLogCompleteness",
     depth: 24,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: history is acknowledged and not applied",
     story:
       "ZOOKEEPER-3023: the follower is considered synchronized, but clients read old data from it.",
-    parts: { LearnerHistory: LoggingHistory },
+    parts: { LearnerHistory: UnappliedHistory },
     bounds: { serving: 2, history: 1, epochs: 3 },
     killer: "I1 ProcessConsistency",
     depth: 12,
@@ -269,33 +270,33 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
     bounds: { serving: 2 },
     killer: "Z10 NoUnexpectedMessage",
     depth: 13,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: a proposal's ack overtakes the ack of NEWLEADER",
     story:
       "ZOOKEEPER-4685: the leader receives an unexpected ack and closes the follower's connection.",
-    parts: { LearnerRole: EagerLearner, handler: strictAboutAcks },
+    parts: { LearnerRole: OvertakingAckLearner, handler: strictAboutAcks },
     bounds: { serving: 2 },
     killer: "Z10 NoUnexpectedMessage",
     depth: 10,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: outstanding proposals are acknowledged before the fsync",
     story: "ZOOKEEPER-4785: an ack commits these txns, but a crash removes them.",
-    parts: { LearnerRole: TrustingLearner },
+    parts: { LearnerRole: EarlyOutstandingAckLearner },
     bounds: { serving: 2 },
     killer: "I4 CommittedLogDurability",
     depth: 13,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: synchronization leaves a gap in the committed log",
     story:
       "ZOOKEEPER-4925: when this server becomes the leader, " +
       "it sends a history with this gap to others.",
-    parts: { State: ForgetfulState },
+    parts: { State: CommittedLogGapState },
     bounds: { serving: 2, history: 1, epochs: 3 },
     killer: "I8 LogContinuity",
     depth: 10,
@@ -309,7 +310,7 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
     bounds: { serving: 2 },
     killer: "I7 MemoryWithinDisk",
     depth: 11,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: a received snapshot stays in memory",
@@ -318,7 +319,7 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
     bounds: { serving: 2 },
     killer: "I4 CommittedLogDurability",
     depth: 15,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: the sent tree is older than the zxid in SNAP",
@@ -329,7 +330,7 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
     bounds: { serving: 2, txns: 2, crashes: 0, epochs: 1 },
     killer: "Z4 LocalPrimaryOrder",
     depth: 24,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: no proposals before NEWLEADER is acknowledged",
@@ -340,14 +341,14 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
     bounds: { serving: 2, txns: 2, crashes: 0, epochs: 1 },
     killer: "I10 DigestAgreement",
     depth: 18,
-    only: true,
+    checksKillerOnly: true,
   },
   {
     name: "zab: a repeated proposal stops the server",
     story:
       "A txn that is being proposed during synchronization may be sent twice: " +
       "with the history and as a proposal.",
-    parts: { LearnerLink: DoublingLink, LearnerHistory: SensitiveHistory },
+    parts: { LearnerLink: DoublingLink, LearnerHistory: NoRepeatHistory },
     bounds: { serving: 2 },
     killer: "Z10 NoUnexpectedMessage",
     depth: 8,

@@ -18,9 +18,11 @@ const runMutants = (...args: string[]) =>
 
 test("a search ends with its counts and its verdict", async () => {
   const { stdout, exitCode } = await run("zab-tla/2,2,1,1 authors");
-  expect(stdout.split("\n").at(-1)).toMatch(
-    /^zab-tla\/2,2,1,1 authors .*distinct 39,143 {2}generated 53,725 {2}depth 38 .*holds, counts as TLC's$/,
-  );
+  const summary = stdout.split("\n").at(-1);
+
+  expect(summary).toMatch(/^zab-tla\/2,2,1,1 authors /);
+  expect(summary).toMatch(/distinct 39,143 {2}generated 53,725 {2}depth 38 /);
+  expect(summary).toMatch(/holds, counts as TLC's$/);
   expect(exitCode).toBe(0);
 });
 

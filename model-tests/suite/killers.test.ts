@@ -5,7 +5,7 @@ import { MUTANTS } from "./searches.ts";
 // Only checks the declarations; `npm run check:model-mutants` checks which mutants are really
 // detected.
 test("every invariant has a faulty variant that it must detect, or a reason why there is none", () => {
-  expect(killersOf(FAMILIES, () => true).bare).toEqual([]);
+  expect(killersOf(FAMILIES, () => true).unaccounted).toEqual([]);
 });
 
 test("every mutant belongs to a family, whose invariants include its killer", () => {
@@ -17,7 +17,7 @@ test("every mutant belongs to a family, whose invariants include its killer", ()
 
 test("an invariant is reported if its only mutant is not detected", () => {
   const [family] = FAMILIES.slice(-1);
-  const { lines, bare } = killersOf([family!], () => false);
-  expect(bare).toEqual(["sync: SyncSeesAcknowledgedWrites"]);
+  const { lines, unaccounted } = killersOf([family!], () => false);
+  expect(unaccounted).toEqual(["sync: SyncSeesAcknowledgedWrites"]);
   expect(lines[0]).toContain("NO REASON GIVEN");
 });

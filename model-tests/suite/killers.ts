@@ -1,6 +1,7 @@
 /**
- * Assigns to each invariant the faulty variants that it detects. An invariant that no variant
- * violates may be vacuous, so there must be a written reason why no variant can violate it.
+ * Assigns to each invariant the mutants (faulty variants of a model) that it detects, or "kills".
+ * An invariant that no mutant violates may be vacuous, so there must be a written reason why none
+ * can violate it. `npm run check:model-mutants` prints the result.
  */
 
 import { CONTENDER_INVARIANTS } from "../../spec/invariants/contender.invariants.ts";
@@ -41,6 +42,7 @@ import { LOGIN_IS_INVISIBLE, MEMBERS_GET_THROUGH } from "../models/login/login-m
 import { ZAB_INVARIANTS } from "../models/zab-tla/zab-invariants.ts";
 import { ZAB_MUTANTS } from "../models/zab-tla/zab-mutants.ts";
 
+/** The invariants of one model, and its mutants. */
 export interface Family {
   readonly name: string;
   readonly invariants: readonly string[];
@@ -110,18 +112,23 @@ export const FAMILIES: readonly Family[] = [
   { name: "sync", invariants: names(SYNC_INVARIANTS), mutants: [DEPOSED_SYNC] },
 ];
 
-/** Lines to print, and the invariants without a detected mutant or a reason. */
+/**
+ * Returns a table with the mutants that each invariant has killed, and the invariants that are
+ * unaccounted for: they have neither killed a mutant nor a reason.
+ */
 export function killersOf(
   families: readonly Family[],
   isKilled: (mutant: Mutant) => boolean,
-): { readonly lines: readonly string[]; readonly bare: readonly string[] } {
+): { readonly lines: readonly string[]; readonly unaccounted: readonly string[] } {
   const rows: string[][] = [];
-  const bare: string[] = [];
+  const unaccounted: string[] = [];
+
   for (const { name, invariants, mutants, reasons = {} } of families) {
     for (const invariant of invariants) {
       const killed = mutants.filter((mutant) => mutant.killer === invariant && isKilled(mutant));
       const reason = reasons[invariant];
-      if (killed.length === 0 && reason === undefined) bare.push(`${name}: ${invariant}`);
+      if (killed.length === 0 && reason === undefined) unaccounted.push(`${name}: ${invariant}`);
+
       const [first, ...others] = killed;
       const more = others.length === 0 ? "" : ` and ${others.length} more`;
       const text =
@@ -129,5 +136,6 @@ export function killersOf(
       rows.push([name, invariant, text]);
     }
   }
-  return { lines: formatTable(rows), bare };
+
+  return { lines: formatTable(rows), unaccounted };
 }

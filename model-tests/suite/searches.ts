@@ -1,4 +1,10 @@
-/** All searches and mutants, by name. New models must be added here. */
+/**
+ * The lists of all searches and all mutants of the model checker. New models must be added here.
+ *
+ * A search is a model with its bounds, named `family/subject`. A mutant is a faulty variant of a
+ * model, named `family: what is wrong`, which one of the invariants must detect. The commands
+ * `check:models` and `check:model-mutants` select from these lists by family or by name.
+ */
 
 import type { Mutant, Search } from "../checker/search.ts";
 import { CLIENT_MUTANTS } from "../model-mutants/client-mutants.ts";
@@ -22,17 +28,19 @@ import { boundsText, createModel } from "../models/zab-tla/zab-model.ts";
 import { ZAB_MUTANTS } from "../models/zab-tla/zab-mutants.ts";
 import { SPECIFIED } from "../models/zab-tla/zab-rules.ts";
 
-/** ZooKeeper's protocol specification. Its known state counts verify the explorer. */
+/** Searches of ZooKeeper's protocol specification. Their known state counts verify the explorer. */
 const zabTla: Search[] = ZAB_COUNTS.map(
   ({ bounds, epochs, text, symmetry, length, distinct, generated, depth }) => {
     const [servers, txns, timeouts, restarts] = bounds;
     const zabBounds = { servers, txns, timeouts, restarts, epochs };
     const rules = { ...SPECIFIED, restartNeedsTimeoutBudget: text === "apache" };
+
     const variant = [
       bounds.join(","),
       ...(text === "both" ? [] : [text]),
       ...(symmetry ? ["symmetry"] : []),
     ].join(" ");
+
     return {
       name: `zab-tla/${variant}`,
       bounds: boundsText(zabBounds),
@@ -69,6 +77,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CONTENDER_MUTANTS,
 ];
 
+/** Throws if there is no such search. */
 export function searchNamed(name: string): Search {
   const search = SEARCHES.find((candidate) => candidate.name === name);
   if (search === undefined) throw new Error(`There is no search named ${name}.`);
