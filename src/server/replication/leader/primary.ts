@@ -437,15 +437,11 @@ export class Primary implements Upstream {
       this.tracker.applied(txn);
     }
 
-    // Once the tree shows the change, it is released from the pending changes.
-    //
-    // `deliverTxn` may prepare further writes before the release: those of a connection that has
-    // waited for this txn to open its session. They see the change both in the tree and as pending.
-    // For nodes and the digest that is harmless, because a pending record holds the resulting state
-    // and not a difference. The pending usage of a quota is a difference, so it counts twice for
-    // these writes.
-    this.#options.replica.deliverTxn(txn, entry);
+    // The change stops being pending just before the tree shows it. The other order would be wrong:
+    // `deliverTxn` may prepare the writes of a resumed session that have waited for this txn, and
+    // they would count its bytes twice against a quota, once in the tree and once as pending.
     this.#prepare.records.applied(zxid);
+    this.#options.replica.deliverTxn(txn, entry);
 
     // A sync is answered once everything before it is committed and applied.
     if (this.#waitingSyncs > 0) this.proof.advance(this.broadcast.lastCommitted);

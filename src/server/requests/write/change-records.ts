@@ -343,7 +343,10 @@ export class ChangeRecords {
     return records.filter((record) => record.exists && this.#byPath.get(record.path) === record);
   }
 
-  /** To be called when the database has applied everything up to `zxid`. */
+  /**
+   * To be called when the database applies the txn `zxid`, right before or after it does. No
+   * request may be prepared in between.
+   */
   applied(zxid: number): void {
     if (this.usage.changes.length > 0) this.usage.applied(zxid);
     if (this.#closingSessions.size > 0) this.#forgetClosedSessions(zxid);
