@@ -59,22 +59,26 @@ test.for(["refreshed", "created anew"])(
     });
     ensemble.start();
     await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+
     const zk = ensemble.client();
     const outcomes = new Set<string>();
     for (let afterMs = 400; afterMs < 540; afterMs += 5) {
       const path = await ensemble.get(zk.create(`/n${afterMs}`, "", { ttlMs: 500 }));
       await ensemble.run(afterMs);
+
       const writes =
         how === "refreshed"
           ? [zk.setData(path, "")]
           : [zk.delete(path), zk.create(path, "", { ttlMs: 500 })];
       const settled = await ensemble.get(Promise.allSettled(writes));
       outcomes.add(settled[0]!.status);
+
       await ensemble.run(150);
       expect((await ensemble.get(zk.exists(path))) !== null, path).toBe(
         settled.at(-1)!.status === "fulfilled",
       );
     }
+
     expect(outcomes.size).toBe(2);
   },
 );

@@ -29,9 +29,11 @@ async function killLeader(
   ensemble.start();
   for (const { server } of ensemble.servers) spoil(server as Server);
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+
   const violations: string[] = [];
   const leader = ensemble.leader()!;
   await ensemble.get(ensemble.client({ servers: `${leader.name}:2181` }).create(SHARED, ""));
+
   let lost = 0;
   let answered = 0;
   let dead = false;
@@ -41,6 +43,7 @@ async function killLeader(
       if (state === "disconnected" && working) lost++;
     },
   };
+
   const work: Promise<void>[] = [];
   for (const { name } of ensemble.servers.filter((server) => server !== leader)) {
     for (let i = 0; i < CLIENTS_PER_SERVER; i++) {
@@ -57,6 +60,7 @@ async function killLeader(
       );
     }
   }
+
   await ensemble.run(afterMs);
   const diedMs = leader.server!.trace.steps().at(-1)!.atMs;
   leader.crash(false);
@@ -64,6 +68,7 @@ async function killLeader(
   await ensemble.run(300);
   working = false;
   await ensemble.run(100);
+
   for (const complaint of ensemble.complaints()) violations.push(complaint);
   const steps = ensemble.servers.flatMap(({ server }) => server?.trace.steps() ?? []);
   const refused = steps.filter(
@@ -89,12 +94,18 @@ test("a leader whose zxid counter is used up is followed by the next epoch, and 
   const ensemble = new ScenarioEnsemble({ seed: 5, servers: 3, config: "preAllocSize=64" });
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+
   const violations: string[] = [];
   await ensemble.get(ensemble.client().create(SHARED, ""));
   let lost = 0;
   let answered = 0;
   let working = true;
-  const observer = { stateChanged: (state: string) => void (state === "disconnected" && lost++) };
+  const observer = {
+    stateChanged: (state: string) => {
+      if (state === "disconnected") lost++;
+    },
+  };
+
   for (const { name } of ensemble.servers) {
     const zk = ensemble.client({ servers: `${name}:2181`, observer });
     void writeInPipelines({
@@ -107,6 +118,7 @@ test("a leader whose zxid counter is used up is followed by the next epoch, and 
       answered: () => void answered++,
     });
   }
+
   for (let epoch = 2; epoch < 4; epoch++) {
     await ensemble.run(40);
     const before = answered;
@@ -118,6 +130,7 @@ test("a leader whose zxid counter is used up is followed by the next epoch, and 
     expect(ensemble.leader()?.server?.member.peer.context.newEpoch).toBe(epoch);
     expect(answered).toBeGreaterThan(before + 20);
   }
+
   working = false;
   await ensemble.run(100);
   expect({ violations, lost, complaints: ensemble.complaints() }).toEqual({

@@ -102,6 +102,7 @@ test.each(SEEDS)("no server throws (repeat with TEST_SEED=%i GARBLED_SEEDS=1)", 
   const count = garblePackets(random);
   const thrown = garbleBytes(random);
   const config = `preAllocSize=16\nsnapCount=40\n${random.pick(SETTINGS)}`;
+
   const ensemble = new ScenarioEnsemble({
     seed,
     servers: 3,
@@ -111,6 +112,7 @@ test.each(SEEDS)("no server throws (repeat with TEST_SEED=%i GARBLED_SEEDS=1)", 
   });
   ensemble.start();
   const clients = ensemble.servers.map(({ name }) => ensemble.client({ servers: `${name}:2181` }));
+
   for (let round = 0; round < 150; round++) {
     const zk = random.pick(clients);
     const path = random.pick(["/a", "/a/b", "/c"]);
@@ -121,14 +123,17 @@ test.each(SEEDS)("no server throws (repeat with TEST_SEED=%i GARBLED_SEEDS=1)", 
       () => zk.sync(path),
     ]);
     request().catch(() => {});
+
     const server = random.pick(ensemble.servers);
     if (server.server === null) {
       server.start();
     } else if (random.chance(0.05)) {
       server.crash(false);
     }
+
     await ensemble.run(random.pick([1, 5, 100]));
     if (thrown.length > 0) throw thrown[0];
   }
+
   expect(count()).toBeGreaterThan(0);
 });

@@ -162,6 +162,7 @@ test("a vote for a server that cannot lead does not block the election if Apache
   );
   ensemble.start();
   await ensemble.run(2000);
+
   ensemble.server(4).crash(false);
   for (const id of [1, 2]) cutBothWays(ensemble, ensemble.server(3), ensemble.server(id));
   for (const id of [1, 2, 3]) ensemble.network.cut(`s${id}`, "s5");
@@ -170,6 +171,7 @@ test("a vote for a server that cannot lead does not block the election if Apache
     () => election!.chart.matches("looking") && election!.chart.context.proposal.leader === 5,
     30_000,
   );
+
   await ensemble.run(20);
   for (const id of [1, 2]) ensemble.network.join("s3", `s${id}`);
   await ensemble.until(() => [1, 2, 3].includes(ensemble.leader()?.id ?? 0), 45_000);

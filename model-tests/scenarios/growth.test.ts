@@ -28,18 +28,21 @@ test("new servers and restarted old ones with the larger configuration join the 
   expect(leader).toEqual(["s3"]);
   const zk = ensemble.client({ servers: "s2:2181", timeoutMs: 4000 });
   await ensemble.get(zk.create("/before", "1"));
+
   for (const id of [4, 5]) {
     ensemble.relist(id, NEW);
     ensemble.server(id).start();
   }
   await ensemble.until(() => ensemble.serving().length === 5, 5000);
   expect(leaders(ensemble)).toEqual(leader);
+
   ensemble.server(1).crash(false);
   ensemble.relist(1, NEW);
   ensemble.server(1).start();
   await ensemble.until(() => ensemble.serving().length === 5, 5000);
   expect(leaders(ensemble)).toEqual(leader);
   await ensemble.get(zk.create("/meanwhile", "2"));
+
   for (const id of [2, 3]) {
     ensemble.server(id).crash(false);
     ensemble.relist(id, NEW);
@@ -47,6 +50,7 @@ test("new servers and restarted old ones with the larger configuration join the 
     await ensemble.until(() => ensemble.serving().length === 5, 20_000);
     expect(leaders(ensemble).length).toBe(1);
   }
+
   const late = ensemble.client({ servers: "s4:2181", timeoutMs: 4000 });
   await ensemble.get(late.sync("/"));
   expect((await ensemble.get(late.getChildren("/"))).toSorted()).toEqual([
@@ -54,6 +58,7 @@ test("new servers and restarted old ones with the larger configuration join the 
     "meanwhile",
     "zookeeper",
   ]);
+
   expect(ensemble.complaints()).toEqual([]);
   const differences = ensemble.logMessages.filter(({ logMessage }) =>
     logMessage.message.includes("it lacks server.4; it lacks server.5"),

@@ -26,6 +26,7 @@ async function loaded(
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === ensemble.servers.length, 10_000);
   await ensemble.get(ensemble.client().create(SHARED, ""));
+
   let working = true;
   const load: Load = {
     ensemble,
@@ -38,10 +39,12 @@ async function loaded(
       load.violations.push(...ensemble.complaints());
     },
   };
+
   for (const { name } of ensemble.servers) {
     const observer = {
-      stateChanged: (state: string) =>
-        void (state === "disconnected" && working && load.lost.push(name)),
+      stateChanged: (state: string) => {
+        if (state === "disconnected" && working) load.lost.push(name);
+      },
     };
     for (const path of [`/${name}-1`, `/${name}-2`]) {
       void writeInPipelines({
@@ -55,6 +58,7 @@ async function loaded(
       });
     }
   }
+
   await ensemble.run(30);
   return load;
 }
@@ -100,9 +104,11 @@ test("if the successor is killed at any moment, the others continue with a leade
     const successor = ensemble.servers.find((server) => server !== leader)!;
     order(leader, successor.id);
     await ensemble.run(seed * 2.7);
-    leaders.add(
-      ensemble.leader() === leader ? "old" : ensemble.leader() === successor ? "new" : "none",
-    );
+    if (ensemble.leader() === leader) {
+      leaders.add("old");
+    } else {
+      leaders.add(ensemble.leader() === successor ? "new" : "none");
+    }
     successor.crash(seed % 2 === 0);
     const before = load.answered;
     await ensemble.run(600);
@@ -151,7 +157,9 @@ test.each([
       await ensemble.until(() => due(leader), 100);
       successor.pause();
       await ensemble.run(600);
-      const reason = `server ${successor.id} is not caught up: it did not acknowledge everything within 500 ms`;
+      const reason =
+        `server ${successor.id} is not caught up: ` +
+        "it did not acknowledge everything within 500 ms";
       expect(refusalOf(leader)).toBe(reason);
       successor.resume();
       const before = load.answered;
@@ -213,19 +221,23 @@ test("a successor that does not begin the election is refused in time, and the e
   const { ensemble } = load;
   const leader = ensemble.leader()!;
   const successor = ensemble.servers.find((server) => server !== leader)!;
+
   order(leader, successor.id);
   await ensemble.until(
     () => leader.server?.transfer.chart.matches("running.transfer.paused.awaitingVote") === true,
     100,
   );
+
   successor.pause();
   await ensemble.run(520);
   expect(refusalOf(leader)).toBe(`server ${successor.id} did not begin an election within 500 ms`);
+
   successor.resume();
   await ensemble.run(100);
   expect(ensemble.serving().map(({ server }) => server?.member.peer.context.newEpoch)).toEqual([
     1, 1, 1,
   ]);
+
   await load.stop();
   expect({
     violations: load.violations,
@@ -262,6 +274,7 @@ test("a new election connection does not tell the successor that the old leader 
       if (effect.type === "socket.write" && opened.has(effect.socket)) writes++;
     }
   };
+
   const ensemble = new ScenarioEnsemble({ seed: 1, servers: 3, observed });
   const successor = ensemble.server(1);
   const leader = ensemble.server(3);
@@ -270,11 +283,13 @@ test("a new election connection does not tell the successor that the old leader 
   await ensemble.until(() => ensemble.leader() === leader, 10_000);
   successor.start();
   await ensemble.run(3000);
+
   order(leader, successor.id);
   await ensemble.until(
     () => leader.server!.transfer.chart.matches("running.transfer.paused.awaitingVote"),
     100,
   );
+
   successor.pause();
   opened.clear();
   writes = 0;
@@ -357,16 +372,20 @@ test("a request that cannot be executed is refused with a reason, and nothing ch
   await ensemble.until(() => ensemble.serving().length === 4, 10_000);
   const leader = ensemble.leader()!;
   const follower = ensemble.servers.find((server) => server !== leader)!;
+
   const refusals = [leader.id, 4, 9].map((successor) => {
     order(leader, successor);
     return refusalOf(leader);
   });
+
   order(follower, follower.id);
   refusals.push(refusalOf(follower));
+
   follower.crash(false);
   await ensemble.run(10);
   order(leader, follower.id);
   refusals.push(refusalOf(leader));
+
   expect(refusals).toEqual([
     `server ${leader.id} already leads`,
     "server 4 is not a voting member of this ensemble",

@@ -52,8 +52,9 @@ function cutOff(
 
 /** The holder reaches only its own server. */
 function confine({ ensemble, home }: Situation): void {
-  for (const other of ensemble.servers)
+  for (const other of ensemble.servers) {
     if (other !== home) ensemble.network.cut("holder", other.name);
+  }
 }
 
 const FAULTS: Readonly<Record<string, Fault>> = {
@@ -139,6 +140,7 @@ async function holdLock({ at, strike, saved }: Fault, seed: number): Promise<str
   });
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === 6, 10_000);
+
   const leader = ensemble.leader()!;
   const home = ensemble.servers.find(({ server }) => server?.view.mode() === at)!;
   // The leader is tried next, since it may be on the wrong side too.
@@ -149,6 +151,7 @@ async function holdLock({ at, strike, saved }: Fault, seed: number): Promise<str
   await ensemble.get(holder.create("/lock", "", { ephemeral: true }));
   await ensemble.get(holder.addWatch("/", () => {}));
   session = holder.sessionId as SessionId;
+
   const writer = ensemble.client({ servers: `${leader.name}:2181`, timeoutMs: 40_000 });
   const work = (): void => {
     if (!saved) writer.setData("/", "").catch(() => {});
@@ -157,12 +160,14 @@ async function holdLock({ at, strike, saved }: Fault, seed: number): Promise<str
   };
   work();
   await ensemble.run(timeoutMs * (1 + ensemble.random.next()));
+
   strike({ ensemble, home, leader });
   const isFree = () =>
     ensemble.serving().some(({ server }) => !server?.database.sessions.has(session));
   if (!(await ensemble.untilOrTimeout(isFree, 3 * timeoutMs))) {
     return saved ? ensemble.complaints() : ["the session never expired"];
   }
+
   return [
     ...(saved ? ["the session expired"] : []),
     ...(holder.state === "connected" ? ["the lock has two holders"] : []),

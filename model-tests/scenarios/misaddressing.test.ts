@@ -199,6 +199,7 @@ test("an id is chosen without an election as soon as a quorum knows of ids, as a
 test("a server that is in no configuration changes nothing, even if it knows the id", async () => {
   const { ensemble, leader } = await serving(3);
   const epoch = epochOf(leader);
+
   const sender = { sid: 99, ensemble: idOf(leader) };
   const vote = { leader: 99, zxid: 0, electionEpoch: 1, peerEpoch: epoch };
   const claims = {
@@ -217,12 +218,14 @@ test("a server that is in no configuration changes nothing, even if it knows the
     agreed: -1,
     dissent: null,
   };
+
   for (const { name } of ensemble.servers) {
     const writer = new JuteWriter();
     writeInitialMessage(writer, {
       sid: 99,
       addresses: ["stranger:3888"],
     } as unknown as InitialMessage);
+
     const send = (): void => {
       writeNotification(writer, {
         state: "LEADING",
@@ -242,6 +245,7 @@ test("a server that is in no configuration changes nothing, even if it knows the
       stream.write(writer.take());
       ensemble.clock.after(5, send);
     };
+
     const stream = ensemble.network.connect(`${name}:3888`, {
       host: "stranger",
       connected: send,
@@ -249,8 +253,10 @@ test("a server that is in no configuration changes nothing, even if it knows the
       closed() {},
     });
   }
+
   await ensemble.run(5000);
   expect(epochOf(ensemble.leader())).toBe(epoch);
+
   for (const id of [2, 3]) ensemble.server(id).crash(false);
   expect(
     await ensemble.untilOrTimeout(

@@ -90,9 +90,11 @@ async function moveAway(
   const master = ensemble.server(frozen.server!.member.learnsFrom!);
   let old = await dial(ensemble, frozen);
   const sessionId = sessionIn(await old(greeting(0n)));
+
   frozen.pause();
   if (late === "a write behind a ConnectRequest") old = await dial(ensemble, frozen);
   await old(...LATE[late](sessionId));
+
   // The frozen server then learns of the move only with its next synchronization.
   const missesMove = seed % 2 === 1 && meanwhile !== "nothing";
   if (missesMove) ensemble.network.reset(frozen.name, master.name);
@@ -101,10 +103,12 @@ async function moveAway(
   const moved = await dial(ensemble, target);
   await moved(greeting(sessionId));
   expect(headerOf((await moved(request(4, ...op.setData("/", "new"))))[0]).err).toBe(ErrorCode.OK);
+
   await MEANWHILE[meanwhile](ensemble, frozen);
   frozen.resume();
   await ensemble.run(3000);
   expect(ensemble.complaints()).toEqual([]);
+
   const leader = ensemble.leader()!;
   if (!leader.server!.database.sessions.has(sessionId)) return "no session";
   return String(

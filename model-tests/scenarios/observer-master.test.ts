@@ -232,15 +232,18 @@ test("observers wait for a random time before they look for a leader again", asy
   });
   const observers = ensemble.servers.slice(3);
   const isServing = (server: SimServer): boolean => ensemble.serving().includes(server);
+
   ensemble.leader()!.crash(false);
   await ensemble.until(() => !observers.some(isServing), 1000);
   await ensemble.until(() => ensemble.leader() !== undefined && ensemble.leader() !== null, 1000);
+
   const electedMs = ensemble.clock.nowMs;
   const returned: number[] = [];
   for (const count of [1, 8]) {
     await ensemble.until(() => observers.filter(isServing).length >= count, 2000);
     returned.push(ensemble.clock.nowMs - electedMs);
   }
+
   expect(returned[1]! - returned[0]!).toBeGreaterThan(200);
   expect(returned[1]).toBeLessThan(1100);
   expect(ensemble.complaints()).toEqual([]);
@@ -268,6 +271,7 @@ test("an observer that was away gets the history from a follower, also as a snap
   const observer = ensemble.server(4);
   const zk = ensemble.client({ servers: "s1:2181" });
   for (let i = 0; i < 3; i++) await ensemble.get(zk.create(`/a${i}`, "1"));
+
   for (const many of [3, 20]) {
     observer.crash(false);
     if (many === 20) {
@@ -275,16 +279,20 @@ test("an observer that was away gets the history from a follower, also as a snap
         for (const file of [...observer.disk.files(area).keys()]) observer.disk.remove(area, file);
       }
     }
-    for (let i = 0; i < many; i++)
+    for (let i = 0; i < many; i++) {
       await ensemble.get(zk.create(`/b${many}-${i}`, Buffer.alloc(1000)));
+    }
+
     observer.start();
     await ensemble.until(() => ensemble.serving().length === 4, 10_000);
+
     const master = ensemble.server(masterOf(observer)!);
     expect(master).not.toBe(ensemble.leader());
     await ensemble.get(zk.sync("/"));
     await ensemble.run(100);
     expect(observer.server?.database.digest).toEqual(master.server?.database.digest);
   }
+
   expect(ensemble.complaints()).toEqual([]);
 });
 
@@ -319,14 +327,17 @@ test("an observer is not damaged when a master that lags truncates the snapshot 
   const zk = ensemble.client({ servers: "s3:2181" });
   await ensemble.get(zk.create("/a", null));
   await ensemble.run(50);
+
   ensemble.network.stall("s3", "s1", 8000);
   await ensemble.get(zk.create("/b", null));
   ensemble.network.cut("s4", "s1");
   observer.start();
   await ensemble.until(() => ensemble.serving().includes(observer), 5000);
+
   ensemble.network.join("s4", "s1");
   ensemble.server(2).crash(false);
   await ensemble.run(15_000);
+
   expect(observer.logMessages.map(({ data }) => data?.["code"])).toContain("TRUNC_BEYOND_LOG");
   expect(observer.server!.counters.repairs).toBe(0);
   expect(observer.server!.database.tree.get("/b")).toBeDefined();

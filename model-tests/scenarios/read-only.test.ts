@@ -75,18 +75,21 @@ test("txns that are logged but not committed are not visible, also after a resta
     };
     await ensemble.until(holdsMore, 1000);
   });
+
   for (const restarts of [false, true]) {
     if (restarts) {
       alone.crash(false);
       alone.start();
     }
     await ensemble.until(() => modeOf(alone) === "read-only", 5000);
+
     const { storage, database } = alone.server!;
     expect(storage.log.lastAppended).toBeGreaterThan(database.lastProcessedZxid);
     const zk = ensemble.client({ readOnly: true });
     expect(await ensemble.get(zk.getChildren("/"))).toEqual(["a", "zookeeper"]);
     await ensemble.get(zk.close());
   }
+
   for (const server of others) server.start();
   await ensemble.until(
     () => ensemble.serving().length === 3 && modeOf(alone) !== "read-only",

@@ -114,11 +114,13 @@ test("invalid changes, and changes without an up-to-date quorum, are refused wit
         (error: Error) => error.name,
       ),
     );
+
   expect(await refusal({ joining: [member(4), member(5)] })).toBe("accepted");
   expect(await refusal({ members: [member(4), member(5)] })).toBe("NewConfigNoQuorum");
   expect(await refusal({ leaving: ["1", "2", "4", "5"] })).toBe("BadArguments");
   expect(await refusal({ joining: ["server.6=s6:2888:3888"] })).toBe("BadArguments");
   expect(await refusal({ leaving: ["5"], fromVersion: 1 })).toBe("BadVersion");
+
   // The client gets no reason, but the leader's log has it.
   const logged = ensemble.logMessages
     .filter(({ logMessage }) => logMessage.message === "a reconfig is refused")

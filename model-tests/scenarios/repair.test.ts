@@ -1,6 +1,6 @@
 /**
- * Damaged files and wrong trees (decision 14). `npm run check:simulator -- --focus bit-rot` combines
- * damage with other faults.
+ * Damaged files and wrong trees (decision 14). `npm run check:simulator -- --focus bit-rot`
+ * combines damage with other faults.
  */
 import { describe, expect, test } from "vitest";
 import type { DiskArea } from "../../src/common/io/disk-io.ts";
@@ -120,8 +120,10 @@ describe.for(Object.entries(DAMAGES))("%s", ([, damage]) => {
       damage(victim);
       victim.disk.put("snap", "snapshot-5.tmp", Buffer.alloc(9));
       const before = historyOf(victim);
+
       victim.start();
       await allServe(ensemble, 1000);
+
       expect(codes(victim)).toEqual(expect.arrayContaining(["DAMAGED", "SET_ASIDE"]));
       const aside = [...filesOf(victim)].map(([name, bytes]) => [
         name.replace(/^damaged-[^-]+-/, "aside "),
@@ -134,10 +136,12 @@ describe.for(Object.entries(DAMAGES))("%s", ([, damage]) => {
       expect(filesOf(victim).has("snapshot-5.tmp")).toBe(false);
     }
     expect(leader.server?.member.peer.context.currentEpoch).toBe(1);
+
     leader.crash(false);
     followers[0]!.crash(true);
     followers[0]!.start();
     await ensemble.until(() => ensemble.serving().length === 3, 5000);
+
     await expectKept(ensemble, paths);
     expect(followers[0]!.server?.counters.repairs).toBe(0);
     expect(ensemble.complaints().filter((line) => !line.includes('"DAMAGED"'))).toEqual([]);

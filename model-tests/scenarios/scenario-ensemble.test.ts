@@ -60,3 +60,13 @@ test("a client authenticates, and other clients cannot read its nodes", async ()
   });
   expect(ensemble.complaints()).toEqual([]);
 });
+
+test("a wait that times out throws, and says what was awaited and for how long", async () => {
+  const ensemble = new ScenarioEnsemble({ seed: 7, servers: 3 });
+  const hasLeader = () => ensemble.leader() !== undefined;
+
+  await expect(ensemble.until(hasLeader, 500)).rejects.toThrow(
+    /^Waited 500 simulated ms in vain \(seed 7\) for: .*ensemble\.leader\(\)/,
+  );
+  expect(await ensemble.untilOrTimeout(hasLeader, 500)).toBe(false);
+});

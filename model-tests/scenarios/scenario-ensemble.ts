@@ -34,7 +34,7 @@ export interface ScenarioOptions {
   readonly network?: {
     readonly minDelayMs: number;
     readonly maxDelayMs: number;
-    /** Whether data arrives in pieces, as TCP may deliver it. */
+    /** Whether a connection can break in the middle of a message. */
     readonly torn?: boolean;
   };
   readonly disk?: { readonly minDelayMs: number; readonly maxDelayMs: number };

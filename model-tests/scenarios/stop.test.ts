@@ -49,6 +49,7 @@ test("a disk error during a start is reported with the file, and the next start 
   await ensemble.until(() => ensemble.serving().length === 1, 10_000);
   const zk = ensemble.client({ timeoutMs: 20_000 });
   for (let i = 0; i < 12; i++) await ensemble.get(zk.create(`/n${i}`, Buffer.from(String(i))));
+
   const server = ensemble.server(1);
   const failed = new Set<string>();
   for (let at = 0; ; at++) {
@@ -61,9 +62,11 @@ test("a disk error during a start is reported with the file, and the next start 
       isOnlyMark = effect.type === "disk.read" && effect.file === "lastCommitted";
       return { code: "EIO" };
     };
+
     server.start();
     await ensemble.until(() => server.exit !== null || ensemble.serving().length === 1, 10_000);
     server.disk.fault = null;
+
     if (server.exit === null && isOnlyMark) continue;
     if (server.exit === null) break;
     expect(server.exit.code).toBe(1);
@@ -71,6 +74,7 @@ test("a disk error during a start is reported with the file, and the next start 
       /^EIO: cannot \w+ (log|snap|data)(\/[\w.-]+)? at offset \d+: /,
     );
   }
+
   expect([...failed].sort()).toEqual(["disk.list", "disk.read", "disk.truncate"]);
   expect(await ensemble.get(zk.getChildren("/"))).toHaveLength(13);
 });

@@ -29,22 +29,27 @@ test("a leader whose log has a gap sends a snapshot to a learner that is far beh
   const [s1, s2, s3, s4] = ensemble.servers as [SimServer, SimServer, SimServer, SimServer];
   ensemble.start();
   await serving(ensemble, ensemble.servers);
+
   const zk = ensemble.client({ servers: "s1:2181" });
   for (let i = 0; i < 3; i++) await ensemble.get(zk.create(`/a${i}`, Buffer.from("1")));
   s4.crash(true);
   for (let i = 0; i < 3; i++) await ensemble.get(zk.create(`/b${i}`, Buffer.from("1")));
+
   s3.crash(true);
   await ensemble.until(() => ensemble.leader() === s2, 30_000);
   await serving(ensemble, [s1, s2]);
   const writer = ensemble.client({ servers: "s1:2181" });
   const big = Buffer.alloc(100_000, "x");
   for (let i = 0; i < 20; i++) await ensemble.get(writer.create(`/c${i}`, big));
+
   s3.start();
   await serving(ensemble, [s3]);
+
   s2.crash(true);
   await ensemble.until(() => ensemble.leader() === s3, 30_000);
   const last = ensemble.client({ servers: "s1:2181" });
   for (let i = 0; i < 10; i++) await ensemble.get(last.create(`/d${i}`, Buffer.from("1")));
+
   const { snapsSent, diffsSent } = s3.server!.counters;
   s4.start();
   await serving(ensemble, [s4]);
@@ -64,8 +69,10 @@ test("a leader that received a snapshot itself does not send txns across the gap
   const [s1, s2, s3, s4] = ensemble.servers as [SimServer, SimServer, SimServer, SimServer];
   ensemble.start();
   await serving(ensemble, ensemble.servers);
+
   const zk = ensemble.client({ servers: "s1:2181" });
   for (let i = 0; i < 3; i++) await ensemble.get(zk.create(`/a${i}`, Buffer.from("1")));
+
   s4.crash(true);
   s3.crash(true);
   await ensemble.until(() => ensemble.leader() === s2, 30_000);
@@ -73,13 +80,16 @@ test("a leader that received a snapshot itself does not send txns across the gap
   const writer = ensemble.client({ servers: "s1:2181" });
   const big = Buffer.alloc(100_000, "x");
   for (let i = 0; i < 20; i++) await ensemble.get(writer.create(`/b${i}`, big));
+
   s3.start();
   await serving(ensemble, [s3]);
   expect(s2.server?.counters.snapsSent).toBe(1);
+
   s2.crash(true);
   await ensemble.until(() => ensemble.leader() === s3, 30_000);
   const last = ensemble.client({ servers: "s1:2181" });
   await ensemble.get(last.create("/c", Buffer.from("1")));
+
   s4.start();
   await serving(ensemble, [s4]);
   expect(s4.server?.database.digest).toEqual(s3.server?.database.digest);
@@ -94,6 +104,7 @@ test("txns that only a deposed leader had logged do not return if it loses the n
   const others = ensemble.servers.filter((server) => server !== deposed);
   const zk = ensemble.client({ servers: `${deposed.name}:2181` });
   await ensemble.get(zk.create("/a"));
+
   for (const other of others) {
     ensemble.network.cut(deposed.name, other.name);
     ensemble.network.cut(other.name, deposed.name);
@@ -104,11 +115,13 @@ test("txns that only a deposed leader had logged do not return if it loses the n
   const peer = () => deposed.server!.member.peer;
   await ensemble.until(() => hasIt() && peer().matches("looking"), 60_000);
   await serving(ensemble, others, 60_000);
+
   ensemble.network.heal();
   await ensemble.until(() => peer().state.includes(".truncating"), 120_000);
   for (const other of others) ensemble.network.reset(deposed.name, other.name);
   await ensemble.until(() => peer().matches("looking"), 30_000);
   expect(hasIt()).toBe(false);
+
   await serving(ensemble, ensemble.servers);
   expect(deposed.server?.database.digest).toEqual(ensemble.leader()?.server?.database.digest);
 });
@@ -120,11 +133,13 @@ test("a snapshot taken while the tree changes causes no digest mismatch", async 
   await serving(ensemble, ensemble.servers);
   const zk = ensemble.client({ servers: "s3:2181" });
   const value = Buffer.alloc(6000, "x");
+
   for (let i = 0; i < 2000; i += 200) {
     await ensemble.get(
       Promise.all(Array.from({ length: 200 }, (_, j) => zk.create(`/n${i + j}`, value))),
     );
   }
+
   const follower = ensemble.server(1);
   follower.crash(true);
   wipe(follower);
@@ -133,12 +148,14 @@ test("a snapshot taken while the tree changes causes no digest mismatch", async 
     for (let i = 0; working; i++) await zk.setData(`/n${(i * 7) % 2000}`, Buffer.from(String(i)));
   };
   const workers = Array.from({ length: 8 }, work);
+
   follower.start();
   await serving(ensemble, [follower]);
   await ensemble.run(100);
   working = false;
   await ensemble.get(Promise.all(workers));
   await ensemble.run(1000);
+
   expect(ensemble.leader()?.server?.counters.snapsSent).toBe(1);
   expect(follower.server?.database.digest).toEqual(ensemble.leader()?.server?.database.digest);
   expect(ensemble.complaints()).toEqual([]);
@@ -154,6 +171,7 @@ test("syncEnabled=false: an observer does not change its disk, and is synchroniz
     traced: recorder.traced,
   });
   const observer = ensemble.server(4);
+
   // A start removes the padding of the last log.
   const content = () => {
     const files = [...observer.disk.files("snap"), ...observer.disk.files("log")];
@@ -171,11 +189,13 @@ test("syncEnabled=false: an observer does not change its disk, and is synchroniz
     await ensemble.until(isCurrent, 10_000);
     expect(observer.server?.database.digest).toEqual(ensemble.leader()?.server?.database.digest);
   };
+
   ensemble.start();
   await serving(ensemble, ensemble.servers);
   await write("/logged");
   // The observer answers before its log is synced, and the next start would remove a torn record.
   await ensemble.run(100);
+
   observer.configure({ ...observer.server!.config, syncEnabled: false });
   observer.crash(true);
   const before = content();
@@ -183,6 +203,7 @@ test("syncEnabled=false: an observer does not change its disk, and is synchroniz
     observer.start();
     await serving(ensemble, [observer]);
     await write(`/start${start}`);
+
     // The history in the observer's memory is sufficient for the next leader to send only the
     // missing txns.
     ensemble.leader()!.crash(true);
@@ -190,11 +211,13 @@ test("syncEnabled=false: an observer does not change its disk, and is synchroniz
     await serving(ensemble, [observer]);
     expect(ensemble.leader()?.server?.counters.snapsSent).toBe(0);
     await write(`/leader${start}`);
+
     for (const server of ensemble.servers) if (!server.running) server.start();
     await serving(ensemble, ensemble.servers);
     observer.crash(true);
     expect(content()).toEqual(before);
   }
+
   // Without anything on the disk, the whole tree is sent.
   wipe(observer);
   observer.start();
@@ -219,6 +242,7 @@ test("if a server does not answer at one address, the next one is tried", async 
     ...list,
   ];
   const parsed = parseConfig([...lines, "multiAddress.enabled=true"].join("\n"), "zoo.cfg");
+
   for (const server of ensemble.servers) {
     server.configure(withMyId(parsed, String(server.id)).config);
     // Connections to the first address are neither accepted nor refused.
@@ -227,8 +251,10 @@ test("if a server does not answer at one address, the next one is tried", async 
     }
     for (const { id } of ensemble.servers) ensemble.network.cut(server.name, `lost${id}`);
   }
+
   ensemble.start();
   await serving(ensemble, ensemble.servers, 5000);
+
   ensemble.leader()!.crash(true);
   await ensemble.until(
     () => ensemble.leader() !== undefined && ensemble.serving().length === 2,
@@ -266,6 +292,7 @@ test("a server that lost its disk gets no vote by receiving a snapshot", async (
   await serving(ensemble, ensemble.servers);
   const zk = ensemble.client({ servers: "s1:2181" });
   for (let i = 0; i < 3; i++) await ensemble.get(zk.create(`/a${i}`, Buffer.from("1")));
+
   s2.crash(true);
   wipe(s2);
   s2.start();
@@ -273,14 +300,17 @@ test("a server that lost its disk gets no vote by receiving a snapshot", async (
     [...s2.disk.files("snap").keys()].some((name) => /^snapshot\.[0-9a-f]+$/.test(name));
   await ensemble.until(snapshotThere, 30_000);
   expect(String(s2.disk.files("snap").get("currentEpoch"))).toBe("-1");
+
   for (const server of ensemble.servers) server.crash(true);
   // With its vote, these two would be a quorum.
   s1.start();
   s2.start();
   await ensemble.run(30_000);
   expect(ensemble.leader()).toBeUndefined();
+
   s3.start();
   await serving(ensemble, ensemble.servers);
+
   for (const server of ensemble.servers) server.crash(true);
   s1.start();
   s2.start();
@@ -355,12 +385,14 @@ test("after a truncation, no snapshot begins before the epoch is established", a
   });
   ensemble.start();
   await serving(ensemble, ensemble.servers);
+
   const { member } = ensemble.server(3).server!;
   const early = ensemble.client({ servers: "s3:2181", timeoutMs: 1000 });
   await ensemble.get(early.create("/a"));
   // The truncation then loads a snapshot with a digest.
   for (let count = 0; count < 10; count++) await ensemble.get(early.setData("/a", ""));
   await ensemble.run(100);
+
   for (const other of ["s1", "s2"]) {
     ensemble.network.cut("s3", other);
     ensemble.network.cut(other, "s3");
@@ -370,8 +402,10 @@ test("after a truncation, no snapshot begins before the epoch is established", a
     () => member.peer.matches("looking") && ensemble.leader()?.name === "s2",
     10_000,
   );
+
   const zk = ensemble.client({ servers: "s2:2181", timeoutMs: 1000 });
   for (let count = 0; count < 20; count++) await ensemble.get(zk.setData("/a", ""));
+
   ensemble.network.heal();
   await ensemble.until(
     () => member.peer.matches("following.synchronization.awaitingUpToDate"),
@@ -379,6 +413,7 @@ test("after a truncation, no snapshot begins before the epoch is established", a
   );
   const { database } = ensemble.server(3).server!;
   expect(database.exact).toBe(false);
+
   await serving(ensemble, ensemble.servers);
   expect(database.exact).toBe(true);
 });
