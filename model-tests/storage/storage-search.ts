@@ -1,7 +1,8 @@
 /**
- * Searches the real Storage. Each script starts jobs that overlap. At every operation of the disk,
- * the power fails, the process dies, or the operation does; and after the script, each file is
- * damaged in each way.
+ * Searches for faults in the real `Storage`, on a fake disk. A script is a random sequence of the
+ * things that a server asks of its storage, whose jobs overlap. At every operation of the disk, the
+ * power fails, the process dies, or the operation fails; and after the script, each file is damaged
+ * in each way. storage-search.test.ts runs the three exported checks with many seeds:
  *
  * - Crashes and errors alone never count as damage, and lose nothing that was acknowledged.
  * - Whatever has happened to a file, a server that starts has everything that it knew to be
@@ -27,6 +28,7 @@ import { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import { Random } from "../../src/testing/random.ts";
 import { createTxn, StorageHarness, treeAfter } from "../../src/testing/support/storage-harness.ts";
 
+/** How likely each method of `Script` is to be the next step. */
 const WEIGHTS = {
   write: 8,
   commit: 4,
@@ -43,10 +45,13 @@ const STEPS = 24;
 /** One server's script. It yields before each operation of the disk. */
 class Script {
   readonly disk: FakeDisk;
-  /** The history, and while it is being cut or replaced, the one before. */
+  /** The server's txns. While they are being replaced, the previous history is the second entry. */
   histories: Txn[][] = [[]];
+  /** The last zxid that the storage has reported as durable. */
   acknowledged = ZERO_ZXID;
+  /** The last zxid that the server knows to be committed. */
   committed = ZERO_ZXID;
+  /** The last epoch that the storage has reported as written to acceptedEpoch. */
   promised = 0 as Epoch;
   readonly #random: Random;
   #server!: StorageHarness;
@@ -64,19 +69,24 @@ class Script {
   *run(): Generator<void> {
     yield* this.restart();
     yield* this.epoch();
+
+    // Only a few disk operations complete after each step, so that the jobs overlap.
     for (let step = 0; step < STEPS; step++) {
       yield* this[this.#random.weighted(WEIGHTS)]() ?? [];
       for (let left = this.#random.below(6); left > 0 && this.disk.pending > 0; left--) {
         yield* this.#step();
       }
     }
+
+    // The script ends with everything committed and on the disk.
     for (let round = 0; round < 2; round++) {
       this.commit();
       while (this.disk.pending > 0) yield* this.#step();
     }
   }
 
-  write(isLogged = true): undefined {
+  /** Logs and applies a few txns. Those of a leader's tree are applied without being logged. */
+  write({ isLogged } = { isLogged: true }): undefined {
     for (let left = this.#random.int(1, 3); left > 0; left--) {
       this.#last = (Math.max(this.#last, makeZxid(this.promised, 0)) + 1) as Zxid;
       const { txn, entry } = createTxn(
@@ -111,6 +121,7 @@ class Script {
     for (let step = 0; step < 20; step++) this.#server.storage.scrubber.step();
   }
 
+  /** Moves to the next epoch, with both epoch files written in the order of Zab. */
   *epoch(): Generator<void> {
     const epoch = (this.promised + 1) as Epoch;
     for (const kind of ["acceptedEpoch", "currentEpoch"] as const) {
@@ -124,39 +135,49 @@ class Script {
   *restart(): Generator<void> {
     this.disk.interrupt();
     this.disk.kill();
+
     this.#server = new StorageHarness(this.disk, {
       snapRetainCount: 2,
       compression: this.#random.pick(["none", "none", "gzip"]),
     });
     this.#server.msPerClockRead = 20;
+
     yield* this.#until("RECOVERED", () => this.#server.storage.recover());
     this.#endAt(this.#server.lastZxid as Zxid);
     this.committed = Math.min(this.committed, this.#last) as Zxid;
   }
 
+  /** As a learner that receives TRUNC. */
   *trunc(): Generator<void> {
     const zxid = yield* this.#dropUncommitted();
     yield* this.#until("RECOVERED", () => this.#server.storage.truncate(zxid));
     this.#endAt(zxid);
   }
 
+  /** As a learner that receives SNAP: a leader's tree replaces its own. */
   *snap(): Generator<void> {
     const zxid = yield* this.#dropUncommitted();
     const { database, storage } = this.#server;
+
+    // The server's own database stands in for the leader's, which may have further txns.
     this.histories.unshift(this.histories[0]!.filter((txn) => txn.zxid <= zxid));
     database.clear();
     for (const txn of this.histories[0]!) database.apply(txn);
     this.#last = zxid;
-    if (this.#random.chance(0.7)) this.write(false);
+    if (this.#random.chance(0.7)) this.write({ isLogged: false });
+
     const source = new TreeSnapshotter(database);
     const slices: Buffer[] = [];
     while (!source.ended) slices.push(source.next(1)!);
+
+    // The tree arrives in slices, and the disk keeps up with them more or less well.
     const tree = storage.snapshots.receiveTree(this.#last);
     const diskSpeed = this.#random.pick([0, 0.3, 0.9]);
     for (const slice of slices) {
       tree.push(slice);
       while (this.disk.pending > 0 && this.#random.chance(diskSpeed)) yield* this.#step();
     }
+
     database.lastProcessedZxid = this.#last;
     yield* this.#until("SNAPSHOT_TAKEN", () => storage.snapshots.storeReceivedTree());
     this.#endAt(this.#last);
@@ -177,37 +198,43 @@ class Script {
     this.acknowledged = zxid;
   }
 
+  /** Starts a job, and lets the disk work until the storage reports a fact of this type. */
   *#until(type: StorageFact["type"], start: () => void): Generator<void> {
     const before = this.#server.last(type);
     start();
     while (this.#server.last(type) === before) yield* this.#step();
   }
 
+  /** Completes one disk operation. The `yield` before it is where a check injects its fault. */
   *#step(): Generator<void> {
     yield;
+
     const server = this.#server;
     const before = server.last("LOG_APPENDED");
     assert(this.disk.step(), `storage waits for nothing: ${server.failure}`);
+
     const appended = server.last("LOG_APPENDED");
     if (appended !== before) this.acknowledged = appended!.upTo;
     server.storage.scrubber.step();
   }
 }
 
-/** What is wrong with a server that has started, if it should have reached `least`. */
+/** What is wrong with a server that has recovered and should have `minZxid`; null if nothing is. */
 function wrongWith(
   { lastZxid, treeState, failure }: StorageHarness,
   { histories }: Script,
-  least: Zxid,
+  minZxid: Zxid,
 ): string | null {
   if (lastZxid === undefined) return `it does not start: ${failure}`;
-  if (lastZxid < least) return `it lacks ${epochOf(least)}.${counterOf(least)}`;
+  if (lastZxid < minZxid) return `it lacks ${epochOf(minZxid)}.${counterOf(minZxid)}`;
+
   const isPrefix = histories.some(
     (txns) => treeAfter(txns.filter(({ zxid }) => zxid <= lastZxid)) === treeState,
   );
   return isPrefix ? null : "its tree never existed";
 }
 
+/** Recovers from a copy of the disk after a power failure ("crash") or the death of the process. */
 function expectRecovery(
   script: Script,
   fault: "crash" | "kill",
@@ -217,6 +244,7 @@ function expectRecovery(
   const disk = script.disk.clone(new Random(seed), { withPending: true });
   disk[fault]();
   const server = StorageHarness.started(disk);
+
   const wrong = wrongWith(server, script, script.acknowledged);
   assert(wrong === null, `${fault} ${where}: ${wrong}`);
   assert(
@@ -225,6 +253,7 @@ function expectRecovery(
   );
 }
 
+/** Before each disk operation the process dies, or the power fails with three different losses. */
 export function crashes(seed: number): void {
   const script = new Script(seed);
   let operation = 0;
@@ -237,6 +266,7 @@ export function crashes(seed: number): void {
   assert(operation > 30);
 }
 
+/** Repeats the script once for each of its disk operations, and lets that operation fail. */
 export function errors(seed: number): void {
   const operations = [...new Script(seed).run()].length;
   for (let failing = 0; failing < operations; failing++) {
@@ -248,6 +278,7 @@ export function errors(seed: number): void {
   }
 }
 
+/** Ways to damage a file: a description, and the new content or null for a removed file. */
 function* damagesOf(
   content: Buffer,
   older: readonly Buffer[],
@@ -257,6 +288,7 @@ function* damagesOf(
   for (const version of older) {
     yield [`replaced by its version of ${lengthWithoutZeros(version)} bytes`, version];
   }
+
   const used = lengthWithoutZeros(content);
   for (const at of used === 0 ? [] : [0, used - 1, random.below(used), random.below(used)]) {
     yield [`shortened to ${at} bytes`, content.subarray(0, at)];
@@ -278,12 +310,14 @@ function wrongWithDiffs(server: StorageHarness, { histories }: Script): string |
   for (const name of server.names("log")) {
     const at = history.findIndex((zxid) => logName(zxid) === name);
     if (at === -1) continue;
+
     const sent: Zxid[] = [];
     server.storage.log.readLog(history[at]!, history.at(-1)!, {
       entry: (zxid) => sent.push(zxid) > 0,
       end: () => {},
     });
     server.settle();
+
     if (sent.length > 0 && sent.join() !== history.slice(at).join()) {
       return `the DIFF from ${name} has a gap`;
     }
@@ -291,6 +325,7 @@ function wrongWithDiffs(server: StorageHarness, { histories }: Script): string |
   return null;
 }
 
+/** After the script, damages each file in each way. A server must refuse to start, or be right. */
 export function damage(seed: number): void {
   const script = new Script(seed);
   const versions = new Map<string, Buffer[]>();
@@ -298,6 +333,8 @@ export function damage(seed: number): void {
     (["log", "snap"] as const).flatMap((area) =>
       [...script.disk.files(area)].map((file) => [area, ...file] as const),
     );
+
+  // Remember every version of each file, because one kind of damage brings an old one back.
   for (const _ of script.run()) {
     for (const [, name, content] of files()) {
       const known = versions.get(name) ?? [];
@@ -305,6 +342,8 @@ export function damage(seed: number): void {
     }
   }
   assert(versions.has(COMMIT_MARK_FILE));
+
+  // The damage meets both a server that already runs and one that starts.
   const running = StorageHarness.started(script.disk.clone());
   let noticed = 0;
   for (const [area, name, content] of files()) {
@@ -315,10 +354,12 @@ export function damage(seed: number): void {
       } else {
         disk.put(area, name, damaged);
       }
+
       running.disk.restore(disk);
       const server = StorageHarness.started(disk);
       const starts = server.failure === undefined;
       if (!starts) noticed++;
+
       const wrong =
         wrongWithDiffs(running, script) ??
         (starts ? wrongWith(server, script, script.committed) : null);

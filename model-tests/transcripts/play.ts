@@ -1,22 +1,31 @@
 /**
- * Executes a transcript's commands in a simulated ensemble.
+ * Reads, executes and writes transcripts (the .txt files of this folder). A transcript consists of
+ * blocks with prose, commands and, below a line of dashes, the events that the commands caused in a
+ * simulated ensemble. It is both a test (the events must be the same again) and documentation
+ * (readers who know the Zab paper can follow it).
  *
- * | command | meaning |
- * | --- | --- |
- * | `servers N`, `observers N`, `listed N`, `config KEY=VALUE` | configuration, before the first `start`; see `ScenarioOptions` |
- * | `start [ID…]`, `restart ID` | start servers (by default all) |
- * | `crash ID`, `power-loss ID` | kill -9; with `power-loss`, unsynced data is lost |
- * | `pause ID`, `resume ID`, `wipe ID` | SIGSTOP, SIGCONT, empty the disk of a stopped server |
- * | `cut A B`, `heal`, `reset A B` | block traffic from A to B (`s1`, `c1`); break their connections |
- * | `lead ID`, `stop ID` | tell the leader to make this server the leader; SIGTERM |
- * | `run MS`, `until serving ID…` | advance virtual time |
- * | `quiet` | discard what was recorded so far |
- * | `cN connect ID…` | a client of these servers |
- * | `cN OP PATH [DATA]` | create, ephemeral, sequential, set, get, ls, delete, sync, watch; with a trailing `&` without
- * waiting |
- * | `cN add ID`, `cN remove ID` | a reconfig that adds a voter or removes a server |
- * | `cN vanish` | the client disappears without closing its session |
- * | `trees` | zxid and digest of every running server |
+ * Configuration, before the first `start` (see `ScenarioOptions`):
+ * - `servers N`, `observers N`, `listed N`, `config KEY=VALUE`
+ *
+ * Servers and network:
+ * - `start [ID…]`, `restart ID`: start servers (by default all)
+ * - `crash ID`, `power-loss ID`: kill -9; with `power-loss`, unsynced data is lost
+ * - `pause ID`, `resume ID`, `stop ID`: SIGSTOP, SIGCONT, SIGTERM
+ * - `wipe ID`: empty the disk of a stopped server
+ * - `lead ID`: tell the leader to make this server the leader
+ * - `cut A B`, `heal`: block the traffic from A to B (`s1`, `c1`); unblock all traffic
+ * - `reset A B`: break the connections between A and B
+ *
+ * Clients (with a trailing `&`, a command does not wait for its answer):
+ * - `cN connect ID…`: create a client of these servers
+ * - `cN OP PATH [DATA]`: create, ephemeral, sequential, set, get, ls, delete, sync, watch
+ * - `cN add ID`, `cN remove ID`: a reconfig that adds a voter or removes a server
+ * - `cN close`, `cN vanish`: close the session; disappear without closing it
+ *
+ * Time and recording:
+ * - `run MS`, `until serving ID…`: advance virtual time
+ * - `quiet`: discard what was recorded so far
+ * - `trees`: record the zxid and digest of every running server
  */
 
 import { formatZxid, type ServerId } from "../../spec/vocabulary.ts";
@@ -29,6 +38,7 @@ const SERVING_WITHIN_MS = 60_000;
 const ANSWER_WITHIN_MS = 60_000;
 const SESSION_TIMEOUT_MS = 4000;
 
+/** Executes the blocks' commands, and returns the blocks with the events that were recorded. */
 export async function play(blocks: readonly Block[]): Promise<Block[]> {
   const player = new Player();
   const played: Block[] = [];
@@ -39,6 +49,7 @@ export async function play(blocks: readonly Block[]): Promise<Block[]> {
   return played;
 }
 
+/** Executes one command at a time. */
 class Player {
   readonly #recorder = new Recorder();
   readonly #config: string[] = [];
@@ -55,7 +66,8 @@ class Player {
   async command(line: string): Promise<void> {
     const waits = !line.endsWith("&");
     const [name, ...args] = line.replace(/\s*&$/, "").split(/\s+/) as [string, ...string[]];
-    if (/^c\d+$/.test(name)) return this.#client(name, args, waits);
+    if (/^c\d+$/.test(name)) return this.#client(name, args, { waits });
+
     switch (name) {
       case "servers":
         this.#servers = Number(args[0]);
@@ -109,6 +121,7 @@ class Player {
     }
   }
 
+  /** Created at its first use, when the commands that configure it have been read. */
   get ensemble(): ScenarioEnsemble {
     this.#ensemble ??= new ScenarioEnsemble({
       seed: 1,
@@ -139,9 +152,9 @@ class Player {
   async #untilServing(servers: readonly SimServer[]): Promise<void> {
     const serving = (): boolean =>
       servers.every(({ server }) => server !== null && server.view.mode() !== null);
-    if (!(await this.ensemble.untilOrTimeout(serving, SERVING_WITHIN_MS))) {
-      this.#recorder.line("not everybody serves");
-    }
+    const allServe = await this.ensemble.untilOrTimeout(serving, SERVING_WITHIN_MS);
+    if (!allServe) this.#recorder.line("not everybody serves");
+
     // Allows time for the effects of the last synchronization packets.
     await this.ensemble.run(20);
   }
@@ -158,7 +171,11 @@ class Player {
     }
   }
 
-  async #client(name: string, args: readonly string[], waits: boolean): Promise<void> {
+  async #client(
+    name: string,
+    args: readonly string[],
+    { waits }: { waits: boolean },
+  ): Promise<void> {
     const [op, path = "/", ...data] = args;
     if (op === "connect") {
       const servers = args.slice(1).map((id) => `s${id}:2181`);
@@ -168,10 +185,12 @@ class Player {
         servers: servers.join(","),
       });
       this.#clients.set(name, zk);
-      return this.#told(`${name} connect`, zk.connected(), waits);
+      return this.#recordAnswer(`${name} connect`, zk.connected(), { waits });
     }
+
     const zk = this.#clients.get(name);
     if (zk === undefined) throw new Error(`${name} has not connected.`);
+
     if (op === "vanish") {
       // Blocks all traffic of the client for good.
       for (const server of this.ensemble.servers) {
@@ -180,67 +199,58 @@ class Player {
       }
       return;
     }
-    const bytes = Buffer.from(data.join(" "));
-    const what = [name, ...args].join(" ");
+
+    const answer = this.#call(name, zk, { op, path, bytes: Buffer.from(data.join(" ")) });
+    return this.#recordAnswer([name, ...args].join(" "), answer, { waits });
+  }
+
+  /** Makes a client's call. The promise's value is the text that the transcript shows for it. */
+  #call(
+    name: string,
+    zk: ZooKeeper,
+    { op, path, bytes }: { op: string | undefined; path: string; bytes: Buffer },
+  ): Promise<unknown> {
     switch (op) {
       case "create":
-        return this.#told(what, zk.create(path, bytes), waits);
+        return zk.create(path, bytes);
       case "ephemeral":
-        return this.#told(what, zk.create(path, bytes, { ephemeral: true }), waits);
+        return zk.create(path, bytes, { ephemeral: true });
       case "sequential":
-        return this.#told(what, zk.create(path, bytes, { sequential: true }), waits);
+        return zk.create(path, bytes, { sequential: true });
       case "set":
-        return this.#told(
-          what,
-          zk.setData(path, bytes).then((stat) => `version ${stat.version}`),
-          waits,
-        );
+        return zk.setData(path, bytes).then((stat) => `version ${stat.version}`);
       case "get":
-        return this.#told(
-          what,
-          zk.getData(path).then(({ data }) => String(data)),
-          waits,
-        );
+        return zk.getData(path).then(({ data }) => String(data));
       case "ls":
-        return this.#told(
-          what,
-          zk.getChildren(path).then((children) => [...children].sort().join(" ")),
-          waits,
-        );
+        return zk.getChildren(path).then((children) => [...children].sort().join(" "));
       case "delete":
-        return this.#told(what, zk.delete(path), waits);
+        return zk.delete(path);
       case "sync":
-        return this.#told(what, zk.sync(path), waits);
-      case "add":
-      case "remove": {
-        const change =
-          op === "add"
-            ? { joining: [`server.${path}=s${path}:2888:3888;2181`] }
-            : { leaving: [path] };
-        return this.#told(
-          what,
-          zk.reconfig(change).then(() => ""),
-          waits,
-        );
-      }
+        return zk.sync(path);
       case "close":
-        return this.#told(what, zk.close(), waits);
+        return zk.close();
+
+      // For these two, the argument is a server's id.
+      case "add":
+        return zk.reconfig({ joining: [`server.${path}=s${path}:2888:3888;2181`] }).then(() => "");
+      case "remove":
+        return zk.reconfig({ leaving: [path] }).then(() => "");
+
       case "watch":
-        return this.#told(
-          what,
-          zk
-            .exists(path, (event) =>
-              this.#recorder.line(`${name} sees ${event.type} ${event.path}`),
-            )
-            .then(() => ""),
-          waits,
-        );
+        return zk
+          .exists(path, (event) => this.#recorder.line(`${name} sees ${event.type} ${event.path}`))
+          .then(() => "");
       default:
         throw new Error(`A client cannot ${op}.`);
     }
   }
 
-  async #told(what: string, promise: Promise<unknown>, waits: boolean): Promise<void> {
+  /** Records a call's answer or error when it arrives. With `waits`, time advances until then. */
+  async #recordAnswer(
+    what: string,
+    promise: Promise<unknown>,
+    { waits }: { waits: boolean },
+  ): Promise<void> {
     const outcome = promise.then(
       (value) =>
         this.#recorder.line(
@@ -249,6 +259,7 @@ class Player {
       (error: Error) => this.#recorder.line(`${what}: ${error.name}`),
     );
     if (!waits) return;
+
     await this.ensemble.get(outcome, ANSWER_WITHIN_MS);
     await this.ensemble.run(20);
   }
@@ -260,10 +271,7 @@ function wipe(server: SimServer): void {
   }
 }
 
-// Scenario transcripts: prose, commands and, below a line of dashes, the recorded events. A
-// transcript is both a test (the events must be the same again) and documentation (readers who know
-// the Zab paper can follow it).
-
+/** A paragraph of a transcript. */
 export interface Block {
   /** Comment lines, including their `#`. */
   readonly prose: readonly string[];
@@ -272,8 +280,10 @@ export interface Block {
   readonly recorded: readonly string[] | null;
 }
 
+/** The line between a block's commands and its recorded events. */
 const RULE = "----";
 
+/** Splits a transcript's text into its blocks, at blank lines. */
 export function parseTranscript(text: string): Block[] {
   return text
     .split(/\n{2,}/)
@@ -290,6 +300,7 @@ export function parseTranscript(text: string): Block[] {
     });
 }
 
+/** The inverse of `parseTranscript`. */
 export function formatTranscript(blocks: readonly Block[]): string {
   const parts = blocks.map(({ prose, commands, recorded }) => {
     const lines = [...prose, ...commands];

@@ -1,6 +1,6 @@
 /**
- * Records the events in a simulated ensemble, one per line: chart steps, packets between servers,
- * and disk writes.
+ * Records the events in a simulated ensemble for a transcript (play.ts), one per line: steps of the
+ * peer and transfer charts, packets between servers, and disk writes.
  */
 import { formatZxid } from "../../spec/vocabulary.ts";
 import type { Effect, Input } from "../../src/common/io/inputs-and-effects.ts";
@@ -29,6 +29,7 @@ const WITH_ZXID: ReadonlySet<number> = new Set([
   PacketType.ACKEPOCH,
 ]);
 
+/** What one server writes to one quorum connection. */
 interface OutgoingStream {
   readonly decoder: QuorumPacketDecoder;
   /** Bytes after SNAP, up to the snapshot's signature. */
@@ -37,7 +38,9 @@ interface OutgoingStream {
 
 export class Recorder {
   readonly #lines: string[] = [];
+  /** By server id and socket. */
   readonly #streams = new Map<string, OutgoingStream>();
+  /** The server processes whose chart steps are recorded already. */
   readonly #traced = new WeakSet<object>();
 
   line(text: string): void {
@@ -49,7 +52,7 @@ export class Recorder {
     return this.#lines.splice(0);
   }
 
-  /** To be passed as `observed` to `World`. */
+  /** To be passed as the option `observed` to `ScenarioEnsemble`. */
   readonly observed = (sim: SimServer, input: Input, effects: readonly Effect[]): void => {
     this.#trace(sim);
     if (input.type === "STARTED") this.line(`${sim.id} starts`);
@@ -57,10 +60,12 @@ export class Recorder {
     for (const effect of effects) this.#effect(sim, effect);
   };
 
+  /** Subscribes to the chart steps of a server, once for each start of its process. */
   #trace(sim: SimServer): void {
     const { server } = sim;
     if (server === null || this.#traced.has(server)) return;
     this.#traced.add(server);
+
     server.trace.sink = (chart, from, event, to) => {
       if (chart === "peer" && from !== to) {
         this.line(`${sim.id} ${from === "" ? "·" : from} → ${to}  (${cause(event.type)})`);
@@ -77,7 +82,8 @@ export class Recorder {
         if (effect.port === QUORUM_PORT) this.#open(sim, effect.socket);
         return;
       case "socket.write":
-        return this.#written(sim, effect.socket, effect.bytes);
+        this.#written(sim, effect.socket, effect.bytes);
+        return;
       case "disk.write":
         if (effect.sync) this.line(`${sim.id} fsync ${effect.area}/${effect.file}`);
         return;
@@ -99,10 +105,13 @@ export class Recorder {
     });
   }
 
+  /** Records the packets in these bytes, except for heartbeats. */
   #written(sim: SimServer, socket: number, bytes: Buffer): void {
     const stream = this.#streams.get(`${sim.id} ${socket}`);
     if (stream === undefined) return;
     const to = (sim.peers.get(socket) ?? "?").replace("s", "");
+
+    // The tree that follows SNAP does not consist of packets, so the decoder must not see it.
     if (stream.snapshot !== null) {
       const rest = afterSnapshot(stream, bytes);
       if (rest === null) return;
@@ -110,12 +119,14 @@ export class Recorder {
     } else {
       stream.decoder.push(bytes);
     }
+
     for (let packet = stream.decoder.next(); packet !== null; packet = stream.decoder.next()) {
       if (!isHeartbeat(packet)) {
         const zxid = WITH_ZXID.has(packet.type) ? ` ${formatZxid(packet.zxid)}` : "";
         this.line(`${sim.id}→${to} ${packetName(packet.type)}${zxid}`);
       }
       if (packet.type !== PacketType.SNAP) continue;
+
       stream.snapshot = Buffer.alloc(0);
       const rest = afterSnapshot(stream, stream.decoder.takeRest());
       if (rest === null) return;
@@ -141,6 +152,7 @@ function cause(event: string): string {
 /** The quorum port of every simulated server. */
 const QUORUM_PORT = 2888;
 
+/** Skips the bytes of a tree. @returns the bytes after its end, or null if it has not ended yet */
 function afterSnapshot(stream: OutgoingStream, bytes: Buffer): Buffer | null {
   const all = Buffer.concat([stream.snapshot ?? Buffer.alloc(0), bytes]);
   const at = all.indexOf(SNAP_SIGNATURE);
