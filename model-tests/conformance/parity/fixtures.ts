@@ -1,6 +1,7 @@
 /**
- * Charts with features that the production charts use rarely or not at all, so that the comparison
- * covers them too.
+ * A made-up chart for parity.test.ts, which compares our chart runtime with xstate's interpreter.
+ * It has the features that the production charts use rarely or not at all, so that the comparison
+ * covers them too. Its subject, a runner with legs and lungs, means nothing.
  */
 import fc from "fast-check";
 import { assign, setup } from "xstate";
@@ -103,6 +104,7 @@ const regionsMachine = setup({
   },
 });
 
+/** The made-up charts, with the data for random walks through them. */
 export const fixtures: readonly {
   readonly machine: typeof regionsMachine;
   readonly samples: ChartSamples;

@@ -162,12 +162,14 @@ describe.for(subjects)("$machine.id", { timeout: 90_000 }, ({ machine, samples =
     const types = eventTypesOf(machine);
     const probed = new Map<string, number>();
     const unseen = new Set(restingPlaces(machine));
+
     const probe = ({ input, next, sample }: Walker): void => {
       let snapshot: AnyMachineSnapshot = initialStep(machine, input).snapshot;
       for (let i = 0; i < STEPS && snapshot.status === "active"; i++) {
         const { path, handlerNames: admitted, hasTransitionFor: lists } = table.of(snapshot);
         const probes = (probed.get(path) ?? 0) + 1;
         probed.set(path, probes);
+
         for (const type of probes > PROBES ? [] : types.filter(lists)) {
           const [after, actions] = transition(machine, snapshot, sample(type));
           const handler = admitted[type];
@@ -181,11 +183,13 @@ describe.for(subjects)("$machine.id", { timeout: 90_000 }, ({ machine, samples =
             same(after === snapshot, true);
           }
         }
+
         unseen.delete(path);
         snapshot = step(machine, snapshot, next(snapshot)).snapshot;
       }
       unseen.delete(table.of(snapshot).path);
     };
+
     everywhere(unseen, (round) => walks(machine, samples, probe, round));
   });
 

@@ -1,6 +1,7 @@
 /**
- * Event data for random walks through the charts. The pools of values are small, so that numbers,
- * votes and epochs often match. An event without data needs no entry.
+ * Inputs and event data for random walks through the production charts (walk.ts). The pools of
+ * values are small, so that numbers, votes and epochs often match. An event without data needs no
+ * entry.
  */
 import fc from "fast-check";
 import type { AnyStateMachine, EventFromLogic, EventObject, InputFrom } from "xstate";
@@ -33,22 +34,29 @@ import {
 } from "../../../spec/vocabulary.ts";
 
 export interface ChartSamples {
+  /** The inputs with which the chart can start. */
   readonly input: fc.Arbitrary<unknown>;
+  /** By event type: the event's fields other than `type`. */
   readonly payloads: Readonly<Record<string, fc.Arbitrary<object>>>;
 }
 
+/** The fields of the event with type T, without `type`. */
 type PayloadOf<E extends EventObject, T> = E extends { type: infer U }
   ? T extends U
     ? Omit<E, "type">
     : never
   : never;
+
+/** The types of the events that have required data. */
 type WithPayload<E extends EventObject> = {
   [T in E["type"]]: Record<never, never> extends PayloadOf<E, T> ? never : T;
 }[E["type"]];
+
 type Payloads<E extends EventObject> = {
   readonly [T in WithPayload<E>]: fc.Arbitrary<PayloadOf<E, T>>;
 };
 
+/** Pairs a chart's id with its samples. The compiler demands one for every event that has data. */
 function samples<M extends AnyStateMachine>(
   machine: M,
   input: fc.Arbitrary<InputFrom<M>>,
@@ -59,9 +67,11 @@ function samples<M extends AnyStateMachine>(
 
 const pick = <T>(...values: readonly T[]): fc.Arbitrary<T> => fc.constantFrom(...values);
 const record = fc.record;
-/** For what would keep most walks from the other states. */
+
+/** Draws `rare` one time in ten: for values that would keep most walks from the other states. */
 const rarely = <T, U>(rare: fc.Arbitrary<T>, usual: fc.Arbitrary<U>): fc.Arbitrary<T | U> =>
   fc.oneof({ weight: 9, arbitrary: usual }, { weight: 1, arbitrary: rare });
+
 const ids = (...numbers: number[]) => numbers as ServerId[];
 const server = pick(...ids(1, 2, 3));
 const epoch = pick(0, 1, 2) as fc.Arbitrary<Epoch>;

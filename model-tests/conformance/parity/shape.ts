@@ -1,7 +1,8 @@
 /**
- * Rules for the form of charts, which keep them drawable, checkable and free of hidden work. (The
- * rules for hot transitions are checked by src/common/charts/hot-table.ts whenever a chart is
- * loaded.)
+ * Rules for the form of charts, which keep them drawable, checkable and free of hidden work.
+ * shape.test.ts applies them to every production chart. The rules for hot transitions (those that
+ * bypass the interpreter) are in src/common/charts/hot-table.ts, which checks them whenever a chart
+ * is loaded.
  */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { isEffect } from "../../../spec/chart-actions.ts";
@@ -23,8 +24,10 @@ export function shapeViolations(machine: AnyStateMachine): string[] {
     machine.id,
     "a chart's id is kebab-case, it names a diagram",
   );
+
   visit(machine.root, (node) => {
     const where = node.parent === undefined ? machine.id : `${machine.id} ${pathOf(node)}`;
+
     if (node.parent !== undefined) {
       const { description = "" } = node;
       rule(/^[a-z][A-Za-z0-9]*$/.test(node.key), where, "states are lowerCamel");
@@ -35,6 +38,7 @@ export function shapeViolations(machine: AnyStateMachine): string[] {
         `a description has at most ${MAX_DESCRIPTION} characters`,
       );
     }
+
     rule(
       node.invoke.length === 0,
       where,
@@ -52,6 +56,7 @@ export function shapeViolations(machine: AnyStateMachine): string[] {
   return violations;
 }
 
+/** Records a violation with this sentence unless the rule holds. */
 type Rule = (holds: boolean, where: string, sentence: string) => void;
 
 function checkActions(node: AnyStateNode, where: string, rule: Rule): void {
@@ -67,6 +72,7 @@ function checkActions(node: AnyStateNode, where: string, rule: Rule): void {
   }
 }
 
+/** Whether this is the raise or cancel action that xstate generates for an `after`. */
 function isTimer(action: unknown): boolean {
   const { id, sendId } = action as { id?: unknown; sendId?: unknown };
   return [id, sendId].some((name) => typeof name === "string" && name.startsWith("xstate.after."));
@@ -85,6 +91,7 @@ function checkTransitions(node: AnyStateNode, where: string, rule: Rule): void {
       rule(isNamed(guard), `${where}, ${type}`, "guards have a name");
     }
   }
+
   for (const { guard } of node.always ?? []) {
     rule(isNamed(guard), `${where}, always`, "guards have a name");
   }

@@ -1,7 +1,8 @@
 /**
- * Random walks through a chart. Most events are ones that an active leaf handles, so that the walk
- * makes progress; some are handled only by a parent, which often ends a phase; and a few are
- * arbitrary events of the chart.
+ * Random walks through a chart, on which parity.test.ts compares our chart runtime with xstate's
+ * interpreter. Most events are ones that an active leaf state handles, so that the walk makes
+ * progress; some are handled only by a parent, which often ends a phase; and a few are arbitrary
+ * events of the chart.
  */
 import fc from "fast-check";
 import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode, EventObject } from "xstate";
@@ -13,12 +14,18 @@ import type { ChartSamples } from "./samples.ts";
  * model-tests/conformance/parity`.
  */
 const SEED = Number(process.env["TEST_SEED"] ?? 8421);
+
 /** Walks per chart and round; rounds are repeated until every state was reached. */
 export const RUNS = Number(process.env["PARITY_RUNS"] ?? 100);
+
+/** The maximum length of a walk. */
 export const STEPS = 120;
+
+/** The random choices of one walk. */
 export interface Walker {
+  /** The input with which the chart starts. */
   readonly input: unknown;
-  /** Chooses the next event for the present state. */
+  /** Chooses the next event for the current state. */
   next(snapshot: AnyMachineSnapshot): EventObject;
   /** Chooses the data for this event type. */
   sample(type: string): EventObject;
@@ -34,9 +41,9 @@ export function eventTypesOf(machine: AnyStateMachine): readonly string[] {
 }
 
 /** Depth first, parents before their children, in document order. */
-export function visit(node: AnyStateNode, look: (node: AnyStateNode) => void): void {
-  look(node);
-  for (const child of Object.values(node.states)) visit(child, look);
+export function visit(node: AnyStateNode, visitor: (node: AnyStateNode) => void): void {
+  visitor(node);
+  for (const child of Object.values(node.states)) visit(child, visitor);
 }
 
 /**
@@ -52,7 +59,9 @@ export function walks(
   const all = eventTypesOf(machine);
   const table = compileHotTable(machine);
   const choices = new Map(
-    table.configurations.map((it) => [it, choicesIn(machine, it, all)] as const),
+    table.configurations.map(
+      (configuration) => [configuration, choicesIn(machine, configuration, all)] as const,
+    ),
   );
   const index = (length: number) => fc.nat({ max: length - 1 });
   const input = () => samples.input;
@@ -61,17 +70,23 @@ export function walks(
   const walkOnce = fc.property(fc.gen(), (draw) => {
     const oneOf = (types: readonly string[]): string => types[draw(index, types.length)] as string;
     const sample = (type: string): EventObject => ({ ...draw(payload, type), type });
+
     const next = (snapshot: AnyMachineSnapshot): EventObject => {
       const { leaf, listed } = choices.get(table.of(snapshot)) as Choices;
+
+      // Of 40 events, one is arbitrary, three are for any active state, and the rest for a leaf.
       const dice = draw(index, 40);
       if (dice === 0 || listed.length === 0) return sample(oneOf(all));
       return sample(oneOf(dice <= 3 || leaf.length === 0 ? listed : leaf));
     };
+
     walk({ input: draw(input), next, sample });
   });
+
   fc.assert(walkOnce, { seed: SEED + round, numRuns: RUNS });
 }
 
+/** The event types that a walk can choose from in one configuration of states. */
 interface Choices {
   /** Handled by an active leaf. */
   readonly leaf: readonly string[];

@@ -1,4 +1,8 @@
-/** Each production chart with the test rigs on which its paths are replayed. */
+/**
+ * The list of what `npm run check:paths` tests: each production chart, with the settings in which
+ * paths through it are generated (cover.ts) and replayed on a real object in a test harness, its
+ * rig (replay.ts).
+ */
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from "xstate";
 import { clientConnectionMachine } from "../../../spec/connection/client-connection.machine.ts";
 import { serverConnectionMachine } from "../../../spec/connection/server-connection.machine.ts";
@@ -61,22 +65,26 @@ import { WriteRig, type WriteVariant, writeAlphabet } from "./rigs/write-rig.ts"
 
 const EPOCH = 3 as Epoch;
 
+/** One way to set up a chart and its real object, such as "a voter of three". */
 export interface Setting {
   readonly name: string;
   /**
    * Expected minimum of pairs of transitions if all are tried; fewer mean that some paths have
    * become impossible.
    */
-  readonly leastPairs: number;
+  readonly minPairs: number;
+  /** The input with which the chart starts. */
   readonly input: unknown;
+  /** The events to try in each state. */
   readonly alphabet: Alphabet;
-  /** Paths that random choices do not find. */
+  /** Handwritten paths to positions that the search does not find. */
   readonly seeds?: readonly (readonly EventObject[])[];
   /**
    * The part of the chart's context that decides about guards, if state and last transition are not
    * sufficient.
    */
   readonly memory?: (snapshot: AnyMachineSnapshot) => string;
+  /** Creates the real object for one path. */
   rig(): Rig;
 }
 
@@ -85,11 +93,11 @@ export interface ChartUnderTest {
   readonly settings: readonly Setting[];
 }
 
-function peerSetting(name: string, leastPairs: number, variant: PeerVariant): Setting {
+function peerSetting(name: string, minPairs: number, variant: PeerVariant): Setting {
   const { self, kind, standalone, voters } = variant;
   return {
     name,
-    leastPairs,
+    minPairs,
     input: { self, kind, standalone, quorum: { voters }, initLimitMs: INIT_LIMIT_MS },
     alphabet: peerAlphabet(variant),
     seeds:
@@ -102,7 +110,8 @@ function peerSetting(name: string, leastPairs: number, variant: PeerVariant): Se
 
 /** A learner makes all permitted attempts, then gives up. */
 function leaderNeverListens({ disk, kind, voters }: PeerVariant): EventObject[] {
-  const retry = `xstate.after.connectRetry.peer.${kind === "observer" ? "observing" : "following"}.discovery.retrying`;
+  const role = kind === "observer" ? "observing" : "following";
+  const retry = `xstate.after.connectRetry.peer.${role}.discovery.retrying`;
   const start = [recoveredFrom(disk), { type: "ELECTED", leader: voters.at(-1) }];
   const tries = Array.from({ length: MAX_CONNECT_ATTEMPTS }, () => [
     { type: "LEADER_CONNECT_FAILED" },
@@ -111,11 +120,11 @@ function leaderNeverListens({ disk, kind, voters }: PeerVariant): EventObject[] 
   return [...start, ...tries.flat(), { type: "LEADER_CONNECT_FAILED" }];
 }
 
-function electionSetting(name: string, leastPairs: number, variant: ElectionVariant): Setting {
+function electionSetting(name: string, minPairs: number, variant: ElectionVariant): Setting {
   const { self, voters } = variant;
   return {
     name,
-    leastPairs,
+    minPairs,
     input: { self, quorum: { voters } },
     alphabet: electionAlphabet(variant),
     memory: (snapshot) => {
@@ -124,12 +133,17 @@ function electionSetting(name: string, leastPairs: number, variant: ElectionVari
     },
     // Votes arrive through channels; those of servers with smaller ids arrive only after LOOK has
     // opened the connection.
-    seeds: talking(variant),
+    seeds: pathsThatOpenChannels(variant),
     rig: () => new ElectionRig(variant),
   };
 }
 
-function talking({ self, voters, observers, zxid }: ElectionVariant): EventObject[][] {
+function pathsThatOpenChannels({
+  self,
+  voters,
+  observers,
+  zxid,
+}: ElectionVariant): EventObject[][] {
   const look = { type: "LOOK", zxid, currentEpoch: 1 };
   const up = [...voters, ...observers]
     .filter((id) => id !== self)
@@ -140,10 +154,10 @@ function talking({ self, voters, observers, zxid }: ElectionVariant): EventObjec
 
 const three = { voters: [1, 2, 3], observers: [4], standalone: false, disk: USED } as const;
 
-function handlerSetting(name: string, leastPairs: number, variant: HandlerVariant): Setting {
+function handlerSetting(name: string, minPairs: number, variant: HandlerVariant): Setting {
   return {
     name,
-    leastPairs,
+    minPairs,
     input: { ...variant, initLimitMs: HANDLER_INIT_LIMIT_MS },
     alphabet: handlerAlphabet,
     memory: (snapshot) => {
@@ -154,10 +168,10 @@ function handlerSetting(name: string, leastPairs: number, variant: HandlerVarian
   };
 }
 
-function observedSetting(name: string, leastPairs: number, usesFollowers: boolean): Setting {
+function observedSetting(name: string, minPairs: number, usesFollowers: boolean): Setting {
   return {
     name,
-    leastPairs,
+    minPairs,
     input: { usesFollowers, syncLimitMs: OBSERVED_SYNC_LIMIT_MS },
     alphabet: observedAlphabet,
     memory: ({ context }) =>
@@ -166,20 +180,20 @@ function observedSetting(name: string, leastPairs: number, usesFollowers: boolea
   };
 }
 
-function loginSetting(name: string, leastPairs: number, input: LoginSettings): Setting {
-  return { name, leastPairs, input, alphabet: loginAlphabet, rig: () => new LoginRig(input) };
+function loginSetting(name: string, minPairs: number, input: LoginSettings): Setting {
+  return { name, minPairs, input, alphabet: loginAlphabet, rig: () => new LoginRig(input) };
 }
 
-function transferSetting(name: string, leastPairs: number, variant: TransferVariant): Setting {
+function transferSetting(name: string, minPairs: number, variant: TransferVariant): Setting {
   const rig = () => new TransferRig(variant);
-  return { name, leastPairs, input: TRANSFER_INPUT, alphabet: transferAlphabet(variant), rig };
+  return { name, minPairs, input: TRANSFER_INPUT, alphabet: transferAlphabet(variant), rig };
 }
 
-function clientSetting(name: string, leastPairs: number, variant: ClientVariant): Setting {
+function clientSetting(name: string, minPairs: number, variant: ClientVariant): Setting {
   const { servers } = variant;
   return {
     name,
-    leastPairs,
+    minPairs,
     input: { timeoutMs: CLIENT_TIMEOUT_MS, servers },
     alphabet: clientAlphabet,
     memory: (snapshot) => `${(snapshot.context as { attempts: number }).attempts % servers}`,
@@ -187,16 +201,16 @@ function clientSetting(name: string, leastPairs: number, variant: ClientVariant)
   };
 }
 
-function connectionSetting(name: string, leastPairs: number, variant: ConnectionVariant): Setting {
+function connectionSetting(name: string, minPairs: number, variant: ConnectionVariant): Setting {
   const rig = () => new ConnectionRig(variant);
-  return { name, leastPairs, input: undefined, alphabet: connectionAlphabet, rig };
+  return { name, minPairs, input: undefined, alphabet: connectionAlphabet, rig };
 }
 
-function writeSetting(variant: WriteVariant, leastPairs: number): Setting {
+function writeSetting(variant: WriteVariant, minPairs: number): Setting {
   const rig = () => new WriteRig(variant);
   return {
     name: `that arrives at a server with ${variant}`,
-    leastPairs,
+    minPairs,
     input: undefined,
     alphabet: writeAlphabet,
     rig,
@@ -237,20 +251,16 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
         synchronizing: false,
         serving: false,
       }),
-      {
-        ...handlerSetting("of an epoch that is announced", 80, {
-          epochAnnounced: EPOCH,
-          synchronizing: false,
-          serving: false,
-        }),
-      },
-      {
-        ...handlerSetting("late, to a leader that serves", 60, {
-          epochAnnounced: EPOCH,
-          synchronizing: true,
-          serving: true,
-        }),
-      },
+      handlerSetting("of an epoch that is announced", 80, {
+        epochAnnounced: EPOCH,
+        synchronizing: false,
+        serving: false,
+      }),
+      handlerSetting("late, to a leader that serves", 60, {
+        epochAnnounced: EPOCH,
+        synchronizing: true,
+        serving: true,
+      }),
     ],
   },
   {
@@ -265,7 +275,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
     settings: [
       {
         name: "one of three servers",
-        leastPairs: 240,
+        minPairs: 240,
         input: RECONFIG_INPUT,
         alphabet: reconfigAlphabet,
         rig: () => new ReconfigRig(),
@@ -307,7 +317,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
     machine: servingMachine,
     settings: [true, false].map((leaderServes) => ({
       name: `with leaderServes=${leaderServes ? "yes" : "no"}`,
-      leastPairs: leaderServes ? 83 : 104,
+      minPairs: leaderServes ? 83 : 104,
       input: { leaderServes },
       alphabet: servingAlphabet,
       rig: () => new ServingRig(leaderServes),
@@ -326,7 +336,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
     settings: [
       {
         name: "of a server",
-        leastPairs: 139,
+        minPairs: 139,
         input: undefined,
         alphabet: leaseAlphabet,
         rig: () => new LeaseRig(),
@@ -338,7 +348,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
     settings: [
       {
         name: "of a voter",
-        leastPairs: 400,
+        minPairs: 400,
         input: SUSPICION_INPUT,
         alphabet: suspicionAlphabet,
         rig: () => new SuspicionRig(),
@@ -350,7 +360,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
     settings: [
       {
         name: "a session",
-        leastPairs: 50,
+        minPairs: 50,
         input: undefined,
         alphabet: sessionAlphabet,
         rig: () => new SessionRig(),
@@ -372,14 +382,12 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
         credentials: false,
         login: true,
       }),
-      {
-        ...clientSetting("that logs in to write", 190, {
-          servers: 1,
-          credentials: false,
-          login: true,
-          writableFirst: true,
-        }),
-      },
+      clientSetting("that logs in to write", 190, {
+        servers: 1,
+        credentials: false,
+        login: true,
+        writableFirst: true,
+      }),
     ],
   },
   {
@@ -433,8 +441,9 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
   },
 ];
 
+/** @throws Error if the chart has no setting of this name */
 export function settingOf({ settings, machine }: ChartUnderTest, name: string): Setting {
-  const setting = settings.find((it) => it.name === name);
+  const setting = settings.find((candidate) => candidate.name === name);
   if (setting === undefined) throw new Error(`${machine.id} has no setting "${name}".`);
   return setting;
 }

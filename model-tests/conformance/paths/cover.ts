@@ -1,7 +1,7 @@
 /**
- * Generates tests for one chart: paths that are replayed on real objects until every pair of
- * consecutive transitions was taken, or was tried in every situation ("mood") that the object's
- * environment was in.
+ * Generates tests for one chart. A test is a path, a sequence of events, that is replayed on a real
+ * object (replay.ts). Paths are generated until every pair of consecutive transitions was taken, or
+ * was tried in several of the situations that the object's environment was in.
  *
  * The first paths are the shortest ones to each state. Further paths branch off from every position
  * that was reached, to pairs that were not taken yet.
@@ -9,7 +9,7 @@
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from "xstate";
 import { ChartCoverage } from "../../checker/chart-coverage.ts";
 import type { ChartUnderTest, Setting } from "./charts-under-test.ts";
-import { PairGraph, pairOf, shortestWays } from "./pair-graph.ts";
+import { PairGraph, pairOf, shortestPaths } from "./pair-graph.ts";
 import { brief, Run } from "./replay.ts";
 import { UNREACHABLE } from "./unreachable.ts";
 
@@ -19,13 +19,16 @@ const MAX_BEYOND = 2;
 /** How often a pair is tried again in other situations. */
 const REPETITIONS = { afterTaken: 2, beforeTaken: 10 };
 
+/** The results of all paths through a chart. */
 export interface Covered {
   /** Number of replayed paths; each is a separate test. */
   paths: number;
   steps: number;
+  /** Descriptions of the differences between object and chart, each with its path. */
   readonly mismatches: string[];
   /** Pair → why it could not be taken at the last attempt. */
   readonly missed: Map<string, string>;
+  /** The pairs of consecutive transitions that were taken. */
   readonly pairs: Set<string>;
   /** How often each transition of the chart was taken. */
   readonly coverage: ChartCoverage;
@@ -43,6 +46,7 @@ export interface CoverOptions {
   readonly single?: boolean;
 }
 
+/** Generates and replays the paths of a chart, in each of the settings. */
 export function cover(
   chart: ChartUnderTest,
   settings: readonly Setting[] = chart.settings,
@@ -57,24 +61,31 @@ export function cover(
     pairs: new Set(),
     coverage,
   };
+
   for (const setting of settings) {
-    new Coverer(machine, setting, covered, first, single).run();
+    new Coverer(machine, setting, covered, { stopAtFirst: first, single }).run();
     if (first && covered.mismatches.length > 0) break;
   }
+
+  // A pair that one path missed may have been taken by another.
   for (const pair of covered.pairs) covered.missed.delete(pair);
   return covered;
 }
 
 /** A position that a path has reached. */
-interface Place {
+interface Position {
+  /** The events that lead here. */
   readonly events: readonly EventObject[];
   readonly snapshot: AnyMachineSnapshot;
+  /** The transitions of the last step. */
   readonly label: string;
-  readonly mood: string;
+  /** The situation of the object's environment; see `Rig`. */
+  readonly environmentKey: string;
   /** Events that were not tried at this position yet. */
   readonly open: EventObject[];
 }
 
+/** The search for paths in one setting. It adds its results to `covered`. */
 class Coverer {
   readonly #machine: AnyStateMachine;
   readonly #setting: Setting;
@@ -83,8 +94,9 @@ class Coverer {
   readonly #single: boolean;
   readonly #steps: PairGraph;
   readonly #impossible: Readonly<Record<string, string>>;
-  readonly #places = new Map<string, Place>();
-  readonly #queue: Place[] = [];
+  readonly #positions = new Map<string, Position>();
+  /** The positions that still have untried events, in the order of their discovery. */
+  readonly #queue: Position[] = [];
   /** Number of attempts for each pair, in total and per situation. */
   readonly #tried = new Map<string, number>();
 
@@ -92,8 +104,7 @@ class Coverer {
     machine: AnyStateMachine,
     setting: Setting,
     covered: Covered,
-    stopAtFirst: boolean,
-    single: boolean,
+    { stopAtFirst, single }: { stopAtFirst: boolean; single: boolean },
   ) {
     this.#machine = machine;
     this.#setting = setting;
@@ -110,42 +121,54 @@ class Coverer {
       alphabet(snapshot).filter(
         (event) => !this.#isImpossible(this.#steps.after(snapshot, event).label),
       );
+
+    // First reach every state, by its shortest path or by a handwritten one.
     for (const events of [
-      ...shortestWays(this.#machine, input, possible),
+      ...shortestPaths(this.#machine, input, possible),
       ...(this.#setting.seeds ?? []),
     ]) {
       this.#walk(events, 0);
-      if (this.#over) return;
+      if (this.#shouldStop) return;
     }
-    for (let place = this.#queue[0]; place !== undefined; place = this.#queue[0]) {
-      const next = this.#nextOpen(place);
+
+    // Then branch off from each position that was reached, which may discover further positions.
+    for (let position = this.#queue[0]; position !== undefined; position = this.#queue[0]) {
+      const next = this.#nextOpen(position);
       if (next === undefined) {
         this.#queue.shift();
       } else {
-        this.#walk([...place.events, next], MAX_BEYOND);
+        this.#walk([...position.events, next], MAX_BEYOND);
       }
-      if (this.#over) return;
+      if (this.#shouldStop) return;
     }
   }
 
-  get #over(): boolean {
+  get #shouldStop(): boolean {
     return this.#stopAtFirst && this.#covered.mismatches.length > 0;
   }
 
   /** The next event at a position that would take a pair not yet tried in this situation. */
-  #nextOpen(place: Place): EventObject | undefined {
+  #nextOpen(position: Position): EventObject | undefined {
     const { afterTaken, beforeTaken } = REPETITIONS;
-    for (let event = place.open.shift(); event !== undefined; event = place.open.shift()) {
-      const label = this.#steps.after(place.snapshot, event).label;
+    for (let event = position.open.shift(); event !== undefined; event = position.open.shift()) {
+      const label = this.#steps.after(position.snapshot, event).label;
       if (this.#isImpossible(label)) continue;
-      const pair = pairOf(place.label, label);
+
+      const pair = pairOf(position.label, label);
       const taken = this.#covered.pairs.has(pair);
       const goal = this.#single ? label : pair;
+
       // Each event is tried once after each transition. Pairs are also repeated in other
       // situations, which influence what can follow.
       const isNew = this.#mayTry(`${goal}|${JSON.stringify(event)}`, 1);
       if (!isNew && !this.#mayTry(goal, taken ? afterTaken : beforeTaken)) continue;
-      if (!this.#mayTry(`${place.mood}|${goal}|${isNew ? JSON.stringify(event) : ""}`, 1)) continue;
+      if (
+        !this.#mayTry(`${position.environmentKey}|${goal}|${isNew ? JSON.stringify(event) : ""}`, 1)
+      )
+        continue;
+
+      // This reason stays if the event is caused, and yet the pair is not taken.
+
       if (!taken) {
         this.#covered.missed.set(
           pair,
@@ -161,74 +184,88 @@ class Coverer {
     return label.split(" + ").some((key) => key in this.#impossible);
   }
 
-  #mayTry(what: string, most: number): boolean {
+  /** Counts an attempt. @returns false if there have been `maxAttempts` already */
+  #mayTry(what: string, maxAttempts: number): boolean {
     const tried = this.#tried.get(what) ?? 0;
-    if (tried >= most) return false;
+    if (tried >= maxAttempts) return false;
     this.#tried.set(what, tried + 1);
     return true;
   }
 
+  /** Replays a path on a new object, and then up to `beyond` untried events. */
   #walk(events: readonly EventObject[], beyond: number): void {
     const covered = this.#covered;
     covered.paths++;
     const run = new Run(this.#steps, this.#setting.rig(), covered.pairs);
-    const gone: EventObject[] = [];
+    const path: EventObject[] = [];
     const { mismatch } = run.start();
-    if (mismatch !== null) return this.#mismatched(mismatch, gone);
-    this.#arrived(run, gone);
-    for (const event of events) if (!this.#take(run, event, gone)) return;
+    if (mismatch !== null) {
+      this.#recordMismatch(mismatch, path);
+      return;
+    }
+
+    this.#visit(run, path);
+    for (const event of events) if (!this.#take(run, event, path)) return;
+
+    // Going on from here is cheaper than replaying the whole path for each untried event.
     for (let i = 0; i < beyond; i++) {
-      const place = this.#arrived(run, gone);
-      const next = place === undefined ? undefined : this.#nextOpen(place);
-      if (next === undefined || !this.#take(run, next, gone)) return;
+      const position = this.#visit(run, path);
+      const next = position === undefined ? undefined : this.#nextOpen(position);
+      if (next === undefined || !this.#take(run, next, path)) return;
     }
   }
 
-  #take(run: Run, event: EventObject, gone: EventObject[]): boolean {
+  /** Causes one event and appends it to the path. @returns whether the path can continue */
+  #take(run: Run, event: EventObject, path: EventObject[]): boolean {
     const { label: before } = run;
     const planned = run.chart.lists(event.type)
       ? this.#steps.after(run.chart.snapshot, event).label
       : null;
-    gone.push(event);
+
+    path.push(event);
     this.#covered.steps++;
-    const { left, mismatch } = run.take(event);
+    const { obstacle, mismatch } = run.take(event);
     if (mismatch !== null) {
-      this.#mismatched(mismatch, gone);
+      this.#recordMismatch(mismatch, path);
       return false;
     }
-    if (left !== null) {
-      if (planned !== null) this.#covered.missed.set(pairOf(before, planned), left);
+    if (obstacle !== null) {
+      if (planned !== null) this.#covered.missed.set(pairOf(before, planned), obstacle);
       return false;
     }
-    this.#arrived(run, gone);
+
+    this.#visit(run, path);
     return true;
   }
 
-  #arrived(run: Run, gone: readonly EventObject[]): Place | undefined {
+  /** Registers the run's position if it is new. @returns undefined if the chart has ended */
+  #visit(run: Run, path: readonly EventObject[]): Position | undefined {
     const { chart, label, rig } = run;
     if (chart.done) return undefined;
-    const mood = rig.mood?.() ?? "";
-    const key = `${chart.state}|${label}|${mood}|${this.#setting.memory?.(chart.snapshot) ?? ""}`;
-    let place = this.#places.get(key);
-    if (place === undefined) {
+
+    const environmentKey = rig.environmentKey?.() ?? "";
+    const memory = this.#setting.memory?.(chart.snapshot) ?? "";
+    const key = `${chart.state}|${label}|${environmentKey}|${memory}`;
+    let position = this.#positions.get(key);
+    if (position === undefined) {
       const { snapshot } = chart;
-      place = {
-        events: [...gone],
+      position = {
+        events: [...path],
         snapshot,
         label,
-        mood,
+        environmentKey,
         open: [...this.#setting.alphabet(snapshot)],
       };
-      this.#places.set(key, place);
-      this.#queue.push(place);
+      this.#positions.set(key, position);
+      this.#queue.push(position);
     }
-    return place;
+    return position;
   }
 
-  #mismatched(mismatch: string, gone: readonly EventObject[]): void {
+  #recordMismatch(mismatch: string, path: readonly EventObject[]): void {
     const { mismatches } = this.#covered;
     mismatches.push(
-      `${this.#machine.id}, ${this.#setting.name}: ${mismatch}\n  ${gone.map(brief).join("\n  ")}`,
+      `${this.#machine.id}, ${this.#setting.name}: ${mismatch}\n  ${path.map(brief).join("\n  ")}`,
     );
   }
 }

@@ -1,6 +1,7 @@
 /**
- * The transitions that a step takes, by name, and the shortest paths to each state of a chart
- * (`xstate/graph`), with which the generated tests begin.
+ * A chart as a graph, for generating paths through it (cover.ts): the transitions that each step
+ * takes, by name, and the shortest paths to each state (`xstate/graph`), with which the generated
+ * tests begin.
  */
 import type {
   AnyMachineSnapshot,
@@ -21,13 +22,14 @@ import type { ChartCoverage } from "../../checker/chart-coverage.ts";
 /** The events to try in a state, with their data. */
 export type Alphabet = (snapshot: AnyMachineSnapshot) => readonly EventObject[];
 
+/** Stands for the previous transition before the first step. */
 export const START = "start";
 
 /**
  * The shortest path into each state for each event type that leads there. States that differ only
  * in their context count as one; otherwise there would be thousands of paths.
  */
-export function shortestWays(
+export function shortestPaths(
   machine: AnyStateMachine,
   input: unknown,
   alphabet: Alphabet,
@@ -39,6 +41,7 @@ export function shortestWays(
     serializeState: ((snapshot: AnyMachineSnapshot, event: EventObject | undefined) =>
       `${JSON.stringify(snapshot.value)} ${snapshot.status} ${event?.type}`) as never,
   }) as { readonly steps: readonly { readonly event: EventObject }[] }[];
+
   // Excludes xstate's own first event.
   return paths.map(({ steps }) =>
     steps.map(({ event }) => event).filter(({ type }) => type !== "xstate.init"),
@@ -79,12 +82,14 @@ export class PairGraph {
     this.first = initialStep(machine, input as never);
   }
 
+  /** The step that the chart takes from this snapshot on this event. */
   after(snapshot: AnyMachineSnapshot, event: EventObject): ChartStep {
     let known = this.#known.get(snapshot);
     if (known === undefined) {
       known = new Map();
       this.#known.set(snapshot, known);
     }
+
     const key = JSON.stringify(event);
     let next = known.get(key);
     if (next === undefined) {
@@ -96,7 +101,9 @@ export class PairGraph {
 
   #take(snapshot: AnyMachineSnapshot, event: EventObject): ChartStep {
     const transitions: AnyTransitionDefinition[] = [];
-    const watch = watchTransitions((taken) => void transitions.push(...taken));
+    const watch = watchTransitions((taken) => {
+      transitions.push(...taken);
+    });
     try {
       const next = step(this.machine, snapshot as never, event as never);
       const keys = transitions
@@ -110,6 +117,7 @@ export class PairGraph {
   }
 }
 
+/** The name of a pair of consecutive steps, from their labels. */
 export function pairOf(first: string, second: string): string {
   return `${first} ⟶ ${second}`;
 }

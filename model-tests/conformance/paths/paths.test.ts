@@ -11,7 +11,7 @@ describe.for(CHARTS_UNDER_TEST)(
     test.for(chart.settings)("$name", { timeout: PATIENCE_MS }, (setting) => {
       const covered = cover(chart, [setting]);
       expect(covered.mismatches.slice(0, 3)).toEqual([]);
-      expect(covered.pairs.size).toBeGreaterThanOrEqual(setting.leastPairs);
+      expect(covered.pairs.size).toBeGreaterThanOrEqual(setting.minPairs);
     });
   },
 );

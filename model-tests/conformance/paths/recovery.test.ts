@@ -75,8 +75,8 @@ function walk(
     if (mismatch !== null || wanted === null) return { wanted: all, mismatch };
     all.push(wanted);
     const type = steps === failsAt ? "DISK_FAILED" : wanted;
-    const { left, mismatch: found } = run.take({ type });
-    mismatch = found ?? (left === null ? null : `${type}: ${left}`);
+    const { obstacle, mismatch: found } = run.take({ type });
+    mismatch = found ?? (obstacle === null ? null : `${type}: ${obstacle}`);
     if (mismatch !== null) mismatch = `step ${steps + 1} in ${run.chart.state}: ${mismatch}`;
   }
 }

@@ -1,7 +1,11 @@
 /**
- * Replays a path on a real object. Each event of the path is caused by real inputs, and the object
- * must behave exactly like the chart, which is executed beside it: the same events and states, and
- * the effects and timers that are specified by hand in `Rig.expected`.
+ * Replays a path, a sequence of a chart's events, on a real object. The object sits in a rig (see
+ * rigs/), a test harness that causes each event by real inputs such as bytes and timers. The object
+ * must behave exactly like the chart, which is executed beside it: it takes the same events to the
+ * same states, and has the outputs that the rig expects for the chart's effects and timers.
+ *
+ * An output is a string whose first word is its lane, as in "socket connect a". The order of
+ * outputs is compared within each lane, but not between lanes.
  */
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from "xstate";
 import type { LeavesOf, StateOf } from "../../../spec/chart-states.ts";
@@ -9,6 +13,7 @@ import { effectsIn, type StepResult } from "../../../src/common/charts/chart-ste
 import { compileHotTable, type StateConfiguration } from "../../../src/common/charts/hot-table.ts";
 import { type PairGraph, pairOf, START } from "./pair-graph.ts";
 
+/** A step that the real object has taken. */
 export interface ObservedStep {
   readonly event: EventObject;
   /** Dotted path of the state after the step; "" if the object does not reveal it. */
@@ -19,26 +24,35 @@ export interface ObservedStep {
 export interface Rig {
   /** Provides the inputs that cause the event. @returns why it cannot be caused now, or null */
   cause(event: EventObject, chart: Reference): string | null;
+
   /** The chart's steps since the last call. */
   takeSteps(): ObservedStep[];
+
   /** Outputs of the object since the last call: "lane what", in order within each lane. */
   takeOutputs(): string[];
+
   /** The outputs that an effect of the chart must cause. */
   expected(effect: ChartEffect, chart: Reference): readonly string[];
+
   /** The outputs that must precede the event. */
   expectedOf?(event: EventObject, chart: Reference): readonly string[];
-  /** The outputs that a hot event must cause. */
+
+  /** The outputs that a hot event must cause: one that is handled without a step of the chart. */
   expectedHot?(handler: string, event: EventObject, chart: Reference): readonly string[];
+
   /** Prefix of the chart's timers, as in "peer:xstate.after…"; null: timers are not compared. */
   readonly timers: string | null;
+
   /** Whether the object may raise this event by itself in the same step. */
   mayFollow(event: EventObject): boolean;
+
   /** Whether the environment determines the event's data, such as which file failed. */
   payloadIsOpen(type: string): boolean;
+
   /**
    * A short name for the state of the environment, if it decides which events can be caused next.
    */
-  mood?(): string;
+  environmentKey?(): string;
 }
 
 /** A rig that collects steps and outputs in lists. */
@@ -67,6 +81,7 @@ export abstract class RecordingRig implements Rig {
   }
 }
 
+/** An effect that a chart requests, with its parameters. */
 export interface ChartEffect {
   readonly type: string;
   readonly [key: string]: unknown;
@@ -80,7 +95,9 @@ export class Reference<M extends AnyStateMachine = AnyStateMachine> {
   readonly #armed = new Set<string>();
   /** Effects of the last step. */
   effects: ChartEffect[] = [];
+  /** Timers that the last step has set ("id delay") or cleared ("id off"). */
   timers: string[] = [];
+  /** The transitions of the last step. */
   label = START;
 
   constructor(steps: PairGraph) {
@@ -106,10 +123,12 @@ export class Reference<M extends AnyStateMachine = AnyStateMachine> {
     return this.snapshot.status !== "active";
   }
 
+  /** Whether an active state has a transition for this event type. */
   lists(type: string): boolean {
     return !this.done && this.#configuration.hasTransitionFor(type);
   }
 
+  /** The name of the event's handler if it is hot in the current state. */
   hot(type: string): string | undefined {
     return this.#configuration.handlerNames[type];
   }
@@ -120,6 +139,7 @@ export class Reference<M extends AnyStateMachine = AnyStateMachine> {
     this.snapshot = next.snapshot;
     this.label = next.label;
     this.#configuration = compileHotTable(this.#steps.machine).of(this.snapshot);
+
     // A timer that fired is not cleared.
     this.#armed.delete(event.type);
     this.#take(next);
@@ -145,12 +165,12 @@ export class Reference<M extends AnyStateMachine = AnyStateMachine> {
 /** The result of an event of a path. */
 export interface Outcome {
   /** Why the path must end here: the environment cannot cause the event now. */
-  readonly left: string | null;
+  readonly obstacle: string | null;
   /** A difference between the object and the chart. */
   readonly mismatch: string | null;
 }
 
-const WENT_WELL: Outcome = { left: null, mismatch: null };
+const WENT_WELL: Outcome = { obstacle: null, mismatch: null };
 
 /** A real object and the chart beside it, following a path. */
 export class Run {
@@ -170,7 +190,7 @@ export class Run {
     this.#pairs = pairs;
   }
 
-  /** Executes the initial state's effects. */
+  /** Compares the object's first outputs with the effects of the chart's initial state. */
   start(): Outcome {
     const { chart, rig } = this;
     const difference = compare(
@@ -180,14 +200,16 @@ export class Run {
     );
     return difference === null
       ? WENT_WELL
-      : { left: null, mismatch: `at the start, ${difference}` };
+      : { obstacle: null, mismatch: `at the start, ${difference}` };
   }
 
+  /** Causes the event in the object, and compares what the object does with the chart. */
   take(event: EventObject): Outcome {
     const { chart, rig } = this;
     if (!chart.lists(event.type)) {
-      return { left: `${chart.state} does not list ${event.type}`, mismatch: null };
+      return { obstacle: `${chart.state} does not list ${event.type}`, mismatch: null };
     }
+
     const handler = chart.hot(event.type);
     const expected: string[] = [];
     const timers: string[] = [];
@@ -195,13 +217,18 @@ export class Run {
     const steps = rig.takeSteps();
     if (reason !== null && steps.length === 0) {
       rig.takeOutputs();
-      return { left: reason, mismatch: null };
+      return { obstacle: reason, mismatch: null };
     }
+
+    // The object reports no step for a hot event, nor for one that could not be caused. In the
+    // latter case the attempt has led to other steps, which are compared all the same.
     let happened = handler !== undefined || reason !== null;
     if (handler !== undefined && reason === null) {
       expected.push(...(rig.expectedHot?.(handler, event, chart) ?? []));
       this.#step(event);
     }
+
+    // The chart repeats each step of the object, which tells what the outputs must be.
     for (const { event: seen, to } of steps) {
       if (!happened && isSame(event, seen, rig)) {
         happened = true;
@@ -211,6 +238,7 @@ export class Run {
       if (!chart.lists(seen.type)) {
         return failed(`the object took ${brief(seen)}, which ${chart.state} does not list`);
       }
+
       this.#step(seen);
       if (to !== "" && chart.state !== to) {
         return failed(`the object went to ${to}, the chart to ${chart.state}`);
@@ -219,13 +247,14 @@ export class Run {
       expected.push(...(rig.expectedOf?.(seen, chart) ?? []));
       for (const effect of chart.effects) expected.push(...rig.expected(effect, chart));
     }
+
     if (!happened) {
       return failed(
-        `${brief(event)} did not reach the chart; ${steps.map((it) => brief(it.event))} did`,
+        `${brief(event)} did not reach the chart; ${steps.map((step) => brief(step.event))} did`,
       );
     }
     const difference = compare(rig, expected, timers);
-    return difference === null ? { left: reason, mismatch: null } : failed(difference);
+    return difference === null ? { obstacle: reason, mismatch: null } : failed(difference);
   }
 
   #step(event: EventObject): void {
@@ -235,19 +264,21 @@ export class Run {
   }
 }
 
-const failed = (mismatch: string): Outcome => ({ left: null, mismatch });
+const failed = (mismatch: string): Outcome => ({ obstacle: null, mismatch });
 
+/** @returns the first lane in which the object's outputs differ from the expected ones, or null */
 function compare(rig: Rig, effects: readonly string[], timers: readonly string[]): string | null {
   const outputs = rig.takeOutputs();
   const expected = [
     ...effects,
     ...(rig.timers === null ? [] : timers.map((timer) => `timer ${rig.timers}:${timer}`)),
   ];
-  const ours = byLane(outputs);
-  const theirs = byLane(expected);
-  for (const lane of new Set([...ours.keys(), ...theirs.keys()])) {
-    const seen = (ours.get(lane) ?? []).join("; ");
-    const wanted = (theirs.get(lane) ?? []).join("; ");
+
+  const actualByLane = byLane(outputs);
+  const expectedByLane = byLane(expected);
+  for (const lane of new Set([...actualByLane.keys(), ...expectedByLane.keys()])) {
+    const seen = (actualByLane.get(lane) ?? []).join("; ");
+    const wanted = (expectedByLane.get(lane) ?? []).join("; ");
     if (seen !== wanted) return `${lane}: "${seen}", expected "${wanted}"`;
   }
   return null;
@@ -276,6 +307,7 @@ function isSame(wanted: EventObject, seen: EventObject, rig: Rig): boolean {
   );
 }
 
+/** A copy with the keys of all objects in order, so that equal values have equal JSON. */
 function sorted(value: unknown): unknown {
   if (typeof value !== "object" || value === null) return value;
   if (Array.isArray(value)) return value.map(sorted);
@@ -286,6 +318,7 @@ function sorted(value: unknown): unknown {
   );
 }
 
+/** An event as one short line for messages. */
 export function brief({ type, ...payload }: EventObject): string {
   const short = type.replace(/^xstate\.after\./, "after ");
   return Object.keys(payload).length === 0 ? short : `${short} ${JSON.stringify(payload)}`;

@@ -1,7 +1,9 @@
 /**
- * Transitions that no real object can take, with the reason: chart → transition → reason. The
- * charts contain them because they must not rely on how the surrounding code closes its links.
+ * Transitions that `npm run check:paths` cannot make a real object take, each with the reason,
+ * which the command prints. The charts contain most of them because they must not rely on how the
+ * surrounding code closes its links.
  */
+
 const DETACHED =
   "the role closes its link to the leader when it ends, and hears nothing of it afterwards";
 const GONE =
@@ -14,11 +16,11 @@ const OVERFLOW =
   "src/server/requests/scheduler/limits.test.ts writes them";
 const QUIET =
   "a role begins after the disk has settled, and this phase has asked it for nothing of the kind";
-
 const LISTS =
   "all servers have one list here; " +
   "model-tests/scenarios/growth.test.ts has servers whose lists differ";
 
+/** Chart → transition ("state EVENT#index"; the root state's name is empty) → reason. */
 export const UNREACHABLE: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   election: { " MEMBERSHIP_CHANGED#0": LISTS },
   peer: {

@@ -6,7 +6,7 @@ import { ELECTION_MUTANTS } from "../../model-mutants/election-mutants.ts";
 import type { ElectionModel } from "../../models/election/election-model.ts";
 import { ELECTION_SEARCHES } from "../../models/election/election-searches.ts";
 import { ElectionReplay } from "./election-replay.ts";
-import { replayFile, replayLines, shows } from "./replay-file.ts";
+import { occursOnRealServers, replayFile, replayLines } from "./replay-file.ts";
 
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
 const WALKS = Number(process.env["REPLAY_WALKS"] ?? 20);
@@ -36,6 +36,6 @@ test.each(TRACED)("$name: real election roles do not follow the mutant's trace",
   const { property, kind, ordinals } = counterexample!;
   const file = { check: `${mutant.name} ${property}`, property, kind, ordinals };
   const replayed = await replayFile(file);
-  expect(shows(replayed), replayLines(replayed).join("\n")).toBe(false);
+  expect(occursOnRealServers(replayed), replayLines(replayed).join("\n")).toBe(false);
   expect(replayed.steps.at(-1)?.differences).not.toEqual([]);
 });

@@ -1,7 +1,10 @@
 /**
- * Election messages between real servers in the form of the models: the last message from one
- * server to another that has not been delivered. After a crash, a server sends nothing until it
- * restarts, and its channels are new then.
+ * The election messages between the real servers of a replay (zab-replay.ts), kept as the models
+ * keep them: only the last message from one server to another that has not been delivered. Servers
+ * are named by their index, which is their id minus one.
+ *
+ * In the models, a server that has crashed takes no part in elections until a separate step starts
+ * it. The real server restarts at once, so its messages are held back until that step.
  */
 import type { PeerState, Vote } from "../../../spec/vocabulary.ts";
 import {
@@ -13,8 +16,9 @@ import type { RealMember } from "./real-member.ts";
 
 export class RealBallots {
   readonly #members: () => readonly RealMember[];
-  readonly #underWay = new Map<string, Notification>();
-  /** Messages of servers that do not take part in elections at present. */
+  /** By "from to". */
+  readonly #inTransit = new Map<string, Notification>();
+  /** By sender and receiver: the held messages of servers that take no part in elections now. */
   readonly #silent = new Map<number, Map<number, Notification>>();
 
   constructor(members: () => readonly RealMember[]) {
@@ -22,59 +26,63 @@ export class RealBallots {
   }
 
   /** Called when a server wrote to a socket that is not a learner's. */
-  said(from: number, socket: number, bytes: Buffer | null): void {
+  sent(from: number, socket: number, bytes: Buffer | null): void {
     const to = this.#member(from).peerOf(socket);
     // The first message of a connection begins with a negative number.
     if (to === null || bytes === null || bytes.readInt32BE(0) < 0) return;
+
     const decoder = new ElectionDecoder("initiator");
     decoder.push(bytes);
     const message = decoder.next();
     if (message?.type !== "NOTIFICATION") return;
+
     const silent = this.#silent.get(from);
     if (silent !== undefined) {
       silent.set(to, message.notification);
     } else {
-      this.#underWay.set(`${from} ${to}`, message.notification);
+      this.#inTransit.set(`${from} ${to}`, message.notification);
     }
   }
 
   /** To be called before the server is restarted: its messages are held back from now on. */
   dies(server: number): void {
     this.#silent.set(server, new Map());
-    for (const from of this.#members().keys()) this.#underWay.delete(`${from} ${server}`);
+    for (const from of this.#members().keys()) this.#inTransit.delete(`${from} ${server}`);
   }
 
   /** Called for a server that starts late: none of its messages has been delivered. */
   isLate(server: number): void {
-    const said = new Map<number, Notification>();
+    const sent = new Map<number, Notification>();
     for (const to of this.#members().keys()) {
-      const notification = this.#underWay.get(`${server} ${to}`);
-      if (notification !== undefined) said.set(to, notification);
-      this.#underWay.delete(`${server} ${to}`);
+      const notification = this.#inTransit.get(`${server} ${to}`);
+      if (notification !== undefined) sent.set(to, notification);
+      this.#inTransit.delete(`${server} ${to}`);
     }
     this.dies(server);
-    this.#silent.set(server, said);
+    this.#silent.set(server, sent);
   }
 
   /** The server takes part again; its connections to the others are opened again. */
   starts(server: number, gather: () => void): void {
-    const said = this.#silent.get(server) ?? new Map<number, Notification>();
+    const sent = this.#silent.get(server) ?? new Map<number, Notification>();
     this.#silent.delete(server);
-    for (const [to, notification] of said) this.#underWay.set(`${server} ${to}`, notification);
+    for (const [to, notification] of sent) this.#inTransit.set(`${server} ${to}`, notification);
+
+    // The other servers send their votes again when the new channels open.
     for (const from of this.#members().keys()) {
-      this.#underWay.delete(`${from} ${server}`);
+      this.#inTransit.delete(`${from} ${server}`);
       if (from === server || this.#silent.has(from)) continue;
-      this.#member(from).calledAnew(server + 1);
+      this.#member(from).reopenChannel(server + 1);
       gather();
     }
   }
 
-  /** @returns an error, or null */
-  hears(server: number, from: number): string | null {
-    const notification = this.#underWay.get(`${from} ${server}`);
+  /** Delivers the message in transit to a server. @returns why that is impossible, or null */
+  deliver(server: number, from: number): string | null {
+    const notification = this.#inTransit.get(`${from} ${server}`);
     if (notification === undefined) return "nothing was said to it";
-    this.#underWay.delete(`${from} ${server}`);
-    this.#member(server).hear(from + 1, notification);
+    this.#inTransit.delete(`${from} ${server}`);
+    this.#member(server).receive(from + 1, notification);
     return null;
   }
 
@@ -82,9 +90,9 @@ export class RealBallots {
     return !this.#silent.has(server);
   }
 
-  /** "LOOKING …", or null. */
-  underWay(from: number, to: number): string | null {
-    const notification = this.#underWay.get(`${from} ${to}`);
+  /** The message in transit as text ("LOOKING …"), or null. */
+  inTransit(from: number, to: number): string | null {
+    const notification = this.#inTransit.get(`${from} ${to}`);
     return notification === undefined ? null : ballotText(notification);
   }
 
@@ -93,6 +101,7 @@ export class RealBallots {
   }
 }
 
+/** A notification as text, in the form that the models use. */
 export const ballotText = ({
   state,
   vote,

@@ -1,6 +1,10 @@
-/** Real servers and the links between them, which deliver packets one at a time on request. */
+/**
+ * Real servers and the links between leaders and learners, for replaying a model's run
+ * (zab-replay.ts). Nothing happens by itself: each packet is delivered on request, and each side of
+ * a link notices its end on request. Servers are named by their index, which is their id minus one.
+ */
 import type { FakeDisk } from "../../../src/testing/host/fake-disk.ts";
-import { type LinkDirection, type Parcel, RealLink } from "./real-link.ts";
+import { type Direction, type LinkDirection, type LinkPacket, RealLink } from "./real-link.ts";
 import { QUORUM_PORT, RealMember } from "./real-member.ts";
 
 export interface RealEnsembleOptions {
@@ -11,8 +15,6 @@ export interface RealEnsembleOptions {
   readonly pings?: boolean;
   disk(): FakeDisk;
 }
-
-export type Direction = "up" | "down";
 
 export class RealEnsemble {
   readonly members: RealMember[] = [];
@@ -29,6 +31,7 @@ export class RealEnsemble {
   ) {
     this.elsewhere = elsewhere;
     this.#pings = pings;
+
     for (let id = 1; id <= servers; id++) {
       const lines = ["tickTime=2000", "dataDir=/data", "clientPort=2181", "preAllocSize=64"];
       lines.push("standaloneEnabled=false", "db.autocreate=false", ...config);
@@ -47,39 +50,44 @@ export class RealEnsemble {
     return this.links.filter((link) => link.learner === learner && link.leader === leader);
   }
 
+  /** Breaks a link: what either side writes from now on is lost. */
   cut(link: RealLink): void {
     this.#broken.add(link);
   }
 
-  /** Whether this side has not noticed the end of the link yet. */
+  /** Whether the link has ended, and this side has not noticed that yet. */
   hasEnded(link: RealLink, end: "learner" | "leader"): boolean {
-    const [own, other] =
-      end === "leader" ? [link.leaderOpen, link.learnerOpen] : [link.learnerOpen, link.leaderOpen];
-    return own && (this.#broken.has(link) || !other);
+    const isOpenHere = end === "leader" ? link.leaderOpen : link.learnerOpen;
+    const isOpenThere = end === "leader" ? link.learnerOpen : link.leaderOpen;
+    return isOpenHere && (this.#broken.has(link) || !isOpenThere);
   }
 
+  /** Delivers the oldest packet that `which` selects. @returns false if there is none */
   deliver(
     link: RealLink,
     way: Direction,
-    which: (parcel: Parcel) => boolean = () => true,
+    which: (packet: LinkPacket) => boolean = () => true,
   ): boolean {
-    const { underWay } = link[way];
-    const at = underWay.findIndex(which);
-    const parcel = underWay[at];
-    if (parcel === undefined) return false;
-    underWay.splice(at, 1);
-    const [end, socket, open] =
-      way === "up"
-        ? [link.leader, link.leaderSocket, link.leaderOpen]
-        : [link.learner, link.learnerSocket, link.learnerOpen];
-    if (open) this.member(end).input({ type: "SOCKET_DATA", socket, chunk: parcel.bytes });
+    const { inTransit } = link[way];
+    const at = inTransit.findIndex(which);
+    const packet = inTransit[at];
+    if (packet === undefined) return false;
+    inTransit.splice(at, 1);
+
+    const chunk = packet.bytes;
+    if (way === "up" && link.leaderOpen) {
+      this.member(link.leader).input({ type: "SOCKET_DATA", socket: link.leaderSocket, chunk });
+    } else if (way === "down" && link.learnerOpen) {
+      this.member(link.learner).input({ type: "SOCKET_DATA", socket: link.learnerSocket, chunk });
+    }
     return true;
   }
 
+  /** One side notices that the link has ended. The packets on their way to it are lost. */
   close(link: RealLink, end: "learner" | "leader"): void {
     if (end === "leader") {
       link.leaderOpen = false;
-      link.up.underWay.length = 0;
+      link.up.inTransit.length = 0;
       this.member(link.leader).input({
         type: "SOCKET_CLOSED",
         socket: link.leaderSocket,
@@ -87,7 +95,7 @@ export class RealEnsemble {
       });
     } else {
       link.learnerOpen = false;
-      link.down.underWay.length = 0;
+      link.down.inTransit.length = 0;
       this.member(link.learner).input({
         type: "SOCKET_CLOSED",
         socket: link.learnerSocket,
@@ -101,29 +109,34 @@ export class RealEnsemble {
     for (const link of this.links) {
       if (link.learner === server) {
         link.learnerOpen = false;
-        link.down.underWay.length = 0;
+        link.down.inTransit.length = 0;
       } else if (link.leader === server) {
         link.leaderOpen = false;
-        link.up.underWay.length = 0;
+        link.up.inTransit.length = 0;
       }
     }
   }
 
-  /** @returns an error, or null */
+  /** Opens the connection that a learner has asked for. @returns why it is impossible, or null */
   connect(learner: number): string | null {
     const member = this.member(learner);
     const { dialled } = member;
     if (dialled === null) return "it has not asked for a connection";
+
     const leader = dialled.leader - 1;
     member.dialled = null;
-    const accepted = this.member(leader).world.accept("quorum");
+    const accepted = this.member(leader).isolated.accept("quorum");
     this.links.push(new RealLink(learner, leader, dialled.socket, accepted, this.#pings));
-    this.member(leader).look();
+    this.member(leader).collectEffects();
     member.input({ type: "SOCKET_CONNECTED", socket: dialled.socket });
     return this.gather();
   }
 
-  /** Collects packets that the servers have sent, and links that they have closed. */
+  /**
+   * Collects packets that the servers have sent, and links that they have closed.
+   *
+   * @returns null, which is the result of a step that was possible
+   */
   gather(): null {
     for (const [index, member] of this.members.entries()) {
       for (const effect of member.effects.splice(0)) {
@@ -142,6 +155,7 @@ export class RealEnsemble {
         }
       }
     }
+
     this.links = this.links.filter((link) => link.learnerOpen || link.leaderOpen);
     return null;
   }
@@ -150,18 +164,18 @@ export class RealEnsemble {
   bringUp(
     leader: number,
     followers: readonly number[],
-    isHeld?: (link: RealLink, parcel: Parcel) => boolean,
+    isHeld?: (link: RealLink, packet: LinkPacket) => boolean,
   ): void {
     const quorum = Math.floor(this.members.length / 2) + 1;
     for (const [at, index] of [leader, ...followers].entries()) {
       this.member(index).elect(leader + 1);
       this.gather();
-      if (at + 1 >= quorum) this.runOut(isHeld);
+      if (at + 1 >= quorum) this.deliverAll(isHeld);
     }
   }
 
   /** Delivers everything in transit, except for packets that are held back. */
-  runOut(isHeld: (link: RealLink, parcel: Parcel) => boolean = () => false): void {
+  deliverAll(isHeld: (link: RealLink, packet: LinkPacket) => boolean = () => false): void {
     for (let moved = true; moved; ) {
       moved = false;
       for (const [index, member] of this.members.entries()) {
@@ -169,15 +183,16 @@ export class RealEnsemble {
           this.connect(index);
           moved = true;
         }
-        if (member.world.underWay.length > 0) {
+        if (member.isolated.pendingDiskOps.length > 0) {
           member.answerAll();
           this.gather();
           moved = true;
         }
       }
+
       for (const link of [...this.links]) {
         for (const way of ["up", "down"] as const) {
-          while (this.deliver(link, way, (parcel) => !isHeld(link, parcel))) {
+          while (this.deliver(link, way, (packet) => !isHeld(link, packet))) {
             this.gather();
             moved = true;
           }
@@ -194,6 +209,7 @@ export class RealEnsemble {
     );
   }
 
+  /** Where the bytes go that a server writes to a socket; undefined if they are lost. */
   #wayOf(server: number, socket: number): LinkDirection | undefined {
     for (const link of this.links) {
       // After a restart, a server reuses socket numbers.
@@ -211,10 +227,10 @@ export class RealEnsemble {
     for (const link of this.links) {
       if (link.learner === server && link.learnerSocket === socket && link.learnerOpen) {
         link.learnerOpen = false;
-        link.down.underWay.length = 0;
+        link.down.inTransit.length = 0;
       } else if (link.leader === server && link.leaderSocket === socket && link.leaderOpen) {
         link.leaderOpen = false;
-        link.up.underWay.length = 0;
+        link.up.inTransit.length = 0;
       }
     }
   }

@@ -1,6 +1,6 @@
 /**
- * A learner's connection to its leader between two real servers. It delivers whole packets, one at
- * a time on request.
+ * A learner's connection to its leader, between two real servers of a replay (real-ensemble.ts).
+ * The models deliver one packet at a time, so the link splits the bytes into whole packets.
  */
 import {
   PacketType,
@@ -12,8 +12,12 @@ import { Database } from "../../../src/server/tree/database.ts";
 import { TreeLoader } from "../../../src/server/tree/tree-snapshotter.ts";
 import { packet } from "../paths/rigs/isolated-server.ts";
 
-export interface Parcel {
-  /** `SNAPSHOT`: the raw tree that follows SNAP. */
+/** "up" is from the learner to the leader. */
+export type Direction = "up" | "down";
+
+/** A packet in transit. */
+export interface LinkPacket {
+  /** The packet's type, or `SNAPSHOT` for the serialized tree that follows SNAP. */
   readonly name: string;
   readonly zxid: number;
   readonly bytes: Buffer;
@@ -21,9 +25,10 @@ export interface Parcel {
 
 /** One direction of a link: takes bytes and returns packets. */
 export class LinkDirection {
-  readonly underWay: Parcel[] = [];
+  readonly inTransit: LinkPacket[] = [];
   readonly #decoder = new QuorumPacketDecoder();
   readonly #pings: boolean;
+  /** The tree that is arriving after SNAP, with its bytes so far. */
   #tree: { readonly loader: TreeLoader; readonly bytes: Buffer[] } | null = null;
 
   /**
@@ -47,33 +52,43 @@ export class LinkDirection {
     for (let next = this.#decoder.next(); next !== null; next = this.#decoder.next()) {
       const { type, zxid, data } = next;
       if (this.#pings || type !== PacketType.PING) {
-        this.underWay.push({ name: packetName(type), zxid, bytes: packet(type, zxid, data) });
+        this.inTransit.push({ name: packetName(type), zxid, bytes: packet(type, zxid, data) });
       }
       if (type !== PacketType.SNAP) continue;
+
       this.#tree = { loader: new TreeLoader(new Database()), bytes: [] };
       return this.#decoder.takeRest();
     }
     return null;
   }
 
+  /**
+   * Collects the bytes of a tree.
+   * @returns the bytes after its end, or null if there is no end yet
+   */
   #raw(bytes: Buffer): Buffer | null {
     const tree = this.#tree;
     if (tree === null) return null;
+
     tree.bytes.push(bytes);
     if (!tree.loader.done) tree.loader.push(bytes);
     if (!tree.loader.done) return null;
+
+    // Only parsing the tree tells where it ends. A signature with a 4-byte length follows it.
     const all = Buffer.concat(tree.bytes);
     const loader = new TreeLoader(new Database());
     loader.push(all);
     const end = all.length - loader.rest().length + 4 + SNAP_SIGNATURE.length;
     if (all.length < end) return null;
+
     this.#tree = null;
-    this.underWay.push({ name: "SNAPSHOT", zxid: -1, bytes: all.subarray(0, end) });
+    this.inTransit.push({ name: "SNAPSHOT", zxid: -1, bytes: all.subarray(0, end) });
     return all.subarray(end);
   }
 }
 
 export class RealLink {
+  /** The indexes of the two servers. */
   readonly learner: number;
   readonly leader: number;
   readonly learnerSocket: number;
@@ -97,5 +112,12 @@ export class RealLink {
     this.leader = leader;
     this.learnerSocket = learnerSocket;
     this.leaderSocket = leaderSocket;
+  }
+
+  /** The direction that leads from one server to the other; null if the link does not join them. */
+  directionOf(from: number, to: number): Direction | null {
+    if (this.learner === from && this.leader === to) return "up";
+    if (this.leader === from && this.learner === to) return "down";
+    return null;
   }
 }

@@ -1,6 +1,6 @@
 /**
- * One real server of an ensemble that follows a trace: converts the model's steps to inputs of the
- * server.
+ * One real server of an ensemble that replays a model's run (zab-replay.ts). It converts the
+ * model's steps to inputs of the server, and shows the server's state in the terms of the model.
  */
 import type { ServerId, Vote, Zxid } from "../../../spec/vocabulary.ts";
 import type { DiskEffect } from "../../../src/common/io/disk-io.ts";
@@ -33,10 +33,10 @@ export class RealMember {
   readonly id: number;
   readonly #servers: number;
   readonly #config: readonly string[];
-  #lone: IsolatedServer;
+  #isolated: IsolatedServer;
   /** Election channels by the other server's id. */
   readonly #channels = new Map<number, number>();
-  /** The connection to a leader that it has requested. */
+  /** The connection to a leader that the server has requested. */
   dialled: { readonly socket: number; readonly leader: number } | null = null;
   /** Effects that have not been processed yet. */
   readonly effects: Effect[] = [];
@@ -46,43 +46,45 @@ export class RealMember {
     this.id = id;
     this.#servers = servers;
     this.#config = config;
-    this.#lone = this.#started(disk);
+    this.#isolated = this.#started(disk);
   }
 
-  get world(): IsolatedServer {
-    return this.#lone;
+  get isolated(): IsolatedServer {
+    return this.#isolated;
   }
 
+  /** The state of the peer chart. */
   get path(): PeerChart["state"] {
-    return this.#lone.server.member.peer.state;
+    return this.#isolated.server.member.peer.state;
   }
 
   epochOnDisk(kind: "accepted" | "current"): number {
-    const text = this.#lone.disk.files("snap").get(`${kind}Epoch`);
+    const text = this.#isolated.disk.files("snap").get(`${kind}Epoch`);
     return text === undefined ? 0 : Number.parseInt(text.toString(), 10);
   }
 
   /** Zxids of the committed txns in memory, which can be sent to learners. */
-  get window(): readonly Zxid[] {
-    return this.#lone.server.replica.committedLog.zxids();
+  get committedLog(): readonly Zxid[] {
+    return this.#isolated.server.replica.committedLog.zxids();
   }
 
   get sessions(): IterableIterator<bigint> {
-    return this.#lone.server.database.sessions.keys();
+    return this.#isolated.server.database.sessions.keys();
   }
 
   get tree(): Extent {
-    return extentOf(this.#lone.server.database);
+    return extentOf(this.#isolated.server.database);
   }
 
+  /** The last result of `durable`, which is valid until the disk answers another operation. */
   #durable: { readonly answered: number; readonly extent: Extent | null } = {
     answered: -1,
     extent: null,
   };
 
-  /** The state that it would load if its machine failed now; null if it could not start. */
+  /** The tree that the server would load if its machine failed now; null if it could not start. */
   get durable(): Extent | null {
-    const { answered, disk } = this.#lone;
+    const { answered, disk } = this.#isolated;
     if (this.#durable.answered !== answered) {
       const copy = disk.clone(LOSES_UNSYNCED);
       copy.crash();
@@ -95,14 +97,14 @@ export class RealMember {
   }
 
   /**
-   * Simulates a power failure: of the txns that were being written, the first `kept` are on the
-   * disk.
-   * @returns how many
-   * could be
+   * Simulates a power failure and restarts the server. Of the txns that were being written, the
+   * first `kept` are on the disk.
+   *
+   * @returns how many txns were kept, which is fewer if fewer were being written
    */
   crash(kept: number): number {
-    const { disk, underWay } = this.#lone;
-    const writing = underWay.find(isLogWrite);
+    const { disk, pendingDiskOps } = this.#isolated;
+    const writing = pendingDiskOps.find(isLogWrite);
     let written = 0;
     if (kept > 0 && writing !== undefined && writing.type === "disk.write") {
       const { bytes, count } = firstRecords(
@@ -115,11 +117,13 @@ export class RealMember {
       disk.perform({ ...rest, bytes: [bytes], sync: true });
       disk.step();
     }
+
     disk.crash();
     this.#restart(disk);
     return written;
   }
 
+  /** Restarts the server with an empty disk. */
   wipe(empty: FakeDisk): void {
     this.#restart(empty);
   }
@@ -128,29 +132,31 @@ export class RealMember {
     this.#channels.clear();
     this.dialled = null;
     this.effects.length = 0;
-    this.#lone = this.#started(disk);
+    this.#isolated = this.#started(disk);
   }
 
   #started(disk: FakeDisk): IsolatedServer {
     this.exited = false;
     this.#durable = { answered: -1, extent: null };
-    const lone = new IsolatedServer(this.id, this.#config, disk);
-    this.#lone = lone;
-    lone.input({ type: "STARTED" });
-    this.look();
+
+    const isolated = new IsolatedServer(this.id, this.#config, disk);
+    this.#isolated = isolated;
+    isolated.input({ type: "STARTED" });
+    this.collectEffects();
     for (let other = this.id + 1; other <= this.#servers; other++) this.#callFrom(other);
     this.answerAll();
-    return lone;
+    return isolated;
   }
 
   /** Collects the server's effects, and accepts its connections to election ports. */
-  look(): void {
-    const lone = this.#lone;
+  collectEffects(): void {
+    const isolated = this.#isolated;
     for (;;) {
       // The id of the ensemble is no part of these models.
-      if (lone.answer(isAboutIdentity)) continue;
-      const effects = lone.takeEffects();
+      if (isolated.answer(isAboutIdentity)) continue;
+      const effects = isolated.takeEffects();
       if (effects.length === 0) return;
+
       for (const effect of effects) {
         if (effect.type === "process.exit") {
           this.exited = true;
@@ -160,10 +166,10 @@ export class RealMember {
             this.dialled = { socket: effect.socket, leader: other };
           } else if (other < this.id) {
             this.#channels.set(other, effect.socket);
-            lone.input({ type: "SOCKET_CONNECTED", socket: effect.socket });
+            isolated.input({ type: "SOCKET_CONNECTED", socket: effect.socket });
           }
         } else if (effect.type === "timer.set" && effect.id.endsWith(":history")) {
-          lone.fire(effect.id);
+          isolated.fire(effect.id);
         } else {
           this.effects.push(effect);
         }
@@ -172,20 +178,21 @@ export class RealMember {
   }
 
   input(input: Parameters<IsolatedServer["input"]>[0]): void {
-    this.#lone.input(input);
-    this.look();
+    this.#isolated.input(input);
+    this.collectEffects();
   }
 
+  /** Another server opens its election channel to this one. */
   #callFrom(other: number): void {
-    const socket = this.#lone.accept("election");
+    const socket = this.#isolated.accept("election");
     const hello = new JuteWriter(64);
     writeInitialMessage(hello, {
       sid: other as ServerId,
       addresses: [`s${other}:${ELECTION_PORT}`],
     });
-    this.#lone.data(socket, hello.take());
+    this.#isolated.data(socket, hello.take());
     this.#channels.set(other, socket);
-    this.look();
+    this.collectEffects();
   }
 
   /** Index of the server at the other end of an election channel. */
@@ -195,31 +202,33 @@ export class RealMember {
   }
 
   /** Another server was restarted, and there is a new channel between the two. */
-  calledAnew(other: number): void {
+  reopenChannel(other: number): void {
     this.#callFrom(other);
   }
 
-  hear(from: number, notification: Notification): void {
+  /** Delivers a notification from the server with this id. */
+  receive(from: number, notification: Notification): void {
     const socket = this.#channels.get(from);
     if (socket === undefined) return;
     const writer = new JuteWriter(256);
     writeNotification(writer, notification);
-    this.#lone.data(socket, writer.take());
-    this.look();
+    this.#isolated.data(socket, writer.take());
+    this.collectEffects();
   }
 
   /** State of its election. */
   get ballot(): { readonly phase: string; readonly round: number; readonly vote: Vote } {
-    const chart = this.#lone.server.member.election?.chart;
+    const chart = this.#isolated.server.member.election?.chart;
     if (chart === undefined) throw new Error("A server of an ensemble has an election.");
     const { round, proposal } = chart.context;
     return { phase: electionPhase(chart), round, vote: proposal };
   }
 
-  /** Sends the votes that make it elect this leader. */
+  /** Sends the votes that make the server elect this leader. */
   elect(leader: number): void {
-    const chart = this.#lone.server.member.election?.chart;
+    const chart = this.#isolated.server.member.election?.chart;
     if (chart === undefined) return;
+
     const { initialVote, round } = chart.context;
     const settled = {
       leader,
@@ -227,34 +236,39 @@ export class RealMember {
       electionEpoch: round,
       peerEpoch: 1,
     } as Vote;
+
     for (let from = 1; from <= this.#servers; from++) {
       if (from === this.id) continue;
       const socket = this.#channels.get(from);
       if (socket === undefined) continue;
-      const state = leader === this.id ? "LOOKING" : from === leader ? "LEADING" : "FOLLOWING";
-      const writer = new JuteWriter(256);
+
+      // The others agree with this server's vote for itself, or say that they have a leader.
+      const settledState = from === leader ? "LEADING" : "FOLLOWING";
+      const state = leader === this.id ? "LOOKING" : settledState;
       const vote = leader === this.id ? initialVote : settled;
+      const writer = new JuteWriter(256);
       writeNotification(writer, { state, vote, version: NOTIFICATION_VERSION, config: "" });
-      this.#lone.data(socket, writer.take());
-      this.look();
+      this.#isolated.data(socket, writer.take());
+      this.collectEffects();
     }
   }
 
   /** A client requests a session, which takes one txn. @returns the session's id */
   propose(): bigint {
-    const socket = this.#lone.accept("client");
-    this.#lone.data(socket, connectFrame({ timeOut: 30_000 }));
-    this.look();
-    const own = [...this.#lone.server.service.connections()].find(
+    const socket = this.#isolated.accept("client");
+    this.#isolated.data(socket, connectFrame({ timeOut: 30_000 }));
+    this.collectEffects();
+    const own = [...this.#isolated.server.service.connections()].find(
       (connection) => connection.socket === socket,
     );
     return own?.sessionId ?? 0n;
   }
 
+  /** Fires the first timer whose id begins with the prefix. @returns false if none is running */
   fire(prefix: string): boolean {
-    const id = [...this.#lone.host.timers.keys()].find((timer) => timer.startsWith(prefix));
-    const fired = id !== undefined && this.#lone.fire(id);
-    this.look();
+    const id = [...this.#isolated.host.timers.keys()].find((timer) => timer.startsWith(prefix));
+    const fired = id !== undefined && this.#isolated.fire(id);
+    this.collectEffects();
     return fired;
   }
 
@@ -263,12 +277,12 @@ export class RealMember {
     which: (effect: DiskEffect) => boolean,
     done: (lines: readonly Line[]) => boolean = () => false,
   ): void {
-    this.#lone.takeLines();
-    for (let i = 0; i < MAX_ANSWERS && !done(this.#lone.lines); i++) {
-      if (!this.#lone.answer(which)) break;
-      this.look();
+    this.#isolated.takeLines();
+    for (let i = 0; i < MAX_ANSWERS && !done(this.#isolated.lines); i++) {
+      if (!this.#isolated.answer(which)) break;
+      this.collectEffects();
     }
-    this.#lone.takeLines();
+    this.#isolated.takeLines();
   }
 
   answerAll(): void {
@@ -280,20 +294,24 @@ const isAboutIdentity = (effect: DiskEffect): boolean =>
   Object.values(effect).some(
     (value) => typeof value === "string" && value.startsWith(IDENTITY_FILE),
   );
+
 export const isLogWrite = (effect: DiskEffect): boolean =>
   effect.type === "disk.write" && effect.area === "log";
+
+/** Whether the operation removes txns from the log. */
 export const isLogCut = (effect: DiskEffect): boolean =>
   effect.area === "log" && (effect.type === "disk.truncate" || effect.type === "disk.remove");
 
-/** The bytes of a group up to the end of its first `most` records. */
+/** The bytes of a write to the log, up to the end of its first `maxRecords` records. */
 function firstRecords(
   bytes: Buffer,
   withHeader: boolean,
-  most: number,
+  maxRecords: number,
 ): { bytes: Buffer; count: number } {
   let at = withHeader ? LOG_HEADER_BYTES : 0;
   let count = 0;
-  while (count < most && at + RECORD_HEAD_BYTES <= bytes.length) {
+  while (count < maxRecords && at + RECORD_HEAD_BYTES <= bytes.length) {
+    // A record is a checksum of 8 bytes, the length, the txn, and one byte that marks the end.
     const length = bytes.readInt32BE(at + 8);
     if (length <= 0) break;
     at += RECORD_HEAD_BYTES + length + 1;

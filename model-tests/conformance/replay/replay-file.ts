@@ -1,6 +1,7 @@
 /**
- * Reads a replay file (written by `npm run check:models -- … --diagrams DIR`) and replays it on real
- * servers.
+ * Replays a counterexample on real servers, and describes the result. A replay file, which `npm run
+ * check:models -- … --diagrams DIR` writes, names a search or a mutant (a model with a planted
+ * bug), the violated property, and the steps that lead to the violation.
  */
 
 import { formatRow } from "../../../src/cli/table.ts";
@@ -20,6 +21,7 @@ export interface Replayed extends ReplayResult {
   readonly isMutant: boolean;
 }
 
+/** @throws ReplayError if the file's model is unknown or has no real counterpart */
 export async function replayFile({
   check: title,
   property,
@@ -36,6 +38,7 @@ export async function replayFile({
   if (search === undefined) {
     throw new ReplayError(`There is neither a search nor a mutant for "${title}".`);
   }
+
   const model = await search.load();
   const result = runReal(model, search.bounds, ordinals);
   return { ...result, name: search.name, property, kind, isMutant: mutant !== undefined };
@@ -86,7 +89,7 @@ function verdictOf({ property, kind, isMutant, steps, departedAt }: Replayed): s
 }
 
 /** Whether the violation also occurs on real servers. */
-export function shows({ kind, departedAt }: Replayed): boolean {
+export function occursOnRealServers({ kind, departedAt }: Replayed): boolean {
   return departedAt === null && kind !== "reachable";
 }
 

@@ -1,4 +1,4 @@
-/** Lists the differences between real servers and the model after a step. */
+/** Lists the differences between real servers and the Zab model after a step of zab-replay.ts. */
 import { type History, lastZxid, type ServerView } from "../../../spec/invariants/zab-view.ts";
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import type { ChannelPicture, Model } from "../../checker/model.ts";
@@ -16,6 +16,11 @@ export interface RealServers {
   readonly values: ReadonlyMap<bigint, number>;
 }
 
+/**
+ * One sentence for each difference; none if the servers agree with the model.
+ *
+ * @param ballots the votes in transit, if the servers elect by themselves
+ */
 export function differences<State>(
   model: Model<State>,
   step: TraceStep,
@@ -24,45 +29,71 @@ export function differences<State>(
 ): string[] {
   const state = model.decode(step.words, undefined);
   const facts = model.storyboard.facts(state);
+  const views = (state as ZabState).view.servers;
+
+  return [
+    ...members.flatMap((member, index) =>
+      serverDifferences(member, views[index] as ServerView, facts, values),
+    ),
+    ...packetDifferences(channelsOf(model, state), links),
+    ...(ballots === null ? [] : voteDifferences(model, state, members, ballots)),
+  ];
+}
+
+/** Compares one server's state, epochs, tree, committedLog and disk with the model's. */
+function serverDifferences(
+  member: RealMember,
+  { tree, durable, committedLog }: ServerView,
+  facts: ReadonlyMap<string, string>,
+  values: RealServers["values"],
+): string[] {
+  const name = `s${member.id}`;
   const found: string[] = [];
-  for (const [index, member] of members.entries()) {
-    const name = `s${index + 1}`;
-    const compare = (what: string, real: string): void => {
-      const modelled = facts.get(what);
-      if (modelled !== real) found.push(`${what} is ${real}, not ${modelled}`);
-    };
-    compare(name, member.exited ? "failed" : member.path);
-    compare(`${name}.accepted`, String(member.epochOnDisk("accepted")));
-    compare(`${name}.epoch`, String(member.epochOnDisk("current")));
-    const { tree, durable, committedLog } = (state as ZabState).view.servers[index] as ServerView;
-    const compareExtent = (what: string, real: Extent | null, modelled: History | null): void => {
-      if (modelled === null) return;
-      const ours = textOf(real);
-      const theirs = textOf({ last: lastOf(modelled, real), txns: modelled.length });
-      if (ours !== theirs) found.push(`${name}'s ${what} is ${ours}, not ${theirs}`);
-    };
-    compareExtent("tree", member.tree, tree);
-    if (tree !== null) {
-      const numbers = [...values.values()];
-      const applied = [...member.sessions].map((session) => values.get(session) ?? 0).sort();
-      const modelled = tree.map(([, value]) => value).filter((value) => numbers.includes(value));
-      if (`${applied}` !== `${modelled.sort()}`) {
-        found.push(`${name} has applied writes [${applied}], not [${modelled}]`);
-      }
+  const compare = (what: string, real: string): void => {
+    const modelled = facts.get(what);
+    if (modelled !== real) found.push(`${what} is ${real}, not ${modelled}`);
+  };
+  const compareExtent = (what: string, real: Extent | null, modelled: History | null): void => {
+    if (modelled === null) return;
+    const ours = textOf(real);
+    const theirs = textOf({ last: lastOf(modelled, real), txns: modelled.length });
+    if (ours !== theirs) found.push(`${name}'s ${what} is ${ours}, not ${theirs}`);
+  };
+
+  compare(name, member.exited ? "failed" : member.path);
+  compare(`${name}.accepted`, String(member.epochOnDisk("accepted")));
+  compare(`${name}.epoch`, String(member.epochOnDisk("current")));
+  compareExtent("tree", member.tree, tree);
+
+  // Each write of the replay opens a session, so the sessions show which writes were applied.
+  if (tree !== null) {
+    const numbers = [...values.values()];
+    const applied = [...member.sessions].map((session) => values.get(session) ?? 0).sort();
+    const modelled = tree.map(([, value]) => value).filter((value) => numbers.includes(value));
+    if (`${applied}` !== `${modelled.sort()}`) {
+      found.push(`${name} has applied writes [${applied}], not [${modelled}]`);
     }
-    const sent = member.window.map(formatZxid).join(" ");
-    const sendable = committedLog.map(([zxid]) => formatZxid(zxid)).join(" ");
-    if (sent !== sendable) found.push(`${name} can send [${sent}], not [${sendable}]`);
-    compareExtent("disk", member.durable, durable);
   }
-  for (const { from, to, packets } of channelsOf(model, state)) {
-    const names = links.flatMap((link) =>
-      link.learner === from && link.leader === to
-        ? link.up.underWay
-        : link.leader === from && link.learner === to
-          ? link.down.underWay
-          : [],
-    );
+
+  const sent = member.committedLog.map(formatZxid).join(" ");
+  const sendable = committedLog.map(([zxid]) => formatZxid(zxid)).join(" ");
+  if (sent !== sendable) found.push(`${name} can send [${sent}], not [${sendable}]`);
+
+  compareExtent("disk", member.durable, durable);
+  return found;
+}
+
+/** Compares the types of the packets in transit between each two servers. */
+function packetDifferences(
+  channels: readonly ChannelPicture[],
+  links: readonly RealLink[],
+): string[] {
+  const found: string[] = [];
+  for (const { from, to, packets } of channels) {
+    const names = links.flatMap((link) => {
+      const direction = link.directionOf(from, to);
+      return direction === null ? [] : link[direction].inTransit;
+    });
     const real = names.map(({ name }) => name).join(" ");
     const modelled = packets
       .map((text) => (text.startsWith("tree") ? "SNAPSHOT" : text.replace(/\(.*$/, "")))
@@ -71,11 +102,11 @@ export function differences<State>(
       found.push(`s${from + 1}→s${to + 1} carries [${real}], not [${modelled}]`);
     }
   }
-  return ballots === null ? found : [...found, ...otherVotes(model, state, members, ballots)];
+  return found;
 }
 
 /** For servers that take part in elections: their votes, and the messages in transit to them. */
-function otherVotes<State>(
+function voteDifferences<State>(
   model: Model<State>,
   state: State,
   members: readonly RealMember[],
@@ -83,16 +114,18 @@ function otherVotes<State>(
 ): string[] {
   const found: string[] = [];
   const facts = model.storyboard.facts(state);
-  const said = model.storyboard.channels(state).filter(({ packets }) => packets.some(isBallot));
+  const sent = model.storyboard.channels(state).filter(({ packets }) => packets.some(isBallot));
+
   for (const [to, member] of members.entries()) {
     const { phase, round, vote } = member.ballot;
     const real = ballots.isRunning(to) ? `${phase}, round ${round}, for ${voteText(vote)}` : "down";
     const modelled = facts.get(`s${to + 1}.vote`);
     if (real !== modelled) found.push(`s${to + 1}'s vote: ${real}, not ${modelled}`);
+
     for (const from of ballots.isRunning(to) ? members.keys() : []) {
       const [ballot = null] =
-        said.find((channel) => channel.from === from && channel.to === to)?.packets ?? [];
-      const own = ballots.underWay(from, to);
+        sent.find((channel) => channel.from === from && channel.to === to)?.packets ?? [];
+      const own = ballots.inTransit(from, to);
       if (own !== ballot) {
         found.push(`s${from + 1}→s${to + 1} says ${own ?? "nothing"}, not ${ballot ?? "nothing"}`);
       }
@@ -112,8 +145,8 @@ const textOf = (extent: Extent | null): string =>
   extent === null ? "of no use" : `${extent.txns} txns up to ${formatZxid(extent.last)}`;
 
 /**
- * Each of two servers may follow the other in turn, so packets between them are listed whatever
- * their roles. Without votes.
+ * The model's packets in transit from each server to each other, without votes. Each of two servers
+ * may follow the other in turn, so their packets are listed together whatever their roles.
  */
 export function channelsOf<State>(model: Model<State>, state: State): ChannelPicture[] {
   const pairs = new Map<string, ChannelPicture>();

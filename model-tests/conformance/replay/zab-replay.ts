@@ -1,11 +1,13 @@
 /**
- * Replays a run of the Zab model on real servers: each of the model's steps is an input to one of
- * them. After each step, both must agree about states, epochs on disk, the tree, and packets in
- * transit.
+ * Replays a run of the Zab model, as the model checker found it, on real servers: each of the
+ * model's steps is an input to one of them. After each step, servers and model must agree about
+ * states, epochs on disk, the tree, and packets in transit. Servers are named by their index, which
+ * is their id minus one.
  */
 
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
 import type { Epoch } from "../../../spec/vocabulary.ts";
+import type { DiskEffect } from "../../../src/common/io/disk-io.ts";
 import { FakeDisk } from "../../../src/testing/host/fake-disk.ts";
 import { Random } from "../../../src/testing/random.ts";
 import type { Model } from "../../checker/model.ts";
@@ -20,10 +22,11 @@ import {
   peerOfAction,
   serverOfAction,
 } from "../../models/zab/layout.ts";
+import type { Line } from "../paths/rigs/isolated-server.ts";
 import { diskWith, EMPTY } from "../paths/rigs/peer-disks.ts";
 import { RealBallots } from "./real-ballots.ts";
-import { type Direction, RealEnsemble } from "./real-ensemble.ts";
-import type { RealLink } from "./real-link.ts";
+import { RealEnsemble } from "./real-ensemble.ts";
+import type { Direction, RealLink } from "./real-link.ts";
 import { isLogCut, isLogWrite, type RealMember } from "./real-member.ts";
 import { channelsOf, differences } from "./zab-differences.ts";
 
@@ -49,8 +52,11 @@ export interface ReplayResult {
 /** The parts of the model's bounds that the servers need. */
 export interface RealBounds {
   readonly servers: number;
+  /** Number of txns that every disk has at the start. */
   readonly history: number;
+  /** The setting commitLogCount. */
   readonly committedLog: number;
+  /** Number of servers that serve at the start, with server 1 as their leader. */
   readonly serving: number;
 }
 
@@ -75,9 +81,10 @@ export class ZabReplay {
 
   /** Set if real votes elect the leader. */
   readonly #ballots: RealBallots | null;
+  /** Whether a server that has finished its election gets each vote at once. */
   #prompt = false;
 
-  /** `votes`: set if the servers elect by themselves. */
+  /** @param votes set if the servers elect by themselves */
   constructor(
     { servers, history, committedLog, serving }: RealBounds,
     votes: VoteBounds | null = null,
@@ -87,12 +94,14 @@ export class ZabReplay {
     this.#ballots = ballots;
     this.#ensemble = new RealEnsemble(
       { servers, config, disk: () => initialDisk(history) },
-      (...said) => ballots?.said(...said),
+      (...sent) => ballots?.sent(...sent),
     );
+
     if (ballots === null) {
       if (serving > 0) this.#ensemble.bringUp(0, [...this.#members.keys()].slice(1, serving));
       return;
     }
+
     this.#gather();
     for (const id of votes?.late ?? []) ballots.isLate(id - 1);
     this.#prompt = votes?.prompt ?? false;
@@ -102,6 +111,7 @@ export class ZabReplay {
     return this.#ensemble.members;
   }
 
+  /** Performs the trace's steps up to the first one after which the real servers differ. */
   run<State>(model: Model<State>, trace: readonly TraceStep[]): ReplayResult {
     const changes = changesOf(model, trace);
     const steps: ReplayedStep[] = [];
@@ -113,21 +123,24 @@ export class ZabReplay {
         return { steps: [{ text: "at the start", changed: "", differences }], departedAt: 0 };
       }
     }
+
     for (const [at, step] of trace.slice(1).entries()) {
       const { text, facts, sent, lost } = changes[at] as (typeof changes)[number];
-      const told = [
+      const changed = [
         ...facts.map(({ name, from, to }) => `${name} ${from} → ${to}`),
         ...sent.map((move) => `sends ${move.packet}`),
         ...lost.map((move) => `loses ${move.packet}`),
       ];
+
       const impossible = this.#perform(step.action as number);
       this.#align(model, step);
-      if (this.#prompt) this.#hearAtOnce();
+      if (this.#prompt) this.#deliverVotesAtOnce();
       const differences = [
         ...(impossible === null ? [] : [impossible]),
         ...this.#differences(model, step),
       ];
-      steps.push({ text, changed: told.join("; "), differences });
+
+      steps.push({ text, changed: changed.join("; "), differences });
       if (differences.length > 0) {
         departedAt = at;
         break;
@@ -158,8 +171,10 @@ export class ZabReplay {
     const peer = peerOfAction(action);
     const parameter = parameterOfAction(action);
     const member = this.#member(server);
+
     switch (kind) {
       case "elect":
+        // The parameter has one bit for each server that joins the new leader.
         member.elect(server + 1);
         this.#gather();
         for (let other = 0; other < this.#members.length; other++) {
@@ -168,11 +183,14 @@ export class ZabReplay {
           this.#gather();
         }
         return null;
+
       case "join":
         member.elect(peer + 1);
         return this.#gather();
+
       case "connect":
         return this.#connect(server);
+
       case "give up connecting":
         while (peerStates.hasTag(member.path, "unconnected")) {
           if (!peerStates.hasTag(member.path, "dialing")) {
@@ -188,66 +206,71 @@ export class ZabReplay {
           }
         }
         return this.#gather();
+
       case "log synced":
-        member.answer(isLogWrite, (lines) =>
-          lines.some(([, what, fact]) => what === "disk" && fact === "LOG_APPENDED"),
-        );
+        member.answer(isLogWrite, hasDiskFact("LOG_APPENDED"));
         return this.#gather();
+
       case "epoch written":
-        member.answer(
-          (effect) =>
-            ("file" in effect ? effect.file : "from" in effect ? effect.from : "").includes(
-              "Epoch",
-            ),
-          (lines) => lines.some(([, what, fact]) => what === "disk" && fact === "EPOCH_WRITTEN"),
-        );
+        member.answer(isAboutEpochFile, hasDiskFact("EPOCH_WRITTEN"));
         return this.#gather();
+
       case "log truncated":
-        member.answer(
-          () => true,
-          (lines) => lines.some(([, what, fact]) => what === "disk" && fact === "RECOVERED"),
-        );
+        member.answer(() => true, hasDiskFact("RECOVERED"));
         return this.#gather();
+
       case "snapshot step":
         this.#snapshotStep(member);
         return this.#gather();
+
       case "propose":
         this.#values.set(member.propose(), this.#values.size + 1);
         return this.#gather();
+
       case "quorum lost":
         for (let i = 0; i < 2 && member.path === "leading.broadcast"; i++) member.fire("tick");
         return this.#gather();
+
       case "reconfig timer":
         return "the configuration of these servers does not change";
+
       case "leader times out":
         return member.fire("peer:xstate.after.initLimit")
           ? this.#gather()
           : "its timer does not run";
+
       case "leader takes":
-        return this.#takes(peer, server, "up");
+        return this.#deliverPacket(peer, server, "up");
       case "learner takes":
-        return this.#takes(server, peer, "down");
+        return this.#deliverPacket(server, peer, "down");
+
       case "leader notices":
-        return this.#notices(peer, server, "leader");
+        return this.#noticeEnd(peer, server, "leader");
       case "learner notices":
-        return this.#notices(server, peer, "learner");
+        return this.#noticeEnd(server, peer, "learner");
+
       case "crash":
       case "wipe":
         return this.#crash(server, kind === "wipe" ? null : parameter);
+
       case "cut":
         for (const link of this.#ensemble.between(server, peer)) this.#ensemble.cut(link);
         return null;
+
       case "append lost":
         return "a disk that fails stops its server: no append is reported that is not durable";
+
       case "start":
         this.#ballots?.starts(server, () => this.#gather());
         return this.#gather();
       case "hear":
-        return this.#ballots?.hears(server, peer) ?? this.#gather();
+        return this.#ballots?.deliver(server, peer) ?? this.#gather();
+
       case "repeat":
         return member.fire("election:xstate.after.interval")
           ? this.#gather()
           : "it has nothing to repeat";
+
       case "wait's end":
         return member.fire("election:xstate.after.finalizeWait")
           ? this.#gather()
@@ -255,18 +278,18 @@ export class ZabReplay {
     }
   }
 
+  /** Lets the disk cut the log if that is pending, and otherwise complete the snapshot. */
   #snapshotStep(member: RealMember): void {
-    const { underWay } = member.world;
-    const taken = (lines: readonly (readonly unknown[])[]) =>
-      lines.some(([, what, fact]) => what === "disk" && fact === "SNAPSHOT_TAKEN");
-    if (underWay.some(isLogCut)) {
+    const { pendingDiskOps } = member.isolated;
+    if (pendingDiskOps.some(isLogCut)) {
       member.answer(isLogCut);
     } else {
-      member.answer(() => true, taken);
+      member.answer(() => true, hasDiskFact("SNAPSHOT_TAKEN"));
     }
   }
 
-  #takes(learner: number, leader: number, way: Direction): string | null {
+  /** Delivers the next packet between a learner and its leader. */
+  #deliverPacket(learner: number, leader: number, way: Direction): string | null {
     const delivered = this.#ensemble
       .between(learner, leader)
       .some((link) => this.#ensemble.deliver(link, way));
@@ -275,7 +298,8 @@ export class ZabReplay {
       : `nothing is under way from ${way === "up" ? "the learner" : "the leader"}`;
   }
 
-  #notices(learner: number, leader: number, end: "learner" | "leader"): string | null {
+  /** One side notices the end of its link. */
+  #noticeEnd(learner: number, leader: number, end: "learner" | "leader"): string | null {
     const ended = this.#ensemble
       .between(learner, leader)
       .find((link) => this.#ensemble.hasEnded(link, end));
@@ -284,6 +308,7 @@ export class ZabReplay {
     return this.#gather();
   }
 
+  /** @param kept how many of the txns being written reach the disk; null: the disk is emptied */
   #crash(server: number, kept: number | null): string | null {
     this.#ensemble.died(server);
     this.#ballots?.dies(server);
@@ -310,18 +335,18 @@ export class ZabReplay {
   // --- events that are part of the model's steps
 
   /** Delivers votes to servers that have finished their election. */
-  #hearAtOnce(): void {
-    let heard = false;
+  #deliverVotesAtOnce(): void {
+    let hasDelivered = false;
     for (const [to, member] of this.#members.entries()) {
       for (const from of this.#members.keys()) {
         if (this.#ballots?.isRunning(to) !== true || member.ballot.phase !== "settled") continue;
-        if (this.#ballots.underWay(from, to) === null) continue;
-        this.#ballots.hears(to, from);
+        if (this.#ballots.inTransit(from, to) === null) continue;
+        this.#ballots.deliver(to, from);
         this.#gather();
-        heard = true;
+        hasDelivered = true;
       }
     }
-    if (heard) this.#hearAtOnce();
+    if (hasDelivered) this.#deliverVotesAtOnce();
   }
 
   /**
@@ -332,6 +357,8 @@ export class ZabReplay {
     const state = model.decode(step.words, undefined);
     const facts = model.storyboard.facts(state);
     const kind = ACTION_KINDS[kindOfAction(step.action as number)] as ActionKind;
+
+    const losesPackets = kind === "cut" || kind === "crash" || kind === "wipe";
     for (let round = 0; round < 20; round++) {
       let moved = false;
       for (const [index, member] of this.#members.entries()) {
@@ -348,20 +375,19 @@ export class ZabReplay {
         this.#gather();
         moved = true;
       }
+
       for (const { from, to, packets } of channelsOf(model, state)) {
-        moved =
-          this.#alignWay(
-            from,
-            to,
-            packets.length,
-            kind === "cut" || kind === "crash" || kind === "wipe",
-          ) || moved;
+        if (this.#alignWay(from, to, packets.length, { losesPackets })) moved = true;
       }
+
       if (!moved && !this.#alignEnds(facts)) return;
     }
   }
 
-  /** Leaders that notice the end of a learner's connection at once in the model. */
+  /**
+   * Lets a leader notice the end of a link that it no longer has in the model.
+   * @returns whether one did
+   */
   #alignEnds(facts: ReadonlyMap<string, string>): boolean {
     const { links } = this.#ensemble;
     const ended = links.find((link) => {
@@ -373,29 +399,42 @@ export class ZabReplay {
         links.filter(isSame).length > known.filter((name) => name === `s${link.learner + 1}`).length
       );
     });
+
     if (ended === undefined) return false;
     this.#ensemble.close(ended, "leader");
     this.#gather();
     return true;
   }
 
-  #alignWay(from: number, to: number, count: number, drops: boolean): boolean {
-    const ways = this.#ensemble.links.flatMap((link): [RealLink, Direction][] =>
-      link.learner === from && link.leader === to
-        ? [[link, "up"]]
-        : link.leader === from && link.learner === to
-          ? [[link, "down"]]
-          : [],
-    );
-    const total = () => ways.reduce((sum, [link, way]) => sum + link[way].underWay.length, 0);
+  /**
+   * Reduces the packets in transit towards the model's `count`: by delivering the oldest one or,
+   * after a fault, by dropping the newest ones.
+   *
+   * @returns whether a packet was delivered
+   */
+  #alignWay(
+    from: number,
+    to: number,
+    count: number,
+    { losesPackets }: { losesPackets: boolean },
+  ): boolean {
+    const ways = this.#ensemble.links.flatMap((link): [RealLink, Direction][] => {
+      const direction = link.directionOf(from, to);
+      return direction === null ? [] : [[link, direction]];
+    });
+
+    const total = () => ways.reduce((sum, [link, way]) => sum + link[way].inTransit.length, 0);
     if (total() <= count) return false;
-    if (drops) {
+
+    if (losesPackets) {
       for (const [link, way] of [...ways].reverse()) {
-        while (total() > count && link[way].underWay.pop() !== undefined);
+        const packets = link[way].inTransit;
+        while (total() > count && packets.length > 0) packets.pop();
       }
       return false;
     }
-    const next = ways.find(([link, way]) => link[way].underWay.length > 0);
+
+    const next = ways.find(([link, way]) => link[way].inTransit.length > 0);
     if (next === undefined) return false;
     this.#ensemble.deliver(...next);
     this.#gather();
@@ -403,6 +442,17 @@ export class ZabReplay {
   }
 }
 
+/** A test of whether a server's trace has this fact of its storage. */
+function hasDiskFact(type: string): (lines: readonly Line[]) => boolean {
+  return (lines) => lines.some(([, kind, fact]) => kind === "disk" && fact === type);
+}
+
+function isAboutEpochFile(effect: DiskEffect): boolean {
+  if ("file" in effect) return effect.file.includes("Epoch");
+  return "from" in effect && effect.from.includes("Epoch");
+}
+
+/** A disk with this many txns. An empty one has the file `initialize`, as a new ensemble's has. */
 function initialDisk(history: number): FakeDisk {
   if (history > 0) {
     return diskWith({ txns: history, acceptedEpoch: 1 as Epoch, currentEpoch: 1 as Epoch });

@@ -1,6 +1,7 @@
 /**
- * Compares the traces of different servers: every packet and vote that one received must have been
- * sent by the other, and an epoch has only one leader. Servers without a trace are ignored.
+ * The part of the trace check (check.ts) that compares the traces of different servers: every
+ * packet and vote that one received must have been sent by the other, and an epoch has only one
+ * leader. Servers without a trace are ignored.
  */
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { TraceRefused } from "./violation.ts";
@@ -8,6 +9,7 @@ import { TraceRefused } from "./violation.ts";
 /** Packets whose zxid does not identify their content. */
 const ANONYMOUS: ReadonlySet<string> = new Set(["REQUEST", "PING", "REVALIDATE", "SYNC"]);
 
+/** All packets of one type from one server to another: their zxids, and their lines in the file. */
 interface Received {
   readonly from: number;
   readonly what: string;
@@ -18,15 +20,19 @@ interface Received {
 
 export class CrossServerCheck {
   readonly #traced = new Set<number>();
+  /** By "from>to PACKET". */
   readonly #sent = new Map<string, Set<number>>();
   readonly #received = new Map<string, Received>();
+  /** "from>to vote"; `to` is "any" for the vote with which a server greets every new channel. */
   readonly #votesSent = new Set<string>();
   readonly #votesReceived = new Map<string, { from: number; file: string; line: number }>();
+  /** By epoch. */
   readonly #leaders = new Map<
     number,
     { readonly self: number; readonly file: string; readonly line: number }
   >();
 
+  /** Notes that this server has a trace. */
   traced(self: number): void {
     this.#traced.add(self);
   }
@@ -82,7 +88,9 @@ export class CrossServerCheck {
         file,
         line,
         found: `server ${self} leads epoch ${epoch}`,
-        expected: `nobody but server ${known.self}, which established it in ${known.file}:${known.line}`,
+        expected:
+          `nobody but server ${known.self}, ` +
+          `which established it in ${known.file}:${known.line}`,
       });
     }
     this.#leaders.set(epoch, { self, file, line });
@@ -106,14 +114,11 @@ export class CrossServerCheck {
         expected: `a packet that the trace of server ${from} shows as sent`,
       });
     }
+
     for (const [vote, { from, file, line }] of this.#votesReceived) {
-      if (
-        !this.#traced.has(from) ||
-        this.#votesSent.has(vote) ||
-        this.#votesSent.has(vote.replace(/>\d+/, ">any"))
-      ) {
-        continue;
-      }
+      const wasSent =
+        this.#votesSent.has(vote) || this.#votesSent.has(vote.replace(/>\d+/, ">any"));
+      if (wasSent || !this.#traced.has(from)) continue;
       throw new TraceRefused({
         rule: "sent",
         file,

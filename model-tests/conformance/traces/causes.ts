@@ -1,6 +1,8 @@
 /**
- * Checks that facts have causes: an event of a chart (an epoch is written, a learner has joined)
- * requires a preceding event with exactly the same data. Each cause can be used once.
+ * The part of the trace check (life.ts) that demands a cause for each fact. A fact is an event that
+ * tells a chart what has happened elsewhere in the server: an epoch is written, a learner has
+ * joined. It must be preceded by the effect or the disk's answer that leads to it, with exactly the
+ * same data. Each cause can be used once.
  */
 
 import type { TracedEvent } from "../../../src/common/telemetry/trace.schema.ts";
@@ -10,6 +12,7 @@ import type { AskedEffect } from "./chart-replay.ts";
 export const factOf = (type: string, ...details: readonly unknown[]): string =>
   `${type} ${details.join(" ")}`.trim();
 
+/** The causes that have happened, and whose facts have not been reported yet. */
 export class Causes {
   readonly #waiting = new Map<string, number>();
 
@@ -17,7 +20,7 @@ export class Causes {
     this.#waiting.set(fact, (this.#waiting.get(fact) ?? 0) + 1);
   }
 
-  /** Returns false if there was no such cause. */
+  /** Uses up one cause of the fact. @returns false if there is none */
   take(fact: string): boolean {
     const count = this.#waiting.get(fact) ?? 0;
     if (count === 0) return false;
@@ -30,8 +33,13 @@ export class Causes {
   }
 }
 
-/** The fact that an effect will lead to, in the same or another chart or from the disk. */
-export function effected(effect: AskedEffect, sid: unknown): string | null {
+/**
+ * The fact that an effect will lead to, in the same or another chart or from the disk; null if it
+ * leads to none.
+ *
+ * @param sid the learner's id, if the effect is one of a learner handler
+ */
+export function factCausedBy(effect: AskedEffect, sid: unknown): string | null {
   switch (effect.type) {
     case "acceptedEpoch.write":
       return factOf("disk EPOCH_WRITTEN", "acceptedEpoch", effect["epoch"]);
@@ -69,7 +77,7 @@ export function effected(effect: AskedEffect, sid: unknown): string | null {
 }
 
 /** The cause that an event of a chart requires; null if it can come from outside at any time. */
-export function neededBy(event: TracedEvent): string | null {
+export function causeNeededBy(event: TracedEvent): string | null {
   switch (event.type) {
     case "ACCEPTED_EPOCH_WRITTEN":
     case "CURRENT_EPOCH_WRITTEN":

@@ -1,6 +1,6 @@
 /**
- * A production chart that is driven by recorded events. Provides the effects of each step and
- * counts transitions.
+ * Runs a production chart on the events that a server's trace has recorded, for the trace check
+ * (life.ts). It provides the effects of each step, and counts the transitions that were taken.
  */
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from "xstate";
 import type { StateOf, TagOf } from "../../../spec/chart-states.ts";
@@ -15,6 +15,7 @@ import {
 import { compileHotTable, type StateConfiguration } from "../../../src/common/charts/hot-table.ts";
 import { ChartCoverage } from "../../checker/chart-coverage.ts";
 
+/** An effect that a chart requests, with its parameters. */
 export interface AskedEffect {
   readonly type: string;
   readonly [key: string]: unknown;
@@ -35,7 +36,7 @@ export class ReplayCoverage {
     Map<string, { snapshot: AnyMachineSnapshot; count: number }>
   >();
 
-  /** Counts while `run` is executing. */
+  /** Counts the transitions of all charts while `run` is executing. */
   during<T>(run: () => T): T {
     const watch = watchTransitions((transitions) => {
       const chart = transitions[0]?.source.machine.id;
@@ -48,6 +49,7 @@ export class ReplayCoverage {
     }
   }
 
+  /** Counts a hot event: one that is handled without a step of the interpreter. */
   hot(configuration: StateConfiguration, snapshot: AnyMachineSnapshot, type: string): void {
     let byType = this.#hot.get(configuration);
     if (byType === undefined) {
@@ -77,10 +79,11 @@ export class ReplayCoverage {
   }
 }
 
+/** One instance of a chart, which the recorded events drive. */
 export class ChartReplay<M extends AnyStateMachine = AnyStateMachine> {
   readonly machine: AnyStateMachine;
   readonly #coverage: ReplayCoverage;
-  /** Events of the running timers. */
+  /** The event type of each running timer, by the timer's id. */
   readonly #armed = new Map<string, string>();
   #snapshot: AnyMachineSnapshot;
   #configuration: StateConfiguration;
@@ -92,6 +95,7 @@ export class ChartReplay<M extends AnyStateMachine = AnyStateMachine> {
     if (machine === undefined) throw new Error(`There is no chart ${id}.`);
     this.machine = machine;
     this.#coverage = coverage;
+
     const first = initialStep(machine, input);
     this.#snapshot = first.snapshot as AnyMachineSnapshot;
     this.#configuration = compileHotTable(machine).of(this.#snapshot);
@@ -115,6 +119,7 @@ export class ChartReplay<M extends AnyStateMachine = AnyStateMachine> {
     return this.#configuration.tags.has(tag);
   }
 
+  /** Whether an active state has a transition for this event type. */
   lists(event: string): boolean {
     return this.#snapshot.status === "active" && this.#configuration.hasTransitionFor(event);
   }
@@ -134,12 +139,14 @@ export class ChartReplay<M extends AnyStateMachine = AnyStateMachine> {
 
   step(event: EventObject): void {
     for (const [id, armed] of this.#armed) if (armed === event.type) this.#armed.delete(id);
+
     const next = step(this.machine, this.#snapshot as never, event as never);
     this.#snapshot = next.snapshot as AnyMachineSnapshot;
     this.#configuration = compileHotTable(this.machine).of(this.#snapshot);
     this.#perform(next);
   }
 
+  /** Notes the timers and effects of a step. */
   #perform({ actions }: StepResult<AnyStateMachine>): void {
     for (const { type, params } of actions) {
       if (type === "xstate.raise") {

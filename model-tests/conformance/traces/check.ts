@@ -1,6 +1,8 @@
 /**
- * Checks the traces of one ensemble: each server's lives in sequence, then the messages between
- * servers.
+ * Checks the traces of one ensemble against the charts and the rules in violation.ts. A trace is
+ * the file in which a server records each step of its charts, each packet and each disk operation
+ * as a line of JSON. It holds one life for each start of the server's process. The lives are
+ * checked in sequence (life.ts), and then the messages between servers (between-servers.ts).
  */
 
 import { decodeJson } from "../../../src/cli/json-files.ts";
@@ -12,7 +14,7 @@ import { Life } from "./life.ts";
 import { TraceRefused, type Violation } from "./violation.ts";
 
 export interface TraceSource {
-  /** For messages. */
+  /** The name of the trace in messages. */
   readonly file: string;
   /** Without line ends. */
   readonly lines: Iterable<string>;
@@ -27,16 +29,19 @@ export interface TraceVerdict {
   readonly violation: Violation | null;
 }
 
+/**
+ * Checks the traces up to the first violation. `coverage` counts the transitions that they take.
+ */
 export function checkTraces(
   sources: Iterable<TraceSource>,
   coverage = new ReplayCoverage(),
 ): TraceVerdict {
-  const crossing = new CrossServerCheck();
+  const crossServer = new CrossServerCheck();
   const counts = { lines: 0, servers: 0, lives: 0 };
   try {
     coverage.during(() => {
-      for (const source of sources) checkServer(source, crossing, coverage, counts);
-      crossing.finish();
+      for (const source of sources) checkServer(source, crossServer, coverage, counts);
+      crossServer.finish();
     });
     return { ...counts, violation: null };
   } catch (error) {
@@ -47,28 +52,33 @@ export function checkTraces(
 
 function checkServer(
   { file, lines }: TraceSource,
-  crossing: CrossServerCheck,
+  crossServer: CrossServerCheck,
   coverage: ReplayCoverage,
   counts: { lines: number; servers: number; lives: number },
 ): void {
   counts.servers++;
   let life: Life | null = null;
   let at = 0;
+
   for (const text of lines) {
     at++;
     counts.lines++;
     const line = parsed(text, file, at);
+
+    // A "server" line begins a life.
     if (line[1] === "server") {
       if (line[0] !== 1) refuse("numbered", file, at, `line ${line[0]} begins a life`, "line 1");
       counts.lives++;
-      life = new Life(line[2], file, at, coverage, crossing);
+      life = new Life(line[2], file, at, coverage, crossServer);
       continue;
     }
+
     if (life === null) refuse("numbered", file, at, text.slice(0, 80), 'a "server" line first');
     try {
       life.take(line, at);
     } catch (error) {
       if (error instanceof TraceRefused) throw error;
+      // A well-formed line with impossible values can make a chart throw.
       refuse(
         "readable",
         file,
@@ -80,7 +90,7 @@ function checkServer(
   }
 }
 
-/** They commit a txn like the others, and are handled by the same hot events. */
+/** These packets commit a reconfig, and are handled by the same hot events as other commits. */
 const COMMITS_OF_RECONFIG: Readonly<Record<string, string>> = {
   COMMITANDACTIVATE: "COMMIT",
   INFORMANDACTIVATE: "INFORM",

@@ -1,14 +1,16 @@
 /**
- * Tracks the txns that one server has logged, applied and made durable according to its trace, and
- * checks their order.
+ * The part of the trace check (life.ts) that tracks the txns which one server has logged, applied
+ * and made durable, and checks their order.
  */
 import { counterOf, epochOf, formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { TraceHeader } from "../../../src/common/telemetry/trace.schema.ts";
 import type { Rule } from "./violation.ts";
 
+/** Ends the check with a violation of the rule at the current line. */
 export type Refuse = (rule: Rule, found: string, expected: string) => never;
 
 export class Durable {
+  /** The last txn that was passed to the log, and the last one that is on the disk. */
   lastLogged: Zxid = NO_ZXID;
   durable: Zxid = NO_ZXID;
   lastApplied: Zxid = NO_ZXID;
@@ -17,8 +19,10 @@ export class Durable {
    * not.
    */
   adopted: Zxid = NO_ZXID;
+  /** The epochs on the disk. */
   acceptedEpoch = -1;
   currentEpoch = -1;
+  /** Whether no txn has been applied since log and tree were replaced. */
   #recovered = false;
   readonly #logsTxns: boolean;
   readonly #refuse: Refuse;
@@ -47,6 +51,7 @@ export class Durable {
     const isPaused = this.#recovered && zxid <= this.lastApplied && zxid <= this.adopted;
     this.#recovered = false;
     if (!isPaused) this.#follows("applied", this.lastApplied, zxid);
+
     if (zxid > this.lastLogged) {
       this.#refuse("zxid-order", `${formatZxid(zxid)} applied`, "a txn that was logged");
     }
@@ -63,10 +68,11 @@ export class Durable {
   }
 
   /** Whether everything that was logged is on disk. */
-  get quiet(): boolean {
+  get isAllDurable(): boolean {
     return this.durable >= this.lastLogged;
   }
 
+  /** The next zxid must follow the last one directly, or be the first of a later epoch. */
   #follows(what: string, last: Zxid, next: Zxid): void {
     if (next === last + 1) return;
     if (epochOf(next) > epochOf(last) && counterOf(next) === 1) return;

@@ -1,7 +1,10 @@
 /**
- * Replays one life of one server: the charts are driven by the recorded events and must enter the
- * recorded states, and everything between their steps must be allowed in the present states.
- * links.ts checks the packets.
+ * Checks one life of one server: the lines of its trace from a start of its process to the end of
+ * that process (check.ts). The charts are driven by the recorded events and must enter the recorded
+ * states, and everything between their steps must be allowed in their current states. links.ts
+ * checks the packets.
+ *
+ * A hot event is a frequent one, such as PROPOSAL, that a state admits without a step of its chart.
  */
 
 import type { peerMachine } from "../../../spec/peer/peer.machine.ts";
@@ -19,11 +22,11 @@ import type {
   TraceLine,
 } from "../../../src/common/telemetry/trace.schema.ts";
 import type { CrossServerCheck } from "./between-servers.ts";
-import { Causes, effected, factOf, neededBy } from "./causes.ts";
+import { Causes, causeNeededBy, factCausedBy, factOf } from "./causes.ts";
 import { type AskedEffect, ChartReplay, type ReplayCoverage } from "./chart-replay.ts";
 import { DiskAnswers } from "./disk-answers.ts";
 import { Durable, type Refuse } from "./durable.ts";
-import { LeaderLink, LearnerLink, type Surroundings } from "./links.ts";
+import { LeaderLink, LearnerLink, type LinkOwner } from "./links.ts";
 import { TraceRefused } from "./violation.ts";
 
 type LineOf<K extends TraceLine[1]> = Extract<TraceLine, readonly [number, K, ...unknown[]]>;
@@ -38,15 +41,16 @@ interface Due {
   readonly otherwise: string;
 }
 
-export class Life implements Surroundings {
+export class Life implements LinkOwner {
   readonly self: ServerId;
   /** As of the last MEMBERSHIP_CHANGED. */
   quorum: QuorumConfig;
   readonly disk: Durable;
-  readonly crossing: CrossServerCheck;
+  readonly crossServer: CrossServerCheck;
   readonly #header: TraceHeader;
   readonly #answers: DiskAnswers;
   readonly #coverage: ReplayCoverage;
+  /** By their names in the trace, such as "peer" and "learner.7". */
   readonly #charts = new Map<string, ChartReplay>();
   readonly #causes = new Causes();
   readonly #learners = new Map<string, LearnerLink>();
@@ -58,10 +62,13 @@ export class Life implements Surroundings {
   readonly #introduced = new Map<string, number>();
   /** Notifications that the election chart has requested and that were not sent yet. */
   #votes: { readonly to: number; readonly vote: Vote; readonly settled: boolean }[] = [];
+  /** How far the server has come as a leader, according to the effects of its peer chart. */
   epochAnnounced: number | null = null;
   #synchronizing = false;
   #serving = false;
-  #n = 1;
+  /** The number that the last line had within this life. */
+  #lastNumber = 1;
+  /** The position of the line that is being checked, for messages. */
   file: string;
   line: number;
   /** The vote with which new election connections begin. */
@@ -72,7 +79,7 @@ export class Life implements Surroundings {
     file: string,
     line: number,
     coverage: ReplayCoverage,
-    crossing: CrossServerCheck,
+    crossServer: CrossServerCheck,
   ) {
     this.#header = header;
     this.self = header.self as ServerId;
@@ -80,10 +87,10 @@ export class Life implements Surroundings {
     this.file = file;
     this.line = line;
     this.#coverage = coverage;
-    this.crossing = crossing;
+    this.crossServer = crossServer;
     this.disk = new Durable(header, (rule, found, expected) => this.refuse(rule, found, expected));
     this.#answers = new DiskAnswers(header, this.refuse);
-    crossing.traced(this.self);
+    crossServer.traced(this.self);
   }
 
   readonly refuse: Refuse = (rule, found, expected) => {
@@ -97,12 +104,18 @@ export class Life implements Surroundings {
     );
   }
 
-  /** @throws TraceRefused */
+  /**
+   * Checks the next line, which is line `at` of the file.
+   *
+   * @throws TraceRefused
+   */
   take(line: TraceLine, at: number): void {
     this.line = at;
-    if (line[0] !== this.#n + 1) this.refuse("numbered", `line ${line[0]}`, `line ${this.#n + 1}`);
-    this.#n = line[0];
-    if (this.#due !== null) this.#mustBe(this.#due, line);
+    if (line[0] !== this.#lastNumber + 1)
+      this.refuse("numbered", `line ${line[0]}`, `line ${this.#lastNumber + 1}`);
+    this.#lastNumber = line[0];
+    if (this.#due !== null) this.#checkDue(this.#due, line);
+
     switch (line[1]) {
       case "in":
         return line[2].startsWith("learner.")
@@ -142,6 +155,7 @@ export class Life implements Surroundings {
    */
   committable(): Zxid {
     if (this.peer.matches("standalone")) return this.disk.durable;
+
     return commitPoint(this.quorum, (id) => {
       if (id === this.self) return this.disk.durable;
       let acked: Zxid | undefined;
@@ -156,22 +170,25 @@ export class Life implements Surroundings {
 
   // --- charts
 
-  #mustBe({ chart, event, zxid, otherwise }: Due, line: TraceLine): void {
+  /** The line must be the step for the event that is due, with the data that was received. */
+  #checkDue({ chart, event, zxid, otherwise }: Due, line: TraceLine): void {
     this.#due = null;
-    const isIt =
+    const isDueEvent =
       (line[1] === "step" && line[2] === chart && [event, otherwise].includes(line[4].type)) ||
       (line[1] === "unexpected" && line[2] === chart);
-    if (!isIt) this.refuse("acted-on", describe(line), `${chart} takes ${event}`);
+    if (!isDueEvent) this.refuse("acted-on", describe(line), `${chart} takes ${event}`);
+
     if (line[1] !== "step" || line[4].type !== event) return;
-    const [name, value] = carried(event, zxid);
+    const [name, value] = carriedField(event, zxid);
     if (line[4][name] !== value) {
       this.refuse("acted-on", JSON.stringify(line[4]), `${name} ${value}, as it came in`);
     }
   }
 
+  /** Repeats a recorded step in the chart, which must arrive in the recorded state. */
   #step(name: string, from: string, event: TracedEvent, to: string): void {
     const chart =
-      event.type === "xstate.init" ? this.#start(name, event) : this.#go(name, from, event);
+      event.type === "xstate.init" ? this.#start(name, event) : this.#sendEvent(name, from, event);
     if (chart.state !== to) {
       const what = event.type === "xstate.init" ? "starts" : `on ${event.type} from ${from}`;
       this.refuse(
@@ -180,9 +197,10 @@ export class Life implements Surroundings {
         `${chart.state}, as the chart does`,
       );
     }
+
     this.#effects(name, chart);
     if (name === "peer" && to === "leading.broadcast" && from !== to) {
-      this.crossing.leads(this.self, chart.context["newEpoch"] as number, this.file, this.line);
+      this.crossServer.leads(this.self, chart.context["newEpoch"] as number, this.file, this.line);
     }
   }
 
@@ -196,10 +214,13 @@ export class Life implements Surroundings {
           "learner.N or login.PORT.N",
       );
     }
+
+    // Only recovery runs more than once in a life.
     const before = this.#charts.get(name);
     if (before !== undefined && name !== "recovery") {
       this.refuse("chart-from", `${name} starts again`, `a step from ${before.state}`);
     }
+
     const input = event["input"] as Readonly<Record<string, unknown>>;
     if (name === "peer" || name === "election") {
       if (
@@ -213,7 +234,8 @@ export class Life implements Surroundings {
         );
       }
     }
-    if (id === "learner-handler") this.#knows(name, input);
+
+    if (id === "learner-handler") this.#checkHandlerInput(name, input);
     const chart = new ChartReplay(id, input, this.#coverage);
     this.#charts.set(name, chart);
     if (id === "learner-handler") this.#learners.set(name, new LearnerLink(name, chart, this));
@@ -221,10 +243,10 @@ export class Life implements Surroundings {
   }
 
   /**
-   * The handler of a late learner is started with exactly the leader's present state, an observer's
-   * by a follower.
+   * The handler of a learner must start with exactly the leader's current state. A follower that
+   * serves an observer starts its handler as a leader in the broadcast phase would.
    */
-  #knows(name: string, input: Readonly<Record<string, unknown>>): void {
+  #checkHandlerInput(name: string, input: Readonly<Record<string, unknown>>): void {
     const found = [input["epochAnnounced"], input["synchronizing"], input["serving"]].join(", ");
     const expected = this.#servesObservers
       ? [this.peer.context["newEpoch"], true, true].join(", ")
@@ -232,7 +254,8 @@ export class Life implements Surroundings {
     if (found !== expected) this.refuse("caused", `${name} starts with ${found}`, expected);
   }
 
-  #go(name: string, from: string, event: TracedEvent): ChartReplay {
+  /** Sends the event to its chart, if the chart can have got it now. */
+  #sendEvent(name: string, from: string, event: TracedEvent): ChartReplay {
     const chart = this.#charts.get(name);
     if (chart === undefined) this.refuse("chart-from", `${name} at ${from}`, "its start");
     if (chart.state !== from) {
@@ -241,37 +264,43 @@ export class Life implements Surroundings {
     if (event.type.startsWith("xstate.after.") && !chart.timerRuns(event.type)) {
       this.refuse("caused", `the timer ${event.type} fired`, "a timer that runs");
     }
+
     if (!chart.lists(event.type)) {
       this.refuse("chart-step", `${name} takes ${event.type} in ${from}`, "an event it lists");
     }
     if (chart.hot(event.type)) {
       this.refuse("chart-step", `${name} steps on ${event.type}`, "a hot event, which is no step");
     }
-    this.#caused(name, chart, event);
-    this.#allSent(name);
+
+    this.#checkCause(name, chart, event);
+    this.#checkAllSent(name);
     chart.step(event);
     return chart;
   }
 
-  #caused(name: string, chart: ChartReplay, event: TracedEvent): void {
-    const fact = neededBy(event);
+  /** The event must have a cause in the earlier lines. */
+  #checkCause(name: string, chart: ChartReplay, event: TracedEvent): void {
+    const fact = causeNeededBy(event);
     if (fact !== null && !this.#causes.take(fact)) {
       this.refuse("caused", `${name} hears ${fact}`, "its cause before it");
     }
+
     const missing = (expected: string): never =>
       this.refuse("caused", `${name} hears ${event.type}`, expected);
     switch (event.type) {
       case "HISTORY_LOGGED":
       case "SETTLED":
-        if (!this.disk.quiet) {
+        if (!this.disk.isAllDurable) {
           missing(`LOG_APPENDED up to ${formatZxid(this.disk.lastLogged)} first`);
         }
+
         if (event.type === "SETTLED" && chart.context["treeInDoubt"] === false) {
           if (event["lastZxid"] !== this.disk.lastLogged) {
             missing(`lastZxid ${formatZxid(this.disk.lastLogged)}`);
           }
         }
         return;
+
       case "SUCCESSOR_ACKED": {
         const successor = [...this.#learners.values()].findLast(
           ({ sid }) => sid === chart.context["successor"],
@@ -281,20 +310,24 @@ export class Life implements Surroundings {
         }
         return;
       }
+
       case "LEADER_FOUND":
         if (!this.peer.hasTag("established") || this.peer.context["leader"] !== event["leader"]) {
           missing(`the broadcast phase of leader ${event["leader"]}`);
         }
         return;
+
       case "MEMBERSHIP_CHANGED":
         this.quorum = event["quorum"] as QuorumConfig;
         return;
+
       case "FOLLOWERINFO":
       case "OBSERVERINFO": {
-        const [field, value] = carried(event.type, this.#introduced.get(name) ?? -1);
+        const [field, value] = carriedField(event.type, this.#introduced.get(name) ?? -1);
         if (event[field] !== value) missing(`${field} ${value}, as it came in`);
         return;
       }
+
       case "EPOCH_ANNOUNCED":
         if (event["epoch"] !== this.epochAnnounced) missing(`epoch ${this.epochAnnounced}`);
         return;
@@ -304,6 +337,7 @@ export class Life implements Surroundings {
       case "SERVING":
         if (!this.#serving) missing("the leader in broadcast");
         return;
+
       case "MASTER_CONNECTED":
         if (!this.peer.matches("observing.discovery.awaitingLeaderInfo")) {
           missing("LEADER_CONNECTED first");
@@ -312,54 +346,68 @@ export class Life implements Surroundings {
       case "OBSERVING":
         if (!this.peer.matches("observing.broadcast")) missing("the observer in broadcast");
         return;
+
       case "PROPOSED":
         if (!this.peer.matches("leading.broadcast")) missing("the leader in broadcast");
         return;
       case "ESTABLISHED":
         if (!this.peer.hasTag("established")) missing("the broadcast phase");
         return;
+
       case "HISTORY_SENT":
         if (this.#learners.get(name)?.historySent !== true) {
           missing("DIFF, TRUNC or SNAP sent first");
         }
         return;
+
       case "NOTIFICATION": {
         const { leader, zxid, electionEpoch, peerEpoch } = event["vote"] as Vote;
         const vote = [event["state"], leader, zxid, electionEpoch, peerEpoch].join(" ");
-        this.crossing.voteReceived(event["from"] as number, this.self, vote, this.file, this.line);
+        this.crossServer.voteReceived(
+          event["from"] as number,
+          this.self,
+          vote,
+          this.file,
+          this.line,
+        );
         return;
       }
     }
   }
 
-  #allSent(name: string): void {
-    const missing =
-      name === "peer"
-        ? this.#leader?.missing
-        : name === "election"
-          ? this.#votes.map(({ to }) => `a notification to ${to}`)[0]
-          : this.#learners.get(name)?.missing;
+  /** Before its next step, a chart's requested packets and votes must all have been sent. */
+  #checkAllSent(name: string): void {
+    const missing = this.#firstUnsent(name);
     if (missing !== undefined) {
       this.refuse("asked-for", `the next step of ${name}`, `first ${missing}, which it asked for`);
     }
   }
 
+  #firstUnsent(name: string): string | undefined {
+    if (name === "peer") return this.#leader?.missing;
+    if (name === "election") return this.#votes.map(({ to }) => `a notification to ${to}`)[0];
+    return this.#learners.get(name)?.missing;
+  }
+
+  /** Notes what the effects of the chart's last step allow or demand of the following lines. */
   #effects(name: string, chart: ChartReplay): void {
+    // An established server sends its vote on every new channel, without an effect of its chart.
     if (name === "election") {
       this.#greeting =
         chart.state === "settled.established" ? (chart.context["proposal"] as Vote) : null;
     }
     if ((name === "election" || name === "peer") && this.#greeting !== null) {
       const { leader, zxid, electionEpoch, peerEpoch } = this.#greeting;
-      this.crossing.voteSent(
+      this.crossServer.voteSent(
         this.self,
         "any",
         [this.#role(leader), leader, zxid, electionEpoch, peerEpoch].join(" "),
       );
     }
+
     const sid = chart.context["sid"] ?? -1;
     for (const effect of chart.asked) {
-      const fact = effected(effect, sid);
+      const fact = factCausedBy(effect, sid);
       if (fact !== null) this.#causes.happened(fact);
       this.#effect(name, chart, effect);
     }
@@ -437,6 +485,7 @@ export class Life implements Surroundings {
     return this.peer.matches("following.broadcast");
   }
 
+  /** The link of this name. An observer's link to a follower is named "master.ID". */
   #linkOf(name: string): LeaderLink | LearnerLink {
     const link = name.startsWith("learner.") ? this.#learners.get(name) : this.#leader;
     if (link instanceof LeaderLink && name.startsWith("master.")) {
@@ -445,17 +494,21 @@ export class Life implements Surroundings {
     return link ?? this.refuse("admitted", `a packet of ${name}`, "a link that is open");
   }
 
+  /** A packet from the leader is either hot, or the peer chart's next event. */
   #fromLeader(packet: string, zxid: number): void {
     const { peer } = this;
     const link = this.#linkOf("leader") as LeaderLink;
     link.received(packet, zxid as Zxid);
+
     if (peer.hot(packet)) return;
     this.#due = { chart: "peer", event: packet, zxid, otherwise: "LEADER_LOST" };
   }
 
+  /** A packet from a learner is an event of its handler. A hot one must suit the peer chart too. */
   #fromLearner(name: string, packet: string, zxid: number): void {
     const link = this.#linkOf(name) as LearnerLink;
     link.received(packet, zxid as Zxid);
+
     const chart = this.#charts.get(name);
     if (chart?.hot(packet) !== true) {
       if (packet === "FOLLOWERINFO" || packet === "OBSERVERINFO") {
@@ -465,12 +518,14 @@ export class Life implements Surroundings {
       }
       return;
     }
+
     const event = packet === "PING" || packet === "REVALIDATE" ? `LEARNER_${packet}` : packet;
     if (!this.peer.hot(event) && !this.#servesObservers) {
       this.refuse("admitted", `${event} while ${this.peer.state}`, "a state that admits it");
     }
   }
 
+  /** A learner logs only what was proposed to it, and a leader only in the broadcast phase. */
   #log(zxid: Zxid): void {
     const { peer } = this;
     if (peer.matches("following") || peer.matches("observing")) {
@@ -489,14 +544,17 @@ export class Life implements Surroundings {
         "a state that logs",
       );
     }
+
     this.disk.log(zxid);
   }
 
+  /** A txn is applied only if it is committed, or was left in the log by the previous role. */
   #apply(zxid: Zxid): void {
     const { peer } = this;
     const what = `${formatZxid(zxid)} applied`;
     this.disk.apply(zxid);
     if (zxid <= this.disk.adopted) return;
+
     if (peer.matches("following") || peer.matches("observing")) {
       const committed = this.#leader?.committed ?? (-1 as Zxid);
       if (zxid > committed) {
@@ -512,6 +570,7 @@ export class Life implements Surroundings {
     }
   }
 
+  /** A fact of the storage needs its answer from the disk, and is the cause of a chart's event. */
   #persisted(line: LineOf<"disk">): void {
     switch (line[2]) {
       case "LOG_APPENDED":
@@ -520,53 +579,64 @@ export class Life implements Surroundings {
         if (this.peer.hot("LOG_APPENDED")) return;
         this.#due = { chart: "peer", event: "LOG_APPENDED", zxid: line[3], otherwise: "" };
         return;
+
       case "SNAPSHOT_TAKEN":
         this.#answers.named(`snap/snapshot.${line[3].toString(16)}`);
-        return this.#causes.happened(factOf("SNAPSHOT_TAKEN", line[3]));
+        this.#causes.happened(factOf("SNAPSHOT_TAKEN", line[3]));
+        return;
+
       case "EPOCH_WRITTEN":
-        this.#asked(factOf("disk EPOCH_WRITTEN", line[3], line[4]));
+        this.#checkAsked(factOf("disk EPOCH_WRITTEN", line[3], line[4]));
         this.#answers.named(`snap/${line[3]}`);
         this.disk[line[3]] = line[4];
-        return this.#causes.happened(
+        this.#causes.happened(
           factOf(
             line[3] === "acceptedEpoch" ? "ACCEPTED_EPOCH_WRITTEN" : "CURRENT_EPOCH_WRITTEN",
             line[4],
           ),
         );
+        return;
+
       case "RECOVERED": {
         const [, , , lastZxid, currentEpoch, acceptedEpoch] = line;
-        this.#asked(factOf("disk RECOVERED", lastZxid, currentEpoch, acceptedEpoch));
+        this.#checkAsked(factOf("disk RECOVERED", lastZxid, currentEpoch, acceptedEpoch));
         this.disk.replaced(lastZxid as Zxid);
         this.disk.acceptedEpoch = acceptedEpoch;
         this.disk.currentEpoch = currentEpoch;
         this.#causes.happened(factOf("RECOVERED", lastZxid, currentEpoch, acceptedEpoch));
-        return this.#causes.happened(factOf("LOG_TRUNCATED", lastZxid, currentEpoch));
+        this.#causes.happened(factOf("LOG_TRUNCATED", lastZxid, currentEpoch));
+        return;
       }
+
       case "STORAGE_FAILED":
-        return this.#causes.happened(factOf("STORAGE_FAILED", line[3]));
+        this.#causes.happened(factOf("STORAGE_FAILED", line[3]));
     }
   }
 
-  #asked(fact: string): void {
+  #checkAsked(fact: string): void {
     if (!this.#causes.take(fact)) this.refuse("caused", fact, "a chart that asked for it");
   }
 
+  /** A notification that leaves must be the next one that the election chart has asked for. */
   #voted([, , to, state, leader, zxid, electionEpoch, peerEpoch]: LineOf<"vote">): void {
     const asked = this.#votes.shift();
-    const said = [leader, zxid, electionEpoch, peerEpoch].join(" ");
-    const found = `the notification ${said} to ${to}, ${state}`;
+    const sentVote = [leader, zxid, electionEpoch, peerEpoch].join(" ");
+    const found = `the notification ${sentVote} to ${to}, ${state}`;
     if (asked === undefined) {
       this.refuse("asked-for", found, "none: the election chart asks for none");
     }
+
     const { vote } = asked;
     const wanted = [vote.leader, vote.zxid, vote.electionEpoch, vote.peerEpoch].join(" ");
     const role = asked.settled ? this.#role(vote.leader) : "LOOKING";
-    if (asked.to !== to || wanted !== said || role !== state) {
+    if (asked.to !== to || wanted !== sentVote || role !== state) {
       this.refuse("asked-for", found, `${wanted} to ${asked.to}, ${role}`);
     }
-    this.crossing.voteSent(this.self, to, `${state} ${said}`);
+
+    this.crossServer.voteSent(this.self, to, `${state} ${sentVote}`);
   }
 
+  /** The state that the server names in its notifications once it has decided for this leader. */
   #role(leader: number): string {
     if (leader === this.self && (this.peer.matches("leading") || this.peer.matches("looking"))) {
       return "LEADING";
@@ -579,7 +649,7 @@ function describe(line: TraceLine): string {
   return line[1] === "step" ? `${line[2]} takes ${line[4].type}` : JSON.stringify(line.slice(1));
 }
 
-/** The chart for a name. */
+/** The id of the chart that has this name in a trace; null if there is none. */
 export function machineOf(chart: string): string | null {
   if (chart === "transfer") return "leadership-transfer";
   if (
@@ -593,7 +663,10 @@ export function machineOf(chart: string): string | null {
 }
 
 /** The data that an event has from the packet or fact that caused it. */
-function carried(event: string, zxid: number): readonly [name: string, value: number | undefined] {
+function carriedField(
+  event: string,
+  zxid: number,
+): readonly [name: string, value: number | undefined] {
   switch (event) {
     case "LEADERINFO":
     case "NEWLEADER":

@@ -1,6 +1,6 @@
 /**
- * Checks the packets of one quorum link on either side: which may be sent, and what must be on the
- * disk at that time.
+ * The part of the trace check (life.ts) for the packets of one link between a leader and a learner,
+ * on either side: which packets may be sent, and what must be on the disk at that time.
  */
 
 import type { learnerHandlerMachine } from "../../../spec/ensemble/learner-handler.machine.ts";
@@ -18,16 +18,17 @@ import type { CrossServerCheck } from "./between-servers.ts";
 import type { AskedEffect, ChartReplay } from "./chart-replay.ts";
 import type { Durable, Refuse } from "./durable.ts";
 
-/** The server that the link belongs to. */
-export interface Surroundings {
+/** What a link needs to know of the server that it belongs to. */
+export interface LinkOwner {
   readonly self: ServerId;
   readonly quorum: QuorumConfig;
   readonly disk: Durable;
-  readonly crossing: CrossServerCheck;
+  readonly crossServer: CrossServerCheck;
   readonly peer: ChartReplay<typeof peerMachine>;
   readonly file: string;
   readonly line: number;
   readonly epochAnnounced: number | null;
+  /** The last zxid that a quorum has logged. */
   committable(): Zxid;
   readonly refuse: Refuse;
 }
@@ -38,15 +39,16 @@ interface Asked {
   readonly zxid: number;
 }
 
-/** Packets that were requested by charts; no others may be sent. */
+/** One end of a link. A packet that ends a phase may only be sent when a chart has asked for it. */
 abstract class Link {
-  protected readonly server: Surroundings;
+  protected readonly server: LinkOwner;
   #asked: Asked[] = [];
 
-  constructor(server: Surroundings) {
+  constructor(server: LinkOwner) {
     this.server = server;
   }
 
+  /** Notes the effect `packet.send`. */
   ask(effect: AskedEffect): void {
     const { packet, epoch, zxid } = effect as unknown as {
       packet: string;
@@ -76,7 +78,7 @@ abstract class Link {
   }
 }
 
-/** The learner's end. */
+/** The learner's end: its link to the leader. */
 export class LeaderLink extends Link {
   /** The server at the other end; for an observer perhaps a follower. */
   leader: ServerId;
@@ -85,14 +87,14 @@ export class LeaderLink extends Link {
   committed: Zxid = NO_ZXID;
   #acked: Zxid = NO_ZXID;
 
-  constructor(leader: ServerId, server: Surroundings) {
+  constructor(leader: ServerId, server: LinkOwner) {
     super(server);
     this.leader = leader;
   }
 
   received(packet: string, zxid: Zxid): void {
-    const { crossing, self, file, line } = this.server;
-    crossing.received(this.leader, self, packet, zxid, file, line);
+    const { crossServer, self, file, line } = this.server;
+    crossServer.received(this.leader, self, packet, zxid, file, line);
     if (packet === "PROPOSAL" || packet === "INFORM") this.proposed = zxid;
     if ((packet === "COMMIT" || packet === "INFORM") && zxid > this.committed) {
       this.committed = zxid;
@@ -100,18 +102,22 @@ export class LeaderLink extends Link {
   }
 
   sent(packet: string, zxid: Zxid): void {
-    const { crossing, self, peer, refuse } = this.server;
-    crossing.sent(self, this.leader, packet, zxid);
+    const { crossServer, self, peer, refuse } = this.server;
+    crossServer.sent(self, this.leader, packet, zxid);
+
     switch (packet) {
       case "FOLLOWERINFO":
       case "OBSERVERINFO":
         return this.mustBeAsked(packet, zxid);
+
       case "ACKEPOCH":
         this.#promised("acceptedEpoch", peer.context["newEpoch"] as number);
         return this.mustBeAsked(packet, zxid);
+
       case "ACK":
         // Txns count from 1, so this zxid acknowledges NEWLEADER, and later UPTODATE.
         return counterOf(zxid) === 0 ? this.#newLeaderAck(zxid) : this.#ack(zxid);
+
       default:
         // Requests, syncs, revalidations and pings are only allowed in the broadcast phase.
         if (!peer.matches("following.broadcast") && !peer.matches("observing.broadcast")) {
@@ -124,13 +130,15 @@ export class LeaderLink extends Link {
   #newLeaderAck(zxid: Zxid): void {
     const { disk, refuse, peer } = this.server;
     this.#promised("currentEpoch", peer.context["newEpoch"] as number);
-    if (!disk.quiet) {
-      const logged = `LOG_APPENDED up to ${formatZxid(disk.lastLogged)}, not ${formatZxid(disk.durable)}`;
+    if (!disk.isAllDurable) {
+      const logged =
+        `LOG_APPENDED up to ${formatZxid(disk.lastLogged)}, ` + `not ${formatZxid(disk.durable)}`;
       refuse("durable-before-ack", "the ack of NEWLEADER leaves", logged);
     }
     this.mustBeAsked("ACK", zxid);
   }
 
+  /** The epoch that a packet promises must be on the disk, or a crash would break the promise. */
   #promised(kind: "acceptedEpoch" | "currentEpoch", epoch: number): void {
     const { disk, refuse } = this.server;
     if (disk[kind] >= epoch) return;
@@ -142,6 +150,7 @@ export class LeaderLink extends Link {
     );
   }
 
+  /** A follower acknowledges only proposals, in order, and after they are durable. */
   #ack(zxid: Zxid): void {
     const { disk, peer, refuse } = this.server;
     const what = `ACK ${formatZxid(zxid)} leaves`;
@@ -161,9 +170,10 @@ export class LeaderLink extends Link {
   }
 }
 
+/** The packets with which a leader begins to send its history. */
 const HISTORY: ReadonlySet<string> = new Set(["DIFF", "TRUNC", "SNAP"]);
 
-/** The leader's end. */
+/** The leader's end: its link to one learner. */
 export class LearnerLink extends Link {
   readonly name: string;
   acked: Zxid = NO_ZXID;
@@ -173,7 +183,7 @@ export class LearnerLink extends Link {
   #committed: Zxid = NO_ZXID;
   #closed = false;
 
-  constructor(name: string, chart: ChartReplay, server: Surroundings) {
+  constructor(name: string, chart: ChartReplay, server: LinkOwner) {
     super(server);
     this.name = name;
     this.#chart = chart;
@@ -184,7 +194,7 @@ export class LearnerLink extends Link {
     return this.#chart.context["sid"] as ServerId | null;
   }
 
-  /** Whether its acks count. */
+  /** Whether the learner's acks count towards a quorum. */
   get counts(): boolean {
     return (
       !this.#closed &&
@@ -198,19 +208,21 @@ export class LearnerLink extends Link {
   }
 
   received(packet: string, zxid: Zxid): void {
-    const { crossing, self, file, line } = this.server;
-    if (this.sid !== null) crossing.received(this.sid, self, packet, zxid, file, line);
+    const { crossServer, self, file, line } = this.server;
+    if (this.sid !== null) crossServer.received(this.sid, self, packet, zxid, file, line);
     if (packet === "ACK" && zxid > this.acked) this.acked = zxid;
   }
 
   sent(packet: string, zxid: Zxid): void {
-    const { crossing, self, disk, refuse, epochAnnounced } = this.server;
+    const { crossServer, self, disk, refuse, epochAnnounced } = this.server;
     const { sid } = this;
-    if (sid !== null) crossing.sent(self, sid, packet, zxid);
+    if (sid !== null) crossServer.sent(self, sid, packet, zxid);
     const what = `${packet} ${formatZxid(zxid)} leaves`;
+
     switch (packet) {
       case "LEADERINFO":
         return this.mustBeAsked(packet, zxid);
+
       // The leader's disk writes each epoch while its learners do; the next phase needs it.
       case "NEWLEADER":
         this.mustBeAsked(packet, zxid);
@@ -222,6 +234,7 @@ export class LearnerLink extends Link {
           );
         }
         return;
+
       case "UPTODATE":
         this.mustBeAsked(packet, zxid);
         if (disk.currentEpoch < (epochAnnounced ?? 0)) {
@@ -232,15 +245,18 @@ export class LearnerLink extends Link {
           );
         }
         return;
+
       case "PROPOSAL":
         if (zxid <= this.#proposed) {
           refuse("zxid-order", `${what} after ${formatZxid(this.#proposed)}`, "a later one");
         }
         this.#proposed = zxid;
         return;
+
       case "COMMIT":
       case "INFORM":
         return this.#commit(packet, zxid);
+
       default:
         if (!HISTORY.has(packet)) return;
         if (!this.#chart.matches("sendingHistory") || this.historySent) {
@@ -253,6 +269,7 @@ export class LearnerLink extends Link {
   #commit(packet: string, zxid: Zxid): void {
     const { disk, refuse } = this.server;
     const what = `${packet} ${formatZxid(zxid)} leaves`;
+
     if (zxid <= this.#committed) {
       refuse("zxid-order", `${what} after ${formatZxid(this.#committed)}`, "a later one");
     }
@@ -263,6 +280,7 @@ export class LearnerLink extends Link {
         `a proposal on this link first; the last was ${formatZxid(this.#proposed)}`,
       );
     }
+
     // Either the txn was committed earlier, or a quorum has just acknowledged it.
     if (zxid > disk.lastApplied) {
       const upTo = this.server.committable();

@@ -1,4 +1,7 @@
-/** Records traces of simulated servers: `new World({ …, traced: recorder.traced })`. */
+/**
+ * Records the traces of simulated servers in memory, for `checkTraces`: `new ScenarioEnsemble({ …,
+ * traced: recorder.traced })`.
+ */
 import type { TraceSource } from "./check.ts";
 
 export class TraceRecorder {

@@ -1,11 +1,12 @@
 /**
  * Changes recorded traces as a bug would have done: lines are moved, removed, added and modified.
+ * With them, tampering.test.ts shows that each rule of the trace check can fail.
  */
 
 import type { TraceLine } from "../../../src/common/telemetry/trace.schema.ts";
 import type { TraceSource } from "./check.ts";
 
-type Is = (line: TraceLine) => boolean;
+type LinePredicate = (line: TraceLine) => boolean;
 
 /**
  * A server's trace to be changed. Lines are numbered again afterwards, so that only their content
@@ -21,15 +22,16 @@ export class Tampered {
   }
 
   /** Index of the first matching line at or after `from`. */
-  find(is: Is, from = 0): number {
-    const at = this.lines.findIndex((line, index) => index >= from && is(line));
-    if (at < 0) throw new Error(`${this.file} has no such line: ${is}`);
+  find(matches: LinePredicate, from = 0): number {
+    const at = this.lines.findIndex((line, index) => index >= from && matches(line));
+    if (at < 0) throw new Error(`${this.file} has no such line: ${matches}`);
     return at;
   }
 
-  last(is: Is): number {
-    const at = this.lines.findLastIndex(is);
-    if (at < 0) throw new Error(`${this.file} has no such line: ${is}`);
+  /** Index of the last matching line. */
+  last(matches: LinePredicate): number {
+    const at = this.lines.findLastIndex(matches);
+    if (at < 0) throw new Error(`${this.file} has no such line: ${matches}`);
     return at;
   }
 
@@ -37,10 +39,11 @@ export class Tampered {
     this.lines.splice(at, 1);
   }
 
-  removeAll(is: Is): void {
-    this.lines.splice(0, this.lines.length, ...this.lines.filter((line) => !is(line)));
+  removeAll(matches: LinePredicate): void {
+    this.lines.splice(0, this.lines.length, ...this.lines.filter((line) => !matches(line)));
   }
 
+  /** Inserts a line with these fields, which begin with its kind. */
   insert(at: number, ...rest: readonly unknown[]): void {
     this.lines.splice(at, 0, [0, ...rest] as unknown as TraceLine);
   }
@@ -51,12 +54,14 @@ export class Tampered {
     this.lines.splice(to > from ? to - 1 : to, 0, line);
   }
 
+  /** Sets one field of a line. */
   change(at: number, index: number, value: unknown): void {
     const line = [...(this.lines[at] as readonly unknown[])];
     line[index] = value;
     this.lines[at] = line as unknown as TraceLine;
   }
 
+  /** The changed trace, with the lines of each life numbered from 1. */
   source(): TraceSource {
     let n = 0;
     const numbered = this.lines.map((line) => {
@@ -67,22 +72,24 @@ export class Tampered {
   }
 }
 
+// Predicates that select lines by their kind and content.
+
 export const packet =
-  (kind: "in" | "out", name: string, zxid?: number): Is =>
+  (kind: "in" | "out", name: string, zxid?: number): LinePredicate =>
   (line) =>
     line[1] === kind && line[3] === name && (zxid === undefined || line[4] === zxid);
 
 export const step =
-  (chart: string, event: string): Is =>
+  (chart: string, event: string): LinePredicate =>
   (line) =>
     line[1] === "step" && line[2] === chart && line[4].type === event;
 
 export const disk =
-  (fact: string, detail?: unknown): Is =>
+  (fact: string, detail?: unknown): LinePredicate =>
   (line) =>
     line[1] === "disk" && line[2] === fact && (detail === undefined || line[3] === detail);
 
 export const txn =
-  (kind: "log" | "apply", zxid?: number): Is =>
+  (kind: "log" | "apply", zxid?: number): LinePredicate =>
   (line) =>
     line[1] === kind && (zxid === undefined || line[2] === zxid);

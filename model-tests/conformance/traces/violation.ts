@@ -1,3 +1,5 @@
+/** What the check of servers' traces (check.ts) can find wrong, and how it reports that. */
+
 /** The rules that a trace can violate, one sentence each, as printed in the report. */
 export const RULES = {
   readable: "each line is a line of the format",
@@ -24,12 +26,13 @@ export type Rule = keyof typeof RULES;
 export interface Violation {
   readonly rule: Rule;
   readonly file: string;
-  /** From 1, in the file. */
+  /** The line's number in the file, from 1. */
   readonly line: number;
   readonly found: string;
   readonly expected: string;
 }
 
+/** Thrown to end the check at the first violation. */
 export class TraceRefused extends Error {
   override readonly name = "TraceRefused";
   readonly violation: Violation;
@@ -40,6 +43,7 @@ export class TraceRefused extends Error {
   }
 }
 
+/** Three lines: the position and the rule, what was found, and what was expected. */
 export function formatViolation({ rule, file, line, found, expected }: Violation): string {
   return `${file}:${line}: ${rule}: ${RULES[rule]}\n  found:    ${found}\n  expected: ${expected}`;
 }

@@ -1,6 +1,7 @@
 /**
- * The client-connection chart in a real ConnectionCore: inputs are sockets, frames and timers;
- * outputs are frames and sockets.
+ * The test harness (see `Rig` in ../replay.ts) for the client-connection chart in a real
+ * ConnectionCore. The rig plays the servers and the clock: its inputs are sockets, frames and
+ * timers, and the outputs that it compares are frames, sockets and announced states.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type {
@@ -46,10 +47,14 @@ export interface ClientVariant {
 }
 
 export const CLIENT_TIMEOUT_MS = 30_000;
+/** The session timeout that the rig's servers grant. */
 const GRANTED_MS = 12_000;
+/** The id of the timer after which the client gives up its session. */
 const EXPIRY = "client:expiry";
+/** How far the clock advances when a timer fires: beyond every timeout. */
 const LONG_MS = 100_000;
 
+/** The events to try in a state. */
 export const clientAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
   listedIn(snapshot).flatMap((type): EventObject[] => {
     if (type === "SESSION_ESTABLISHED") {
@@ -66,6 +71,7 @@ export const clientAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObje
     return [{ type }];
   });
 
+/** The state that the client announces to the application in each phase of its chart. */
 const STATES: Readonly<Record<string, string>> = {
   connecting: "Disconnected",
   connected: "SyncConnected",
@@ -87,20 +93,19 @@ export class ClientRig extends RecordingRig {
   /** Hosts in the client's list. */
   readonly #names: string[];
   #nowMs = 1000;
-  /**
-   * Expected state of the core: requests without an answer (sent ones first), the next server, open
-   * sockets.
-   */
-  #asked: number[] = [];
+
+  // What the rig expects the core to hold.
+
+  /** The xids of the requests without an answer. The first `#sent` of them have been sent. */
+  #unanswered: number[] = [];
   #sent = 0;
   #closeXid = 0;
-  #next = 0;
+  /** The index of the server that the client tries next. */
+  #nextServerIndex = 0;
   #hasSocket = false;
-  /** Number of sockets that the chart has requested, and the present one. */
+  /** Number of sockets that the chart has requested, and the current one. */
   #opened = 0;
   #current = 0;
-  #probe: number | null = null;
-  #probeServer = 0;
   #authSent = false;
   #expiryRuns = false;
   #backoffRuns = false;
@@ -108,11 +113,23 @@ export class ClientRig extends RecordingRig {
   #logsIn = false;
   #readOnlyGranted: boolean;
 
+  // A probe is a second connection, on which the client of a read-only server asks another server
+  // whether it accepts writes.
+
+  /** The socket of the probe that the core has opened, and the index of its server. */
+  #probe: number | null = null;
+  #probeServer = 0;
+  /** The socket of the probe that is open according to the chart. */
+  #expectedProbe: number | null = null;
+  /** Whether the next socket is a probe. The core opens one right after the ping of a heartbeat. */
+  #opensProbe = false;
+
   constructor(variant: ClientVariant) {
     super();
     this.#variant = variant;
     this.#readOnlyGranted = variant.writableFirst ?? false;
     this.#names = ["a", "b", "c"].slice(0, variant.servers);
+
     this.#core = new ConnectionCore({
       servers: this.#addresses(),
       chroot: "",
@@ -147,25 +164,29 @@ export class ClientRig extends RecordingRig {
     );
   }
 
-  mood(): string {
-    return `${this.#asked.length > 0 ? "asked" : ""} ${this.#probe === null ? "" : "probing"}`;
+  environmentKey(): string {
+    return `${this.#unanswered.length > 0 ? "asked" : ""} ${this.#probe === null ? "" : "probing"}`;
   }
 
   cause(event: EventObject, chart: Reference<typeof clientConnectionMachine>): string | null {
     this.#logsIn = chart.state === "connecting.loggingIn";
+
     const send = ChartRunner.prototype.send;
     const seen: EventObject[] = [];
     let runner: ChartRunner<never> | undefined;
     // The core does not expose its chart, so its steps are observed through the prototype.
-    ChartRunner.prototype.send = function (this: ChartRunner<never>, told: never): void {
-      seen.push(told);
+    ChartRunner.prototype.send = function (this: ChartRunner<never>, sent: never): void {
+      seen.push(sent);
       runner = this;
-      send.call(this, told);
+      send.call(this, sent);
     };
+
     try {
       const reason = this.#cause(event as ClientConnectionEvent);
       this.#core.turnEnded();
-      for (const told of seen) this.steps.push({ event: told, to: "" });
+
+      // Only the state after the last step is known.
+      for (const sent of seen) this.steps.push({ event: sent, to: "" });
       const last = this.steps.at(-1);
       if (last !== undefined) {
         this.steps[this.steps.length - 1] = { ...last, to: runner?.state ?? "" };
@@ -189,6 +210,7 @@ export class ClientRig extends RecordingRig {
       core.timerFired(id);
       return null;
     }
+
     switch (event.type) {
       case "SOCKET_CONNECTED":
         core.socketConnected(this.#socket);
@@ -197,11 +219,13 @@ export class ClientRig extends RecordingRig {
         if (!this.#hasSocket) return "there is no socket";
         core.socketClosed(this.#socket, "reset");
         return null;
+
       case "LOGIN_REQUIRED":
         if (this.#variant.login !== true) return "no login is wanted";
         this.#readOnlyGranted = !this.#readOnlyGranted;
         core.socketData(this.#socket, connectResponse(GRANTED_MS, this.#readOnlyGranted));
         return null;
+
       case "CONNECT_RESPONSE":
         if (!this.#logsIn && this.#variant.login === true) return "a login comes first";
         if (this.#logsIn) {
@@ -212,7 +236,8 @@ export class ClientRig extends RecordingRig {
           return null;
         }
         core.socketData(this.#socket, connectResponse(GRANTED_MS, false));
-        return this.#begin();
+        return this.#addCredentials();
+
       case "SESSION_ESTABLISHED":
         if (this.#logsIn) {
           if (event.readOnly !== this.#readOnlyGranted) {
@@ -226,23 +251,28 @@ export class ClientRig extends RecordingRig {
         }
         if (this.#variant.login === true) return "a login comes first";
         core.socketData(this.#socket, connectResponse(event.timeoutMs, event.readOnly));
-        return this.#begin();
+        return this.#addCredentials();
+
       case "SESSION_REFUSED":
         core.socketData(this.#socket, connectResponse(0, false));
         return null;
+
       case "SEND":
         return this.#send();
+
       case "REPLY": {
-        const xid = this.#asked[0];
+        const xid = this.#unanswered[0];
         if (xid === undefined || this.#sent === 0) return "nothing was asked of this server";
-        this.#asked.shift();
+        this.#unanswered.shift();
         this.#sent--;
         core.socketData(this.#socket, replyFrame(xid, { err: ErrorCode.NONODE }));
         return null;
       }
+
       case "WATCH_EVENT":
         core.socketData(this.#socket, eventFrame(EventType.created, "/x"));
         return null;
+
       case "AUTH_REFUSED":
         if (this.#logsIn) {
           core.socketData(this.#socket, replyFrame(0, { err: ErrorCode.AUTHFAILED }));
@@ -252,46 +282,56 @@ export class ClientRig extends RecordingRig {
         this.#authSent = false;
         core.socketData(this.#socket, replyFrame(Xid.auth, { err: ErrorCode.AUTHFAILED }));
         return null;
+
       case "PROTOCOL_VIOLATED":
         core.socketData(this.#socket, Buffer.from("ffffffff", "hex"));
         return null;
+
       case "BACKOFF_PASSED":
         this.#backoffRuns = false;
         core.timerFired("client:backoff");
         return null;
+
       case "EXPIRY_PASSED":
         if (!this.#timersSet.delete(EXPIRY)) return "the session does not expire by itself";
         this.#expiryRuns = false;
         core.timerFired(EXPIRY);
         return null;
+
       case "RENEWAL_REQUESTED":
         return "it follows an expiry at once, or never";
+
       case "WRITABLE_SERVER_FOUND": {
         const probe = this.#probe;
         if (probe === null) return "no other server is being asked";
         this.#probe = null;
-        this.#next = this.#probeServer;
+        this.#nextServerIndex = this.#probeServer;
         core.socketConnected(probe);
         core.socketData(probe, Buffer.from("rw"));
         return null;
       }
+
       case "SERVERS_CHANGED": {
-        const present = this.#names.findIndex((name) => core.connection.server === `${name}:1`);
-        if (event.serverRemains !== (present >= 0 || core.connection.server === "")) {
-          if (present < 0) return "the present server is not in the list";
-          const removed = this.#names[present] as string;
-          this.#names[present] =
+        // To remove the current server from the list, the rig changes the case of its name.
+        const current = this.#names.findIndex((name) => core.connection.server === `${name}:1`);
+        if (event.serverRemains !== (current >= 0 || core.connection.server === "")) {
+          if (current < 0) return "the present server is not in the list";
+          const removed = this.#names[current] as string;
+          this.#names[current] =
             removed === removed.toLowerCase() ? removed.toUpperCase() : removed.toLowerCase();
         }
-        this.#next = 0;
+
+        this.#nextServerIndex = 0;
         core.updateServers(this.#addresses());
         return null;
       }
+
       case "CLOSE_REQUESTED":
         core.close();
         return null;
+
       case "SESSION_CLOSED": {
-        for (const xid of this.#asked) {
+        for (const xid of this.#unanswered) {
           core.socketData(this.#socket, replyFrame(xid, { err: ErrorCode.NONODE }));
         }
         core.socketData(this.#socket, replyFrame(this.#closeXid));
@@ -300,7 +340,8 @@ export class ClientRig extends RecordingRig {
     }
   }
 
-  #begin(): null {
+  /** Adds the variant's credentials, unless they wait for an answer already. */
+  #addCredentials(): null {
     if (!this.#variant.credentials) return null;
     if (!this.#authSent) {
       this.#core.addAuth("digest", Buffer.from("ann:x"), new Request(OpCode.auth, null));
@@ -318,7 +359,7 @@ export class ClientRig extends RecordingRig {
     writer.ustring("/x");
     writer.bool(false);
     this.#core.seal(request);
-    this.#asked.push(request.xid);
+    this.#unanswered.push(request.xid);
     return null;
   }
 
@@ -365,9 +406,7 @@ export class ClientRig extends RecordingRig {
     }
   }
 
-  /** The core opens a probe right after the ping of a heartbeat. */
-  #opensProbe = false;
-
+  /** Records the frames that the core has written. The first one of a socket is the handshake. */
   #wrote(socket: number, bytes: Buffer): void {
     let decoder = this.#decoders.get(socket);
     const isFirst = decoder === undefined;
@@ -375,6 +414,7 @@ export class ClientRig extends RecordingRig {
       decoder = new FrameDecoder(1_000_000);
       this.#decoders.set(socket, decoder);
     }
+
     decoder.push(Buffer.from(bytes));
     for (let first = isFirst; decoder.next(); first = false) {
       const at = decoder.start;
@@ -382,15 +422,18 @@ export class ClientRig extends RecordingRig {
         this.outputs.push("frame connect");
         continue;
       }
+
       const xid = decoder.bytes.readInt32BE(at);
       const op = decoder.bytes.readInt32BE(at + 4);
       if (op === OpCode.closeSession) this.#closeXid = xid;
+
       // Credentials are sent first on every connection, which the rig checks itself.
       if (op === OpCode.auth) {
         this.#authSent = true;
       } else {
         this.outputs.push(`frame ${opName(op)}`);
       }
+
       // On a read-only server, the heartbeat's ping is followed by a probe to another server.
       this.#opensProbe = op === OpCode.ping && this.#core.phase === "readOnly";
     }
@@ -414,17 +457,17 @@ export class ClientRig extends RecordingRig {
       case "login.begin":
         return ["frame sasl"];
       case "session.resume": {
-        const waiting = this.#asked.length - this.#sent;
-        this.#sent = this.#asked.length;
+        const waiting = this.#unanswered.length - this.#sent;
+        this.#sent = this.#unanswered.length;
         return Array.from({ length: waiting }, () => "frame exists");
       }
       case "ping.send":
         return ["frame ping"];
       case "writable.search": {
         // A probe without an answer since the last heartbeat is abandoned.
-        const before = this.#asking;
-        this.#asking = this.#probe;
-        this.#probeServer = this.#next;
+        const before = this.#expectedProbe;
+        this.#expectedProbe = this.#probe;
+        this.#probeServer = this.#nextServerIndex;
         return [
           ...(before === null ? [] : [`socket destroy ${before}`]),
           `socket connect ${this.#nextServer()}`,
@@ -433,8 +476,8 @@ export class ClientRig extends RecordingRig {
       case "closeSession.send":
         return ["frame closeSession"];
       case "requests.fail": {
-        const count = this.#asked.length;
-        this.#asked = [];
+        const count = this.#unanswered.length;
+        this.#unanswered = [];
         this.#sent = 0;
         return Array.from({ length: count }, () => "answer ");
       }
@@ -458,22 +501,20 @@ export class ClientRig extends RecordingRig {
     }
   }
 
-  /** The server that is being probed for write access, according to the chart. */
-  #asking: number | null = null;
-
   #addresses(): { host: string; port: number }[] {
     return this.#names.map((host) => ({ host, port: 1 }));
   }
 
   #nextServer(): string {
-    const name = this.#names[this.#next] as string;
-    this.#next = (this.#next + 1) % this.#variant.servers;
+    const name = this.#names[this.#nextServerIndex] as string;
+    this.#nextServerIndex = (this.#nextServerIndex + 1) % this.#variant.servers;
     return name;
   }
 
+  /** The outputs that are expected when the chart drops its connection. */
   #dropped(): string[] {
-    const probe = this.#asking;
-    this.#asking = null;
+    const probe = this.#expectedProbe;
+    this.#expectedProbe = null;
     this.#probe = null;
     const dropped = probe === null ? [] : [`socket destroy ${probe}`];
     if (this.#hasSocket) dropped.push(`socket destroy ${this.#current}`);
@@ -485,13 +526,13 @@ export class ClientRig extends RecordingRig {
     if (type === "SOCKET_CLOSED") this.#hasSocket = false;
     if (type === "WRITABLE_SERVER_FOUND") {
       // The probe was answered, so its socket is closed whatever the chart does.
-      const probe = this.#asking;
-      this.#asking = null;
+      const probe = this.#expectedProbe;
+      this.#expectedProbe = null;
       return [`socket destroy ${probe}`];
     }
     if (type === "SESSION_CLOSED") {
-      const count = this.#asked.length;
-      this.#asked = [];
+      const count = this.#unanswered.length;
+      this.#unanswered = [];
       this.#sent = 0;
       return Array.from({ length: count }, () => "answer ");
     }
@@ -503,7 +544,7 @@ export class ClientRig extends RecordingRig {
       case "client.login":
         return ["frame sasl"];
       case "client.send":
-        this.#sent = this.#asked.length;
+        this.#sent = this.#unanswered.length;
         return ["frame exists"];
       case "client.reply":
       case "client.refuseClosed":
@@ -516,6 +557,7 @@ export class ClientRig extends RecordingRig {
   }
 }
 
+/** A server's answer to the handshake. A timeout of 0 refuses the session. */
 function connectResponse(timeOut: number, readOnly: boolean): Buffer {
   return frame((writer) =>
     ConnectResponse.write(writer, {

@@ -1,6 +1,7 @@
 /**
- * The server-connection chart in a real ClientService, where its state is an integer: inputs are a
- * client's bytes, outputs the server's answers.
+ * The test harness (see `Rig` in ../replay.ts) for the server-connection chart in a real
+ * ClientService, which runs the chart as a compiled table. The rig plays one client: its inputs are
+ * the client's bytes, and the outputs that it compares are what the server does to the socket.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type {
@@ -20,7 +21,7 @@ import { StandaloneServer } from "../../../../src/testing/support/standalone-ser
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 
-/** Sends nothing automatically: the end of a turn is a separate event. */
+/** A server that ends its turn only while `turns` is set, so that a flush is a separate event. */
 class QuietServer extends StandaloneServer {
   turns = false;
   override endTurn(): void {
@@ -28,9 +29,11 @@ class QuietServer extends StandaloneServer {
   }
 }
 
+/** The events to try in a state. */
 export const connectionAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
   listedIn(snapshot).map((type) => ({ type }));
 
+/** The size of a node of which a few unread replies make the server pause the connection. */
 const FLOOD_BYTES = 900_000;
 const SILENCE_MS = 100_000;
 const LOGIN = op.auth("digest", "ann:secret");
@@ -51,8 +54,11 @@ export class ConnectionRig extends RecordingRig {
   readonly #returns: boolean;
   readonly #enforced: boolean;
   #session = 0n as SessionId;
+  /** Whether the client has sent closeSession. */
   #closing = false;
+  /** The request with which the client provokes LOGIN_REFUSED. */
   #refused = op.auth("unheard-of", "");
+  readonly #effects: Parameters<StandaloneServer["perform"]>[0] = [];
 
   constructor({ returns, enforced }: ConnectionVariant) {
     super();
@@ -60,6 +66,8 @@ export class ConnectionRig extends RecordingRig {
     const server = this.#server;
     this.#returns = returns;
     this.#enforced = enforced;
+
+    // Another client creates the large node, and the session to which this one may return.
     server.turns = true;
     const other = server.connect();
     other.one(...LOGIN);
@@ -68,6 +76,8 @@ export class ConnectionRig extends RecordingRig {
       this.#session = other.sessionId;
       other.hangUp();
     }
+
+    // From now on the rig decides when a txn commits, a session is confirmed and a turn ends.
     server.immediate = false;
     server.revalidates = false;
     server.turns = false;
@@ -90,6 +100,7 @@ export class ConnectionRig extends RecordingRig {
     if (chart.state === "established.paused" && event.type === "BAD_BYTES") {
       return "nothing is read from a paused connection";
     }
+
     if (event.type === "LOGIN_REFUSED") {
       if (chart.state === "established.paused") return "nothing is read from a paused connection";
       if (chart.state === "established.identifying") {
@@ -98,6 +109,8 @@ export class ConnectionRig extends RecordingRig {
         this.#refused = op.auth("unheard-of", "");
       }
     }
+
+    // The compiled table does not report its steps, so the rig intercepts them.
     const step = Connections.prototype.step;
     const perform = this.#client.perform;
     const { socket } = this.#client;
@@ -112,6 +125,7 @@ export class ConnectionRig extends RecordingRig {
       if (name !== undefined) this.outputs.push(`effect connection.${name}`);
       perform.call(this.#client, effect);
     };
+
     try {
       return this.#cause(event as ServerConnectionEvent);
     } finally {
@@ -127,9 +141,11 @@ export class ConnectionRig extends RecordingRig {
       case "WORD_ANSWERED":
         client.send(Buffer.from("ruok"));
         return null;
+
       case "SESSION_REQUESTED":
         client.connect(this.#returns ? { sessionId: this.#session } : {});
         return null;
+
       case "SESSION_CONFIRMED":
         if (this.#returns) {
           server.service.revalidated(this.#session, true);
@@ -138,65 +154,79 @@ export class ConnectionRig extends RecordingRig {
         }
         this.#perform();
         return null;
+
       case "SESSION_REFUSED":
         return this.#refuse();
+
       case "BAD_BYTES":
         client.send(GARBAGE);
         return null;
+
       case "REQUEST":
         client.send(request(1, ...op.auth("ip", "")));
         return null;
+
       case "IDENTITY_REQUIRED":
         return this.#enforced
           ? "it follows at once when its session stands"
           : "nobody has to log in";
+
       case "IDENTIFIED":
         client.send(request(4, ...LOGIN));
         return null;
+
       case "LOGIN_REFUSED":
         client.send(request(4, ...this.#refused));
         return null;
+
       case "PAUSED":
         for (let i = 0; i < 6 && this.steps.length === 0; i++) {
           client.send(request(2, ...op.getData("/big")));
         }
         return null;
+
       case "RESUMED":
         this.#turn();
         client.drain();
         this.#turn();
         return null;
+
       case "LAST_REQUEST":
         this.#closing = true;
         client.send(request(3, ...op.closeSession));
         return null;
+
       case "ENDED":
         return this.#end();
+
       case "FLUSHED":
         this.#turn();
         return null;
+
       case "OVERFLOWED":
         return (
           "asked for by 16 MiB of events that nobody reads: " +
           "src/server/requests/scheduler/limits.test.ts"
         );
+
       case "SILENT":
         server.time.ms += SILENCE_MS;
         this.#turn();
         return null;
+
       case "ROLE_ENDED":
         server.service.close(this.#effects);
         server.perform(this.#effects.splice(0));
         return null;
+
       case "LEASE_ENDED":
         return this.#endLease();
+
       case "LOST":
         client.hangUp();
         return null;
     }
   }
-
-  readonly #effects: Parameters<StandaloneServer["perform"]>[0] = [];
 
   /** Effects of steps caused by the ensemble are returned with the next input of any client. */
   #perform(): void {
@@ -220,12 +250,14 @@ export class ConnectionRig extends RecordingRig {
     if (connection === undefined || !isServed[connection.state]) {
       return "only a session that is served has a lease";
     }
+
     this.#server.service.suspend(Number.POSITIVE_INFINITY);
     this.#server.time.ms += connection.timeoutMs / 2;
     this.#turn();
     return null;
   }
 
+  /** Presents an unknown session, or lets the leader refuse the one that the client returns to. */
   #refuse(): string | null {
     const client = this.#client;
     const connection = this.#connection;
@@ -234,6 +266,7 @@ export class ConnectionRig extends RecordingRig {
       client.connect({ sessionId: 0x77n, passwd: Buffer.alloc(16, 1) });
       return null;
     }
+
     if (!this.#returns) return "a session that is being created is not refused";
     this.#server.service.revalidated(this.#session, false);
     this.#perform();
@@ -249,13 +282,14 @@ export class ConnectionRig extends RecordingRig {
       this.#perform();
       return null;
     }
+
     const connection = this.#connection;
     if (connection === undefined || connection.sessionId === 0n) {
       return "nobody knows it by a session";
     }
-    const own = connection.sessionId;
-    const thief = server.accept();
-    thief.connect({ sessionId: own });
+
+    const rival = server.accept();
+    rival.connect({ sessionId: connection.sessionId });
     return this.steps.length > 0 ? null : "nobody knows it by its session any more";
   }
 

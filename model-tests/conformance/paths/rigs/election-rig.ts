@@ -1,6 +1,7 @@
 /**
- * The election chart in a real ElectionRole: votes are sent and received as bytes on election
- * channels.
+ * The test harness (see `Rig` in ../replay.ts) for the election chart in a real ElectionRole. The
+ * rig plays the other servers: votes are sent and received as bytes on election channels, the
+ * connections between the servers' election ports.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { ElectionContext, ElectionEvent } from "../../../../spec/election/counting.ts";
@@ -39,25 +40,20 @@ const JOINED = 8;
 /** A server that is in no configuration. */
 const NOBODY = 9;
 
+/** The events to try in a state, for the server of this variant. */
 export function electionAlphabet(
   variant: ElectionVariant,
 ): (snapshot: AnyMachineSnapshot) => readonly EventObject[] {
-  const { self, voters, observers } = variant;
+  const { self, voters } = variant;
   const others = voters.filter((id) => id !== self);
+
   return (snapshot) => {
-    const { round, proposal } = snapshot.context as ElectionContext;
-    const vote = (leader: number, zxid: number, electionEpoch: number): Vote =>
-      ({ leader, zxid, electionEpoch, peerEpoch: 1 }) as Vote;
-    const told = (from: number, state: PeerState, cast: Vote) =>
-      ({ type: "NOTIFICATION", from, vote: cast, state }) as unknown as EventObject;
-    // Events from servers that were restarted with a configuration of one more server.
-    const longer = (event: EventObject) =>
-      ({ ...event, quorum: { voters: [...voters, JOINED] } }) as EventObject;
-    const observer = observers.find((id) => id !== self);
+    const context = snapshot.context as ElectionContext;
+
     return listedIn(snapshot).flatMap((type): EventObject[] => {
       switch (type) {
         case "LOOK":
-          return round >= ROUNDS
+          return context.round >= ROUNDS
             ? []
             : [{ type, zxid: variant.zxid, currentEpoch: 1 } as EventObject];
         case "CHANNEL_UP":
@@ -70,33 +66,7 @@ export function electionAlphabet(
         case "APPOINTED":
           return [{ type, vote: vote(others[0] ?? self, 6, 0) } as EventObject];
         case "NOTIFICATION":
-          return [
-            ...others.flatMap((from) => [
-              told(from, "LOOKING", vote(from, 4, round)),
-              told(from, "LOOKING", vote(from, 6, round)),
-              told(from, "LOOKING", { ...proposal, electionEpoch: round }),
-              ...(round > ROUNDS ? [] : [told(from, "LOOKING", vote(from, 4, round + 1))]),
-              told(from, "LOOKING", vote(from, 9, round - 1)),
-              told(from, "LOOKING", vote(from, NO_ZXID, round)),
-              told(from, "LEADING", vote(from, 6, round)),
-              told(from, "FOLLOWING", vote(others[0] as number, 6, round)),
-              told(from, "LEADING", vote(from, 6, LATER_ROUND)),
-              told(from, "FOLLOWING", vote(others[0] as number, 6, LATER_ROUND)),
-            ]),
-            ...others
-              .slice(1)
-              .flatMap((other) => [
-                longer(told(others[0] as number, "FOLLOWING", vote(other, 6, LATER_ROUND))),
-                longer(told(other, "LEADING", vote(other, 6, LATER_ROUND))),
-                longer(told(other, "LEADING", vote(NOBODY, 6, LATER_ROUND))),
-              ]),
-            ...(observer === undefined
-              ? []
-              : [
-                  told(observer, "LOOKING", vote(1, 4, round)),
-                  told(observer, "OBSERVING", vote(1, 4, round)),
-                ]),
-          ];
+          return notificationsFor(variant, context);
         default:
           return [{ type }];
       }
@@ -104,6 +74,57 @@ export function electionAlphabet(
   };
 }
 
+const vote = (leader: number, zxid: number, electionEpoch: number): Vote =>
+  ({ leader, zxid, electionEpoch, peerEpoch: 1 }) as Vote;
+
+const notification = (from: number, state: PeerState, cast: Vote) =>
+  ({ type: "NOTIFICATION", from, vote: cast, state }) as unknown as EventObject;
+
+/** The notifications that the server may get. Its own last zxid is 5, unless it has no history. */
+function notificationsFor(
+  { self, voters, observers }: ElectionVariant,
+  { round, proposal }: ElectionContext,
+): EventObject[] {
+  const others = voters.filter((id) => id !== self);
+  const first = others[0] as number;
+
+  const ofVoters = others.flatMap((from) => [
+    // A worse vote, a better one, and the same one.
+    notification(from, "LOOKING", vote(from, 4, round)),
+    notification(from, "LOOKING", vote(from, 6, round)),
+    notification(from, "LOOKING", { ...proposal, electionEpoch: round }),
+    // A later round, an earlier one, and a server without history.
+    ...(round > ROUNDS ? [] : [notification(from, "LOOKING", vote(from, 4, round + 1))]),
+    notification(from, "LOOKING", vote(from, 9, round - 1)),
+    notification(from, "LOOKING", vote(from, NO_ZXID, round)),
+    // Servers that have decided, in this round or in another.
+    notification(from, "LEADING", vote(from, 6, round)),
+    notification(from, "FOLLOWING", vote(first, 6, round)),
+    notification(from, "LEADING", vote(from, 6, LATER_ROUND)),
+    notification(from, "FOLLOWING", vote(first, 6, LATER_ROUND)),
+  ]);
+
+  // These servers were restarted with a configuration of one more server.
+  const ofLargerEnsemble = others
+    .slice(1)
+    .flatMap((other) => [
+      notification(first, "FOLLOWING", vote(other, 6, LATER_ROUND)),
+      notification(other, "LEADING", vote(other, 6, LATER_ROUND)),
+      notification(other, "LEADING", vote(NOBODY, 6, LATER_ROUND)),
+    ])
+    .map((event) => ({ ...event, quorum: { voters: [...voters, JOINED] } }) as EventObject);
+
+  const observer = observers.find((id) => id !== self);
+  if (observer === undefined) return [...ofVoters, ...ofLargerEnsemble];
+  return [
+    ...ofVoters,
+    ...ofLargerEnsemble,
+    notification(observer, "LOOKING", vote(1, 4, round)),
+    notification(observer, "OBSERVING", vote(1, 4, round)),
+  ];
+}
+
+/** The rig's end of an open election channel. */
 interface Channel {
   readonly socket: number;
   readonly decoder: ElectionDecoder;
@@ -112,7 +133,7 @@ interface Channel {
 export class ElectionRig extends RecordingRig {
   readonly timers = "election";
   readonly #variant: ElectionVariant;
-  readonly #voice: IsolatedElectionRole;
+  readonly #election: IsolatedElectionRole;
   readonly #effects: Effect[] = [];
   readonly #armed = new Set<string>();
   /** Sockets that the role has requested and that are not open yet, by peer. */
@@ -124,14 +145,15 @@ export class ElectionRig extends RecordingRig {
   readonly #latest = new Map<number, string>();
   /** Peers to which a connection is being opened. */
   readonly #asked = new Set<number>();
-  /** The last connection that ended had been open. */
+  /** Whether the last connection that ended had been open. */
   #broke = false;
   #nextAccepted = 1;
 
   constructor(variant: ElectionVariant) {
     super();
     this.#variant = variant;
-    this.#voice = new IsolatedElectionRole(variant, {
+
+    this.#election = new IsolatedElectionRole(variant, {
       effects: () => this.#effects,
       timers: new Timers((id, delayMs) => {
         if (delayMs === null) {
@@ -163,7 +185,7 @@ export class ElectionRig extends RecordingRig {
     this.#perform();
   }
 
-  mood(): string {
+  environmentKey(): string {
     return [...this.#channels.keys()].sort().join(",");
   }
 
@@ -176,20 +198,21 @@ export class ElectionRig extends RecordingRig {
   #cause(event: ElectionEvent): string | null {
     if ((event.type as string).startsWith("xstate.after")) {
       if (!this.#armed.delete(`election:${event.type}`)) return "that timer does not run";
-      this.#voice.role.chart.fire(`election:${event.type}`);
+      this.#election.role.chart.fire(`election:${event.type}`);
       return null;
     }
+
     switch (event.type) {
       case "MEMBERSHIP_CHANGED":
         return "all servers have one configuration here";
       case "LOOK":
-        this.#voice.role.look(event.zxid, event.currentEpoch);
+        this.#election.role.look(event.zxid, event.currentEpoch);
         return null;
       case "EPOCH_ESTABLISHED":
-        this.#voice.role.established(event.epoch);
+        this.#election.role.established(event.epoch);
         return null;
       case "APPOINTED":
-        this.#voice.role.chart.send(event);
+        this.#election.role.chart.send(event);
         return null;
       case "CHANNEL_UP":
         return this.#open(event.peer);
@@ -202,22 +225,25 @@ export class ElectionRig extends RecordingRig {
 
   #open(peer: number): string | null {
     if (peer > this.#variant.self || this.#dialled.has(peer)) this.#unansweredMs.delete(peer);
+
+    // The server with the larger id opens a channel: either the peer connects, or the role has.
     if (peer > this.#variant.self) {
       const socket = this.#nextAccepted;
       this.#nextAccepted += 2;
-      this.#voice.port.channels.accepted(socket, `s${peer}:40000`);
+      this.#election.port.channels.accepted(socket, `s${peer}:40000`);
       const hello = new JuteWriter(64);
       writeInitialMessage(hello, { sid: peer as ServerId, addresses: [`s${peer}:3888`] });
       this.#channels.set(peer, { socket, decoder: new ElectionDecoder("initiator") });
-      this.#voice.port.channels.data(socket, hello.take());
+      this.#election.port.channels.data(socket, hello.take());
       return null;
     }
+
     const socket = this.#dialled.get(peer);
     if (socket === undefined) return "nobody has called that server yet, or the channel stands";
     this.#dialled.delete(peer);
     this.#asked.delete(peer);
     this.#channels.set(peer, { socket, decoder: new ElectionDecoder("acceptor") });
-    this.#voice.port.channels.connected(socket);
+    this.#election.port.channels.connected(socket);
     return null;
   }
 
@@ -229,9 +255,10 @@ export class ElectionRig extends RecordingRig {
       this.#dialled.delete(peer);
       this.#asked.delete(peer);
     }
+
     // A broken channel is opened again at once, but at most once per second.
-    this.#voice.nowMs += 1000;
-    this.#voice.port.channels.closed(socket);
+    this.#election.nowMs += 1000;
+    this.#election.port.channels.closed(socket);
     return null;
   }
 
@@ -244,15 +271,17 @@ export class ElectionRig extends RecordingRig {
     const channel = this.#channels.get(from);
     if (channel === undefined) return "there is no channel from that server";
     this.#unansweredMs.delete(from);
+
     const config = (quorum?.voters ?? [])
       .map((id) => `server.${id}=s${id}:2888:3888:participant\n`)
       .join("");
     const writer = new JuteWriter(256);
     writeNotification(writer, { state, vote, version: NOTIFICATION_VERSION, config });
-    this.#voice.port.channels.data(channel.socket, writer.take());
+    this.#election.port.channels.data(channel.socket, writer.take());
     return null;
   }
 
+  /** Turns the role's socket effects into outputs. */
   #perform(): void {
     for (const effect of this.#effects.splice(0)) {
       if (effect.type === "socket.connect") {
@@ -282,12 +311,13 @@ export class ElectionRig extends RecordingRig {
     if (event.type === "CHANNEL_DOWN" && this.#broke) {
       return peer < this.#variant.self ? this.#dials(peer) : [];
     }
+
     if (event.type !== "CHANNEL_UP") return [];
+
+    // A new channel begins with the last message for the peer, or with the established vote.
     if (this.#latest.has(peer) && chart.state === "settled.established") {
-      const { self, voters } = this.#variant;
-      const vote = chart.context["proposal"] as Vote;
-      const learns = voters.includes(self) ? "FOLLOWING" : "OBSERVING";
-      this.#latest.set(peer, `${vote.leader === self ? "LEADING" : learns} ${textOf(vote)}`);
+      const proposal = chart.context["proposal"] as Vote;
+      this.#latest.set(peer, `${this.#settledState(proposal)} ${textOf(proposal)}`);
     }
     const latest = this.#latest.get(peer);
     return latest === undefined ? [] : [`wire:${peer} ${latest}`];
@@ -296,23 +326,22 @@ export class ElectionRig extends RecordingRig {
   expected(effect: ChartEffect, chart: Reference): readonly string[] {
     const { self, voters } = this.#variant;
     const others = voters.filter((id) => id !== self);
+
     switch (effect.type) {
       case "channels.connect":
         return others.flatMap((peer) => this.#dials(peer));
+
       case "notification.broadcast":
         return ((effect["to"] as typeof others | undefined) ?? others).flatMap((peer) =>
           this.#sends(peer, effect["vote"] as Vote, "LOOKING"),
         );
+
       case "notification.answer": {
-        const vote = effect["vote"] as Vote;
-        const settled =
-          vote.leader === self ? "LEADING" : voters.includes(self) ? "FOLLOWING" : "OBSERVING";
-        return this.#sends(
-          effect["to"] as number,
-          vote,
-          effect["settled"] === true ? settled : "LOOKING",
-        );
+        const answer = effect["vote"] as Vote;
+        const state = effect["settled"] === true ? this.#settledState(answer) : "LOOKING";
+        return this.#sends(effect["to"] as number, answer, state);
       }
+
       case "election.decided":
         return [`decided ${(chart.context["proposal"] as Vote).leader}`];
       case "election.outvoted":
@@ -322,19 +351,28 @@ export class ElectionRig extends RecordingRig {
     }
   }
 
+  /** The state that the server names in its notifications once it has decided for this vote. */
+  #settledState({ leader }: Vote): PeerState {
+    const { self, voters } = this.#variant;
+    if (leader === self) return "LEADING";
+    return voters.includes(self) ? "FOLLOWING" : "OBSERVING";
+  }
+
+  /** A connection attempt is expected, unless one is in progress or the channel seems to work. */
   #dials(peer: number): string[] {
     const sinceMs = this.#unansweredMs.get(peer) ?? Number.POSITIVE_INFINITY;
-    const answers = this.#channels.has(peer) && this.#voice.nowMs - sinceMs < 1000;
+    const answers = this.#channels.has(peer) && this.#election.nowMs - sinceMs < 1000;
     if (answers || this.#asked.has(peer)) return [];
     this.#asked.add(peer);
     return [`dial ${peer}`];
   }
 
+  /** The expected outputs for one notification: a line in the trace, and bytes or a connection. */
   #sends(to: number, vote: Vote, state: PeerState): string[] {
     const text = `${state} ${textOf(vote)}`;
     this.#latest.set(to, text);
     if (state === "LOOKING" && this.#channels.has(to) && !this.#unansweredMs.has(to)) {
-      this.#unansweredMs.set(to, this.#voice.nowMs);
+      this.#unansweredMs.set(to, this.#election.nowMs);
     }
     const wire = this.#channels.has(to) ? [`wire:${to} ${text}`] : this.#dials(to);
     return [`vote:${to} ${text}`, ...wire];

@@ -1,6 +1,6 @@
 /**
- * A real ElectionRole with its port, but without a server. The test receives its outputs and sets
- * the time in `nowMs`.
+ * A real ElectionRole with its port, but without a server around it. The test receives its outputs
+ * and sets the time in `nowMs`. The election rig and the replay of the election model use it.
  */
 
 import {
@@ -18,6 +18,7 @@ import { EnsembleMembership } from "../../../../src/server/replication/membershi
 import type { ElectionServices } from "../../../../src/server/replication/role-services.ts";
 import { parsedConfig } from "./isolated-server.ts";
 
+/** The ids of an ensemble's members, and of the server under test. */
 export interface Electorate {
   readonly self: number;
   readonly voters: readonly number[];
@@ -49,6 +50,7 @@ export class IsolatedElectionRole {
     for (const id of observers) lines.push(`server.${id}=s${id}:2888:3888:observer`);
     const config = parsedConfig(self, lines);
     const membership = new EnsembleMembership(membershipOf(config));
+
     let socket = 2;
     this.port = new ElectionPort({
       ...options,
@@ -67,6 +69,7 @@ export class IsolatedElectionRole {
       beatMs: 100,
       peerAppeared: () => {},
     });
+
     this.role = new ElectionRole({
       self: config.serverId,
       quorum: membership.quorum,

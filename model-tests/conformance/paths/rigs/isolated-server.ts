@@ -1,7 +1,7 @@
 /**
- * One production server in an environment that only does what the test requests: disk operations
- * are answered, and sockets are opened, used and closed explicitly, and time does not advance by
- * itself. All outputs are recorded.
+ * One production server in an environment that only does what the test requests: the test answers
+ * each disk operation, opens, uses and closes each socket, and fires each timer. All outputs are
+ * recorded. The peer rig and the replay of the Zab model use it.
  */
 import type { EventObject } from "xstate";
 import type { Zxid } from "../../../../spec/vocabulary.ts";
@@ -20,8 +20,10 @@ import { VirtualClock } from "../../../../src/testing/host/clock.ts";
 import type { FakeDisk } from "../../../../src/testing/host/fake-disk.ts";
 import { SimHost } from "../../../../src/testing/host/sim-host.ts";
 
+/** A line of the server's trace: its number, its kind, and the fields of that kind. */
 export type Line = readonly [number, string, ...unknown[]];
 
+/** A line that records a step of a chart. */
 export interface ChartLine {
   readonly chart: string;
   readonly event: EventObject;
@@ -31,12 +33,13 @@ export interface ChartLine {
 export class IsolatedServer {
   readonly server: Server;
   readonly disk: FakeDisk;
-  /** It never runs its events; tests set the time and fire timers themselves. */
+  /** The clock never runs its events; tests set the time and fire timers themselves. */
   readonly clock = new VirtualClock();
   /** Disk operations without an answer, oldest first. */
-  readonly underWay: DiskEffect[] = [];
+  readonly pendingDiskOps: DiskEffect[] = [];
   /** Number of answered disk operations. */
   answered = 0;
+  /** The server's effects and the lines of its trace, since they were last taken. */
   readonly effects: Effect[] = [];
   readonly lines: Line[] = [];
   readonly host: SimHost;
@@ -47,6 +50,7 @@ export class IsolatedServer {
     disk.attach((input) => {
       this.#answer = input;
     });
+
     this.clock.nowMs = 1000;
     this.host = new SimHost({
       name: `s${id}`,
@@ -54,7 +58,7 @@ export class IsolatedServer {
       clock: this.clock,
       network: null,
       random: () => 0.5,
-      disk: (effect) => this.underWay.push(effect),
+      disk: (effect) => this.pendingDiskOps.push(effect),
       observed: (_, effects) => this.effects.push(...effects),
       traced: (line) => this.lines.push(JSON.parse(line) as Line),
     });
@@ -81,13 +85,15 @@ export class IsolatedServer {
 
   /** Answers the oldest operation that `which` selects. @returns false if there is none */
   answer(which: (effect: DiskEffect) => boolean = () => true): boolean {
-    const at = this.underWay.findIndex(which);
-    const effect = this.underWay[at];
+    const at = this.pendingDiskOps.findIndex(which);
+    const effect = this.pendingDiskOps[at];
     if (effect === undefined) return false;
-    this.underWay.splice(at, 1);
+
+    this.pendingDiskOps.splice(at, 1);
     this.disk.perform(effect);
     this.disk.step();
     this.answered++;
+
     const answer = this.#answer;
     this.#answer = null;
     if (answer !== null) this.input(answer);
@@ -96,12 +102,13 @@ export class IsolatedServer {
 
   /** Makes the oldest operation fail. @returns false if there is none */
   failDisk(code: string): boolean {
-    const effect = this.underWay.shift();
+    const effect = this.pendingDiskOps.shift();
     if (effect === undefined) return false;
     this.input({ type: "DISK_FAILED", id: effect.id, code, message: "injected" });
     return true;
   }
 
+  /** Opens a connection to one of the server's ports. @returns its socket */
   accept(port: "client" | "election" | "quorum"): number {
     const socket = this.host.accept(port, "test", null);
     this.host.endTurn();
@@ -128,6 +135,7 @@ export class IsolatedServer {
   }
 }
 
+/** The steps of charts among the lines of a trace. */
 export function stepsIn(lines: readonly Line[]): ChartLine[] {
   return lines
     .filter(([, kind]) => kind === "step")
@@ -138,6 +146,7 @@ export function stepsIn(lines: readonly Line[]): ChartLine[] {
     }));
 }
 
+/** The bytes of a quorum packet. */
 export function packet(type: number, zxid: number, data: Buffer | null = null): Buffer {
   const writer = new JuteWriter(64);
   writeQuorumPacket(writer, type, zxid as Zxid, data, null);
@@ -153,7 +162,7 @@ export class PacketReader {
     const packets: QuorumPacket[] = [];
     for (let next = this.#decoder.next(); next !== null; next = this.#decoder.next()) {
       packets.push({ ...next });
-      // A raw tree follows.
+      // What follows SNAP is a serialized tree, which does not consist of packets.
       if (next.type === PacketType.SNAP) break;
     }
     return packets;

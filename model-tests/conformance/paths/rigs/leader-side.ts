@@ -1,6 +1,7 @@
 /**
- * Learners and clients of the server under test while it leads: their messages, and the expected
- * reactions.
+ * The part of the peer rig (peer-rig.ts) for the time in which the server under test leads or runs
+ * standalone. It plays the learners and a client, and keeps a small model of the broadcast that
+ * predicts which txns the server logs and applies.
  */
 import type { PeerContext, PeerEvent } from "../../../../spec/peer/setup.ts";
 import {
@@ -19,6 +20,7 @@ import { connectFrame } from "../../../../src/testing/support/raw-client.ts";
 import { type IsolatedServer, PacketReader, packet } from "./isolated-server.ts";
 import type { PeerVariant } from "./peer-alphabet.ts";
 
+/** A learner that the rig plays. */
 interface Learner {
   readonly socket: number;
   readonly sid: number;
@@ -27,26 +29,34 @@ interface Learner {
   promised: boolean;
   synced: boolean;
   /** The types of packets it has received. */
-  readonly got: Set<number>;
+  readonly receivedTypes: Set<number>;
 }
 
 const MAX_SLICES = 20;
+/** The tick timer fires every half tick, so it takes this many firings to make a whole tick. */
 const FULL_TICK = 2;
 
 export class LeaderSide {
-  readonly #world: IsolatedServer;
+  readonly #isolated: IsolatedServer;
   readonly #variant: PeerVariant;
   readonly #learners = new Map<number, Learner>();
+  /** The buffers that `received` has decoded; the rig may see an effect more than once. */
+  readonly #decoded = new WeakSet<Buffer>();
+
+  /** The zxids that are proposed and not committed, and the last one that was proposed. */
   #proposed: Zxid[] = [];
   #last: Zxid = NO_ZXID;
+  /** The last zxid that each learner has acknowledged, and that the leader's own log has. */
   readonly #acked = new Map<number, Zxid>();
   #ackedBySelf: Zxid = NO_ZXID;
+  /** The proposals that were left when the role ended. */
   #uncommitted: Zxid[] = [];
   #client = 0;
+  /** The zxid of the last LOG_APPENDED; the peer rig sets it. */
   durableUpTo: Zxid = NO_ZXID;
 
-  constructor(world: IsolatedServer, variant: PeerVariant) {
-    this.#world = world;
+  constructor(isolated: IsolatedServer, variant: PeerVariant) {
+    this.#isolated = isolated;
     this.#variant = variant;
   }
 
@@ -54,20 +64,26 @@ export class LeaderSide {
    * The learners that have joined (j), promised (p) and synchronized (s), and whether a proposal is
    * in progress.
    */
-  mood(): string {
-    const learners = [...this.#learners.values()].map(({ sid, promised, synced }) => {
-      const stage = synced ? "s" : promised ? "p" : "j";
-      return `${this.#variant.observers.includes(sid) ? "observer" : "voter"} ${stage}`;
+  environmentKey(): string {
+    const learners = [...this.#learners.values()].map((learner) => {
+      const kind = this.#variant.observers.includes(learner.sid) ? "observer" : "voter";
+      return `${kind} ${stageOf(learner)}`;
     });
     return [...learners.sort(), this.#proposed.length > 0 ? "proposed" : ""].join(" ");
   }
 
+  /**
+   * Provides the inputs that cause the event.
+   *
+   * @param allowSideEvents is given the other events that these inputs cause on the way
+   * @returns why the event cannot be caused now, or null
+   */
   cause(
     event: PeerEvent,
     context: PeerContext,
-    aside: (types: readonly string[]) => void,
+    allowSideEvents: (types: readonly string[]) => void,
   ): string | null {
-    const world = this.#world;
+    const isolated = this.#isolated;
     switch (event.type) {
       case "LEARNER_JOINED":
         if (this.#learners.has(event.from)) {
@@ -75,11 +91,11 @@ export class LeaderSide {
         }
         return this.#join(event.from, event.acceptedEpoch);
       case "LEARNER_LEFT": {
-        if (world.server.member.leaderRole === null) {
+        if (isolated.server.member.leaderRole === null) {
           return "nobody listens to a link of a role that has ended";
         }
-        const socket = world.accept("quorum");
-        world.input({ type: "SOCKET_CLOSED", socket });
+        const socket = isolated.accept("quorum");
+        isolated.input({ type: "SOCKET_CLOSED", socket });
         return null;
       }
       case "EPOCH_ACKED":
@@ -87,27 +103,27 @@ export class LeaderSide {
       case "NEWLEADER_ACKED":
         return this.#acknowledge(event.from, context);
       case "QUORUM_LOST":
-        return this.#loseQuorum(aside);
+        return this.#loseQuorum(allowSideEvents);
       case "COUNTER_EXHAUSTED":
         return this.#exhaust(context);
       case "LEADERSHIP_TRANSFERRED":
         return this.#transferLeadership();
       case "ACK":
-        return this.#ack(context);
+        return this.#ack();
       case "REQUEST":
         return this.#request();
       case "LEARNER_PING":
         return this.#fromStreaming((socket) =>
-          world.data(socket, packet(PacketType.PING, 0, Buffer.alloc(0))),
+          isolated.data(socket, packet(PacketType.PING, 0, Buffer.alloc(0))),
         );
       case "LEARNER_REVALIDATE":
         return this.#fromStreaming((socket) => {
           const data = Buffer.alloc(12);
           data.writeInt32BE(4000, 8);
-          world.data(socket, packet(PacketType.REVALIDATE, -1, data));
+          isolated.data(socket, packet(PacketType.REVALIDATE, -1, data));
         });
       case "LEARNER_CAUGHT_UP":
-        return this.#catchUp(context, aside);
+        return this.#catchUp(context, allowSideEvents);
       default:
         return `no learner brings ${event.type}`;
     }
@@ -115,123 +131,139 @@ export class LeaderSide {
 
   // --- discovery and synchronization
 
+  /** A learner connects, and sends FOLLOWERINFO or OBSERVERINFO. */
   #join(sid: number, acceptedEpoch: number): string | null {
-    const world = this.#world;
-    if (world.server.member.leaderRole === null) return "only a leader's quorum port is open";
-    const socket = world.accept("quorum");
+    const isolated = this.#isolated;
+    if (isolated.server.member.leaderRole === null) return "only a leader's quorum port is open";
+
+    const socket = isolated.accept("quorum");
     const learner = {
       socket,
       sid,
       reader: new PacketReader(),
       promised: false,
       synced: false,
-      got: new Set<number>(),
+      receivedTypes: new Set<number>(),
     };
     this.#learners.set(sid, learner);
+
     const info = new JuteWriter(32);
     LearnerInfo.write(info, { serverid: sid, protocolVersion: 0x10000, configVersion: 0 });
     const type = this.#variant.observers.includes(sid)
       ? PacketType.OBSERVERINFO
       : PacketType.FOLLOWERINFO;
-    world.data(socket, packet(type, makeZxid(acceptedEpoch, 0), info.take()));
+    isolated.data(socket, packet(type, makeZxid(acceptedEpoch, 0), info.take()));
     return null;
   }
 
+  /** The learner answers LEADERINFO with ACKEPOCH. */
   #promise(sid: number, currentEpoch: number, lastZxid: Zxid): string | null {
     const learner = this.#learners.get(sid);
-    this.#listen();
+    this.#readEffects();
     if (learner === undefined) return "it has not joined";
-    if (!learner.got.has(PacketType.LEADERINFO)) return "the epoch was not announced to it yet";
+    if (!learner.receivedTypes.has(PacketType.LEADERINFO))
+      return "the epoch was not announced to it yet";
     if (learner.promised) return "it has promised already on this link";
+
     learner.promised = true;
     const data = Buffer.alloc(4);
     data.writeInt32BE(currentEpoch);
-    this.#world.data(learner.socket, packet(PacketType.ACKEPOCH, lastZxid, data));
+    this.#isolated.data(learner.socket, packet(PacketType.ACKEPOCH, lastZxid, data));
     return null;
   }
 
+  /** The learner acknowledges NEWLEADER. */
   #acknowledge(sid: number, { newEpoch }: PeerContext): string | null {
     const learner = this.#learners.get(sid);
     if (learner === undefined) return "it has not joined";
+
     // A long history is sent in slices, one per turn.
-    for (let i = 0; i < MAX_SLICES && this.#world.fire(`learner.${learner.socket}:history`); i++);
-    if (!this.#hears(learner, PacketType.NEWLEADER)) return "NEWLEADER was not sent to it yet";
+    for (let slice = 0; slice < MAX_SLICES; slice++) {
+      if (!this.#isolated.fire(`learner.${learner.socket}:history`)) break;
+    }
+
+    if (!this.#hasReceived(learner, PacketType.NEWLEADER))
+      return "NEWLEADER was not sent to it yet";
     if (learner.synced) return "it has acknowledged already on this link";
     learner.synced = true;
-    this.#world.data(learner.socket, packet(PacketType.ACK, makeZxid(newEpoch, 0)));
+    this.#isolated.data(learner.socket, packet(PacketType.ACK, makeZxid(newEpoch, 0)));
     return null;
   }
 
-  #hears(learner: Learner, type: number): boolean {
-    this.#listen();
-    return learner.got.has(type);
+  #hasReceived(learner: Learner, type: number): boolean {
+    this.#readEffects();
+    return learner.receivedTypes.has(type);
   }
 
   /** Reads packets among the server's effects. */
-  #listen(): void {
-    for (const effect of this.#world.effects) {
+  #readEffects(): void {
+    for (const effect of this.#isolated.effects) {
       if (effect.type === "socket.write") this.received(effect.socket, effect.bytes);
     }
   }
 
-  readonly #heard = new WeakSet<Buffer>();
-
+  /** Notes the types of the packets that the server has written to a socket. */
   received(socket: number, bytes: Buffer): void {
-    if (this.#heard.has(bytes)) return;
-    this.#heard.add(bytes);
+    if (this.#decoded.has(bytes)) return;
+    this.#decoded.add(bytes);
     for (const learner of this.#learners.values()) {
-      if (learner.socket !== socket || learner.got.has(PacketType.SNAP)) continue;
-      for (const { type } of packetsIn(learner.reader, bytes)) learner.got.add(type);
+      if (learner.socket !== socket || learner.receivedTypes.has(PacketType.SNAP)) continue;
+      for (const { type } of learner.reader.read(bytes)) learner.receivedTypes.add(type);
       // The raw tree follows, and NEWLEADER after it.
-      if (learner.got.has(PacketType.SNAP)) learner.got.add(PacketType.NEWLEADER);
+      if (learner.receivedTypes.has(PacketType.SNAP))
+        learner.receivedTypes.add(PacketType.NEWLEADER);
     }
   }
 
   // --- broadcast
 
+  /** The synchronized voter that sends the next packet. */
   #streaming(): Learner | undefined {
     const { voters } = this.#variant;
     const synced = [...this.#learners.values()].filter(
-      (it) => it.synced && voters.includes(it.sid),
+      (learner) => learner.synced && voters.includes(learner.sid),
     );
     // Learners alternate, since otherwise only one would ever acknowledge.
     return synced.find(({ sid }) => (this.#acked.get(sid) ?? NO_ZXID) < this.#last) ?? synced[0];
   }
 
-  #fromStreaming(say: (socket: number) => void): string | null {
+  #fromStreaming(send: (socket: number) => void): string | null {
     const learner = this.#streaming();
     if (learner === undefined) return "nobody is synchronized";
-    say(learner.socket);
+    send(learner.socket);
     return null;
   }
 
-  #ack(_context: PeerContext): string | null {
+  #ack(): string | null {
     return this.#fromStreaming((socket) =>
-      this.#world.data(socket, packet(PacketType.ACK, this.#last)),
+      this.#isolated.data(socket, packet(PacketType.ACK, this.#last)),
     );
   }
 
   #request(): string | null {
-    return this.#fromStreaming((socket) => this.#world.data(socket, sessionRequest()));
+    return this.#fromStreaming((socket) => this.#isolated.data(socket, sessionRequest()));
   }
 
-  #loseQuorum(aside: (types: readonly string[]) => void): string | null {
-    if (this.#world.server.member.primary === null) {
+  #loseQuorum(allowSideEvents: (types: readonly string[]) => void): string | null {
+    if (this.#isolated.server.member.primary === null) {
       return "before the broadcast phase nobody counts the synchronized";
     }
     if (this.#variant.voters.length === 1) return "it is a quorum by itself";
-    aside(["LEARNER_LEFT"]);
+
+    allowSideEvents(["LEARNER_LEFT"]);
     for (const { socket } of this.#learners.values()) {
-      this.#world.input({ type: "SOCKET_CLOSED", socket });
+      this.#isolated.input({ type: "SOCKET_CLOSED", socket });
     }
     this.#learners.clear();
-    for (let i = 0; i < FULL_TICK; i++) this.#world.fire("tick");
+    for (let i = 0; i < FULL_TICK; i++) this.#isolated.fire("tick");
     return null;
   }
 
+  /** Uses up the zxids of the epoch. */
   #exhaust({ newEpoch }: PeerContext): string | null {
-    const broadcast = this.#world.server.member.primary?.broadcast;
+    const broadcast = this.#isolated.server.member.primary?.broadcast;
     if (broadcast === undefined) return "nobody orders writes yet";
+
     // As after four billion writes.
     const lastProposed = makeZxid(newEpoch, MAX_COUNTER - 1);
     broadcast.resume(
@@ -243,16 +275,18 @@ export class LeaderSide {
   }
 
   #transferLeadership(): string | null {
-    const { server } = this.#world;
+    const { server } = this.#isolated;
     const broadcast = server.member.primary?.broadcast;
     const successor = this.#streaming();
     if (broadcast === undefined || successor === undefined) return "nobody is there to take over";
+
     const { lastProposed } = broadcast;
     broadcast.resume(
       { ackedUpTo: [], outstanding: [], lastProposed, lastCommitted: lastProposed },
       [],
     );
     this.#proposed = [];
+
     // A leader that needs its successor for a quorum does not wait for its vote. transfer-rig.ts
     // tests the other case.
     for (const { socket } of this.#learners.values()) {
@@ -261,22 +295,28 @@ export class LeaderSide {
         successor.sid as ServerId,
       );
       if (isDispensable && socket !== successor.socket) {
-        this.#world.input({ type: "SOCKET_CLOSED", socket });
+        this.#isolated.input({ type: "SOCKET_CLOSED", socket });
       }
     }
-    this.#world.input({ type: "TRANSFER_ORDERED", successor: successor.sid as ServerId });
-    this.#world.data(successor.socket, packet(PacketType.ACK, lastProposed + 1));
+
+    this.#isolated.input({ type: "TRANSFER_ORDERED", successor: successor.sid as ServerId });
+    this.#isolated.data(successor.socket, packet(PacketType.ACK, lastProposed + 1));
     return null;
   }
 
-  #catchUp(context: PeerContext, aside: (types: readonly string[]) => void): string | null {
+  /** A further voter joins the leader that already serves. */
+  #catchUp(
+    context: PeerContext,
+    allowSideEvents: (types: readonly string[]) => void,
+  ): string | null {
     const { voters, self } = this.#variant;
     const late = voters.find((id) => id !== self && !this.#learners.has(id));
-    if (this.#world.server.member.primary === null) {
+    if (this.#isolated.server.member.primary === null) {
       return "before the broadcast phase nobody is served";
     }
     if (late === undefined) return "everybody has caught up";
-    aside(["LEARNER_JOINED", "EPOCH_ACKED", "NEWLEADER_ACKED"]);
+
+    allowSideEvents(["LEARNER_JOINED", "EPOCH_ACKED", "NEWLEADER_ACKED"]);
     return (
       this.#join(late, context.newEpoch) ??
       this.#promise(late, -1, context.lastZxid) ??
@@ -284,20 +324,23 @@ export class LeaderSide {
     );
   }
 
-  /** A client of a standalone server requests a session. */
+  /** A client of a standalone server requests a session. @returns whether the log is written */
   writeAlone(): boolean {
-    const world = this.#world;
+    const isolated = this.#isolated;
     const isWritten = () =>
-      world.underWay.some((effect) => effect.type === "disk.write" && effect.area === "log");
+      isolated.pendingDiskOps.some(
+        (effect) => effect.type === "disk.write" && effect.area === "log",
+      );
     if (isWritten()) return true;
-    this.#client = world.accept("client");
-    world.data(this.#client, connectFrame());
+    this.#client = isolated.accept("client");
+    isolated.data(this.#client, connectFrame());
     return isWritten();
   }
 
   // --- expected outputs for the chart's effects
 
-  told(type: string): string[] {
+  /** The handler of every learner must get this event. */
+  expectedAtHandlers(type: string): string[] {
     return [...this.#learners.values()].map(({ socket }) => `told:learner.${socket} ${type}`);
   }
 
@@ -317,6 +360,7 @@ export class LeaderSide {
     return this.#uncommitted.splice(0).map((zxid) => `apply ${zxid}`);
   }
 
+  /** Advances the model by a hot event with this handler, and returns the expected outputs. */
   hot(handler: string): string[] {
     switch (handler) {
       case "leader.request":
@@ -350,10 +394,12 @@ export class LeaderSide {
   }
 }
 
-function packetsIn(reader: PacketReader, bytes: Buffer): { readonly type: number }[] {
-  return reader.read(bytes);
+function stageOf({ promised, synced }: Learner): string {
+  if (synced) return "s";
+  return promised ? "p" : "j";
 }
 
+/** A forwarded createSession: session id (8 bytes), cxid (4), op code (4), and timeout in ms. */
 function sessionRequest(): Buffer {
   const data = Buffer.alloc(20);
   data.writeBigInt64BE(0x2000000000001n);

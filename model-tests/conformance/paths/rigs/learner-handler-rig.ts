@@ -1,6 +1,7 @@
 /**
- * The learner-handler chart in a real LeaderRole: inputs are one learner's packets, outputs are
- * packets and facts.
+ * The test harness (see `Rig` in ../replay.ts) for the learner-handler chart in a real LeaderRole.
+ * The rig plays one learner and the leader's peer chart: its inputs are the learner's packets, and
+ * the outputs that it compares are the packets to the learner and the events for the peer chart.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type {
@@ -24,6 +25,7 @@ import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 import { PacketReader, packet } from "./isolated-server.ts";
 
+/** How far the leader has come when the learner connects. */
 export interface HandlerVariant {
   readonly epochAnnounced: Epoch | null;
   readonly synchronizing: boolean;
@@ -39,6 +41,7 @@ const LAST = makeZxid(2, 5);
 const NAME = `learner.${SOCKET}`;
 const CONFIG = "server.1=s1:2888:3888\nversion=0";
 
+/** The events to try in a state. */
 export function handlerAlphabet(snapshot: AnyMachineSnapshot): readonly EventObject[] {
   const { epoch } = snapshot.context as LearnerHandlerContext;
   return listedIn(snapshot).flatMap((type): EventObject[] => {
@@ -76,8 +79,9 @@ export class LearnerHandlerRig extends RecordingRig {
   /** Whether a raw tree was sent, after which the link is not decoded. */
   #raw = false;
 
-  constructor({ epochAnnounced, synchronizing, serving }: HandlerVariant) {
+  constructor(variant: HandlerVariant) {
     super();
+
     const test = new TestRoleServices({
       configText: CONFIG,
       limits: {
@@ -108,29 +112,23 @@ export class LearnerHandlerRig extends RecordingRig {
         },
       }),
     });
+
     this.#test = test;
     test.database.lastProcessedZxid = LAST;
-    const standing = synchronizing
-      ? "leading.synchronization"
-      : "leading.discovery.awaitingEpochAcks";
-    const state = serving
-      ? "leading.broadcast"
-      : epochAnnounced === null
-        ? "leading.discovery"
-        : standing;
-    this.#role = new LeaderRole(test.services, this.#peerChart(state));
-    if (serving) this.#role.open(EPOCH);
+
+    this.#role = new LeaderRole(test.services, this.#peerChart(peerStateOf(variant)));
+    if (variant.serving) this.#role.open(EPOCH);
     this.#role.accepted(test.link(SOCKET), "learner:1234");
   }
 
   /** Replaces the peer chart: records its inputs, and has no hot events. */
   #peerChart(state: PeerStateName): PeerChart {
     const asked = (_: object, type: string): undefined => void this.outputs.push(`asked ${type}`);
-    const told = (event: object): void => {
+    const record = (event: object): void => {
       const { type, ...payload } = event as PeerEvent;
       this.outputs.push(`peer ${type} ${JSON.stringify(payload)}`);
     };
-    const chart = stubPeerChart(state, told, new Proxy({}, { get: asked }));
+    const chart = stubPeerChart(state, record, new Proxy({}, { get: asked }));
     return Object.assign(chart, { context: { acceptedEpoch: EPOCH, newEpoch: EPOCH } });
   }
 
@@ -139,12 +137,13 @@ export class LearnerHandlerRig extends RecordingRig {
     return type === "HISTORY_SENT";
   }
 
-  mood(): string {
+  environmentKey(): string {
     return this.#raw ? "tree" : "";
   }
 
   cause(event: EventObject, _chart: Reference): string | null {
     const reason = this.#cause(event as LearnerHandlerEvent);
+
     const effects: Effects = [];
     this.#role.flush(effects);
     for (const effect of effects) {
@@ -164,6 +163,7 @@ export class LearnerHandlerRig extends RecordingRig {
       this.#test.services.charts.timers.fire(`${NAME}:${event.type}`);
       return null;
     }
+
     switch (event.type) {
       case "FOLLOWERINFO":
       case "OBSERVERINFO": {
@@ -178,29 +178,36 @@ export class LearnerHandlerRig extends RecordingRig {
           ?.data(packet(PacketType[event.type], makeZxid(event.acceptedEpoch, 0), info.take()));
         return null;
       }
+
       case "ACKEPOCH": {
         const data = Buffer.alloc(4);
         data.writeInt32BE(event.currentEpoch);
         role.handler(SOCKET)?.data(packet(PacketType.ACKEPOCH, event.lastZxid, data));
         return null;
       }
+
       case "ACK":
         role.handler(SOCKET)?.data(packet(PacketType.ACK, event.zxid));
         return null;
+
       case "REQUEST":
       case "PING":
       case "REVALIDATE":
         role.handler(SOCKET)?.data(packet(PacketType[event.type], -1, Buffer.alloc(20)));
         return null;
+
       case "BAD_PACKET":
         role.handler(SOCKET)?.data(packet(PacketType.DIFF, 0));
         return null;
+
       case "EPOCH_ANNOUNCED":
         role.announceEpoch(event.epoch);
         return null;
+
       case "SYNCHRONIZE":
         role.synchronize();
         return null;
+
       case "SERVING":
         // A leader opens once, but the chart takes this event at any time.
         if (role.primary === null) {
@@ -209,15 +216,18 @@ export class LearnerHandlerRig extends RecordingRig {
           role.handler(SOCKET)?.chart.send(event);
         }
         return null;
+
       case "HISTORY_SENT": {
         const id = `${NAME}:history`;
         while (this.#armed.delete(id)) this.#test.services.charts.timers.fire(id);
         return this.steps.length > 0 ? null : "it was sent in the same breath as the plan";
       }
+
       case "LEARNER_SILENT":
         this.#test.nowMs += HANDLER_INIT_LIMIT_MS + 1;
         role.tick({ isFullTick: false });
         return null;
+
       case "LINK_CLOSED":
         role.handler(SOCKET)?.closed(event.reason);
         return null;
@@ -227,23 +237,24 @@ export class LearnerHandlerRig extends RecordingRig {
   expected(effect: ChartEffect, chart: Reference): readonly string[] {
     const { sid, kind } = chart.context as unknown as LearnerHandlerContext;
     const about = { from: sid ?? -1, voter: kind === "participant" && sid !== null };
+
     switch (effect.type) {
       case "joined.tell":
-        return [told("LEARNER_JOINED", { ...about, acceptedEpoch: effect["acceptedEpoch"] })];
+        return [peerOutput("LEARNER_JOINED", { ...about, acceptedEpoch: effect["acceptedEpoch"] })];
       case "epochAcked.tell":
         return [
-          told("EPOCH_ACKED", {
+          peerOutput("EPOCH_ACKED", {
             ...about,
             currentEpoch: effect["currentEpoch"],
             lastZxid: effect["lastZxid"],
           }),
         ];
       case "newLeaderAcked.tell":
-        return [told("NEWLEADER_ACKED", about)];
+        return [peerOutput("NEWLEADER_ACKED", about)];
       case "caughtUp.tell":
         return ["asked LEARNER_CAUGHT_UP"];
       case "left.tell":
-        return [told("LEARNER_LEFT", { from: about.from })];
+        return [peerOutput("LEARNER_LEFT", { from: about.from })];
       case "history.send":
         return [this.#plan(effect["learnerZxid"] as Zxid)];
       case "packet.send":
@@ -286,6 +297,12 @@ export class LearnerHandlerRig extends RecordingRig {
   }
 }
 
+function peerStateOf({ epochAnnounced, synchronizing, serving }: HandlerVariant): PeerStateName {
+  if (serving) return "leading.broadcast";
+  if (epochAnnounced === null) return "leading.discovery";
+  return synchronizing ? "leading.synchronization" : "leading.discovery.awaitingEpochAcks";
+}
+
 const nothing = (): void => {};
 const NO_LINKS = { connect: () => null, listen: nothing, unlisten: nothing };
 /** Serving clients is covered by other tests. */
@@ -300,4 +317,6 @@ const NO_CLIENTS = {
   primary: () => PRIMARY,
 } as unknown as RoleServices["clients"];
 
-const told = (type: string, payload: object): string => `peer ${type} ${JSON.stringify(payload)}`;
+/** The output for an event that the peer chart gets. */
+const peerOutput = (type: string, payload: object): string =>
+  `peer ${type} ${JSON.stringify(payload)}`;

@@ -1,8 +1,8 @@
 /**
- * Packets from a leader to the server under test, and the expected changes of its log, tree and
- * acks.
+ * The part of the peer rig (peer-rig.ts) for the time in which the server under test follows or
+ * observes. It plays the leader, and keeps a small model of the learner that predicts which txns
+ * the server logs, applies and acknowledges.
  */
-import type { EventObject } from "xstate";
 import type { PeerContext, PeerEvent } from "../../../../spec/peer/setup.ts";
 import { epochOf, makeZxid, NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import {
@@ -15,7 +15,7 @@ import { createTxn } from "../../../../src/testing/support/storage-harness.ts";
 import { type IsolatedServer, packet } from "./isolated-server.ts";
 
 export class LearnerSide {
-  readonly #world: IsolatedServer;
+  readonly #isolated: IsolatedServer;
   /**
    * Zxids received during synchronization and not logged yet, of which the first `#committed` are
    * committed.
@@ -26,19 +26,22 @@ export class LearnerSide {
   #proposed: Zxid[] = [];
   /** In the broadcast phase: logged and not acknowledged. */
   #unacked: Zxid[] = [];
+  /** The proposals that were left when the role ended. */
   #uncommitted: Zxid[] = [];
   #lastReceived: Zxid = NO_ZXID;
   #pingedWith: Zxid = NO_ZXID;
+  /** Whether SNAP was sent, and its tree not yet. */
   #treeUnderWay = false;
+  /** The zxid of the last LOG_APPENDED; the peer rig sets it. */
   durableUpTo: Zxid = NO_ZXID;
 
-  constructor(world: IsolatedServer) {
-    this.#world = world;
+  constructor(isolated: IsolatedServer) {
+    this.#isolated = isolated;
   }
 
-  /** @returns why it cannot be sent, or null */
+  /** Sends the leader's packet that causes the event. @returns why it cannot be sent, or null */
   send(event: PeerEvent, socket: number, context: PeerContext): string | null {
-    const world = this.#world;
+    const isolated = this.#isolated;
     if (this.#treeUnderWay && event.type !== "SNAPSHOT_RECEIVED") {
       return "nothing overtakes a tree that is under way";
     }
@@ -47,23 +50,26 @@ export class LearnerSide {
     }
     if (
       (event.type === "TRUNC" || event.type === "SNAP") &&
-      event.zxid < world.server.storage.log.committed
+      event.zxid < isolated.server.storage.log.committed
     ) {
       return "a leader has every committed txn";
     }
+
     this.#treeUnderWay = event.type === "SNAP";
     switch (event.type) {
       case "LEADERINFO":
-        world.data(
+        isolated.data(
           socket,
           packet(PacketType.LEADERINFO, makeZxid(event.epoch, 0), Buffer.from([0, 1, 0, 0])),
         );
         return null;
+
       case "DIFF":
       case "TRUNC":
       case "SNAP":
-        world.data(socket, packet(PacketType[event.type], event.zxid));
+        isolated.data(socket, packet(PacketType[event.type], event.zxid));
         return null;
+
       case "SNAPSHOT_RECEIVED": {
         const tree = new Database();
         tree.lastProcessedZxid = event.zxid;
@@ -72,55 +78,68 @@ export class LearnerSide {
         for (let slice = snapshotter.next(1000); slice !== null; slice = snapshotter.next(1000)) {
           slices.push(slice);
         }
+
         const signature = Buffer.alloc(4 + SNAP_SIGNATURE.length);
         signature.writeInt32BE(SNAP_SIGNATURE.length);
         signature.write(SNAP_SIGNATURE, 4, "latin1");
-        world.data(socket, ...slices, signature);
+        isolated.data(socket, ...slices, signature);
         return null;
       }
+
       case "NEWLEADER":
-        world.data(socket, packet(PacketType.NEWLEADER, makeZxid(event.epoch, 0)));
+        isolated.data(socket, packet(PacketType.NEWLEADER, makeZxid(event.epoch, 0)));
         return null;
+
       case "UPTODATE":
-        world.data(socket, packet(PacketType.UPTODATE, -1));
+        isolated.data(socket, packet(PacketType.UPTODATE, -1));
         return null;
+
       case "PROPOSAL":
-        world.data(
+        isolated.data(
           socket,
           packet(PacketType.PROPOSAL, this.#next(), createTxn(this.#next()).entry),
         );
         return null;
+
       case "COMMIT":
-        world.data(socket, packet(PacketType.COMMIT, this.#nextCommit()));
+        isolated.data(socket, packet(PacketType.COMMIT, this.#nextCommit()));
         return null;
+
       case "INFORM":
         if (this.#waiting.length > this.#committed || this.#proposed.length > 0) {
           return "a leader does not inform of a txn before the one that it proposed";
         }
-        world.data(socket, packet(PacketType.INFORM, this.#next(), createTxn(this.#next()).entry));
+        isolated.data(
+          socket,
+          packet(PacketType.INFORM, this.#next(), createTxn(this.#next()).entry),
+        );
         return null;
+
       case "PING":
         this.#pingedWith = makeZxid(context.newEpoch, 5);
-        world.data(socket, packet(PacketType.PING, this.#pingedWith));
+        isolated.data(socket, packet(PacketType.PING, this.#pingedWith));
         return null;
+
       case "SYNC":
-        world.data(socket, packet(PacketType.SYNC, 0));
+        isolated.data(socket, packet(PacketType.SYNC, 0));
         return null;
+
       case "REVALIDATE": {
         const data = Buffer.alloc(9);
         data[7] = 77;
-        world.data(socket, packet(PacketType.REVALIDATE, -1, data));
+        isolated.data(socket, packet(PacketType.REVALIDATE, -1, data));
         return null;
       }
+
       default:
         return `a leader has no packet for ${event.type}`;
     }
   }
 
   /** Whether anything is buffered, committed or unacknowledged. */
-  mood(): string {
-    const buffered =
-      this.#waiting.length === 0 ? "" : this.#committed > 0 ? "committed" : "buffered";
+  environmentKey(): string {
+    let buffered = "";
+    if (this.#waiting.length > 0) buffered = this.#committed > 0 ? "committed" : "buffered";
     return `${buffered} ${this.#proposed.length > 0 ? "proposed" : ""}`;
   }
 
@@ -134,6 +153,7 @@ export class LearnerSide {
 
   // --- expected outputs for the chart's effects
 
+  /** Synchronization begins; the leader's history continues after this zxid. */
   opened(after: Zxid): void {
     this.#waiting = [];
     this.#committed = 0;
@@ -142,12 +162,14 @@ export class LearnerSide {
     this.#lastReceived = after;
   }
 
+  /** The committed part of the received history is logged and applied. */
   logged(): string[] {
     const ready = this.#waiting.splice(0, this.#committed);
     this.#committed = 0;
     return ready.flatMap((zxid) => [`log ${zxid}`, `apply ${zxid}`]);
   }
 
+  /** The broadcast phase begins: the rest of the history is logged, and applied if committed. */
   served(kind: string): string[] {
     const rest = this.#waiting.splice(0);
     const committed = this.#committed;
@@ -174,7 +196,8 @@ export class LearnerSide {
     return this.#uncommitted.splice(0).map((zxid) => `apply ${zxid}`);
   }
 
-  hot(handler: string, _event: EventObject, kind: string): readonly string[] {
+  /** Advances the model by a hot event with this handler, and returns the expected outputs. */
+  hot(handler: string, kind: string): readonly string[] {
     switch (handler) {
       case "history.proposal":
         this.#waiting.push(this.#received());

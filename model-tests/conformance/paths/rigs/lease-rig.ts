@@ -1,6 +1,11 @@
 /**
- * The lease-renewal chart in a real ClientService, where its state is an integer. The rig is the
- * leader and the clock.
+ * The test harness (see `Rig` in ../replay.ts) for the lease-renewal chart in a real ClientService,
+ * which runs the chart as a compiled table. The rig plays the leader, the clients and the clock.
+ *
+ * A session's lease is the time in which its server knows that the session cannot expire. The
+ * server renews leases by reporting its active clients to the leader, and disconnects a client
+ * whose lease is not renewed by a deadline (decision 9). An output in the lane "wrong" is never
+ * expected: it names something that no version of the chart may do.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import {
@@ -30,6 +35,7 @@ const PAYLOADS: Readonly<Record<string, object>> = {
   CLIENTS_REMAIN: { nextDeadlineInMs: 1000 },
 };
 
+/** The events to try in a state. */
 export const leaseAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
   listedIn(snapshot).map((type) => ({ type, ...PAYLOADS[type] }));
 
@@ -39,7 +45,7 @@ export class LeaseRig extends RecordingRig {
   #timer: { readonly id: string; readonly atMs: number } | null = null;
   /** Since when the server has had no leader or no confirmation. */
   #waitsSinceMs = NEVER;
-  /** The clients of the unconfirmed report, and when they were heard. */
+  /** The clients of the unconfirmed report, and when each was last active. */
   #report: (readonly [ClientConnection, number])[] | null = null;
 
   constructor() {
@@ -50,6 +56,8 @@ export class LeaseRig extends RecordingRig {
     this.#server = Object.assign(new StandaloneServer({}, null, charts, false), {
       renew: (sessions: readonly ClientConnection[]) => this.#reported(sessions),
     });
+
+    // The compiled table does not report its steps, so the rig intercepts them.
     const { leases } = this.#server.service;
     const send = leases.send.bind(leases);
     leases.send = (event) => {
@@ -77,13 +85,14 @@ export class LeaseRig extends RecordingRig {
     return Math.min(...this.#clients.map((client) => this.#deadlineOf(client)));
   }
 
+  /** Whether the chart waits for the result of a check of the clients' deadlines. */
   get #isChecking(): boolean {
     return (
       table.next(this.#server.service.leases.state, table.events.CLIENTS_REMAIN) !== UNEXPECTED
     );
   }
 
-  mood(): string {
+  environmentKey(): string {
     return `${this.#clients.length > 0}`;
   }
 
@@ -91,6 +100,7 @@ export class LeaseRig extends RecordingRig {
     const reason = this.#cause(event as LeaseEvent);
     this.#checkDeadlines();
     if (reason !== null || chart.hot(event.type) !== undefined) return reason;
+
     const isResult = event.type.includes("_REMAIN");
     return isResult && this.steps.at(-1)?.event.type !== event.type
       ? "the check has the other result"
@@ -107,19 +117,23 @@ export class LeaseRig extends RecordingRig {
         this.#waitsSinceMs = NEVER;
         this.#report = null;
         service.open(server);
+
         if (this.#clients.length > 0) return null;
         this.#connect(6000);
         // Until its lease is renewed, this client's deadline depends on when the wait for the
         // leader begins.
         server.time.ms += 2500;
         return null;
+
       case "ROLE_ENDED":
         server.mode = "follower";
         this.#waitsSinceMs = Math.min(this.#waitsSinceMs, this.#nowMs);
         service.suspend(1000);
         return null;
+
       case "SESSION_REQUESTED":
         return this.#connect(CONFIG.minSessionTimeoutMs);
+
       case "CLIENT_HEARD":
       case "REPORT_DUE": {
         const [client] = this.#clients;
@@ -127,6 +141,7 @@ export class LeaseRig extends RecordingRig {
         server.time.ms += 100;
         service.data(client.socket, request(-2, ...ping), []);
         if (type === "REPORT_DUE") service.leases.tick();
+
         if ((client.lease.fromMs === this.#nowMs) !== (server.mode === "standalone")) {
           this.outputs.push(
             `wrong a ${server.mode} ` +
@@ -135,14 +150,18 @@ export class LeaseRig extends RecordingRig {
         }
         return null;
       }
+
       case "REPORT_CONFIRMED":
         return this.#confirm();
+
       case "NO_CLIENT_REMAINS":
         server.time.ms += 3000;
         return this.#endTurn();
+
       case "TURN_ENDED":
       case "CLIENTS_REMAIN":
         return this.#endTurn();
+
       default:
         server.time.ms = Math.max(this.#nowMs, this.#timer?.atMs ?? 0);
         this.#timer = null;
@@ -164,6 +183,7 @@ export class LeaseRig extends RecordingRig {
     this.#waitsSinceMs = this.#nowMs;
   }
 
+  /** The leader confirms the report, which must extend the leases that have not ended yet. */
   #confirm(): string | null {
     if (this.#report === null) {
       this.outputs.push("wrong the chart expects a confirmation of nothing");
@@ -171,10 +191,11 @@ export class LeaseRig extends RecordingRig {
     const alive =
       this.#report?.filter(([client]) => this.#nowMs < client.lease.fromMs + client.timeoutMs) ??
       [];
+
     this.#report = null;
     this.#waitsSinceMs = NEVER;
     this.#server.service.renewed();
-    if (alive.some(([client, heardMs]) => client.lease.fromMs !== heardMs)) {
+    if (alive.some(([client, activeMs]) => client.lease.fromMs !== activeMs)) {
       this.outputs.push("wrong a lease is not extended");
     }
     return null;
@@ -184,6 +205,7 @@ export class LeaseRig extends RecordingRig {
     const before = this.#clients;
     this.#server.endTurn();
     if (this.#isChecking) this.outputs.push("wrong the clients are checked in every turn");
+
     const after = this.#clients;
     for (const client of before) {
       const isDue = this.#deadlineOf(client) <= this.#nowMs;

@@ -1,6 +1,7 @@
 /**
- * The login chart in a real QuorumLogin: inputs are the bytes of the other end, outputs are packets
- * and effects.
+ * The test harness (see `Rig` in ../replay.ts) for the login chart in a real QuorumLogin, the SASL
+ * login with which a connection between two servers begins. The rig plays the other end and the
+ * server behind the login, and compares the packets and effects.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { LeavesOf } from "../../../../spec/chart-states.ts";
@@ -37,6 +38,7 @@ const NONCE = simCryptography.randomBytes(30).toString("base64");
 const CHALLENGE = writeChallenge(QUORUM_LOGIN, NONCE);
 const ANSWER = answerOf(CHALLENGE, MEMBER.username, MEMBER.password, NONCE);
 
+/** The bytes of each packet, by the effect that sends it. */
 const PACKETS: Readonly<Record<string, Buffer>> = {
   "request.send": packet(inProgress),
   "challenge.send": packet(inProgress, CHALLENGE),
@@ -51,6 +53,7 @@ const PAYLOADS: Readonly<Record<string, readonly object[]>> = {
   SUCCESS: [{ proved: true }, { proved: false }],
 };
 
+/** The events to try in a state. */
 export const loginAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
   listedIn(snapshot).flatMap((type) =>
     (PAYLOADS[type] ?? [{}]).map((payload) => ({ type, ...payload })),
@@ -59,11 +62,9 @@ export const loginAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObjec
 export class LoginRig extends RecordingRig {
   readonly timers = "login";
   readonly #login: QuorumLogin;
-  /**
-   * What the server has written and must not be sent yet; what was received and is meant for the
-   * server.
-   */
+  /** The outputs for what the server has written, which the login must hold back until it ends. */
   readonly #held: string[] = [];
+  /** What the other end has sent for the server, which the login must keep until then. */
   #kept = "";
 
   constructor({ electionPort, learnerRequireSasl, serverRequireSasl }: LoginSettings) {
@@ -84,12 +85,14 @@ export class LoginRig extends RecordingRig {
       ? ({ type: "TIMER_FIRED", id: `login:${event.type}` } as const)
       : this.#inputFor(event as LoginEvent, state);
     if (typeof input === "string") return input;
+
     this.outputs.push(...this.#login.step(input).map(describe));
     return input.type === "TIMER_FIRED" && this.steps.length === 0
       ? "the timer has fired already"
       : null;
   }
 
+  /** @returns the input that causes the event, or the reason why there is none */
   #inputFor(event: LoginEvent, state: LeavesOf<typeof loginMachine>): LoginInput | string {
     const received = (bytes: Buffer | undefined) =>
       ({ type: "RECEIVED", bytes: bytes ?? Buffer.alloc(0) }) as const;
@@ -97,6 +100,7 @@ export class LoginRig extends RecordingRig {
       this.#kept += text;
       return received(bytesOf(text));
     };
+
     switch (event.type) {
       case "ACCEPTED":
       case "CONNECTED":

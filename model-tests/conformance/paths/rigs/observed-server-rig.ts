@@ -1,6 +1,8 @@
 /**
- * The observed-server chart in a real ObservedServer: inputs are steps of the peer chart, sockets
- * and timers.
+ * The test harness (see `Rig` in ../replay.ts) for the observed-server chart in a real
+ * ObservedServer. That chart decides whom an observer learns from, its master: the leader or a
+ * follower. An inquiry is a connection on which the observer asks a follower whether it serves
+ * observers. The rig's inputs are steps of the peer chart, sockets and timers.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type {
@@ -54,6 +56,7 @@ const PEER_STEPS = {
   MASTER_LOST: ["observing.broadcast", "settling"],
 } as const satisfies Record<string, readonly PeerStateName[]>;
 
+/** The events to try in a state. */
 export const observedAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
   listedIn(snapshot).flatMap((type) =>
     (PAYLOADS[type] ?? [{}]).map((payload) => ({ type, ...payload })),
@@ -73,6 +76,7 @@ export class ObservedServerRig extends RecordingRig {
   constructor(usesFollowers: boolean) {
     super();
     const out = (text: string): void => void this.outputs.push(`out ${text}`);
+
     this.#observed = new ObservedServer({
       config: {
         serverId: 4 as ServerId,
@@ -112,6 +116,7 @@ export class ObservedServerRig extends RecordingRig {
       this.#observed.chart.fire(`observed:${event.type}`);
       return this.steps.length === 0 ? "the timer has fired already" : null;
     }
+
     const obstacle = obstacleTo(event as ObservedServerEvent, chart);
     if (obstacle === null) this.#cause(event as ObservedServerEvent, chart);
     return obstacle;
@@ -123,10 +128,13 @@ export class ObservedServerRig extends RecordingRig {
   ): void {
     const observed = this.#observed;
     const { usesFollowers, hasGivenUpOnFollowers } = context;
+
     switch (event.type) {
       case "LEADERLESS":
         this.#random = event.look.delayMs === 0 ? 0 : 0.5;
-        return observed.look(HISTORY.zxid, HISTORY.currentEpoch);
+        observed.look(HISTORY.zxid, HISTORY.currentEpoch);
+        return;
+
       case "CHOSEN": {
         // The follower that has answered is chosen even without a connection to its election port.
         this.#reachable =
@@ -137,24 +145,33 @@ export class ObservedServerRig extends RecordingRig {
         if (chosen !== (event.follower ?? leader)) this.outputs.push(`out chose ${chosen}`);
         return;
       }
+
       case "MASTER_CONNECTED":
       case "MASTER_ACCEPTED":
       case "OBSERVING":
       case "MASTER_LOST": {
         const [from, to] = PEER_STEPS[event.type];
-        return observed.peerStepped(from, to);
+        observed.peerStepped(from, to);
+        return;
       }
+
       case "INQUIRY_CONNECTED":
-        return observed.connected(SOCKET);
+        observed.connected(SOCKET);
+        return;
+
       case "INQUIRY_ACCEPTED":
       case "INQUIRY_REFUSED": {
         const writer = new JuteWriter(64);
         const type = event.type === "INQUIRY_ACCEPTED" ? PacketType.LEADERINFO : PacketType.PING;
         writeQuorumPacket(writer, type, makeZxid(1, 0), Buffer.alloc(4), null);
-        return observed.data(SOCKET, writer.take());
+        observed.data(SOCKET, writer.take());
+        return;
       }
+
       case "INQUIRY_CLOSED":
-        return observed.closed(SOCKET);
+        observed.closed(SOCKET);
+        return;
+
       case "TURN_ENDED":
       case "CLIENTS_ANSWERED":
         this.#clients.isEverythingAnswered = event.type === "CLIENTS_ANSWERED";
@@ -176,6 +193,7 @@ export class ObservedServerRig extends RecordingRig {
   }
 }
 
+/** Why the event cannot be caused with its data in this state; null if it can. */
 function obstacleTo(
   event: ObservedServerEvent,
   chart: Reference<typeof observedServerMachine>,
@@ -189,6 +207,7 @@ function obstacleTo(
   ) {
     return "only the leader is tried";
   }
+
   if (event.type !== "LEADERLESS") return null;
   const connects = !usesFollowers || chart.matches("seeking");
   const delayMs = (hasObserved ? ELECTION_DELAY_MS : 0) + (connects ? RECONNECT_DELAY_MS : 0);

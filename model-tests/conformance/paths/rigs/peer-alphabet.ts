@@ -1,6 +1,6 @@
 /**
- * Data for the peer chart's events that can occur on a real server in its state, both valid and
- * invalid.
+ * The events that paths through the peer chart try in each state (see peer-rig.ts), with their
+ * data: what a real server can get in that state, both valid and invalid.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { PeerContext, PeerEvent } from "../../../../spec/peer/setup.ts";
@@ -16,6 +16,7 @@ import {
 import { listedIn } from "../pair-graph.ts";
 import { type DiskContent, lastZxidOf, recoveredFrom } from "./peer-disks.ts";
 
+/** The server under test, its ensemble, and its disk at the start. */
 export interface PeerVariant {
   readonly self: number;
   readonly kind: "participant" | "observer";
@@ -37,6 +38,7 @@ export function peerAlphabet(
   };
 }
 
+/** The events of one type that are worth trying in this context; there may be none. */
 function payloads(
   type: string,
   context: PeerContext,
@@ -47,6 +49,7 @@ function payloads(
   const observer = variant.observers.find((id) => id !== variant.self) as ServerId | undefined;
   // The number of servers that a quorum needs in addition to this one.
   const needed = others.slice(0, Math.floor(variant.voters.length / 2));
+
   switch (type as PeerEvent["type"]) {
     case "RECOVERED":
       if (acceptedEpoch === 0 && lastZxid === 0) return [recoveredFrom(variant.disk)];
@@ -73,6 +76,7 @@ function payloads(
       return [{ type, lastZxid } as EventObject];
     case "LOG_APPENDED":
       return [{ type, upTo: lastZxid } as EventObject];
+
     case "ELECTED": {
       if (acceptedEpoch >= variant.disk.acceptedEpoch + NEW_EPOCHS) return [];
       const leaders =
@@ -81,6 +85,7 @@ function payloads(
           : [...others.slice(-1), variant.self];
       return leaders.map((leader) => ({ type, leader }) as EventObject);
     }
+
     case "LEADER_LOST":
       return [{ type, reason: "reset" } as EventObject];
     case "LEADER_CONNECT_FAILED":
@@ -90,6 +95,7 @@ function payloads(
         : [];
     case "LEADER_CONNECTED":
       return context.connectAttempts <= 1 ? [{ type }] : [];
+
     case "LEADERINFO":
       return [acceptedEpoch + 1, acceptedEpoch, acceptedEpoch - 1]
         .filter((epoch) => epoch >= 0)
@@ -102,6 +108,7 @@ function payloads(
         : [];
     case "NEWLEADER":
       return [newEpoch, newEpoch + 1].map((epoch) => ({ type, epoch }) as EventObject);
+
     case "LEARNER_JOINED":
       return [
         ...needed.flatMap((id) => [0, acceptedEpoch + 1].map((epoch) => joined(id, true, epoch))),
@@ -117,6 +124,7 @@ function payloads(
     case "LEARNER_LEFT":
       // The link broke before the learner introduced itself.
       return [{ type, from: -1 } as EventObject];
+
     case "MEMBERSHIP_CHANGED":
       return [];
     case "LISTEN_FAILED":
@@ -129,6 +137,7 @@ function payloads(
 const joined = (from: ServerId, voter: boolean, acceptedEpoch: number): EventObject =>
   ({ type: "LEARNER_JOINED", from, voter, acceptedEpoch }) as EventObject;
 
+/** ACKEPOCHs of learners whose history equals the leader's, is older, or is more recent. */
 function epochAcks(
   { currentEpoch, lastZxid, newEpoch }: PeerContext,
   voters: readonly ServerId[],
@@ -142,6 +151,7 @@ function epochAcks(
       currentEpoch: epoch,
       lastZxid: zxid,
     }) as EventObject;
+
   const acks: EventObject[] = [];
   for (const voter of voters) {
     acks.push(ack(voter, true, currentEpoch, lastZxid));
@@ -154,11 +164,13 @@ function epochAcks(
     acks.push(ack(observer, false, currentEpoch, lastZxid));
     acks.push(ack(observer, false, currentEpoch + 1, lastZxid + 1));
   }
+
   // A server that has promised an epoch was not in a later one; the leader refuses a learner that
   // claims this.
-  return acks.filter((one) => (one as unknown as PeerContext).currentEpoch <= newEpoch);
+  return acks.filter((event) => (event as unknown as PeerContext).currentEpoch <= newEpoch);
 }
 
+/** Whether the log ends in the txns that the disk began with, and has more than one of them. */
 const mayTruncate = ({ lastZxid }: PeerContext, { disk }: PeerVariant): boolean =>
   counterOf(lastZxid) > 1 && lastZxid <= lastZxidOf(disk) && epochOf(lastZxid) === 1;
 

@@ -1,4 +1,4 @@
-/** Contents of disks with which servers start. */
+/** The disks with which servers start in the peer rig and in replays of the Zab model. */
 import type { PeerEvent } from "../../../../spec/peer/setup.ts";
 import { type Epoch, makeZxid, NO_EPOCH, NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { FakeDisk, LOSES_UNSYNCED } from "../../../../src/testing/host/fake-disk.ts";
@@ -16,6 +16,8 @@ export interface DiskContent {
 
 /** A new directory, as reported by RECOVERED. */
 export const EMPTY: DiskContent = { txns: 0, acceptedEpoch: 0 as Epoch, currentEpoch: 0 as Epoch };
+
+/** The disk of a server that has promised an epoch which it never synchronized with. */
 export const USED: DiskContent = { txns: 3, acceptedEpoch: 2 as Epoch, currentEpoch: 1 as Epoch };
 
 export const DAMAGED: DiskContent = { ...USED, damaged: true };
@@ -34,6 +36,7 @@ export function recoveredFrom(disk: DiskContent): Extract<PeerEvent, { type: "RE
 
 const made = new Map<DiskContent, FakeDisk>();
 
+/** A disk with this content. Each content is written once, and then copied. */
 export function diskWith(content: DiskContent): FakeDisk {
   let disk = made.get(content);
   if (disk === undefined) {
@@ -51,9 +54,11 @@ function writtenDisk({ txns, acceptedEpoch, currentEpoch, damaged }: DiskContent
     harness.database.apply(txn);
   }
   harness.storage.log.flush();
+
   harness.storage.epochs.writeEpoch("acceptedEpoch", acceptedEpoch);
   harness.storage.epochs.writeEpoch("currentEpoch", currentEpoch);
   harness.settle();
+
   for (const [name, bytes] of damaged ? harness.disk.files("log") : []) {
     harness.disk.put("log", name, Buffer.from(bytes).fill(0xff, 40, 41));
   }

@@ -1,6 +1,8 @@
 /**
- * The peer chart in a real server. Its events are caused by inputs: votes of other servers, packets
- * of a leader or learners, answers of the disk, timers, and sockets.
+ * The test harness (see `Rig` in ../replay.ts) for the peer chart in a real server. The chart's
+ * events are caused by inputs: votes of other servers, packets of a leader (learner-side.ts) or of
+ * learners (leader-side.ts), answers of the disk, timers, and sockets. The outputs are read from
+ * the server's effects and from its trace.
  */
 import type { EventObject } from "xstate";
 import type { PeerContext, PeerEvent } from "../../../../spec/peer/setup.ts";
@@ -32,15 +34,17 @@ const DISK_ANSWERS = [
 ] as const;
 const TICK_MS = 2000;
 const INIT_LIMIT = 5;
+export const INIT_LIMIT_MS = INIT_LIMIT * TICK_MS;
 
 export class PeerRig extends RecordingRig {
   readonly timers = "peer";
-  readonly world: IsolatedServer;
+  readonly isolated: IsolatedServer;
   readonly #variant: PeerVariant;
   readonly #learner: LearnerSide;
   readonly #leader: LeaderSide;
   /** Election channels to the other servers, by id. */
   readonly #channels = new Map<number, number>();
+  /** The socket of the server's connection to its leader; 0 if there is none. */
   #leaderSocket = 0;
   /** Whether the leader has accepted the connection. */
   #linked = false;
@@ -50,23 +54,24 @@ export class PeerRig extends RecordingRig {
   /** Whether learners may connect before the election is decided. */
   #listensEarly = false;
   /** Events that the preparation of another event may cause. */
-  #aside: ReadonlySet<string> = new Set();
+  #sideEvents: ReadonlySet<string> = new Set();
 
   constructor(variant: PeerVariant) {
     super();
     this.#variant = variant;
-    this.world = new IsolatedServer(variant.self, configOf(variant), diskWith(variant.disk));
-    this.#learner = new LearnerSide(this.world);
-    this.#leader = new LeaderSide(this.world, variant);
-    this.world.input({ type: "STARTED" });
-    this.#look();
+    this.isolated = new IsolatedServer(variant.self, configOf(variant), diskWith(variant.disk));
+    this.#learner = new LearnerSide(this.isolated);
+    this.#leader = new LeaderSide(this.isolated, variant);
+
+    this.isolated.input({ type: "STARTED" });
+    this.#readOutputs();
     for (const id of this.#others()) if (id > variant.self) this.#callFrom(id);
   }
 
   override mayFollow({ type }: EventObject): boolean {
     return (
       ["SETTLED", "HISTORY_LOGGED", "LEARNER_LEFT"].includes(type) ||
-      this.#aside.has(type) ||
+      this.#sideEvents.has(type) ||
       this.#electsAlone(type)
     );
   }
@@ -81,78 +86,91 @@ export class PeerRig extends RecordingRig {
     ].includes(type);
   }
 
-  mood(): string {
-    const { underWay } = this.world;
-    const logging = underWay.some(
+  environmentKey(): string {
+    const { pendingDiskOps } = this.isolated;
+    const logging = pendingDiskOps.some(
       (effect) => effect.type === "disk.write" && effect.area === "log",
     );
-    const disk = logging ? "logging" : underWay.length > 0 ? "disk busy" : "";
-    return [disk, this.#learner.mood(), this.#leader.mood()].join(",");
+    let disk = "";
+    if (pendingDiskOps.length > 0) disk = logging ? "logging" : "disk busy";
+    return [disk, this.#learner.environmentKey(), this.#leader.environmentKey()].join(",");
   }
 
   cause(event: EventObject, chart: Reference): string | null {
-    this.#aside = new Set();
+    this.#sideEvents = new Set();
     const reason = this.#cause(event as PeerEvent, chart.context as unknown as PeerContext);
-    this.#look();
+    this.#readOutputs();
     return reason;
   }
 
   #cause(event: PeerEvent, context: PeerContext): string | null {
-    const { world } = this;
+    const { isolated } = this;
     if ((event.type as string).startsWith("xstate.after")) {
-      return world.fire(`peer:${event.type}`) ? null : "that timer does not run";
+      return isolated.fire(`peer:${event.type}`) ? null : "that timer does not run";
     }
+
     switch (event.type) {
       case "STORAGE_FAILED":
-        if (!world.failDisk(event.code)) {
+        if (!isolated.failDisk(event.code)) {
           return "the disk is not asked for anything that could fail";
         }
-        return this.#told(event.type)
+        return this.#hasReceived(event.type)
           ? null
           : "what failed belonged to a snapshot that had been given up";
+
       case "RECOVERED":
       case "SETTLED":
       case "LOG_TRUNCATED":
-        if (event.type === "LOG_TRUNCATED" && world.server.storage.health.damage !== null) {
+        if (event.type === "LOG_TRUNCATED" && isolated.server.storage.health.damage !== null) {
           return "no TRUNC is under way";
         }
         // All other pending disk operations are answered first.
-        this.#aside = new Set(DISK_ANSWERS);
-        return this.#answerUntil(event.type, () => true);
+        this.#sideEvents = new Set(DISK_ANSWERS);
+        return this.#answerDiskUntil(event.type, () => true);
+
       case "SNAPSHOT_TAKEN":
-        return this.#answerUntil(
+        return this.#answerDiskUntil(
           event.type,
           (file) => file.includes("snapshot") || file === "disk.list",
         );
+
       case "ACCEPTED_EPOCH_WRITTEN":
       case "CURRENT_EPOCH_WRITTEN": {
         const file = event.type === "ACCEPTED_EPOCH_WRITTEN" ? "acceptedEpoch" : "currentEpoch";
-        return this.#answerUntil(event.type, (name) => name.includes(file));
+        return this.#answerDiskUntil(event.type, (name) => name.includes(file));
       }
+
       case "HISTORY_LOGGED":
         return "it comes with the answer of the disk, in the same breath";
+
       case "LOG_APPENDED":
         return this.#appendLog(context);
+
       case "ELECTED":
         return this.#elect(event.leader);
+
       case "TREE_DIFFERS":
       case "EPOCH_OVERTAKEN":
         // model-tests/scenarios/repair.test.ts causes them with heartbeats.
-        world.act(() => world.server.member.peer.send(event));
+        isolated.act(() => isolated.server.member.peer.send(event));
         return null;
+
       case "LEADER_MISSED":
-        world.clock.nowMs += TICK_MS;
-        world.input({ type: "TIMER", id: "tick" });
-        return this.#told(event.type) ? null : "its tree may show what no quorum has";
+        isolated.clock.nowMs += TICK_MS;
+        isolated.input({ type: "TIMER", id: "tick" });
+        return this.#hasReceived(event.type) ? null : "its tree may show what no quorum has";
+
       case "LEADER_CONNECTED":
         this.#linked = true;
         return this.#socketInput({ type: "SOCKET_CONNECTED", socket: this.#leaderSocket });
+
       case "LEADER_CONNECT_FAILED":
         return this.#socketInput({
           type: "SOCKET_CLOSED",
           socket: this.#leaderSocket,
           error: "refused",
         });
+
       case "LEADER_LOST":
         if (!this.#linked) return "a link that does not stand yet cannot be lost";
         return this.#socketInput({
@@ -160,9 +178,11 @@ export class PeerRig extends RecordingRig {
           socket: this.#leaderSocket,
           error: event.reason,
         });
+
       case "LISTEN_FAILED":
-        world.input({ type: "LISTEN_FAILED", port: "quorum", error: event.message });
+        isolated.input({ type: "LISTEN_FAILED", port: "quorum", error: event.message });
         return null;
+
       case "LEARNER_JOINED":
       case "EPOCH_ACKED":
       case "NEWLEADER_ACKED":
@@ -176,8 +196,9 @@ export class PeerRig extends RecordingRig {
       case "LEARNER_REVALIDATE":
       case "LEARNER_CAUGHT_UP":
         return this.#leader.cause(event, context, (types) => {
-          this.#aside = new Set(types);
+          this.#sideEvents = new Set(types);
         });
+
       default:
         if (this.#leaderSocket === 0) {
           return "no leader's packet reaches a server that has closed its link";
@@ -188,7 +209,8 @@ export class PeerRig extends RecordingRig {
 
   expected(effect: ChartEffect, chart: Reference): readonly string[] {
     const context = chart.context as unknown as PeerContext;
-    const { self, standalone } = this.#variant;
+    const { self } = this.#variant;
+
     switch (effect.type) {
       case "storage.recover":
       case "storage.repair":
@@ -203,6 +225,7 @@ export class PeerRig extends RecordingRig {
         return [];
       case "log.truncate":
         return [`recovery start ${effect["zxid"]}`];
+
       case "election.start":
         return [
           `election LOOK ${effect["zxid"]} ${effect["currentEpoch"]}`,
@@ -210,6 +233,7 @@ export class PeerRig extends RecordingRig {
         ];
       case "uncommitted.apply":
         return [...this.#learner.takeUncommitted(), ...this.#leader.takeUncommitted()];
+
       case "leader.connect":
         return [`dial s${effect["leader"]}:${QUORUM_PORT}`];
       case "leader.disconnect":
@@ -229,6 +253,7 @@ export class PeerRig extends RecordingRig {
       case "learner.close":
         this.#learner.closed();
         return [];
+
       case "learners.listen": {
         const isOpen = this.#listensEarly;
         this.#listensEarly = false;
@@ -238,26 +263,27 @@ export class PeerRig extends RecordingRig {
         this.#leader.ended();
         return ["quorum unlisten"];
       case "learners.announceEpoch":
-        return this.#leader.told("EPOCH_ANNOUNCED");
+        return this.#leader.expectedAtHandlers("EPOCH_ANNOUNCED");
       case "learners.synchronize":
-        return this.#leader.told("SYNCHRONIZE");
+        return this.#leader.expectedAtHandlers("SYNCHRONIZE");
       case "broadcast.open":
         this.#leader.opened(effect["epoch"] as number);
-        return [`election EPOCH_ESTABLISHED ${effect["epoch"]}`, ...this.#leader.told("SERVING")];
+        return [
+          `election EPOCH_ESTABLISHED ${effect["epoch"]}`,
+          ...this.#leader.expectedAtHandlers("SERVING"),
+        ];
       case "standalone.open":
         this.#leader.opened(0, context.lastZxid);
         return [];
+
       case "server.exit":
-        return [
-          `process exit ${effect["code"]} ` +
-            `${standalone ? "" : ""}${this.#exitReason(effect["reason"] as string)}`,
-        ];
+        return [`process exit ${effect["code"]} ${this.#exitReason(effect["reason"] as string)}`];
       default:
         return [];
     }
   }
 
-  /** The answer arrives when the file contains the requested value. */
+  /** An event about an epoch file may only arrive when the file contains that epoch. */
   expectedOf(event: EventObject): readonly string[] {
     const { type } = event;
     if (
@@ -268,30 +294,33 @@ export class PeerRig extends RecordingRig {
       this.#listensEarly = false;
       return ["quorum unlisten"];
     }
+
     if (type === "RECOVERED" && !this.#variant.standalone) {
       return [
         `recovered ${this.#epochOnDisk("accepted")} ` +
           `${"damaged" in event ? -1 : this.#epochOnDisk("current")}`,
       ];
     }
+
     return type === "ACCEPTED_EPOCH_WRITTEN" || type === "CURRENT_EPOCH_WRITTEN"
       ? [`epoch ${this.#epochWanted}`]
       : [];
   }
 
-  expectedHot(handler: string, event: EventObject): readonly string[] {
+  expectedHot(handler: string): readonly string[] {
     return handler.startsWith("leader.") || handler.startsWith("standalone.")
       ? this.#leader.hot(handler)
-      : this.#learner.hot(handler, event, this.#variant.kind);
+      : this.#learner.hot(handler, this.#variant.kind);
   }
 
+  /** A voter opens its quorum port when the election begins, unless the port is open already. */
   #listensForElection(): readonly string[] {
     if (this.#listensEarly || !this.#variant.voters.includes(this.#variant.self)) return [];
     this.#listensEarly = true;
     return [`quorum listen ${QUORUM_PORT}`];
   }
 
-  /** The environment determines which file failed. */
+  /** The reason without its details, because the environment determines which file failed. */
   #exitReason(reason: string): string {
     return reason.split(":")[0] as string;
   }
@@ -308,63 +337,70 @@ export class PeerRig extends RecordingRig {
 
   #socketInput(input: Parameters<IsolatedServer["input"]>[0]): string | null {
     if (this.#leaderSocket === 0) return "there is no link to a leader";
-    this.world.input(input);
+    this.isolated.input(input);
     return null;
   }
 
-  #told(type: string): boolean {
-    return stepsIn(this.world.lines).some(
+  /** Whether the peer chart has got this event since the trace was last read. */
+  #hasReceived(type: string): boolean {
+    return stepsIn(this.isolated.lines).some(
       ({ chart, event }) => chart === "peer" && event.type === type,
     );
   }
 
-  #answerUntil(type: string, chosen: (file: string) => boolean): string | null {
-    const { world } = this;
+  /** Answers the disk's operations on the chosen files until the peer chart gets the event. */
+  #answerDiskUntil(type: string, chosen: (file: string) => boolean): string | null {
+    const { isolated } = this;
     const which = (effect: {
       readonly type: string;
       readonly file?: string;
       readonly from?: string;
     }) => chosen(effect.file ?? effect.from ?? effect.type);
     for (;;) {
-      if (this.#told(type)) return null;
-      if (!world.answer(which)) return "the disk has nothing left to answer that would lead to it";
+      if (this.#hasReceived(type)) return null;
+      if (!isolated.answer(which))
+        return "the disk has nothing left to answer that would lead to it";
     }
   }
 
   #appendLog(context: PeerContext): string | null {
-    const { world } = this;
+    const { isolated } = this;
     if (context.standalone && !this.#leader.writeAlone()) return "nobody has written";
     const isLog = (effect: { readonly type: string; readonly area?: string }) =>
       effect.type === "disk.write" && effect.area === "log";
-    if (!world.answer(isLog as never)) return "nothing is on its way to the log";
-    const told = world.lines.findLast(
+    if (!isolated.answer(isLog as never)) return "nothing is on its way to the log";
+
+    const appended = isolated.lines.findLast(
       ([, kind, fact]) => kind === "disk" && fact === "LOG_APPENDED",
     );
-    if (told === undefined) return "the log was replaced meanwhile: nobody hears of that write";
-    this.#learner.durableUpTo = told[3] as Zxid;
-    this.#leader.durableUpTo = told[3] as Zxid;
+    if (appended === undefined) return "the log was replaced meanwhile: nobody hears of that write";
+    this.#learner.durableUpTo = appended[3] as Zxid;
+    this.#leader.durableUpTo = appended[3] as Zxid;
     return null;
   }
 
   #epochOnDisk(kind: string): string {
     // The second line is the server's own epoch metadata.
-    return String(this.world.disk.files("snap").get(`${kind}Epoch`)).split("\n", 1)[0] as string;
+    return String(this.isolated.disk.files("snap").get(`${kind}Epoch`)).split("\n", 1)[0] as string;
   }
 
   // --- the election
 
+  /** Another server opens its election channel to this one. */
   #callFrom(id: number): void {
-    const socket = this.world.accept("election");
+    const socket = this.isolated.accept("election");
     const writer = new JuteWriter(64);
     writeInitialMessage(writer, { sid: id as ServerId, addresses: [`s${id}:${ELECTION_PORT}`] });
-    this.world.data(socket, writer.take());
+    this.isolated.data(socket, writer.take());
     this.#channels.set(id, socket);
-    this.#look();
+    this.#readOutputs();
   }
 
+  /** The other voters agree with this server's vote for itself, or say that they have a leader. */
   #elect(leader: ServerId): string | null {
-    const chart = this.world.server.member.election?.chart;
+    const chart = this.isolated.server.member.election?.chart;
     if (chart === undefined) return "a server alone elects nobody";
+
     const { round, initialVote } = chart.context;
     const { self } = this.#variant;
     const voters = this.#variant.voters.filter((id) => id !== self);
@@ -374,6 +410,7 @@ export class PeerRig extends RecordingRig {
       zxid: Math.max(initialVote.zxid, 1) as Zxid,
       electionEpoch: round,
     };
+
     for (const from of voters) {
       if (leader === self) {
         this.#notify(from, initialVote, "LOOKING");
@@ -389,20 +426,20 @@ export class PeerRig extends RecordingRig {
     if (socket === undefined) return;
     const writer = new JuteWriter(256);
     writeNotification(writer, { state, vote, version: NOTIFICATION_VERSION, config: "" });
-    this.world.data(socket, writer.take());
+    this.isolated.data(socket, writer.take());
   }
 
   // --- what the server did
 
-  #look(): void {
-    for (
-      let lines = this.world.takeLines(), effects = this.world.takeEffects();
-      lines.length + effects.length > 0;
-    ) {
+  /** Reads the server's trace and effects. Reading an effect may cause further ones. */
+  #readOutputs(): void {
+    for (;;) {
+      const lines = this.isolated.takeLines();
+      const effects = this.isolated.takeEffects();
+      if (lines.length + effects.length === 0) return;
+
       this.#readLines(lines);
       for (const effect of effects) this.#readEffect(effect);
-      lines = this.world.takeLines();
-      effects = this.world.takeEffects();
     }
   }
 
@@ -433,6 +470,7 @@ export class PeerRig extends RecordingRig {
         this.outputs.push(`told:${chart} ${event.type}`);
       }
     }
+
     for (const [, kind, zxid] of lines) {
       if (kind === "log" || kind === "apply") this.outputs.push(`${kind} ${zxid}`);
     }
@@ -449,7 +487,8 @@ export class PeerRig extends RecordingRig {
         if (effect.id.startsWith("peer:")) this.outputs.push(`timer ${effect.id} off`);
         return;
       case "socket.connect":
-        return this.#dialled(effect.socket, effect.host, effect.port);
+        this.#dialled(effect.socket, effect.host, effect.port);
+        return;
       case "socket.destroy":
         if (effect.socket === this.#leaderSocket && effect.socket !== 0) {
           this.outputs.push("hangup leader");
@@ -487,22 +526,28 @@ export class PeerRig extends RecordingRig {
       this.outputs.push(`dial ${host}:${port}`);
       return;
     }
+
+    // An election channel opens at once, if this server has the larger id.
     const id = Number(host.slice(1));
     if (id > this.#variant.self) return;
     this.#channels.set(id, socket);
-    this.world.input({ type: "SOCKET_CONNECTED", socket });
+    this.isolated.input({ type: "SOCKET_CONNECTED", socket });
   }
 }
 
+/** The output that is expected for the effect `packet.send`: name, zxid, and data in hex. */
 function sentPacket(effect: ChartEffect, self: number): string {
   const epoch = effect["epoch"] as number;
   const packet = effect["packet"] as string;
   if (packet === "ACK") return `ACK ${makeZxid(epoch, 0)} `;
+
   const data = Buffer.alloc(packet === "ACKEPOCH" ? 4 : 20);
   if (packet === "ACKEPOCH") {
     data.writeInt32BE(epoch);
     return `ACKEPOCH ${effect["zxid"]} ${data.toString("hex")}`;
   }
+
+  // FOLLOWERINFO or OBSERVERINFO: the server's id, the protocol version, and the ensemble's id.
   data.writeBigInt64BE(BigInt(self));
   data.writeInt32BE(0x10000, 8);
   return (
@@ -511,6 +556,7 @@ function sentPacket(effect: ChartEffect, self: number): string {
   );
 }
 
+/** The lines of the server's zoo.cfg. */
 function configOf({ self, standalone, voters, observers }: PeerVariant): string[] {
   const lines = [
     `tickTime=${TICK_MS}`,
@@ -522,6 +568,7 @@ function configOf({ self, standalone, voters, observers }: PeerVariant): string[
   ];
   lines.push("preAllocSize=64");
   if (standalone) return lines;
+
   lines.push("standaloneEnabled=false");
   for (const id of voters) lines.push(`server.${id}=s${id}:${QUORUM_PORT}:${ELECTION_PORT}`);
   for (const id of observers) {
@@ -530,5 +577,3 @@ function configOf({ self, standalone, voters, observers }: PeerVariant): string[
   if (observers.includes(self)) lines.push("peerType=observer");
   return lines;
 }
-
-export const INIT_LIMIT_MS = INIT_LIMIT * TICK_MS;

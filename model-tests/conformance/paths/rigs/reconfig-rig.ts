@@ -1,6 +1,7 @@
 /**
- * The reconfig chart in a real LiveReconfiguration with its EnsembleMembership: inputs are the
- * calls of roles and tree.
+ * The test harness (see `Rig` in ../replay.ts) for the reconfig chart in a real LiveReconfiguration
+ * with its EnsembleMembership. The rig plays the rest of server 1: its inputs are the calls that
+ * the server's roles and its tree would make.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { ReconfigEvent } from "../../../../spec/ensemble/reconfig.machine.ts";
@@ -30,7 +31,9 @@ export const RECONFIG_INPUT = { self: 1 as ServerId };
 
 const EPOCH = 1 as Epoch;
 const ROLES = ["leader", "follower", "observer"];
+/** A proposed configuration with server 1, and one without it. */
 const NEXT = [{ next: { voters: [1, 2, 3] } }, { next: { voters: [2, 3] } }];
+/** Each role of the server, with each way in which the new configuration can list it. */
 const PLACES = ROLES.flatMap((role) =>
   ["participant", "observer", null].map((listed) => ({ role, listed })),
 );
@@ -43,6 +46,7 @@ const PAYLOADS: Readonly<Record<string, readonly object[]>> = {
   ESTABLISHED: PLACES,
 };
 
+/** The events to try in a state. */
 export const reconfigAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
   listedIn(snapshot).flatMap((type) =>
     (PAYLOADS[type] ?? [{}]).map((payload) => ({ type, ...payload })),
@@ -58,13 +62,14 @@ export class ReconfigRig extends RecordingRig {
   #role: ReconfigurablePeer["role"] = "follower";
   #counter = 0;
   /** The last MEMBERSHIP_CHANGED that the peer chart got. */
-  #told: { readonly quorum: QuorumConfig; readonly kind?: LearnerKind } = {
+  #lastChange: { readonly quorum: QuorumConfig; readonly kind?: LearnerKind } = {
     quorum: { voters: [] },
   };
 
   constructor() {
     super();
     const out = (text: string): void => void this.outputs.push(`out ${text}`);
+
     const rig = this;
     const peer: ReconfigurablePeer = {
       get role() {
@@ -76,11 +81,12 @@ export class ReconfigRig extends RecordingRig {
       hasUncommittedTxns: false,
       isFollowedBy: () => true,
       changeMembership: (quorum, kind) => {
-        this.#told = { quorum, kind };
+        this.#lastChange = { quorum, kind };
       },
       stepDown: (successor) => out(`LEADERSHIP_TRANSFERRED to ${successor}`),
-      leaveLeader: () => out(`leave as ${this.#told.kind}`),
+      leaveLeader: () => out(`leave as ${this.#lastChange.kind}`),
     };
+
     this.#membership = new EnsembleMembership(
       parseMembership(this.#configuration("participant"))!,
       (quorum) => this.#live.changeQuorum(quorum),
@@ -121,13 +127,16 @@ export class ReconfigRig extends RecordingRig {
       this.#live.chart.fire(`reconfig:${event.type}`);
       return this.steps.length === 0 ? "the timer has fired already" : null;
     }
+
     this.#cause(event as ReconfigEvent);
+
     // In every state, the peer chart must know the joint quorum if and only if the reconfig chart
     // has one.
-    const [told, wanted] = [this.#told.quorum.also?.at(-1), this.#live.next].map((it) =>
-      JSON.stringify(it ?? null),
-    );
-    if (told !== wanted) this.outputs.push(`out the peer chart also needs ${told}, not ${wanted}`);
+    const known = JSON.stringify(this.#lastChange.quorum.also?.at(-1) ?? null);
+    const wanted = JSON.stringify(this.#live.next ?? null);
+    if (known !== wanted) {
+      this.outputs.push(`out the peer chart also needs ${known}, not ${wanted}`);
+    }
     return null;
   }
 
@@ -135,9 +144,12 @@ export class ReconfigRig extends RecordingRig {
     const live = this.#live;
     const textOf = ({ voters }: QuorumConfig) =>
       this.#configuration(voters.length === 3 ? "participant" : null);
+
     switch (event.type) {
       case "WRITE":
-        return void this.outputs.push(`out admitted ${live.admitsWrite()}`);
+        this.outputs.push(`out admitted ${live.admitsWrite()}`);
+        return;
+
       case "RECONFIG": {
         const ask = {
           joiningServers: null,
@@ -145,34 +157,47 @@ export class ReconfigRig extends RecordingRig {
           newMembers: null,
           curConfigId: -1,
         };
-        const answer = live.reconfigure(ask, makeZxid(EPOCH, ++this.#counter), true);
-        return void this.outputs.push(
-          `out ${typeof answer === "string" ? "accepted" : errorName(answer)}`,
-        );
+        const answer = live.reconfigure(ask, this.#nextZxid(), true);
+        this.outputs.push(`out ${typeof answer === "string" ? "accepted" : errorName(answer)}`);
+        return;
       }
+
       case "PROPOSED":
-        return live.proposed(textOf(event.next));
+        live.proposed(textOf(event.next));
+        return;
+
       case "LOADED":
       case "ROLE_ENDED":
         this.#uncommittedConfiguration = event.next && textOf(event.next);
-        return void (event.type === "LOADED"
-          ? live.forRoles.recovered(null)
-          : live.forRoles.roleEnded());
+        if (event.type === "LOADED") {
+          live.forRoles.recovered(null);
+        } else {
+          live.forRoles.roleEnded();
+        }
+        return;
+
       case "APPLIED":
         this.#role = event.role;
-        return live.applied(this.#configuration(event.listed));
+        live.applied(this.#configuration(event.listed));
+        return;
+
       case "ESTABLISHED":
         this.#role = event.role;
         live.forRoles.follows(this.#configuration(event.listed));
-        return live.forRoles.established(EPOCH);
+        live.forRoles.established(EPOCH);
     }
+  }
+
+  #nextZxid() {
+    this.#counter++;
+    return makeZxid(EPOCH, this.#counter);
   }
 
   /** A newer configuration, in which the servers 2 and 3 vote. */
   #configuration(listed: LearnerKind | null): string {
     const own = listed === null ? "" : `server.1=s1:1:2:${listed}\n`;
     const members = parseMembership(`${own}server.2=s2:1:2\nserver.3=s3:1:2`)!;
-    return membershipText({ ...members, version: makeZxid(EPOCH, ++this.#counter) });
+    return membershipText({ ...members, version: this.#nextZxid() });
   }
 
   expected({ type }: ChartEffect): readonly string[] {

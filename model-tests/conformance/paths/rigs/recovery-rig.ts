@@ -1,6 +1,7 @@
 /**
- * The recovery chart in a real Storage: the content of the disk determines its path, and any
- * operation may fail.
+ * The test harness (see `Rig` in ../replay.ts) for the recovery chart in a real Storage. Unlike
+ * with the other charts, the content of the disk determines the path, and the rig can only let an
+ * operation succeed or fail. recovery.test.ts runs it on many disks.
  */
 import type { EventObject } from "xstate";
 import type { Zxid } from "../../../../spec/vocabulary.ts";
@@ -14,15 +15,18 @@ import { type FakeDisk, LOSES_UNSYNCED } from "../../../../src/testing/host/fake
 import { SMALL_STORAGE, StorageHarness } from "../../../../src/testing/support/storage-harness.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 
+/** What is on the disk, and how the storage is configured and started. */
 export interface DiskStory {
   /** snapshot.3: valid, truncated, damaged, or missing. */
   readonly newest: "good" | "short" | "changed" | "none";
+  /** snapshot.0. */
   readonly oldest: "good" | "none";
   /**
    * log.1 and log.4 with txns 1 to 5: valid, torn at the end, damaged in txn 4, without txns,
    * missing, or without a committed txn 6.
    */
   readonly logs: "whole" | "torn" | "changed" | "empty" | "none" | "short";
+  /** The state of the files acceptedEpoch and currentEpoch; see `diskOf`. */
   readonly epochs: "good" | "none" | "nonsense" | "leftover" | "ahead" | "repair" | "forgotten";
   readonly truncateTo: Zxid | null;
   readonly epochFiles: boolean;
@@ -35,9 +39,10 @@ export interface DiskStory {
   readonly repair: "impossible" | "possible" | "now";
 }
 
-/** The tree differed after this txn. */
+/** The txn after which the tree differed from the other servers', if `repair` is "now". */
 export const DISTRUSTED = 5 as Zxid;
 
+/** The undamaged disk, which is written once. */
 let whole: FakeDisk | undefined;
 
 function diskOf({ newest, oldest, logs, epochs }: DiskStory): FakeDisk {
@@ -48,14 +53,19 @@ function diskOf({ newest, oldest, logs, epochs }: DiskStory): FakeDisk {
     harness.logDurably(4, 5);
     whole = harness.disk;
   }
+
   const disk = whole.clone(LOSES_UNSYNCED);
   const bytes = (area: "snap" | "log", file: string) =>
     Buffer.from(disk.files(area).get(file) as Buffer);
+
+  // The snapshots.
   const third = bytes("snap", "snapshot.3");
   if (newest === "short") disk.put("snap", "snapshot.3", third.subarray(0, third.length >> 1));
   if (newest === "changed") disk.put("snap", "snapshot.3", flipped(third, third.length >> 1));
   if (newest === "none") disk.remove("snap", "snapshot.3");
   if (oldest === "none") disk.remove("snap", "snapshot.0");
+
+  // The logs. Each record ends with the byte 0x42.
   const last = bytes("log", "log.4");
   const end = last.lastIndexOf(0x42);
   if (logs === "torn") disk.put("log", "log.4", last.subarray(0, end - 3));
@@ -64,6 +74,8 @@ function diskOf({ newest, oldest, logs, epochs }: DiskStory): FakeDisk {
     for (const file of ["log.1", "log.4"]) disk.remove("log", file);
   }
   if (logs === "empty") disk.put("log", "log.1", logHeader());
+
+  // The epoch files, and the mark of what is committed.
   const promises = ["acceptedEpoch", "acceptedEpoch.copy"];
   if (epochs === "none") {
     for (const kind of [...promises, "currentEpoch"]) disk.remove("snap", kind);
@@ -96,7 +108,7 @@ export class RecoveryRig extends RecordingRig {
   readonly #story: DiskStory;
   readonly #disk: FakeDisk;
   readonly #storage: Storage;
-  readonly #underWay: DiskEffect[] = [];
+  readonly #pendingDiskOps: DiskEffect[] = [];
   readonly #setAside: string[] = [];
   #answer: DiskInput | null = null;
 
@@ -108,10 +120,11 @@ export class RecoveryRig extends RecordingRig {
     this.#disk.attach((input) => {
       this.#answer = input;
     });
+
     this.#storage = new Storage({
       database: new Database(),
-      effects: () => ({ push: (effect: DiskEffect) => this.#asked(effect) }),
-      fact: (fact) => this.#told(fact),
+      effects: () => ({ push: (effect: DiskEffect) => this.#onDiskEffect(effect) }),
+      fact: (fact) => this.#onFact(fact),
       logger: () => {},
       environment: { monotonicMs: () => 0, wallMs: () => 0, random: () => 0.5 },
       config: { ...SMALL_STORAGE, epochFiles, autoCreate, trustEmptySnapshot },
@@ -122,11 +135,13 @@ export class RecoveryRig extends RecordingRig {
         }
       },
     });
+
     if (story.repair === "now") {
       this.#storage.distrust(DISTRUSTED);
       // The story decides what currentEpoch holds, so these writes do not reach the disk.
-      for (const { id } of this.#underWay) this.#storage.disk.input({ type: "DISK_DONE", id });
-      this.#underWay.length = 0;
+      for (const { id } of this.#pendingDiskOps)
+        this.#storage.disk.input({ type: "DISK_DONE", id });
+      this.#pendingDiskOps.length = 0;
       this.outputs.length = 0;
       this.#storage.repair();
     } else if (truncateTo === null) {
@@ -163,8 +178,9 @@ export class RecoveryRig extends RecordingRig {
     if (event.type === "WRITES_SETTLED") {
       return this.steps.length > 0 ? null : "something is still being written";
     }
+
     while (this.steps.length === 0) {
-      const effect = this.#underWay.shift();
+      const effect = this.#pendingDiskOps.shift();
       if (effect === undefined) return "the disk is asked for nothing";
       if (event.type === "DISK_FAILED") {
         // An epoch file that cannot be read is damage, as in the stories with invalid ones.
@@ -173,20 +189,21 @@ export class RecoveryRig extends RecordingRig {
         this.#storage.disk.input({ type: "DISK_FAILED", id: effect.id, code, message: "injected" });
         continue;
       }
-      this.#letDisk(effect);
+      this.#performOnDisk(effect);
     }
+
     // A standalone server also reads the epoch metadata in currentEpoch, which does not affect the
     // chart.
-    const [next] = this.#underWay;
+    const [next] = this.#pendingDiskOps;
     if (!this.#story.epochFiles && next?.type === "disk.read" && next.file === "currentEpoch") {
-      this.#underWay.shift();
-      this.#letDisk(next);
+      this.#pendingDiskOps.shift();
+      this.#performOnDisk(next);
     }
     return null;
   }
 
   /** Performs the operation and passes the result to the storage. */
-  #letDisk(effect: DiskEffect): void {
+  #performOnDisk(effect: DiskEffect): void {
     this.#disk.perform(effect);
     this.#disk.step();
     const answer = this.#answer;
@@ -194,8 +211,8 @@ export class RecoveryRig extends RecordingRig {
     if (answer !== null) this.#storage.disk.input(answer);
   }
 
-  #asked(effect: DiskEffect): void {
-    this.#underWay.push(effect);
+  #onDiskEffect(effect: DiskEffect): void {
+    this.#pendingDiskOps.push(effect);
     if (effect.type === "disk.truncate") {
       this.outputs.push(`cut truncate ${effect.file} ${effect.length}`);
     }
@@ -211,12 +228,13 @@ export class RecoveryRig extends RecordingRig {
     }
   }
 
+  /** Whether all logs and snapshots have been moved out of the way. */
   get #isSetAside(): boolean {
     const left = [...this.#disk.files("log").keys(), ...this.#disk.files("snap").keys()];
     return !left.some((name) => /^(log\.|snapshot\.|lastCommitted)/.test(name));
   }
 
-  #told(fact: StorageFact): void {
+  #onFact(fact: StorageFact): void {
     if (fact.type === "RECOVERED") {
       const { repair } = this.#story;
       if (repair === "now" ? !this.#isSetAside : this.#setAside.length > 0) {
@@ -251,7 +269,6 @@ export class RecoveryRig extends RecordingRig {
       }
       case "recovery.writeEpoch":
         return filesOf(effect["kind"] as EpochKind).map((file) => `removed ${file}.tmp`);
-
       default:
         return [];
     }

@@ -1,6 +1,7 @@
 /**
- * The serving chart in a real ClientService. What the chart does is seen on a client that reads
- * after each step.
+ * The test harness (see `Rig` in ../replay.ts) for the serving chart in a real ClientService. That
+ * chart decides what happens to clients between two roles of their server, so the rig watches a
+ * client that reads after each step.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { ServingEvent, servingMachine } from "../../../../spec/serving/serving.machine.ts";
@@ -16,6 +17,7 @@ import { StandaloneServer } from "../../../../src/testing/support/standalone-ser
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 
+/** The events to try in a state. */
 export function servingAlphabet(snapshot: AnyMachineSnapshot): readonly EventObject[] {
   const epoch = (snapshot.context.epoch as number | null) ?? 0;
   const payloads: Readonly<Record<string, readonly object[]>> = {
@@ -54,10 +56,12 @@ export class ServingRig extends RecordingRig {
   cause(event: EventObject, chart: Reference<typeof servingMachine>): string | null {
     const server = this.#server;
     const { state } = chart;
+
     // Each event meets a client with a session, if the state admits one.
     if (this.#client?.closed !== false) {
       this.#client = state === "serving.open" ? this.#connect() : null;
     }
+
     const effects: Effects = [];
     if (event.type.startsWith("xstate.after.")) {
       server.service.chart.fire(`serving:${event.type}`);
@@ -78,11 +82,16 @@ export class ServingRig extends RecordingRig {
   #cause(event: ServingEvent, effects: Effects): void {
     const server = this.#server;
     const { service } = server;
+
     switch (event.type) {
       case "ROLE_STARTED":
-        if (event.mode === "read-only") return service.openReadOnly(server.serverId);
-        server.mode = event.mode;
-        return service.open(server, event.epoch);
+        if (event.mode === "read-only") {
+          service.openReadOnly(server.serverId);
+        } else {
+          server.mode = event.mode;
+          service.open(server, event.epoch);
+        }
+        return;
       case "ROLE_ENDING":
         return service.pauseRequests();
       case "LEADER_LOST":
@@ -91,20 +100,24 @@ export class ServingRig extends RecordingRig {
         return service.close(effects);
       case "TXN_APPLIED":
         server.zxid = (server.zxid + 1) as Zxid;
-        return server.apply(
+        server.apply(
           makeTxn(0n as SessionId, 0, server.zxid, 0, { type: OpCode.error, err: 0 }, null),
         );
     }
   }
 
   /**
-   * Only deviations are reported: the connection ends with a drop alone, and reads are answered
-   * unless output is held.
+   * Records whether the client was dropped. A client that stays must get an answer to its read
+   * unless the chart holds the output, and only a deviation from that is recorded.
    */
   #observe(): void {
     const client = this.#client;
     if (client === null) return;
-    if (client.closed) return void this.outputs.push("client dropped");
+    if (client.closed) {
+      this.outputs.push("client dropped");
+      return;
+    }
+
     const isHeld = this.#server.service.chart.matches("leaderless.output.held");
     const isAnswered = client.ask(...getData("/")).length > 0;
     if (isAnswered === isHeld) this.outputs.push(`client ${isAnswered ? "is" : "is not"} answered`);

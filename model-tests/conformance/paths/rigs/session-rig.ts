@@ -1,4 +1,7 @@
-/** The session chart in a real SessionTracker, where its state is an integer. */
+/**
+ * The test harness (see `Rig` in ../replay.ts) for the session chart in a real SessionTracker. The
+ * tracker runs the chart as a compiled table, in which a session's state is an integer.
+ */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { StateOf } from "../../../../spec/chart-states.ts";
 import type { SessionEvent, sessionMachine } from "../../../../spec/session/session.machine.ts";
@@ -14,6 +17,7 @@ const SESSION = 77n as SessionId;
 const TIMEOUT_MS = 6000;
 const TICK_MS = 2000;
 
+/** The events to try in a state. */
 export const sessionAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
   listedIn(snapshot).map((type) => ({ type }));
 
@@ -34,7 +38,8 @@ export class SessionRig extends RecordingRig {
 
   cause(event: EventObject, chart: Reference): string | null {
     const reason = this.#cause(event as SessionEvent);
-    // An integer does not report steps, so the present state is compared.
+
+    // The compiled table does not report its steps, so the state after the event is compared.
     if (reason === null && chart.hot(event.type) === undefined) {
       this.steps.push({ event, to: this.#state });
     }
@@ -61,30 +66,40 @@ export class SessionRig extends RecordingRig {
         if (this.#state === "closed") this.outputs.push("effect forget");
         return null;
       }
+
       case "KEPT_LOCAL":
         tracker.keepLocal(SESSION);
         return null;
+
       case "UPGRADED":
         tracker.upgrade(SESSION);
         return null;
+
       case "TOUCHED":
         this.#nowMs += 100;
         this.outputs.push(`touched ${tracker.touch(SESSION, TIMEOUT_MS, this.#nowMs)}`);
         return null;
+
       case "WRITE":
+        // One write from the server that owns the session, and one from another server.
         this.outputs.push(`write ${errorName(tracker.check(SESSION, this.#owner))}`);
         this.outputs.push(`write ${errorName(tracker.check(SESSION, 9 as ServerId))}`);
         return null;
+
       case "REATTACHED":
         tracker.revalidate(SESSION, TIMEOUT_MS, this.#owner, this.#nowMs);
         return null;
+
       case "MOVED":
+        // The session alternates between the servers 1 and 2.
         this.#owner = (3 - this.#owner) as ServerId;
         tracker.revalidate(SESSION, TIMEOUT_MS, this.#owner, this.#nowMs);
         return null;
+
       case "CLOSE_PREPARED":
         tracker.setClosing(SESSION);
         return null;
+
       case "DEADLINE_PASSED": {
         const before = this.#deadlineMs;
         if (before <= this.#nowMs) return "its deadline has passed already: it stands in no queue";

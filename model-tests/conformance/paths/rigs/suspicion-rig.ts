@@ -1,6 +1,7 @@
 /**
- * The suspicion chart in a real `Suspicion` of server 2 of three. Events are caused by heartbeats,
- * the disk and beats.
+ * The test harness (see `Rig` in ../replay.ts) for the suspicion chart in a real `Suspicion` of
+ * server 2 of three. The rig sets what the other servers' heartbeats say and what the disk does,
+ * and then lets beats (the intervals between heartbeats) pass until the chart gets the event.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { SuspicionEvent } from "../../../../spec/suspicion/suspicion.machine.ts";
@@ -14,7 +15,8 @@ import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 
 export const SUSPICION_INPUT = { self: 2, beatMs: 100, syncLimitMs: 1000, initLimitMs: 3000 };
-const LONGEST_DELAY_BEATS = 60;
+/** An event that has not occurred after this many beats is not going to. */
+const MAX_DELAY_BEATS = 60;
 
 const PAYLOADS: Readonly<Record<string, readonly object[]>> = {
   LEADER_SUSPECTED: ["none", "with us", "without us"].map((quorum) => ({
@@ -34,11 +36,13 @@ const PAYLOADS: Readonly<Record<string, readonly object[]>> = {
   WRITE_ENDED: [{ tookMs: 100 }],
 };
 
+/** The events to try in a state. */
 export const suspicionAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
   listedIn(snapshot).flatMap((type) =>
     (PAYLOADS[type] ?? [{}]).map((payload) => ({ type, ...payload })),
   );
 
+/** The history that all servers have, unless a situation says otherwise. */
 const HISTORY = {
   currentEpoch: 1,
   acceptedEpoch: 1,
@@ -47,6 +51,8 @@ const HISTORY = {
   agreed: -1,
   dissent: null,
 };
+
+/** The heartbeat of a healthy server that looks for a leader. */
 const LOOKS = {
   ...HISTORY,
   leader: null,
@@ -57,6 +63,8 @@ const LOOKS = {
   isQuorumConnected: true,
   sender: { ensemble: null },
 };
+
+/** The changes to that heartbeat for a server that serves under this leader. */
 const serves = (leader: number) => ({ leader, isLooking: false, isEstablished: true });
 
 /** This server's leader, and what the heartbeats of the others say. */
@@ -65,8 +73,10 @@ interface Situation {
   readonly peers: Readonly<Record<number, object>>;
   readonly isRefused?: boolean;
 }
+
 const ALONE: Situation = { leader: null, peers: {} };
 
+/** A situation that leads to the event. */
 function situationOf(event: SuspicionEvent): Situation {
   switch (event.type) {
     case "LEADER_WORKS":
@@ -97,6 +107,7 @@ function situationOf(event: SuspicionEvent): Situation {
   }
 }
 
+/** The expected outputs for each effect of the chart. */
 const OUTPUTS: Readonly<Record<string, readonly string[]>> = {
   "suspicion.report": ["log warn"],
   "role.end": ["peer LEADER_LOST"],
@@ -137,6 +148,7 @@ export class SuspicionRig extends RecordingRig {
       context.leader === null
         ? []
         : ["hasRole", context.connectAttempts > 0 ? "unconnected" : "established"];
+
     this.#suspicion = new Suspicion({
       config: {
         serverId: 2,
@@ -157,7 +169,7 @@ export class SuspicionRig extends RecordingRig {
         detectors: this.#detectors,
         channels: { peers: [], reaches: () => false },
         beat() {},
-        sendHeartbeat: (_: number, { leader }: Situation) => this.#told(leader),
+        sendHeartbeat: (_: number, { leader }: Situation) => this.#checkHeartbeat(leader),
       },
       peer: {
         context,
@@ -179,6 +191,7 @@ export class SuspicionRig extends RecordingRig {
     const storage = this.#storage;
     const { type } = event;
     const isTimer = type.startsWith("xstate.after.");
+
     if (type === "WRITE_WAITS") {
       storage.awaitedWrite = storage.progress;
     } else if (type === "DISK_FULL") {
@@ -201,8 +214,9 @@ export class SuspicionRig extends RecordingRig {
       }
       this.#enter(situationOf(event as SuspicionEvent));
     }
+
     const hasHappened = () => this.steps.some((step) => step.event.type === type);
-    for (let beats = 0; beats < LONGEST_DELAY_BEATS && !hasHappened(); beats++) {
+    for (let beats = 0; beats < MAX_DELAY_BEATS && !hasHappened(); beats++) {
       this.#suspicion.beat();
     }
     return isTimer && !hasHappened()
@@ -218,7 +232,8 @@ export class SuspicionRig extends RecordingRig {
     }
   }
 
-  #told(leader: number | null): void {
+  /** A server that pre-votes against its leader must name none in its heartbeats. */
+  #checkHeartbeat(leader: number | null): void {
     const due = this.#suspicion.chart.hasTag("preVotes") ? null : this.#context.leader;
     if (leader !== due) this.outputs.push(`wrong a heartbeat names ${leader} as the leader`);
   }

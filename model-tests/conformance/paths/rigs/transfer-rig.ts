@@ -1,7 +1,7 @@
 /**
- * The leadership-transfer chart in server 3, the leader of a simulated ensemble. Server 1 is the
- * successor. The other servers are frozen, and run only until they have caused the event that the
- * path asks for.
+ * The test harness (see `Rig` in ../replay.ts) for the leadership-transfer chart in server 3, the
+ * leader of a simulated ensemble. Server 1 is the successor. The other servers are frozen, and run
+ * only until they have caused the event that the path asks for.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type {
@@ -32,7 +32,7 @@ export interface TransferVariant {
 export const TRANSFER_INPUT = { self: 3, answerLimitMs: 500 } as const;
 const SUCCESSOR = 1 as ServerId;
 /** Simulated time in which the servers must cause an event. */
-const PATIENCE_MS = 40;
+const CAUSED_WITHIN_MS = 40;
 const CLIENT_SOCKET = 9999;
 /**
  * Facts that can become true together with another one. A leader that is stopped orders a transfer
@@ -46,6 +46,7 @@ const MAY_FOLLOW = new Set([
   "QUORUM_UNREACHABLE",
 ]);
 
+/** The events to try in a state. */
 export function transferAlphabet({ dispensable, connected }: TransferVariant) {
   return (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
     listedIn(snapshot).flatMap((type): EventObject[] => {
@@ -68,7 +69,7 @@ export class TransferRig extends RecordingRig {
   readonly #dispensable: boolean;
   /**
    * Whether the last txn has been sent, and whether the successor's vote has arrived, in the
-   * present transfer.
+   * current transfer.
    */
   #lastSent = false;
   #voted = false;
@@ -77,6 +78,7 @@ export class TransferRig extends RecordingRig {
   constructor({ dispensable, connected }: TransferVariant) {
     super();
     this.#dispensable = dispensable;
+
     const ensemble = new ScenarioEnsemble({
       seed: 1,
       servers: 3,
@@ -86,14 +88,19 @@ export class TransferRig extends RecordingRig {
       observed: ({ id }, _, effects) => {
         if (id === 3) for (const effect of effects) this.#effect(effect);
       },
-      traced: (id, line) => void (id === 3 && this.#line(JSON.parse(line) as Line)),
+      traced: (id, line) => {
+        if (id === 3) this.#line(JSON.parse(line) as Line);
+      },
     });
     this.#ensemble = ensemble;
     this.#leader = ensemble.server(3);
+
     ensemble.start();
     this.#run([], () => ensemble.serving().length === 3, 1000);
     if (!dispensable) ensemble.server(2).crash(false);
     this.#run([1, 2], () => false);
+
+    // A client is connected, so that a leader that stops has a connection to wait for.
     const remote = { host: "c1", port: 1 };
     this.#leader.input({
       type: "SOCKET_ACCEPTED",
@@ -102,11 +109,13 @@ export class TransferRig extends RecordingRig {
       remote,
       tls: null,
     });
+
     // The leader replaces a broken election connection within milliseconds, so the rig hides it
     // instead.
     const { member } = this.#leader.server!;
     const reaches = member.reaches.bind(member);
     member.reaches = (id) => reaches(id) && (connected || id !== SUCCESSOR);
+
     this.#watchRequests();
     this.takeSteps();
     this.takeOutputs();
@@ -120,13 +129,15 @@ export class TransferRig extends RecordingRig {
     return this.#leader.server?.member.leaderRole?.follower(SUCCESSOR) !== undefined;
   }
 
-  mood(): string {
+  environmentKey(): string {
     return `${this.#primary !== null} ${this.#isFollowed}`;
   }
 
   cause(event: EventObject, chart: Reference<typeof leadershipTransferMachine>): string | null {
     const reason = this.#provoke(event as TransferEvent, chart);
     if (reason !== null) return reason;
+
+    // Only the servers that the event needs may run.
     const happened = (): boolean => this.steps.some((step) => step.event.type === event.type);
     const voter = this.#dispensable ? 2 : 1;
     const running = {
@@ -139,12 +150,14 @@ export class TransferRig extends RecordingRig {
     return happened() ? null : "the servers do not cause it now";
   }
 
+  /** Gives the leader what starts the event. @returns why it cannot be caused now, or null */
   #provoke(
     event: TransferEvent,
     chart: Reference<typeof leadershipTransferMachine>,
   ): string | null {
     const leader = this.#leader;
     const primary = this.#primary;
+
     switch (event.type) {
       case "TRANSFER_ORDERED":
         if (primary === null) {
@@ -155,16 +168,19 @@ export class TransferRig extends RecordingRig {
         if (chart.matches("running.transfer.idle")) this.#write();
         leader.input({ type: event.type, successor: event.successor });
         return null;
+
       case "STOP":
         if (chart.matches("running.transfer.idle") && this.#dispensable && this.#isFollowed) {
           return "the leader would choose its successor itself";
         }
         leader.input(event);
         return null;
+
       case "LEADER_FOUND":
         return chart.matches("running.transfer.paused")
           ? "the steps of the transfer come first"
           : null;
+
       case "COUNTER_EXHAUSTED": {
         // As after four billion writes.
         const last = makeZxid(1, MAX_COUNTER);
@@ -175,25 +191,30 @@ export class TransferRig extends RecordingRig {
         );
         return null;
       }
+
       case "LEADERSHIP_LOST":
         // Followers must be silent for longer than a transfer lasts before the leader misses its
         // quorum.
         this.#beginTurn();
         leader.server?.member.peer.send({ type: "QUORUM_LOST" });
         return null;
+
       case "SUCCESSOR_LOST":
       case "SUCCESSOR_UNREACHABLE":
         this.#ensemble.server(1).crash(false);
         return null;
+
       case "QUORUM_UNREACHABLE":
         if (chart.matches("running.transfer.paused")) {
           return "the loss of the successor comes first";
         }
         for (const id of [1, 2]) this.#ensemble.server(id).crash(false);
         return null;
+
       case "CLIENTS_DISCONNECTED":
         leader.input({ type: "SOCKET_CLOSED", socket: CLIENT_SOCKET });
         return null;
+
       default:
         if (event.type.startsWith("xstate.after.")) {
           leader.input({ type: "TIMER", id: `transfer:${event.type}` });
@@ -202,6 +223,7 @@ export class TransferRig extends RecordingRig {
     }
   }
 
+  /** Begins a turn of the leader with an input that does nothing, before a direct call. */
   #beginTurn(): void {
     this.#leader.input({ type: "LISTENING", port: "client" });
   }
@@ -223,15 +245,21 @@ export class TransferRig extends RecordingRig {
   /**
    * Lets these servers run beside the leader until the condition is true and its turn has ended.
    */
-  #run(ids: readonly number[], condition: () => boolean, withinMs = PATIENCE_MS): void {
+  #run(ids: readonly number[], condition: () => boolean, withinMs = CAUSED_WITHIN_MS): void {
     const { clock } = this.#ensemble;
     for (const id of ids) this.#ensemble.server(id).resume();
     const endMs = clock.nowMs + withinMs;
-    while (!condition() && clock.next(endMs));
+    while (!condition()) {
+      if (!clock.next(endMs)) break;
+    }
+
     for (const id of [1, 2]) this.#ensemble.server(id).pause();
-    while (clock.next(clock.nowMs));
+    while (clock.next(clock.nowMs)) {
+      // Everything that is due at this moment happens.
+    }
   }
 
+  /** Records when the leader pauses and resumes its requests. */
   #watchRequests(): void {
     const primary = this.#primary!;
     for (const name of ["pause", "resume"] as const) {
@@ -243,6 +271,7 @@ export class TransferRig extends RecordingRig {
     }
   }
 
+  /** Turns a line of the leader's trace into a step or an output. */
   #line(line: Line): void {
     const before = this.#lastLine;
     this.#lastLine = line;
@@ -250,6 +279,7 @@ export class TransferRig extends RecordingRig {
       const socket = Number(String(line[2]).split(".")[1]);
       this.outputs.push(`proposal ${this.#leader.peers.get(socket)}`);
     }
+
     if (line[1] !== "step") return;
     const event = line[4] as EventObject;
     if (line[2] === "transfer") {

@@ -1,5 +1,8 @@
 /**
- * The forwarded-write chart in a real ClientService, where the state of a request is an integer.
+ * The test harness (see `Rig` in ../replay.ts) for the forwarded-write chart in a real
+ * ClientService, which runs the chart as a compiled table. The chart follows one request that a
+ * server forwards to its leader, across changes of the leader. The rig plays the client and the
+ * leaders.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { ForwardedWriteEvent } from "../../../../spec/serving/forwarded-write.machine.ts";
@@ -17,6 +20,7 @@ import { type ChartEffect, RecordingRig } from "../replay.ts";
 /** What the server has when the request arrives. */
 export type WriteVariant = "a leader" | "no leader" | "a read-only role";
 
+/** The events to try in a state. */
 export const writeAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
   listedIn(snapshot).map((type) => ({ type }));
 
@@ -33,12 +37,14 @@ export class WriteRig extends RecordingRig {
   #isAnswered = false;
   /** Gives the request to the leader that got it last, which then answers it. */
   #execute: (() => void) | null = null;
+  /** Whether a leader has got the request in the current epoch, and in the current role. */
   #submittedInEpoch = false;
   #submittedInRole = false;
 
   constructor(variant: WriteVariant) {
     super();
     this.#variant = variant;
+
     const server = this.#server;
     server.mode = "follower";
     if (variant === "a read-only role") {
@@ -46,8 +52,11 @@ export class WriteRig extends RecordingRig {
     } else {
       server.service.open(server, this.#epoch);
     }
+
     this.#client = server.accept();
     this.#sessionId = this.#client.connect({ readOnly: true })!.sessionId as SessionId;
+
+    // The request reaches the leader only when the path says so.
     for (const name of ["submit", "sync"] as const) {
       const original = server[name].bind(server);
       server[name] = (request) => this.#submitted(() => original(request));
@@ -56,13 +65,14 @@ export class WriteRig extends RecordingRig {
   }
 
   cause(event: EventObject): string | null {
-    // An integer does not report its steps, but each step asks the table for its effects.
+    // The compiled table does not report its steps, but each step asks the table for its effects.
     const { effects } = writeTable;
     writeTable.effects = (from, column) => {
       const type = Object.keys(writeTable.events)[column]!;
       this.steps.push({ event: { type }, to: writeTable.states[writeTable.next(from, column)]! });
       return effects.call(writeTable, from, column);
     };
+
     try {
       const reason = this.#cause(event as ForwardedWriteEvent);
       this.#server.endTurn();
@@ -81,6 +91,7 @@ export class WriteRig extends RecordingRig {
         this.#isWrite = type === "WRITE_QUEUED";
         this.#client.pipeline([this.#isWrite ? setData("/", "x") : sync("/")]);
         return null;
+
       case "MOVE_QUEUED":
         if (this.#variant !== "a leader") return "only a leader can tell that a session lives";
         this.#server.revalidates = false;
@@ -93,29 +104,39 @@ export class WriteRig extends RecordingRig {
         this.#client.pipeline([getData("/")]);
         this.#submittedInRole = true;
         return null;
+
       case "MOVE_CONFIRMED":
         service.revalidated(this.#sessionId, true);
         return null;
+
       case "LEADER_PRESENT":
       case "ANSWERED_HERE":
         return "it comes together with the request, or not at all";
+
       case "LEADER_LOST":
         this.#hasLeader = false;
         service.suspend(1000);
         return null;
+
       case "EPOCH_CHANGED":
       case "EPOCH_CONTINUED":
         this.#hasLeader = true;
         this.#submittedInRole = false;
         this.#submittedInEpoch &&= type === "EPOCH_CONTINUED";
-        service.open(this.#server, type === "EPOCH_CHANGED" ? ++this.#epoch : this.#epoch);
+        if (type === "EPOCH_CHANGED") this.#epoch++;
+        service.open(this.#server, this.#epoch);
         return null;
+
       case "COMMITTED":
       case "SYNCED":
         this.#execute?.();
         // Output is held while the history of the next leader arrives.
-        if (!this.#hasLeader) service.open(this.#server, ++this.#epoch);
+        if (!this.#hasLeader) {
+          this.#epoch++;
+          service.open(this.#server, this.#epoch);
+        }
         return null;
+
       case "CONNECTION_ENDED":
         this.#client.hangUp();
         return null;
@@ -132,7 +153,7 @@ export class WriteRig extends RecordingRig {
     this.#execute = execute;
   }
 
-  /** Besides what the client sees, this reports what no version of the chart may do. */
+  /** Records what the client sees and, in the lane "wrong", what no version of the chart may do. */
   #observe({ type }: EventObject): void {
     const client = this.#client;
     for (const _ of client.replies()) {
@@ -140,12 +161,14 @@ export class WriteRig extends RecordingRig {
       this.outputs.push("client gets a reply");
     }
     if (client.closed && type !== "CONNECTION_ENDED") this.outputs.push("client is disconnected");
+
     if (this.#hasLeader && !client.closed && !this.#isAnswered && !this.#submittedInRole) {
       this.outputs.push("wrong the request waits for nobody");
     }
+
     const mayCommit =
       type === "MOVE_QUEUED" || (this.#isWrite && this.#submittedInEpoch && !this.#isAnswered);
-    // The start of a role ends the wait for orphans.
+    // When a role starts, the server stops waiting for the txns of closed connections.
     if (type !== "EPOCH_CONTINUED" && this.#server.service.isEverythingAnswered === mayCommit) {
       this.outputs.push(`wrong the server ${mayCommit ? "has forgotten" : "still expects"} a txn`);
     }
