@@ -66,7 +66,6 @@ export interface Mutation<R> extends Renderings<R> {
 
 /** A query or a mutation, ready to be run. `text` and `json` each run it and format its record. */
 export interface Command {
-  readonly isMutation: boolean;
   readonly names: readonly string[];
   readonly word: string | null;
   readonly whileNotServing: "words" | "all" | null;
@@ -76,21 +75,19 @@ export interface Command {
 
 /** Defines a command that only reads. */
 export function query<R>(definition: Query<R>): Command {
-  const command = bindFormats(definition, ({ view }, args) => definition.run(view, args));
-  return { isMutation: false, ...command };
+  return bindFormats(definition, ({ view }, args) => definition.run(view, args));
 }
 
 /** Defines a command that changes the server. */
 export function mutation<R>(definition: Mutation<R>): Command {
-  const command = bindFormats(definition, ({ acts }, args) => definition.run(acts, args));
-  return { isMutation: true, ...command };
+  return bindFormats(definition, ({ acts }, args) => definition.run(acts, args));
 }
 
 /** Joins `run` with each format, so that commands with different records fit into one list. */
 function bindFormats<R>(
   renderings: Renderings<R>,
   run: (server: OperatedServer, args: Arguments) => R,
-): Omit<Command, "isMutation"> {
+): Command {
   const { names = [], word, whileNotServing, text = () => "", json = () => ({}) } = renderings;
 
   return {
