@@ -97,6 +97,7 @@ test("an event is printed as in zkCli", () => {
 
 test("error messages are those of zkCli", () => {
   expect(errorText(errorFor(-101, "/a"))).toBe("Node does not exist: /a");
+  expect(errorText(errorFor(-101, "/a$$b$&"))).toBe("Node does not exist: /a$$b$&");
   expect(errorText(errorFor(-103, "/a"))).toBe("version No is not valid : /a");
   expect(errorText(errorFor(-4, "/a"))).toBe("KeeperErrorCode = ConnectionLoss for /a");
   expect(errorText(new ConnectionLoss("/a", new Error("zk1:2181: connect ECONNREFUSED")))).toBe(

@@ -132,7 +132,9 @@ export function errorText(error: unknown): string {
   }
 
   const template = ERROR_TEMPLATES.get(error.code);
-  const text = template === undefined ? error.message : template.replace("%", String(error.path));
+
+  // A replacement that is given as a string would have its `$&` and `$$` interpreted.
+  const text = template?.replace("%", () => String(error.path)) ?? error.message;
 
   // The cause says which server has refused or closed the connection. zkCli writes that to its log.
   return error.cause instanceof Error ? `${text}\n${error.cause.message}` : text;
