@@ -1,7 +1,10 @@
 /**
- * Calm as a property: each scenario runs in the simulator with heartbeats, and with syncLimit
- * alone. Both have leases, so sessions are judged by themselves too: every client keeps trying, and
- * none may expire.
+ * Checks in the simulator that lasting faults, such as slow disks or links, cause no needless
+ * elections. Each scenario of ../availability runs with heartbeats, and is compared with a run in
+ * which only syncLimit detects failures, as in Apache ZooKeeper.
+ *
+ * Both runs use leases for sessions, so the comparison says nothing about sessions. They have a
+ * rule of their own: every client keeps trying, and no session may expire.
  */
 import assert from "node:assert/strict";
 import { type Measurement, measure, needless, USUAL_LIMITS } from "../availability/measure.ts";
@@ -13,7 +16,11 @@ import { VirtualTime } from "./virtual-time.ts";
 
 const FAULT_MS = 30_000;
 
-async function simulated(
+/** A frozen leader must be replaced so fast that no write waits longer than this. */
+const MAX_FAILOVER_MS = 1000;
+
+/** Runs a scenario on a new simulated ensemble. `settings` are additional lines of zoo.cfg. */
+async function measureSimulated(
   scenario: Scenario,
   seed: number,
   ...settings: string[]
@@ -39,9 +46,12 @@ async function simulated(
       : undefined,
     traced: undefined,
   });
+
+  // The whole run counts as one fault, so that the oracle sets no deadlines.
   cluster.disturb();
   cluster.oracle.hasReferenceTree = scenario.nodes === undefined;
   cluster.disks.slow = async (server: SimulatedMachine, ms) => server.slowSyncs(ms);
+
   for (const server of cluster.servers) server.start();
   const measurement = measure(cluster, scenario, seed, FAULT_MS);
   let hasEnded = false;
@@ -49,24 +59,30 @@ async function simulated(
     hasEnded = true;
   });
   assert(await time.runUntilOrTimeout(() => hasEnded, 10 * FAULT_MS), "The run does not end.");
+
   assert.deepEqual(cluster.oracle.verdict.failures, []);
   return measurement;
 }
 
 /** Runs the scenario with this name. Returns one sentence for each needless disturbance. */
 export async function disturbances(name: string, seed: number): Promise<string[]> {
-  const scenario = SCENARIOS.find((it) => it.name === name)!;
-  const ours = await simulated(scenario, seed);
-  const wrong =
-    ours.elections === 0
-      ? []
-      : needless(scenario, ours, await simulated(scenario, seed, "zoetrope.suspectAfter=0"));
-  if (ours.expiredSessions > 0) wrong.push(`${ours.expiredSessions} sessions have expired`);
-  if (scenario === FROZEN_LEADER && ours.writeWaitMs > 1000) {
-    wrong.push(`the leader was replaced after ${ours.writeWaitMs} ms`);
+  const scenario = SCENARIOS.find((candidate) => candidate.name === name)!;
+  const measured = await measureSimulated(scenario, seed);
+  const problems: string[] = [];
+
+  if (measured.elections !== 0) {
+    const withoutHeartbeats = await measureSimulated(scenario, seed, "zoetrope.suspectAfter=0");
+    problems.push(...needless(scenario, measured, withoutHeartbeats));
   }
-  if (ours.readWaitMs > (scenario.mostReadWaitMs ?? 2 * FAULT_MS)) {
-    wrong.push(`a read has waited for ${ours.readWaitMs} ms`);
+
+  if (measured.expiredSessions > 0) {
+    problems.push(`${measured.expiredSessions} sessions have expired`);
   }
-  return wrong;
+  if (scenario === FROZEN_LEADER && measured.writeWaitMs > MAX_FAILOVER_MS) {
+    problems.push(`the leader was replaced after ${measured.writeWaitMs} ms`);
+  }
+  if (measured.readWaitMs > (scenario.mostReadWaitMs ?? 2 * FAULT_MS)) {
+    problems.push(`a read has waited for ${measured.readWaitMs} ms`);
+  }
+  return problems;
 }

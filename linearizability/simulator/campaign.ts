@@ -1,4 +1,7 @@
-/** The search: many runs on all cores, each from its own seed. */
+/**
+ * A campaign is the search of `npm run check:simulator`: it simulates one run for each of many
+ * consecutive seeds, in worker threads. It also adds up what the runs have covered.
+ */
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 import { STATES } from "./coverage.ts";
@@ -9,49 +12,66 @@ import { RULES } from "./oracle/rules.ts";
 import { ACT_NAMES, type Schedule } from "./schedule.ts";
 import type { Outcome } from "./simulate.ts";
 
-/** A run takes a twentieth of a second, and seldom more than two. */
+/** Real time after which a run is given up. Most runs take 50 ms, and few more than 2 s. */
 const LONGEST_RUN_MS = 60_000;
 
 export interface CampaignOptions {
+  /** The first seed. */
   readonly from: number;
   readonly threads: number;
-  /** See `scheduleOf`. */
+
+  /** The name of an act that every schedule must have. */
   readonly focus: string | undefined;
-  /** Called before each run, with the number of those that have begun. */
+
+  /** Whether to begin another run. `runs` is the number of runs that have begun. */
   goesOn(runs: number): boolean;
+
+  /** Called for each run that violates a rule. */
   failed(schedule: Schedule, outcome: Outcome): void;
 }
 
 export class Campaign {
+  /** Number of runs that have begun. */
   runs = 0;
+
+  /** The sum of `Outcome.counts` over all runs. */
   readonly counts = new Map<string, number>();
+
+  /** The chart states that any run has reached. */
   readonly #states = new Set<string>();
 
   async run({ from, threads, focus, goesOn, failed }: CampaignOptions): Promise<void> {
     const work = async (): Promise<void> => {
       let worker: Worker | null = null;
+
       while (goesOn(this.runs)) {
-        const schedule = scheduleOf(from + this.runs++, { focus });
+        const schedule = scheduleOf(from + this.runs, { focus });
+        this.runs++;
         worker ??= new Worker(new URL("./worker.js", import.meta.url), {
           resourceLimits: { maxYoungGenerationSizeMb: 96, maxOldGenerationSizeMb: 1500 },
         });
+
         worker.postMessage(schedule);
         const [outcome] = (await once(worker, "message", {
           signal: AbortSignal.timeout(LONGEST_RUN_MS),
         }).catch((error: Error) => {
+          // The thread hangs or has crashed, so the next run gets a new one.
           void worker!.terminate();
           worker = null;
           return [brokenOff(error)];
         })) as [Outcome];
+
         this.#add(outcome);
         if (outcome.failures.length > 0) failed(schedule, outcome);
       }
+
       await worker?.terminate();
     };
+
     await Promise.all(Array.from({ length: threads }, work));
   }
 
-  /** By kind: what has not occurred in any run. */
+  /** What has not occurred in any run, by kind. It shows where the search is blind. */
   get missing(): Record<string, string[]> {
     const absent = (names: readonly string[]) => names.filter((name) => !this.counts.has(name));
     return {
@@ -69,6 +89,7 @@ export class Campaign {
   }
 }
 
+/** The name of the failure of a run whose thread hangs or crashes. */
 export const BROKEN_OFF = "RunEnds";
 
 function brokenOff(error: Error): Outcome {

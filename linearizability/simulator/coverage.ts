@@ -1,6 +1,8 @@
 /**
- * The chart states that a run reaches, and the turns in which something changes. Steps of a
- * schedule can wait for either.
+ * Records which states of the charts (spec/) the servers reach in a simulated run, so that a search
+ * can report states that it never reaches. It also reports each turn of a server's event loop in
+ * which something has changed. A step of a schedule can wait for a state or for a number of such
+ * turns, and so aim its fault at a precise moment.
  */
 import type { AnyStateNode } from "xstate";
 import { machineOf } from "../../model-tests/conformance/traces/life.ts";
@@ -9,8 +11,9 @@ import { charts } from "../../spec/charts.ts";
 import type { Server } from "../../src/server/server.ts";
 
 export class Coverage {
-  /** Such as `peer: following.broadcast`. */
+  /** The leaf states that were reached, such as `peer: following.broadcast`. */
   readonly states = new Set<string>();
+
   /** Called at the end of each turn in which a server's charts or files have changed. */
   turned: (server: number) => void = () => {};
 
@@ -18,14 +21,20 @@ export class Coverage {
   watch(id: number, server: Server): void {
     const states = new Map<string, string>();
     let hasChanged = false;
+
     before(server, "step", ({ type }) => {
-      if (type === "TURN_ENDED" && hasChanged) this.turned(id);
-      hasChanged = type === "DISK_DONE" || (hasChanged && type !== "TURN_ENDED");
+      if (type === "DISK_DONE") hasChanged = true;
+      if (type !== "TURN_ENDED") return;
+
+      if (hasChanged) this.turned(id);
+      hasChanged = false;
     });
+
     server.trace.watchers.add((chart, state) => {
       if (states.get(chart) === state) return;
       states.set(chart, state);
       hasChanged = true;
+
       for (const leaf of state.split(",")) this.states.add(`${machineOf(chart)}: ${leaf}`);
     });
   }
@@ -42,14 +51,19 @@ const UNTRACED = [
   "contender",
 ];
 
-/** Without the states that a chart only passes through within a step. */
+/** The leaf states below a node, without those that a chart only passes through within a step. */
 function leavesOf({ states, always, path }: AnyStateNode): string[] {
-  if (always?.some(({ guard, target }) => guard === undefined && target !== undefined)) return [];
+  const isTransient = always?.some(
+    ({ guard, target }) => guard === undefined && target !== undefined,
+  );
+  if (isTransient) return [];
+
   return Object.keys(states).length === 0
     ? [path.join(".")]
     : Object.values(states).flatMap(leavesOf);
 }
 
+/** All states that a run can add to `Coverage.states`. */
 export const STATES: readonly string[] = charts
   .filter(({ machine }) => !UNTRACED.includes(machine.id))
   .flatMap(({ machine }) => leavesOf(machine.root).map((leaf) => `${machine.id}: ${leaf}`));

@@ -1,7 +1,8 @@
 /**
- * Backup and restore. A backup follows one server through the faults. After the run has been
- * judged, all servers lose their files and are restored to an earlier moment, while a client that
- * knows the old history is still there.
+ * Tests backup and restore at the end of a simulated run. While the faults go on, a backup follows
+ * one server. After the run has been judged, all servers lose their files and are restored to an
+ * earlier moment. A client that knows the old history is still there, and must be told that its
+ * session is gone.
  */
 import { formatZxid, type Zxid } from "../../spec/vocabulary.ts";
 import { Backup } from "../../src/cli/backup/backup.ts";
@@ -20,13 +21,20 @@ import { attempt } from "../workloads/workload-context.ts";
 import type { SimulatedCluster } from "./simulated-cluster.ts";
 import type { SimulatedMachine } from "./simulated-machine.ts";
 
+/** Virtual time limit of each wait. */
 const WITHIN_MS = 60_000;
+
+/** An ephemeral node that the old client and, after the restore, a new client both create. */
 const LOCK = "/held-at-the-restore";
 
 export class Disaster {
   readonly #cluster: SimulatedCluster;
   readonly #random: Random;
+
+  /** The server that is backed up. */
   readonly #source: SimulatedMachine;
+
+  /** The disk that holds the backup. */
   readonly #disk: FakeDisk;
   readonly #backup: Backup;
 
@@ -43,7 +51,7 @@ export class Disaster {
     });
   }
 
-  /** Copies what is new at intervals, until the signal. */
+  /** Updates the backup at random intervals of `everyMs` on average, until the signal aborts. */
   async keepBackup(everyMs: number, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       await this.#cluster.time.sleep(everyMs * 2 * this.#random.next(), signal);
@@ -52,7 +60,7 @@ export class Disaster {
     }
   }
 
-  /** Returns what has gone wrong; null if nothing has. */
+  /** Restores all servers from the backup. Returns what has gone wrong, or null if nothing has. */
   async strike(): Promise<string | null> {
     const cluster = this.#cluster;
     const { time, servers } = cluster;
@@ -64,13 +72,17 @@ export class Disaster {
         localExpiry: false,
         runtime: cluster.clientRuntime(addresses),
       });
-    const old = open();
-    await old.create(`${LOCK}-before`, null, { ephemeral: true });
-    const moment = old.lastZxid as Zxid;
-    await old.create(LOCK, null, { ephemeral: true });
+
+    // A restore to `beforeLock` keeps the old client's session in the tree, but not its lock.
+    const oldClient = open();
+    await oldClient.create(`${LOCK}-before`, null, { ephemeral: true });
+    const beforeLock = oldClient.lastZxid as Zxid;
+    await oldClient.create(LOCK, null, { ephemeral: true });
+
+    // The backup can copy these writes only when they are on the disk of its source.
     const waitsUntilMs = time.nowMs() + WITHIN_MS;
     while (
-      (this.#source.process.server?.storage.log.durable ?? 0) < old.lastZxid &&
+      (this.#source.process.server?.storage.log.durable ?? 0) < oldClient.lastZxid &&
       time.nowMs() < waitsUntilMs
     ) {
       await time.sleep(10);
@@ -84,35 +96,45 @@ export class Disaster {
       await leader.kill();
       leader.start();
       await cluster.serves(WITHIN_MS);
-      await attempt(() => old.setData(LOCK, "later"));
+      await attempt(() => oldClient.setData(LOCK, "later"));
     }
 
-    const at = this.#random.chance(0.5) ? moment : this.#random.pick(committed).zxid;
+    // The backup has gaps where its source has received a snapshot. If the wanted zxid is in a gap,
+    // the newest tree is restored instead.
+    const wanted = this.#random.chance(0.5) ? beforeLock : this.#random.pick(committed).zxid;
     const backup = directoryOfRunningServer(this.#disk);
-    // The backup has gaps where its source has received a snapshot.
-    const restored =
-      (await unlessRefused(backup.treeAt(at))) === null ? (await backup.treeAt(null)).zxid : at;
+    const isInGap = (await unlessRefused(backup.treeAt(wanted))) === null;
+    const restored = isInGap ? (await backup.treeAt(null)).zxid : wanted;
+
+    // The backup's tree must be what the committed txns give.
     const expected = new Database({ extendedTypes: true });
     for (const txn of committed) if (txn.zxid <= restored) expected.apply(txn);
     const { database, mayLackEphemerals } = await backup.treeAt(restored);
-    if (mayLackEphemerals) for (const one of [database, expected]) removeEphemerals(one, restored);
+    if (mayLackEphemerals) {
+      removeEphemerals(database, restored);
+      removeEphemerals(expected, restored);
+    }
     if (restored <= committed.at(-1)!.zxid && !database.agreesWith(expected.digest!)) {
       return `the backup's tree at ${formatZxid(restored)} is not the one that was committed`;
     }
 
+    // The restore undoes committed txns on purpose, so the oracle must stop judging the history.
     cluster.oracle.stop();
     for (const server of servers) await server.kill();
     for (const server of servers) await this.#restore(server, restored);
     for (const server of servers) server.start();
     await cluster.serves(WITHIN_MS);
-    return this.#objection(old, open());
+
+    return this.#checkOldClient(oldClient, open());
   }
 
-  async #restore({ process, files }: SimulatedMachine, at: Zxid): Promise<void> {
+  /** Replaces the files of a stopped server by the backup's tree at this zxid. */
+  async #restore({ process, files }: SimulatedMachine, zxid: Zxid): Promise<void> {
     const backup = directoryOfRunningServer(this.#disk);
     for (const name of files.names()) files.remove(name);
+
     await writeNewDirectory({
-      database: (await backup.treeAt(at)).database,
+      database: (await backup.treeAt(zxid)).database,
       subtree: "/",
       zxid: firstZxidAfter(await backup.lastZxid()),
       target: directoryOn(process.disk),
@@ -120,17 +142,22 @@ export class Disaster {
     });
   }
 
-  async #objection(old: ZooKeeper, fresh: ZooKeeper): Promise<string | null> {
+  /** A new client takes the lock. Returns a sentence unless the old client's session expires. */
+  async #checkOldClient(oldClient: ZooKeeper, newClient: ZooKeeper): Promise<string | null> {
     const { time } = this.#cluster;
-    await fresh.create(LOCK, null, { ephemeral: true });
-    for (const untilMs = time.nowMs() + WITHIN_MS; old.state !== "expired"; await time.sleep(50)) {
-      if (old.state === "connected") return `two clients believe that they own ${LOCK}`;
+    await newClient.create(LOCK, null, { ephemeral: true });
+
+    const untilMs = time.nowMs() + WITHIN_MS;
+    while (oldClient.state !== "expired") {
+      if (oldClient.state === "connected") return `two clients believe that they own ${LOCK}`;
       if (time.nowMs() > untilMs) return "a client of the old history is never told so";
+      await time.sleep(50);
     }
     return null;
   }
 }
 
+/** Resolves to null if the backup refuses the operation. */
 function unlessRefused<T>(promise: Promise<T>): Promise<T | null> {
   return promise.catch((error: unknown) => {
     if (error instanceof Refusal) return null;

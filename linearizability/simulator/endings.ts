@@ -1,6 +1,9 @@
 /**
- * What a run requires when its faults are over. A failure ends the run, so nothing here goes on
- * after one.
+ * The checks of a simulated run after its faults are over. `recovery` runs always. The schedule
+ * chooses among the other endings by the names of these methods (`ENDINGS` in schedule.ts).
+ *
+ * A check reports a failure to the oracle's verdict. That stops virtual time, so the methods need
+ * no early exit after a failure.
  */
 import { peerStates } from "../../spec/peer/peer.machine.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
@@ -14,6 +17,8 @@ export class Endings {
   readonly #cluster: SimulatedCluster;
   readonly #clients: WireClient[];
   readonly #random: Random;
+
+  /** The time in which the servers must make progress. */
   readonly #withinMs: number;
 
   constructor(cluster: SimulatedCluster, clients: WireClient[], random: Random) {
@@ -21,11 +26,12 @@ export class Endings {
     this.#cluster = cluster;
     this.#clients = clients;
     this.#random = random;
+
     // Servers may wait in vain for syncLimit once, and for initLimit more than once.
     this.#withinMs = 15_000 + 7 * (syncLimitTicks ?? 0) * tickTimeMs;
   }
 
-  /** All servers serve, with the right trees, and each client can write. */
+  /** Requires that all servers serve and have the right trees, and that each client can write. */
   async recovery(): Promise<void> {
     const cluster = this.#cluster;
     await this.#await(() => cluster.isWhole, "not all servers serve");
@@ -34,33 +40,41 @@ export class Endings {
     if (this.#clients.length > 0) cluster.oracle.checkServers();
   }
 
-  /** Each of these clients gets the answer to a new write, which changes nothing. */
+  /**
+   * Requires that each client gets the answer to a new write. The write is an empty multi, which
+   * changes nothing. `circumstances` begins the message of a failure.
+   */
   async writes(clients: readonly WireClient[], circumstances: string): Promise<void> {
     const askedMs = new Map<WireClient, number>();
-    const isDone = (client: WireClient): boolean => {
+
+    // An idle client without an answer has either not asked yet, or lost its connection since.
+    const isAnsweredOrAsk = (client: WireClient): boolean => {
       if (client.answeredMs > (askedMs.get(client) ?? Number.NaN)) return true;
       if (!client.isIdle) return false;
+
       askedMs.set(client, this.#cluster.time.nowMs());
       client.send([{ type: OpCode.multi, ops: [] }]);
       return false;
     };
+
     await this.#await(
-      () => clients.filter(isDone).length === clients.length,
+      () => clients.filter(isAnsweredOrAsk).length === clients.length,
       `${circumstances}, a client cannot write`,
     );
   }
 
-  /** The oracle's rules about a quiet ensemble get their time. */
+  /** Lets time pass without faults, so that the oracle's rules for such times get to apply. */
   calm(): Promise<void> {
     const { time, oracle } = this.#cluster;
     return time.sleep(2000 + oracle.config.maxSessionTimeoutMs / 2);
   }
 
+  /** Checks the files of a random server, and then what a purge leaves of them. */
   async files(): Promise<void> {
     const cluster = this.#cluster;
     const { id, process } = this.#random.pick(cluster.servers);
     const files = cluster.oracle.files.get(id)!;
-    const rest = () =>
+    const waitForIdleDisks = () =>
       this.#await(
         () =>
           cluster.isWhole &&
@@ -68,53 +82,63 @@ export class Endings {
           [...cluster.oracle.files.values()].every(({ isAtRest }) => isAtRest),
         "a snapshot or purge does not end",
       );
-    await this.#scrubs();
-    await rest();
+
+    await this.#awaitScrubbers();
+    await waitForIdleDisks();
     if (!process.server!.storage.log.logsTxns) return;
     files.check(process.server!, this.#random);
+
+    // A txn during the purge could cause a snapshot, and so change which files must be gone.
     const { committed } = cluster.oracle.ledger;
     cluster.servers[id - 1]!.purge();
-    await rest();
+    await waitForIdleDisks();
     if (cluster.oracle.ledger.committed === committed) files.purged();
   }
 
+  /** All clients disappear. The servers must then free all that they have held for them. */
   async "clients vanish"(): Promise<void> {
     const cluster = this.#cluster;
-    const left = () =>
+    const leftovers = () =>
       cluster.servers.flatMap(({ id, process: { server } }) =>
-        (server ? leftoversOf(server) : []).map((it) => `s${id} has ${it}`),
+        (server ? leftoversOf(server) : []).map((leftover) => `s${id} has ${leftover}`),
       );
+
     for (const client of this.#clients.splice(0)) client.vanish();
     const isClean = await cluster.untilOrTimeout(
-      () => left().length === 0,
+      () => leftovers().length === 0,
       this.#withinMs + cluster.oracle.config.maxSessionTimeoutMs,
       100,
     );
-    cluster.oracle.verdict.require("NothingLeaks", isClean, () => left().join(", "));
+    cluster.oracle.verdict.require("NothingLeaks", isClean, () => leftovers().join(", "));
+
     await this.recovery();
   }
 
-  /** Damage to a file may show only at the next start. */
+  /** Cuts the power of all servers, because damage to a file may show only at the next start. */
   async outage(): Promise<void> {
-    this.#cluster.disturb()();
+    this.#noteBriefFault();
     for (const server of this.#cluster.servers) server.cutPower();
     for (const server of this.#cluster.servers) server.start();
     await this.recovery();
   }
 
+  /** Restores all servers from a backup. The oracle judges little after it, so it comes last. */
   async restore(disaster: Disaster): Promise<void> {
     this.#cluster.disturb();
     for (const client of this.#clients.splice(0)) client.vanish();
-    const objection = await disaster.strike();
-    this.#cluster.oracle.verdict.require("RestoreBeginsAnew", objection === null, () => objection!);
+
+    const problem = await disaster.strike();
+    this.#cluster.oracle.verdict.require("RestoreBeginsAnew", problem === null, () => problem!);
   }
 
-  /** A server with damage that it has not repaired gets the time to find it. */
-  async #scrubs(): Promise<void> {
+  /** Requires that the scrubber of each server with unrepaired damage completes a round. */
+  async #awaitScrubbers(): Promise<void> {
     const cluster = this.#cluster;
     const { verdict, config } = cluster.oracle;
+
     for (const { id, isDamaged, process } of cluster.servers) {
       if (!isDamaged || !process.server?.storage.log.logsTxns || config.tickTimeMs > 200) continue;
+
       const rounds = () => process.server?.view.counters.scrubRounds ?? 0;
       const before = rounds();
       const hasEnded = await cluster.untilOrTimeout(
@@ -125,30 +149,47 @@ export class Endings {
     }
   }
 
-  /** Restarts a leader that a server cannot join, if there is an excuse for that. */
-  #makeWay(): false {
-    const { servers, oracle } = this.#cluster;
-    const leader = servers.find((it) => it.healthy && this.#cluster.role(it) === "leading");
-    if (leader === undefined || oracle.config.suspectAfterMs > 0) return false;
+  /** Tells the oracle that the time without faults has been interrupted. */
+  #noteBriefFault(): void {
+    const lift = this.#cluster.disturb();
+    lift();
+  }
+
+  /**
+   * Without heartbeats, a server that has accepted a later epoch than its leader's cannot join that
+   * leader, as in Apache ZooKeeper. The oracle excuses this, and the leader is restarted.
+   */
+  #restartUnjoinableLeader(): void {
+    const cluster = this.#cluster;
+    const { servers, oracle } = cluster;
+    const leader = servers.find((server) => server.healthy && cluster.role(server) === "leading");
+    if (leader === undefined || oracle.config.suspectAfterMs > 0) return;
+
     const epoch = leader.process.server!.member.peer.context.newEpoch;
-    const peers = servers.map(({ process }) => process.server?.member.peer.context);
-    const at = peers.findIndex((peer) => peer?.leader === leader.id && peer.acceptedEpoch > epoch);
-    if (at < 0) return false;
-    oracle.excuses.note(at + 1, "later epoch without heartbeats");
-    if (oracle.excuses.covers(at + 1, "left out")) {
-      this.#cluster.disturb()();
+    const leftOut = servers.find(({ process }) => {
+      const peer = process.server?.member.peer.context;
+      return peer?.leader === leader.id && peer.acceptedEpoch > epoch;
+    });
+    if (leftOut === undefined) return;
+
+    oracle.excuses.note(leftOut.id, "later epoch without heartbeats");
+    if (oracle.excuses.covers(leftOut.id, "left out")) {
+      this.#noteBriefFault();
       void leader.kill();
       leader.start();
     }
-    return false;
   }
 
+  /** Waits for the condition. If the time runs out, the rule Progress fails with `otherwise`. */
   async #await(condition: () => boolean, otherwise: string): Promise<void> {
     const cluster = this.#cluster;
-    const holds = await cluster.untilOrTimeout(
-      () => condition() || this.#makeWay(),
-      this.#withinMs,
-    );
+    const poll = (): boolean => {
+      if (condition()) return true;
+      this.#restartUnjoinableLeader();
+      return false;
+    };
+
+    const holds = await cluster.untilOrTimeout(poll, this.#withinMs);
     cluster.oracle.verdict.require(
       "Progress",
       holds,
@@ -157,16 +198,17 @@ export class Endings {
   }
 }
 
-/** What each server is waiting for, in the words of its charts. */
+/** For the message of a failure: one line for each server, with the state of its peer chart. */
 export function whoWaits({ servers }: SimulatedCluster): string {
   const lines = servers.map(({ id, healthy, process: { server } }) => {
     if (server === null) return `server ${id} is down`;
+
     const { state, description, context } = server.member.peer;
     const leader = context.leader === null ? "" : ` (leader ${context.leader})`;
-    return (
-      `server ${id} is ${healthy ? "" : "paused "}in ` +
-      `${state}${leader}${peerStates.hasTag(state, "established") ? "" : `: ${description?.replace(/\.$/, "")}`}`
-    );
+    const reason = peerStates.hasTag(state, "established")
+      ? ""
+      : `: ${description?.replace(/\.$/, "")}`;
+    return `server ${id} is ${healthy ? "" : "paused "}in ${state}${leader}${reason}`;
   });
   return `\n${lines.map((line) => `    ${line}`).join("\n")}`;
 }

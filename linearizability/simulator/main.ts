@@ -1,6 +1,8 @@
 /**
- * `npm run check:simulator`: runs whole ensembles with clients and faults in virtual time, and shrinks
- * what fails.
+ * The command `npm run check:simulator`. It runs whole ensembles with clients and faults in virtual
+ * time, either for many seeds (a search) or for one seed or saved schedule. It shrinks the first
+ * failure, and saves it with its story (a log of all that happened) and a film (a page that replays
+ * the servers' traces).
  */
 import { randomInt } from "node:crypto";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
@@ -29,18 +31,23 @@ import { shrink } from "./shrink.ts";
 import { type Outcome, simulate } from "./simulate.ts";
 
 const PROGRESS_MS = 15_000;
-/** A longer list of what has not occurred only shows that a search was short. */
-const FEW = 12;
+
+/**
+ * Longer lists of what has not occurred are not printed: they only show that a search was short.
+ */
+const MAX_LISTED = 12;
 const MAX_SEED = 2 ** 31 - 1;
-const OF_A_SEARCH = ["seconds", "runs", "from", "keepGoing"];
+
+/** The options that make no sense for a single run. */
+const SEARCH_OPTIONS = ["seconds", "runs", "from", "keepGoing"];
 
 const command = commandLine(
   "npm run check:simulator --",
-  `Searches for bugs in short runs of whole ensembles in virtual time. It generates settings, requests, faults and delays, and
-  aims faults at the states of the charts. A reference model judges every answer and txn.
-  The first failure is shrunk to a few steps, and saved with its story and a film.
-
-  Exit code: 0 nothing failed, 1 a run did, 2 wrong usage.`,
+  "Searches for bugs in short runs of whole ensembles in virtual time. " +
+    "It generates settings, requests, faults and delays, and\n" +
+    "  aims faults at the states of the charts. A reference model judges every answer and txn.\n" +
+    "  The first failure is shrunk to a few steps, and saved with its story and a film.\n\n" +
+    "  Exit code: 0 nothing failed, 1 a run did, 2 wrong usage.",
 )
   .option("--seconds <n>", "how much CPU time to use, in all threads together", atLeast(1), 240)
   .addOption(
@@ -62,11 +69,11 @@ const command = commandLine(
   .addOption(
     new Option("--seed <n>", "the run of this seed")
       .argParser(integer(0, MAX_SEED))
-      .conflicts(OF_A_SEARCH),
+      .conflicts(SEARCH_OPTIONS),
   )
   .addOption(
     new Option("--schedule <file>", "the run of a saved schedule").conflicts([
-      ...OF_A_SEARCH,
+      ...SEARCH_OPTIONS,
       "seed",
     ]),
   )
@@ -78,24 +85,29 @@ const command = commandLine(
 
 type Options = OptionsOf<typeof command>;
 
+/** Returns the exit code. */
 async function main(options: Options): Promise<number> {
   const { seed, schedule: file, verbose } = options;
   if (seed === undefined && file === undefined) {
     if (verbose) throw new UsageError("--verbose shows one run, so it needs --seed or --schedule.");
     return search(options);
   }
+
   if (file !== undefined && !existsSync(file)) throw new UsageError(`There is no file ${file}.`);
   const schedule = file === undefined ? scheduleOf(seed!, options) : readJsonFile(Schedule, file);
   if (verbose) console.log(describeSchedule(schedule).join("\n"));
+
   const outcome = await simulate(schedule, verbose ? { tell: console.log } : {});
   if (options.counts) printCounts(outcome.counts);
   console.log(`${totalsOf(outcome.counts)}: ${verdictOf(outcome)}`);
+
   if (outcome.failures.length > 0 && !verbose && options.explain) {
     await explain(schedule, outcome, options);
   }
   return Math.sign(outcome.failures.length);
 }
 
+/** Runs one seed after the other until the budget is used up or a run fails. */
 async function search(options: Options): Promise<number> {
   const { from = randomInt(1e9), runs, seconds, threads, focus, keepGoing = false } = options;
   const campaign = new Campaign();
@@ -103,6 +115,7 @@ async function search(options: Options): Promise<number> {
   const totals = () =>
     `${grouped(campaign.runs)} runs in ${cpuSeconds().toFixed(1)} CPU seconds, ` +
     `${totalsOf(campaign.counts)}`;
+
   console.log(
     `Seeds from ${from} on, for ${runs === undefined ? `${seconds} CPU seconds` : `${runs} runs`}.`,
   );
@@ -116,37 +129,45 @@ async function search(options: Options): Promise<number> {
       (runs === undefined ? cpuSeconds() < seconds : begun < runs),
     failed: (schedule, outcome) => {
       failing.push([schedule, outcome]);
-      console.log(
-        `\n${verdictOf(outcome)}\n  replay: ` +
-          `npm run check:simulator -- ${quoted(...argsOf({ seed: schedule.seed, focus }))} --verbose\n`,
-      );
+      const args = quoted(...argsOf({ seed: schedule.seed, focus }));
+      const replay = `npm run check:simulator -- ${args} --verbose`;
+      console.log(`\n${verdictOf(outcome)}\n  replay: ${replay}\n`);
     },
   });
   clearInterval(progress);
+
   if (options.counts) printCounts(campaign.counts);
-  for (const [kind, names] of failing.length === 0 || keepGoing
-    ? Object.entries(campaign.missing)
-    : []) {
-    const list =
-      names.length > FEW && !options.counts
-        ? `${names.length} (--counts lists them)`
-        : names.join("; ");
-    if (names.length > 0) console.log(`These ${kind} have never occurred: ${list}`);
-  }
+  if (failing.length === 0 || keepGoing) printMissing(campaign, options);
   console.log(`${totals()}; ${failing.length} failed`);
+
   const [first] = failing;
+  // A run that has hung or crashed its thread would do the same to this one.
   if (first && !keepGoing && options.explain && first[1].failures[0]!.name !== BROKEN_OFF) {
     await explain(...first, options);
   }
   return Math.sign(failing.length);
 }
 
+/** Prints the rules, acts, states and so on that no run of the search has reached. */
+function printMissing({ missing }: Campaign, { counts }: Options): void {
+  for (const [kind, names] of Object.entries(missing)) {
+    if (names.length === 0) continue;
+
+    const isTooLong = names.length > MAX_LISTED && !counts;
+    const list = isTooLong ? `${names.length} (--counts lists them)` : names.join("; ");
+    console.log(`These ${kind} have never occurred: ${list}`);
+  }
+}
+
 function verdictOf({ failures: [first] }: Outcome): string {
   return first === undefined ? "ok" : `VIOLATION of ${first.name}\n  ${first.detail}`;
 }
 
+/** Formats a number with separators of thousands. */
 const grouped = (count = 0): string => count.toLocaleString("en");
+
 const cpuSeconds = (): number => (process.cpuUsage().user + process.cpuUsage().system) / 1e6;
+
 const totalsOf = (counts: Outcome["counts"]): string =>
   `${grouped(counts.get("AnswerFollowsModel"))} answers, ` +
   `${grouped(counts.get("TxnFollowsModel"))} txns`;
@@ -165,10 +186,12 @@ async function explain(
 ): Promise<void> {
   console.log(`\nShrinking ${failing.steps.length} steps, for ${shrinkSeconds} s at most.`);
   const schedule = await shrink(failing, outcome, shrinkSeconds * 1000);
+
   const folder = join(out, `simulated-${failing.seed}`);
   const traces = new TraceRecorder();
   const story = describeSchedule(schedule);
   const verdict = verdictOf(await simulate(schedule, { traces, tell: (line) => story.push(line) }));
+
   mkdirSync(folder, { recursive: true });
   writeJsonFile(Schedule, join(folder, "schedule.json"), schedule);
   writeFileSync(join(folder, "story.txt"), `${[...story, verdict].join("\n")}\n`);
@@ -176,8 +199,10 @@ async function explain(
     writeFileSync(join(folder, file), `${[...lines].join("\n")}\n`);
     return join(folder, file);
   });
+
   const page = ["explain", ...files, "--page", join(folder, "film.html")];
   const film = await execa(inCheckout("bin/zoetrope"), page, { reject: false });
+
   const shown = relative(".", folder);
   console.log(`${describeSchedule(schedule).join("\n")}\n${verdict}\n`);
   console.log(`Requests, answers and logs: ${shown}/story.txt`);

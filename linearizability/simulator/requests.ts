@@ -1,7 +1,10 @@
 /**
- * Draws requests of every kind from the reference tree. They stay near the last path, so that they
- * meet writes that are still under way. Each run has its own kinds, names and sizes (swarm testing:
- * Groce et al., ISSTA 2012).
+ * Generates the requests of the simulator's clients. It looks at the oracle's reference tree, so
+ * that most requests name nodes that exist. Each path is near the one before, so that requests meet
+ * writes that are not committed yet.
+ *
+ * Each run has its own kinds of requests, names and sizes (swarm testing: Groce et al., ISSTA
+ * 2012). A value that occurs several times in a list is drawn more often.
  */
 import { parentOf, QUOTAS, ZnodeTree } from "../../spec/models/znode-tree.ts";
 import type { Acl, SessionId, Zxid } from "../../spec/vocabulary.ts";
@@ -17,13 +20,16 @@ import type { Ledger } from "./oracle/ledger.ts";
 import type { Request } from "./oracle/messages.ts";
 
 /**
- * simple: mostly writes that succeed. varied: every kind. large: also long values, names and
- * multis.
+ * The mixes of requests. "simple" has mostly writes that succeed; "varied" has every kind of
+ * request; "large" also has long values, names and multis.
  */
 export const MIXES = ["simple", "varied", "large"] as const;
 export type Mix = (typeof MIXES)[number];
 
+/** Credentials for the digest scheme, as `user:password`. */
 const LOGINS = ["ann:1", "ann:2", "bob:a:b", "super:guess", "eve"];
+
+/** The identities to which ACLs grant permissions, as `scheme:id`. */
 const HOLDERS = [
   "world:anyone",
   "world:anyone",
@@ -39,8 +45,9 @@ const HOLDERS = [
     "127.128.0.0/9",
     "126.0.0.0/7",
     "9.9.9.9/0",
-  ].map((it) => `ip:${it}`),
+  ].map((addresses) => `ip:${addresses}`),
 ];
+
 const INVALID_HOLDERS = [
   "world:me",
   "digest:ann",
@@ -50,12 +57,23 @@ const INVALID_HOLDERS = [
   "ip:1.2.3.256",
   "none:x",
 ];
+
+/** Each of these makes a path invalid when it is appended. */
 const INVALID_ENDS = ["/", "/.", "/..", "\u0001", "\0"];
+
+/** Sizes of values in the mix "large", in bytes. */
 const LARGE_SIZES = [255, 256, 1000, 4096, 8100, 8193, 12_000, 20_000, 70_000];
+
+const SEQUENTIAL_FLAGS: readonly number[] = [
+  CreateFlags.persistentSequential,
+  CreateFlags.ephemeralSequential,
+  CreateFlags.persistentSequentialWithTTL,
+];
 
 type Op<Type> = Extract<MultiOp, { type: Type }>;
 type Kind = (draw: RequestSource) => Request | Request[];
 
+/** How to draw each kind of request. A kind may yield no request, or several. */
 const KINDS = {
   create: (draw) => draw.assume(draw.create()),
   delete: (draw) => draw.assume(draw.delete()),
@@ -123,7 +141,10 @@ const KINDS = {
   quota: (draw) => draw.quota(),
 } satisfies Record<string, Kind>;
 
-/** Kinds and create flags that show a bug only together. A run has more of one such group. */
+/**
+ * Groups of request kinds and create flags (`CreateFlags`) that can show a bug only together. Each
+ * run favours one such group.
+ */
 const TOPICS: readonly { weights: Weights; flags: number[] }[] = [
   {
     weights: {
@@ -157,6 +178,7 @@ const TOPICS: readonly { weights: Weights; flags: number[] }[] = [
 ];
 type Weights = Partial<Record<keyof typeof KINDS, number>>;
 
+/** The circumstances of an assumed write: no session or permission stands in its way. */
 const ANYBODY = {
   session: 1n as SessionId,
   zxid: 0,
@@ -165,19 +187,25 @@ const ANYBODY = {
   refusal: () => 0,
 };
 
+/** Draws the requests of one run, for all of its clients. */
 export class RequestSource {
+  /** The random numbers of the current call of `next`. */
   random: Random;
   readonly #ledger: Ledger;
   readonly #mix: Mix;
+
+  // What this run has drawn once, and uses for all of its requests.
   readonly #weights: Weights;
   readonly #names: readonly string[];
   readonly #flags: readonly number[];
   readonly #holders: readonly string[];
   readonly #depth: number;
-  /** The last proposed tree, with the writes that were drawn since. */
+
+  /** The tree after the last proposed txn (`#base`), with the writes that were drawn since. */
   #tree = new ZnodeTree();
   #base: Version | null = null;
-  #last = "/";
+
+  #lastPath = "/";
   #lastWatched = "/";
 
   constructor(seed: number, mix: Mix, ledger: Ledger) {
@@ -186,11 +214,13 @@ export class RequestSource {
       kind,
       random.pick([0, 0, 0, 0.5, 2]) * (/bulk|quota|auth/.test(kind) ? 0.3 : 1),
     ]);
-    const long = "n".repeat(random.pick(mix === "large" ? [63, 130, 1100] : [2, 14, 63]));
+    const longName = "n".repeat(random.pick(mix === "large" ? [63, 130, 1100] : [2, 14, 63]));
     const topic = random.pick(TOPICS);
+
     this.random = random;
     this.#ledger = ledger;
     this.#mix = mix;
+
     this.#weights =
       mix === "simple"
         ? {
@@ -208,13 +238,15 @@ export class RequestSource {
             setData: random.int(1, 4),
             ...topic.weights,
           };
+
     this.#names = random.pick([
       ["a"],
       ["a", "ab"],
       ["a", "b", "é€"],
-      [long, `${long}é`],
+      [longName, `${longName}é`],
       ["zookeepers", "zookeeper"],
     ]);
+
     this.#flags =
       mix === "simple"
         ? [0, 1, 3]
@@ -223,6 +255,7 @@ export class RequestSource {
             ...topic.flags,
             ...[0, 0, 0, 1, 2, 3, 4, 4, 5, 5, 6].filter(() => random.chance(0.3)),
           ];
+
     this.#holders = this.#weights.setACL
       ? [
           "world:anyone",
@@ -233,19 +266,21 @@ export class RequestSource {
     this.#depth = random.int(2, 4);
   }
 
-  /** At least one request. */
+  /** Draws at least one request. */
   next(random: Random): Request[] {
     this.random = random;
+
     const { latest } = this.#ledger;
     if (latest !== this.#base) {
       this.#base = latest;
       this.#tree = latest.tree;
     }
+
     const requests = [(KINDS[random.weighted(this.#weights)] as Kind)(this)].flat();
     return requests.length > 0 ? requests : this.next(random);
   }
 
-  /** For a new connection. */
+  /** Draws what a client sends first on a new connection: perhaps a login, perhaps requests. */
   first(random: Random): Request[] {
     const login = { type: OpCode.auth, kind: 0, scheme: "digest", auth: Buffer.from(LOGINS[0]!) };
     return [
@@ -254,46 +289,51 @@ export class RequestSource {
     ];
   }
 
-  /** Whether to make a mistake. */
+  /** Draws whether to make a mistake on purpose. Each use is a new draw. */
   get rarely(): boolean {
     return this.#mix !== "simple" && this.random.chance(0.015);
   }
 
-  some<T>(most: number, draw: () => T): T[] {
-    return Array.from({ length: this.random.int(0, most) }, draw);
+  /** Draws a list of 0 to `max` items. */
+  some<T>(max: number, draw: () => T): T[] {
+    return Array.from({ length: this.random.int(0, max) }, draw);
   }
 
-  /** It may or may not exist. */
+  /** Takes one step of a random walk through the tree. The node need not exist. */
   path(): string {
     const { random } = this;
     const near = random.weighted({ same: 5, parent: 2, child: 3, any: 2 });
+
     if (near === "parent") {
-      this.#last = parentOf(this.#last);
-    } else if (near === "child" || (near === "same" && this.#last === "/")) {
-      this.#last = this.#below(this.#last);
+      this.#lastPath = parentOf(this.#lastPath);
+    } else if (near === "child" || (near === "same" && this.#lastPath === "/")) {
+      this.#lastPath = this.#below(this.#lastPath);
     } else if (near === "any") {
-      this.#last = random.pick(
+      this.#lastPath = random.pick(
         [...this.#tree.nodes.keys()].filter((path) => !/^\/zookeeper\b/.test(path)),
       );
     }
-    return this.#last;
+    return this.#lastPath;
   }
 
+  /** Draws a path that probably exists. */
   existing(): string {
     return this.#prefer((path) => this.#tree.nodes.has(path));
   }
 
+  /** Draws a path for a request about watches, often the one that was watched last. */
   watched(): string {
     if (this.random.chance(0.6)) this.#lastWatched = this.path();
     return this.#lastWatched;
   }
 
-  /** That of a node, or the one before. */
+  /** Draws a zxid for setWatches: a last change of the watched node, or the zxid before it. */
   zxid(): Zxid {
     const { mzxid = 0, pzxid = 0 } = this.#ledger.committed.tree.nodes.get(this.#lastWatched) ?? {};
     return Math.max(0, this.random.pick([mzxid, pzxid]) - this.random.below(2)) as Zxid;
   }
 
+  /** Draws the version that a write expects: mostly -1 (any), otherwise about the right one. */
   version(path: string, field: "version" | "aversion" = "version"): number {
     if (this.#mix === "simple" || this.random.chance(0.7)) return -1;
     const { tree } = this.random.pick([this.#ledger.latest, this.#ledger.committed]);
@@ -312,6 +352,7 @@ export class RequestSource {
         id: id!,
       };
     };
+
     if (this.#holders.length === 0 || random.chance(0.3)) return OPEN;
     return this.rarely
       ? []
@@ -325,6 +366,7 @@ export class RequestSource {
     return { type, path, watch };
   }
 
+  /** Draws one operation of a multi. */
   change(): MultiOp {
     const kind = this.random.pick(["create", "delete", "setData", "check"] as const);
     return kind === "check" ? { ...this.delete(), type: OpCode.check } : this.assume(this[kind]());
@@ -334,11 +376,11 @@ export class RequestSource {
     const { random } = this;
     const { nodes } = this.#tree;
     const flags = random.pick(this.#flags);
-    const path = this.#spoilt(
-      this.#prefer(
-        (it) => (!nodes.has(it) || [2, 3, 6].includes(flags)) && nodes.has(parentOf(it)),
-      ),
-    );
+    const isSequential = SEQUENTIAL_FLAGS.includes(flags);
+    const canBeCreated = (path: string) =>
+      (!nodes.has(path) || isSequential) && nodes.has(parentOf(path));
+    const path = this.#rarelyInvalid(this.#prefer(canBeCreated));
+
     const acl = random.chance(0.5) ? OPEN : this.acl();
     const fields = {
       path,
@@ -346,6 +388,7 @@ export class RequestSource {
       acl,
       flags: this.rarely ? random.pick([-1, 0, 1, 5, 7]) : flags,
     };
+
     if (flags === CreateFlags.container) return { type: OpCode.createContainer, ...fields };
     if (flags < CreateFlags.container) {
       return { type: random.pick([OpCode.create, OpCode.create2]), ...fields };
@@ -358,32 +401,35 @@ export class RequestSource {
   }
 
   delete(): Op<typeof OpCode.delete> {
-    const path = this.#spoilt(this.#prefer((it) => this.#tree.nodes.get(it)?.children.size === 0));
+    const isLeaf = (path: string) => this.#tree.nodes.get(path)?.children.size === 0;
+    const path = this.#rarelyInvalid(this.#prefer(isLeaf));
     return { type: OpCode.delete, path: this.rarely ? QUOTAS : path, version: this.version(path) };
   }
 
   setData(): Op<typeof OpCode.setData> {
-    const path = this.#spoilt(this.existing());
+    const path = this.#rarelyInvalid(this.existing());
     return { type: OpCode.setData, path, data: this.#data(), version: this.version(path) };
   }
 
-  /** Creates many children of one node, or deletes many nodes. */
+  /** Draws operations that create many sequential children of one node, or delete many of them. */
   bulk(): MultiOp[] {
     const { random } = this;
     const parent = this.existing();
     const leaves = this.#tree
       .subtree(parent)
       .filter((path) => /\d$/.test(path) && this.#tree.children(path).length === 0);
+
     if (leaves.length > 8 || this.#tree.nodes.size > 100) {
       return leaves
         .filter(() => random.chance(0.8))
         .map((path) => ({ type: OpCode.delete, path, version: -1 }));
     }
+
     const fields = {
       type: OpCode.create2,
       path: this.#below(parent),
       acl: this.acl(),
-      flags: random.pick([2, 3]),
+      flags: random.pick([CreateFlags.persistentSequential, CreateFlags.ephemeralSequential]),
     };
     return this.some(this.#mix === "large" && parent.length < 300 ? 150 : 12, () => ({
       ...fields,
@@ -400,6 +446,7 @@ export class RequestSource {
     const bytes = random.pick([-1, random.int(0, 60)]);
     const limits = Buffer.from(`count=1,bytes=1=;byteHardLimit=${bytes};countHardLimit=${count}`);
     const data = [null, limits, Buffer.from("count=0,bytes=0")];
+
     if (!this.#tree.nodes.has(top)) {
       return {
         type: OpCode.multi,
@@ -412,6 +459,7 @@ export class RequestSource {
         })),
       };
     }
+
     if (random.chance(0.7)) return { type: OpCode.getData, path: paths[2]!, watch: false };
     if (random.chance(0.7)) {
       return { type: OpCode.setData, path: paths[1]!, data: limits, version: -1 };
@@ -422,28 +470,28 @@ export class RequestSource {
     };
   }
 
-  /** Later requests are drawn as if this one had been executed. */
+  /** Returns the operation. Later requests are drawn as if it had been executed. */
   assume<T extends MultiOp>(op: T): T {
     this.#tree = expectedWrite(this.#tree, op as Request, ANYBODY).tree;
     return op;
   }
 
-  /** Sometimes any path will do, so that requests fail in every way. */
-  #prefer(isApt: (path: string) => boolean): string {
-    for (
-      let tries = this.#mix === "simple" ? 12 : this.random.pick([1, 6, 12, 12]);
-      tries > 0 && !isApt(this.path());
-      tries--
-    );
-    return this.#last;
+  /** Looks for a suitable path. It may give up early, so that requests fail in every way. */
+  #prefer(isSuitable: (path: string) => boolean): string {
+    const maxTries = this.#mix === "simple" ? 12 : this.random.pick([1, 6, 12, 12]);
+    for (let tries = 0; tries < maxTries; tries++) {
+      if (isSuitable(this.path())) break;
+    }
+    return this.#lastPath;
   }
 
+  /** Draws the path of a child, or of a sibling if the tree would become too deep. */
   #below(path: string): string {
     const parent = path.split("/").length > this.#depth ? parentOf(path) : path;
     return `${parent === "/" ? "" : parent}/${this.random.pick(this.#names)}`;
   }
 
-  #spoilt(path: string): string {
+  #rarelyInvalid(path: string): string {
     return this.rarely ? path + this.random.pick(INVALID_ENDS) : path;
   }
 

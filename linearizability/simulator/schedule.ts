@@ -1,10 +1,17 @@
-/** Everything that decides a simulated run. */
+/**
+ * The schedule: everything that decides a simulated run, as plain data. It describes the ensemble
+ * and its settings, and lists steps. Each step waits, and then performs one act: something that a
+ * client does, or a fault.
+ *
+ * generate.ts draws schedules, simulate.ts runs them, and shrink.ts makes a failing one smaller.
+ * Schedules are saved as JSON (regressions/), so all fields and names here are a file format.
+ */
 import * as S from "effect/Schema";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import { MOVE_CXID, type Txn } from "../../src/common/protocol/txn.ts";
 import { THRESHOLDS } from "../../src/common/threshold.ts";
 import { STATES } from "./coverage.ts";
-// Its modules declare the thresholds.
+// The server's modules register their thresholds when they are loaded.
 import "../../src/server/server.ts";
 import { NEMESES } from "../nemeses/index.ts";
 import { WORKLOADS } from "../workloads/index.ts";
@@ -24,7 +31,10 @@ export const FUZZY_SNAPSHOTS = "fuzzy snapshots";
 /** The servers begin shortly before an epoch whose number has other digits. */
 export const OLD_ENSEMBLE = "an old ensemble";
 
-/** The share of the runs that have each feature, and its lines of zoo.cfg. */
+/**
+ * The features, by name: optional settings and conditions of a run. Each has the share of the runs
+ * that get it, and its lines of zoo.cfg.
+ */
 export const FEATURES: Readonly<Record<string, readonly [share: number, ...settings: string[]]>> = {
   "frequent snapshots": [0.3, "snapCount=30"],
   "constant snapshots": [0.2, "snapCount=6"],
@@ -63,26 +73,31 @@ export const FEATURES: Readonly<Record<string, readonly [share: number, ...setti
   [OLD_ENSEMBLE]: [0.2],
 };
 
-/** What may follow when all servers serve again, in this order. */
+/** The checks that may follow when all servers serve again, in this order (endings.ts). */
 export const ENDINGS = ["calm", "files", "clients vanish", "outage", "restore"] as const;
 
+/** All that a step can do: the simulator's own acts, and the nemeses. */
 export const ACT_NAMES: readonly string[] = [
   ...Object.keys(ACTS),
   ...NEMESES.map(({ name }) => name),
 ];
+
+/** The nemeses that can strike the server that a step names. */
 export const AIMABLE: readonly string[] = NEMESES.filter(({ aimable }) => aimable).map(
   ({ name }) => name,
 );
+
+/** How a step can name its server, other than by id. */
 const AIMS = ["the leader", "the client's server", "the last to act", "any server"] as const;
 
 /** The states of the peer chart between an election and the broadcast. */
 export const PHASES = STATES.flatMap(
-  (it) => /^peer: ((lead|follow)ing\.(discovery|synchronization).*)/.exec(it)?.[1] ?? [],
+  (state) => /^peer: ((lead|follow)ing\.(discovery|synchronization).*)/.exec(state)?.[1] ?? [],
 );
 
 /**
- * A fault can end when such a txn is proposed, so that what it has delayed meets that txn under
- * way.
+ * Kinds of txns at whose proposal a fault can end (`Step.endsAt`). The messages that the fault has
+ * delayed then arrive while that txn is still uncommitted.
  */
 export const CUES: Readonly<Record<string, (txn: Txn) => boolean>> = {
   "a move": ({ cxid }) => cxid === MOVE_CXID,
@@ -94,87 +109,108 @@ const Natural = S.Int.pipe(S.nonNegative());
 const oneOf = (names: Iterable<string>) => S.Literal(...names);
 
 const Step = S.Struct({
-  /** Since the step before. */
+  /** Time since the step before. */
   waitMs: S.NonNegative,
+
   /**
-   * With this, the wait ends early: when all is well again, a server is in this state, or charts or
-   * files have changed in so many turns.
+   * Ends the wait early: when the ensemble has recovered, when a server enters this state of the
+   * peer chart, or after this number of turns in which a server's charts or files have changed.
    */
   until: S.optional(S.Union(oneOf(["recovery", ...PHASES]), Natural)),
   act: oneOf(ACT_NAMES),
+
   /** Counted from 0, and taken modulo the number of clients. */
   client: Natural,
+
   server: S.Union(S.Literal(...AIMS), Natural),
+
+  /** How long the fault lasts, unless a txn of the kind `endsAt` ends it earlier. */
   holdMs: S.NonNegative,
   endsAt: S.optional(oneOf(Object.keys(CUES))),
-  /** Decides the act's own choices. */
+
+  /** Seeds the act's own random choices. */
   seed: Natural,
 });
 export type Step = typeof Step.Type;
 
 export const Schedule = S.Struct({
   steps: S.Array(Step),
+
   /** The acts from which steps are drawn. The servers have the settings that they need. */
   acts: S.Array(oneOf(ACT_NAMES)),
+
   /** The longest wait and fault of a step that is drawn. */
   longestMs: S.Positive,
+
   /** Whether the steps begin before the first election. */
   beginsCold: S.Boolean,
+
   /** After the steps, this fault hits as many servers as a quorum can spare, and stays. */
   lasting: S.NullOr(oneOf(AIMABLE)),
   endings: S.Array(S.Literal(...ENDINGS)),
+
+  /** Number of clients, and the kinds of requests that they send (requests.ts). */
   clients: S.Int.pipe(S.positive()),
   mix: S.Literal(...MIXES),
-  /** They run production's client, and the history checker judges them too. */
+
+  /** Workloads run production's client. The history checker judges them, besides the oracle. */
   workloads: S.Array(oneOf(WORKLOADS.map(({ name }) => name))),
   features: S.Array(oneOf(Object.keys(FEATURES))),
-  /** The thresholds that are lowered. */
+
+  /** The internal size limits that are lowered, so that a small run reaches them. */
   thresholds: S.Array(oneOf(THRESHOLDS.keys())),
+
   voters: S.Int.pipe(S.positive()),
   observers: Natural,
   tickTimeMs: S.Int.pipe(S.positive()),
   syncLimitTicks: S.Int.pipe(S.positive()),
   sessionMs: S.Int.pipe(S.positive()),
+
   /** The longest one-way delay and the longest disk operation without faults. */
   networkMs: S.Positive,
   diskMs: S.Positive,
+
   /**
    * Whether the servers' traces are replayed through the charts, which doubles the cost of a run.
    */
   checksTraces: S.Boolean,
-  /** Decides delays, and the clients' habits. */
+
+  /** Seeds the delays of network and disks, and the clients' habits. */
   seed: Natural,
 });
 export type Schedule = typeof Schedule.Type;
 
-/**
- * A few lines for the ensemble, and one for each step. Clients are named by their hosts, from g2
- * on.
- */
+/** Describes a schedule: a few lines for the ensemble, and one for each step. */
 export function describeSchedule(schedule: Schedule): string[] {
   const { voters, observers, clients, mix, tickTimeMs, syncLimitTicks, sessionMs, lasting } =
     schedule;
   const listed = (title: string, items: readonly string[]) =>
     items.length > 0 ? [`${title}: ${items.join(", ")}`] : [];
+
   return [
     `${voters} voters, ${observers} observers, ${clients} clients with ${mix} requests; ` +
       `tickTime ${tickTimeMs}, syncLimit ${syncLimitTicks}, sessions of ${sessionMs} ms`,
     ...listed("Features", schedule.features),
     ...listed("Lowered thresholds", schedule.thresholds),
     ...listed("Workloads", schedule.workloads),
-    ...schedule.steps.map(({ waitMs, until, act, client, server, holdMs, endsAt }) => {
-      const wait =
-        `${waitMs.toFixed(1)} ` +
-        `ms${until === undefined ? "" : ` or ${until}${typeof until === "string" ? "" : " turns"}`}`;
-      return (
-        `  after ${wait}: ${act} (g${2 + (client % clients)}, ` +
-        `${typeof server === "number" ? "s" : ""}${server}, ` +
-        `${holdMs} ms${endsAt ? ` or until ${endsAt}` : ""})`
-      );
-    }),
+    ...schedule.steps.map((step) => describeStep(step, clients)),
     ...listed("Then", [
       ...(lasting === null ? [] : [`${lasting} stays on a minority`]),
       ...schedule.endings,
     ]),
   ];
+}
+
+/** Clients are named by their hosts, from g2 on. */
+function describeStep(step: Step, clients: number): string {
+  const { waitMs, until, act, client, server, holdMs, endsAt } = step;
+
+  let wait = `${waitMs.toFixed(1)} ms`;
+  if (typeof until === "string") wait += ` or ${until}`;
+  if (typeof until === "number") wait += ` or ${until} turns`;
+
+  const host = `g${2 + (client % clients)}`;
+  const target = typeof server === "number" ? `s${server}` : server;
+  const duration = endsAt ? `${holdMs} ms or until ${endsAt}` : `${holdMs} ms`;
+  return `  after ${wait}: ${act} (${host}, ${target}, ${duration})`;
 }

@@ -1,4 +1,7 @@
-/** Lets fast-check find a smaller schedule that violates the same rule. */
+/**
+ * Shrinks the schedule of a failing simulated run: it looks for one with fewer steps, features,
+ * clients and servers that violates the same rule. fast-check chooses the parts to leave out.
+ */
 import fc from "fast-check";
 import type { Schedule } from "./schedule.ts";
 import { type Outcome, simulate } from "./simulate.ts";
@@ -11,11 +14,14 @@ export async function shrink(
 ): Promise<Schedule> {
   const untilMs = performance.now() + withinMs;
   let smallest = schedule;
+
+  /** Tries `smallest` with these changes. If the run still fails, it becomes the new `smallest`. */
   const passes = async (parts: Partial<Schedule>): Promise<boolean> => {
-    // Any change shifts all later delays, and with them a rare race. So slightly different ones are
-    // tried too.
+    // Any change shifts all later delays, and can so hide a rare race. Therefore slightly different
+    // network delays are tried too.
     for (const factor of [1, 0.9, 1.1]) {
       if (performance.now() > untilMs) break;
+
       const changed = {
         ...smallest,
         ...parts,
@@ -23,26 +29,35 @@ export async function shrink(
       };
       const { failures, steps } = await simulate(changed);
       if (failures[0]?.name !== outcome.failures[0]!.name) continue;
+
       smallest = { ...changed, steps: changed.steps.slice(0, steps + 1) };
       return false;
     }
     return true;
   };
+
+  // The first try only drops the steps after the failure.
   await passes({});
-  for (let before = ""; before !== JSON.stringify(smallest); ) {
-    before = JSON.stringify(smallest);
+
+  let previous = "";
+  while (previous !== JSON.stringify(smallest)) {
+    previous = JSON.stringify(smallest);
+
+    // fast-check gets the whole list as an example that is known to fail, and shrinks it.
     for (const key of ["endings", "thresholds", "steps", "features"] as const) {
-      const present: unknown[] = [...smallest[key]];
+      const whole: unknown[] = [...smallest[key]];
       const property = fc.asyncProperty(
-        fc.subarray(present),
-        async (part) => part !== present && (await passes({ [key]: part })),
+        fc.subarray(whole),
+        async (part) => part !== whole && (await passes({ [key]: part })),
       );
-      await fc.check(property, { examples: [[present]], numRuns: 1 });
+      await fc.check(property, { examples: [[whole]], numRuns: 1 });
     }
+
     if (smallest.lasting !== null) await passes({ lasting: null });
     if (smallest.observers > 0) await passes({ observers: smallest.observers - 1 });
     if (smallest.clients > 1) await passes({ clients: smallest.clients - 1 });
     if (smallest.voters > 3) await passes({ voters: 3 });
   }
+
   return smallest;
 }

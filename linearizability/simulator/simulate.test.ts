@@ -4,7 +4,7 @@ import { scheduleOf } from "./generate.ts";
 import { ACT_NAMES, FEATURES, type Schedule, type Step } from "./schedule.ts";
 import { simulate } from "./simulate.ts";
 
-const CALM: Schedule = {
+const FAULT_FREE: Schedule = {
   steps: [],
   acts: [],
   longestMs: 500,
@@ -45,7 +45,7 @@ test("the same seed gives the same run", async () => {
 
 test.each(ACT_NAMES)("servers bear the act %s", async (act) => {
   const { failures, counts } = await simulate({
-    ...CALM,
+    ...FAULT_FREE,
     voters: 5,
     acts: [act],
     steps: ["pipeline", act, "pipeline"].map(step),
@@ -61,7 +61,11 @@ test.each(WORKLOADS.map(({ name }) => name))(
       ...step(act, 1),
       waitMs: 2500,
     }));
-    const { failures, counts, states } = await simulate({ ...CALM, workloads: [name], steps });
+    const { failures, counts, states } = await simulate({
+      ...FAULT_FREE,
+      workloads: [name],
+      steps,
+    });
     expect(failures).toEqual([]);
     expect(states).toContain("peer: settling");
     expect(counts.get("AnswerFollowsModel")).toBeGreaterThan(50);
@@ -77,7 +81,7 @@ test("a step that is aimed at a state of the charts hits a server in that state"
   } as const;
   const lines: string[] = [];
   await simulate(
-    { ...CALM, steps: [step("kill-leader", 1), aimed] },
+    { ...FAULT_FREE, steps: [step("kill-leader", 1), aimed] },
     { tell: (line) => lines.push(line) },
   );
   const between = lines.join("\n").split(/>>> kill-\w+/)[1];

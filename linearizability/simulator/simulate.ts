@@ -1,6 +1,8 @@
 /**
- * One simulated run: the steps of a schedule, then recovery, then its endings. The oracle judges
- * all of it.
+ * One simulated run. It builds an ensemble of production's servers in virtual time, performs the
+ * steps of a schedule (schedule.ts), lets the ensemble recover, and makes the schedule's final
+ * checks (endings.ts). The oracle (oracle/) watches all the time, and its first failure ends the
+ * run. The same schedule always gives the same run.
  */
 import { checkTraces } from "../../model-tests/conformance/traces/check.ts";
 import { TraceRecorder } from "../../model-tests/conformance/traces/recorder.ts";
@@ -43,11 +45,19 @@ import type { SimulatedMachine } from "./simulated-machine.ts";
 import { VirtualTime } from "./virtual-time.ts";
 import { WireClient } from "./wire-client.ts";
 
-/** Two or three nodes. */
+/** A slice of a snapshot of this size holds two or three nodes. */
 const SMALL_SLICE_BYTES = 250;
-/** A run that takes longer hangs. */
+
+/** A run that takes more virtual time than this hangs. */
 const LONGEST_RUN_MS = 900_000;
-/** The search for an order may take so many states per znode; the witness decides in any case. */
+
+/** Epochs shortly before one that has more digits, in decimal or in hexadecimal. */
+const OLD_EPOCHS = [8, 14, 18, 98, 254, 65_534];
+
+/**
+ * The states per znode that the history checker may visit in its search for a legal order. Its
+ * other algorithm, the replay in zxid order, decides in any case.
+ */
 const SEARCH_BUDGET = 2000;
 
 export interface SimulateOptions {
@@ -55,41 +65,50 @@ export interface SimulateOptions {
    * Receives what happens, line by line: faults, requests, answers, txns, and the servers' logs.
    */
   readonly tell?: (line: string) => void;
+
   /** Records the servers' traces. */
   readonly traces?: TraceRecorder;
-  /** A workload besides those of the schedule. It needs no settings. */
+
+  /** Makes a workload that runs in addition to the schedule's. Its `settings` are not applied. */
   readonly workloadOf?: (cluster: SimulatedCluster) => Workload;
 }
 
 export interface Outcome {
-  /** Causes first. */
+  /** Empty if the run has passed. Causes come before their consequences. */
   readonly failures: readonly Failure[];
+
   /**
    * How often each rule was evaluated, each excuse used, each act done and each request answered
    * with each result.
    */
   readonly counts: ReadonlyMap<string, number>;
-  /** See `Coverage`. */
+
+  /** The chart states that the servers have reached, such as `peer: following.broadcast`. */
   readonly states: ReadonlySet<string>;
+
   /** Number of steps that have begun. */
   readonly steps: number;
 }
 
-/** Only one run may be under way in a thread, because thresholds are global. */
+/**
+ * Runs a schedule. A thread may have only one run at a time, because the thresholds that a schedule
+ * lowers are global.
+ */
 export async function simulate(
   schedule: Schedule,
   options: SimulateOptions = {},
 ): Promise<Outcome> {
-  for (const [name, it] of THRESHOLDS) {
-    if (schedule.thresholds.includes(name)) it.value = it.loweredValue;
+  for (const [name, threshold] of THRESHOLDS) {
+    if (schedule.thresholds.includes(name)) threshold.value = threshold.loweredValue;
   }
+
   try {
     return await new Simulation(schedule, {
       ...(schedule.checksTraces && { traces: new TraceRecorder() }),
       ...options,
     }).outcome();
   } finally {
-    for (const it of THRESHOLDS.values()) it.value = it.defaultValue;
+    for (const threshold of THRESHOLDS.values()) threshold.value = threshold.defaultValue;
   }
 }
 
@@ -106,7 +125,11 @@ class Simulation {
   readonly #workloads: Workload[];
   readonly #requests: RequestSource;
   readonly #endings: Endings;
+
+  /** The server whose charts or files have changed last. */
   #lastToAct = 1;
+
+  /** Number of steps that have begun. */
   #steps = 0;
 
   constructor(schedule: Schedule, options: SimulateOptions) {
@@ -115,6 +138,7 @@ class Simulation {
     this.#options = options;
     this.#nemeses = NEMESES.filter(({ name }) => acts.includes(name));
     this.#workloads = WORKLOADS.filter(({ name }) => schedule.workloads.includes(name));
+
     const needed = [...this.#workloads, ...this.#nemeses].flatMap(({ settings = {} }) =>
       Object.entries(settings),
     );
@@ -146,6 +170,7 @@ class Simulation {
       logged: options.tell && this.#tell,
       traced: options.traces?.traced,
     });
+
     if (options.workloadOf) this.#workloads.push(options.workloadOf(this.#cluster));
     this.#requests = new RequestSource(seed, schedule.mix, this.#cluster.oracle.ledger);
     this.#endings = new Endings(this.#cluster, this.#clients, Random.of(seed, "endings"));
@@ -159,9 +184,11 @@ class Simulation {
       .finally(() => {
         hasEnded = true;
       });
+
     const isOver = () => hasEnded || verdict.failures.length > 0;
     await this.#time.runUntilOrTimeout(isOver, LONGEST_RUN_MS).catch(this.#crashed);
     verdict.require("Progress", isOver(), () => `the run does not end: ${whoWaits(this.#cluster)}`);
+
     const { states } = this.#coverage;
     return { ...verdict, states, steps: this.#steps };
   }
@@ -169,13 +196,19 @@ class Simulation {
   async #run(): Promise<void> {
     const cluster = this.#cluster;
     const { seed, endings, acts, features, beginsCold, sessionMs } = this.#schedule;
+
+    // The files of an old ensemble, and those that a nemesis needs, must be there before the start.
     const isOld =
       features.includes(OLD_ENSEMBLE) && cluster.voters.length > 1 && !acts.includes("zxid-end");
-    const first = makeZxid(Random.of(seed, OLD_ENSEMBLE).pick([8, 14, 18, 98, 254, 65_534]), 1);
-    for (const { files } of isOld ? cluster.servers : []) seedDataDir(files, first);
+    if (isOld) {
+      const firstZxid = makeZxid(Random.of(seed, OLD_ENSEMBLE).pick(OLD_EPOCHS), 1);
+      for (const { files } of cluster.servers) seedDataDir(files, firstZxid);
+    }
     for (const nemesis of this.#nemeses) nemesis.prepare?.(cluster, Random.of(seed, nemesis.name));
+
     for (const server of cluster.servers) server.start();
     if (!beginsCold) await this.#endings.recovery();
+
     // A restored ensemble has the members of its zoo.cfg, and a backup refuses a source that has
     // lost its history.
     const canRestore =
@@ -188,6 +221,7 @@ class Simulation {
       endings.includes("restore") && canRestore
         ? new Disaster(cluster, Random.of(seed, "disaster"))
         : null;
+
     const load = {
       seed,
       cluster,
@@ -202,39 +236,52 @@ class Simulation {
       const { addresses } = await cluster.network.openClientLinks();
       await this.#play(new WorkloadContext({ ...load, addresses, perSecond: 0 }), disaster);
     }
+
     for (const ending of endings) {
       this.#tell(`>>> ${ending}`);
       if (ending !== "restore") await this.#endings[ending]();
     }
+
     for (const { id, isTraceable } of cluster.servers) {
       if (!isTraceable) this.#options.traces?.forget(id);
     }
     if (this.#schedule.checksTraces) this.#checkTraces();
+
     if (disaster !== null) await this.#endings.restore(disaster);
   }
 
+  /** Performs the steps, ends their faults, and requires that the ensemble recovers. */
   async #play(context: WorkloadContext, disaster: Disaster | null): Promise<void> {
     const cluster = this.#cluster;
     const { seed, steps, clients, sessionMs, beginsCold, longestMs } = this.#schedule;
-    // Their requests would disturb the nodes of a workload.
-    for (let at = 0; at < clients && this.#workloads.length === 0; at++) {
-      await this.#addClient(sessionMs, Random.of(seed, `client ${at}`));
+
+    // The simulator's own clients would disturb the nodes of a workload.
+    if (this.#workloads.length === 0) {
+      for (let index = 0; index < clients; index++) {
+        await this.#addClient(sessionMs, Random.of(seed, `client ${index}`));
+      }
     }
+
     if (!beginsCold) {
       // This wait only chooses when the faults begin; the oracle judges a client that hangs.
       await cluster.untilOrTimeout(() => this.#clients.every(({ isIdle }) => isIdle), sessionMs);
     }
+
     const end = new AbortController();
     void disaster?.keepBackup(longestMs, end.signal).catch(this.#crashed);
+
+    // A step does not wait for the acts before it, so faults can overlap.
     const begun: Promise<void>[] = [];
     for (const step of steps) {
       await this.#wait(step);
       this.#steps++;
       begun.push(this.#act(step, context, this.#endOf(step, end.signal)).catch(this.#crashed));
     }
+
     await Promise.race([Promise.all(begun), this.#time.sleep(longestMs)]);
     end.abort();
     await Promise.all(begun);
+
     await this.#lastingFault(context);
     await this.#endings.recovery();
   }
@@ -253,6 +300,7 @@ class Simulation {
     return this.#clients.at(-1)!;
   }
 
+  /** Waits until the step is due. */
   #wait({ waitMs, until }: Step): Promise<unknown> {
     const cluster = this.#cluster;
     if (until === "recovery") {
@@ -262,6 +310,7 @@ class Simulation {
         waitMs,
       );
     }
+
     const { clock, woken } = this.#time;
     let turns = 0;
     return new Promise((resolve) => {
@@ -269,41 +318,50 @@ class Simulation {
       clock.after(waitMs, wake);
       this.#coverage.turned = (server) => {
         this.#lastToAct = server;
-        if (
-          until === ++turns ||
-          until === cluster.servers[server - 1]!.process.server?.member.peer.state
-        ) {
-          wake();
-        }
+        turns++;
+        const state = cluster.servers[server - 1]!.process.server?.member.peer.state;
+        if (until === turns || until === state) wake();
       };
     });
   }
 
+  /** The signal that ends a step's fault: with all faults, or when its cue is proposed. */
   #endOf({ endsAt }: Step, endOfAll: AbortSignal): AbortSignal {
     if (endsAt === undefined) return endOfAll;
+
     const end = new AbortController();
     void this.#time.sleep(LONGEST_RUN_MS, endOfAll).then(() => end.abort());
-    this.#cluster.oracle.ledger.watchers.add(
-      (txn) => !end.signal.aborted && CUES[endsAt]!(txn) && end.abort(endsAt),
-    );
+    this.#cluster.oracle.ledger.watchers.add((txn) => {
+      if (!end.signal.aborted && CUES[endsAt]!(txn)) end.abort(endsAt);
+    });
     return end.signal;
   }
 
+  /** Performs the act or the nemesis of a step. The signal ends its fault. */
   async #act(step: Step, workloadContext: WorkloadContext, signal: AbortSignal): Promise<void> {
     const cluster = this.#cluster;
     const { act, holdMs } = step;
     const nemesis = NEMESES.find(({ name }) => name === act);
     const random = new Random(step.seed);
     const client = this.#clients[step.client % this.#clients.length];
-    if (client === undefined && nemesis === undefined) return workloadContext.stir(random, 4);
+
+    // A run with workloads has no clients of the simulator, so the workloads' clients act instead.
+    if (client === undefined && nemesis === undefined) {
+      workloadContext.stir(random, 4);
+      return;
+    }
+
+    // The oracle must know of a fault, and a fault that removes data must not overlap another one.
     const lifts =
       act in ORDINARY_ACTS
         ? []
-        : [cluster.disturb(), await this.#admission.enter(nemesis?.exclusive === true)];
+        : [cluster.disturb(), await this.#admission.enter({ alone: nemesis?.exclusive === true })];
     const server = this.#target(step, client, random);
+
     if (!signal.aborted) {
       cluster.oracle.verdict.count(act);
       this.#tell(`>>> ${act} (${client?.host}, s${server.id}, ${holdMs} ms)`);
+
       if (nemesis === undefined) {
         const sleep = (ms: number) => this.#time.sleep(ms, signal);
         await ACTS[act]!({
@@ -329,16 +387,18 @@ class Simulation {
           say: this.#tell,
         });
         await nemesis.strike(context, holdMs).catch((error: Error) => {
-          // A nemesis may give up, for example if no leader appears. A failed assertion is
-          // something else.
+          // A nemesis may give up, for example if no leader appears. Any other error, such as a
+          // failed assertion, is a failure of the run.
           if (error.name !== "Error" && !(error instanceof ZooKeeperError)) throw error;
           this.#tell(`${act} did not come about: ${error.message}`);
         });
       }
     }
+
     for (const lift of lifts) lift();
   }
 
+  /** The server that a step names; a random one if no server fits the name. */
   #target({ server }: Step, client: WireClient | undefined, random: Random): SimulatedMachine {
     const { servers } = this.#cluster;
     const leader = random
@@ -357,30 +417,34 @@ class Simulation {
   }
 
   /**
-   * A quorum is healed, while a fault stays on the other servers. The quorum must then take writes.
+   * Tests that a healthy quorum is enough: a fault stays on all other servers, and the quorum must
+   * take writes.
    */
   async #lastingFault(context: WorkloadContext): Promise<void> {
     const { seed, lasting: act, acts, sessionMs, longestMs } = this.#schedule;
     const cluster = this.#cluster;
     if (act === null) return;
+
     // A reconfig or a repair may still be under way, which would change who can be a quorum.
     if (["reconfig", "other roles", "bit-rot"].some((name) => acts.includes(name))) {
       await this.#endings.recovery();
     }
+
     const random = Random.of(seed, "lasting");
-    const core = random
+    const healthy = random
       .shuffled(cluster.voters.filter(({ isDamaged }) => !isDamaged))
       .slice(0, cluster.quorum);
-    if (core.length < cluster.quorum || (core.length < 2 && !cluster.oracle.config.leaderServes)) {
-      return;
+    const canServeClients = healthy.length >= 2 || cluster.oracle.config.leaderServes;
+    if (healthy.length < cluster.quorum || !canServeClients) return;
+
+    // After a restart, the healthy servers must know from their own files that they are a quorum.
+    if (random.chance(0.4)) {
+      for (const server of cluster.servers) await server.kill().then(() => server.start());
     }
-    // The quorum must then know from its own files that it is one.
-    for (const server of random.chance(0.4) ? cluster.servers : []) {
-      await server.kill().then(() => server.start());
-    }
+
     const end = new AbortController();
     const faults = cluster.servers
-      .filter((server) => !core.includes(server))
+      .filter((server) => !healthy.includes(server))
       .map(({ id }) =>
         this.#act(
           { waitMs: 0, act, client: 0, server: id, holdMs: 1e9, seed: random.below(2 ** 31) },
@@ -388,9 +452,11 @@ class Simulation {
           end.signal,
         ),
       );
+
     const client = await this.#addClient(sessionMs, random);
-    client.servers = core.map(({ id }) => id);
+    client.servers = healthy.map(({ id }) => id);
     client.forgetSession();
+
     // A fault may do its harm only when it has lasted for a while.
     for (const pauseMs of [0, longestMs]) {
       await this.#time.sleep(pauseMs);
@@ -399,10 +465,12 @@ class Simulation {
         `with ${act} on all servers but ${client.servers.join(", ")}`,
       );
     }
+
     end.abort();
     await Promise.all(faults);
   }
 
+  /** Performs the steps under the load of workloads, and checks the history of their clients. */
   async #runWorkloads(
     load: Pick<
       Parameters<typeof runPhases>[0],
@@ -412,6 +480,7 @@ class Simulation {
   ): Promise<void> {
     const cluster = this.#cluster;
     const { verdict, ledger, config } = cluster.oracle;
+
     // Workloads cut the links of their own clients.
     const lift = cluster.disturb();
     const findings = await runPhases({
@@ -423,14 +492,17 @@ class Simulation {
       say: this.#tell,
       faults: (context) => this.#play(context, disaster),
     });
+
     for (const finding of findings) verdict.fail("Progress", `${finding} ${whoWaits(cluster)}`);
     lift();
     await this.#endings["clients vanish"]();
     this.#recorder.end();
+
     const logs = cluster.servers.flatMap((server) => server.logs());
     // What the leaders have committed fills the gaps that snapshots, purges and wiped disks leave
     // in the servers' logs.
     logs.push({ ...serverLogOf(0, [logOf(ledger.txns())]), name: "what was committed" });
+
     const options = {
       ...config,
       access: config,
@@ -439,6 +511,7 @@ class Simulation {
       budgets: [SEARCH_BUDGET],
     };
     const { violations, doubts } = checkHistory(historyOf(this.#recorder.take()), options);
+
     for (const { property, anomaly, summary } of causesFirst(violations)) {
       verdict.fail(property, `${anomaly}: ${summary}`);
     }
@@ -454,9 +527,11 @@ class Simulation {
     }
   }
 
+  /** Reports an exception as a failure of the run. */
   readonly #crashed = (error: unknown): void =>
     this.#cluster.oracle.verdict.fail("NoComplaint", (error as Error).stack ?? String(error));
 
+  /** Adds a line with the virtual time to the story of the run. */
   readonly #tell = (text: string): void =>
     this.#options.tell?.(`${(this.#time.nowMs() / 1000).toFixed(4).padStart(9)} s  ${text}`);
 }

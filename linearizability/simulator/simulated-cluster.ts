@@ -1,6 +1,8 @@
 /**
- * The testbed of the simulator: production's servers and clients with simulated time, network and
- * disks.
+ * The simulator's testbed (../cluster/testbed.ts): an ensemble of production's servers with
+ * simulated time, network and disks. Workloads and nemeses use it as they use an ensemble of real
+ * processes. It also connects the servers to the oracle, and tells the oracle when the ensemble is
+ * quiet, that is, free of faults and of their effects.
  */
 
 import { hasListedRole } from "../../model-tests/models/servers/commit-ghost.ts";
@@ -19,6 +21,7 @@ import { SimulatedMachine } from "./simulated-machine.ts";
 import { PORTS, SimulatedRoutes } from "./simulated-routes.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
+/** How often the cluster checks whether it is quiet. */
 const POLL_MS = 20;
 
 export interface SimulatedClusterOptions {
@@ -27,18 +30,27 @@ export interface SimulatedClusterOptions {
   readonly recorder: Recorder;
   readonly voters: number;
   readonly observers: number;
+
   /** Lines of zoo.cfg. */
   readonly settings: readonly string[];
+
+  /** Whether a leader sends a snapshot to a learner where it would otherwise read its log. */
   readonly prefersSnapshots: boolean;
+
   /** Size of the slices of a snapshot; null: as in production. */
   readonly sliceBytes: number | null;
+
   /** The longest one-way delay and the longest disk operation without faults. */
   readonly networkMs: number;
   readonly diskMs: number;
+
   /** Called for each new process. */
   started?(id: number, server: Server): void;
+
   /** Receives the servers' log lines. */
   readonly logged: ((line: string) => void) | undefined;
+
+  /** Receives the lines of the servers' traces. */
   readonly traced: ((server: number, line: string) => void) | undefined;
 }
 
@@ -53,6 +65,7 @@ export class SimulatedCluster implements Testbed {
   readonly disks: Disks;
   readonly #options: SimulatedClusterOptions;
   readonly #random: Random;
+
   /** Number of faults under way. */
   #faults = 0;
 
@@ -60,11 +73,13 @@ export class SimulatedCluster implements Testbed {
     const { seed, time, recorder, voters, observers, networkMs, diskMs, logged, traced } = options;
     const random = Random.of(seed, "host");
     const upTo = (ms: number) => () => ms * (0.1 + 0.9 * random.next());
+
     this.#options = options;
     this.#random = random;
     this.time = time;
     this.ids = Array.from({ length: voters + observers }, (_, index) => index + 1);
     this.diskMs = diskMs;
+
     this.oracle = new Oracle({
       config: this.#configOf(1, this.ids),
       clock: time.clock,
@@ -72,6 +87,7 @@ export class SimulatedCluster implements Testbed {
       voters: this.ids.slice(0, voters),
       answerMs: 60 + 60 * (networkMs + diskMs),
     });
+
     this.network = new SimulatedRoutes(
       this.ids,
       {
@@ -83,6 +99,7 @@ export class SimulatedCluster implements Testbed {
       },
       this.oracle.tap,
     );
+
     this.servers = this.ids.map(
       (id) =>
         new SimulatedMachine({
@@ -103,6 +120,7 @@ export class SimulatedCluster implements Testbed {
             logged?.(`s${id}: ${message} ${data ? JSON.stringify(data) : ""}`),
         }),
     );
+
     this.disks = {
       small: this.servers,
       slow: async (server: SimulatedMachine, delayMs) => server.slowDisk(delayMs),
@@ -114,40 +132,45 @@ export class SimulatedCluster implements Testbed {
         return null;
       },
     };
+
     this.#watchQuiet();
   }
 
   /**
-   * Whether all servers serve under one leader in their roles, and their links and disks show no
-   * trace of a fault.
+   * Whether all servers serve under one leader in their configured roles, and neither their links
+   * nor their disks show an effect of a fault.
    */
   get isWhole(): boolean {
-    const { voters } = this.oracle.ledger;
-    const roles = this.servers.map((it) =>
-      it.healthy && it.hasSoundDisk && !it.process.server!.transfer.isUnderWay
-        ? this.role(it)
-        : "looking",
+    const { ledger, config } = this.oracle;
+    const roles = this.servers.map((server) => {
+      const isSteady =
+        server.healthy && server.hasSoundDisk && !server.process.server!.transfer.isUnderWay;
+      return isSteady ? this.role(server) : "looking";
+    });
+
+    const allServe = roles.every(
+      (role, index) =>
+        role !== "looking" && (role !== "observing" || !ledger.voters.includes(index + 1)),
     );
+    const hasOneLeader = roles.filter((role) => role === "leading").length === 1;
+    if (!allServe || !hasOneLeader) return false;
+
     return (
-      roles.every(
-        (role, at) => role !== "looking" && (role !== "observing" || !voters.includes(at + 1)),
-      ) &&
-      roles.filter((role) => role === "leading").length === 1 &&
-      this.servers.every(
-        ({ process }) => this.oracle.config.standalone || hasListedRole(process.server!),
-      ) &&
+      this.servers.every(({ process }) => config.standalone || hasListedRole(process.server!)) &&
       [...this.network.endsAt(PORTS.quorum)].every(
         ({ owner, isEnding }) => owner !== null && !isEnding,
       )
     );
   }
 
+  /** Whether no fault is active, the ensemble is whole, and no delayed bytes are in the network. */
   get isQuiet(): boolean {
     const isPrompt = (port: number) =>
       [...this.network.endsAt(port)].every(({ backlogMs }) => backlogMs <= this.#options.networkMs);
     return this.#faults === 0 && this.isWhole && isPrompt(PORTS.quorum) && isPrompt(PORTS.client);
   }
 
+  /** Whether every server has applied all committed txns. */
   get isCaughtUp(): boolean {
     return this.servers.every(
       ({ process }) =>
@@ -155,7 +178,7 @@ export class SimulatedCluster implements Testbed {
     );
   }
 
-  /** A fault begins. The oracle judges no delay until it is lifted. */
+  /** Announces a fault. The oracle sets no deadlines until the returned function is called. */
   disturb(): Lift {
     this.#faults++;
     this.oracle.disturbed();
@@ -171,8 +194,11 @@ export class SimulatedCluster implements Testbed {
         const holds = condition();
         const waitedMs = clock.nowMs - sinceMs;
         if (!holds && waitedMs <= withinMs) {
-          return void clock.after(Math.max(everyMs, Math.min(waitedMs / 20, 50)), look);
+          // A long wait polls less often.
+          clock.after(Math.max(everyMs, Math.min(waitedMs / 20, 50)), look);
+          return;
         }
+
         woken();
         resolve(holds);
       };
@@ -230,7 +256,7 @@ export class SimulatedCluster implements Testbed {
       : server.process.server!.database.lastProcessedZxid;
   }
 
-  /** Unlike a process, a simulated server tells the digest of its present tree, too. */
+  /** Unlike a process, a simulated server also gives the digest of its current tree. */
   async digests({ process: { server } }: SimulatedMachine): Promise<ReadonlyMap<number, string>> {
     const { digest = null, lastProcessedZxid = 0 } = server?.database ?? {};
     const all =
@@ -285,14 +311,17 @@ export class SimulatedCluster implements Testbed {
     return withMyId(parseConfig(text, "zoo.cfg"), String(id)).config;
   }
 
+  /** Attaches the oracle and the recorder to a new process, before its first step. */
   #started(machine: SimulatedMachine, server: Server): void {
     const { recorder, started } = this.#options;
     this.oracle.started(machine.id, server, machine.process.disk);
     started?.(machine.id, server);
+
     if (this.#options.prefersSnapshots) {
       Object.defineProperty(server.replica, "maxLogBytes", { value: 1 });
     }
     server.database.sliceBytes = this.#options.sliceBytes ?? server.database.sliceBytes;
+
     recorder.server({ server: machine.id, state: "started" });
     let before = "";
     server.trace.watchers.add((chart, state) => {
@@ -302,6 +331,7 @@ export class SimulatedCluster implements Testbed {
     });
   }
 
+  /** Keeps telling the oracle whether the ensemble is quiet. */
   #watchQuiet(): void {
     const { oracle, time } = this;
     if (this.isQuiet) {
@@ -312,10 +342,11 @@ export class SimulatedCluster implements Testbed {
     time.clock.after(POLL_MS, () => this.#watchQuiet());
   }
 
+  /** Writes a change of role into the history. `before` and `state` are of the peer chart. */
   #recordRole({ id }: Machine, { member }: Server, before: string, state: string): void {
     const { recorder } = this.#options;
-    const role = (["leading", "following", "observing"] as const).find((it) =>
-      peerStates.matches(state, `${it}.broadcast`),
+    const role = (["leading", "following", "observing"] as const).find((name) =>
+      peerStates.matches(state, `${name}.broadcast`),
     );
     if (role !== undefined) {
       recorder.server({ server: id, state: role, epoch: member.peer.context.newEpoch });

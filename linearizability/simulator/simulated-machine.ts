@@ -1,9 +1,14 @@
-/** A server on the simulated host as nemeses see it: a process, a clock and a disk. */
+/**
+ * One simulated server as nemeses and acts see it (`Machine` in ../cluster/testbed.ts): a process
+ * that can be killed or paused, a clock that can drift, and a disk that can be slow, fail or be
+ * damaged. It reports all that the process does to the oracle, together with the faults that excuse
+ * an error.
+ */
 
 import type { ServerId, SessionId } from "../../spec/vocabulary.ts";
 import type { DiskArea } from "../../src/common/io/disk-io.ts";
 import type { LogMessage } from "../../src/common/io/environment.ts";
-import type { Input } from "../../src/common/io/inputs-and-effects.ts";
+import type { Effect, Input } from "../../src/common/io/inputs-and-effects.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import type { ServerConfig } from "../../src/server/config/config.ts";
 import type { Server } from "../../src/server/server.ts";
@@ -18,12 +23,16 @@ import type { Oracle } from "./oracle/oracle.ts";
 import type { SimulatedRoutes } from "./simulated-routes.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
+/** A server that is asked to stop is killed after this time. */
 const GRACE_MS = 5000;
+
 /** A server that has ended by itself is restarted after this time, as by a service manager. */
 const RESTART_AFTER_MS = 800;
+
 /** A disk that is slower than this completes nothing until the fault is lifted. */
 const STALL_MS = 1000;
 const STALL_POLL_MS = 5;
+
 const AREAS = ["log", "snap"] as const;
 
 export interface MachineOptions {
@@ -33,11 +42,17 @@ export interface MachineOptions {
   readonly network: SimulatedRoutes;
   readonly random: Random;
   readonly oracle: Oracle;
+
   /** Duration of a disk operation without faults. */
   diskDelayMs(): number;
+
   /** A process has started, and has not taken its first step yet. */
   started(machine: SimulatedMachine, server: Server): void;
+
+  /** A process has ended. `expected` is false if it has ended by itself. */
   ended(machine: SimulatedMachine, how: string, expected: boolean): void;
+
+  /** The server has logged a message. */
   reported(machine: SimulatedMachine, logMessage: LogMessage): void;
   readonly traced: ((server: number, line: string) => void) | undefined;
 }
@@ -47,31 +62,50 @@ export class SimulatedMachine implements Machine {
   readonly process: SimServer;
   heldDown = false;
   excused: string | null = null;
+
   /** Its trace cannot be checked after its files or its election were changed from outside. */
   isTraceable = true;
+
   /** Whether its files may have damage that it has not repaired. */
   isDamaged = false;
-  /** Whether it has reported damage, and none was done since. */
+
+  /** Whether the server has reported damage, and no further damage was done since. */
   #isRepairing = false;
-  /** The server that it is told to elect. */
+
+  /** The server that this one is told to elect. */
   #favourite: ServerId | null = null;
+
   readonly #options: MachineOptions;
-  /** The monotonic clock showed `atMs` at the virtual time `sinceMs`. */
+
+  /**
+   * The rate of the server's monotonic clock, which showed `atMs` at the virtual time `sinceMs`.
+   */
   #drift = { rate: 1, sinceMs: 0, atMs: 0 };
+
   #isPaused = false;
+
+  /** Whether the server has been asked to stop. */
   #isEnding = false;
+
+  /** The active faults that delay the disk. */
   readonly #diskDelays = new Set<{ readonly ms: number; readonly isStall: boolean }>();
-  /** When the last disk operation ends that a fault has delayed. */
+
+  /** When the last disk operation that a fault has delayed will end. */
   #delayedUntilMs = Number.NEGATIVE_INFINITY;
+
+  /** The active faults that make writes fail. */
   readonly #diskErrors = new Set<{ readonly code: string }>();
+
+  /** Copies of logs from before a nemesis damaged them, for the history checker. */
   readonly #copies: ServerLog[] = [];
 
   constructor(options: MachineOptions) {
-    const { config, time, network, random, oracle, traced } = options;
+    const { config, time, network, random, traced } = options;
     const { clock } = time;
     this.id = options.id;
     this.#options = options;
-    const nowMs = () => this.#drift.atMs + (clock.nowMs - this.#drift.sinceMs) * this.#drift.rate;
+
+    const nowMs = () => this.#monotonicMs;
     const memory = poisonedMemory(clock, random, true);
     this.process = new SimServer({
       name: `s${this.id}`,
@@ -95,50 +129,11 @@ export class SimulatedMachine implements Machine {
           options.started(this, server);
         },
       },
-      diskDelayMs: () => {
-        const delayMs = [...this.#diskDelays].reduce(
-          (sum, { ms }) => sum + ms,
-          options.diskDelayMs(),
-        );
-        if (this.#diskDelays.size > 0) {
-          this.#delayedUntilMs = Math.max(this.#delayedUntilMs, clock.nowMs + delayMs);
-        }
-        return delayMs;
-      },
-      logger: (logMessage) => {
-        // An operation that a fault has delayed may end long after that fault.
-        oracle.excuses.note(
-          this.id,
-          "slow disk",
-          this.#diskDelays.size > 0 ? 0 : this.#delayedUntilMs - clock.nowMs,
-        );
-        this.#isRepairing ||= logMessage.data?.["code"] === "DAMAGED";
-        oracle.reported(this.id, logMessage);
-        options.reported(this, logMessage);
-      },
-      observed: ({ server }, input, effects) => {
-        if (input.type === "DISK_FAILED" && (input.code === "EIO" || input.code === "ENOSPC")) {
-          oracle.excuses.note(this.id, input.code);
-        }
-        oracle.stepped(this.id);
-        if (input.type === "TURN_ENDED") {
-          oracle.turnEnded(this.id, nowMs());
-        } else if (this.#favourite !== null) {
-          this.#appoint(server!, this.#favourite);
-        }
-        if (
-          this.#isRepairing &&
-          server!.member.peer.hasTag("established") &&
-          server!.storage.health.damage === null
-        ) {
-          this.isDamaged = this.#isRepairing = false;
-          oracle.excuses.note(this.id, "damage");
-        }
-        for (const effect of effects) {
-          if (effect.type === "process.exit") this.#exits(effect.reason);
-        }
-      },
+      diskDelayMs: () => this.#drawDiskDelayMs(),
+      logger: (logMessage) => this.#logged(logMessage),
+      observed: ({ server }, input, effects) => this.#stepped(server!, input, effects),
     });
+
     this.process.disk.fault = ({ type }) => {
       const [error] = this.#diskErrors;
       if (error === undefined || type !== "disk.write") return null;
@@ -154,7 +149,7 @@ export class SimulatedMachine implements Machine {
     return this.running && !this.#isPaused;
   }
 
-  /** Whether nothing is left of a fault of its disk. */
+  /** Whether the disk has room, and has completed all operations that a fault has delayed. */
   get hasSoundDisk(): boolean {
     return (
       this.#options.time.nowMs() > this.#delayedUntilMs &&
@@ -162,12 +157,17 @@ export class SimulatedMachine implements Machine {
     );
   }
 
-  /** As if autopurge's interval had passed. */
+  /** Purges old files, as if autopurge's interval had passed. */
   purge(): void {
-    this.#within((server) => server.view.mode() !== null && server.storage.purge());
+    this.#callInTurn((server) => {
+      if (server.view.mode() !== null) server.storage.purge();
+    });
   }
 
-  /** A leader makes a txn that changes nothing. Clients would often be too late for it. */
+  /**
+   * If this server leads, it proposes a txn that changes nothing. A client's request would often
+   * arrive too late for the fault that needs the txn.
+   */
   propose(): void {
     const request = {
       sessionId: 0n as SessionId,
@@ -176,12 +176,12 @@ export class SimulatedMachine implements Machine {
       body: Buffer.alloc(0),
       authInfo: [],
     };
-    this.#within(({ member }) =>
+    this.#callInTurn(({ member }) =>
       member.primary?.submit({ ...request, owner: this.id as ServerId }),
     );
   }
 
-  /** Whenever the server looks for a leader, it is told to take this one. */
+  /** Until the fault is lifted, every election at this server is decided for `leader`. */
   favour(leader: ServerId): Lift {
     this.#favourite = leader;
     this.isTraceable = false;
@@ -192,6 +192,7 @@ export class SimulatedMachine implements Machine {
 
   start(): void {
     if (this.running) return;
+
     this.#isPaused = false;
     this.#isEnding = false;
     this.process.resume();
@@ -199,27 +200,27 @@ export class SimulatedMachine implements Machine {
   }
 
   async kill(): Promise<void> {
-    this.#crash(false);
+    this.#crash({ losesPower: false });
   }
 
   cutPower(): void {
     if (this.running) this.#options.network.powerOff(this.process.name);
-    this.#crash(true);
+    this.#crash({ losesPower: true });
   }
 
   async stop(): Promise<void> {
     const { time } = this.#options;
     const { server } = this.process;
     if (server === null) return;
+
     this.#isEnding = true;
     this.process.input({ type: "STOP" });
     this.resume();
-    for (
-      const untilMs = time.nowMs() + GRACE_MS;
-      this.process.server === server;
-      await time.sleep(5)
-    ) {
-      if (time.nowMs() > untilMs) this.#crash(false);
+
+    const untilMs = time.nowMs() + GRACE_MS;
+    while (this.process.server === server) {
+      if (time.nowMs() > untilMs) this.#crash({ losesPower: false });
+      await time.sleep(5);
     }
   }
 
@@ -229,8 +230,8 @@ export class SimulatedMachine implements Machine {
   }
 
   /**
-   * Like Node, the process finds its timers first, and then its sockets, one after the other in any
-   * order.
+   * Delivers the inputs that the paused process has missed. Like Node, it handles timers first, and
+   * then one socket after the other in random order. The inputs of one source keep their order.
    */
   resume(): void {
     const ranks = new Map<number | string, number>();
@@ -241,6 +242,7 @@ export class SimulatedMachine implements Machine {
       }
       return ranks.get(source)!;
     };
+
     this.#isPaused = false;
     this.process.resume((missed) =>
       missed
@@ -250,21 +252,19 @@ export class SimulatedMachine implements Machine {
     );
   }
 
+  /** From now on, the server's monotonic clock runs at this multiple of the true rate. */
   drift(rate: number): void {
-    const sinceMs = this.#options.time.nowMs();
-    this.#drift = {
-      rate,
-      sinceMs,
-      atMs: this.#drift.atMs + (sinceMs - this.#drift.sinceMs) * this.#drift.rate,
-    };
+    this.#drift = { rate, sinceMs: this.#options.time.nowMs(), atMs: this.#monotonicMs };
   }
 
+  /** Every disk operation takes `ms` longer. */
   slowDisk(ms: number): Lift {
-    return ms >= STALL_MS ? this.stallDisk() : within(this.#diskDelays, { ms, isStall: false });
+    return ms >= STALL_MS ? this.stallDisk() : addFault(this.#diskDelays, { ms, isStall: false });
   }
 
+  /** The disk completes no operation until the fault is lifted. */
   stallDisk(): Lift {
-    const lift = within(this.#diskDelays, { ms: STALL_POLL_MS, isStall: true });
+    const lift = addFault(this.#diskDelays, { ms: STALL_POLL_MS, isStall: true });
     const update = () => {
       this.process.isDiskStalled = [...this.#diskDelays].some((delay) => delay.isStall);
     };
@@ -286,29 +286,92 @@ export class SimulatedMachine implements Machine {
   }
 
   failWrites(code: "EIO" | "ENOSPC"): Lift {
-    return within(this.#diskErrors, { code });
+    return addFault(this.#diskErrors, { code });
   }
 
   get files(): DataFiles {
     return {
       ...filesOn(this.process.disk, () => this.#damaged()),
-      keep: (names) =>
-        void this.#copies.push(this.#log(`before-${this.#copies.length + 1}`, names)),
+      keep: (names) => {
+        this.#copies.push(this.#log(`before-${this.#copies.length + 1}`, names));
+      },
     };
   }
 
-  /** For the history checker. */
+  /** The server's txn logs, and the copies that nemeses have kept, for the history checker. */
   logs(): ServerLog[] {
     return [...this.#copies, this.#log("")];
   }
 
-  /** The effects of the call belong to the turn that an input without any meaning begins. */
-  #within(call: (server: Server) => unknown): void {
+  get #monotonicMs(): number {
+    const { atMs, sinceMs, rate } = this.#drift;
+    return atMs + (this.#options.time.nowMs() - sinceMs) * rate;
+  }
+
+  /** The duration of the next disk operation, with the delays of all active faults. */
+  #drawDiskDelayMs(): number {
+    let delayMs = this.#options.diskDelayMs();
+    for (const { ms } of this.#diskDelays) delayMs += ms;
+
+    if (this.#diskDelays.size > 0) {
+      this.#delayedUntilMs = Math.max(this.#delayedUntilMs, this.#options.time.nowMs() + delayMs);
+    }
+    return delayMs;
+  }
+
+  #logged(logMessage: LogMessage): void {
+    const { oracle, time } = this.#options;
+
+    // An operation that a fault has delayed may end long after that fault.
+    const slowForMs = this.#diskDelays.size > 0 ? 0 : this.#delayedUntilMs - time.nowMs();
+    oracle.excuses.note(this.id, "slow disk", slowForMs);
+    this.#isRepairing ||= logMessage.data?.["code"] === "DAMAGED";
+
+    oracle.reported(this.id, logMessage);
+    this.#options.reported(this, logMessage);
+  }
+
+  /** The server has processed an input. Its effects have not been performed yet. */
+  #stepped(server: Server, input: Input, effects: readonly Effect[]): void {
+    const { oracle } = this.#options;
+    if (input.type === "DISK_FAILED" && (input.code === "EIO" || input.code === "ENOSPC")) {
+      oracle.excuses.note(this.id, input.code);
+    }
+
+    oracle.stepped(this.id);
+    if (input.type === "TURN_ENDED") {
+      oracle.turnEnded(this.id, this.#monotonicMs);
+    } else if (this.#favourite !== null) {
+      this.#appoint(server, this.#favourite);
+    }
+
+    // Once the server has repaired itself, the damage excuses no further error.
+    const hasRepaired =
+      this.#isRepairing &&
+      server.member.peer.hasTag("established") &&
+      server.storage.health.damage === null;
+    if (hasRepaired) {
+      this.isDamaged = false;
+      this.#isRepairing = false;
+      oracle.excuses.note(this.id, "damage");
+    }
+
+    for (const effect of effects) {
+      if (effect.type === "process.exit") this.#exits(effect.reason);
+    }
+  }
+
+  /**
+   * Calls into the server from outside. The host performs effects only at the end of a turn, so an
+   * input without any meaning is sent first, to begin one.
+   */
+  #callInTurn(call: (server: Server) => unknown): void {
     if (!this.healthy || this.#isEnding) return;
     this.process.input({ type: "LISTENING", port: "client" });
     call(this.process.server!);
   }
 
+  /** Decides the server's current election, if it has one, for this leader. */
   #appoint({ member }: Server, leader: ServerId): void {
     const election = member.election?.chart;
     // Nobody takes an observer, and a server without a history never takes itself.
@@ -318,16 +381,20 @@ export class SimulatedMachine implements Machine {
     }
   }
 
+  /** Called when a file has been changed from outside. */
   #damaged(): void {
     const { oracle } = this.#options;
-    // The files with which it is set up are no damage.
+    // Files that are written before the first start are no damage.
     if (!oracle.files.has(this.id)) return;
+
     this.isDamaged = true;
-    this.isTraceable = this.#isRepairing = false;
+    this.isTraceable = false;
+    this.#isRepairing = false;
     oracle.excuses.note(this.id, "damage", Number.POSITIVE_INFINITY);
     if (this.excused === MAY_NOT_NOTICE) oracle.refinement.acceptFiles(this.id);
   }
 
+  /** Reads the named files, or all, as a txn log. `copy` labels the result. */
   #log(copy: string, names?: readonly string[]): ServerLog {
     const files = AREAS.flatMap((area) => [...this.process.disk.files(area)])
       .filter(([name]) => names?.includes(name) ?? true)
@@ -335,19 +402,24 @@ export class SimulatedMachine implements Machine {
     return logOfFiles(this.id, copy, files);
   }
 
-  #crash(power: boolean): void {
+  /** Kills the process. If it loses power too, the disk loses what was not synced. */
+  #crash({ losesPower }: { losesPower: boolean }): void {
     if (!this.running) return;
-    if (!power) this.process.disk.interrupt();
-    this.process.crash(power);
+
+    if (!losesPower) this.process.disk.interrupt();
+    this.process.crash(losesPower);
     this.#options.ended(this, "SIGKILL", true);
   }
 
+  /** The process exits. Unless it was asked to, it needs an excuse, and is restarted. */
   #exits(reason: string): void {
     const { time, oracle, ended } = this.#options;
     ended(this, reason, this.#isEnding);
     if (this.#isEnding) return;
+
     const isExcused = oracle.excuses.covers(this.id, reason.split(/\W/, 1)[0]!);
     oracle.verdict.require("NoComplaint", isExcused, () => `s${this.id} ends by itself: ${reason}`);
+
     oracle.disturbed();
     time.clock.after(RESTART_AFTER_MS, () => {
       if (!this.heldDown) this.start();
@@ -355,7 +427,7 @@ export class SimulatedMachine implements Machine {
   }
 }
 
-/** It keeps no copies. */
+/** Gives nemeses access to the files of a disk. `keep` does nothing here. */
 function filesOn(disk: FakeDisk, changed = () => {}): DataFiles {
   const areaOf = (name: string): DiskArea => (name.startsWith("log.") ? "log" : "snap");
   return {
@@ -373,8 +445,8 @@ function filesOn(disk: FakeDisk, changed = () => {}): DataFiles {
   };
 }
 
-/** Adds the item until the fault is lifted. */
-function within<T>(faults: Set<T>, fault: T): Lift {
+/** Adds a fault to the active ones. The returned function removes it. */
+function addFault<T>(faults: Set<T>, fault: T): Lift {
   faults.add(fault);
   return () => faults.delete(fault);
 }

@@ -1,7 +1,9 @@
 /**
- * The simulated network as nemeses see it, with the same routes as the proxies of a fault run have.
- * Servers are the hosts `s1`, `s2`, …; each group of clients is a host `g1`, `g2`, …, and calls
- * server 2 `g1.s2`.
+ * The simulated network as nemeses and workloads see it: it offers the same routes
+ * (../cluster/testbed.ts) as the TCP proxies of a run on real processes.
+ *
+ * Servers are the hosts `s1`, `s2`, and so on. Each group of clients is a host `g1`, `g2`, and so
+ * on. An address names both ends: group 1 reaches server 2 as `g1.s2:<port>`.
  */
 import { CLIENT_PORT } from "../../src/testing/ensemble-config.ts";
 import { type NetworkOptions, SimNetwork } from "../../src/testing/host/network.ts";
@@ -14,6 +16,7 @@ import {
   type Routes,
 } from "../cluster/testbed.ts";
 
+/** All simulated servers use the same ports. */
 export const PORTS: Readonly<Record<LinkKind, number>> = {
   client: CLIENT_PORT,
   quorum: 2888,
@@ -21,8 +24,8 @@ export const PORTS: Readonly<Record<LinkKind, number>> = {
 };
 
 /**
- * Stands between a server and the socket of a client. `order` grows with the time at which the
- * client began to connect.
+ * Wraps the function with which a server accepts a client's connection, so that the oracle sees the
+ * bytes. `order` numbers the connections in the order in which clients began to open them.
  */
 export type Tap = (server: number, order: number, accept: Accept) => Accept;
 
@@ -38,6 +41,7 @@ export class SimulatedRoutes extends SimNetwork implements Routes {
     super(options);
     this.#tap = tap;
     this.#ids = ids;
+
     for (const from of ids) {
       for (const to of ids.filter((id) => id !== from)) {
         for (const kind of PEER_PORTS) this.peerLinks.push(this.#route(`s${from}`, to, kind));
@@ -50,9 +54,11 @@ export class SimulatedRoutes extends SimNetwork implements Routes {
   }
 
   async openClientLinks(): Promise<ClientRoutes> {
-    const host = `g${++this.#lastGroup}`;
+    this.#lastGroup++;
+    const host = `g${this.#lastGroup}`;
     const links = this.#ids.map((id) => this.#route(host, id, "client"));
     this.#groups.add(links);
+
     return {
       links,
       addresses: links.map(({ address }) => address).join(","),
@@ -70,13 +76,15 @@ export class SimulatedRoutes extends SimNetwork implements Routes {
     return Number(/s(\d+):\d+$/.exec(address)?.[1] ?? 0);
   }
 
+  /** Drops the name of the connecting host from the address. */
   override connect(address: string, end: StreamEnd): Stream {
     return super.connect(address.slice(address.indexOf(".") + 1), end);
   }
 
   protected override listenerOf(address: string): () => Accept | undefined {
     const listener = super.listenerOf(address);
-    const order = ++this.#lastConnection;
+    this.#lastConnection++;
+    const order = this.#lastConnection;
     if (!address.endsWith(`:${PORTS.client}`)) return listener;
     return () => listener() && this.#tap(this.serverOf(address), order, listener()!);
   }

@@ -1,14 +1,21 @@
-/** Virtual time for code that waits with promises, as workloads and nemeses do. */
+/**
+ * Virtual time for code that waits with promises, as workloads and nemeses do. The virtual clock
+ * runs its events one after the other without any real delay. This class lets the promise callbacks
+ * that an event has triggered run before the next event, which keeps a run deterministic.
+ */
 import { VirtualClock } from "../../src/testing/host/clock.ts";
 import type { Time } from "../cluster/testbed.ts";
 
 export class VirtualTime implements Time {
   readonly clock = new VirtualClock();
+
   /**
-   * Those who sleep until a signal at most. One listener per signal is much cheaper than one per
-   * sleep.
+   * For each signal, the functions that end its sleeps. One listener per signal is much cheaper
+   * than one per sleep.
    */
   readonly #sleepers = new WeakMap<AbortSignal, Set<() => void>>();
+
+  /** Whether promise callbacks may be waiting to run. */
   #hasWoken = true;
 
   nowMs(): number {
@@ -21,6 +28,7 @@ export class VirtualTime implements Time {
 
   sleep(ms: number, signal?: AbortSignal): Promise<void> {
     if (signal?.aborted) return Promise.resolve();
+
     const sleepers = signal && this.#sleepersOf(signal);
     return new Promise((resolve) => {
       const wake = (): void => {
@@ -35,7 +43,8 @@ export class VirtualTime implements Time {
   }
 
   /**
-   * The present event may have settled a promise, whose callbacks must run before the next event.
+   * Call this when an event may have settled a promise, whose callbacks must run before the next
+   * event.
    */
   readonly woken = (): void => {
     this.#hasWoken = true;
@@ -44,11 +53,13 @@ export class VirtualTime implements Time {
   /** Runs events until the condition holds. @returns false if it does not by `untilMs` */
   async runUntilOrTimeout(condition: () => boolean, untilMs: number): Promise<boolean> {
     await Promise.resolve();
+
     for (;;) {
-      // A callback that a promise callback passes to nextTick runs only when no promise callback is
-      // left.
+      // Node runs a nextTick callback that was queued by a promise callback only when no promise
+      // callback is left. So this waits for all of them.
       if (this.#hasWoken) await new Promise((resolve) => process.nextTick(resolve));
       this.#hasWoken = false;
+
       if (condition()) return true;
       if (!this.clock.next(untilMs)) return false;
     }
@@ -57,6 +68,7 @@ export class VirtualTime implements Time {
   #sleepersOf(signal: AbortSignal): Set<() => void> {
     const known = this.#sleepers.get(signal);
     if (known !== undefined) return known;
+
     const sleepers = new Set<() => void>();
     this.#sleepers.set(signal, sleepers);
     signal.addEventListener("abort", () => {

@@ -1,6 +1,8 @@
 /**
- * A client that sends any request, and has the habits of other people's libraries. It only keeps
- * its session going; the oracle judges what it gets.
+ * The simulator's own client, which speaks the wire protocol directly. Unlike production's client,
+ * it sends any request, even a malformed one, and it imitates the habits of other people's client
+ * libraries. It only keeps its session alive and does not look at the answers: the oracle judges
+ * those at the server's socket.
  */
 import type { SessionId, Zxid } from "../../spec/vocabulary.ts";
 import type { JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
@@ -22,49 +24,80 @@ const FIXED_XIDS: Readonly<Record<number, number>> = {
 };
 const writer = new JuteWriter(65_536);
 
+/** Further requests are dropped while this many wait for a connection. */
+const MAX_UNSENT = 200;
+
 interface Link {
   readonly stream: Stream;
+
+  /** "greeted": the ConnectRequest is sent. "served": a server with a leader has answered it. */
   phase: "connecting" | "greeted" | "served" | "read-only";
+
   /** Number of requests without an answer. */
-  open: number;
-  heardMs: number;
+  unanswered: number;
+  receivedMs: number;
   sentMs: number;
 }
 
+/** The ways in which client libraries differ. Each client draws its own. */
+interface Habits {
+  /** Sends requests right behind the ConnectRequest of a known session, as Java's client does. */
+  readonly sendsEarly: boolean;
+
+  /** Restarts its xids on each connection, as kazoo does. */
+  readonly restartsXids: boolean;
+
+  /** Gives up a silent connection only after three session timeouts, not after two thirds. */
+  readonly givesUpLate: boolean;
+
+  /** Reconnects to the same server, until that has failed several times. */
+  readonly keepsServer: boolean;
+
+  /** May ask for another session timeout on each connection. */
+  readonly variesTimeout: boolean;
+}
+
 export class WireClient {
+  /** The name of the client's host in the simulated network. */
   readonly host: string;
-  /** The server of its present or last connection. */
+
+  /** The server of the current or last connection. */
   server = 0;
-  /** It sends nothing until then, and notices nothing. */
+
+  /** Until this time the client sends nothing, and does not notice a silent server. */
   silentUntilMs = 0;
-  /** When it last got an answer other than a ping's from a server with a leader. */
+
+  /** When a server with a leader has last answered a request other than a ping or a login. */
   answeredMs = -1;
-  /** The servers that it tries. */
+
+  /** The ids of the servers to which the client may connect. */
   servers: readonly number[];
+
   readonly #cluster: SimulatedCluster;
   readonly #random: Random;
   readonly #requests: RequestSource | null;
-  /**
-   * eager: sends requests right behind the ConnectRequest, as Java's client. renumbers: begins its
-   * xids anew, as kazoo.
-   */
-  readonly #habits: Readonly<
-    Record<"eager" | "renumbers" | "patient" | "loyal" | "fickle", boolean>
-  >;
+  readonly #habits: Habits;
+
+  /** Whether it accepts a read-only server; null leaves this field out of the ConnectRequest. */
   readonly #readOnly: boolean | null;
+
+  /** The session timeout that the client asks for, and the one that it has got. */
   readonly #askedMs: number;
-  /** `cut`: so many bytes are missing at the end. */
-  #unsent: { readonly request: Request; readonly cut: number }[] = [];
+  #timeoutMs: number;
+
+  #unsent: { readonly request: Request; readonly missingBytes: number }[] = [];
   #link: Link | null = null;
   #session = NO_SESSION;
-  #timeoutMs: number;
   #lastZxidSeen = 0;
   #xid = 0;
+
+  /** Grows with each failed connection, and lengthens the pause before the next one. */
   #failures = 0;
   #isGone = false;
 
   /**
-   * `requests`: what it sends on each new connection, as an application that goes on with its work.
+   * Connects at once. The client draws from `requests` on each new connection, like an application
+   * that goes on with its work.
    */
   constructor(
     cluster: SimulatedCluster,
@@ -78,74 +111,80 @@ export class WireClient {
     this.servers = cluster.ids;
     this.#cluster = cluster;
     this.#random = random;
-    const has = (share: number) => random.chance(share);
+
     this.#habits = {
-      eager: has(0.5),
-      renumbers: has(0.3),
-      patient: has(0.3),
-      loyal: has(0.3),
-      fickle: has(0.15),
+      sendsEarly: random.chance(0.5),
+      restartsXids: random.chance(0.3),
+      givesUpLate: random.chance(0.3),
+      keepsServer: random.chance(0.3),
+      variesTimeout: random.chance(0.15),
     };
     this.#readOnly = random.pick([true, true, false, null]);
-    this.#askedMs = this.#timeoutMs = sessionMs * random.pick([1, 1, 1, 2]);
+    this.#askedMs = sessionMs * random.pick([1, 1, 1, 2]);
+    this.#timeoutMs = this.#askedMs;
+
     this.#connect();
     this.#keepAlive();
   }
 
   /** Whether it has a session at a server with a leader, and waits for nothing. */
   get isIdle(): boolean {
-    return this.#link?.phase === "served" && this.#link.open + this.#unsent.length === 0;
+    return this.#link?.phase === "served" && this.#link.unanswered + this.#unsent.length === 0;
   }
 
-  send(requests: readonly Request[], cut = 0): void {
+  /** Sends requests as soon as it can. `missingBytes` cuts each short, to make it malformed. */
+  send(requests: readonly Request[], missingBytes = 0): void {
     for (const request of requests) {
-      if (this.#unsent.length < 200) this.#unsent.push({ request, cut });
+      if (this.#unsent.length < MAX_UNSENT) this.#unsent.push({ request, missingBytes });
     }
     this.#flush();
   }
 
   /**
-   * Takes its session to a new connection. If it `tells` nobody, the old one stays open for a
-   * while.
+   * Takes the session to a new connection. The old connection is closed either at once or only
+   * after a session timeout.
    */
-  move(tells: boolean): void {
+  move({ closesAtOnce }: { closesAtOnce: boolean }): void {
     const link = this.#link;
     if (link === null) return;
-    this.#cluster.time.clock.after(tells ? 0 : this.#timeoutMs, () => link.stream.end());
+
+    this.#cluster.time.clock.after(closesAtOnce ? 0 : this.#timeoutMs, () => link.stream.end());
     this.#connect();
   }
 
   /** Goes on with a new session, and leaves the old one to expire. */
   forgetSession(): void {
     this.#session = NO_SESSION;
-    this.move(true);
+    this.move({ closesAtOnce: true });
   }
 
-  /** Somebody else asks for its session, with a password that is nearly right. */
+  /** Another client asks for this client's session, with a password that is nearly right. */
   impersonate(): void {
     const { sessionId, passwd } = this.#session;
     const wrong = Buffer.from(passwd!);
     wrong[this.#random.below(wrong.length)]! ^= 1;
-    this.#greet({
+
+    this.#writeConnectRequest({
       sessionId,
       passwd: this.#random.pick([wrong, wrong, passwd!.subarray(0, 8), null]),
     });
     void this.#cluster.probe(this.#random.pick(this.#cluster.servers), "client", writer.take(), 50);
   }
 
-  /** Somebody else opens a session at its server, and leaves soon. */
+  /** Another client opens a session at this client's server, and leaves soon. */
   bringGuest(): void {
-    this.#greet(NO_SESSION);
+    this.#writeConnectRequest(NO_SESSION);
     void this.#cluster.probe(this.#cluster.servers[this.server - 1]!, "client", writer.take(), 20);
   }
 
-  /** Reads nothing from its connection for so long. */
+  /** Reads nothing from the connection for this time. */
   stopReading(forMs: number): void {
     const stream = this.#link?.stream;
     stream?.pause(true);
     this.#cluster.time.clock.after(forMs, () => stream?.pause(false));
   }
 
+  /** Disconnects for good, without closing the session. */
   vanish(): void {
     this.#isGone = true;
     this.#link?.stream.end();
@@ -160,19 +199,27 @@ export class WireClient {
     const { network, time } = this.#cluster;
     this.#link = null;
     if (this.#isGone) return;
-    if (this.#nowMs < this.silentUntilMs) return void time.clock.after(20, () => this.#connect());
-    if (this.server === 0 || !this.#habits.loyal || this.#failures > 3) {
+    if (this.#nowMs < this.silentUntilMs) {
+      time.clock.after(20, () => this.#connect());
+      return;
+    }
+
+    if (this.server === 0 || !this.#habits.keepsServer || this.#failures > 3) {
       this.server = this.#random.pick(this.servers);
     }
-    if (this.#habits.renumbers) this.#xid = 0;
+    if (this.#habits.restartsXids) this.#xid = 0;
+
+    // The callbacks ignore a connection that the client has left.
     const frames = new Frames();
     const stream = network.connect(`s${this.server}:${PORTS.client}`, {
       host: this.host,
       connected: () => {
         if (this.#link !== link) return;
         link.phase = "greeted";
-        this.#greet(this.#session);
-        this.send((this.#unsent.length === 0 && this.#requests?.first(this.#random)) || []);
+        this.#writeConnectRequest(this.#session);
+
+        const hasNothingToSend = this.#unsent.length === 0;
+        this.send(hasNothingToSend ? (this.#requests?.first(this.#random) ?? []) : []);
       },
       data: (chunk) => {
         for (const frame of frames.of(chunk, 2 ** 28)) {
@@ -182,26 +229,30 @@ export class WireClient {
       closed: () => {
         if (this.#link !== link) return;
         this.#link = null;
-        time.clock.after(Math.min(2 * 3 ** this.#failures++, 150) * this.#random.next(), () =>
-          this.#connect(),
-        );
+
+        const maxPauseMs = Math.min(2 * 3 ** this.#failures, 150);
+        this.#failures++;
+        time.clock.after(maxPauseMs * this.#random.next(), () => this.#connect());
       },
     });
+
     const link: Link = {
       stream,
       phase: "connecting",
-      open: 0,
-      heardMs: this.#nowMs,
+      unanswered: 0,
+      receivedMs: this.#nowMs,
       sentMs: this.#nowMs,
     };
     this.#link = link;
   }
 
-  #greet(session: typeof NO_SESSION): void {
-    const timeOut = this.#habits.fickle
+  /** Only writes into `writer`; the caller sends the bytes. */
+  #writeConnectRequest(session: typeof NO_SESSION): void {
+    const timeOut = this.#habits.variesTimeout
       ? this.#random.pick([1, this.#askedMs, 1e6])
       : this.#askedMs;
     const lastZxidSeen = this.#lastZxidSeen as Zxid;
+
     framed(() =>
       ConnectRequest.write(writer, {
         protocolVersion: 0,
@@ -213,75 +264,91 @@ export class WireClient {
     );
   }
 
+  /** Sends what is in `writer`, and the waiting requests if the client may send them now. */
   #flush(): void {
     const link = this.#link;
     if (link === null || link.phase === "connecting") return;
-    const isEarly =
-      link.phase === "greeted" && !(this.#habits.eager && this.#session !== NO_SESSION);
-    for (const { request, cut } of isEarly || this.#nowMs < this.silentUntilMs
-      ? []
-      : this.#unsent.splice(0)) {
-      link.open++;
-      framed(() => {
-        writer.int(FIXED_XIDS[request.type] ?? ++this.#xid);
-        writer.int(request.type);
-        const at = writer.offset;
-        writeRequest(writer, request);
-        if (request.type !== OpCode.auth) writer.truncate(Math.max(at, writer.offset - cut));
-      });
+
+    const awaitsSession =
+      link.phase === "greeted" && !(this.#habits.sendsEarly && this.#session !== NO_SESSION);
+    const isSilent = this.#nowMs < this.silentUntilMs;
+    if (!awaitsSession && !isSilent) {
+      for (const { request, missingBytes } of this.#unsent.splice(0)) {
+        link.unanswered++;
+        framed(() => this.#writeRequest(request, missingBytes));
+      }
     }
     if (writer.offset === 0) return;
+
+    // Sometimes the first bytes go one by one, so that the server gets a frame's length in pieces.
     link.sentMs = this.#nowMs;
-    let bytes = writer.take();
-    for (
-      let single = this.#random.chance(0.03) ? 6 : 0;
-      single > 0;
-      single--, bytes = bytes.subarray(1)
-    ) {
-      link.stream.write(bytes.subarray(0, 1));
+    const bytes = writer.take();
+    const singleBytes = this.#random.chance(0.03) ? 6 : 0;
+    for (let at = 0; at < singleBytes; at++) link.stream.write(bytes.subarray(at, at + 1));
+    link.stream.write(bytes.subarray(singleBytes));
+  }
+
+  #writeRequest(request: Request, missingBytes: number): void {
+    const fixedXid = FIXED_XIDS[request.type];
+    if (fixedXid === undefined) this.#xid++;
+    writer.int(fixedXid ?? this.#xid);
+    writer.int(request.type);
+
+    const bodyAt = writer.offset;
+    writeRequest(writer, request);
+    if (request.type !== OpCode.auth) {
+      writer.truncate(Math.max(bodyAt, writer.offset - missingBytes));
     }
-    link.stream.write(bytes);
   }
 
   #received(link: Link, frame: JuteReader): void {
-    link.heardMs = this.#nowMs;
+    link.receivedMs = this.#nowMs;
     if (link.phase !== "greeted") {
       const { xid, zxid } = ReplyHeader.read(frame);
       this.#lastZxidSeen = Math.max(this.#lastZxidSeen, zxid);
-      if (xid !== Xid.notification) link.open--;
+      if (xid !== Xid.notification) link.unanswered--;
       if (xid > 0 && link.phase === "served") this.answeredMs = this.#nowMs;
       return;
     }
+
+    // The first frame answers the ConnectRequest. A timeout of 0 says that the session has expired.
     const { sessionId, passwd, timeOut, readOnly } = ConnectResponse.read(frame);
-    if (timeOut === 0) return this.forgetSession();
+    if (timeOut === 0) {
+      this.forgetSession();
+      return;
+    }
+
     link.phase = readOnly ? "read-only" : "served";
     this.#session = { sessionId, passwd };
     this.#timeoutMs = timeOut;
     this.#failures = 0;
+
     if (this.#random.chance(0.04)) {
-      this.move(true);
+      this.move({ closesAtOnce: true });
     } else {
       this.#flush();
     }
   }
 
+  /** Runs regularly: sends a ping when one is due, and leaves a server that is silent. */
   #keepAlive(): void {
     const link = this.#link;
     if (this.#isGone) return;
     this.#cluster.time.clock.after(Math.min(50, this.#timeoutMs / 12), () => this.#keepAlive());
     if (link === null || this.#nowMs < this.silentUntilMs) return;
-    if (
-      this.#nowMs - link.heardMs >
-      this.#timeoutMs * (this.#habits.patient && link.phase === "served" ? 3 : 2 / 3)
-    ) {
+
+    const waitsLong = this.#habits.givesUpLate && link.phase === "served";
+    const maxSilenceMs = this.#timeoutMs * (waitsLong ? 3 : 2 / 3);
+    if (this.#nowMs - link.receivedMs > maxSilenceMs) {
       this.#failures += 2;
-      this.move(true);
+      this.move({ closesAtOnce: true });
     } else if (link.phase !== "connecting" && link.phase !== "greeted") {
       this.send(this.#nowMs - link.sentMs > this.#timeoutMs / 4 ? [{ type: OpCode.ping }] : []);
     }
   }
 }
 
+/** Puts the length in front of what `write` adds to `writer`. */
 function framed(write: () => void): void {
   const at = writer.offset;
   writer.int(0);

@@ -1,6 +1,10 @@
 /**
- * Judges all that a server sends on one client connection. It sees the bytes at the server's
- * socket, whoever the client is.
+ * The part of the simulator's oracle that judges one client connection. It sees the bytes at the
+ * server's socket, so it works for any client.
+ *
+ * Each answer and watch event carries a zxid. The `Ledger` has the reference tree at that zxid (a
+ * `Version`), from which this class computes what the server must have sent. `verdict.require`
+ * names the rules, which rules.ts explains.
  */
 import { createHash } from "node:crypto";
 import { type Caller, may } from "../../../spec/models/permissions.ts";
@@ -35,41 +39,63 @@ import {
   shown,
 } from "./messages.ts";
 
+/** A watch event that the server owes to the client. */
 interface DueEvent extends Change {
   readonly zxid: number;
-  /** Whether it depends on a login, whose answer does not say between which txns it took effect. */
+
+  /**
+   * Whether the server may leave it out. That is so if the permission depends on a login, because
+   * the answer to a login does not say between which txns it took effect.
+   */
   readonly isOptional: boolean;
-  /** When its server was found to have applied the txn. */
+
+  /** When the oracle has found that the server has applied the txn. */
   readonly sinceMs: number;
 }
 
 export class Conversation {
   readonly place: Place;
+
+  /** The watches that the server must have for this connection. */
   readonly watches = new Watches();
   readonly handshake: Handshake;
+
   /** Frames from the client, and to it. */
   readonly #in = new Frames();
   readonly #out = new Frames();
-  /** Unanswered requests. Pings and logins may overtake the others. */
+
+  /** Unanswered requests, oldest first. Pings and logins may overtake the others. */
   readonly #waiting: Call[] = [];
   #calls = 0;
   #lastWrite: Call | null = null;
+
   /**
-   * The identities after all logins that were received, that were answered, and that were answered
-   * before `#seen`.
+   * The client's identities at three stages: with all logins that the server has received, with
+   * those that it has answered, and with those that it had answered at the last `advance`.
    */
   readonly #callers: Record<"received" | "answered" | "seen", Caller>;
-  /** The newest zxid that the client was shown, and the tree up to which its watches have fired. */
+
+  /** The zxid of the last answer or event. */
   #shownZxid: number | null = null;
+
+  /** The version up to which the watches have fired, and the events that are not sent yet. */
   #seen: Version | null = null;
   #due: DueEvent[] = [];
-  /** Events without a zxid, which belong to the next answer. */
-  readonly #caughtUp: string[] = [];
+
+  /** Events without a zxid. A server sends those for a setWatches, right before its answer. */
+  readonly #missedEvents: string[] = [];
+
   /** Whether the client has sent something after which the server closes the connection. */
   #hasLastRequest = false;
-  #heardMs: number;
+
+  /** When the server has last received bytes, and last answered the oldest waiting request. */
+  #receivedMs: number;
   #answeredMs = 0;
-  #toldMs = 0;
+
+  /** When an answer has last let the client believe that its session is alive. */
+  #confirmedMs = 0;
+
+  /** Whether the client has ever been silent for two thirds of its session timeout. */
   #wasSilent = false;
   #isClosed = false;
 
@@ -80,41 +106,50 @@ export class Conversation {
       skipAcl: config.skipAcl,
       enforceQuota: config.enforceQuota,
     };
+
     this.place = place;
     this.handshake = new Handshake(place);
     this.#callers = { received: caller, answered: caller, seen: caller };
-    this.#heardMs = clock.nowMs;
+    this.#receivedMs = clock.nowMs;
   }
 
+  /** The server has received these bytes. */
   received(chunk: Buffer): void {
     const { handshake, place } = this;
     const { clock, config } = place.facts;
     this.#wasSilent ||= this.#isSilent;
-    this.#heardMs = clock.nowMs;
-    for (const frame of this.#hasLastRequest ? [] : this.#in.of(chunk, config.juteMaxBuffer)) {
+    this.#receivedMs = clock.nowMs;
+
+    const frames = this.#hasLastRequest ? [] : this.#in.of(chunk, config.juteMaxBuffer);
+    for (const frame of frames) {
       if (handshake.request === undefined) {
         handshake.received(frame);
       } else if (!this.#hasLastRequest) {
         this.#requested(frame);
       }
     }
+
     this.#hasLastRequest ||= this.#in.isBroken;
     if (handshake.session !== null) handshake.session.activeMs = clock.nowMs;
   }
 
+  /** The server sends these bytes. */
   sent(chunk: Buffer): void {
     const { handshake, place } = this;
     // The answer to a four-letter word has no frames.
     if (!handshake.request) return;
+
     for (const frame of this.#out.of(chunk, 2 ** 28)) {
       if (handshake.response !== null) {
         this.#message(frame, handshake.session!);
       } else {
-        const isKnown = handshake.session !== null;
+        // Writes that came right behind the ConnectRequest get their session only now.
+        const hadSession = handshake.session !== null;
         handshake.sent(frame);
-        if (!isKnown) for (const call of this.#waiting) this.#register(call);
+        if (!hadSession) for (const call of this.#waiting) this.#register(call);
       }
     }
+
     place.facts.verdict.require(
       "RepliesInOrder",
       !this.#out.isBroken,
@@ -122,16 +157,15 @@ export class Conversation {
     );
   }
 
-  /** An answer with the end of the connection right behind it makes no client believe anything. */
   closedByServer(): void {
-    const { session } = this.handshake;
+    const { session, answeredMs } = this.handshake;
     this.#isClosed = true;
-    if (
-      session !== null &&
-      Math.max(this.#toldMs, this.handshake.answeredMs) === this.place.facts.clock.nowMs
-    ) {
-      session.believedUntilMs = 0;
-    }
+
+    // An answer with the end of the connection right behind it does not let a client believe in its
+    // session.
+    const hasJustAnswered =
+      Math.max(this.#confirmedMs, answeredMs) === this.place.facts.clock.nowMs;
+    if (session !== null && hasJustAnswered) session.believedUntilMs = 0;
   }
 
   /** Whether the client has given the server a reason to close the connection. */
@@ -139,7 +173,7 @@ export class Conversation {
     return this.#hasLastRequest || this.#wasSilent || this.#isSilent || this.handshake.mayBeClosed;
   }
 
-  /** What the client has waited for longest, and since when nothing was answered. */
+  /** The oldest request without an answer, and since when it has been the next in line. */
   get awaited(): { readonly what: () => string; readonly sinceMs: number } | null {
     const [call] = this.#waiting;
     const { request, response, arrivedMs } = this.handshake;
@@ -152,16 +186,17 @@ export class Conversation {
   }
 
   /**
-   * The oldest event that the server owes to a client which waits for nothing else, and whose lease
-   * can be renewed.
+   * The oldest event that the server should have sent by now. That is certain only if the client
+   * waits for no answer, and is so active that the lease of its session can be renewed.
    */
   owedEvent(): DueEvent | undefined {
     const { facts, ledger, process } = this.place;
     const applied = ledger.at(process.database.lastProcessedZxid);
-    const isActive = facts.clock.nowMs - this.#heardMs < this.handshake.timeoutMs / 4;
+    const isActive = facts.clock.nowMs - this.#receivedMs < this.handshake.timeoutMs / 4;
     if (!isActive || !applied?.isCommitted || this.awaited !== null || this.mayBeClosed) {
       return undefined;
     }
+
     this.advance(applied);
     return this.#due.find(({ isOptional }) => !isOptional);
   }
@@ -170,28 +205,31 @@ export class Conversation {
     return `connection ${this.place.connection} to s${this.place.server}`;
   }
 
-  /** Uses up the watches that fire until this version. */
+  /** Fires the watches for all txns up to this version, and records the events that are due. */
   advance(to: Version): void {
     const { answered, seen } = this.#callers;
-    for (let at = this.#seen ?? to; at.zxid < to.zxid; ) {
-      at = at.next!;
-      for (const change of at.changes) {
+
+    let version = this.#seen ?? to;
+    while (version.zxid < to.zxid) {
+      version = version.next!;
+      for (const change of version.changes) {
         if (this.watches.fire(change) && may(answered, "read", change.acl!)) {
           this.#due.push({
             ...change,
-            zxid: at.zxid,
+            zxid: version.zxid,
             sinceMs: this.place.facts.clock.nowMs,
             isOptional: !may(seen, "read", change.acl!),
           });
         }
       }
     }
+
     if (to.zxid >= (this.#seen?.zxid ?? 0)) this.#seen = to;
     this.#callers.seen = answered;
   }
 
   get #isSilent(): boolean {
-    return this.place.facts.clock.nowMs - this.#heardMs > (this.handshake.timeoutMs * 2) / 3;
+    return this.place.facts.clock.nowMs - this.#receivedMs > (this.handshake.timeoutMs * 2) / 3;
   }
 
   #requested(frame: JuteReader): void {
@@ -204,6 +242,7 @@ export class Conversation {
       request?.type === OpCode.auth
         ? loggedIn(this.#callers.received, request, facts.config)
         : this.#callers.received;
+
     const call: Call = {
       type,
       xid,
@@ -220,6 +259,7 @@ export class Conversation {
       zxid: null,
       isRefused: caller === null,
     };
+
     this.#callers.received = call.caller;
     this.#hasLastRequest = caller === null || type === OpCode.closeSession || !isKnown(type);
     if (isWrite(type)) this.#lastWrite = call;
@@ -228,6 +268,7 @@ export class Conversation {
     if (type !== OpCode.ping) facts.tell?.(`→ ${describeCall(call)}`);
   }
 
+  /** Adds a write to its session, where the ledger looks for the request of a txn. */
   #register(call: Call): void {
     const { session } = this.handshake;
     if (session === null || !isWrite(call.type)) return;
@@ -235,28 +276,30 @@ export class Conversation {
     session.writes.set(call.xid, [...(session.writes.get(call.xid) ?? []), call]);
   }
 
+  /** Judges a frame after the handshake: a watch event, or an answer. */
   #message(frame: JuteReader, session: Session): void {
     const { verdict, clock, tell } = this.place.facts;
     const { xid, zxid, err } = ReplyHeader.read(frame);
     session.activeMs = clock.nowMs;
-    if (xid === Xid.notification) return this.#event(WatcherEvent.read(frame), zxid);
-    const at = this.#waiting.findIndex((call) =>
-      xid === Xid.ping || xid === Xid.auth ? call.xid === xid : true,
-    );
-    const call = this.#waiting[at];
-    if (
-      !verdict.require(
-        "RepliesInOrder",
-        call?.xid === xid,
-        () =>
-          `${this} gets an answer to #${xid}, and waits for ${call ? describeCall(call) : "none"}`,
-      ) ||
-      !call
-    ) {
+    if (xid === Xid.notification) {
+      this.#event(WatcherEvent.read(frame), zxid);
       return;
     }
-    this.#waiting.splice(at, 1);
-    if (at === 0) this.#answeredMs = clock.nowMs;
+
+    const mayOvertake = xid === Xid.ping || xid === Xid.auth;
+    const index = mayOvertake ? this.#waiting.findIndex((call) => call.xid === xid) : 0;
+
+    const call = this.#waiting[index];
+    const isInOrder = verdict.require(
+      "RepliesInOrder",
+      call?.xid === xid,
+      () =>
+        `${this} gets an answer to #${xid}, and waits for ${call ? describeCall(call) : "none"}`,
+    );
+    if (!isInOrder || call === undefined) return;
+    this.#waiting.splice(index, 1);
+    if (index === 0) this.#answeredMs = clock.nowMs;
+
     const answer = readAnswer(call.type, err, frame);
     if (xid !== Xid.ping) tell?.(`← #${xid} on ${this} at ${hex(zxid)}: ${shown(answer)}`);
     const wrong = difference(answer, this.#expected(call, zxid, err, session));
@@ -266,18 +309,31 @@ export class Conversation {
       wrong === null,
       () => `in the answer to ${describeCall(call)} at ${hex(zxid)}, ${wrong}`,
     );
-    if (this.#hasLastRequest || err === ErrorCode.SESSIONEXPIRED) return;
+
+    if (!this.#hasLastRequest && err !== ErrorCode.SESSIONEXPIRED) {
+      this.#confirmsSession(call, session);
+    }
+  }
+
+  /** An answer lets the client believe that its session is alive. That must be true. */
+  #confirmsSession(call: Call, session: Session): void {
+    const { verdict, clock } = this.place.facts;
+
     // A client that has fallen silent is answered without a lease, unless it has ephemeral nodes to
     // lose.
-    const isLate = clock.nowMs - this.#heardMs > this.handshake.timeoutMs / 4;
+    const isLate = clock.nowMs - this.#receivedMs > this.handshake.timeoutMs / 4;
     if (isLate && this.#seen?.tree.ephemeralsOf(session.id).length === 0) return;
+
     this.handshake.answered(call.arrivedMs);
-    this.#toldMs = clock.nowMs;
+    this.#confirmedMs = clock.nowMs;
     if (clock.nowMs <= session.expiredMs + OUTPUT_DELAY_MS) return;
+
+    // The answer does no harm if the server closes the connection at the same moment.
     const facts = () => `${describeCall(call)} is answered after ${session} has expired`;
     clock.after(0, () => verdict.require("ConnectedMeansAlive", this.#isClosed, facts));
   }
 
+  /** The right answer to a request at this zxid. It also checks the rules about order. */
   #expected(call: Call, zxid: number, err: number, session: Session): Answer {
     const { verdict, config } = this.place.facts;
     const { type, request } = call;
@@ -286,8 +342,11 @@ export class Conversation {
       this.#callers.answered = call.caller;
       return call.isRefused ? ErrorCode.AUTHFAILED : {};
     }
+
     const version = this.#show(zxid, () => `the answer to ${describeCall(call)}`);
     if (version === null) return err;
+
+    // All events up to this zxid must have come before the answer.
     const lost = this.#due.splice(0).find(({ isOptional }) => !isOptional);
     verdict.require(
       "EventsFollowModel",
@@ -296,6 +355,7 @@ export class Conversation {
         `${describeCall(call)} is answered without the event ${lost!.kind} ${lost!.path} ` +
         `of ${hex(lost!.zxid)}`,
     );
+
     if (type === OpCode.ping) return {};
     const refusal = this.#refusal(call, err);
     if (refusal !== 0) {
@@ -307,6 +367,7 @@ export class Conversation {
       );
       return refusal;
     }
+
     this.#checkOrder(call, zxid, session);
     if (type === OpCode.sync) this.place.synced(call, zxid);
     if (!isWrite(type)) {
@@ -314,9 +375,13 @@ export class Conversation {
         ? ErrorCode.MARSHALLINGERROR
         : this.#read(call, request, version, session);
     }
+
+    // The end of a local session makes no txn.
     const mayBeLocal =
       (config.localSessionsEnabled || session.isReadOnly) && !version.tree.sessions.has(session.id);
     if (type === OpCode.closeSession && mayBeLocal) return {};
+
+    // A write is answered at the zxid of its own txn.
     const isOwn =
       version.calls.includes(call) && !errorsOf(version.txn!.body).includes(ErrorCode.SESSIONMOVED);
     verdict.require(
@@ -327,40 +392,34 @@ export class Conversation {
     return version.answer;
   }
 
-  /**
-   * The error with which a server may, or must, answer in place of its leader; 0 if there is none.
-   */
+  /** The error with which a server may, or must, answer without asking its leader; 0 if none. */
   #refusal({ type, arrivedMs }: Call, err: number): number {
     const { config, clock } = this.place.facts;
     const { response, session } = this.handshake;
-    const waitMs = config.throttledOpWaitTimeMs;
-    if (
-      err === ErrorCode.THROTTLEDOP &&
-      waitMs > 0 &&
-      clock.nowMs - arrivedMs >= waitMs * 0.9 &&
-      type !== OpCode.closeSession
-    ) {
-      return err;
-    }
-    // A write right behind a ConnectRequest, if the client may have opened another connection
-    // since.
-    if (
-      err === ErrorCode.CONNECTIONLOSS &&
-      isWrite(type) &&
-      arrivedMs <= this.handshake.answeredMs &&
-      session!.timeoutsMs.length > 2
-    ) {
+
+    const maxWaitMs = config.throttledOpWaitTimeMs;
+    const mayBeThrottled =
+      maxWaitMs > 0 && clock.nowMs - arrivedMs >= maxWaitMs * 0.9 && type !== OpCode.closeSession;
+    if (err === ErrorCode.THROTTLEDOP && mayBeThrottled) return err;
+
+    // A write right behind a ConnectRequest may be refused if the client may have opened another
+    // connection since.
+    const isEarlyWrite = isWrite(type) && arrivedMs <= this.handshake.answeredMs;
+    if (err === ErrorCode.CONNECTIONLOSS && isEarlyWrite && session!.timeoutsMs.length > 2) {
       this.#hasLastRequest = true;
       return err;
     }
+
     const needsLeader = type === OpCode.sync || (isWrite(type) && type !== OpCode.closeSession);
     return response!.readOnly && needsLeader ? ErrorCode.NOTREADONLY : 0;
   }
 
+  /** Judges the zxid of an answer against the order of the session's committed writes. */
   #checkOrder(call: Call, zxid: number, { committedWrites, firstAnswers }: Session): void {
     const { verdict } = this.place.facts;
     const { connection, index } = call;
     const answered = () => `${describeCall(call)} is answered at ${hex(zxid)}`;
+
     const last = committedWrites.findLast((write) => write.zxid! <= zxid);
     const overtakes = last?.connection === connection && last.index > index;
     verdict.require(
@@ -368,6 +427,8 @@ export class Conversation {
       !overtakes,
       () => `${answered()}, which shows ${describeCall(last!)}`,
     );
+
+    // The first answer on a connection must show all writes of older connections that took effect.
     if (firstAnswers.has(connection) || this.handshake.response!.readOnly) return;
     firstAnswers.set(connection, zxid);
     const older = committedWrites.findLast((write) => write.connection < connection);
@@ -378,11 +439,14 @@ export class Conversation {
     );
   }
 
+  /** The right answer to a read. It also checks the events that a setWatches has caused. */
   #read(call: Call, request: Request, { tree }: Version, session: Session): Answer {
     const caller = this.#callers.answered;
     const events: string[] = [];
-    const missed = ({ kind, path, acl }: Change) =>
-      (!acl || may(caller, "read", acl)) && events.push(`${kind} ${path}`);
+    const missed = ({ kind, path, acl }: Change): void => {
+      if (!acl || may(caller, "read", acl)) events.push(`${kind} ${path}`);
+    };
+
     const answer = expectedRead(request, {
       tree,
       caller,
@@ -390,7 +454,8 @@ export class Conversation {
       watches: this.watches,
       missed,
     });
-    const wrong = difference({ events: this.#caughtUp.splice(0) }, { events });
+
+    const wrong = difference({ events: this.#missedEvents.splice(0) }, { events });
     this.place.facts.verdict.require(
       "EventsFollowModel",
       wrong === null,
@@ -399,42 +464,51 @@ export class Conversation {
     return answer;
   }
 
+  /** Judges a watch event: it must be due, and no earlier event may be missing. */
   #event({ type, state, path }: { type: number; state: number; path: string }, zxid: number): void {
     const { verdict, tell } = this.place.facts;
     const kind = Object.entries(EventType).find(([, code]) => code === type)?.[0];
     const event = () => `the event ${kind} ${path} of ${hex(zxid)} on ${this}`;
     tell?.(`← ${event()}`);
-    if (zxid === -1) return void this.#caughtUp.push(`${kind} ${path}`);
-    const version = this.#show(zxid, event);
-    const at = this.#due.findIndex(
-      (due) => due.zxid === zxid && due.kind === kind && due.path === path,
-    );
-    if (
-      !verdict.require(
-        "EventsFollowModel",
-        at >= 0 && state === KeeperState.syncConnected,
-        () => `no watch may cause ${event()}`,
-      )
-    ) {
+    if (zxid === -1) {
+      this.#missedEvents.push(`${kind} ${path}`);
       return;
     }
+
+    const version = this.#show(zxid, event);
+    const index = this.#due.findIndex(
+      (due) => due.zxid === zxid && due.kind === kind && due.path === path,
+    );
+    const isDue = verdict.require(
+      "EventsFollowModel",
+      index >= 0 && state === KeeperState.syncConnected,
+      () => `no watch may cause ${event()}`,
+    );
+    if (!isDue) return;
+
     // The end of a session deletes its nodes in any order.
     const isUnordered = (due: DueEvent) =>
       due.zxid === zxid && version?.txn?.type === OpCode.closeSession;
-    const lost = this.#due.slice(0, at).find((due) => !due.isOptional && !isUnordered(due));
+    const lost = this.#due.slice(0, index).find((due) => !due.isOptional && !isUnordered(due));
     verdict.require(
       "EventsFollowModel",
       lost === undefined,
       () => `${event()} does not follow ${lost!.kind} ${lost!.path} of ${hex(lost!.zxid)}`,
     );
-    this.#due.splice(at, 1);
+
+    this.#due.splice(index, 1);
   }
 
+  /**
+   * An answer or event shows the client this zxid. Returns the version at the zxid, or null if
+   * showing it violates a rule.
+   */
   #show(zxid: number, what: () => string): Version | null {
     const { facts, ledger } = this.place;
     const version = ledger.at(zxid);
     const seenZxid = this.#shownZxid ?? this.handshake.request!.lastZxidSeen;
     this.#shownZxid = zxid;
+
     const isSound =
       facts.verdict.require(
         "OnlyCommittedIsSeen",
@@ -446,25 +520,29 @@ export class Conversation {
         zxid >= seenZxid,
         () => `${what()} shows ${hex(zxid)} after ${hex(seenZxid)}`,
       );
-    if (isSound) this.advance(version!);
-    return isSound ? version! : null;
+    if (!isSound) return null;
+
+    this.advance(version!);
+    return version!;
   }
 }
 
-/** `user:password` → the id in an ACL. */
+/** The id that stands in an ACL for the login `user:password`. */
 export const digestOf = (login: string): string =>
   `${login.split(":")[0]}:${createHash("sha1").update(login).digest("base64")}`;
 
-/** null if the login must fail. */
+/** The client's identities after a login; null if the login must fail. */
 function loggedIn(
   caller: Caller,
   { scheme, auth }: Extract<Request, { auth: unknown }>,
   config: ServerConfig,
 ): Caller | null {
   if (scheme !== "digest") return scheme === "ip" ? caller : null;
+
   const id = digestOf(String(auth));
   if (caller.ids.some((known) => known.id === id)) return caller;
   if (caller.ids.length > config.maxIdentities) return null;
+
   const powers = config.superDigest?.split(",").includes(id) ? [{ scheme: "super", id: "" }] : [];
   return { ...caller, ids: [...caller.ids, ...powers, { scheme, id }] };
 }

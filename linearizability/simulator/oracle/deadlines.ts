@@ -1,6 +1,8 @@
 /**
- * What must happen in time while there is no fault. In virtual time, only network and disks take
- * any.
+ * The part of the simulator's oracle that requires things to happen in time while there is no
+ * fault: answers, watch events, the expiry of sessions, and the removal of containers and TTL
+ * nodes. The limits can be tight, because in virtual time only the network and the disks take any
+ * time.
  */
 import type { Conversation } from "./conversation.ts";
 import type { Facts } from "./facts.ts";
@@ -10,65 +12,95 @@ export class Deadlines {
   readonly #facts: Facts;
   readonly #ledger: Ledger;
   readonly #answerMs: number;
-  /** By node of the reference tree, which is replaced when it changes. */
+
+  /** Since when a node may be removed. The reference tree replaces a node when that changes. */
   readonly #removableSinceMs = new WeakMap<object, number>();
 
-  /** `answerMs`: the longest time for a request. */
+  /** `answerMs` is the longest time that a request may take. */
   constructor(facts: Facts, ledger: Ledger, answerMs: number) {
     this.#facts = facts;
     this.#ledger = ledger;
     this.#answerMs = answerMs;
   }
 
+  /** To be called regularly while there is no fault, with all open connections. */
   check(conversations: readonly Conversation[]): void {
-    const { verdict, config, clock, quietSinceMs, drift } = this.#facts;
-    const { tree } = this.#ledger.committed;
-    const waitedMs = (sinceMs: number) => Math.floor(clock.nowMs - Math.max(sinceMs, quietSinceMs));
-    const isInTime = (sinceMs: number, dueMs: number) =>
-      waitedMs(sinceMs) <= dueMs * (1 + drift) + this.#answerMs;
+    this.#checkAnswers(conversations);
+    this.#checkEvents(conversations);
+    this.#checkExpiries();
+    this.#checkRemovals();
+  }
+
+  #checkAnswers(conversations: readonly Conversation[]): void {
     for (const { awaited } of conversations) {
-      if (awaited !== null) {
-        verdict.require(
-          "AnswerNotLate",
-          isInTime(awaited.sinceMs, 0),
-          () => `${awaited.what()} has waited for ${waitedMs(awaited.sinceMs)} ms`,
-        );
-      }
+      if (awaited === null) continue;
+      this.#facts.verdict.require(
+        "AnswerNotLate",
+        this.#isInTime(awaited.sinceMs, 0),
+        () => `${awaited.what()} has waited for ${this.#waitedMs(awaited.sinceMs)} ms`,
+      );
     }
+  }
+
+  #checkEvents(conversations: readonly Conversation[]): void {
     for (const conversation of conversations) {
       const event = conversation.owedEvent();
-      verdict.require(
+      this.#facts.verdict.require(
         "EventNotLate",
-        event === undefined || waitedMs(event.sinceMs) <= this.#answerMs / 5,
+        event === undefined || this.#waitedMs(event.sinceMs) <= this.#answerMs / 5,
         () =>
-          `${conversation} has waited ${waitedMs(event!.sinceMs)} ms for ` +
+          `${conversation} has waited ${this.#waitedMs(event!.sinceMs)} ms for ` +
           `${event!.kind} ${event!.path}`,
       );
     }
-    for (const [id, timeoutMs] of tree.sessions) {
+  }
+
+  #checkExpiries(): void {
+    const { verdict, config } = this.#facts;
+
+    for (const [id, timeoutMs] of this.#ledger.committed.tree.sessions) {
       const session = this.#facts.session(id);
-      // A server reports its clients every half tick, a deadline is rounded up to a tick, and
-      // checked every half tick.
+
+      // Two ticks can be lost: a server reports its clients every half tick, and the leader rounds
+      // a deadline up to a tick and checks it every half tick.
       const dueMs = 1.01 * Math.max(timeoutMs, ...session.timeoutsMs) + 2 * config.tickTimeMs;
       verdict.require(
         "ExpiryNotLate",
-        isInTime(session.activeMs, dueMs),
+        this.#isInTime(session.activeMs, dueMs),
         () =>
           `${session} with a timeout of ${timeoutMs} ms lives after ` +
-          `${waitedMs(session.activeMs)} ms`,
+          `${this.#waitedMs(session.activeMs)} ms`,
       );
     }
+  }
+
+  #checkRemovals(): void {
+    const { verdict, config, clock } = this.#facts;
+    const { tree } = this.#ledger.committed;
+
     for (const [path, node] of tree.nodes) {
       if (node.owner === null || !tree.isRemovable(path, clock.wallMs, config.unusedContainerMs)) {
         continue;
       }
+
       const sinceMs = this.#removableSinceMs.get(node) ?? clock.nowMs;
       this.#removableSinceMs.set(node, sinceMs);
       verdict.require(
         "RemovalNotLate",
-        isInTime(sinceMs, config.containerCheckIntervalMs),
-        () => `${path} has been removable for ${waitedMs(sinceMs)} ms`,
+        this.#isInTime(sinceMs, config.containerCheckIntervalMs),
+        () => `${path} has been removable for ${this.#waitedMs(sinceMs)} ms`,
       );
     }
+  }
+
+  /** A wait counts only from the end of the last fault. */
+  #waitedMs(sinceMs: number): number {
+    const { clock, quietSinceMs } = this.#facts;
+    return Math.floor(clock.nowMs - Math.max(sinceMs, quietSinceMs));
+  }
+
+  /** Whether a wait is still within `dueMs`, with allowance for clock drift and for one request. */
+  #isInTime(sinceMs: number, dueMs: number): boolean {
+    return this.#waitedMs(sinceMs) <= dueMs * (1 + this.#facts.drift) + this.#answerMs;
   }
 }

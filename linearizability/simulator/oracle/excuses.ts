@@ -1,5 +1,8 @@
 /**
- * The errors that the simulator lets pass. An excuse holds for one server, and for a limited time.
+ * The errors that the simulator's oracle lets pass. An excuse links an error to the fault that
+ * explains it: for example, a server may log EIO shortly after its disk has failed. An excuse holds
+ * for one server, and for a limited time.
+ *
  * docs/evidence/simulator.md lists where the rules themselves allow more than one outcome.
  */
 import type { Verdict } from "./rules.ts";
@@ -15,48 +18,57 @@ export type Cause =
   | "quota under way"
   | "later epoch without heartbeats";
 
-/**
- * `code`: of a report, an exit or an answer. It passes while the cause lasts, and for `afterMs`
- * more.
- */
-export const EXCUSES: readonly {
+interface Excuse {
+  /** The code of a log message, of an exit or of an answer. */
   readonly code: string;
+
+  /** The error passes while this cause lasts, and for `afterMs` longer. */
   readonly cause: Cause;
   readonly afterMs: number;
-}[] = [
+}
+
+export const EXCUSES: readonly Excuse[] = [
   // A server reports a failed write, and ends unless it can wait for room. It first removes an
   // unfinished snapshot.
   { code: "EIO", cause: "EIO", afterMs: 1000 },
   { code: "ENOSPC", cause: "ENOSPC", afterMs: 1000 },
   { code: "DISK_FULL", cause: "ENOSPC", afterMs: 0 },
+
   // A write that has found no room is repeated every second.
   { code: "DISK_STALLED", cause: "ENOSPC", afterMs: 1100 },
   { code: "DISK_STALLED", cause: "slow disk", afterMs: 100 },
+
   // Damage lasts until the server has repaired itself. A file may vanish while the server uses it.
   { code: "DAMAGED", cause: "damage", afterMs: 0 },
   { code: "SCRUB_FOUND_DAMAGE", cause: "damage", afterMs: 0 },
   { code: "SCRUB_REPAIRED", cause: "damage", afterMs: 0 },
   { code: "ENOENT", cause: "damage", afterMs: 0 },
   { code: "unreadable files", cause: "damage", afterMs: 0 },
+
   // A frozen server reads what a stranger has sent to its ports when it wakes.
   { code: "unreadable message", cause: "stranger", afterMs: 10_000 },
+
   // Partitions can leave no server that could lead. The rule Progress fails if that is not true.
   { code: "HISTORY_ELSEWHERE", cause: "fault in the ensemble", afterMs: 1000 },
+
   // As in Apache, a server that has accepted a later epoch than its leader's stays out. The run
   // then restarts the leader.
   { code: "left out", cause: "later epoch without heartbeats", afterMs: 0 },
-  // As in Apache, a leader judges by a new limit only when it has applied it, and the writes that
-  // were under way by then.
+
+  // As in Apache, a leader enforces a new quota exactly only when it has applied both that quota
+  // and the writes that it had prepared until then.
   { code: "QUOTAEXCEEDED", cause: "quota under way", afterMs: 0 },
 ];
 
-export const excuseName = ({ code, cause }: (typeof EXCUSES)[number]): string =>
-  `excuse ${code} after ${cause}`;
+/** The name under which the uses of an excuse are counted. */
+export const excuseName = ({ code, cause }: Excuse): string => `excuse ${code} after ${cause}`;
 
+/** Remembers what has happened to each server, and decides whether that excuses an error. */
 export class Excuses {
   readonly #verdict: Verdict;
   readonly #nowMs: () => number;
-  /** By server and cause. */
+
+  /** Until when a cause lasts, by server and cause. */
   readonly #untilMs = new Map<string, number>();
 
   constructor(verdict: Verdict, nowMs: () => number) {
@@ -64,17 +76,19 @@ export class Excuses {
     this.#nowMs = nowMs;
   }
 
-  /** The cause lasts for so long from now on, whatever was noted before. */
+  /** Records that the cause lasts for `forMs` from now on. This replaces any earlier record. */
   note(server: number, cause: Cause, forMs = 0): void {
     this.#untilMs.set(`${server} ${cause}`, this.#nowMs() + forMs);
   }
 
+  /** Whether the server has an excuse for this error now. Each use of an excuse is counted. */
   covers(server: number, code: string): boolean {
-    const excuse = EXCUSES.find(
-      (it) =>
-        it.code === code &&
-        this.#nowMs() <= (this.#untilMs.get(`${server} ${it.cause}`) ?? Number.NaN) + it.afterMs,
-    );
+    const isValid = ({ cause, afterMs }: Excuse): boolean => {
+      const untilMs = this.#untilMs.get(`${server} ${cause}`);
+      return untilMs !== undefined && this.#nowMs() <= untilMs + afterMs;
+    };
+
+    const excuse = EXCUSES.find((candidate) => candidate.code === code && isValid(candidate));
     if (excuse !== undefined) this.#verdict.count(excuseName(excuse));
     return excuse !== undefined;
   }

@@ -1,4 +1,8 @@
-/** The answers of the reference tree to the requests that make no txn. */
+/**
+ * Computes the right answer to a request that makes no txn: a read, a sync, or a request about
+ * watches. The simulator's oracle compares the servers' answers with it. The source is the
+ * reference tree (spec/models), a simple model of the znodes.
+ */
 import { type Caller, may, shownAcl } from "../../../spec/models/permissions.ts";
 import type { Watches, WatchKind } from "../../../spec/models/watches.ts";
 import type { Change, ZnodeTree } from "../../../spec/models/znode-tree.ts";
@@ -9,32 +13,41 @@ import { CONFIG_PATH } from "../../../src/server/tree/database.ts";
 import { bytesOf } from "../../../src/testing/support/model-txns.ts";
 import { ANYTHING, type Answer, type Request } from "./messages.ts";
 
+/** The state in which a request is answered. */
 export interface Reader {
   readonly tree: ZnodeTree;
   readonly caller: Caller;
   readonly session: SessionId;
-  /** The request changes them. */
+
+  /** The watches of the connection. A request may add or remove some. */
   readonly watches: Watches;
-  /** An event that must precede the answer. */
+
+  /** Called for each change that a setWatches has missed. Its event must precede the answer. */
   missed(change: Change): void;
 }
 
-const LASTING = ["persistent", "persistentRecursive"] as const;
-/** By WatcherType. */
+/** The kinds of watch that addWatch sets, by its mode. */
+const PERSISTENT_KINDS = ["persistent", "persistentRecursive"] as const;
+
+/** The kinds of watch that checkWatches and removeWatches select, by ZooKeeper's WatcherType. */
 const SELECTED: Readonly<Record<number, readonly WatchKind[]>> = {
   1: ["children"],
   2: ["data"],
-  3: ["children", "data", ...LASTING],
+  3: ["children", "data", ...PERSISTENT_KINDS],
   4: ["persistent"],
   5: ["persistentRecursive"],
 };
 
+/** The right answer to a request. It also applies the request to `reader.watches`. */
 export function expectedRead(request: Request, reader: Reader): Answer {
   const { tree, caller, session, watches } = reader;
+
   switch (request.type) {
     case OpCode.sync:
-      // All simulated leaders are Zoetrope, so they confirm (decision 12).
+      // Zoetrope's client can ask in the path whether a quorum has confirmed the sync. All
+      // simulated leaders are Zoetrope, so the answer is yes (docs/decisions, number 12).
       return { path: request.path?.replace(/(\/zoetrope-confirmed)\?$/, "$1!") ?? null };
+
     case OpCode.whoAmI:
       return {
         clientInfo: caller.ids.map(({ scheme, id }) => ({
@@ -42,50 +55,55 @@ export function expectedRead(request: Request, reader: Reader): Answer {
           user: id.split(":")[0],
         })),
       };
+
     case OpCode.getEphemerals:
       return {
         ephemerals: tree
           .ephemeralsOf(session)
           .filter((path) => path.startsWith(request.prefixPath ?? "")),
       };
+
     case OpCode.multiRead: {
       if (!request.ops.every((op) => "watch" in op)) return ErrorCode.MARSHALLINGERROR;
       const results = request.ops.map(({ type, path }) => {
-        const answer = ofNode(type, path, false, reader);
+        const answer = readNode({ type, path, watch: false }, reader);
         return typeof answer === "number"
           ? { type: OpCode.error, err: answer }
           : { type, ...answer };
       });
       return { results };
     }
+
     case OpCode.addWatch: {
-      const kind = LASTING[request.mode];
+      const kind = PERSISTENT_KINDS[request.mode];
       if (kind === undefined) return ErrorCode.MARSHALLINGERROR;
       watches.paths[kind].add(request.path);
       return { err: 0 };
     }
+
     case OpCode.checkWatches:
     case OpCode.removeWatches: {
+      const kinds = SELECTED[request.kind];
+      if (kinds === undefined) return ErrorCode.MARSHALLINGERROR;
+
       const verb = request.type === OpCode.checkWatches ? "has" : "delete";
-      const found = SELECTED[request.kind]?.filter((kind) =>
-        watches.paths[kind][verb](request.path),
-      );
-      return found === undefined
-        ? ErrorCode.MARSHALLINGERROR
-        : found.length === 0
-          ? ErrorCode.NOWATCHER
-          : {};
+      const found = kinds.filter((kind) => watches.paths[kind][verb](request.path));
+      return found.length === 0 ? ErrorCode.NOWATCHER : {};
     }
+
     case OpCode.setWatches:
     case OpCode.setWatches2:
       return setWatches(request, reader);
-    default:
-      return "path" in request
-        ? ofNode(request.type, request.path, "watch" in request && request.watch, reader)
-        : {};
+
+    default: {
+      if (!("path" in request)) return {};
+      const watch = "watch" in request && request.watch;
+      return readNode({ type: request.type, path: request.path, watch }, reader);
+    }
   }
 }
 
+/** A client restores its watches. Those whose node has changed since `relativeZxid` fire. */
 function setWatches(
   request: Extract<Request, { relativeZxid: number }>,
   { tree, watches, missed }: Reader,
@@ -95,6 +113,7 @@ function setWatches(
     exists: request.existWatches,
     children: request.childWatches,
   };
+
   for (const list of ["data", "exists", "children"] as const) {
     for (const path of lists[list]) {
       const kind = watches.restore(tree, list, path, request.relativeZxid);
@@ -103,18 +122,18 @@ function setWatches(
       }
     }
   }
+
   if (request.type === OpCode.setWatches2) {
-    for (const kind of LASTING) {
+    for (const kind of PERSISTENT_KINDS) {
       for (const path of request[`${kind}Watches`]) watches.paths[kind].add(path);
     }
   }
   return {};
 }
 
-function ofNode(
-  type: number,
-  path: string,
-  watch: boolean,
+/** Answers exists, getData, getACL, getChildren, getChildren2 or getAllChildrenNumber. */
+function readNode(
+  { type, path, watch }: { type: number; path: string; watch: boolean },
   { tree, caller, watches }: Reader,
 ): Answer {
   const node = tree.nodes.get(path);
@@ -123,17 +142,22 @@ function ofNode(
     if (type === OpCode.exists && watch) watches.paths.data.add(path);
     return ErrorCode.NONODE;
   }
-  // Each server writes the configuration by itself.
-  const [data, stat] =
-    path === CONFIG_PATH ? [ANYTHING, ANYTHING] : [bytesOf(node.data), tree.stat(path)];
+
+  // Each server writes the configuration by itself, so the model cannot predict that node.
+  const data = path === CONFIG_PATH ? ANYTHING : bytesOf(node.data);
+  const stat = path === CONFIG_PATH ? ANYTHING : tree.stat(path);
+
   if (type === OpCode.getACL) {
     const acl = shownAcl(caller, node.acl);
     return acl === null ? ErrorCode.NOAUTH : { acl, stat };
   }
+
   if (!may(caller, "read", node.acl)) return ErrorCode.NOAUTH;
   if (type === OpCode.getAllChildrenNumber) return { totalNumber: tree.subtree(path).length - 1 };
+
   const isList = type === OpCode.getChildren || type === OpCode.getChildren2;
   if (watch) watches.paths[isList ? "children" : "data"].add(path);
+
   if (isList) {
     return { children: tree.children(path), ...(type === OpCode.getChildren2 && { stat }) };
   }

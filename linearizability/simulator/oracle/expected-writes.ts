@@ -1,4 +1,8 @@
-/** The txn and the answer that the reference tree gives for a write. */
+/**
+ * Computes what a write must do: its txn, its answer, and the tree after it. The simulator's oracle
+ * compares each proposed txn with this. The source is the reference tree (spec/models), a simple
+ * model of the znodes.
+ */
 import type {
   Change,
   CreateMode,
@@ -15,20 +19,37 @@ import { textOf } from "../../checker/witness/requests.ts";
 import type { Answer, Request } from "./messages.ts";
 
 export interface Expectation {
+  /** The tree after the write. */
   readonly tree: ZnodeTree;
+
+  /** The changes that can trigger watches. */
   readonly changes: readonly Change[];
+
   /** The fields that the txn's body must have. */
   readonly body: object;
   readonly answer: Answer;
 }
 
+/** What decides a write, besides the request and the tree. */
 export interface Circumstances extends Stamp {
   readonly extendedTypesEnabled: boolean;
-  /** The error of the op with this index that does not depend on the tree; 0 if there is none. */
+
+  /**
+   * The error that the operation with this index gets whatever the tree is, for example because its
+   * session has expired; 0 if there is none.
+   */
   refusal(index: number, isEphemeral: boolean): number;
 }
 
 type Create = Extract<MultiOp, { flags: number }>;
+
+/** What one successful operation adds to the txn and to the answer. */
+interface Executed {
+  readonly body: object;
+  readonly answer: object;
+}
+
+/** By the flags of a create. The two higher values are the modes with a time to live. */
 const MODES = [
   "persistent",
   "ephemeral",
@@ -38,6 +59,7 @@ const MODES = [
 ] as const;
 const LONGEST_TTL_MS = 2 ** 40 - 1;
 
+/** A write that fails with this error. It makes an error txn, and changes nothing. */
 export const refused = (tree: ZnodeTree, err: number): Expectation => ({
   tree,
   changes: [],
@@ -45,7 +67,7 @@ export const refused = (tree: ZnodeTree, err: number): Expectation => ({
   answer: err,
 });
 
-/** For a txn whose body has been judged otherwise. */
+/** Applies a write without expecting anything of its txn, which the caller has judged itself. */
 export function applied(
   before: ZnodeTree,
   write: Write,
@@ -57,7 +79,7 @@ export function applied(
   return { tree, changes: tree.changes, body: {}, answer };
 }
 
-/** `before` stays as it is. */
+/** Executes a write or a multi on a copy of the tree `before`. */
 export function expectedWrite(
   before: ZnodeTree,
   request: Request,
@@ -66,45 +88,57 @@ export function expectedWrite(
   const isMulti = request.type === OpCode.multi;
   const ops = isMulti ? request.ops : [request];
   if (ops.some((op) => "watch" in op)) return refused(before, ErrorCode.MARSHALLINGERROR);
+
   const tree = before.clone();
   const changes: Change[] = [];
-  const done: { body: object; answer: object }[] = [];
+  const done: Executed[] = [];
   for (const op of ops) {
-    const one = execute(tree, op, done.length, circumstances);
-    if (typeof one === "number") {
-      if (!isMulti) return refused(before, one);
-      const txns = ops.map((_, at) =>
-        errorOf(at < done.length ? 0 : at > done.length ? ErrorCode.RUNTIMEINCONSISTENCY : one),
-      );
-      return {
-        tree: before,
-        changes: [],
-        body: { type: OpCode.multi, txns },
-        answer: { results: txns },
-      };
+    const result = execute(tree, op, done.length, circumstances);
+    if (typeof result === "number") {
+      if (!isMulti) return refused(before, result);
+      return failedMulti(before, ops.length, done.length, result);
     }
+
     changes.push(...tree.changes);
     const type = "flags" in op && op.type !== OpCode.create ? OpCode.create2 : op.type;
-    done.push(isMulti ? { ...one, answer: { type, ...one.answer } } : one);
+    done.push(isMulti ? { ...result, answer: { type, ...result.answer } } : result);
   }
+
   if (!isMulti) return { tree, changes, ...done[0]! };
-  const body = { type: OpCode.multi, txns: done.map((it) => it.body) };
-  return { tree, changes, body, answer: { results: done.map((it) => it.answer) } };
+  return {
+    tree,
+    changes,
+    body: { type: OpCode.multi, txns: done.map(({ body }) => body) },
+    answer: { results: done.map(({ answer }) => answer) },
+  };
 }
 
+/** In a failed multi, earlier operations report OK, and later ones RUNTIMEINCONSISTENCY. */
+function failedMulti(tree: ZnodeTree, count: number, failedAt: number, err: number): Expectation {
+  const txns = Array.from({ length: count }, (_, index) => {
+    if (index === failedAt) return errorOf(err);
+    return errorOf(index < failedAt ? ErrorCode.OK : ErrorCode.RUNTIMEINCONSISTENCY);
+  });
+  return { tree, changes: [], body: { type: OpCode.multi, txns }, answer: { results: txns } };
+}
+
+/** Executes one operation on the tree. Returns an error code if the operation fails. */
 function execute(
   tree: ZnodeTree,
   op: Request | MultiOp,
   index: number,
   circumstances: Circumstances,
-) {
+): Executed | number {
   const write = writeOf(op, circumstances);
   if (typeof write === "number") return write;
+
   const ephemeral = write.op === "create" && String(write.mode).startsWith("ephemeral");
   const refusal = circumstances.refusal(index, ephemeral);
   if (refusal !== 0) return refusal;
+
   const { err, path = write.path, stat } = tree.write(write, circumstances);
   if (err !== null) return ErrorCode[err];
+
   const { type } = op;
   const { acl, version, aversion } = tree.nodes.get(path) ?? {};
   if (type === OpCode.setData) return { body: { ...op, version }, answer: { stat } };
@@ -112,20 +146,26 @@ function execute(
     return { body: { type, path, acl, version: aversion }, answer: { stat } };
   }
   if (!("flags" in op)) return { body: { type, path }, answer: {} };
-  const isContainer = op.flags === CreateFlags.container;
-  const kind =
-    "ttl" in op ? { ttl: op.ttl } : isContainer ? { type: OpCode.createContainer } : { ephemeral };
+
   const body = {
     type,
     path,
     data: op.data,
     acl,
     parentCVersion: tree.nodes.get(parentOf(path))!.cversion,
-    ...kind,
+    ...createFieldsOf(op, { ephemeral }),
   };
   return { body, answer: type === OpCode.create ? { path } : { path, stat } };
 }
 
+/** The fields of a create txn that say which kind of node it makes. */
+function createFieldsOf(op: Create, { ephemeral }: { ephemeral: boolean }): object {
+  if ("ttl" in op) return { ttl: op.ttl };
+  if (op.flags === CreateFlags.container) return { type: OpCode.createContainer };
+  return { ephemeral };
+}
+
+/** Translates an operation for the reference tree. Returns an error code if it is invalid. */
 function writeOf(
   op: Request | MultiOp,
   circumstances: Circumstances,
@@ -157,6 +197,7 @@ function modeOf(op: Create, { extendedTypesEnabled }: Circumstances): CreateMode
       ? { ttlMs: op.ttl, isSequential }
       : ErrorCode.BADARGUMENTS;
   }
+
   const mode = MODES[op.flags];
   const contradicts = "ttl" in op || (op.type === OpCode.createContainer && mode !== "container");
   return mode === undefined || contradicts ? ErrorCode.BADARGUMENTS : mode;

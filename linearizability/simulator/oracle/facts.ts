@@ -1,4 +1,8 @@
-/** What the parts of the oracle remember of a run, and share. Times are virtual, in ms. */
+/**
+ * The data that the parts of the simulator's oracle share: the requests that servers have received
+ * (`Call`), the reference tree after each txn (`Version`), and what is known of each session. All
+ * times are virtual, in milliseconds.
+ */
 import type { Caller } from "../../../spec/models/permissions.ts";
 import {
   formatSessionId,
@@ -15,22 +19,27 @@ import type { Expectation } from "./expected-writes.ts";
 import { type Request, shown } from "./messages.ts";
 import type { Verdict } from "./rules.ts";
 
+/** The state of the run as every part of the oracle sees it. `Oracle` implements it. */
 export interface Facts {
   /** The settings that all servers have. */
   readonly config: ServerConfig;
   readonly clock: VirtualClock;
   readonly verdict: Verdict;
   readonly excuses: Excuses;
-  /**
-   * Since when there is no fault, nothing is left of one, and all servers serve; otherwise
-   * infinite.
-   */
+
+  /** Since when there has been no fault or effect of one, and all servers serve; else infinity. */
   readonly quietSinceMs: number;
-  /** By how much the rates of two clocks may differ. */
+
+  /** The share by which the rates of two clocks may differ, such as 0.05. */
   readonly drift: number;
+
+  /** Adds a line to the story of the run, if somebody reads it. */
   readonly tell: ((line: string) => void) | undefined;
+
+  /** The record of a session. It is created on first use. */
   session(id: SessionId): Session;
-  /** Something happens that counts as a fault. */
+
+  /** Reports something that counts as a fault. */
   disturbed(): void;
 }
 
@@ -38,81 +47,116 @@ export interface Facts {
 export interface Call {
   readonly type: number;
   readonly xid: number;
-  /** null if it is malformed. */
+
+  /** null if the request is malformed. */
   readonly request: Request | null;
   readonly bytes: number;
   readonly server: number;
-  /** Its place in its client's order: first by connection, then by index. */
+
+  /** The request's place in its client's order: first by connection, then by index. */
   readonly connection: number;
   readonly index: number;
+
+  /** The client's identities, with all logins before this request. */
   readonly caller: Caller;
   readonly arrivedMs: number;
-  /** The last committed txn at that time, and the voters. */
+
+  /** The last committed version, and the voters, when the request arrived. */
   readonly after: Version;
   readonly voters: readonly number[];
+
+  /** The last write before it on the same connection. */
   readonly previousWrite: Call | null;
-  /** The zxid of its committed txn. */
+
+  /** The zxid of its txn, once that is committed. */
   zxid: number | null;
+
   /** Whether it was answered without a txn. */
   isRefused: boolean;
 }
 
 /**
- * The reference tree after a proposed txn. Versions form a tree, since a txn may be lost; the
- * committed ones form a chain.
+ * The reference tree after a proposed txn. A proposal may be lost, so a version can have several
+ * successors; the committed versions form a single chain.
  */
 export interface Version extends Expectation {
   readonly zxid: number;
+
   /** Both are null for the first tree. */
   readonly txn: Txn | null;
   readonly previous: Version | null;
-  /** Its request. There are several if equal requests have the same xid. */
+
+  /** The request that the txn stems from. There are several if equal ones have the same xid. */
   readonly calls: readonly Call[];
+
+  /** All sessions that have ended up to this txn. */
   readonly closedSessions: ReadonlySet<SessionId>;
+
   /**
-   * The last txn that changed a quota, and the last that was prepared before the leader had applied
-   * that.
+   * `changedAt` is the zxid of the last txn that has changed a quota. `uncountedAt` is that of the
+   * last txn that the leader has prepared before it had applied that change.
    */
   readonly quota: { readonly changedAt: number; readonly uncountedAt: number };
-  /** The server that has proposed it. */
+
+  /** The server that has proposed the txn. */
   readonly leader: number;
   isCommitted: boolean;
+
   /** The next committed version. */
   next: Version | null;
 }
 
+/** What the oracle knows of a session, across all its connections and servers. */
 export class Session {
   readonly id: SessionId;
-  /** null until a client has been told of it. */
+
+  /** null until a server has given the session to a client. */
   password: Buffer | null = null;
-  /** The process that has opened it, and whether that was in read-only mode. */
+
+  /** The server process that has opened the session, and whether that was in read-only mode. */
   home: object | null = null;
   isReadOnly = false;
-  /** Whether its client has asked for its end. */
+
+  /** Whether the client has sent closeSession. */
   isGivenUp = false;
-  /** The zxid of its last committed move. */
+
+  /** The zxid of the last committed move of the session to a new connection. */
   movedAt = 0;
-  /** Of each connection that has asked for it. */
+
+  /** The session timeout of each connection that has asked for the session, in order. */
   readonly timeoutsMs: number[] = [];
+
   /**
-   * The connection that has asked last, and when; 0 if another one may still take the session from
-   * it.
+   * The connection that has asked for the session last, and when. `connection` is 0 if an earlier
+   * one may still win the session.
    */
   newest = { connection: 0, atMs: 0 };
-  /** The times of the requests for it that have got no answer. */
+
+  /** The arrival times of the session's ConnectRequests that have got no answer. */
   readonly unansweredMs = new Set<number>();
-  /** By xid. */
+
+  /** All writes that servers have received, by xid. */
   readonly writes = new Map<number, Call[]>();
+
+  /** The writes that have changed the tree, in zxid order. */
   readonly committedWrites: Call[] = [];
-  /** By connection: the zxid of its first answer. */
+
+  /** The zxid of the first answer on each connection. */
   readonly firstAnswers = new Map<number, number>();
-  /** The last traffic on its connections. */
+
+  /** The time of the last traffic on the session's connections. */
   activeMs = 0;
-  /** The arrival of its last request that was answered. */
+
+  /** The arrival time of the last request that was answered. */
   servedMs = Number.NEGATIVE_INFINITY;
-  /** A client gives a connection up after two thirds of its timeout without an answer. */
+
+  /**
+   * Until when the client believes that the session is alive. A client gives up a connection after
+   * two thirds of its timeout without an answer.
+   */
   believedUntilMs = 0;
-  /** When its expiry was committed. */
+
+  /** When the session's expiry was committed. */
   expiredMs = Number.POSITIVE_INFINITY;
 
   constructor(id: SessionId) {
@@ -124,11 +168,18 @@ export class Session {
   }
 }
 
+/** Formats a zxid, which may also be -1. */
 export const hex = (zxid: number): string => (zxid < 0 ? String(zxid) : formatZxid(zxid as Zxid));
 
-export const describeCall = ({ type, xid, request, connection, server }: Call): string =>
-  `${request === null ? `a malformed ${opName(type)}` : shown(request)} (#${xid} on connection ` +
-  `${connection} to s${server})`;
+/** Describes a request for the message of a failure. */
+export function describeCall({ type, xid, request, connection, server }: Call): string {
+  const what = request === null ? `a malformed ${opName(type)}` : shown(request);
+  return `${what} (#${xid} on connection ${connection} to s${server})`;
+}
 
-export const describeVersion = ({ zxid, txn, calls: [call] }: Version): string =>
-  `${hex(zxid)}${call !== undefined ? `, the txn of ${describeCall(call)}` : txn === null ? "" : `, ${shown(txn.body)}`}`;
+/** Describes a version by its zxid, and by its request or else its txn. */
+export function describeVersion({ zxid, txn, calls: [call] }: Version): string {
+  if (call !== undefined) return `${hex(zxid)}, the txn of ${describeCall(call)}`;
+  if (txn !== null) return `${hex(zxid)}, ${shown(txn.body)}`;
+  return hex(zxid);
+}

@@ -1,4 +1,9 @@
-/** Judges the files of one server by what docs/guide/operate.md promises of them. */
+/**
+ * The part of the simulator's oracle that judges the files of one server, by what
+ * docs/guide/operate.md promises of them: snapshots are taken and can be restored, logs hold what
+ * was proposed, a purge keeps enough, and the epoch files are true. A server whose files a nemesis
+ * has damaged is excused.
+ */
 
 import { before } from "../../../model-tests/refinement/intercept.ts";
 import { epochOf, type Zxid } from "../../../spec/vocabulary.ts";
@@ -16,18 +21,25 @@ import type { Ledger } from "./ledger.ts";
 import { difference } from "./messages.ts";
 import { treeDifference } from "./replicas.ts";
 
-/** lastCommitted is so old at most, with the time for its write. */
+/** The file `lastCommitted` lags behind by this time at most, including the time to write it. */
 const MARK_AGE_MS = 300;
 
 export class Files {
-  /** The last tree that a leader has sent. The logs before it have a gap. */
-  #receivedZxid = 0;
   readonly #facts: Facts;
   readonly #ledger: Ledger;
   readonly #id: number;
   readonly #disk: FakeDisk;
+
+  /** The zxid of the last whole tree that a leader has sent. The logs before it have a gap. */
+  #receivedZxid = 0;
+
+  /** The file that the scrubber has last found damaged. */
   #foundDamaged = "";
+
+  /** When the server has last applied a txn. */
   #appliedMs = 0;
+
+  /** Whether the storage is busy with a job, such as recovery, a snapshot or a purge. */
   #hasJob = true;
 
   constructor(facts: Facts, ledger: Ledger, id: number, disk: FakeDisk) {
@@ -37,6 +49,7 @@ export class Files {
     this.#disk = disk;
   }
 
+  /** Whether the files are not changing at the moment. */
   get isAtRest(): boolean {
     return !this.#hasJob && this.#disk.pending === 0;
   }
@@ -44,7 +57,8 @@ export class Files {
   /** To be called for each new process. */
   watch({ storage, replica, trace }: Server): void {
     const { verdict, config, clock } = this.#facts;
-    /** The txns that were logged since the last job or fault. */
+
+    // The zxids that were logged since the last job or fault.
     let logged: number[] = [];
     trace.watchers.add((chart, state) => {
       if (chart !== "storage") return;
@@ -55,33 +69,35 @@ export class Files {
     before(replica, "received", (zxid) => {
       this.#receivedZxid = Math.max(this.#receivedZxid, zxid);
     });
+
     before(replica, "deliverTxn", ({ zxid }) => {
       this.#appliedMs = clock.nowMs;
-      if (
-        this.#hasJob ||
-        config.snapCount === null ||
-        !storage.log.logsTxns ||
-        this.#facts.quietSinceMs > clock.nowMs
-      ) {
+      const takesSnapshots = config.snapCount !== null && storage.log.logsTxns;
+      const hasFault = this.#facts.quietSinceMs > clock.nowMs;
+      if (this.#hasJob || !takesSnapshots || hasFault) {
         logged = [];
       } else {
         verdict.require(
           "SnapshotsAreTaken",
-          logged.indexOf(zxid) <= config.snapCount,
+          logged.indexOf(zxid) <= config.snapCount!,
           () => `s${this.#id} has logged ${logged.length} txns without one`,
         );
       }
     });
   }
 
-  /** `doomed`: the files that a purge is about to remove. */
+  /** Judges a purge that is about to remove the files `doomed`. */
   purges(doomed: readonly string[]): void {
     const { verdict, config } = this.#facts;
     const stays = ({ name }: { name: string }) => !doomed.some((file) => file.endsWith(`/${name}`));
     const kept = this.#listed("snap").filter(stays);
+
+    // A log is needed unless the next log begins with the first txn after the oldest snapshot, or
+    // earlier.
     const needed = this.#listed("log").filter(
       (_, at, logs) => (logs[at + 1]?.zxid ?? Number.POSITIVE_INFINITY) > (kept[0]?.zxid ?? 0) + 1,
     );
+
     const isEnough = kept.length >= config.snapRetainCount && needed.every(stays);
     verdict.require(
       "PurgeKeepsEnough",
@@ -93,10 +109,11 @@ export class Files {
   }
 
   /**
-   * The scrubber has found a file damaged; with null, it reports that it has replaced that file.
+   * The scrubber has found this file damaged. With null, the scrubber claims that it has replaced
+   * the file that it found last.
    */
   scrubbed(file: string | null): void {
-    // A new snapshot can have the name of the damaged one.
+    // Only a log must be gone, because a new snapshot can have the name of the damaged one.
     const log = this.#foundDamaged.replace("log/", "");
     if (file !== null) {
       this.#foundDamaged = file;
@@ -109,7 +126,7 @@ export class Files {
     }
   }
 
-  /** A purge has ended, and no snapshot was taken meanwhile. */
+  /** Requires that no old file is left after a purge, during which no snapshot was taken. */
   purged(): void {
     const { verdict, config } = this.#facts;
     const snapshots = this.#listed("snap");
@@ -120,6 +137,7 @@ export class Files {
         .filter(({ zxid }) => zxid <= oldest)
         .slice(0, -1),
     ];
+
     verdict.require(
       "PurgeKeepsEnough",
       old.length === 0 || this.#isDamaged,
@@ -127,11 +145,13 @@ export class Files {
     );
   }
 
+  /** The file `lastCommitted` must name a committed txn, and after a while the last one. */
   #checkMark(): void {
     const bytes = this.#disk.files("snap").get(COMMIT_MARK_FILE);
     const { verdict, clock, quietSinceMs } = this.#facts;
     const mark = bytes === undefined ? 0 : parseCommitMark(bytes);
     const { zxid } = this.#ledger.committed;
+
     const isDue = quietSinceMs < this.#appliedMs && this.#appliedMs + MARK_AGE_MS < clock.nowMs;
     const isTrue = mark <= 0 || this.#ledger.at(mark)?.isCommitted === true;
     verdict.require(
@@ -141,13 +161,14 @@ export class Files {
     );
   }
 
-  /** For a server that serves, and whose disk has nothing to do. */
+  /** Checks epoch files, logs and a random snapshot. The server must serve, with an idle disk. */
   check(server: Server, random: Random): void {
     const { verdict, config } = this.#facts;
     const epoch = Math.max(
       server.member.peer.context.newEpoch,
       epochOf(this.#ledger.committed.zxid as Zxid),
     );
+
     for (const name of config.standalone ? [] : ["acceptedEpoch", "currentEpoch"]) {
       const text = String(this.#disk.durable("snap", name)?.whole()).split("\n")[0];
       verdict.require(
@@ -156,12 +177,14 @@ export class Files {
         () => `${name} of s${this.#id} is ${text} in epoch ${epoch}`,
       );
     }
+
     this.#checkMark();
     this.#checkLogs();
     const snapshots = this.#listed("snap");
     if (snapshots.length > 0) this.#checkSnapshot(server, random.pick(snapshots));
   }
 
+  /** The logs must be readable and in order, and hold each txn as it was proposed. */
   #checkLogs(): void {
     const files = [...this.#disk.files("log")].map(([name, bytes]) => ({
       name,
@@ -169,12 +192,14 @@ export class Files {
       read: () => bytes,
     }));
     const log = logOfFiles(this.#id, "", files);
+
     let wrong =
       log.damage[0] ?? (log.backwards[0] ? `${hex(log.backwards[0].zxid)} is out of order` : null);
-    for (const [at, zxid] of log.zxids.entries()) {
-      const differs = difference(decodeTxn(entryAt(log, at)), this.#ledger.at(zxid)?.txn);
+    for (const [index, zxid] of log.zxids.entries()) {
+      const differs = difference(decodeTxn(entryAt(log, index)), this.#ledger.at(zxid)?.txn);
       wrong ??= differs && `in ${hex(zxid)}, ${differs}`;
     }
+
     this.#facts.verdict.require(
       "LogsAreWhole",
       wrong === null || this.#isDamaged,
@@ -182,7 +207,7 @@ export class Files {
     );
   }
 
-  /** Starts from a copy of the disk that has lost its later snapshots. */
+  /** Recovers from a copy of the disk without the later snapshots, and compares the result. */
   #checkSnapshot(
     { config, database: live }: Server,
     { name, zxid }: { name: string; zxid: number },
@@ -191,6 +216,7 @@ export class Files {
     for (const later of this.#listed("snap")) {
       if (later.zxid > zxid) disk.remove("snap", later.name);
     }
+
     const database = new Database({
       digest: config.digestEnabled,
       extendedTypes: config.extendedTypesEnabled,
@@ -203,13 +229,16 @@ export class Files {
     );
     harness.storage.recover();
     harness.settle();
+
     const complaint = harness.logMessages.find(
       ({ level }) => level !== "info" && level !== "debug",
     )?.message;
     const last = database.lastProcessedZxid;
-    // Across a gap, a start may fail or end early. It must never make up a tree.
+
+    // Across a gap in the logs, a recovery may fail or end early. It must never make up a tree.
     const hasGap = zxid < this.#receivedZxid;
     if (hasGap && (harness.lastZxid === undefined || last < this.#receivedZxid)) return;
+
     const wrong =
       complaint ??
       (last < live.lastProcessedZxid
@@ -226,7 +255,7 @@ export class Files {
     return this.#facts.excuses.covers(this.#id, "unreadable files");
   }
 
-  /** Oldest first. */
+  /** The logs or the snapshots, oldest first, each with the zxid in its name. */
   #listed(area: "log" | "snap"): { name: string; zxid: number }[] {
     return [...this.#disk.files(area).keys()]
       .map((name) => ({

@@ -1,23 +1,35 @@
+/**
+ * Splits one direction of a client connection into frames, each of which is preceded by its length
+ * in four bytes. The simulator does not use the server's decoder for this: that decoder is under
+ * test, and its frames stay valid only for a short time.
+ */
 import { JuteReader } from "../../../src/common/protocol/jute/jute-reader.ts";
 
-/**
- * Divides a stream into frames. Unlike those of the server's decoder, which it judges, they stay
- * valid.
- */
+const LENGTH_BYTES = 4;
+
+/** The smallest frame is a request with only an xid and an opcode. */
+const MIN_FRAME_BYTES = 8;
+
 export class Frames {
-  /** Whether a length was impossible. */
+  /** Whether the stream has an impossible length, so that no further frame can be read. */
   isBroken = false;
+
+  /** The bytes that are not part of a complete frame yet. */
   #rest: Buffer = Buffer.alloc(0);
 
-  *of(chunk: Buffer, mostBytes: number): Generator<JuteReader> {
+  /** Adds a chunk, and yields a reader for each frame that is now complete. */
+  *of(chunk: Buffer, maxFrameBytes: number): Generator<JuteReader> {
     this.#rest = Buffer.concat([this.#rest, chunk]);
-    while (this.#rest.length >= 4) {
+
+    while (this.#rest.length >= LENGTH_BYTES) {
       const bytes = this.#rest;
-      const length = this.#rest.readInt32BE();
-      this.isBroken = length < 8 || length > mostBytes;
-      if (this.isBroken || bytes.length < 4 + length) return;
-      this.#rest = bytes.subarray(4 + length);
-      yield new JuteReader(bytes, 4, 4 + length);
+      const length = bytes.readInt32BE();
+      const end = LENGTH_BYTES + length;
+      this.isBroken = length < MIN_FRAME_BYTES || length > maxFrameBytes;
+      if (this.isBroken || bytes.length < end) return;
+
+      this.#rest = bytes.subarray(end);
+      yield new JuteReader(bytes, LENGTH_BYTES, end);
     }
   }
 }

@@ -1,4 +1,8 @@
-/** Judges whether a connection gets a session, and which. */
+/**
+ * The part of the simulator's oracle that judges the first exchange on a client connection: whether
+ * the ConnectRequest gets a session, and with which id, timeout and mode. A server may say
+ * "expired" only if the session has ended, and must not accept a session that has.
+ */
 import type { JuteReader } from "../../../src/common/protocol/jute/jute-reader.ts";
 import {
   ConnectRequest,
@@ -10,43 +14,73 @@ import type { Call, Facts, Session } from "./facts.ts";
 import type { Ledger } from "./ledger.ts";
 import { difference, shown, unlessMalformed } from "./messages.ts";
 
-/** Where a connection is. */
+/** The context of one connection: its server, and the parts of the oracle that it needs. */
 export interface Place {
   readonly facts: Facts;
   readonly ledger: Ledger;
+
+  /** The server's id, and its current process. */
   readonly server: number;
   readonly process: Server;
-  /** It grows with the time at which the client began to connect. */
+
+  /** The connection's number. Connections are numbered in the order in which clients open them. */
   readonly connection: number;
-  /** Whether the server has maxClientCnxns others. */
+
+  /** Whether the server already has maxClientCnxns other connections. */
   readonly isOneTooMany: boolean;
+
+  /** Called when a sync is answered at this zxid. */
   synced(call: Call, zxid: number): void;
 }
 
-/** Without faults. */
+/** The state of the server and the session when a ConnectRequest arrives. */
+interface StateAtArrival {
+  /** Whether the server may close the connection without an answer. */
+  readonly mayBeDropped: boolean;
+
+  /** Whether the session has certainly ended. */
+  readonly hasEnded: boolean;
+
+  /** Whether the committed tree has the session. */
+  readonly isGlobal: boolean;
+
+  /** Whether it is a local session of this very process, and certainly has not expired. */
+  readonly isLocalAndAlive: boolean;
+}
+
+/** Without faults, the move of a session to a new connection takes no longer than this. */
 const LONGEST_MOVE_MS = 100;
 
 export class Handshake {
-  /** null if it is malformed. */
+  /** undefined until it has arrived; null if it is malformed. */
   request: RecordOf<typeof ConnectRequest> | null | undefined;
   response: RecordOf<typeof ConnectResponse> | null = null;
-  /** null until the client has shown the password of one, or got a new one. */
+
+  /** null until the client has shown the password of a session, or has got a new session. */
   session: Session | null = null;
+
+  /** The session timeout that the server must grant. */
   timeoutMs = Number.POSITIVE_INFINITY;
   arrivedMs = 0;
   answeredMs = 0;
+
   readonly #place: Place;
-  /** As things were when the request arrived. */
-  #found = { mayBeDropped: true, hasEnded: false, isGlobal: false, isLocalAndAlive: false };
+  #atArrival: StateAtArrival = {
+    mayBeDropped: true,
+    hasEnded: false,
+    isGlobal: false,
+    isLocalAndAlive: false,
+  };
 
   constructor(place: Place) {
     this.#place = place;
   }
 
+  /** Whether the handshake or the fate of the session allows the server to close the connection. */
   get mayBeClosed(): boolean {
     const { session, response } = this;
     const { ledger, connection } = this.#place;
-    if (response === null ? this.#found.mayBeDropped : response.timeOut === 0) return true;
+    if (response === null ? this.#atArrival.mayBeDropped : response.timeOut === 0) return true;
     if (session === null) return false;
     return (
       session.isGivenUp ||
@@ -55,12 +89,14 @@ export class Handshake {
     );
   }
 
+  /** The server has received the ConnectRequest. */
   received(frame: JuteReader): void {
-    const { facts, ledger, process, isOneTooMany, connection, server } = this.#place;
+    const { facts, connection, server } = this.#place;
     const { config, clock } = facts;
     const request = unlessMalformed(() => ConnectRequest.read(frame));
     this.request = request;
     if (request === null) return;
+
     facts.tell?.(
       `→ connection ${connection} to s${server} asks for session ${shown(request.sessionId)}`,
     );
@@ -69,126 +105,166 @@ export class Handshake {
       config.minSessionTimeoutMs,
       Math.min(config.maxSessionTimeoutMs, request.timeOut),
     );
+
     const session = facts.session(request.sessionId);
-    const isShy = !config.leaderServes && process.view.mode() === "leader";
+    this.#atArrival = this.#stateOf(session, request.lastZxidSeen);
+    if (request.passwd !== null && session.password?.equals(request.passwd)) this.#attach(session);
+  }
+
+  #stateOf(session: Session, lastZxidSeen: number): StateAtArrival {
+    const { facts, ledger, process, isOneTooMany } = this.#place;
+    const { config, clock } = facts;
+    const refusesClients = !config.leaderServes && process.view.mode() === "leader";
+    const isBehindClient = lastZxidSeen > process.database.lastProcessedZxid;
+
+    // No txn shows the end of a local session. Only time does, and only while there is no fault.
     const isLocal =
       !ledger.latest.tree.sessions.has(session.id) && session.servedMs >= facts.quietSinceMs;
-    const longestMs =
+    const maxLifeMs =
       1.01 * (1 + facts.drift) * Math.max(...session.timeoutsMs) + 2 * config.tickTimeMs;
-    this.#found = {
-      mayBeDropped:
-        isOneTooMany || isShy || request.lastZxidSeen > process.database.lastProcessedZxid,
+
+    return {
+      mayBeDropped: isOneTooMany || refusesClients || isBehindClient,
       hasEnded:
         ledger.committed.closedSessions.has(session.id) ||
-        (isLocal && clock.nowMs > session.activeMs + longestMs),
+        (isLocal && clock.nowMs > session.activeMs + maxLifeMs),
       isGlobal: ledger.committed.tree.sessions.has(session.id),
       isLocalAndAlive:
         isLocal &&
         session.home === process &&
         clock.nowMs < session.servedMs + Math.min(...session.timeoutsMs) / 2,
     };
-    if (request.passwd !== null && session.password?.equals(request.passwd)) this.#attach(session);
   }
 
+  /** The server sends the ConnectResponse. */
   sent(frame: JuteReader): void {
-    const { facts, ledger, process, server, connection, isOneTooMany } = this.#place;
+    const { facts, ledger, process, server, connection } = this.#place;
     const { verdict, config } = facts;
     const request = this.request!;
     const response = ConnectResponse.read(frame);
     const { sessionId, timeOut, readOnly, passwd } = response;
-    const told = () =>
+    const describe = () =>
       `s${server} answers ${shown({ ...request, passwd: "…" })} on connection ${connection} ` +
       `with ${shown({ sessionId, timeOut, readOnly })}`;
-    facts.tell?.(`← ${told()}`);
+
+    facts.tell?.(`← ${describe()}`);
     this.response = response;
     this.answeredMs = facts.clock.nowMs;
+
+    // A timeout of 0 tells the client that its session has expired.
     if (timeOut === 0) {
-      return void verdict.require(
-        "ExpiredOnlyIfClosed",
-        request.sessionId !== 0n && !this.#mustLive,
-        told,
-      );
+      verdict.require("ExpiredOnlyIfClosed", request.sessionId !== 0n && !this.#mustLive, describe);
+      return;
     }
+
+    // A new session must have a new id, and be committed unless it is local or read-only.
     const openedWithMs = ledger.committed.tree.sessions.get(sessionId);
     if (request.sessionId === 0n) {
       const session = facts.session(sessionId);
-      verdict.require("SessionIdsAreNew", sessionId !== 0n && session.password === null, told);
+      verdict.require("SessionIdsAreNew", sessionId !== 0n && session.password === null, describe);
+
       const isOpen = openedWithMs === timeOut || ledger.committed.closedSessions.has(sessionId);
       verdict.require(
         "AcknowledgedIsCommitted",
         isOpen || config.localSessionsEnabled || readOnly === true,
-        told,
+        describe,
       );
-      this.#attach(
-        Object.assign(session, { password: passwd, home: process, isReadOnly: readOnly === true }),
-      );
+
+      session.password = passwd;
+      session.home = process;
+      session.isReadOnly = readOnly === true;
+      this.#attach(session);
     }
-    const { session } = this;
-    session?.unansweredMs.delete(this.arrivedMs);
+    this.session?.unansweredMs.delete(this.arrivedMs);
+
     // A leader knows only the timeout with which a session was opened.
     if (!config.standalone) {
       this.timeoutMs = Math.min(this.timeoutMs, Math.max(timeOut, openedWithMs ?? 0));
     }
-    const wrong =
-      (session === null ? "the password is wrong" : null) ??
-      (this.#found.hasEnded && !readOnly ? "the session has ended" : null) ??
-      // A frozen server finds its sockets in any order.
-      (isOneTooMany && facts.quietSinceMs < this.arrivedMs
-        ? "the server has maxClientCnxns connections"
-        : null) ??
-      (!config.standalone && timeOut > (openedWithMs ?? timeOut) && !readOnly
-        ? "it was opened with a shorter timeout"
-        : null) ??
-      difference(response, {
-        sessionId: session!.id,
-        passwd: session!.password,
-        timeOut: this.timeoutMs,
-        protocolVersion: 0,
-        readOnly: request.readOnly && config.readOnlyModeEnabled && readOnly,
-      });
-    verdict.require("HandshakeFollowsModel", wrong === null, () => `${told()}, and ${wrong}`);
+
+    const wrong = this.#objection(response, openedWithMs);
+    verdict.require("HandshakeFollowsModel", wrong === null, () => `${describe()}, and ${wrong}`);
     if (wrong === null) this.answered(this.arrivedMs);
   }
 
-  /** The client has got an answer to what arrived at that time. */
+  /** What is wrong with a response that grants a session; null if nothing is. */
+  #objection(
+    response: RecordOf<typeof ConnectResponse>,
+    openedWithMs: number | undefined,
+  ): string | null {
+    const { facts, isOneTooMany } = this.#place;
+    const { config } = facts;
+    const { session } = this;
+    const { timeOut, readOnly } = response;
+
+    if (session === null) return "the password is wrong";
+    if (this.#atArrival.hasEnded && !readOnly) return "the session has ended";
+
+    // This holds only without faults, because a paused server finds its sockets in any order.
+    if (isOneTooMany && facts.quietSinceMs < this.arrivedMs) {
+      return "the server has maxClientCnxns connections";
+    }
+    if (!config.standalone && timeOut > (openedWithMs ?? timeOut) && !readOnly) {
+      return "it was opened with a shorter timeout";
+    }
+
+    return difference(response, {
+      sessionId: session.id,
+      passwd: session.password,
+      timeOut: this.timeoutMs,
+      protocolVersion: 0,
+      readOnly: this.request!.readOnly && config.readOnlyModeEnabled && readOnly,
+    });
+  }
+
+  /** The client gets the answer to a request that arrived at this time, and trusts its session. */
   answered(arrivedMs: number): void {
     const { facts, connection } = this.#place;
     const session = this.session!;
+
     session.servedMs = Math.max(session.servedMs, arrivedMs);
     if (session.newest.connection === connection && !this.response!.readOnly) {
       session.believedUntilMs = facts.clock.nowMs + (Math.min(...session.timeoutsMs) * 2) / 3;
     }
   }
 
+  /** Whether the session is certainly alive, so that the server must not call it expired. */
   get #mustLive(): boolean {
     const { facts, ledger } = this.#place;
     const { session } = this;
+
     if (session === null || session.isGivenUp) return false;
     // A standalone server decides alone, before its txn is on the disk.
     const { tree, closedSessions } = facts.config.standalone ? ledger.latest : ledger.committed;
+
     if (!facts.config.localSessionsEnabled) return tree.sessions.has(session.id);
     return (
       !closedSessions.has(session.id) &&
-      (this.#found.isGlobal ||
-        (this.#found.isLocalAndAlive && facts.quietSinceMs <= this.arrivedMs))
+      (this.#atArrival.isGlobal ||
+        (this.#atArrival.isLocalAndAlive && facts.quietSinceMs <= this.arrivedMs))
     );
   }
 
+  /** Records that this connection has asked for the session, with the right password. */
   #attach(session: Session): void {
     const { connection, facts, process } = this.#place;
     this.session = session;
+
     // Only a server that does not know the session yet may pass on a longer timeout than it was
     // opened with.
     const knownMs = facts.config.standalone ? undefined : process.database.sessions.get(session.id);
     session.timeoutsMs.push(Math.min(this.timeoutMs, knownMs ?? this.timeoutMs));
+
     session.believedUntilMs = 0;
     session.activeMs = facts.clock.nowMs;
+
     // Of two moves that are under way together, a server cannot tell which is the later.
     const isContested =
       process.database.lastProcessedZxid < session.movedAt ||
       [...session.unansweredMs].some(
         (ms) => facts.clock.nowMs - Math.max(ms, facts.quietSinceMs) < LONGEST_MOVE_MS,
       );
+
     session.unansweredMs.add(this.arrivedMs);
     session.newest = { connection: isContested ? 0 : connection, atMs: facts.clock.nowMs };
   }

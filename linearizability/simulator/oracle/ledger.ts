@@ -1,6 +1,10 @@
 /**
- * Judges each txn when it is proposed, and keeps the reference tree after it. Judges the order when
- * it is committed.
+ * The ledger is the oracle's record of all txns of a simulated run. For each proposed txn it keeps
+ * a `Version`: the reference tree (spec/models) after that txn.
+ *
+ * When a txn is proposed, the ledger finds the request behind it and requires that the model gives
+ * the same txn. When it is committed, the ledger requires that it extends the committed history and
+ * keeps its session's order. `verdict.require` names the rules, which rules.ts explains.
  */
 import { may } from "../../../spec/models/permissions.ts";
 import { QUOTAS, ZnodeTree } from "../../../spec/models/znode-tree.ts";
@@ -21,36 +25,44 @@ import {
   type Session,
   type Version,
 } from "./facts.ts";
-import { difference, shown } from "./messages.ts";
+import { difference, type Request, shown } from "./messages.ts";
 
-/** The server that first logs a txn. */
+/** The leader that proposes a txn. */
 export interface Proposer {
   readonly id: number;
+
+  /** The last txn that the leader has applied to its tree. */
   readonly appliedZxid: number;
   readonly leadsSinceMs: number;
 }
 
-/** The simulated kernel may take an answer so much later. */
+/** The simulated kernel may take an answer this much later than the server has decided on it. */
 export const OUTPUT_DELAY_MS = 5;
 
 export class Ledger {
   /** The last committed and the last proposed version. */
   committed: Version;
   latest: Version;
-  /** After the last committed txn. */
+
+  /** The voters after the last committed txn. */
   voters: readonly number[];
-  /** They are told of each proposal. */
+
+  /** These functions are called for each proposal. */
   readonly watchers = new Set<(txn: Txn) => void>();
+
   readonly #facts: Facts;
   readonly #versions = new Map<number, Version>();
 
   constructor(facts: Facts, voters: readonly number[]) {
     this.#facts = facts;
     this.voters = voters;
-    this.committed = this.latest = this.begin(0);
+
+    const first = this.begin(0);
+    this.committed = first;
+    this.latest = first;
   }
 
-  /** The ensemble is set up with an empty tree at this zxid. */
+  /** Starts the history with an empty tree at this zxid. */
   begin(zxid: number): Version {
     const first: Version = {
       ...refused(new ZnodeTree(), 0),
@@ -64,28 +76,33 @@ export class Ledger {
       closedSessions: new Set(),
       quota: { changedAt: 0, uncountedAt: 0 },
     };
+
     this.#versions.set(zxid, first);
-    this.committed = this.latest = first;
+    this.committed = first;
+    this.latest = first;
     return first;
   }
 
+  /** The version after this txn; undefined if nobody has proposed it. */
   at(zxid: number): Version | undefined {
     return this.#versions.get(zxid);
   }
 
-  /** The committed txns. */
+  /** The committed txns, oldest first. */
   txns(): Txn[] {
     const txns: Txn[] = [];
     for (let at = this.committed; at.previous !== null; at = at.previous) txns.push(at.txn!);
     return txns.reverse();
   }
 
+  /** Judges a proposal that follows the version `previous`, and adds its version. */
   proposed(txn: Txn, previous: Version, proposer: Proposer): void {
     const { zxid, sessionId, cxid, type } = txn;
-    const isOwn = cxid === 0 || cxid === MOVE_CXID || sessionId === 0n;
-    const { calls, ...expectation } = isOwn
+    const hasNoRequest = cxid === 0 || cxid === MOVE_CXID || sessionId === 0n;
+    const { calls, ...expectation } = hasNoRequest
       ? { ...this.#ofLeader(txn, previous, proposer), calls: [] }
       : this.#ofClient(txn, previous, proposer);
+
     const changedAt = expectation.changes.some(({ path }) => path.startsWith(QUOTAS))
       ? zxid
       : previous.quota.changedAt;
@@ -107,6 +124,7 @@ export class Ledger {
       },
     };
     this.#versions.set(zxid, this.latest);
+
     for (const watcher of this.watchers) watcher(txn);
     this.#facts.tell?.(
       `s${proposer.id} proposes ${hex(zxid)} for #${cxid} of ${shown(sessionId)}: ` +
@@ -114,10 +132,11 @@ export class Ledger {
     );
   }
 
-  /** An established leader has applied this txn. */
+  /** An established leader has applied this txn, which commits it and all txns before it. */
   commit(version: Version): void {
     const chain: Version[] = [];
     for (let at = version; !at.isCommitted; at = at.previous!) chain.unshift(at);
+
     for (const next of chain) {
       const { committed } = this;
       this.#facts.verdict.require(
@@ -125,6 +144,7 @@ export class Ledger {
         next.previous === committed,
         () => `the history of ${hex(next.zxid)} lacks ${describeVersion(committed)}`,
       );
+
       next.isCommitted = true;
       committed.next = next;
       this.committed = next;
@@ -132,9 +152,11 @@ export class Ledger {
     }
   }
 
+  /** Judges a txn that has just been committed, and updates what is known of its session. */
   #committed({ calls, changes, leader }: Version, { zxid, sessionId, cxid, body }: Txn): void {
     const { verdict, clock, config, drift } = this.#facts;
     const session = this.#facts.session(sessionId);
+
     if (config.reconfigEnabled) {
       verdict.require(
         "OnlyVotersPropose",
@@ -142,6 +164,7 @@ export class Ledger {
         () => `s${leader} has made ${hex(zxid)}`,
       );
     }
+
     if (body.type === OpCode.reconfig) {
       this.voters = votersIn(String(body.data));
       this.#facts.disturbed();
@@ -149,6 +172,8 @@ export class Ledger {
     if (body.type === OpCode.createSession) {
       session.activeMs = Math.max(session.activeMs, clock.nowMs);
     }
+
+    // A closeSession without a cxid is an expiry. The client must have given up before that.
     if (body.type === OpCode.closeSession && cxid === 0 && !config.standalone && drift === 0) {
       session.expiredMs = Math.min(session.expiredMs, clock.nowMs);
       const leftMs = session.believedUntilMs - OUTPUT_DELAY_MS - clock.nowMs;
@@ -158,21 +183,25 @@ export class Ledger {
         () => `${session} expires ${Math.ceil(leftMs)} ms before its client gives up`,
       );
     }
+
     if (cxid === MOVE_CXID) session.movedAt = zxid;
     if (errorsOf(body).includes(ErrorCode.SESSIONMOVED)) {
       // A newer connection that waits with the same xid is closed.
       if (cxid !== MOVE_CXID) session.newest.connection = 0;
       return;
     }
+
     if (calls.length === 1 && changes.length > 0) this.#checkOrder(session, calls[0]!, zxid);
     for (const call of calls) call.zxid ??= zxid;
   }
 
+  /** Judges a committed write against the order in which its client has sent its requests. */
   #checkOrder({ committedWrites, firstAnswers }: Session, call: Call, zxid: number): void {
     const { verdict, config } = this.#facts;
     const { connection, index, previousWrite } = call;
     const last = committedWrites.at(-1);
     const takesEffect = () => `${describeCall(call)} takes effect at ${hex(zxid)}`;
+
     const isNext = last === undefined || (connection - last.connection || index - last.index) > 0;
     verdict.require(
       "WritesInOrder",
@@ -186,6 +215,8 @@ export class Ledger {
       !call.isRefused,
       () => `${takesEffect()}, although it was refused`,
     );
+
+    // With a throttle that drops requests, a write may follow one that was dropped.
     if (previousWrite !== null && config.throttledOpWaitTimeMs === 0) {
       verdict.require(
         "WritesInOrder",
@@ -193,6 +224,7 @@ export class Ledger {
         () => `${takesEffect()} without ${describeCall(previousWrite)}`,
       );
     }
+
     const newest = Math.max(...firstAnswers.keys());
     verdict.require(
       "NoWriteReturns",
@@ -202,11 +234,16 @@ export class Ledger {
     committedWrites.push(call);
   }
 
+  /**
+   * Judges a txn that no write request stands behind: the start or expiry of a session, the removal
+   * of a container, or an error txn.
+   */
   #ofLeader(txn: Txn, { tree, closedSessions }: Version, proposer: Proposer): Expectation {
     const { verdict, config } = this.#facts;
     const { body, sessionId, zxid, time } = txn;
     const session = this.#facts.session(sessionId);
     const proposes = () => `s${proposer.id} proposes ${shown(body)} for ${session} at ${hex(zxid)}`;
+
     if (body.type === OpCode.error) return refused(tree, body.err);
     if (body.type === OpCode.createSession) {
       verdict.require(
@@ -234,10 +271,15 @@ export class Ledger {
     } else {
       verdict.require("TxnHasRequest", false, proposes);
     }
+
     return applied(tree, writeOf(txn)!, { session: sessionId, zxid, time });
   }
 
-  /** Under faults, a leader need not have heard of a request that was answered. */
+  /**
+   * How long the session must still live. Its timeout runs from the start of the leader, or from
+   * its last answered request. Under faults that request does not count, because the leader need
+   * not have heard of it.
+   */
   #lifeLeftMs(
     { id, timeoutsMs, servedMs }: Session,
     tree: ZnodeTree,
@@ -245,13 +287,11 @@ export class Ledger {
   ): number {
     const { clock, quietSinceMs, drift } = this.#facts;
     const timeoutMs = Math.min(tree.sessions.get(id) ?? 0, ...timeoutsMs);
-    return (
-      Math.max(leadsSinceMs, servedMs >= quietSinceMs ? servedMs : 0) +
-      timeoutMs * (1 - drift) -
-      clock.nowMs
-    );
+    const renewedMs = Math.max(leadsSinceMs, servedMs >= quietSinceMs ? servedMs : 0);
+    return renewedMs + timeoutMs * (1 - drift) - clock.nowMs;
   }
 
+  /** Judges a closeSession txn, which must list the session's ephemeral nodes. */
   #close({ body, sessionId: session, zxid, time }: Txn, tree: ZnodeTree): Expectation {
     const { verdict, config } = this.#facts;
     const owned = tree.ephemeralsOf(session);
@@ -264,14 +304,18 @@ export class Ledger {
     return applied(tree, { op: "closeSession" }, { session, zxid, time });
   }
 
+  /** Judges the txn of a client's write, and finds the requests that it may stem from. */
   #ofClient(txn: Txn, previous: Version, proposer: Proposer): Expectation & { calls: Call[] } {
     const { verdict, clock } = this.#facts;
     const { body, zxid, cxid, time } = txn;
     const session = this.#facts.session(txn.sessionId);
+
+    // A client may use an xid again on a new connection, so there can be several candidates.
     const tried = (session.writes.get(cxid) ?? []).map((call) => {
       const expectation = this.#expected(call, txn, previous, proposer);
       return { call, expectation, wrong: difference(body, expectation.body) };
     });
+
     const fitting = tried.filter(({ wrong }) => wrong === null);
     const best = fitting.at(-1) ?? tried.at(-1);
     verdict.require(
@@ -280,6 +324,7 @@ export class Ledger {
       () => `${hex(zxid)} is ${shown(body)}, and ${session} has no write #${cxid}`,
     );
     if (best === undefined) return { ...refused(previous.tree, 0), calls: [] };
+
     const wrong = best.wrong ?? difference({ time }, { time: clock.wallMs });
     verdict.require(
       "TxnFollowsModel",
@@ -289,54 +334,40 @@ export class Ledger {
     return { ...best.expectation, calls: fitting.map(({ call }) => call) };
   }
 
+  /**
+   * What this request must give. Where the rules allow more than one outcome, the result follows
+   * the choice that the leader has made in `txn`.
+   */
   #expected(call: Call, txn: Txn, previous: Version, proposer: Proposer): Expectation {
     const { config, excuses } = this.#facts;
     const { request, caller } = call;
     const { tree } = previous;
     const { sessionId: session, zxid, time, body } = txn;
+
     const errors = errorsOf(body);
-    const ofSession = (isEphemeral: boolean) =>
+    const sessionError = (isEphemeral: boolean) =>
       this.#sessionError(call, txn, previous, proposer, isEphemeral);
-    if (body.type === OpCode.error && ofSession(false) === ErrorCode.SESSIONMOVED) {
+    if (body.type === OpCode.error && sessionError(false) === ErrorCode.SESSIONMOVED) {
       return refused(tree, body.err);
     }
+
     // A txn may be longer than its request, and no longer than twice jute.maxbuffer.
     const isTooLong =
       errors[0] === ErrorCode.MARSHALLINGERROR && call.bytes > config.juteMaxBuffer / 2;
     if (request === null || (isTooLong && request.type === OpCode.multi)) {
       return refused(tree, ErrorCode.MARSHALLINGERROR);
     }
+
     if (request.type === OpCode.closeSession) {
       return body.type === OpCode.closeSession
         ? this.#close(txn, tree)
         : { ...refused(tree, 0), body: request };
     }
     if (request.type === OpCode.reconfig) {
-      if (ofSession(false) !== 0) return refused(tree, ofSession(false));
-      if (!config.reconfigEnabled) return refused(tree, ErrorCode.RECONFIGDISABLED);
-      const changed = `${request.joiningServers},${request.leavingServers}`
-        .split(",")
-        .map((it) => Number(/\d+/.exec(it)));
-      const voters = [
-        ...this.voters.filter((id) => !changed.includes(id)),
-        ...votersIn(request.joiningServers ?? ""),
-      ];
-      const possible: number[] = [ErrorCode.RECONFIGINPROGRESS, ErrorCode.NEWCONFIGNOQUORUM];
-      if (voters.length < 2) possible.push(ErrorCode.BADARGUMENTS);
-      if (request.curConfigId !== -1) possible.push(ErrorCode.BADVERSION);
-      if (possible.includes(errors[0]!)) return refused(tree, errors[0]!);
-      if (!may(caller, "write", tree.nodes.get(CONFIG_PATH)!.acl)) {
-        return refused(tree, ErrorCode.NOAUTH);
-      }
-      if (body.type !== OpCode.reconfig) {
-        return { ...refused(tree, 0), body: { type: OpCode.reconfig } };
-      }
-      const isAsked = votersIn(String(body.data)).sort().join() === voters.sort().join();
-      return {
-        ...applied(tree, writeOf(txn)!, { session, zxid, time }, { data: body.data }),
-        body: isAsked ? {} : { voters },
-      };
+      if (sessionError(false) !== 0) return refused(tree, sessionError(false));
+      return this.#expectedReconfig(request, call, txn, tree);
     }
+
     const circumstances = {
       session,
       zxid,
@@ -346,75 +377,122 @@ export class Ledger {
     };
     const exact = expectedWrite(tree, request, {
       ...circumstances,
-      refusal: (_, isEphemeral) => ofSession(isEphemeral),
+      refusal: (_, isEphemeral) => sessionError(isEphemeral),
     });
-    // The scheme `auth` stands for all logins, which can make a txn too long.
+
+    // In an ACL, the scheme `auth` stands for all logins of the client, which can make a txn too
+    // long.
     if (errors.includes(ErrorCode.INVALIDACL) && aclBytes(exact.body) > config.juteMaxBuffer / 2) {
       const refusal = (at: number) => (errors[at] === ErrorCode.INVALIDACL ? errors[at] : 0);
       return expectedWrite(tree, request, { ...circumstances, refusal });
     }
-    if (
-      proposer.appliedZxid >= previous.quota.uncountedAt ||
-      difference(body, exact.body) === null
-    ) {
-      return exact;
-    }
+
+    // While the change of a quota is under way, the leader may count differently from the model.
+    const hasExactQuotas = proposer.appliedZxid >= previous.quota.uncountedAt;
+    if (hasExactQuotas || difference(body, exact.body) === null) return exact;
+
     excuses.note(proposer.id, "quota under way");
     if (!config.enforceQuota || !excuses.covers(proposer.id, "QUOTAEXCEEDED")) return exact;
     return expectedWrite(tree, request, {
       ...circumstances,
       caller: { ...caller, enforceQuota: false },
       refusal: (at, isEphemeral) =>
-        errors[at] === ErrorCode.QUOTAEXCEEDED ? errors[at] : ofSession(isEphemeral),
+        errors[at] === ErrorCode.QUOTAEXCEEDED ? errors[at] : sessionError(isEphemeral),
     });
   }
 
+  #expectedReconfig(
+    request: Extract<Request, { type: typeof OpCode.reconfig }>,
+    { caller }: Call,
+    txn: Txn,
+    tree: ZnodeTree,
+  ): Expectation {
+    const { sessionId: session, zxid, time, body } = txn;
+    if (!this.#facts.config.reconfigEnabled) return refused(tree, ErrorCode.RECONFIGDISABLED);
+
+    const changedIds = `${request.joiningServers},${request.leavingServers}`
+      .split(",")
+      .map((server) => Number(/\d+/.exec(server)));
+    const voters = [
+      ...this.voters.filter((id) => !changedIds.includes(id)),
+      ...votersIn(request.joiningServers ?? ""),
+    ];
+
+    // These errors depend on what the leader knows, which the oracle does not model.
+    const possibleErrors: number[] = [ErrorCode.RECONFIGINPROGRESS, ErrorCode.NEWCONFIGNOQUORUM];
+    if (voters.length < 2) possibleErrors.push(ErrorCode.BADARGUMENTS);
+    if (request.curConfigId !== -1) possibleErrors.push(ErrorCode.BADVERSION);
+    const [error] = errorsOf(body);
+    if (possibleErrors.includes(error!)) return refused(tree, error!);
+
+    if (!may(caller, "write", tree.nodes.get(CONFIG_PATH)!.acl)) {
+      return refused(tree, ErrorCode.NOAUTH);
+    }
+
+    // The reconfig must succeed, with the voters that were asked for. Otherwise the expected body
+    // is one that the txn does not match, and that says what is missing.
+    if (body.type !== OpCode.reconfig) {
+      return { ...refused(tree, 0), body: { type: OpCode.reconfig } };
+    }
+    const hasAskedVoters = votersIn(String(body.data)).sort().join() === voters.sort().join();
+    return {
+      ...applied(tree, writeOf(txn)!, { session, zxid, time }, { data: body.data }),
+      body: hasAskedVoters ? {} : { voters },
+    };
+  }
+
+  /** The error that a write must or may get because of its session; 0 if there is none. */
   #sessionError(
     { connection }: Call,
     { sessionId, body }: Txn,
     { tree, closedSessions }: Version,
     proposer: Proposer,
     isEphemeral: boolean,
-  ) {
+  ): number {
     const { localSessionsEnabled, localSessionsUpgradingEnabled } = this.#facts.config;
     const session = this.#facts.session(sessionId);
-    const [told] = errorsOf(body);
+    const [error] = errorsOf(body);
+
     if (tree.sessions.has(sessionId)) {
+      // A write may be refused as moved unless its connection certainly owns the session.
       const isOwner =
         session.newest.connection === connection &&
         (session.newest.atMs >= this.#facts.quietSinceMs || session.timeoutsMs.length === 2);
-      if (told === ErrorCode.SESSIONMOVED && session.timeoutsMs.length > 1 && !isOwner) return told;
-      // During a transfer, the txn of an expiry waits behind earlier requests.
-      return told === ErrorCode.SESSIONEXPIRED && this.#lifeLeftMs(session, tree, proposer) <= 0
-        ? told
+      const hasMoved = session.timeoutsMs.length > 1;
+      if (error === ErrorCode.SESSIONMOVED && hasMoved && !isOwner) return error;
+
+      // During a leadership transfer, the txn of an expiry waits behind earlier requests.
+      return error === ErrorCode.SESSIONEXPIRED && this.#lifeLeftMs(session, tree, proposer) <= 0
+        ? error
         : 0;
     }
+
+    // The tree does not have the session, so it has ended or is local.
     if (!localSessionsEnabled || closedSessions.has(sessionId)) return ErrorCode.SESSIONEXPIRED;
     if (!isEphemeral) return 0;
-    // With upgrades, the session's own txn must have come first.
+
+    // An ephemeral node needs a global session. With upgrades, its txn must have come first.
     return localSessionsUpgradingEnabled
       ? ErrorCode.SESSIONEXPIRED
       : ErrorCode.EPHEMERALONLOCALSESSION;
   }
 }
 
-/** The error of a txn, or of each op of a multi. */
+/** The error code of a txn, or of each operation of a multi; 0 stands for success. */
 export const errorsOf = (body: Txn["body"]): number[] =>
-  (body.type === OpCode.multi ? body.txns : [body]).map((it) =>
-    it.type === OpCode.error ? it.err : 0,
+  (body.type === OpCode.multi ? body.txns : [body]).map((op) =>
+    op.type === OpCode.error ? op.err : 0,
   );
 
-const aclBytes = ({
-  acl = [],
-  txns = [],
-}: {
-  acl?: readonly Acl[];
-  txns?: readonly object[];
-}): number =>
-  [...acl.map(({ scheme, id }) => 12 + scheme.length + id.length), ...txns.map(aclBytes)].reduce(
-    (a, b) => a + b,
-    0,
-  );
+/** The encoded size of all ACL entries in the body of a txn, or in the operations of a multi. */
+function aclBytes(body: { acl?: readonly Acl[]; txns?: readonly object[] }): number {
+  // Each entry has its permissions and two lengths, of four bytes each.
+  let bytes = 0;
+  for (const { scheme, id } of body.acl ?? []) bytes += 12 + scheme.length + id.length;
+  for (const txn of body.txns ?? []) bytes += aclBytes(txn);
+  return bytes;
+}
 
+/** The ids of the voters in a list of `server.N=…` lines. */
 const votersIn = (members: string): number[] =>
   Array.from(members.matchAll(/server\.(\d+)=[^,\n]*participant/g), ([, id]) => Number(id));

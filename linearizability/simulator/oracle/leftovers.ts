@@ -1,9 +1,10 @@
 /**
- * When all clients are gone and all faults are over, a server must come to hold nothing for them.
+ * Finds leaks in a simulated server. When all clients are gone and all faults are over, a server
+ * must soon hold nothing for them (the rule NothingLeaks).
  */
 import type { Server } from "../../../src/server/server.ts";
 
-/** What the server still holds, and the counters that cannot be right, as `name=value`. */
+/** Lists, as `name=value`, what the server still holds, and its negative or NaN counters. */
 export function leftoversOf({ view, database }: Server): string[] {
   const learners = [...(view.leader()?.synced ?? []), ...(view.observers() ?? [])];
   const held = {
@@ -19,11 +20,13 @@ export function leftoversOf({ view, database }: Server): string[] {
     unackedTxns: Math.max(0, ...learners.map(({ unackedTxns }) => unackedTxns)),
     clientMemory: view.clientMemory.now().totalBytes,
   };
-  const counted = [view.counters, ...learners.map(({ traffic }) => traffic)].flatMap((it) =>
-    Object.entries(it),
+
+  const counters = [view.counters, ...learners.map(({ traffic }) => traffic)].flatMap((group) =>
+    Object.entries(group),
   );
+
   return [
     ...Object.entries(held).filter(([, value]) => value !== 0),
-    ...counted.filter(([, value]) => typeof value === "number" && !(value >= 0)),
+    ...counters.filter(([, value]) => typeof value === "number" && !(value >= 0)),
   ].map(([name, value]) => `${name}=${value}`);
 }

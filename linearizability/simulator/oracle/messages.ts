@@ -1,4 +1,7 @@
-/** Every request of the client protocol and its answer, as values. */
+/**
+ * Every request of the client protocol and its answer as plain values, for the simulator: its
+ * clients encode requests with this file, and its oracle decodes, compares and prints them.
+ */
 import { inspect } from "node:util";
 import { errorName } from "../../../src/common/protocol/error-codes.ts";
 import { buffer, type Field, int, ustring } from "../../../src/common/protocol/jute/fields.ts";
@@ -14,10 +17,14 @@ import {
 import { OpCode, opName } from "../../../src/common/protocol/opcodes.ts";
 import * as R from "../../../src/common/protocol/records.ts";
 
+const MAX_SHOWN_ITEMS = 8;
+
 const NOTHING = record({});
-/** Their own field `type` would hide that of the request. */
+
+/** ZooKeeper's records for these have a field `type`. It is `kind` here; `type` is the opcode. */
 const WATCHES = record({ path: ustring, kind: int });
 const AUTH = record({ kind: int, scheme: ustring, auth: buffer });
+
 const MULTI = [
   {
     read: (reader: JuteReader) => ({ ops: readMultiRequest(reader) }),
@@ -26,7 +33,7 @@ const MULTI = [
   { read: (reader: JuteReader) => ({ results: readMultiResponse(reader) }) },
 ] as const;
 
-/** The records of each request and of its answer. */
+/** By opcode: the record of the request, and that of its answer. */
 const WRITES = {
   [OpCode.create]: [R.CreateRequest, R.CreateResponse],
   [OpCode.create2]: [R.CreateRequest, R.Create2Response],
@@ -39,6 +46,7 @@ const WRITES = {
   [OpCode.reconfig]: [R.ReconfigRequest, R.GetDataResponse],
   [OpCode.closeSession]: [NOTHING, NOTHING],
 } as const;
+
 const RECORDS = {
   ...WRITES,
   [OpCode.exists]: [R.ExistsRequest, R.ExistsResponse],
@@ -61,36 +69,45 @@ const RECORDS = {
 } as const;
 type Type = keyof typeof RECORDS;
 
+/** Any request: the fields of its record, and its opcode as `type`. */
 export type Request = {
   [T in Type]: { readonly type: T } & ReturnType<(typeof RECORDS)[T][0]["read"]>;
 }[Type];
+
 /** An error code, or the record of a success. */
 export type Answer = number | object;
 
 /** Stands for a part of an answer that differs from server to server. */
 export const ANYTHING = Symbol("anything");
+
 export const REQUEST_NAMES = Object.keys(RECORDS).map((type) => opName(Number(type)));
+
+/** Whether a client may send this opcode. */
 export const isKnown = (type: number): type is Type => type in RECORDS;
+
+/** Whether requests with this opcode make a txn. */
 export const isWrite = (type: number): boolean => type in WRITES;
 
+/** Writes the body of a request, which is empty if its opcode is unknown. */
 export function writeRequest(writer: JuteWriter, request: Request): void {
   if (isKnown(request.type)) (RECORDS[request.type][0] as Field<object>).write(writer, request);
 }
 
-/** null if the bytes are no such request. */
+/** Reads the body of a request; null if the opcode is unknown or the body is malformed. */
 export function readRequest(type: number, reader: JuteReader): Request | null {
   return isKnown(type)
     ? unlessMalformed(() => ({ type, ...RECORDS[type][0].read(reader) }) as Request)
     : null;
 }
 
-/** null if the rest of the frame is no such answer. */
+/** Reads the body of an answer; null if the rest of the frame is not exactly such an answer. */
 export function readAnswer(type: number, err: number, reader: JuteReader): Answer | null {
   const answer =
     err === 0 && isKnown(type) ? unlessMalformed(() => RECORDS[type][1].read(reader)) : err;
   return reader.remaining === 0 ? answer : null;
 }
 
+/** Returns null in place of a decoding error. */
 export function unlessMalformed<T>(read: () => T): T | null {
   try {
     return read();
@@ -101,16 +118,19 @@ export function unlessMalformed<T>(read: () => T): T | null {
 }
 
 /**
- * The first difference, such as `stat.version is 2 instead of 3`; null if there is none. Lists of
- * names have no order.
+ * Describes the first difference, such as `stat.version is 2 instead of 3`; null if there is none.
+ * Only the fields of `expected` are compared, and lists of strings may have any order. `field` is
+ * the path to these values, for the recursion.
  */
 export function difference(actual: unknown, expected: unknown, field = ""): string | null {
   if (actual === expected || expected === ANYTHING) return null;
   const differs = () =>
     `${field.slice(1) || "it"} is ${shown(actual, field)} instead of ${shown(expected, field)}`;
+
   if (typeof actual !== "object" || typeof expected !== "object" || !actual || !expected) {
     return differs();
   }
+
   if (Buffer.isBuffer(expected)) return expected.equals(actual as Buffer) ? null : differs();
   if (Array.isArray(expected) && Array.isArray(actual)) {
     if (actual.length !== expected.length) return differs();
@@ -118,6 +138,7 @@ export function difference(actual: unknown, expected: unknown, field = ""): stri
       return actual.toSorted().join() === expected.toSorted().join() ? null : differs();
     }
   }
+
   if ("type" in expected && Reflect.get(actual, "type") !== expected.type) return differs();
   for (const key in expected) {
     const found = Reflect.get(actual, key);
@@ -128,7 +149,7 @@ export function difference(actual: unknown, expected: unknown, field = ""): stri
   return null;
 }
 
-/** A request, an answer or a txn in one short line. */
+/** Formats a request, an answer or a txn in one short line. `field` is the value's own name. */
 export function shown(value: unknown, field = ""): string {
   if (typeof value === "number" && /^$|err$/.test(field)) return errorName(value);
   if (typeof value === "bigint" || (typeof value === "number" && /zxid$/i.test(field))) {
@@ -137,12 +158,13 @@ export function shown(value: unknown, field = ""): string {
   if (typeof value !== "object" || value === null || Buffer.isBuffer(value)) {
     return inspect(Buffer.isBuffer(value) ? String(value) : value, { maxStringLength: 60 });
   }
+
   if (Array.isArray(value)) {
-    return `[${value
-      .slice(0, 8)
-      .map((it) => shown(it, field))
-      .join(", ")}${value.length > 8 ? `, … ${value.length} in all` : ""}]`;
+    const items = value.slice(0, MAX_SHOWN_ITEMS).map((item) => shown(item, field));
+    if (value.length > MAX_SHOWN_ITEMS) items.push(`… ${value.length} in all`);
+    return `[${items.join(", ")}]`;
   }
+
   if ("scheme" in value && "id" in value) return Object.values(value).join(":");
   const { type, ...rest } = value as { type?: number };
   const fields = Object.entries(rest).map(([key, inner]) => `${key} ${shown(inner, key)}`);

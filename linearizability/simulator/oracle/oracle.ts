@@ -1,7 +1,14 @@
 /**
- * Judges a simulated run while it happens, so that the first failure is the cause. It sees the
- * servers' sockets for clients, their txns, trees, reports and files. rules.ts lists what it
- * requires, and excuses.ts what it lets pass.
+ * The oracle judges a simulated run while it happens, so that the first failure is the cause and
+ * not a consequence. rules.ts lists what it requires, and excuses.ts what it lets pass.
+ *
+ * This class intercepts what the servers do, and hands it to the parts that judge it: txns to the
+ * `Ledger`, which keeps a reference tree for each zxid; the bytes of each client connection to a
+ * `Conversation`; and the disk of each server to `Files`. It judges trees, leaders and log messages
+ * itself.
+ *
+ * An ensemble is "quiet" while it has no fault and all servers serve. It is "calm" when it has been
+ * quiet for so long that no server can still be reacting to a fault.
  */
 import { REFINEMENT } from "../../../model-tests/refinement/actor.ts";
 import { before } from "../../../model-tests/refinement/intercept.ts";
@@ -25,18 +32,23 @@ import { Ledger } from "./ledger.ts";
 import { monitoringDifference, nodeDifference, treeDifference } from "./replicas.ts";
 import { Verdict } from "./rules.ts";
 
-/** So long after a fault, a server may still act on what it has noticed. */
+/** For this time after a fault, a server may still act on what it has noticed. */
 const AFTERMATH_MS = 1200;
+
 /**
- * This includes two servers that answer each other's answers, because they run into the limit of
- * the election port.
+ * Log messages about something unreadable from another server. They also appear if two servers
+ * answer each other's answers without end, because these run into the limit of the election port.
  */
 const UNREADABLE =
   /unreadable packet|invalid data|invalid election message|configuration that cannot be read/;
+
+/** Warnings that a client's request can cause, even without a fault. */
 const ABOUT_A_REQUEST = /^a (client's|request is refused|reconfig is refused)/i;
 
 export interface OracleOptions extends Pick<Facts, "config" | "clock" | "tell"> {
+  /** The ids of the first voters. */
   readonly voters: readonly number[];
+
   /** The longest time for a request without faults. */
   readonly answerMs: number;
 }
@@ -45,11 +57,25 @@ export interface OracleOptions extends Pick<Facts, "config" | "clock" | "tell"> 
 interface Watched {
   readonly server: Server;
   readonly conversations: Set<Conversation>;
+
+  /** As `srvr` reports it, such as "leader" or "read-only"; null while it does not serve. */
   mode: string | null;
-  /** In which it serves or has last served. */
+
+  /** The epoch in which the server serves, or has last served. */
   epoch: number;
-  /** By its own clock; null while it serves. */
+
+  /** When a voter has stopped serving, by its own clock; null while it serves. */
   lostLeaderMs: number | null;
+}
+
+/** What is known of one epoch. */
+interface EpochRecord {
+  /** The established leader, and since when it leads. */
+  leader: Watched | null;
+  sinceMs: number;
+
+  /** By server id: the time of the last step that the server has taken while serving this epoch. */
+  readonly workedMs: number[];
 }
 
 export class Oracle implements Facts {
@@ -59,24 +85,26 @@ export class Oracle implements Facts {
   readonly verdict = new Verdict();
   readonly excuses = new Excuses(this.verdict, () => this.clock.nowMs);
   readonly ledger: Ledger;
+
+  /** Checks that each step of a server is an action of the proved protocol (docs/proof.md). */
   readonly refinement: Refinement;
-  /** By server. */
+
+  /** By server id. */
   readonly files = new Map<number, Files>();
+
   quietSinceMs = Number.POSITIVE_INFINITY;
   drift = 0;
+
   /**
    * The reference tree is copied for each txn. Runs with a large tree do without it, and judge only
    * refinement and complaints.
    */
   hasReferenceTree = true;
+
   readonly #deadlines: Deadlines;
   readonly #sessions = new Map<SessionId, Session>();
   readonly #watched = new Map<number, Watched>();
-  /** By epoch. `workedMs`: by server, the time of its last step while it served. */
-  readonly #epochs = new Map<
-    number,
-    { leader: Watched | null; sinceMs: number; workedMs: number[] }
-  >();
+  readonly #epochs = new Map<number, EpochRecord>();
   #aftermathMs = 0;
   #isStopped = false;
 
@@ -99,8 +127,8 @@ export class Oracle implements Facts {
   }
 
   /**
-   * The history that was watched so far has ended, as by a restore. Only complaints count from now
-   * on.
+   * Ends the judging of the history, as a restore from a backup requires. From now on, only the
+   * errors that servers log count.
    */
   stop(): void {
     this.#isStopped = true;
@@ -108,7 +136,7 @@ export class Oracle implements Facts {
     this.#watched.clear();
   }
 
-  /** A fault begins, or goes on. */
+  /** To be called when a fault begins, or goes on. */
   disturbed(): void {
     this.quietSinceMs = Number.POSITIVE_INFINITY;
     this.#aftermathMs = AFTERMATH_MS + this.config.tickTimeMs;
@@ -129,6 +157,7 @@ export class Oracle implements Facts {
     if (this.#isStopped) return;
     if (!this.config.standalone) this.refinement.watch(server, disk);
     if (!this.hasReferenceTree) return;
+
     const watched: Watched = {
       server,
       conversations: new Set(),
@@ -140,22 +169,22 @@ export class Oracle implements Facts {
     this.#watched.set(id, watched);
     this.files.set(id, files);
     files.watch(server);
+
     before(server.storage.log, "append", (zxid, entry) => {
       // A standalone server uses the zxids again that a crash has lost.
       if (this.config.standalone || this.ledger.at(zxid) === undefined) {
         this.#proposed(id, decodeTxn(Buffer.from(entry)));
       }
     });
-    before(
-      server.replica,
-      "deliverTxn",
-      ({ zxid }) => server.member.primary !== null && this.#committed(id, zxid),
-    );
-    before(
-      server.service,
-      "committed",
-      (txn) => watched.mode !== null && server.database.exact && this.#applied(id, server, txn),
-    );
+
+    before(server.replica, "deliverTxn", ({ zxid }) => {
+      const isLeader = server.member.primary !== null;
+      if (isLeader) this.#committed(id, zxid);
+    });
+    before(server.service, "committed", (txn) => {
+      // While a fuzzy snapshot is being completed, the tree need not match any zxid.
+      if (watched.mode !== null && server.database.exact) this.#applied(id, server, txn);
+    });
   }
 
   ended(id: number): void {
@@ -166,35 +195,46 @@ export class Oracle implements Facts {
   stepped(id: number): void {
     const watched = this.#watched.get(id);
     if (watched === undefined) return;
-    const { server, mode: was } = watched;
+
+    const { server, mode: previousMode } = watched;
     const mode = server.view.mode();
-    if (was !== null && was !== "read-only") {
+    if (previousMode !== null && previousMode !== "read-only") {
       this.#epoch(watched.epoch).workedMs[id] = this.clock.nowMs;
     }
-    if (mode === was) return;
+
+    if (mode === previousMode) return;
     watched.mode = mode;
+
     if (mode === null) {
-      if (was !== "observer") {
-        this.verdict.require("Calm", !this.#isCalm, () => `s${id} is no longer a ${was}`);
+      if (previousMode !== "observer") {
+        this.verdict.require("Calm", !this.#isCalm, () => `s${id} is no longer a ${previousMode}`);
       }
       return;
     }
+
+    // The server begins to serve.
     watched.lostLeaderMs = null;
     watched.epoch = this.config.standalone ? 0 : server.member.peer.context.newEpoch;
     if (mode !== "read-only") this.#epoch(watched.epoch).workedMs[id] = this.clock.nowMs;
+
     if (server.member.primary !== null) this.#established(id, watched);
     this.#checkTree(id, server, "begins to serve");
   }
 
-  /** `nowMs`: the server's monotonic clock. */
+  /**
+   * Requires that a voter without a leader lets its clients go in time. `nowMs` is the server's
+   * monotonic clock.
+   */
   turnEnded(id: number, nowMs: number): void {
     const watched = this.#watched.get(id);
     if (watched === undefined || watched.mode !== null) return;
+
     const { member, service } = watched.server;
     watched.lostLeaderMs =
       member.peer.context.kind === "observer" ? null : (watched.lostLeaderMs ?? nowMs);
     const leaderlessMs = Math.floor(nowMs - (watched.lostLeaderMs ?? nowMs));
     if (leaderlessMs <= MAX_WITHOUT_LEADER_MS) return;
+
     const hasClients = [...service.connections()].some(({ state }) => isServed[state]);
     this.verdict.require(
       "LeaderlessServerLetsGo",
@@ -203,6 +243,7 @@ export class Oracle implements Facts {
     );
   }
 
+  /** Judges a message that a server has logged. */
   reported(id: number, { level, message, data }: LogMessage): void {
     const isUnreadable = UNREADABLE.test(`${message} ${data?.["reason"]}`);
     const code = String(
@@ -210,14 +251,17 @@ export class Oracle implements Facts {
         ? "unreadable message"
         : (data?.["code"] ?? /^the server stops: (\w+)/.exec(message)?.[1]),
     );
+
     if (code === "PURGE" && !this.#isStopped) {
       this.files.get(id)!.purges(data!["files"] as string[]);
     }
+
     if (code.startsWith("SCRUB_")) {
       this.files.get(id)?.scrubbed(code === "SCRUB_REPAIRED" ? null : String(data!["file"]));
     }
-    // The first election has an aftermath too: for a beat, an observer knows only the heartbeats
-    // from before it.
+
+    // The first election has an aftermath too: until the next heartbeat, an observer knows only the
+    // heartbeats from before that election.
     const isSettled = this.#isCalm && this.clock.nowMs > AFTERMATH_MS && !this.#isStopped;
     const isNeedless = level === "warn" && isSettled && !ABOUT_A_REQUEST.test(message);
     const isComplaint =
@@ -225,6 +269,7 @@ export class Oracle implements Facts {
       isUnreadable ||
       isNeedless ||
       message.startsWith("an event that its chart");
+
     if (this.quietSinceMs > this.clock.nowMs) this.excuses.note(id, "fault in the ensemble");
     this.verdict.require("NoComplaint", !isComplaint || this.excuses.covers(id, code), () => {
       const version = this.ledger.at(Number(data?.["zxid"]));
@@ -235,27 +280,28 @@ export class Oracle implements Facts {
     });
   }
 
-  /** To be called when all servers serve. */
+  /** Compares each server's tree and monitoring with the model. All servers must be serving. */
   checkServers(): void {
     for (const [id, { server, conversations }] of this.#watched) {
       this.#checkTree(id, server, "ends the run");
-      const all = [...conversations];
+
+      // Monitoring is predictable only if nothing is pending, and the oracle knows all connections.
+      const open = [...conversations];
+      const isBusy = open.some(({ awaited, mayBeClosed }) => awaited !== null || mayBeClosed);
+      if (isBusy || server.service.connectionCount !== open.length) continue;
+
       const version = this.ledger.at(server.database.lastProcessedZxid)!;
-      if (
-        all.some((it) => it.awaited !== null || it.mayBeClosed) ||
-        server.service.connectionCount !== all.length
-      ) {
-        continue;
-      }
-      for (const conversation of all) conversation.advance(version);
-      const wrong = monitoringDifference(server, version, all, this.ledger.voters.length);
+      for (const conversation of open) conversation.advance(version);
+      const wrong = monitoringDifference(server, version, open, this.ledger.voters.length);
       this.verdict.require("MonitoringFollowsModel", wrong === null, () => `on s${id}, ${wrong}`);
     }
   }
 
+  /** Lets a `Conversation` see the bytes of each client connection that a server accepts. */
   readonly tap: Tap = (server, connection, accept) => (peer, stream) => {
     const watched = this.#watched.get(server);
     if (watched === undefined) return accept(peer, stream);
+
     const { conversations } = watched;
     const { maxClientCnxns } = this.config;
     const conversation = new Conversation({
@@ -267,6 +313,7 @@ export class Oracle implements Facts {
       isOneTooMany: maxClientCnxns > 0 && conversations.size >= maxClientCnxns,
       synced: (call, zxid) => this.#synced(call, zxid),
     });
+
     const isOpen = () => this.#watched.get(server) === watched && conversations.has(conversation);
     const closes = (): void => {
       if (isOpen()) this.tell?.(`← s${server} closes connection ${connection}`);
@@ -280,12 +327,17 @@ export class Oracle implements Facts {
       conversation.closedByServer();
       conversations.delete(conversation);
     };
+
     conversations.add(conversation);
-    before(stream, "write", (bytes) => isOpen() && conversation.sent(bytes));
+    before(stream, "write", (bytes) => {
+      if (isOpen()) conversation.sent(bytes);
+    });
     before(stream, "end", closes);
     before(stream, "destroy", closes);
     const end = accept(peer, stream);
-    before(end, "data", (chunk) => isOpen() && conversation.received(chunk));
+    before(end, "data", (chunk) => {
+      if (isOpen()) conversation.received(chunk);
+    });
     before(end, "closed", () => conversations.delete(conversation));
     return end;
   };
@@ -294,24 +346,32 @@ export class Oracle implements Facts {
     return this.clock.nowMs >= this.quietSinceMs + this.#aftermathMs;
   }
 
-  #epoch(epoch: number) {
+  #epoch(epoch: number): EpochRecord {
     if (!this.#epochs.has(epoch)) {
       this.#epochs.set(epoch, { leader: null, sinceMs: 0, workedMs: [] });
     }
     return this.#epochs.get(epoch)!;
   }
 
+  /** A leader is established. That commits its whole history, which must lack no committed txn. */
   #established(id: number, leader: Watched): void {
     const { member, database } = leader.server;
     const epoch = this.#epoch(this.config.standalone ? 0 : member.peer.context.newEpoch);
     if (epoch.leader === leader) return;
-    Object.assign(epoch, { leader, sinceMs: this.clock.nowMs });
+
+    epoch.leader = leader;
+    epoch.sinceMs = this.clock.nowMs;
+
+    // The servers may have started on prepared files, with an empty tree at a later zxid.
     const zxid = database.lastProcessedZxid;
     if (this.ledger.latest.zxid === 0 && zxid > 0) this.ledger.begin(zxid);
+
     // An operator may have restarted the servers with other members.
     if (!this.config.reconfigEnabled && !this.config.standalone) {
       this.ledger.voters = member.quorum.voters;
     }
+
+    // A leader whose epoch has already been overtaken may lack the txns of the later epoch.
     const { committed } = this.ledger;
     const isDeposed =
       !this.config.standalone &&
@@ -321,31 +381,33 @@ export class Oracle implements Facts {
       zxid >= committed.zxid || isDeposed,
       () => `s${id} leads without ${describeVersion(committed)}`,
     );
+
     this.#committed(id, zxid);
     if (this.config.standalone) this.ledger.latest = this.ledger.committed;
   }
 
+  /** Server `id` is the first to log this txn. The ledger judges it against the txn before. */
   #proposed(id: number, txn: Txn): void {
     const { ledger, config } = this;
     const watched = this.#watched.get(id);
     if (watched === undefined) return;
-    // A leader may propose within the step that establishes it. A successor logs the txn of a
-    // transfer before its leader.
+
+    // A leader may propose within the very step that establishes it. And the server need not be the
+    // leader: a successor logs the txn of a leadership transfer before its leader does.
     if (watched.server.member.primary !== null) this.#established(id, watched);
+
     const { leader, sinceMs } = this.#epoch(config.standalone ? 0 : epochOf(txn.zxid));
     const appliedZxid = leader!.server.database.lastProcessedZxid;
     const previous = config.standalone
       ? ledger.latest
       : ledger.at(counterOf(txn.zxid) > 1 ? txn.zxid - 1 : appliedZxid);
-    if (
-      !this.verdict.require(
-        "LogsAreWhole",
-        previous !== undefined,
-        () => `nobody has logged the txn before ${hex(txn.zxid)}`,
-      )
-    ) {
-      return;
-    }
+    const hasPrevious = this.verdict.require(
+      "LogsAreWhole",
+      previous !== undefined,
+      () => `nobody has logged the txn before ${hex(txn.zxid)}`,
+    );
+    if (!hasPrevious) return;
+
     ledger.proposed(txn, previous!, {
       id: leader!.server.config.serverId || id,
       appliedZxid,
@@ -366,14 +428,17 @@ export class Oracle implements Facts {
     }
   }
 
+  /** Compares a server's digest, and the node that a txn has changed, with the reference tree. */
   #applied(id: number, { database }: Server, { zxid, body, digest }: Txn): void {
     const version = this.ledger.at(zxid);
     if (version === undefined) return;
+
     let wrong = database.agreesWith(digest)
       ? null
       : (treeDifference(database, version.tree) ??
         "all nodes are right, and the digest in the txn is not theirs");
     if ("path" in body) wrong ??= nodeDifference(database, version.tree, body.path);
+
     this.verdict.require(
       "TreeFollowsModel",
       wrong === null,
@@ -393,8 +458,9 @@ export class Oracle implements Facts {
   }
 
   /**
-   * A stale answer needs a write at a new leader before the old one notices anything, so the cause
-   * is judged too.
+   * Judges the answer to a sync. A stale answer is rare: a new leader must commit a write before
+   * the old one notices anything. So the cause is judged too, which is a sync that no quorum has
+   * confirmed.
    */
   #synced(call: Call, zxid: number): void {
     const { after, arrivedMs, server } = call;
@@ -404,10 +470,12 @@ export class Oracle implements Facts {
       zxid >= after.zxid,
       () => `${answered()}, and ${hex(after.zxid)} was committed before`,
     );
+
     const isConfirmed = [...this.#epochs.values()].some(({ workedMs }) => {
       const worked = (id: number) => (workedMs[id] ?? -1) >= arrivedMs;
       return worked(server) && 2 * call.voters.filter(worked).length > call.voters.length;
     });
+
     // With a reconfig in between, it is not known whose quorum was asked.
     if (call.voters.join() === this.ledger.voters.join()) {
       this.verdict.require("SyncAsksQuorum", isConfirmed, answered);

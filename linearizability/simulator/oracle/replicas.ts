@@ -1,4 +1,8 @@
-/** Compares what a server holds, and what it tells its operator, with the reference tree. */
+/**
+ * Compares a simulated server with the reference tree (spec/models): its znodes and sessions, and
+ * its answers to the four-letter words. Each function describes the first difference, or returns
+ * null if there is none.
+ */
 import type { ModelNode, ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import { formatSessionId } from "../../../spec/vocabulary.ts";
 import { FourLetterWords } from "../../../src/server/admin/four-letter-words.ts";
@@ -10,7 +14,7 @@ import type { Conversation } from "./conversation.ts";
 import { hex, type Version } from "./facts.ts";
 import { difference } from "./messages.ts";
 
-/** The first difference at this path; null if there is none. */
+/** Compares one znode. The configuration is skipped, because each server writes its own. */
 export function nodeDifference({ tree }: Database, model: ZnodeTree, path: string): string | null {
   const node = tree.get(path);
   const expected = model.nodes.get(path);
@@ -18,6 +22,7 @@ export function nodeDifference({ tree }: Database, model: ZnodeTree, path: strin
   if (node === undefined || expected === undefined) {
     return `${path} ${expected ? "is missing" : "exists"}`;
   }
+
   const found = Object.assign(tree.stat(node), {
     data: textOf(tree.data(node)),
     acl: tree.acl(node),
@@ -32,19 +37,26 @@ export function nodeDifference({ tree }: Database, model: ZnodeTree, path: strin
   return wrong && `of ${path}, ${wrong}`;
 }
 
+/** Compares all znodes of the model, and the sessions with their ephemeral nodes. */
 export function treeDifference(database: Database, model: ZnodeTree): string | null {
   for (const path of model.nodes.keys()) {
     const wrong = nodeDifference(database, model, path);
     if (wrong !== null) return wrong;
   }
-  const owned = (of: Database | ZnodeTree) => ({
-    sessions: [...of.sessions].map(([id, timeoutMs]) => `${formatSessionId(id)} (${timeoutMs} ms)`),
-    ephemerals: [...of.sessions.keys()].flatMap((id) => of.ephemeralsOf(id)),
+
+  const owned = (tree: Database | ZnodeTree) => ({
+    sessions: [...tree.sessions].map(
+      ([id, timeoutMs]) => `${formatSessionId(id)} (${timeoutMs} ms)`,
+    ),
+    ephemerals: [...tree.sessions.keys()].flatMap((id) => tree.ephemeralsOf(id)),
   });
   return difference(owned(database), owned(model));
 }
 
-/** For a server that has answered every request. */
+/**
+ * Compares the four-letter words of a server that has answered every request. `conversations` are
+ * all of its client connections.
+ */
 export function monitoringDifference(
   server: Server,
   version: Version,
@@ -54,26 +66,33 @@ export function monitoringDifference(
   const { nodes, sessions } = version.tree;
   const words = new FourLetterWords(server);
   const ask = (word: string) => words.answer(word, Buffer.alloc(0))!;
+
   const ephemerals = [...nodes].flatMap(([path, { owner }]) =>
     typeof owner === "bigint" ? [path] : [],
   );
+
+  // For each connection, the paths that it watches.
   const watched = (...kinds: (keyof Conversation["watches"]["paths"])[]) =>
     conversations.map(({ watches }) => [
       ...new Set(kinds.flatMap((kind) => [...watches.paths[kind]])),
     ]);
   const ofData = watched("data", "persistent", "persistentRecursive");
   const paths = [...new Set(ofData.flat())];
+
   const sizes = [...nodes].map(([path, { data }]) =>
     Buffer.byteLength(path + ((path === CONFIG_PATH ? server.database.configText : data) ?? "")),
   );
+
   const metrics = Array.from(ask("mntr").matchAll(/^zk_(\w+)\t(\d+)$/gm), ([, key, value]) => [
     key,
     Number(value),
   ]);
+
   // Until its first txn, a leader shows the beginning of its epoch.
   const epochZxid =
     server.view.mode() === "leader" ? server.member.peer.context.newEpoch * 2 ** 32 : 0;
   const listed = (word: string) => ask(word).match(/(?<=^\t?)\/.*$/gm) ?? [];
+
   return difference(
     {
       mntr: Object.fromEntries(metrics),
@@ -113,6 +132,7 @@ export function monitoringDifference(
   );
 }
 
+/** The `ephemeralOwner` that a server stores: a session, or a code for containers and TTLs. */
 function storedOwner({ owner }: ModelNode): bigint {
   if (owner === null || typeof owner === "bigint") return owner ?? 0n;
   return owner === "container" ? CONTAINER_OWNER : ttlOwner(owner.ttlMs);

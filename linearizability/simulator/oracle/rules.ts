@@ -1,4 +1,11 @@
-/** What the simulator requires. Each run counts how often it has evaluated a rule. */
+/**
+ * The rules that the simulator's oracle enforces, and the verdict that collects their violations.
+ * "The reference tree" is a simple model of the znodes (spec/models), to which the oracle applies
+ * every txn. A run counts how often it has evaluated each rule, so that a search can report rules
+ * that never applied.
+ */
+
+/** Each rule by name, with the sentence that the message of its violation begins with. */
 export const RULES = {
   TxnHasRequest:
     "A txn is of a request that its server has received, " +
@@ -68,12 +75,16 @@ export interface Failure {
 
 /** The findings of one run. */
 export class Verdict {
-  /** Causes first. */
+  /** In the order in which they occurred, so causes come first. */
   readonly failures: Failure[] = [];
-  /** By rule, excuse, or request with its result. */
+
+  /** How often each rule, excuse, act, and request with its result has occurred. */
   readonly counts = new Map<string, number>();
 
-  /** `facts` completes a sentence that begins with "But". */
+  /**
+   * Records a failure unless the rule holds, and returns `holds`. `facts` completes a sentence that
+   * begins with "But".
+   */
   require(rule: Rule, holds: boolean, facts: () => string): boolean {
     this.count(rule);
     if (!holds) this.fail(rule, `${RULES[rule]} But ${facts()}.`);
@@ -84,6 +95,7 @@ export class Verdict {
     this.counts.set(what, (this.counts.get(what) ?? 0) + 1);
   }
 
+  /** Records a failure, which need not be of one of the `RULES`. */
   fail(name: string, detail: string): void {
     this.failures.push({ name, detail });
   }

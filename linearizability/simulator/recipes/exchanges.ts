@@ -1,6 +1,7 @@
 /**
- * Models of queues, counters and barriers: what was acknowledged has happened once, and what was
- * refused has not.
+ * Models of the client's queues, counters and barriers, for the simulated runs of run.ts. For
+ * queues and counters, a write that was acknowledged must have happened exactly once, and one that
+ * was refused must not have happened. A barrier must let nobody through too early.
  */
 import {
   ErrorCode,
@@ -22,28 +23,30 @@ import { fallbackOn } from "../../../src/client/trees.ts";
 import { ACL, type CallOptions, HOME, type RecipeModel, type Stage, UNREADABLE } from "./stage.ts";
 
 const PATH = `${HOME}/a/b`;
-const ONCE_ERRORS: readonly number[] = [
+const UNREPEATABLE_WRITE_ERRORS: readonly number[] = [
   ErrorCode.CONNECTIONLOSS,
   ErrorCode.SESSIONEXPIRED,
   ErrorCode.SESSIONMOVED,
 ];
 
 /** A write that cannot be repeated fails with its connection or its session. */
-const excused = ({ code }: ZooKeeperError): boolean => ONCE_ERRORS.includes(code);
+const excused = ({ code }: ZooKeeperError): boolean => UNREPEATABLE_WRITE_ERRORS.includes(code);
 
-/**
- * The writes of a model by their ids: true if acknowledged, false if refused, undefined if their
- * outcome is open.
- */
-class Ledger {
+/** Makes the writes of a model, and remembers the outcome of each. */
+class WriteLog {
   readonly #stage: Stage;
+
+  /** By id: true if the write was acknowledged, false if refused, undefined if that is unknown. */
   readonly #outcomes: (boolean | undefined)[] = [];
+
+  /** Number of calls that have not settled. */
   #open = 0;
 
   constructor(stage: Stage) {
     this.#stage = stage;
   }
 
+  /** Starts a write. `work` gets a new id, by which `compare` recognizes the write. */
   write(
     zk: Parameters<Stage["call"]>[0],
     timeoutMs: number | undefined,
@@ -55,6 +58,7 @@ class Ledger {
       this.#open--;
       this.#stage.note(outcome === undefined ? "an unknown outcome" : "a known outcome");
     };
+
     this.#open++;
     const failed = (unknown: boolean) => settle(unknown ? undefined : false);
     this.#stage.call(zk, timeoutMs, (options) => work(id, options), {
@@ -72,20 +76,24 @@ class Ledger {
     await this.#stage.sleep(2 * this.#stage.sessionMs);
   }
 
-  get bounds(): [least: number, most: number] {
+  /** How many of the writes must have happened, and how many can have. */
+  get bounds(): [min: number, max: number] {
     return [
-      this.#outcomes.filter((it) => it).length,
-      this.#outcomes.filter((it) => it !== false).length,
+      this.#outcomes.filter((outcome) => outcome === true).length,
+      this.#outcomes.filter((outcome) => outcome !== false).length,
     ];
   }
 
-  /** @param mayLack so many acknowledged writes may be missing */
+  /**
+   * Judges the ids of the writes that have happened. `mayLack` acknowledged ones may be missing.
+   */
   compare(applied: readonly number[], mayLack = 0): void {
     const fail = (detail: string) =>
       this.#stage.fail("ExactlyOnce", `${detail} Applied: ${applied}.`);
     const missing = this.#outcomes.flatMap((outcome, id) =>
       outcome && !applied.includes(id) ? id : [],
     );
+
     if (new Set(applied).size < applied.length) fail("A write has happened twice.");
     if (applied.some((id) => this.#outcomes[id] === false)) {
       fail("A write that was refused has happened.");
@@ -94,6 +102,7 @@ class Ledger {
   }
 }
 
+/** Adds nodes that a recipe must ignore: one that looks sequential, and one that it cannot read. */
 async function intrude(zk: Operations, choice: number): Promise<void> {
   await zk
     .create(`${PATH}/foreign0000000000`, null, { parents: true, acl: ACL })
@@ -101,56 +110,71 @@ async function intrude(zk: Operations, choice: number): Promise<void> {
   await zk.create(`${PATH}/foreign${choice}`, null, { acl: UNREADABLE });
 }
 
+/** Each item that was enqueued is dequeued exactly once. */
 export function queueModel(stage: Stage): RecipeModel {
-  const ledger = new Ledger(stage);
+  const enqueues = new WriteLog(stage);
   const taken: number[] = [];
+
+  // A dequeue with an unknown outcome may have removed an item that nobody has got.
   let mayLack = 0;
+
   return {
     use({ zk }, choice, timeoutMs) {
       if (choice % 2 === 0) {
-        return ledger.write(zk, timeoutMs, (id, options) => enqueue(zk, PATH, `${id}`, options));
+        enqueues.write(zk, timeoutMs, (id, options) => enqueue(zk, PATH, `${id}`, options));
+        return;
       }
+
       stage.call(zk, timeoutMs, (options) => dequeue(zk, PATH, options), {
-        done: (item) => void taken.push(Number(item)),
-        failed: (unknown) => (mayLack += Number(unknown)),
+        done: (item) => {
+          taken.push(Number(item));
+        },
+        failed: (outcomeUnknown) => {
+          if (outcomeUnknown) mayLack++;
+        },
         excused,
       });
     },
+
     intrude,
+
     async finish() {
-      await ledger.rest();
+      await enqueues.rest();
       const names = await stage.witness((zk) => zk.getChildren(PATH).catch(() => []));
       if (stage.calls > 0 && names.some((name) => name.startsWith("qn-"))) {
         stage.fail("Progress", "A consumer waits although there is an item.");
       }
+
+      // The waiting consumers give up, and one client takes the remaining items.
       for (const abort of [...stage.aborts]) abort();
       const { zk } = stage.actors[0]!;
       for (;;) {
         const item = await dequeue(zk, PATH, { timeoutMs: 3000 }).catch(
           fallbackOn([OperationTimeout], null),
         );
-        if (item === null) return ledger.compare(taken, mayLack);
+        if (item === null) break;
         taken.push(Number(item));
       }
+      enqueues.compare(taken, mayLack);
     },
   };
 }
 
-/** A counter, and `update` of a list. */
+/** Each addition to a counter, and each `update` that appends to a list, happens exactly once. */
 export function counterModel(stage: Stage): RecipeModel {
-  const additions = new Ledger(stage);
-  const appends = new Ledger(stage);
+  const additions = new WriteLog(stage);
+  const appends = new WriteLog(stage);
   const counter = `${PATH}/counter`;
   const list = `${PATH}/list`;
   const results = new Set<number>();
+
   return {
     use({ zk }, choice, timeoutMs) {
       if (choice % 2 === 0) {
         additions.write(zk, timeoutMs, async (_, options) => {
           const result = await new Counter(zk, counter, { acl: options.acl }).add(1, options);
-          if (results.size === results.add(result).size) {
-            stage.fail("ExactlyOnce", `Two additions result in ${result}.`);
-          }
+          if (results.has(result)) stage.fail("ExactlyOnce", `Two additions result in ${result}.`);
+          results.add(result);
         });
       } else {
         appends.write(zk, timeoutMs, (id, { acl, ...limits }) => {
@@ -159,14 +183,18 @@ export function counterModel(stage: Stage): RecipeModel {
         });
       }
     },
+
     intrude,
+
     async finish() {
       await Promise.all([additions.rest(), appends.rest()]);
+
       const count = await new Counter(stage.actors[0]!.zk, counter).get({ linearizable: true });
-      const [least, most] = additions.bounds;
-      if (count < least || count > most) {
-        stage.fail("ExactlyOnce", `The counter is ${count}, not ${least} to ${most}.`);
+      const [min, max] = additions.bounds;
+      if (count < min || count > max) {
+        stage.fail("ExactlyOnce", `The counter is ${count}, not ${min} to ${max}.`);
       }
+
       const ids = await stage.witness(
         async (zk) => (await zk.exists(list)) && (await zk.get(list, { as: "json" })).value,
       );
@@ -175,32 +203,42 @@ export function counterModel(stage: Stage): RecipeModel {
   };
 }
 
+/** Nobody passes a barrier that is closed, and everybody passes one that is open. */
 export function gateModel(stage: Stage): RecipeModel {
-  /**
-   * Whether the gate is closed for certain, and the number of opens so far. An open of unknown
-   * outcome never ends.
-   */
+  // Whether the barrier is closed for certain.
   let isClosed = false;
+
+  // The calls of `openBarrier` so far, and those that may still take effect. One with an unknown
+  // outcome may do so at any later time.
   let opens = 0;
   let opening = 0;
+
+  // The calls of `passBarrier` that have not settled.
   let passing = 0;
+
   return {
     use({ zk }, choice, timeoutMs) {
       const wasClosed = isClosed;
       const opensBefore = opens;
       const wasOpening = opening > 0;
+
       if (choice % 5 === 0) {
         isClosed = false;
-        opens = opens + 1;
-        opening = opening + 1;
-        const failed = (unknown: boolean) => unknown || opening--;
+        opens++;
+        opening++;
+        const failed = (outcomeUnknown: boolean): void => {
+          if (!outcomeUnknown) opening--;
+        };
         stage.call(zk, timeoutMs, (options) => openBarrier(zk, PATH, options), {
           done: () => opening--,
           failed,
           excused,
         });
       } else if (choice % 5 < 3) {
-        const done = () => (isClosed ||= opens === opensBefore && !wasOpening);
+        const done = (): void => {
+          const overlapsAnOpen = wasOpening || opens !== opensBefore;
+          if (!overlapsAnOpen) isClosed = true;
+        };
         stage.call(zk, timeoutMs, (options) => closeBarrier(zk, PATH, options), { done, excused });
       } else {
         const done = (): void => {
@@ -217,7 +255,9 @@ export function gateModel(stage: Stage): RecipeModel {
         });
       }
     },
+
     intrude: (zk, choice) => zk.setData(PATH, `${choice}`),
+
     finish: () =>
       stage.eventually("Progress", async () => {
         opens++;
@@ -227,39 +267,46 @@ export function gateModel(stage: Stage): RecipeModel {
   };
 }
 
+/** Members enter a double barrier only together, and leave it only together. */
 export function doubleBarrierModel(stage: Stage): RecipeModel {
   const MEMBERS = 2;
-  /**
-   * For each member between entering and leaving: whether it still has the session in which it
-   * entered.
-   */
+
+  // Each member between entering and leaving, as a function that says whether the member still has
+  // the session in which it entered.
   const inside = new Set<() => boolean>();
-  const leftEarly: (() => boolean)[] = [];
+
+  // The members that were still inside when a later member had left. Their sessions must be over.
+  const leftBehind: (() => boolean)[] = [];
+
   let arrivals = 0;
   let entering = 0;
   let leaving = 0;
+
   return {
     use({ zk }, _, timeoutMs) {
       arrivals++;
       entering++;
+
       stage.call(zk, timeoutMs, (options) => enterBarrier(zk, PATH, MEMBERS, options), {
         failed: () => entering--,
         done(membership) {
           const session = zk.sessionId;
           const earlier = [...inside];
           const isAlive = () => zk.sessionId === session && !zk.ended.aborted;
+
           entering--;
           stage.note("an entry");
           if (arrivals < MEMBERS) {
             stage.fail("StartTogether", "The first member has entered alone.");
           }
+
           inside.add(isAlive);
           stage.keep(async () => {
             inside.delete(isAlive);
             leaving++;
             const done = (): void => {
               leaving--;
-              leftEarly.push(...earlier.filter((member) => inside.has(member)));
+              leftBehind.push(...earlier.filter((member) => inside.has(member)));
             };
             stage.call(zk, timeoutMs, (options) => membership.leave(options), {
               done,
@@ -269,7 +316,9 @@ export function doubleBarrierModel(stage: Stage): RecipeModel {
         },
       });
     },
+
     intrude,
+
     async finish() {
       await stage.eventually("Progress", () => {
         for (const release of [...stage.releases]) release();
@@ -277,9 +326,10 @@ export function doubleBarrierModel(stage: Stage): RecipeModel {
           ? null
           : `${entering} wait to enter and ${leaving} to leave.`;
       });
+
       // A client learns of the end of its session only later.
       await stage.sleep(2 * stage.sessionMs);
-      if (leftEarly.some((isAlive) => isAlive())) {
+      if (leftBehind.some((isAlive) => isAlive())) {
         stage.fail("FinishTogether", "One has left while another was inside.");
       }
     },

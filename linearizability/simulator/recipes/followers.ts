@@ -1,6 +1,7 @@
 /**
- * Models of registrations, caches and loops: after the faults, each of them agrees with the
- * servers.
+ * Models of the client's recipes that follow the tree, for the simulated runs of run.ts: group
+ * memberships and service registrations, caches, and loops over changes. They may lag during
+ * faults, but afterwards each must agree with the servers.
  */
 import { NoAuth, NodeExists, NoNode, type Operations } from "../../../src/client/index.ts";
 import { childPath } from "../../../src/client/paths.ts";
@@ -18,7 +19,10 @@ import { ACL, type CallOptions, HOME, type RecipeModel, type Stage, UNREADABLE }
 
 const ROOT = `${HOME}/services/web`;
 
-/** What a loop or a cache shows, and what it should; undefined if it has ended. */
+/**
+ * Given the servers' data by path, returns what a loop or a cache shows and what it should show;
+ * undefined if it has ended.
+ */
 type Comparison = (
   tree: ReadonlyMap<string, string>,
 ) => readonly [shown: unknown, expected: unknown] | undefined;
@@ -29,10 +33,13 @@ async function treeOf(zk: Operations, path = ROOT): Promise<[string, string][]> 
     fallbackOn([NoNode, NoAuth], null),
   );
   if (node === null) return [];
-  const below = await Promise.all(node[1].map((name) => treeOf(zk, childPath(path, name))));
-  return [[path, String(node[0].data)], ...below.flat()];
+
+  const [{ data }, names] = node;
+  const below = await Promise.all(names.map((name) => treeOf(zk, childPath(path, name))));
+  return [[path, String(data)], ...below.flat()];
 }
 
+/** Requires that all comparisons come to agree with the servers. */
 function compareAll(
   stage: Stage,
   property: string,
@@ -41,7 +48,11 @@ function compareAll(
   return stage.eventually(property, async () => {
     const tree = new Map((await stage.witness(treeOf)).sort());
     for (const compare of comparisons) {
-      const [shown, expected] = (compare(tree) ?? []).map((it) => JSON.stringify(it));
+      const pair = compare(tree);
+      if (pair === undefined) continue;
+
+      const shown = JSON.stringify(pair[0]);
+      const expected = JSON.stringify(pair[1]);
       if (shown !== expected) return `${shown} instead of ${expected}.`;
       if (shown !== undefined) stage.note("a comparison");
     }
@@ -52,23 +63,31 @@ function compareAll(
 const sorted = (entries: Iterable<readonly [string, unknown]>, prefix = "") =>
   [...entries].map(([name, data]) => [prefix + name, String(data)]).sort();
 
-/** Few names, so that clients often claim the same one. */
+/**
+ * Clients join a group or register a service, change their data, and follow the members. Some names
+ * are shared, so that clients often claim the same one.
+ */
 export function groupModel(stage: Stage): RecipeModel {
   const kept = new Set<{ readonly path: string; readonly node: KeptNode; data: string }>();
   const comparisons: Comparison[] = [];
   let joining = 0;
+  let ownNames = 0;
+
   const members = (tree: ReadonlyMap<string, string>) =>
     [...tree].filter(([path]) => path !== ROOT);
+
+  // No join hangs, exactly the kept nodes exist, and those with a name of their own have their
+  // data.
   const isRegistered: Comparison = (tree) => {
     const paths = [...kept].filter(({ node }) => !node.lost.aborted).map(({ path }) => path);
     const alone = [...kept].filter(({ path }) => path.includes("/own") && paths.includes(path));
-    const present = members(tree).flatMap(([path]) => (path.includes("foreign") ? [] : path));
+    const existing = members(tree).flatMap(([path]) => (path.includes("foreign") ? [] : path));
     return [
-      [joining, present, alone.map(({ path }) => tree.get(path))],
+      [joining, existing, alone.map(({ path }) => tree.get(path))],
       [0, [...new Set(paths)].sort(), alone.map(({ data }) => data)],
     ];
   };
-  let own = 0;
+
   return {
     use({ zk }, choice, timeoutMs) {
       if (choice % 6 === 0) {
@@ -93,11 +112,11 @@ export function groupModel(stage: Stage): RecipeModel {
         const member = [...kept][choice % kept.size];
         if (member === undefined || member.node.lost.aborted) return;
         member.data = `changed ${choice}`;
-        member.node
-          .setData(member.data)
-          .catch(() => member.node.lost.aborted || stage.fail("NoComplaint", "setData"));
+        member.node.setData(member.data).catch(() => {
+          if (!member.node.lost.aborted) stage.fail("NoComplaint", "setData");
+        });
       } else {
-        const id = choice % 6 === 3 ? `shared${choice % 5 === 0}` : `own${own++}`;
+        const id = choice % 6 === 3 ? `shared${choice % 5 === 0}` : `own${ownNames++}`;
         const service = { name: "web", address: "a", id };
         const join = async (options: CallOptions): Promise<[KeptNode, string]> => {
           if (choice % 6 < 5) {
@@ -106,34 +125,39 @@ export function groupModel(stage: Stage): RecipeModel {
           const node = await registerService(zk, `${HOME}/services`, service, options);
           return [node, JSON.stringify(node.instance)];
         };
+
         const done = ([node, data]: [KeptNode, string]): void => {
           const member = { path: `${ROOT}/${id}`, node, data };
           joining--;
           kept.add(member);
-          node.lost.addEventListener(
-            "abort",
-            () => zk.ended.aborted || stage.fail("NoComplaint", node.lost.reason.stack),
-          );
+          node.lost.addEventListener("abort", () => {
+            if (!zk.ended.aborted) stage.fail("NoComplaint", node.lost.reason.stack);
+          });
           stage.keep(() => {
             kept.delete(member);
             return node.release();
           });
         };
+
         const excused = (error: Error) => error instanceof NodeExists && id.startsWith("shared");
         joining++;
         stage.call(zk, timeoutMs, join, { done, excused, failed: () => joining-- });
       }
     },
+
     async intrude(zk, choice) {
       const victim = [...kept][choice % kept.size];
       if (choice % 3 === 0 && victim !== undefined) return zk.delete(victim.path);
+
       await zk
         .create(`${ROOT}/foreign`, "not JSON", { parents: true, acl: ACL })
         .catch(fallbackOn([NodeExists], null));
       return zk.create(`${ROOT}/foreign-hidden`, null, { acl: UNREADABLE });
     },
+
     async finish() {
       await compareAll(stage, "RegistrationsComeBack", [isRegistered, ...comparisons]);
+
       // Two clients with one name must not replace each other's node without end.
       const before = await stage.witness((zk) => zk.exists(ROOT));
       await stage.sleep(500);
@@ -146,20 +170,26 @@ export function groupModel(stage: Stage): RecipeModel {
   };
 }
 
-/** All loops of a client are on few paths, so that they begin and end beside each other. */
+/**
+ * Clients follow a node, watch its children or cache a subtree, while others change the nodes. All
+ * loops of a client are on few paths, so that they begin and end beside each other.
+ */
 export function cacheModel(stage: Stage): RecipeModel {
   const paths = [ROOT, `${ROOT}/a`, `${ROOT}/a/b`, `${ROOT}/c`];
   const comparisons: Comparison[] = [];
+
   const change = (zk: Operations, choice: number) => {
     const path = paths[choice % paths.length]!;
     if (choice % 5 === 0) return zk.deleteAll(path);
     if (choice % 7 === 0) return zk.create(`${path}/foreign`, null, { acl: UNREADABLE });
     return zk.set(path, `${choice}`, { acl: ACL });
   };
+
   return {
     use({ zk }, choice, timeoutMs) {
       const path = paths[choice % 3 === 0 ? 1 : 0]!;
       const kind = choice % 8;
+
       if (kind === 0) {
         const loop = stage.follow(zk, (signal) => followNode(zk, path, { signal }));
         comparisons.push((tree) =>
@@ -175,6 +205,7 @@ export function cacheModel(stage: Stage): RecipeModel {
           names = (await children)?.filter((name) => name !== "foreign").sort() ?? null;
         };
         const loop = stage.follow(zk, (signal) => zk.watch(path, { signal }), look);
+
         const below = (tree: ReadonlyMap<string, string>) =>
           ["a", "b", "c"].filter((name) => tree.has(`${path}/${name}`));
         comparisons.push((tree) =>
@@ -182,31 +213,34 @@ export function cacheModel(stage: Stage): RecipeModel {
         );
       } else if (kind === 2) {
         const done = (cache: TreeCache): void => {
-          const told = new Map([...cache.entries()].map(([one, { data }]) => [one, data]));
+          // Replaying the cache's changes on its first content must give its current content.
+          const replayed = new Map([...cache.entries()].map(([name, { data }]) => [name, data]));
           const changes = cache.changes();
           const replay = async (): Promise<void> => {
             for await (const { type, path, node } of changes) {
-              if (told.has(path) === (type === "added")) {
+              if (replayed.has(path) === (type === "added")) {
                 stage.fail("ChangesAddUp", `${path} is ${type}.`);
               }
               if (type === "removed") {
-                told.delete(path);
+                replayed.delete(path);
               } else {
-                told.set(path, node.data);
+                replayed.set(path, node.data);
               }
             }
           };
+
           const ended = replay();
           stage.keep(() => {
             cache.close();
             return ended;
           });
-          const cached = () => sorted([...cache.entries()].map(([one, { data }]) => [one, data]));
+
+          const cached = () => sorted([...cache.entries()].map(([name, { data }]) => [name, data]));
           comparisons.push((tree) =>
             cache.lost.aborted
               ? undefined
               : [
-                  [cached(), sorted(told)],
+                  [cached(), sorted(replayed)],
                   [[...tree], [...tree]],
                 ],
           );
@@ -216,9 +250,12 @@ export function cacheModel(stage: Stage): RecipeModel {
         change(zk.with({ timeoutMs: 500 }), choice >> 3).catch(() => {});
       }
     },
+
     intrude: change,
     async finish() {
       await compareAll(stage, "NoLoopFallsSilent", comparisons);
+
+      // The loops must also see a change that comes after all faults.
       await stage.witness((zk) =>
         zk.set(paths[2]!, "last", { acl: ACL }).then(() => zk.setData(ROOT, "last")),
       );

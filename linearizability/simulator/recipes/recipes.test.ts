@@ -31,6 +31,7 @@ test.for(MODELS)("%s", { timeout: 0 }, async ([name, model, expected]) => {
   const seed = SEED * MODELS.length + MODELS.findIndex(([other]) => other === name);
   const options = { seed, numRuns: RUNS, unbiased: true };
   let result = await fc.check(recipeProperty(model, seen), { ...options, endOnFailure: true });
+
   if (result.failed) {
     const shrinking = {
       ...options,
@@ -39,12 +40,15 @@ test.for(MODELS)("%s", { timeout: 0 }, async ([name, model, expected]) => {
     };
     const shrunk = await fc.check(recipeProperty(model, seen), shrinking);
     if (shrunk.errorInstance) result = shrunk;
-    const replay = `TEST_SEED=${SEED} RECIPE_RUNS=${RUNS} npx vitest run simulator/recipes -t "^${name}"`;
+
+    const replay =
+      `TEST_SEED=${SEED} RECIPE_RUNS=${RUNS} ` + `npx vitest run simulator/recipes -t "^${name}"`;
     expect.fail(
       `${result.errorInstance}\nSchedule, strikes, commands: ${result.counterexample}\n` +
         `To repeat it: ${replay}`,
     );
   }
+
   if (RUNS >= ENOUGH_RUNS) {
     expect([...seen.keys()]).toEqual(
       expect.arrayContaining([...expected, "a call has given up", "a session has expired"]),

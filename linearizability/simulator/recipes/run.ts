@@ -1,6 +1,8 @@
 /**
- * Runs the commands that fast-check draws for a recipe, while the simulator's nemeses strike the
- * servers.
+ * Turns the model of a client recipe into a fast-check property. fast-check draws commands: call
+ * the recipe, release, abort, cut a client's links, and so on. They run as a workload in a
+ * simulated run, while nemeses strike the servers. stage.ts has the clients and the checks that all
+ * recipes share.
  */
 import fc from "fast-check";
 import { ZooKeeperError } from "../../../src/client/index.ts";
@@ -17,9 +19,12 @@ import { type RecipeModel, Stage } from "./stage.ts";
 const ACTORS = 3;
 const MAX_COMMANDS = 200;
 const MAX_STRIKES = 10;
+
+/** The strikes are spread over this time. */
 const FAULT_MS = 8000;
 const SESSION_MS = 1500;
 
+/** What the commands act on; fast-check calls it the real system. */
 interface Real {
   readonly stage: Stage;
   readonly recipe: RecipeModel;
@@ -28,9 +33,12 @@ interface Real {
 
 type Command = fc.AsyncCommand<object, Real>;
 
+/** A command that is always allowed, and does nothing once the load has ended. */
 const command = (text: string, run: (real: Real) => unknown): Command => ({
   check: () => true,
-  run: async (_, real) => void (real.context.running && (await run(real))),
+  run: async (_, real) => {
+    if (real.context.running) await run(real);
+  },
   toString: () => text,
 });
 
@@ -43,51 +51,61 @@ const CUTS: Readonly<Record<string, readonly [forth: Disturbance, back: Disturba
   "delay answers": [{}, { delayMs: SESSION_MS / 3 }],
 };
 
+/** The commands to draw from. One that is listed several times is drawn more often. */
 function commandsOf(): fc.Arbitrary<Command>[] {
   const actor = fc.nat(ACTORS - 1);
   const choice = fc.nat(999);
   const timeoutMs = fc.constantFrom(undefined, undefined, undefined, 0, 1, 3, 10, 50, 400, 3000);
   const nth = (set: ReadonlySet<() => void>, index: number) => [...set][index % set.size]?.();
+
   const use = fc
     .tuple(actor, choice, timeoutMs)
-    .map(([a, c, ms]) =>
-      command(`use(${a}, ${c}, ${ms})`, ({ stage, recipe }) => recipe.use(stage.actors[a]!, c, ms)),
+    .map(([index, chosen, ms]) =>
+      command(`use(${index}, ${chosen}, ${ms})`, ({ stage, recipe }) =>
+        recipe.use(stage.actors[index]!, chosen, ms),
+      ),
     );
   const pause = fc
     .constantFrom(0, 1, 2, 5, 20, 100, 300, 1000)
     .map((ms) => command(`pause(${ms})`, ({ context }) => context.sleep(ms)));
-  const release = choice.map((c) =>
-    command(`release(${c})`, ({ stage }) => nth(stage.releases, c)),
+  const release = choice.map((chosen) =>
+    command(`release(${chosen})`, ({ stage }) => nth(stage.releases, chosen)),
   );
-  const abort = choice.map((c) => command(`abort(${c})`, ({ stage }) => nth(stage.aborts, c)));
-  const intrude = choice.map((c) =>
-    command(`intrude(${c})`, ({ stage, recipe }) =>
-      recipe
-        .intrude(stage.intruder, c)
-        .catch((error: unknown) => error instanceof ZooKeeperError || Promise.reject(error)),
+  const abort = choice.map((chosen) =>
+    command(`abort(${chosen})`, ({ stage }) => nth(stage.aborts, chosen)),
+  );
+
+  const intrude = choice.map((chosen) =>
+    command(`intrude(${chosen})`, ({ stage, recipe }) =>
+      recipe.intrude(stage.intruder, chosen).catch((error: unknown) => {
+        if (!(error instanceof ZooKeeperError)) throw error;
+      }),
     ),
   );
-  const restart = actor.map((a) =>
-    command(`restart(${a})`, ({ stage }) => stage.restart(stage.actors[a]!)),
+  const restart = actor.map((index) =>
+    command(`restart(${index})`, ({ stage }) => stage.restart(stage.actors[index]!)),
   );
+
   const cut = fc
     .tuple(
       actor,
       fc.constantFrom(...Object.keys(CUTS)),
       fc.constantFrom(5, 5, 50, 100, 700, 1300, 2500),
     )
-    .map(([a, kind, ms]) =>
-      command(`cut(${a}, ${kind}, ${ms})`, ({ stage, context }) => {
-        const { links } = stage.actors[a]!.links;
+    .map(([index, kind, ms]) =>
+      command(`cut(${index}, ${kind}, ${ms})`, ({ stage, context }) => {
+        const { links } = stage.actors[index]!.links;
         const [forth, back] = CUTS[kind]!;
         const lifts = links.flatMap((link) => [link.forth.disturb(forth), link.back.disturb(back)]);
         if (kind === "reset") for (const link of links) link.reset();
+
         void context.sleep(ms).then(() => {
           if (kind.endsWith("then reset")) for (const link of links) link.reset();
           for (const lift of lifts) lift();
         });
       }),
     );
+
   return [
     use,
     use,
@@ -108,10 +126,12 @@ function commandsOf(): fc.Arbitrary<Command>[] {
   ];
 }
 
-/** A schedule for a workload, whose nemeses strike at random during the commands' time. */
+/** A schedule with this number of strikes by nemeses, at even intervals. */
 function scheduleFor(seed: number, strikes: number): Schedule {
   const drawn = scheduleOf(seed, { withWorkload: true });
   const random = new Random(seed);
+
+  // The last step is no fault. It only keeps the load running for one more interval.
   const steps = Array.from({ length: strikes + 1 }, (_, at) => ({
     ...({
       waitMs: FAULT_MS / (strikes + 1),
@@ -125,6 +145,7 @@ function scheduleFor(seed: number, strikes: number): Schedule {
         : random.pick(["kill-leader", ...drawn.acts.filter((act) => !(act in ACTS))]),
     holdMs: random.pick([20, 500, 4000]) * random.next(),
   }));
+
   const times = {
     tickTimeMs: SESSION_MS / 10,
     syncLimitTicks: 5,
@@ -132,6 +153,7 @@ function scheduleFor(seed: number, strikes: number): Schedule {
     networkMs: random.pick([0.2, 1, 5]),
     diskMs: random.pick([0.2, 1, 5]),
   };
+
   return {
     ...drawn,
     ...times,
@@ -143,10 +165,14 @@ function scheduleFor(seed: number, strikes: number): Schedule {
   };
 }
 
-/** @param seen receives what the runs have come upon */
+/**
+ * The property that a recipe follows its model under any commands and faults.
+ * @param seen counts the situations that the runs have reached
+ */
 export function recipeProperty(modelOf: (stage: Stage) => RecipeModel, seen: Map<string, number>) {
   const commands = fc.commands(commandsOf(), { maxCommands: MAX_COMMANDS, size: "max" });
   const seeds = fc.noShrink(fc.noBias(fc.nat(1e9)));
+
   return fc.asyncProperty(
     seeds,
     fc.noBias(fc.nat(MAX_STRIKES)),
@@ -155,6 +181,7 @@ export function recipeProperty(modelOf: (stage: Stage) => RecipeModel, seen: Map
       const workloadOf = (cluster: SimulatedCluster): Workload => {
         const stage = new Stage(cluster, seed, SESSION_MS, seen);
         const recipe = modelOf(stage);
+
         return {
           name: "recipe",
           about: "the commands of a recipe's model",
@@ -170,6 +197,7 @@ export function recipeProperty(modelOf: (stage: Stage) => RecipeModel, seen: Map
           },
         };
       };
+
       const { failures } = await simulate(scheduleFor(seed, strikes), { workloadOf });
       if (failures.length > 0) throw new Error(`${failures[0]!.name}: ${failures[0]!.detail}`);
     },

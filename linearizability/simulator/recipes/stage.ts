@@ -1,6 +1,10 @@
 /**
- * The clients of a recipe's model in a simulated run, and what must hold for the calls of every
- * recipe.
+ * The stage on which the client's recipes (locks, queues, caches and so on) are tested in a
+ * simulated run. It has a few clients, the actors, which call a recipe as fast-check commands them
+ * (run.ts). Each recipe has a model that checks its own promises.
+ *
+ * The stage checks what must hold for every recipe: a call ends at its deadline or abort, fails
+ * only for a known reason, and leaves no node, watch, timer or listener behind.
  */
 import { getEventListeners } from "node:events";
 import {
@@ -24,12 +28,19 @@ import type { SimulatedCluster } from "../simulated-cluster.ts";
 
 /** Recipes have all rights below this node, and may only read its parent. */
 export const HOME = "/recipes/home";
+
 const anyone = (perms: number): Acl[] => [{ perms, scheme: "world", id: "anyone" }];
+
 /** What the recipes are asked to give their nodes. */
 export const ACL = anyone(Perms.ALL & ~Perms.ADMIN);
+
+/** For the nodes of an intruder. */
 export const UNREADABLE = anyone(Perms.ADMIN);
+
+/** The reason with which the stage aborts calls and loops. */
 const ABORTED = new Error("The model has aborted the call.");
 
+/** An application with its client, and with links of its own that can be cut. */
 export interface Actor {
   zk: ZooKeeper;
   readonly links: ClientRoutes;
@@ -52,18 +63,28 @@ export interface RecipeModel {
 
 export class Stage {
   readonly actors: Actor[] = [];
-  /** How often something has happened that makes a run worth its time. */
+
+  /** Counts the situations that a test is meant to reach, such as "a session has expired". */
   readonly seen: Map<string, number>;
+
   /** Each of these ends a call or a loop. */
   readonly aborts = new Set<() => void>();
+
   /** Each of these releases something that a call has returned. */
   readonly releases = new Set<() => void>();
+
   readonly sessionMs: number;
+
   /** Number of calls that have not settled. */
   calls = 0;
+
   readonly #cluster: SimulatedCluster;
   readonly #random: Random;
+
+  /** The clients of applications that have been restarted. */
   readonly #closed: ZooKeeper[] = [];
+
+  /** A client that uses no recipe, and whose links are not cut by commands. */
   #witness!: Actor;
 
   constructor(
@@ -78,11 +99,13 @@ export class Stage {
     this.seen = seen;
   }
 
+  /** Connects this number of actors, and creates `HOME`. */
   async open(actors: number): Promise<void> {
     const actor = async (): Promise<Actor> => {
       const links = await this.#cluster.network.openClientLinks();
       return { links, zk: this.#connect(links) };
     };
+
     this.#witness = await actor();
     for (let count = 0; count < actors; count++) this.actors.push(await actor());
     await this.witness(async (zk) => {
@@ -102,7 +125,7 @@ export class Stage {
     return this.#cluster.time.nowMs();
   }
 
-  /** What the servers that belong to a quorum have applied. */
+  /** The trees of the servers that serve under a leader. */
   get databases() {
     const serving = this.#cluster.servers.filter(
       (server) => this.#cluster.role(server) !== "looking",
@@ -115,16 +138,19 @@ export class Stage {
   }
 
   /**
-   * Waits until the condition holds, as it must within a few session timeouts once the faults are
-   * over.
+   * Waits until `objection` returns null. Once the faults are over, that must happen within a few
+   * session timeouts; otherwise the property fails with the last objection.
    */
   async eventually(
     property: string,
     objection: () => string | null | Promise<string | null>,
   ): Promise<void> {
     const untilMs = this.nowMs + 4 * this.sessionMs + 10_000;
-    for (let said = await objection(); said !== null; said = await objection()) {
-      if (this.nowMs > untilMs) return this.fail(property, said);
+    for (let problem = await objection(); problem !== null; problem = await objection()) {
+      if (this.nowMs > untilMs) {
+        this.fail(property, problem);
+        return;
+      }
       await this.sleep(100);
     }
   }
@@ -133,27 +159,28 @@ export class Stage {
     this.#cluster.oracle.verdict.fail(property, `At ${Math.round(this.nowMs)} ms: ${detail}`);
   }
 
+  /** Counts a situation in `seen`. */
   note(what: string): void {
     this.seen.set(what, (this.seen.get(what) ?? 0) + 1);
   }
 
   /**
-   * Reads and writes by a client that uses no recipe; reads are linearizable, and the work is
-   * repeated if need be.
+   * Does the work with a client that uses no recipe. Its reads are linearizable, and the work is
+   * repeated if a connection is lost.
    */
   witness<T>(work: (zk: Operations) => Promise<T>): Promise<T> {
     const { zk } = this.#witness;
     return retrying(zk, HOME, callLimit(zk, { linearizable: true }), work);
   }
 
-  /** Sends its writes once, if at all. */
+  /** A client for `RecipeModel.intrude`. It sends each write once at most. */
   get intruder(): Operations {
     return this.#witness.zk.with({ timeoutMs: 200 });
   }
 
   /**
-   * Makes a call that must end at its deadline and at its abort, and may fail only for these
-   * reasons, with its client, or as `excused` says.
+   * Makes a call of a recipe. The call must end at its deadline and when it is aborted. It may fail
+   * only for these two reasons, because its client has ended, or as `excused` allows.
    */
   call<T>(
     zk: ZooKeeper,
@@ -164,17 +191,20 @@ export class Stage {
     const controller = new AbortController();
     let untilMs = this.nowMs + (timeoutMs ?? Number.POSITIVE_INFINITY);
     let isSettled = false;
+
     const demandEnd = (): void => {
-      const late = () =>
-        isSettled || this.fail("NoWaitPastDeadline", `A call goes on after ${untilMs} ms.`);
-      void this.sleep(untilMs - this.nowMs + 1).then(late);
+      void this.sleep(untilMs - this.nowMs + 1).then(() => {
+        if (!isSettled) this.fail("NoWaitPastDeadline", `A call goes on after ${untilMs} ms.`);
+      });
     };
+
     const abort = (): void => {
       this.aborts.delete(abort);
       untilMs = this.nowMs;
       controller.abort(ABORTED);
       demandEnd();
     };
+
     const settled = (): void => {
       isSettled = true;
       this.calls--;
@@ -183,6 +213,7 @@ export class Stage {
         void this.sleep(1).then(() => this.#demandNoListeners(controller.signal));
       }
     };
+
     if (timeoutMs !== undefined) demandEnd();
     this.aborts.add(abort);
     this.calls++;
@@ -200,14 +231,15 @@ export class Stage {
   }
 
   /**
-   * Runs a loop until the model aborts it or its client ends. `value` is the last one; `isOver`
-   * tells whether it counts.
+   * Runs a loop until the model aborts it or its client ends. In the result, `value` is the last
+   * value of the loop, and `isOver` says that the loop has ended.
    */
   follow<T>(zk: ZooKeeper, loopOf: (signal: AbortSignal) => Loop<T>, each?: (value: T) => unknown) {
     const controller = new AbortController();
     const loop = loopOf(controller.signal);
     const follower: { value: T | undefined; isOver: boolean } = { value: undefined, isOver: false };
     const byReturn = this.#random.chance(0.5);
+
     const abort = (): void => {
       this.aborts.delete(abort);
       if (byReturn) {
@@ -216,6 +248,7 @@ export class Stage {
         controller.abort(ABORTED);
       }
     };
+
     this.aborts.add(abort);
     this.calls++;
     const run = async (): Promise<void> => {
@@ -224,11 +257,11 @@ export class Stage {
         await each?.(value);
       }
     };
+
     void run()
-      .catch(
-        (error: Error) =>
-          error === ABORTED || zk.ended.aborted || this.fail("NoComplaint", `${error.stack}`),
-      )
+      .catch((error: Error) => {
+        if (error !== ABORTED && !zk.ended.aborted) this.fail("NoComplaint", `${error.stack}`);
+      })
       .then(() => {
         if (this.aborts.delete(abort) && !zk.ended.aborted) {
           this.fail("NoLoopFallsSilent", "A loop has ended by itself.");
@@ -246,22 +279,27 @@ export class Stage {
   keep(release: () => Promise<unknown>, withinMs = 1000): () => void {
     const once = (): void => {
       if (!this.releases.delete(once)) return;
+
       let isSettled = false;
       release().then(
-        () => (isSettled = true),
+        () => {
+          isSettled = true;
+        },
         (error: Error) => this.fail("NoComplaint", `${error.stack}`),
       );
-      void this.sleep(withinMs + 1).then(
-        () => isSettled || this.fail("NoWaitPastDeadline", "A release hangs."),
-      );
+      void this.sleep(withinMs + 1).then(() => {
+        if (!isSettled) this.fail("NoWaitPastDeadline", "A release hangs.");
+      });
     };
+
     this.releases.add(once);
     return once;
   }
 
   /**
-   * Mostly soon, so that a queue moves on. Sometimes after a session timeout, for which the client
-   * may be cut off.
+   * Runs the action after a random delay. The delay is mostly short, so that a queue of contenders
+   * moves on. Sometimes it is longer than a session timeout, and the client `zk` may be cut off for
+   * that time.
    */
   later(action: () => void, zk?: ZooKeeper): void {
     const ms = this.#random.pick([0, 5, 50, 50, 300, 300, 300, 1.5 * this.sessionMs]);
@@ -270,7 +308,11 @@ export class Stage {
     const lifts = links.flatMap(({ forth, back }) =>
       [forth, back].map((wire) => wire.disturb({ hold: true })),
     );
-    void this.sleep(ms).then(() => [...lifts, action].forEach((end) => void end()));
+
+    void this.sleep(ms).then(() => {
+      for (const lift of lifts) lift();
+      action();
+    });
   }
 
   /**
@@ -288,13 +330,15 @@ export class Stage {
       const left = await this.witness((zk) => this.#leftovers(zk, HOME));
       return left.length === 0 ? null : `These nodes remain: ${left.join(", ")}.`;
     });
+
     const clients = [...this.actors.map(({ zk }) => zk), ...this.#closed];
     await this.eventually("NoLeak", () => clients.flatMap(leaksOf).join(", ") || null);
     await Promise.all([this.#witness, ...this.actors].map(({ zk }) => zk.close()));
   }
 
   /**
-   * Ephemeral nodes, and nodes that did not get the ACL. Intruders have "foreign" in their names.
+   * The paths of ephemeral nodes, and of nodes that did not get `ACL`. The nodes of intruders,
+   * which have "foreign" in their names, are skipped.
    */
   async #leftovers(zk: Operations, path: string): Promise<string[]> {
     if (path.includes("foreign")) return [];
@@ -302,6 +346,7 @@ export class Stage {
       fallbackOn([NoNode], null),
     );
     if (node === null) return [];
+
     const [{ acl, stat }, names] = node;
     const below = await Promise.all(
       names.map((name) => this.#leftovers(zk, childPath(path, name))),
@@ -322,17 +367,23 @@ export class Stage {
       sessionTimeoutMs: this.sessionMs,
       runtime: this.#cluster.clientRuntime(addresses),
     });
-    zk.onState((state) => state === "Expired" && this.note("a session has expired"));
+    zk.onState((state) => {
+      if (state === "Expired") this.note("a session has expired");
+    });
     return zk;
   }
 }
 
+/** How a model learns the outcome of a call. */
 interface Outcomes<T> {
   done(value: T): void;
   failed?(outcomeUnknown: boolean): void;
+
+  /** Whether the recipe may fail with this error. */
   excused?(error: ZooKeeperError): boolean;
 }
 
+/** Describes what a client still holds, although none of its calls or loops is running. */
 function leaksOf({ core, ended }: ZooKeeper): string[] {
   const held = {
     watches: core.stream.watches.size,
