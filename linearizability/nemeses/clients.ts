@@ -1,10 +1,16 @@
-/** Faults by clients: many at once, invalid requests, or clients that do not read. */
+/**
+ * Nemeses (kinds of injected faults) in which clients misbehave: many connect at once, send invalid
+ * bytes, or do not read their replies.
+ */
 import type { RecordedClient } from "../faults/recorded-client.ts";
 import { attempt, several } from "../workloads/workload-context.ts";
 import type { Nemesis, NemesisContext } from "./nemesis.ts";
 
-const STORM = 60;
+/** One wave of a connection storm has this many sessions, and connections without a session. */
+const SESSIONS = 60;
 const PROBES = 40;
+
+/** A connection without a session is closed after this time. */
 const PROBE_MS = 200;
 
 const storm: Nemesis = {
@@ -15,8 +21,9 @@ const storm: Nemesis = {
   kind: "clients",
   strike: async (context, holdMs) => {
     const wave = () =>
-      Promise.all([several(PROBES, () => probe(context)), several(STORM, () => visit(context))]);
-    const detail = `${STORM} sessions and ${PROBES} connections without a session at a time`;
+      Promise.all([several(PROBES, () => probe(context)), several(SESSIONS, () => visit(context))]);
+    const detail = `${SESSIONS} sessions and ${PROBES} connections without a session at a time`;
+
     await context.fault(context.cluster.ids, detail, {
       inject: () => {},
       during: () => context.repeat(holdMs, wave),
@@ -25,9 +32,9 @@ const storm: Nemesis = {
   },
 };
 
-/** A client that never opens a session, since the history would not contain it. */
+/** Sends bytes that open no session. The history could not account for such a session. */
 async function probe({ cluster, random }: NemesisContext): Promise<void> {
-  const words = [
+  const payloads = [
     Buffer.alloc(0),
     Buffer.from("ruok"),
     Buffer.from("GET / HTTP/1.1\r\n\r\n"),
@@ -35,9 +42,10 @@ async function probe({ cluster, random }: NemesisContext): Promise<void> {
     Buffer.from([0, 0, 0, 45, 0, 0, 0, 0, 0, 0]),
     Buffer.from([0xff, 0xff, 0xff, 0xff, 1, 2, 3]),
   ];
-  await cluster.probe(random.pick(cluster.servers), "client", random.pick(words), PROBE_MS);
+  await cluster.probe(random.pick(cluster.servers), "client", random.pick(payloads), PROBE_MS);
 }
 
+/** Opens a session, perhaps reads once, and closes it. */
 async function visit(context: NemesisContext): Promise<void> {
   const { workloadContext, random } = context;
   const client = workloadContext.open(random);
@@ -55,6 +63,7 @@ const slowReaders: Nemesis = {
     const groups = await Promise.all([workloadContext.openLinks(), workloadContext.openLinks()]);
     const clients: RecordedClient[] = [];
     const lifts: (() => void)[] = [];
+
     await context.fault(context.cluster.ids, "readers that do not drain their sockets", {
       inject: async () => {
         for (const group of groups) {

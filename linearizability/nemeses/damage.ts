@@ -1,7 +1,9 @@
 /**
- * Damages or removes files of servers. What a server can notice and repair is combined with other
- * faults. For the rest, such as an empty directory, no other fault is injected until the server has
- * caught up.
+ * Nemeses (kinds of injected faults) that damage or remove the files of a server.
+ *
+ * "bit-rot" does only damage that a server can notice and repair, so it may overlap other faults.
+ * The other nemeses can make a server forget what it has acknowledged, for example by emptying its
+ * directory. They are `exclusive`: no other fault is injected until that server has caught up.
  */
 import { COMMIT_MARK_FILE, parseCommitMark } from "../../src/server/persistence/commit-mark.ts";
 import { ACCEPTED_COPY } from "../../src/server/persistence/epoch-files.ts";
@@ -11,27 +13,30 @@ import type { DataFiles, Machine, Testbed } from "../cluster/testbed.ts";
 import type { Nemesis, NemesisContext } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 
-/**
- * Time in ms for a damaged server of Apache to start serving; after that it gets an empty
- * directory.
- */
-const PATIENCE_MS = 8000;
+/** If a damaged Apache server does not serve within this time, it gets an empty directory. */
+const APACHE_START_MS = 8000;
 const SYNCED_WITHIN_MS = 30_000;
-/** The excuse of a server with damage that it need not notice. */
+
+/** `Machine.excused` of a server whose damage may be of a kind that it cannot notice. */
 export const MAY_NOT_NOTICE = "its files are damaged";
+
 const NEEDS_OTHERS = "the other servers must be a quorum";
 
-/**
- * Changes files of a stopped member and returns a description, or null if there is nothing to
- * damage.
- */
+/** Changes the files of a server. Returns a description, or null if there is nothing to damage. */
 type Damage = (files: DataFiles, random: Random) => string | null;
 
-async function damaged(context: NemesisContext, kind: string, damage: Damage): Promise<void> {
+/** Kills a server, damages its files, starts it, and waits until all servers serve again. */
+async function strikeWithDamage(
+  context: NemesisContext,
+  kind: string,
+  damage: Damage,
+): Promise<void> {
   const member = await context.victim(0.4);
   const files = context.cluster.disks.files(member);
+
   // All other servers must have all data before this one loses any.
   if (!(await everybodyServes(context, SYNCED_WITHIN_MS))) return;
+
   let done: string | null = null;
   await context.fault([member.id], `${kind} of server ${member.id} while it is down`, {
     inject: async () => {
@@ -44,7 +49,8 @@ async function damaged(context: NemesisContext, kind: string, damage: Damage): P
       context.point([member.id], `server ${member.id}: ${done ?? "nothing to damage"}`);
       await context.hold(context.random.int(100, 1500));
       member.start();
-      if (context.cluster.repairsItself || (await serves(context, member, PATIENCE_MS))) return;
+      if (context.cluster.repairsItself || (await serves(context, member, APACHE_START_MS))) return;
+
       // Apache ZooKeeper refuses to start with these files, and the operator replaces them by an
       // empty directory.
       context.point(
@@ -62,28 +68,28 @@ async function damaged(context: NemesisContext, kind: string, damage: Damage): P
   });
 }
 
-/** A deposed leader serves for a while too, but lacks what the others have committed since. */
+/**
+ * Waits until all servers serve under a single leader. A deposed leader serves for a while too, but
+ * lacks what the others have committed since.
+ */
 async function everybodyServes(context: NemesisContext, timeoutMs: number): Promise<boolean> {
   const { cluster } = context;
-  for (
-    const untilMs = cluster.time.nowMs() + timeoutMs;
-    cluster.time.nowMs() < untilMs;
-    await cluster.time.sleep(100)
-  ) {
+  const untilMs = cluster.time.nowMs() + timeoutMs;
+
+  while (cluster.time.nowMs() < untilMs) {
     const allServe = await cluster.serves(timeoutMs).then(
       () => true,
       () => false,
     );
-    if (
-      allServe &&
-      cluster.servers.filter((member) => cluster.role(member) === "leading").length === 1
-    ) {
-      return true;
-    }
+    const leaders = cluster.servers.filter((member) => cluster.role(member) === "leading");
+    if (allServe && leaders.length === 1) return true;
+
+    await cluster.time.sleep(100);
   }
   return false;
 }
 
+/** Waits until this server serves. Returns false if it ends, or the time or the run is over. */
 async function serves(
   context: NemesisContext,
   member: Machine,
@@ -98,7 +104,7 @@ async function serves(
   return false;
 }
 
-/** Empties the directory of a stopped member. */
+/** Empties the directory of a stopped server, and keeps a copy for the checker. */
 function setAside(files: DataFiles): void {
   files.keep(files.names());
   for (const name of files.names()) files.remove(name);
@@ -106,7 +112,7 @@ function setAside(files: DataFiles): void {
 
 // ---- kinds of damage
 
-/** Sorted by zxid, newest last. */
+/** The names of the logs or of the snapshots, sorted by zxid, newest last. */
 function namesOf(files: DataFiles, prefix: string): string[] {
   const zxid = (name: string) => Number.parseInt(name.slice(prefix.length), 16);
   return files
@@ -115,18 +121,22 @@ function namesOf(files: DataFiles, prefix: string): string[] {
     .sort((a, b) => zxid(a) - zxid(b));
 }
 
-/** Without the padding at the end. */
+/** The length of a log without the zeros with which it is preallocated. */
 function lengthOf(bytes: Buffer): number {
   let end = bytes.length;
   while (end > 0 && bytes[end - 1] === 0) end--;
   return end;
 }
 
+/** Flips a random bit of one byte. */
 function flip(bytes: Buffer, at: number, random: Random): void {
   bytes[at] = (bytes[at] ?? 0) ^ (1 << random.int(0, 7));
 }
 
-/** Within the last `span` bytes of a log's records. */
+/**
+ * Lets `change` damage the last `span` bytes of a log's records, and describe what it did. Returns
+ * null if the log has no records.
+ */
 function inTail(
   files: DataFiles,
   file: string,
@@ -136,15 +146,17 @@ function inTail(
   const bytes = files.read(file);
   const end = lengthOf(bytes);
   if (end <= 32) return null;
-  const said = change(bytes, Math.max(16, end - span), end);
+
+  const description = change(bytes, Math.max(LOG_HEADER_BYTES, end - span), end);
   files.write(file, bytes);
-  return `${said} in ${file}`;
+  return `${description} in ${file}`;
 }
 
 const damagedLogTail: Damage = (files, random) => {
   const file = namesOf(files, "log.").at(-1);
   if (file === undefined) return null;
   files.keep([file]);
+
   switch (random.pick(["flip", "truncate", "zero"])) {
     case "flip":
       return inTail(files, file, 400, (bytes, from, end) => {
@@ -178,7 +190,7 @@ const damagedLogMiddle: Damage = (files, random) => {
   });
 };
 
-/** Any but the newest, whose loss can look like a crash. */
+/** Removes a log, but never the newest one, whose loss can look like a crash. */
 const lostLog: Damage = (files, random) => {
   const logs = namesOf(files, "log.").slice(0, -1);
   if (logs.length === 0) return null;
@@ -193,10 +205,12 @@ const damagedSnapshot: Damage = (files, random) => {
   if (file === undefined) return null;
   const bytes = files.read(file);
   if (bytes.length === 0) return null;
+
   if (random.chance(0.5)) {
     files.write(file, bytes.subarray(0, random.int(0, bytes.length - 1)));
     return `${file} cut`;
   }
+
   const at = random.int(0, bytes.length - 1);
   flip(bytes, at, random);
   files.write(file, bytes);
@@ -206,6 +220,7 @@ const damagedSnapshot: Damage = (files, random) => {
 const damagedEpoch: Damage = (files, random) => {
   const file = random.pick(["currentEpoch", "acceptedEpoch"]);
   if (!files.names().includes(file)) return null;
+
   const text = random.pick(["", "x", "-7", "\0\0"]);
   if (random.chance(0.3)) {
     files.remove(file);
@@ -220,20 +235,23 @@ const wiped: Damage = (files) => {
   return "its data directory emptied";
 };
 
-/** From a txn on that the server knows to be committed. */
+/** Erases the end of the newest log, from a txn on that the server knows to be committed. */
 const erasedLogEnd: Damage = (files, random) => {
   const file = namesOf(files, "log.").at(-1);
   if (file === undefined || !files.names().includes(COMMIT_MARK_FILE)) return null;
   const committed = parseCommitMark(files.read(COMMIT_MARK_FILE));
   const bytes = files.read(file);
+
   const scanner = new RecordScanner(bytes.length);
   scanner.reset(bytes, LOG_HEADER_BYTES);
   const starts: number[] = [];
   while (scanner.next() && scanner.zxid <= committed) starts.push(scanner.recordAt);
   if (starts.length === 0) return null;
+
   // A snapshot that reaches the mark hides the loss of later txns from every server.
   const inSnapshot = Number.parseInt(namesOf(files, "snapshot.").at(-1)?.split(".")[1] ?? "0", 16);
   if (inSnapshot >= committed && scanner.zxid > committed) return null;
+
   // A power failure must not take that knowledge away before the server has seen the damage.
   files.write(COMMIT_MARK_FILE, files.read(COMMIT_MARK_FILE));
   const from = random.pick(starts.slice(-3)) + random.pick([0, 5, 30]);
@@ -243,16 +261,18 @@ const erasedLogEnd: Damage = (files, random) => {
 };
 
 /**
- * A server does not start if both files with its promise are lost, so one is damaged only while the
- * other is whole.
+ * Makes an epoch file unreadable. A server does not start if both copies of its acceptedEpoch are
+ * lost, so one copy is damaged only while both are whole.
  */
 const unreadableEpoch: Damage = (files, random) => {
-  const promises = ["acceptedEpoch", ACCEPTED_COPY];
-  const [first, second] = promises.map((file) =>
+  const copies = ["acceptedEpoch", ACCEPTED_COPY];
+  const [first, second] = copies.map((file) =>
     files.names().includes(file) ? files.read(file).toString() : "",
   );
-  const isTwice = first === second && /^\d+$/.test(first!);
-  const file = random.pick(["currentEpoch", ...(isTwice ? promises : [])]);
+  const areBothWhole = first === second && /^\d+$/.test(first!);
+
+  const file = random.pick(["currentEpoch", ...(areBothWhole ? copies : [])]);
+
   if (!files.names().includes(file)) return null;
   const text = random.pick(["", "x", "\0\0"]);
   files.write(file, Buffer.from(text));
@@ -274,18 +294,17 @@ function noticedDamage(files: DataFiles, random: Random, isRunning: boolean): st
  */
 const fragile = new WeakMap<Testbed, readonly Machine[]>();
 
+/** Damages a file of one server of a fixed minority, which must repair itself. */
 export const BIT_ROT: Nemesis = {
   name: "bit-rot",
   about:
     "any file of a fixed minority is damaged, while the server runs or is down, " +
     "and nobody helps it",
   kind: "process",
-  lacks: ({ kind, servers }) =>
-    kind !== "zoetrope"
-      ? "it needs servers that repair themselves"
-      : servers < 3
-        ? NEEDS_OTHERS
-        : null,
+  lacks: ({ kind, servers }) => {
+    if (kind !== "zoetrope") return "it needs servers that repair themselves";
+    return servers < 3 ? NEEDS_OTHERS : null;
+  },
   prepare: (cluster, random) => {
     const { servers, voters, quorum } = cluster;
     const observers = servers.filter((server) => !voters.includes(server));
@@ -295,8 +314,10 @@ export const BIT_ROT: Nemesis = {
     const { cluster, random } = context;
     const member = random.pick(fragile.get(cluster)!);
     const files = cluster.disks.files(member);
+
     // The file is read and written as a whole, so the server must not write to it meanwhile.
     const isPaused = member.healthy && random.chance(0.3);
+
     await context.fault(
       [member.id],
       `files of server ${member.id} while it ${isPaused ? "runs" : "is down"}`,
@@ -316,13 +337,14 @@ export const BIT_ROT: Nemesis = {
             );
           }
         },
-        during: async () => isPaused || context.hold(holdMs),
+        during: async () => (isPaused ? undefined : context.hold(holdMs)),
         heal: () => (isPaused ? member.resume() : startAll([member])),
       },
     );
   },
 };
 
+/** Makes an exclusive nemesis of a damage. `kind` names the damaged files in the history. */
 function nemesis(name: string, about: string, kind: string, damage: Damage): Nemesis {
   const lacks: Nemesis["lacks"] = ({ servers }) => (servers < 3 ? NEEDS_OTHERS : null);
   return {
@@ -331,7 +353,7 @@ function nemesis(name: string, about: string, kind: string, damage: Damage): Nem
     kind: "process",
     exclusive: true,
     lacks,
-    strike: (context) => damaged(context, kind, damage),
+    strike: (context) => strikeWithDamage(context, kind, damage),
   };
 }
 

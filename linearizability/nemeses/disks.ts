@@ -1,9 +1,14 @@
-/** Faults of disks: slow, failing or full. */
+/**
+ * Nemeses (kinds of injected faults) for disks that are slow, stalled, failing or full. On real
+ * processes they need strace or a small file system (../cluster/disk); the simulator can always do
+ * them.
+ */
 
 import type { Lift, Machine } from "../cluster/testbed.ts";
 import { ids, type Nemesis, type NemesisContext, named } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 
+/** Delays every write and sync of these servers by `delayMs`, for the time `holdMs`. */
 async function slowSyncs(
   context: NemesisContext,
   members: readonly Machine[],
@@ -27,7 +32,8 @@ async function slowSyncs(
 }
 
 /**
- * The disk is slow afterwards, so that what has piled up is still under way when new work comes.
+ * Stalls a disk for `forMs`. The disk is slow for a while afterwards, so that the work that has
+ * piled up is still in progress when new work comes.
  */
 async function stall(context: NemesisContext, member: Machine, forMs: number): Promise<void> {
   await slowSyncs(context, [member], forMs, Math.round(forMs));
@@ -91,6 +97,7 @@ const failingSync: Nemesis = {
   strike: async (context, holdMs) => {
     const member = await context.victim();
     if (!member.healthy) return;
+
     let lift: Lift = () => {};
     await context.fault([member.id], `the disk of server ${member.id} fails with EIO`, {
       inject: async () => {
@@ -118,6 +125,7 @@ const fullDisk: Nemesis = {
     const { disks } = context.cluster;
     const victim = await context.victim();
     const member = disks.small.includes(victim) ? victim : context.random.pick(disks.small);
+
     let lift: Lift = () => {};
     await context.fault([member.id], `the disk of server ${member.id} is full`, {
       inject: () => {
@@ -131,6 +139,7 @@ const fullDisk: Nemesis = {
         startAll([member]);
       },
     });
+
     if (!context.over && context.random.chance(0.5)) await stall(context, member, 2500);
   },
 };

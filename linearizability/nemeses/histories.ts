@@ -1,4 +1,8 @@
-/** Prepares data directories so that rare ways of synchronization become frequent. */
+/**
+ * Nemeses (kinds of injected faults) that make rare paths of synchronization frequent, by settings
+ * or by prepared data directories: a restarted server needs a whole snapshot, or the counter of the
+ * zxid runs out.
+ */
 import { nearEndOfEpoch, seedDataDir } from "../cluster/disk/seeded-data-dir.ts";
 import { ids, type Nemesis, named } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
@@ -13,6 +17,7 @@ const snapshots: Nemesis = {
   strike: async (context, holdMs) => {
     const members = context.random.chance(0.3) ? [await context.leader()] : context.minority();
     if (members.length === 0) return;
+
     await context.fault(ids(members), `${named(members)} away for many snapshots`, {
       inject: async () => {
         for (const member of members) member.heldDown = true;
@@ -34,8 +39,8 @@ const endOfEpoch: Nemesis = {
   kind: "process",
   changesLeader: true,
   prepare: ({ servers, disks }, random) => {
-    const left = random.int(0, 3);
-    for (const member of servers) seedDataDir(disks.files(member), nearEndOfEpoch(1, left));
+    const zxid = nearEndOfEpoch(1, random.int(0, 3));
+    for (const member of servers) seedDataDir(disks.files(member), zxid);
   },
   strike: async (context, holdMs) => {
     const leader = await context.leader();

@@ -1,4 +1,7 @@
-/** All nemeses by name. "everything" combines all of them. */
+/**
+ * The list of all nemeses, the kinds of faults that `npm run faults` and the simulator can inject.
+ * nemesis.ts defines what a nemesis is.
+ */
 import { CLIENT_NEMESES } from "./clients.ts";
 import { DAMAGE_NEMESES } from "./damage.ts";
 import { DISK_NEMESES } from "./disks.ts";
@@ -24,6 +27,8 @@ export const NEMESES: readonly Nemesis[] = [
   ...OPERATOR_NEMESES,
 ];
 
+/** In place of a name on the command line: all nemeses that fit together, at the same time. */
 export const EVERYTHING = "everything";
-/** A run without faults. */
+
+/** In place of a name on the command line: a run without faults. */
 export const NONE = "none";

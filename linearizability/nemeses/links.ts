@@ -1,15 +1,23 @@
-/** Faults of links: slow, uneven, silent, or broken in the middle of a message. */
+/**
+ * Nemeses (kinds of injected faults) that degrade the links between servers, and those of clients:
+ * links become slow, uneven or silent, or break in the middle of a message. partitions.ts has the
+ * faults that separate servers completely.
+ */
 
 import type { Disturbance } from "../../src/testing/host/wire.ts";
 import type { Lift, Route } from "../cluster/testbed.ts";
 import type { Nemesis, NemesisContext } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 
+/** A fault on both directions of some links. */
 interface Plan {
+  /** The ids of the affected servers, and a description, for the history. */
   readonly targets: readonly number[];
   readonly detail: string;
+
   readonly links: readonly Route[];
   readonly disturbance: Disturbance;
+
   /** Whether existing connections are reset when the fault begins. */
   readonly reset?: boolean;
 }
@@ -19,10 +27,11 @@ async function disturb(
   { targets, detail, links, disturbance, reset }: Plan,
   holdMs: number,
 ): Promise<void> {
-  let lift: (() => void)[] = [];
+  let lifts: Lift[] = [];
+
   await context.fault(targets, detail, {
     inject: () => {
-      lift = links.flatMap((link) => [
+      lifts = links.flatMap((link) => [
         link.forth.disturb(disturbance),
         link.back.disturb(disturbance),
       ]);
@@ -30,22 +39,24 @@ async function disturb(
     },
     during: () => context.hold(holdMs),
     heal: () => {
-      for (const one of lift) one();
+      for (const lift of lifts) lift();
     },
   });
 }
 
-/** Links of one server or of all, with or without those of clients. */
-function some(context: NemesisContext): {
+/** Chooses the links of one server or of all, with or without those of clients. */
+function chooseLinks(context: NemesisContext): {
   readonly links: readonly Route[];
   readonly targets: readonly number[];
   readonly where: string;
 } {
   const { network, servers: members, ids } = context.cluster;
   const clients = context.random.chance(0.5) ? network.clientLinks : [];
+
   if (context.random.chance(0.4)) {
     return { links: [...network.peerLinks, ...clients], targets: ids, where: "everywhere" };
   }
+
   const { id } = context.random.pick(members);
   const links = [...network.peerLinks, ...clients].filter(
     (link) => link.from === id || link.to === id,
@@ -58,10 +69,12 @@ const slow: Nemesis = {
   about: "links with latency and low bandwidth",
   kind: "network",
   strike: (context, holdMs) => {
-    const { links, targets, where } = some(context);
+    const { links, targets, where } = chooseLinks(context);
     const delayMs = context.random.int(20, 120);
     const bytesPerSecond = context.random.chance(0.5) ? context.random.int(60_000, 300_000) : 0;
-    const detail = `${delayMs} ms late${bytesPerSecond > 0 ? `, ${bytesPerSecond} B/s` : ""} ${where}`;
+    const bandwidth = bytesPerSecond > 0 ? `, ${bytesPerSecond} B/s` : "";
+    const detail = `${delayMs} ms late${bandwidth} ${where}`;
+
     return disturb(
       context,
       { targets, detail, links, disturbance: { delayMs, bytesPerSecond } },
@@ -75,7 +88,7 @@ const jitter: Nemesis = {
   about: "each segment has a different latency",
   kind: "network",
   strike: (context, holdMs) => {
-    const { links, targets, where } = some(context);
+    const { links, targets, where } = chooseLinks(context);
     const jitterMs = context.random.int(50, 400);
     const detail = `up to ${jitterMs} ms late ${where}`;
     return disturb(context, { targets, detail, links, disturbance: { jitterMs } }, holdMs);
@@ -87,7 +100,7 @@ const halfOpen: Nemesis = {
   about: "connections are accepted but never served",
   kind: "network",
   strike: (context, holdMs) => {
-    const { links, targets, where } = some(context);
+    const { links, targets, where } = chooseLinks(context);
     const plan = {
       targets,
       detail: `half-open connections ${where}`,
@@ -105,7 +118,7 @@ const resetMidFrame: Nemesis = {
   kind: "network",
   strike: async (context) => {
     for (let round = 0; round < 3 && !context.over; round++) {
-      const { links, targets, where } = some(context);
+      const { links, targets, where } = chooseLinks(context);
       // Most frames have 20 to 150 bytes, so few cuts are exactly between two frames.
       const disturbance = { cutAfterBytes: () => context.random.int(1, 3000) };
       await disturb(
@@ -128,6 +141,7 @@ const tornFrames: Nemesis = {
     const links = [...network.peerLinks, ...network.clientLinks].filter(
       (link) => link.from === id || link.to === id,
     );
+
     const disturbance = { cutAfterBytes: () => context.random.int(1, 600) };
     return disturb(
       context,
@@ -142,7 +156,7 @@ const byteByByte: Nemesis = {
   about: "frames arrive one byte at a time",
   kind: "network",
   strike: (context, holdMs) => {
-    const { links, targets, where } = some(context);
+    const { links, targets, where } = chooseLinks(context);
     return disturb(
       context,
       { targets, detail: `one byte at a time ${where}`, links, disturbance: { sliceBytes: 1 } },
@@ -162,6 +176,7 @@ const resetOne: Nemesis = {
     const own = [...peerLinks, ...clientLinks].filter(({ from, to }) => from === id || to === id);
     const chosen = own.filter(({ connections }) => connections > 0 && context.random.chance(0.6));
     for (const link of chosen) link.reset();
+
     context.point([id], `${chosen.length} links of server ${id} reset`);
   },
 };
@@ -176,6 +191,7 @@ const forgottenLinks: Nemesis = {
     const leader = await context.leader();
     const links = context.cluster.network.peerLinks.filter(({ kind }) => kind === "election");
     let lifts: readonly Lift[] = [];
+
     await context.fault(
       [leader.id],
       `election connections forgotten, and server ${leader.id} killed`,

@@ -1,6 +1,7 @@
 /**
- * Changes of membership: configurations that shrink and grow by restarts, and foreign servers that
- * claim to be members.
+ * Nemeses (kinds of injected faults) about who is a member: the ensemble shrinks and grows by
+ * restarts with other configurations, or strangers connect to the ports between servers.
+ * operator.ts has the changes by reconfig.
  */
 
 import { invalidMessage } from "../../src/testing/support/invalid-messages.ts";
@@ -12,8 +13,8 @@ import { startAll } from "./processes.ts";
 const UNKNOWN_PEERS = 6;
 
 /**
- * Restarts servers one after the other with another configuration, some by kill -9 and some before
- * the previous one serves again.
+ * Restarts servers one after the other, with only the ids `listed` in their configuration. Some are
+ * killed instead of stopped, and some restart before the previous one serves again.
  */
 async function restartWith(
   context: NemesisContext,
@@ -43,6 +44,7 @@ const resize: Nemesis = {
     const shuffled = random.shuffled(cluster.servers);
     const staying = shuffled.slice(0, cluster.quorum);
     const leaving = shuffled.slice(cluster.quorum);
+
     await context.fault(cluster.ids, `the ensemble shrinks to ${named(staying)}, and grows again`, {
       inject: async () => {
         await restartWith(context, staying, ids(staying));
@@ -56,6 +58,7 @@ const resize: Nemesis = {
         await restartWith(context, staying, cluster.ids);
       },
     });
+
     await cluster.serves(20_000).catch(() => {});
   },
 };
@@ -68,7 +71,7 @@ const unknownPeers: Nemesis = {
   kind: "network",
   strike: async (context, holdMs) => {
     const { cluster, random } = context;
-    const one = async (): Promise<void> => {
+    const connectStranger = async (): Promise<void> => {
       const port = random.pick(PEER_PORTS);
       await cluster.probe(
         random.pick(cluster.servers),
@@ -77,6 +80,7 @@ const unknownPeers: Nemesis = {
         300,
       );
     };
+
     await context.fault(
       cluster.ids,
       `${UNKNOWN_PEERS} unknown peers at a time at the ports between servers`,
@@ -84,7 +88,7 @@ const unknownPeers: Nemesis = {
         inject: () => {},
         during: () =>
           context.repeat(holdMs, () =>
-            Promise.all([several(UNKNOWN_PEERS, one), context.hold(20)]),
+            Promise.all([several(UNKNOWN_PEERS, connectStranger), context.hold(20)]),
           ),
         heal: () => {},
       },

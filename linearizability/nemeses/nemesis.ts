@@ -1,6 +1,9 @@
 /**
- * Definition of a nemesis and its context. A strike injects a fault, waits, and heals it; injection
- * and heal are recorded in the history.
+ * What a nemesis is, and what it works with. A nemesis is one kind of injected fault, as in Jepsen.
+ * A strike is one use of it: the nemesis injects the fault, holds it for a while, and heals it.
+ * Both moments are recorded in the history of the run.
+ *
+ * Nemeses act on a `Testbed`, so the same code runs on real processes and in the simulator.
  */
 import type { Random } from "../../src/testing/random.ts";
 import type { Facility, Machine, Testbed } from "../cluster/testbed.ts";
@@ -9,27 +12,40 @@ import type { Recorder } from "../faults/recorder.ts";
 import type { WorkloadContext } from "../workloads/workload-context.ts";
 
 export interface Nemesis {
+  /** Command lines and saved schedules refer to the nemesis by this name. */
   readonly name: string;
-  /** One sentence. */
+
+  /** One sentence, for `npm run faults -- --list`. */
   readonly about: string;
+
   /** Whether every strike causes an election. */
   readonly changesLeader?: true;
+
   /**
    * Whether it removes durable data from a server. This is safe only while all other servers keep
    * theirs, so no other fault may happen until that server has caught up.
    */
   readonly exclusive?: true;
+
   /** What it affects; faults of different kinds may overlap. */
   readonly kind: "process" | "network" | "clients";
+
   /** Lines of zoo.cfg that it needs. */
   readonly settings?: Settings;
+
   /** Whether it can strike any given server at once, and affects no other. */
   readonly aimable?: true;
+
+  /** What the testbed must provide for it. */
   readonly needs?: Facility;
-  /** A sentence why it cannot run with this ensemble; null if it can. */
+
+  /** Returns a sentence that says why it cannot run with this ensemble; null if it can. */
   readonly lacks?: (cluster: { readonly kind: string; readonly servers: number }) => string | null;
+
   /** Called before the servers start for the first time. */
   readonly prepare?: (cluster: Testbed, random: Random) => void;
+
+  /** Injects the fault, holds it for about `holdMs`, and heals it. Rejects if it cannot inject. */
   readonly strike: (context: NemesisContext, holdMs: number) => Promise<void>;
 }
 
@@ -38,15 +54,30 @@ export interface NemesisContextOptions {
   readonly workloadContext: WorkloadContext;
   readonly recorder: Recorder;
   readonly random: Random;
+
+  /** The name of the nemesis. */
   readonly nemesis: string;
+
   /** Aborted when the run ends, so that faults are healed at once. */
   readonly signal: AbortSignal;
+
+  /** Prints a line of progress. */
   readonly say: (text: string) => void;
-  /** The server to strike, whatever its role; default: the nemesis chooses. */
+
+  /** The server to strike, whatever its role. By default, the nemesis chooses. */
   readonly aim?: Machine | undefined;
 }
 
-/** Context of one strike. */
+/** The three parts of a fault. `inject` and `heal` may return promises. */
+interface FaultSteps {
+  inject(): unknown;
+  during(): Promise<unknown>;
+  heal(): unknown;
+}
+
+/**
+ * What a nemesis gets for one strike: the testbed, and ways to choose victims and record faults.
+ */
 export class NemesisContext {
   readonly cluster: Testbed;
   readonly workloadContext: WorkloadContext;
@@ -60,6 +91,7 @@ export class NemesisContext {
     this.#options = options;
   }
 
+  /** Whether the run has ended, so that the nemesis should inject nothing more. */
   get over(): boolean {
     return this.#options.signal.aborted;
   }
@@ -72,23 +104,24 @@ export class NemesisContext {
   /** Calls `act` again and again, until the time or the run is over. */
   async repeat(forMs: number, act: () => Promise<unknown>): Promise<void> {
     const { time } = this.cluster;
-    for (const untilMs = time.nowMs() + forMs; !this.over && time.nowMs() < untilMs; ) await act();
+    const untilMs = time.nowMs() + forMs;
+    while (!this.over && time.nowMs() < untilMs) await act();
   }
 
-  /** Runs `during` while the fault is active; `heal` runs in any case. */
+  /**
+   * Injects a fault, runs `during`, and heals the fault even after an error. `targets` (server ids)
+   * and `detail` describe the fault in the history.
+   */
   async fault(
     targets: readonly number[],
     detail: string,
-    {
-      inject,
-      heal,
-      during,
-    }: { inject: () => unknown; heal: () => unknown; during: () => Promise<unknown> },
+    { inject, heal, during }: FaultSteps,
   ): Promise<void> {
     const { recorder, nemesis, say } = this.#options;
     const fault = recorder.nextFault(nemesis);
     recorder.fault({ fault, nemesis, action: "inject", targets, detail });
     say(`${nemesis}: ${detail}`);
+
     try {
       await inject();
       await during();
@@ -99,7 +132,7 @@ export class NemesisContext {
     }
   }
 
-  /** Records a fault that cannot be healed. */
+  /** Records a fault that happens at one moment, and has nothing to heal. */
   point(targets: readonly number[], detail: string): void {
     const { recorder, nemesis, say } = this.#options;
     recorder.fault({
@@ -112,13 +145,14 @@ export class NemesisContext {
     say(`${nemesis}: ${detail}`);
   }
 
-  /** The leader as last observed; a random server if there is none. */
+  /** The server that the strike is aimed at; else the leader, or any server if there is none. */
   async leader(): Promise<Machine> {
     return (
       this.#options.aim ?? this.cluster.leader().catch(() => this.random.pick(this.cluster.servers))
     );
   }
 
+  /** The server that the strike is aimed at; else a random one that is not the leader. */
   async follower(): Promise<Machine> {
     return this.#options.aim ?? this.other(await this.leader());
   }
@@ -128,7 +162,7 @@ export class NemesisContext {
     return this.random.chance(leaderShare) ? this.leader() : this.follower();
   }
 
-  /** A random server besides this one, if there is any. */
+  /** A random server other than this one; the server itself if it is the only one. */
   other(server: Machine): Machine {
     const others = this.cluster.servers.filter((member) => member !== server);
     return others.length === 0 ? server : this.random.pick(others);
@@ -141,11 +175,12 @@ export class NemesisContext {
   }
 }
 
+/** The ids of these servers, in ascending order. */
 export function ids(members: readonly Machine[]): number[] {
   return members.map((member) => member.id).sort((a, b) => a - b);
 }
 
-/** "server 2", "servers 1 and 3". */
+/** Names servers in a sentence: "server 2", or "servers 1 and 3". */
 export function named(members: readonly Machine[]): string {
   const [first, ...rest] = ids(members);
   if (rest.length === 0) return `server ${first}`;

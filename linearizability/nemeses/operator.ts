@@ -1,6 +1,6 @@
 /**
- * Changes that an operator makes on purpose while the ensemble serves: another leader, other
- * members.
+ * Nemeses (kinds of injected faults) for what an operator does on purpose while the ensemble
+ * serves: transfer the leadership, or change the members by reconfig.
  */
 
 import { connect, type ReconfigOptions, ZooKeeperError } from "../../src/client/index.ts";
@@ -26,22 +26,25 @@ const transferLeadership: Nemesis = {
     return servers < 2 ? "there is no other server" : null;
   },
   strike: async (context, holdMs) => {
-    let done = 0;
+    let transfers = 0;
     let refusal = null as string | null;
+
     await context.repeat(holdMs, async () => {
       const leader = await context.leader();
       const successor = await context.follower();
       refusal = await context.cluster.transfer(leader, successor);
       if (refusal === null) {
-        done++;
+        transfers++;
         // Requests are not lost, so this is no fault that clients may notice.
         const detail = `server ${leader.id} transfers the leadership to server ${successor.id}`;
         context.point([leader.id, successor.id], detail);
       }
+
       // A successor that was too slow may be caught up a moment later.
       await context.hold(refusal === null ? context.random.int(200, 1500) : RETRY_MS / 2);
     });
-    if (done === 0 && refusal !== null) throw new Error(refusal);
+
+    if (transfers === 0 && refusal !== null) throw new Error(refusal);
   },
 };
 
@@ -57,14 +60,15 @@ const reconfig: Nemesis = {
     const member = await context.victim();
     const { id } = member;
     const line = context.cluster.memberLine(member);
-    const other = line.includes("observer") ? "participant" : "observer";
+    const otherRole = line.includes("observer") ? "participant" : "observer";
     const changesRole = context.random.chance(0.4);
     const change = changesRole
-      ? { joining: [line.replace(/participant|observer/, other)] }
+      ? { joining: [line.replace(/participant|observer/, otherRole)] }
       : { leaving: [String(id)] };
+
     await context.fault(
       [id],
-      `server ${id} ${changesRole ? `made ${other}` : "removed"} by reconfig, and back`,
+      `server ${id} ${changesRole ? `made ${otherRole}` : "removed"} by reconfig, and back`,
       {
         inject: () => reconfigured(context, member, change),
         during: async () => {
@@ -84,8 +88,8 @@ const reconfig: Nemesis = {
 };
 
 /**
- * Repeats the request to the other servers until they accept it, for example because the new member
- * is caught up.
+ * Sends a reconfig to the servers other than `changed`, and repeats it until they accept it. They
+ * refuse it, for example, until a new member has caught up.
  */
 async function reconfigured(
   { cluster }: NemesisContext,
@@ -103,6 +107,7 @@ async function reconfigured(
       localExpiry: false,
       runtime: cluster.clientRuntime(addresses),
     });
+
   const untilMs = time.nowMs() + CHANGED_WITHIN_MS;
   let zk = open();
   try {

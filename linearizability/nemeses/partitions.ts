@@ -1,6 +1,7 @@
 /**
- * Network partitions, which either hold back bytes until they heal, or reset connections and refuse
- * new ones.
+ * Nemeses (kinds of injected faults) that partition the network, in many shapes. A partition is
+ * either silent, and holds back bytes until it heals, or it resets connections and refuses new
+ * ones.
  */
 
 import { type Lift, type Machine, PEER_PORTS, type PeerPort } from "../cluster/testbed.ts";
@@ -12,62 +13,78 @@ type Broken = readonly (readonly [from: Machine, to: Machine])[];
 
 type Style = "silent" | "reset";
 
+/** One partition. */
 interface Plan {
+  /** The affected servers and a description, for the history. */
   readonly targets: readonly Machine[];
   readonly detail: string;
   readonly broken: Broken;
+
+  /** The ports between servers that are blocked. Default: both. */
   readonly ports?: readonly PeerPort[];
+
   /** Servers that clients cannot reach either. */
   readonly unreachable?: readonly Machine[];
+
   /** Default: by chance. */
   readonly style?: Style;
-  /** Runs as soon as the partition has begun. */
+
+  /** Runs as soon as the partition has begun, before the time for which it is held. */
   readonly first?: () => Promise<unknown>;
 }
 
+/** Injects a partition, holds it for `holdMs`, and heals it. */
 async function partition(context: NemesisContext, plan: Plan, holdMs: number): Promise<void> {
-  const { network } = context.cluster;
-  const { targets, detail, broken, ports = PEER_PORTS, unreachable = [] } = plan;
+  const { cluster } = context;
+  const { targets, detail, broken } = plan;
   const style: Style = plan.style ?? (context.random.chance(0.6) ? "silent" : "reset");
-  const fault = style === "silent" ? { hold: true } : { refuse: true };
-  const lift: Lift[] = [];
-  const isByAdapter = context.cluster.isolate !== undefined && broken.length > 0;
-  await context.fault(
-    ids(targets),
-    isByAdapter
-      ? detail
-      : `${detail}, ${style === "silent" ? "bytes wait" : "connections are reset"}`,
-    {
-      inject: () => {
-        const isBroken = (a: number, b: number) =>
-          broken.some(([from, to]) => from.id === a && to.id === b);
-        for (const { from, to, forth, back } of network.peerLinks.filter(({ kind }) =>
-          ports.some((it) => it === kind),
-        )) {
-          if (isBroken(from, to)) lift.push(forth.disturb(fault));
-          if (isBroken(to, from)) lift.push(back.disturb(fault));
-        }
-        for (const link of network.clientLinks.filter(({ to }) =>
-          unreachable.some(({ id }) => id === to),
-        )) {
-          lift.push(link.forth.disturb(fault), link.back.disturb(fault));
-        }
-        if (style === "reset") resetRefused(context);
-        return (
-          isByAdapter && context.cluster.isolate!(targets[0]!).then((rejoin) => lift.push(rejoin))
-        );
-      },
-      during: async () => {
-        await plan.first?.();
-        await context.hold(holdMs);
-      },
-      heal: () => {
-        for (const one of lift) one();
-      },
+  const lifts: Lift[] = [];
+
+  // An ensemble that somebody else has started has no proxies between its servers. The user's
+  // adapter isolates a server there, in its own style.
+  const isByAdapter = cluster.isolate !== undefined && broken.length > 0;
+  const effect = style === "silent" ? "bytes wait" : "connections are reset";
+
+  await context.fault(ids(targets), isByAdapter ? detail : `${detail}, ${effect}`, {
+    inject: () => {
+      lifts.push(...blockLinks(context, plan, style));
+      if (style === "reset") resetRefused(context);
+      if (!isByAdapter) return undefined;
+      return cluster.isolate!(targets[0]!).then((rejoin) => lifts.push(rejoin));
     },
-  );
+    during: async () => {
+      await plan.first?.();
+      await context.hold(holdMs);
+    },
+    heal: () => {
+      for (const lift of lifts) lift();
+    },
+  });
 }
 
+/** Blocks the directions that the plan names. Returns the functions that unblock them. */
+function blockLinks({ cluster: { network } }: NemesisContext, plan: Plan, style: Style): Lift[] {
+  const { broken, ports = PEER_PORTS, unreachable = [] } = plan;
+  const fault = style === "silent" ? { hold: true } : { refuse: true };
+  const isBroken = (fromId: number, toId: number) =>
+    broken.some(([from, to]) => from.id === fromId && to.id === toId);
+  const lifts: Lift[] = [];
+
+  for (const { from, to, kind, forth, back } of network.peerLinks) {
+    if (!ports.some((port) => port === kind)) continue;
+    if (isBroken(from, to)) lifts.push(forth.disturb(fault));
+    if (isBroken(to, from)) lifts.push(back.disturb(fault));
+  }
+
+  for (const { to, forth, back } of network.clientLinks) {
+    if (unreachable.some(({ id }) => id === to)) {
+      lifts.push(forth.disturb(fault), back.disturb(fault));
+    }
+  }
+  return lifts;
+}
+
+/** Resets the open connections of all links that refuse new ones. */
 function resetRefused(context: NemesisContext): void {
   const { network } = context.cluster;
   for (const link of [...network.peerLinks, ...network.clientLinks]) {
@@ -75,12 +92,14 @@ function resetRefused(context: NemesisContext): void {
   }
 }
 
+/** Both directions between each server of one group and each of the other. */
 function bothWays(some: readonly Machine[], others: readonly Machine[]): Broken {
   return some.flatMap((one) =>
     others.flatMap((other) => [[one, other] as const, [other, one] as const]),
   );
 }
 
+/** All servers except these. */
 function without(context: NemesisContext, members: readonly Machine[]): Machine[] {
   return context.cluster.servers.filter((member) => !members.includes(member));
 }
@@ -109,6 +128,7 @@ const isolatedLeader: Nemesis = {
   strike: async (context, holdMs) => {
     const leader = await context.leader();
     const broken = bothWays([leader], without(context, [leader]));
+
     // If clients are blocked too, the leader is like a machine without a network; otherwise its
     // clients continue to rely on it.
     const unreachable = context.random.chance(0.3) ? [leader] : [];
@@ -169,17 +189,16 @@ const deposedLeader: Nemesis = {
     const { cluster, random, workloadContext } = context;
     const leader = await context.leader();
     const others = without(context, [leader]);
+
     const first = async (): Promise<void> => {
       const running = others.filter(({ healthy, heldDown }) => healthy && !heldDown);
       for (const member of running) member.heldDown = true;
       await Promise.all(running.map((member) => member.kill()));
       startAll(running);
+
       // The clients of both leaders act when the new one serves.
-      for (
-        let waited = 0;
-        waited < holdMs && !others.some((it) => cluster.role(it) === "leading");
-        waited += 20
-      ) {
+      const hasNewLeader = () => others.some((other) => cluster.role(other) === "leading");
+      for (let waitedMs = 0; waitedMs < holdMs && !hasNewLeader(); waitedMs += 20) {
         await context.hold(20);
       }
       for (let round = 0; round < 3; round++) {
@@ -187,6 +206,7 @@ const deposedLeader: Nemesis = {
         await context.hold(holdMs / 8);
       }
     };
+
     const detail = `the leader ${leader.id} isolated, the others restarted`;
     const plan = { targets: cluster.servers, detail, broken: bothWays([leader], others), first };
     await partition(context, { ...plan, style: "silent" }, holdMs / 2);
@@ -199,11 +219,11 @@ const isolatedOne: Nemesis = {
   kind: "network",
   aimable: true,
   strike: async (context, holdMs) => {
-    const one = await context.follower();
-    const broken = bothWays([one], without(context, [one]));
+    const server = await context.follower();
+    const broken = bothWays([server], without(context, [server]));
     await partition(
       context,
-      { targets: [one], detail: `server ${one.id} isolated`, broken },
+      { targets: [server], detail: `server ${server.id} isolated`, broken },
       holdMs,
     );
   },
@@ -221,6 +241,7 @@ const random: Nemesis = {
         .filter((to) => to !== from && context.random.chance(share))
         .map((to) => [from, to] as const),
     );
+
     const detail = `no traffic ${broken.map(([from, to]) => `${from.id}→${to.id}`).join(" ")}`;
     if (broken.length > 0) await partition(context, { targets: servers, detail, broken }, holdMs);
   },
@@ -237,6 +258,7 @@ const bridge: Nemesis = {
     ];
     const half = Math.ceil(rest.length / 2);
     const broken = bothWays(rest.slice(0, half), rest.slice(half));
+
     return partition(
       context,
       { targets: [middle], detail: `only server ${middle.id} reaches both halves`, broken },
@@ -253,8 +275,11 @@ const ring: Nemesis = {
   strike: (context, holdMs) => {
     const order = context.random.shuffled(context.cluster.servers);
     const count = order.length;
+
+    // Each server reaches only its two neighbours in the ring.
     const apart = (a: number, b: number) =>
       Math.min((a - b + count) % count, (b - a + count) % count) > 1;
+
     const broken = order.flatMap((from, a) =>
       order.filter((_, b) => apart(a, b)).map((to) => [from, to] as const),
     );
@@ -272,14 +297,15 @@ const oneWay: Nemesis = {
   kind: "network",
   aimable: true,
   strike: async (context, holdMs) => {
-    const one = await context.victim(0.6);
-    const others = without(context, [one]);
-    const mute = context.random.chance(0.5);
+    const server = await context.victim(0.6);
+    const others = without(context, [server]);
+    const isMute = context.random.chance(0.5);
     const broken = others.map((other) =>
-      mute ? ([one, other] as const) : ([other, one] as const),
+      isMute ? ([server, other] as const) : ([other, server] as const),
     );
-    const detail = mute ? `nobody hears server ${one.id}` : `server ${one.id} hears nobody`;
-    await partition(context, { targets: [one], detail, broken }, holdMs);
+
+    const detail = isMute ? `nobody hears server ${server.id}` : `server ${server.id} hears nobody`;
+    await partition(context, { targets: [server], detail, broken }, holdMs);
   },
 };
 
@@ -314,10 +340,10 @@ const electionPorts: Nemesis = {
   about: "the election ports are unreachable while the leader is replaced",
   kind: "network",
   strike: async (context, holdMs) => {
-    const one = await context.follower();
-    const broken = bothWays([one], without(context, [one]));
-    const detail = `election ports of server ${one.id} cut, quorum ports not`;
-    await partition(context, { targets: [one], detail, broken, ports: ["election"] }, holdMs);
+    const server = await context.follower();
+    const broken = bothWays([server], without(context, [server]));
+    const detail = `election ports of server ${server.id} cut, quorum ports not`;
+    await partition(context, { targets: [server], detail, broken, ports: ["election"] }, holdMs);
   },
 };
 

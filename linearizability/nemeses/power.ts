@@ -1,7 +1,7 @@
 /**
- * Power failures: all servers are killed at once, and data that was written but not synced is lost,
- * as with a page cache. After a plain kill -9, the kernel still writes this data, so a server that
- * acknowledges before it syncs would not be noticed.
+ * Nemeses (kinds of injected faults) for power failures: servers are killed, and the data that they
+ * have written but not synced is lost with the page cache. After a plain kill -9 the kernel still
+ * writes that data, so a server that acknowledges before it syncs would not be noticed.
  */
 import type { Machine } from "../cluster/testbed.ts";
 import { ids, type Nemesis, type NemesisContext, named } from "./nemesis.ts";
@@ -19,8 +19,9 @@ async function powerFailure(
       const losses = await Promise.all(
         members.map((member) => disks.cutPower(member, context.random)),
       );
-      for (const [at, { id }] of members.entries()) {
-        if (losses[at] !== null) context.point([id], losses[at]!);
+
+      for (const [index, { id }] of members.entries()) {
+        if (losses[index] !== null) context.point([id], losses[index]!);
       }
     },
     during: () => context.hold(holdMs),
@@ -36,12 +37,11 @@ const lostWrites: Nemesis = {
   changesLeader: true,
   needs: "power failures",
   strike: async (context, holdMs) => {
-    const all = context.random.chance(0.6);
-    await powerFailure(
-      context,
-      all ? context.cluster.servers : [await context.leader()],
-      all ? holdMs / 3 : holdMs,
-    );
+    if (context.random.chance(0.6)) {
+      await powerFailure(context, context.cluster.servers, holdMs / 3);
+    } else {
+      await powerFailure(context, [await context.leader()], holdMs);
+    }
   },
 };
 

@@ -1,8 +1,11 @@
-/** Faults of processes: killed, paused, or restarted one after the other. */
+/**
+ * Nemeses (kinds of injected faults) that strike server processes: they are killed, paused,
+ * stopped, restarted one after the other, or get a clock that drifts.
+ */
 import type { Lift, Machine } from "../cluster/testbed.ts";
 import { ids, type Nemesis, type NemesisContext, named } from "./nemesis.ts";
 
-/** Sends SIGKILL; the servers are restarted after `holdMs`. */
+/** Sends SIGKILL, and restarts the servers after `holdMs`. `what` describes them in the history. */
 async function kill(
   context: NemesisContext,
   members: readonly Machine[],
@@ -19,6 +22,7 @@ async function kill(
   });
 }
 
+/** Releases servers that a nemesis has held down, and starts those that do not run. */
 export function startAll(members: readonly Machine[]): void {
   for (const member of members) {
     member.heldDown = false;
@@ -26,6 +30,7 @@ export function startAll(members: readonly Machine[]): void {
   }
 }
 
+/** Sends SIGSTOP to those of the servers that run, and SIGCONT after `holdMs`. */
 async function pause(
   context: NemesisContext,
   members: readonly Machine[],
@@ -34,6 +39,7 @@ async function pause(
 ): Promise<void> {
   const alive = members.filter((member) => member.running);
   if (alive.length === 0) return;
+
   await context.fault(ids(alive), `${named(alive)} paused (${what})`, {
     inject: () => {
       for (const member of alive) member.pause();
@@ -135,18 +141,25 @@ const lateRequests: Nemesis = {
       context.point(cluster.ids, "all clients lose their connections");
       await context.hold(Math.min(holdMs / 2, 500));
     }
+
     const member = await context.follower();
     if (!member.healthy) return;
     const links = cluster.network.clientLinks.filter(({ to }) => to === member.id);
     let lifts: Lift[] = [];
+
     await context.fault([member.id], `${named([member])} paused, while its clients leave`, {
       inject: () => member.pause(),
       during: async () => {
+        // Clients send requests, which stay in the sockets of the paused server.
         workloadContext.stir(random, Number.POSITIVE_INFINITY);
         await context.hold(Math.min(holdMs / 4, 100));
+
+        // The clients lose their connections, and move to other servers.
         lifts = links.map((link) => link.forth.disturb({ refuse: true }));
         for (const link of links) link.reset();
         await context.hold(Math.min(holdMs / 2, 500));
+
+        // Half of the time, the old requests then meet a new epoch.
         const leader = random.chance(0.5) ? await cluster.leader(1000).catch(() => member) : member;
         if (leader !== member) await kill(context, [leader], "the leader", 1);
         await context.hold(holdMs / 4);
@@ -166,6 +179,7 @@ const pauseAll: Nemesis = {
   strike: (context, holdMs) => pause(context, context.cluster.servers, "all", holdMs),
 };
 
+/** Sends SIGTERM, and restarts the server after `holdMs`. */
 async function terminate(
   context: NemesisContext,
   member: Machine,
@@ -217,6 +231,7 @@ const rollingRestart: Nemesis = {
       ...context.random.shuffled(context.cluster.servers.filter((member) => member !== leader)),
       leader,
     ];
+
     for (const member of order) {
       if (context.over) return;
       await terminate(context, member, "restarted in order", context.random.int(100, 600));

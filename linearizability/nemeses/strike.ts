@@ -1,22 +1,31 @@
 /**
- * Runs nemeses: one strike at a time, or faults on processes, on the network and on clients at the
- * same time.
+ * Runs the nemeses (kinds of injected faults) of `npm run faults`. A strike is one use of a
+ * nemesis. Strikes happen either one at a time, or in three parallel sequences: on processes, on
+ * the network and on clients.
  */
 import type { Random } from "../../src/testing/random.ts";
 import type { Nemesis, NemesisContext } from "./nemesis.ts";
 
+/** What all strikes of a run share. */
 export interface Strike {
   readonly random: Random;
+
+  /** Whether the run has ended. */
   readonly over: boolean;
+
+  /** Makes the context for one strike of the nemesis with this name. */
   readonly context: (nemesis: string) => NemesisContext;
-  /** Waits; ends early when the run ends. */
+
+  /** Waits between two strikes; ends early when the run ends. */
   readonly rest: (ms: number) => Promise<void>;
+
+  /** Prints a line of progress. */
   readonly say: (text: string) => void;
 }
 
 /**
- * If a fault cannot be injected, for example because there is no leader, this is reported and the
- * run continues.
+ * Lets a nemesis strike once. If its fault cannot be injected, for example because there is no
+ * leader, this is printed and the run continues.
  */
 export async function attemptStrike(
   strike: Strike,
@@ -30,41 +39,47 @@ export async function attemptStrike(
   }
 }
 
-/** Lets either several faults run at the same time, or a single one alone. */
+/** Admits either several faults at the same time, or a single one alone, like a read-write lock. */
 export class FaultAdmission {
-  #inside = 0;
-  #alone = false;
+  #activeFaults = 0;
+  #isExclusive = false;
   readonly #waiting: (() => void)[] = [];
 
-  /** @returns a function to call when the fault has ended */
-  async enter(alone: boolean): Promise<() => void> {
-    while (this.#alone || (alone && this.#inside > 0)) {
+  /** Waits until the fault may begin. Returns a function to call when the fault has ended. */
+  async enter({ alone }: { alone: boolean }): Promise<() => void> {
+    while (this.#isExclusive || (alone && this.#activeFaults > 0)) {
       await new Promise<void>((wake) => this.#waiting.push(wake));
     }
-    this.#inside++;
-    this.#alone = alone;
+    this.#activeFaults++;
+    this.#isExclusive = alone;
+
     return () => {
-      this.#inside--;
-      if (alone) this.#alone = false;
+      this.#activeFaults--;
+      if (alone) this.#isExclusive = false;
       for (const wake of this.#waiting.splice(0)) wake();
     };
   }
 }
 
-/** Injects faults of each kind in its own sequence until the time is over. */
+/**
+ * Injects faults of each kind in a sequence of its own, for the time `forMs`. A fault lasts about
+ * `holdMs`, and is followed by a pause of about `calmMs`.
+ */
 export async function everything(
   nemeses: readonly Nemesis[],
   strike: Strike,
   { forMs, holdMs, calmMs }: { forMs: number; holdMs: number; calmMs: number },
 ): Promise<void> {
-  const turnstile = new FaultAdmission();
+  const admission = new FaultAdmission();
   const untilMs = performance.now() + forMs;
-  const lanes = (["process", "network", "clients"] as const).map(async (kind) => {
-    const own = nemeses.filter((nemesis) => nemesis.kind === kind);
-    if (own.length === 0) return;
+
+  const sequences = (["process", "network", "clients"] as const).map(async (kind) => {
+    const ofKind = nemeses.filter((nemesis) => nemesis.kind === kind);
+    if (ofKind.length === 0) return;
+
     while (!strike.over && performance.now() < untilMs) {
-      const nemesis = strike.random.pick(own);
-      const leave = await turnstile.enter(nemesis.exclusive === true);
+      const nemesis = strike.random.pick(ofKind);
+      const leave = await admission.enter({ alone: nemesis.exclusive === true });
       try {
         await attemptStrike(strike, nemesis, holdMs * (0.3 + strike.random.next()));
       } finally {
@@ -73,5 +88,5 @@ export async function everything(
       await strike.rest(calmMs * (0.3 + strike.random.next() * 1.4));
     }
   });
-  await Promise.all(lanes);
+  await Promise.all(sequences);
 }

@@ -1,6 +1,7 @@
 /**
- * A bank: each transaction transfers money between accounts, and the total must be the same at
- * every zxid.
+ * The workload "bank", as in Jepsen: each transaction (a multi) transfers money between two
+ * accounts, and the total must be the same at every zxid. The clients only record what they see;
+ * the checker judges the history later.
  */
 import type { Random } from "../../src/testing/random.ts";
 import type { RecordedClient } from "../faults/recorded-client.ts";
@@ -19,7 +20,7 @@ export const bank: Workload = {
   about: "transfers between eight accounts in transactions, and reads of all of them",
   uses: "multi",
   perSecond: 260,
-  async setUp(_stage, client) {
+  async setUp(_context, client) {
     await prepare(client, [[ROOT]]);
     const all = client.zk.transaction();
     for (const account of ACCOUNTS) all.create(account, String(OPENING_BALANCE));
@@ -40,29 +41,29 @@ export const bank: Workload = {
   },
 };
 
+/** Reads two accounts, and moves money between them if neither has changed since. */
 async function transfer(client: RecordedClient, random: Random): Promise<void> {
   const { zk } = client;
-  const [from, to, witness] = random.shuffled(ACCOUNTS) as [string, string, string];
+  const [from, to, unrelated] = random.shuffled(ACCOUNTS) as [string, string, string];
   const [source, target, third] = await Promise.all([
     zk.getData(from),
     zk.getData(to),
-    zk.getData(witness),
+    zk.getData(unrelated),
   ]);
   const balance = Number(source.data);
   const amount = random.int(1, 10);
-  // Transactions that would overdraw an account are sometimes sent too: a failed transaction
-  // changes nothing.
+
+  // A transaction that would overdraw its account is sent with a wrong version. It must fail, and
+  // change nothing.
+  const sourceVersion = balance < amount ? source.stat.version + 1 : source.stat.version;
   const transaction = zk
     .transaction()
-    .setData(
-      from,
-      String(balance - amount),
-      balance < amount ? source.stat.version + 1 : source.stat.version,
-    )
+    .setData(from, String(balance - amount), sourceVersion)
     .setData(to, String(Number(target.data) + amount), target.stat.version);
+
   // Checks an unrelated account: if this check fails, the whole transaction must fail.
   if (random.chance(0.3)) {
-    transaction.check(witness, third.stat.version + (random.chance(0.2) ? 1 : 0));
+    transaction.check(unrelated, third.stat.version + (random.chance(0.2) ? 1 : 0));
   }
   await transaction.commit();
 }

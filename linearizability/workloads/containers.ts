@@ -1,15 +1,17 @@
 /**
- * Container nodes and nodes with a time to live, which the leader deletes while clients still use
- * them.
+ * The workload "containers": clients use container nodes and nodes with a time to live, which the
+ * leader deletes on its own at the same time. The clients only record what they see; the checker
+ * judges the history later.
  */
 import { prepare, type Workload } from "./workload-context.ts";
 
 const ROOT = "/containers";
 const ACTORS = 3;
 const PER_SECOND = 15;
+
 /**
- * All clients move to other nodes after so many operations, so that each history is small enough
- * for the search.
+ * All clients move to other nodes after this many operations, so that the history of each node is
+ * small enough for the checker's search.
  */
 const USES = 150;
 
@@ -20,15 +22,18 @@ export const containers: Workload = {
   uses: "createContainer",
   perSecond: 60,
   settings: { extendedTypesEnabled: "true", "znode.container.checkIntervalMs": "100" },
-  setUp: (_stage, client) => prepare(client, [[ROOT]]),
+  setUp: (_context, client) => prepare(client, [[ROOT]]),
   async run(context) {
     let uses = 0;
     await context.crowd(ACTORS, (index) =>
       context.actor(`containers ${index}`, (client, random) =>
         context.paced(PER_SECOND, random, client, async () => {
           const { zk } = client;
-          const path = `${ROOT}/c${Math.floor(uses++ / USES)}.${random.below(3)}`;
+          const generation = Math.floor(uses / USES);
+          uses++;
+          const path = `${ROOT}/c${generation}.${random.below(3)}`;
           const child = `${path}/${random.below(2)}`;
+
           const actions = [
             () => zk.create(path, null, { container: true }),
             () =>

@@ -1,6 +1,7 @@
 /**
- * Leader election among clients (with the client's recipe): the leader writes its fence to /leader,
- * others read it.
+ * The workload "election": clients elect a leader among themselves with the client's recipe. The
+ * leader writes its fencing token to /leader, and other clients read it. The clients only record
+ * what they see; the checker judges the history later.
  */
 import { currentLeader, lead } from "../../src/client/recipes/election.ts";
 import { attempt, prepare, several, type Workload } from "./workload-context.ts";
@@ -13,15 +14,17 @@ export const election: Workload = {
   name: "election",
   about: "candidates wait until they lead; the leader writes, the others read who leads",
   perSecond: 85,
-  setUp: (_stage, client) => prepare(client, [[ROOT], ["/leader"]]),
+  setUp: (_context, client) => prepare(client, [[ROOT], ["/leader"]]),
   async run(context) {
     const candidates = several(CANDIDATES, (index) =>
       context.actor(`candidate ${index}`, async (client, random) => {
-        const over = new AbortController();
+        // A candidate stops waiting when its session or the load ends.
+        const sessionEnd = new AbortController();
         const stop = client.zk.onState((state) => {
-          if (state === "Expired" || state === "Closed") over.abort();
+          if (state === "Expired" || state === "Closed") sessionEnd.abort();
         });
-        const signal = AbortSignal.any([over.signal, context.signal]);
+        const signal = AbortSignal.any([sessionEnd.signal, context.signal]);
+
         try {
           const leadership = await lead(client.zk, ROOT, String(client.proc), { signal });
           const untilMs = context.time.nowMs() + random.int(300, 1500);
@@ -35,9 +38,11 @@ export const election: Workload = {
         } finally {
           stop();
         }
+
         await context.sleep(random.int(20, 200));
       }),
     );
+
     const observers = context.crowd(OBSERVERS, (index) =>
       context.actor(`voter ${index}`, async (client, random) => {
         await context.paced(8, random, client, async () => {
@@ -46,6 +51,7 @@ export const election: Workload = {
         });
       }),
     );
+
     await Promise.all([candidates, observers]);
   },
 };

@@ -1,6 +1,8 @@
 /**
- * A client acts on the very answer that another client has got from another server. A server that
- * has not applied that write yet then has the least time to catch up.
+ * The workload "handover": one client (the giver) writes, and the moment it has the answer, another
+ * client (the taker) syncs and reads, often at another server. A server that has not applied the
+ * write yet then has the least time to catch up, so a stale read after a sync is most likely to
+ * show.
  */
 import { attempt, prepare, type Workload } from "./workload-context.ts";
 
@@ -21,6 +23,7 @@ export const handover: Workload = {
         context.paced(PER_SECOND, random, taker, async () => {
           const giver = context.open(random);
           const path = `${ROOT}/p${giver.proc}`;
+
           await attempt(async () => {
             await giver.zk.connected();
             await giver.zk.create(path);
@@ -30,9 +33,12 @@ export const handover: Workload = {
               await Promise.all([taker.zk.sync(path), taker.zk.getData(path)]);
             }
           });
+
+          // The delete can succeed only if closing the session has removed the ephemeral child.
           await context.close(giver);
           await taker.zk.delete(path);
-          // The next taker is at another server.
+
+          // A new taker probably connects to another server.
           if (random.chance(0.1)) await context.close(taker);
         }),
       ),

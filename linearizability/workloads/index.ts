@@ -1,4 +1,7 @@
-/** All workloads by name. */
+/**
+ * The list of all workloads: what clients do while `npm run faults` or the simulator injects
+ * faults. workload-context.ts defines what a workload is.
+ */
 
 import { bank } from "./bank.ts";
 import { containers } from "./containers.ts";

@@ -1,4 +1,8 @@
-/** Locks (the client's recipe): the client that holds /lock/<name> writes to /guarded/<name>. */
+/**
+ * The workload "lock": clients compete for locks with the client's recipe. The holder of
+ * /lock/<name> writes its fencing token to /guarded/<name>. The clients only record what they see;
+ * the checker judges the history later.
+ */
 import { acquireLock, type Lease } from "../../src/client/recipes/index.ts";
 import type { RecordedClient } from "../faults/recorded-client.ts";
 import {
@@ -11,6 +15,7 @@ import {
 
 const LOCKS = 2;
 const ACTORS_PER_LOCK = 4;
+
 /** Share of the holders that keep the lock for longer than a session timeout, and only read. */
 const LONG_HOLDS = 0.02;
 
@@ -31,15 +36,14 @@ export const lock: Workload = {
         context.actor(`lock ${index} ${place}`, async (client, random) => {
           const lease = await leased(context, client, queue);
           if (lease === null) return;
-          for (
-            let writes = random.int(1, 4);
-            writes > 0 && !lease.lost.aborted && context.running;
-            writes--
-          ) {
+
+          let writesLeft = random.int(1, 4);
+          for (; writesLeft > 0 && !lease.lost.aborted && context.running; writesLeft--) {
             await attempt(() => client.zk.setData(guarded, `${client.proc} ${lease.fence}`));
             await attempt(() => client.zk.getData(guarded));
             await context.sleep(random.int(5, 40));
           }
+
           // A server without a leader could go on answering reads, and so let the holder believe in
           // its lock.
           const untilMs =
@@ -48,6 +52,7 @@ export const lock: Workload = {
             await attempt(() => client.zk.getData(guarded));
             await context.sleep(random.int(5, 40));
           }
+
           await lease.release();
           await context.sleep(random.int(5, 60));
         }),
@@ -62,25 +67,26 @@ function nodesOf(index: number): [queue: [string], guarded: [string]] {
   return [[`/lock/l${index}`], [`/guarded/l${index}`]];
 }
 
-/** Returns null when the load or the session has ended. */
+/** Waits for the lock. Returns null if the load or the session ends first. */
 async function leased(
   context: WorkloadContext,
   client: RecordedClient,
   path: string,
 ): Promise<Lease | null> {
   const over = new AbortController();
-  const give = (): void => over.abort();
-  context.signal.addEventListener("abort", give, { once: true });
+  const giveUp = (): void => over.abort();
+  context.signal.addEventListener("abort", giveUp, { once: true });
   const stop = client.zk.onState((state) => {
     if (state === "Expired" || state === "Closed") over.abort();
   });
+
   try {
     return await acquireLock(client.zk, path, { signal: over.signal });
   } catch (error) {
     if (over.signal.aborted) return null;
     throw error;
   } finally {
-    context.signal.removeEventListener("abort", give);
+    context.signal.removeEventListener("abort", giveUp);
     stop();
   }
 }

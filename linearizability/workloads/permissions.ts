@@ -1,4 +1,8 @@
-/** Requests that ACLs and a hard quota refuse, sent right behind the writes that decide so. */
+/**
+ * The workload "permissions": clients send requests that an ACL or a hard quota may refuse, right
+ * behind the writes that change the ACL or fill the quota. The clients only record what they see;
+ * the checker judges the history later.
+ */
 import { Perms } from "../../src/common/protocol/opcodes.ts";
 import { attempt, prepare, type Workload } from "./workload-context.ts";
 
@@ -38,6 +42,8 @@ export const permissions: Workload = {
             () => zk.create(`${LIMITED}/${random.below(5)}`, String(values++)),
             () => zk.delete(`${LIMITED}/${random.below(5)}`),
           ];
+
+          // Three requests go out together, so that each meets the uncommitted ones before it.
           await Promise.all([1, 2, 3].map(() => attempt(random.pick(actions))));
         }),
       ),

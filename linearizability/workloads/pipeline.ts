@@ -1,7 +1,8 @@
 /**
- * Bursts of a hundred or more requests of every kind without waiting for each answer. Each burst
- * uses its own parent node, so that its history is small enough for the search. If a connection
- * breaks in the middle, the applied requests must be a prefix.
+ * The workload "pipeline": a client sends bursts of a hundred or more requests of every kind,
+ * without waiting for answers. If a connection breaks in the middle, the applied requests must be a
+ * prefix of the burst. Each burst uses its own parent node, so that its history is small enough for
+ * the checker's search.
  */
 import type { Random } from "../../src/testing/random.ts";
 import type { RecordedClient } from "../faults/recorded-client.ts";
@@ -23,20 +24,35 @@ export const pipeline: Workload = {
   about: "a hundred and more outstanding requests of every kind per session",
   uses: "multi",
   perSecond: 400,
-  setUp: (_stage, client) => prepare(client, [[ROOT]]),
+  setUp: (_context, client) => prepare(client, [[ROOT]]),
   async run(context) {
     await several(ACTORS, (index) =>
       context.actor(`pipeline ${index}`, async (client, random) => {
         let burst = 0;
         await context.paced(BURSTS_PER_SECOND, random, client, () =>
-          fire(context, client, random, ++burst),
+          sendBurst(context, client, random, ++burst),
         );
       }),
     );
   },
 };
 
-async function fire(
+/** The relative frequency of each kind of request in a burst. */
+const WEIGHTS = {
+  create: 22,
+  append: 14,
+  set: 16,
+  get: 14,
+  exists: 10,
+  children: 8,
+  remove: 8,
+  sequential: 4,
+  multi: 3,
+  sync: 1,
+};
+
+/** Sends one burst, waits for all its answers, and removes its nodes. */
+async function sendBurst(
   context: WorkloadContext,
   client: RecordedClient,
   random: Random,
@@ -45,27 +61,17 @@ async function fire(
   const { zk } = client;
   const home = `${ROOT}/p${client.proc}.${burst}`;
   const made: string[] = [];
+
   // Not awaited either, since the requests of the burst are executed after it.
   const all: Promise<unknown>[] = [zk.create(home), zk.create(`${home}/${LOG}`)];
   const size = random.int(100, 160);
+
   for (let i = 0; i < size && context.running; i++) {
     const own = `${home}/n${i}`;
     const some = made.length > 0 ? random.pick(made) : `${home}/none`;
     const value = String(i);
-    switch (
-      random.weighted({
-        create: 22,
-        append: 14,
-        set: 16,
-        get: 14,
-        exists: 10,
-        children: 8,
-        remove: 8,
-        sequential: 4,
-        multi: 3,
-        sync: 1,
-      })
-    ) {
+
+    switch (random.weighted(WEIGHTS)) {
       case "create":
         made.push(own);
         all.push(zk.create(own, value));
@@ -102,7 +108,9 @@ async function fire(
         all.push(zk.sync(home));
     }
   }
+
   await Promise.allSettled(all);
+
   const left = (await attempt(() => zk.getChildren(home))) ?? [];
   await Promise.allSettled([...left.map((name) => zk.delete(`${home}/${name}`)), zk.delete(home)]);
 }

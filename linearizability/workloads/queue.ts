@@ -1,5 +1,7 @@
 /**
- * A queue: elements are sequential children of /queue; the client that deletes one has taken it.
+ * The workload "queue": producers create sequential children of /queue, and the consumer that
+ * deletes a child has taken that element. The clients only record what they see; the checker judges
+ * the history later.
  */
 import { prepare, type Workload } from "./workload-context.ts";
 
@@ -14,7 +16,7 @@ export const queue: Workload = {
   about: "clients create sequential children and delete them in order",
   uses: "create2",
   perSecond: 270,
-  setUp: (_stage, client) => prepare(client, [[ROOT]]),
+  setUp: (_context, client) => prepare(client, [[ROOT]]),
   async run(context) {
     const producers = context.crowd(PRODUCERS, (index) =>
       context.actor(`queue producer ${index}`, async (client, random) => {
@@ -29,6 +31,7 @@ export const queue: Workload = {
         });
       }),
     );
+
     const consumers = context.crowd(CONSUMERS, (index) =>
       context.actor(`queue consumer ${index}`, async (client, random) => {
         const { zk } = client;
@@ -37,6 +40,7 @@ export const queue: Workload = {
           const first =
             names[random.chance(0.8) ? 0 : Math.min(names.length - 1, random.int(0, 3))];
           if (first === undefined) return;
+
           const path = `${ROOT}/${first}`;
           // Sent together: the delete succeeds only if the element still existed at the read.
           const [, taken] = await Promise.allSettled([zk.getData(path), zk.delete(path, 0)]);
@@ -44,6 +48,7 @@ export const queue: Workload = {
         });
       }),
     );
+
     await Promise.all([producers, consumers]);
   },
 };

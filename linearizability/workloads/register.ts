@@ -1,7 +1,7 @@
 /**
- * Registers: get, set, and compare-and-set by version on nodes below /register. A key is abandoned
- * after a random number of operations, so that its history is small enough for the search and keys
- * do not end at the same time.
+ * The workload "register", as in Jepsen: get, set, and compare-and-set by version, on nodes below
+ * /register. A key is abandoned after a random number of operations, so that its history is small
+ * enough for the checker's search, and so that keys do not end at the same time.
  */
 import type { Random } from "../../src/testing/random.ts";
 import type { RecordedClient } from "../faults/recorded-client.ts";
@@ -12,7 +12,9 @@ const ACTORS = 5;
 const LIVE_KEYS = 10;
 const PER_SECOND = 40;
 
+/** The keys that all clients currently use. */
 class Keys {
+  /** The number of uses that each key has left. */
   readonly #left = new Map<string, number>();
   readonly #random: Random;
   #next = 0;
@@ -26,6 +28,7 @@ class Keys {
     while (this.#left.size < LIVE_KEYS) {
       this.#left.set(`${ROOT}/k${this.#next++}`, this.#random.int(60, 200));
     }
+
     const key = this.#random.pick([...this.#left.keys()]);
     const left = this.#left.get(key)! - 1;
     if (left > 0) {
@@ -41,7 +44,7 @@ export const register: Workload = {
   name: "register",
   about: "get, set and compare-and-set by version on ten keys at a time",
   perSecond: 220,
-  setUp: (_stage, client) => prepare(client, [[ROOT]]),
+  setUp: (_context, client) => prepare(client, [[ROOT]]),
   async run(context) {
     const keys = new Keys(context.random("register keys"));
     await context.crowd(ACTORS, (index) =>
@@ -50,19 +53,23 @@ export const register: Workload = {
   },
 };
 
+/** The operations of one client, until its session or the load ends. */
 async function work(
   context: WorkloadContext,
   client: RecordedClient,
   random: Random,
   keys: Keys,
 ): Promise<void> {
+  // The version that this client has last seen of each key.
   const versions = new Map<string, number>();
   let value = 0;
+
   await context.paced(PER_SECOND, random, client, async () => {
     const key = keys.take();
     const known = versions.get(key);
     const { zk } = client;
     const next = `${client.proc}.${++value}`;
+
     // If the client does not know the key yet, it first reads or creates it.
     if (known === undefined && random.chance(0.5)) {
       await attempt<unknown>(() =>
@@ -71,6 +78,7 @@ async function work(
       versions.set(key, 0);
       return;
     }
+
     switch (random.weighted({ get: 35, syncedGet: 12, set: 20, cas: 28, exists: 4, remove: 1 })) {
       case "get":
         versions.set(key, (await zk.getData(key)).stat.version);

@@ -1,8 +1,10 @@
 /**
- * Sessions that end in all ways: closed, expired while their client is isolated, moved between
- * servers, or nearly expired. Each creates ephemeral nodes below its own parent, which must be
- * deleted with the session. Separate parents keep the search feasible, since half of the requests
- * have an unknown result.
+ * The workload "sessions": sessions are closed, expire while their client is cut off, nearly
+ * expire, or move between servers. Each creates ephemeral nodes, which must be deleted with the
+ * session.
+ *
+ * Each session has a parent node of its own, its home. That keeps the checker's search feasible,
+ * although half of the requests have an unknown result.
  */
 import type { Random } from "../../src/testing/random.ts";
 import type { RecordedClient } from "../faults/recorded-client.ts";
@@ -18,24 +20,27 @@ import {
 const ROOT = "/sessions";
 const ACTORS = 5;
 const WATCHERS = 2;
+
 /** Timeout in ms, shorter than that of other clients, so that more sessions end during a run. */
 const TIMEOUT_MS = 1500;
 
+/** What happens to a session next. With "nearly", its client is cut off for less than a timeout. */
 type End = "close" | "expire" | "move" | "nearly";
 
 export const sessions: Workload = {
   name: "sessions",
   about: "sessions are opened, closed, expired and moved, with ephemeral nodes",
   perSecond: 80,
-  setUp: (_stage, client) => prepare(client, [[ROOT]]),
+  setUp: (_context, client) => prepare(client, [[ROOT]]),
   async run(context) {
     const homes: string[] = Array.from({ length: ACTORS }, () => ROOT);
-    const comers = several(ACTORS, async (index) => {
+    const owners = several(ACTORS, async (index) => {
       const random = context.random(`sessions ${index}`);
       const links = await context.openLinks();
       while (context.running) await live(context, random, links, homes, index);
       await links.close();
     });
+
     const watchers = context.crowd(WATCHERS, (index) =>
       context.actor(`sessions watcher ${index}`, async (client, random) => {
         await context.paced(10, random, client, async () => {
@@ -44,10 +49,12 @@ export const sessions: Workload = {
         });
       }),
     );
-    await Promise.all([comers, watchers]);
+
+    await Promise.all([owners, watchers]);
   },
 };
 
+/** The life of one session. It enters its home in `homes[index]`, where the watchers find it. */
 async function live(
   context: WorkloadContext,
   random: Random,
@@ -57,24 +64,28 @@ async function live(
 ): Promise<void> {
   const client = context.open(random, { timeoutMs: TIMEOUT_MS, addresses: links.addresses });
   await attempt(() => client.zk.connected());
+
   const home = `${ROOT}/h${client.proc}`;
   const before = homes[index] ?? ROOT;
   await attempt(() => client.zk.create(home));
   homes[index] = home;
   // The old parent is not empty until the previous session has expired; it then remains.
   if (before !== ROOT) await attempt(() => client.zk.delete(before));
+
   for (let i = random.int(1, 3); i > 0 && client.alive && context.running; i--) {
-    await leaveNode(client, random, home, i);
+    await createEphemeral(client, random, home, i);
   }
+
   for (let act = 0; act < 4 && client.alive && context.running; act++) {
     const end: End = random.weighted({ close: 30, expire: 20, move: 35, nearly: 15 });
     if (end === "close") break;
     await disturb(context, client, random, links, home, end);
   }
+
   await context.close(client);
 }
 
-async function leaveNode(
+async function createEphemeral(
   client: RecordedClient,
   random: Random,
   home: string,
@@ -89,6 +100,7 @@ async function leaveNode(
   );
 }
 
+/** Moves the session or cuts its client off, while some of its writes are in progress. */
 async function disturb(
   context: WorkloadContext,
   client: RecordedClient,
@@ -98,10 +110,12 @@ async function disturb(
   how: Exclude<End, "close">,
 ): Promise<void> {
   const { zk } = client;
+
   // These requests are in progress when the session ends or moves.
   const writes = Array.from({ length: 5 }, (_, i) =>
     attempt(() => zk.create(`${home}/w${random.int(0, 9)}`, String(i), { ephemeral: true })),
   );
+
   if (how === "move") {
     links.move(random.int(20, 200));
     await context.sleep(random.int(100, 500));
@@ -113,6 +127,7 @@ async function disturb(
     restore();
     await context.sleep(random.int(100, 600));
   }
+
   await Promise.all(writes);
   await attempt(() => zk.exists(`${home}/e1`));
 }

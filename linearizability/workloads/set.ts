@@ -1,9 +1,14 @@
-/** A set: unique children are added below /set/s<n>; now and then somebody reads the whole set. */
+/**
+ * The workload "set", as in Jepsen: clients add children with unique names below /set/s<n>, and now
+ * and then read the whole set. The clients only record what they see; the checker judges the
+ * history later.
+ */
 import { attempt, prepare, type Workload, type WorkloadContext } from "./workload-context.ts";
 
 const ROOT = "/set";
 const ACTORS = 4;
 const PER_SECOND = 25;
+
 /** Maximum number of children of one parent, since every read lists them all. */
 const SIZE = 250;
 
@@ -11,7 +16,7 @@ export const set: Workload = {
   name: "set",
   about: "clients create children with unique names and list all of them",
   perSecond: 105,
-  setUp: (_stage, client) => prepare(client, [[ROOT], [`${ROOT}/s0`]]),
+  setUp: (_context, client) => prepare(client, [[ROOT], [`${ROOT}/s0`]]),
   async run(context) {
     const position = { set: 0, added: 0 };
     await context.crowd(ACTORS, (index) =>
@@ -21,12 +26,11 @@ export const set: Workload = {
           const { zk } = client;
           const parent = `${ROOT}/s${position.set}`;
           const choice = random.weighted({ add: 90, read: 6, syncedRead: 4 });
+
           if (choice === "add") {
-            await openNext(
-              context,
-              position,
-              async (path) => void (await attempt(() => zk.create(path))),
-            );
+            await openNext(context, position, async (path) => {
+              await attempt(() => zk.create(path));
+            });
             await zk.create(`${parent}/${client.proc}.${++element}`, String(element));
           } else {
             const sync = choice === "syncedRead" ? zk.sync(parent) : Promise.resolve();
@@ -38,7 +42,7 @@ export const set: Workload = {
   },
 };
 
-/** Starts a new set when the present one is full. */
+/** Counts an addition, and starts a new set when the current one is full. */
 async function openNext(
   context: WorkloadContext,
   position: { set: number; added: number },
@@ -46,6 +50,7 @@ async function openNext(
 ): Promise<void> {
   position.added++;
   if (!context.running || position.added % SIZE !== 0) return;
+
   await create(`${ROOT}/s${position.set + 1}`);
   position.set++;
 }

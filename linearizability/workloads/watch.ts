@@ -1,8 +1,10 @@
 /**
- * Watches of every kind on a few nodes that are created, changed and deleted. Every watcher sets
- * its one-shot watches again when they have fired, on whichever connection it has then; some also
- * have persistent ones. After some hundred operations all clients move to a new set of nodes, so
- * that each history is small enough for the search.
+ * The workload "watch": watches of every kind on a few nodes that are created, changed and deleted.
+ * Every watcher sets its one-shot watches again when they have fired, on whichever connection it
+ * has then; some also have persistent ones.
+ *
+ * After some hundred operations all clients move to a new set of nodes, so that each history is
+ * small enough for the checker's search.
  */
 import type { Random } from "../../src/testing/random.ts";
 import type { RecordedClient } from "../faults/recorded-client.ts";
@@ -12,9 +14,11 @@ const ROOT = "/watch";
 const WRITERS = 3;
 const WATCHERS = 4;
 const PER_SECOND = 18;
+
 /** Number of operations by all clients on one set of nodes. */
 const USES = 700;
 
+/** The paths of one set: flat `nodes` below `root`, and `branches` with children below `tree`. */
 class Ground {
   readonly root: string;
   readonly tree: string;
@@ -29,16 +33,20 @@ class Ground {
   }
 }
 
+/** Hands out the current set of nodes, and replaces it after `USES` operations. */
 class Grounds {
   #index = 0;
   #left = USES;
   #current = new Ground(0);
 
-  /** Returns the present set of nodes, and counts this use. */
+  /** Returns the current set of nodes, and counts this use. */
   take(): Ground {
-    if (this.#left-- === 0) {
+    if (this.#left > 0) {
+      this.#left--;
+    } else {
       this.#left = USES;
-      this.#current = new Ground(++this.#index);
+      this.#index++;
+      this.#current = new Ground(this.#index);
     }
     return this.#current;
   }
@@ -51,7 +59,7 @@ export const watch: Workload = {
     "changed and deleted",
   uses: "multi",
   perSecond: 200,
-  setUp: (_stage, client) => prepare(client, [[ROOT]]),
+  setUp: (_context, client) => prepare(client, [[ROOT]]),
   async run(context) {
     const grounds = new Grounds();
     const writers = context.crowd(WRITERS, (index) =>
@@ -95,9 +103,9 @@ async function layOut({ zk }: RecordedClient, { root, tree, branches }: Ground):
 }
 
 async function clear({ zk }: RecordedClient, { nodes, branches }: Ground): Promise<void> {
-  const twigs = branches.flatMap((branch) => [0, 1, 2, 3].map((twig) => `${branch}/n${twig}`));
+  const leaves = branches.flatMap((branch) => [0, 1, 2, 3].map((leaf) => `${branch}/n${leaf}`));
   await Promise.all(
-    [...nodes, ...twigs, ...branches].map((path) => attempt(() => zk.delete(path))),
+    [...nodes, ...leaves, ...branches].map((path) => attempt(() => zk.delete(path))),
   );
 }
 
@@ -111,6 +119,7 @@ async function change(
   const path = random.chance(0.7)
     ? random.pick(nodes)
     : `${random.pick(branches)}/n${random.int(0, 2)}`;
+
   switch (random.weighted({ create: 30, set: 40, remove: 20, again: 5, multi: 5 })) {
     case "create":
       await zk.create(path, data, { ephemeral: random.chance(0.15) });
@@ -139,6 +148,7 @@ async function change(
 
 type Kind = "data" | "exists" | "child";
 
+/** Keeps watches on the current nodes. Watchers with an odd index also have persistent ones. */
 async function observe(
   context: WorkloadContext,
   client: RecordedClient,
@@ -148,7 +158,10 @@ async function observe(
 ): Promise<void> {
   const { zk } = client;
   let ground: Ground | null = null;
+
+  // The one-shot watches that must be set, as "kind path".
   let wanted = new Set<string>();
+
   await context.paced(PER_SECOND * 2, random, client, async () => {
     const current = grounds.take();
     if (current !== ground) {
@@ -158,17 +171,20 @@ async function observe(
       ground = current;
       wanted = wantedOf(current, random);
     }
-    for (const one of wanted) {
-      wanted.delete(one);
-      const [kind, path] = one.split(" ") as [Kind, string];
-      await set(client, path, kind, wanted);
+
+    const [next] = wanted;
+    if (next !== undefined) {
+      wanted.delete(next);
+      const [kind, path] = next.split(" ") as [Kind, string];
+      await setWatch(client, path, kind, wanted);
       return;
     }
+
     // If a connection is lost between a watch and its event, nothing would set the watch again, so
     // it is also set at random times.
     const path = random.pick(current.nodes);
     if (random.chance(0.3)) {
-      await set(client, path, random.pick(["data", "exists"] as const), wanted);
+      await setWatch(client, path, random.pick(["data", "exists"] as const), wanted);
     } else {
       await zk.getData(path);
     }
@@ -180,6 +196,9 @@ function wantedOf({ root, nodes, branches }: Ground, random: Random): Set<string
   return new Set([...own, ...[root, ...branches].map((path) => `child ${path}`)]);
 }
 
+/**
+ * Moves the persistent watches from the old nodes to the new ones. Watcher 1 has a recursive one.
+ */
 async function persist(
   { zk }: RecordedClient,
   random: Random,
@@ -191,13 +210,14 @@ async function persist(
     const left = index === 1 ? [...before.branches, before.tree] : before.branches;
     await Promise.all(left.map((path) => attempt(() => zk.removeWatches(path))));
   }
+
   const branch = random.pick(ground.branches);
   await attempt(() => zk.addWatch(branch, () => {}, { recursive: false }));
   if (index === 1) await attempt(() => zk.addWatch(ground.tree, () => {}, { recursive: true }));
 }
 
-/** One-shot: after it has fired, it is marked to be set again. */
-async function set(
+/** Sets a one-shot watch, which is added to `wanted` again when it has fired. */
+async function setWatch(
   { zk }: RecordedClient,
   path: string,
   kind: Kind,
@@ -206,6 +226,7 @@ async function set(
   const again = (): void => {
     wanted.add(`${kind} ${path}`);
   };
+
   if (kind === "exists") {
     await attempt(() => zk.exists(path, again));
   } else if (kind === "child") {

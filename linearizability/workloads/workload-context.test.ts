@@ -26,6 +26,7 @@ async function crowdOf(
       res: {},
     });
   }
+
   const nobody = { addresses: "", sessionMs: 3000, cluster: { time: REAL_TIME } as Testbed };
   const recorder = { tally } as Recorder;
   const context = new WorkloadContext({
@@ -36,12 +37,14 @@ async function crowdOf(
     leastPerSecond: 400,
     ...nobody,
   });
+
   let actors = 0;
   const ended = context.crowd(count, async () => {
     actors++;
     while (context.running) await context.sleep(10_000);
   });
   const first = actors;
+
   await context.sleep(1200);
   context.stop();
   await ended;

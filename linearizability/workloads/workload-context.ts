@@ -1,4 +1,12 @@
-/** The context of a workload: recorded clients, random numbers, and the end of the load. */
+/**
+ * What a workload is, and what it works with. A workload is what the clients do during a run with
+ * faults, such as using registers or locks. It checks nothing itself: its clients record every
+ * operation in the history, which the checker judges later.
+ *
+ * Most workloads nest three helpers: `crowd` starts several actors, `actor` gives each a new client
+ * whenever its session has ended, and `paced` repeats an action at a given rate. Workloads run on
+ * real processes and in the simulator.
+ */
 import { setMaxListeners } from "node:events";
 import { ZooKeeperError } from "../../src/client/index.ts";
 import { Random } from "../../src/testing/random.ts";
@@ -12,17 +20,23 @@ import type { Recorder } from "../faults/recorder.ts";
 export interface WorkloadContextOptions {
   readonly recorder: Recorder;
   readonly seed: number;
+
   /** Connect string of the links that all clients share. */
   readonly addresses: string;
   readonly cluster: Pick<Testbed, "time" | "network" | "clientRuntime" | "sandbox">;
-  /** Those that the servers do not have. */
+
+  /** The optional requests that the servers do not support. */
   readonly missingRequests?: ReadonlySet<OptionalRequest>;
+
   /** Session timeout of clients that do not choose their own. */
   readonly sessionMs: number;
+
   /** Factor for the rate of every workload. */
   readonly load: number;
+
   /** Rate of all workloads together if `load` is 1 and answers arrive without delay. */
   readonly perSecond: number;
+
   /** Minimum rate that all clients together must reach. */
   readonly leastPerSecond: number;
 }
@@ -30,21 +44,28 @@ export interface WorkloadContextOptions {
 /** One client's own links to every server, which can be blocked or moved separately. */
 export interface PrivateLinks {
   readonly addresses: string;
+
   /**
    * Resets its connections and refuses new ones for a while, so that the client changes its server.
    */
   move(forMs: number): void;
+
   /** Blocks all traffic until the returned function is called. */
   cutOff(): () => void;
+
   /** Limits the bytes per second to the client until the returned function is called. */
   trickle(bytesPerSecond: number): () => void;
+
   close(): Promise<void>;
 }
 
 /** Interval in ms at which a group of clients may grow. */
 const JOIN_EVERY_MS = 1000;
+
+/** `stir` always wakes a client with this rate or more, and a slower one only by chance. */
 const BUSY_PER_SECOND = 10;
 
+/** Shared by all workloads of a run. It opens their clients, paces them, and ends the load. */
 export class WorkloadContext {
   readonly load: number;
   readonly sessionMs: number;
@@ -52,7 +73,10 @@ export class WorkloadContext {
   readonly #options: WorkloadContextOptions;
   readonly #stop = new AbortController();
   readonly #clients = new Set<RecordedClient>();
-  /** Paced clients that wait for their next turn, with their rates. */
+
+  /**
+   * For each paced client that waits for its next action: a function that wakes it, and its rate.
+   */
   readonly #resting = new Map<() => void, number>();
 
   constructor(options: WorkloadContextOptions) {
@@ -60,6 +84,7 @@ export class WorkloadContext {
     this.load = options.load;
     this.sessionMs = options.sessionMs;
     this.time = options.cluster.time;
+
     // Every waiting actor adds a listener.
     setMaxListeners(0, this.#stop.signal);
   }
@@ -78,14 +103,17 @@ export class WorkloadContext {
     return this.#stop.signal;
   }
 
+  /** Whether the servers support this request. */
   has(request: OptionalRequest): boolean {
     return !this.#options.missingRequests?.has(request);
   }
 
+  /** The random numbers for the part of the run with this name. */
   random(name: string): Random {
     return Random.of(this.#options.seed, name);
   }
 
+  /** Opens a client that records its operations. It connects in the background. */
   open(
     random: Random,
     {
@@ -118,7 +146,7 @@ export class WorkloadContext {
     this.#clients.delete(client);
   }
 
-  /** The client has already ended in another way. */
+  /** Forgets a client that has already ended in another way, so that `closeAll` skips it. */
   forget(client: RecordedClient): void {
     this.#clients.delete(client);
   }
@@ -139,20 +167,23 @@ export class WorkloadContext {
     ]);
   }
 
+  /** Adds a fifth more actors each second while the throughput without faults is too low. */
   async #join(
-    present: number,
-    most: number,
+    size: number,
+    maxSize: number,
     actor: (index: number) => Promise<void>,
   ): Promise<void> {
     await this.sleep(JOIN_EVERY_MS);
-    if (!this.running || present >= most) return;
+    if (!this.running || size >= maxSize) return;
+
     const { isQuiet, throughput } = this.#options.recorder.tally;
-    const isShort = isQuiet && throughput < this.#options.leastPerSecond;
-    const joining = isShort ? Math.min(Math.ceil(present / 5), most - present) : 0;
-    const joined = several(joining, (index) => actor(present + index));
-    await Promise.all([joined, this.#join(present + joining, most, actor)]);
+    const isTooSlow = isQuiet && throughput < this.#options.leastPerSecond;
+    const joining = isTooSlow ? Math.min(Math.ceil(size / 5), maxSize - size) : 0;
+    const joined = several(joining, (index) => actor(size + index));
+    await Promise.all([joined, this.#join(size + joining, maxSize, actor)]);
   }
 
+  /** The number of actors to which `crowd(count, …)` can grow. */
   largestCrowdOf(count: number): number {
     return 3 * this.#crowdOf(count);
   }
@@ -176,6 +207,7 @@ export class WorkloadContext {
     life: (client: RecordedClient, random: Random) => Promise<void>,
   ): Promise<void> {
     const random = this.random(name);
+
     while (this.running) {
       const client = this.open(random);
       await attempt(() => client.zk.connected());
@@ -196,18 +228,21 @@ export class WorkloadContext {
   ): Promise<void> {
     const everyMs = 1000 / (perSecond * this.load);
     let nextMs = this.time.nowMs() + random.next() * everyMs;
+
     while (this.running && client.alive) {
       const lateMs = this.time.nowMs() - nextMs;
       if (lateMs < 0) await this.#rest(-lateMs, perSecond);
-      nextMs =
-        Math.min(this.time.nowMs(), Math.max(nextMs, this.time.nowMs() - everyMs)) +
-        everyMs * (0.5 + random.next());
+
+      // The next interval counts from when this action was due, but at most one interval ago.
+      const nowMs = this.time.nowMs();
+      const fromMs = Math.min(nowMs, Math.max(nextMs, nowMs - everyMs));
+      nextMs = fromMs + everyMs * (0.5 + random.next());
       await attempt(act);
     }
   }
 
   /**
-   * Lets some paced clients act at once, the busy ones rather, so that a fault meets requests even
+   * Wakes up to `count` paced clients, preferably busy ones, so that a fault meets requests even
    * under a light load.
    */
   stir(random: Random, count: number): void {
@@ -230,9 +265,11 @@ export class WorkloadContext {
 
 function privateLinks(group: ClientRoutes, time: Time): PrivateLinks {
   const { links } = group;
+
   const liftAll = (lifts: readonly (() => void)[]) => (): void => {
     for (const lift of lifts) lift();
   };
+
   return {
     addresses: group.addresses,
     move: (forMs) => {
@@ -255,7 +292,10 @@ function privateLinks(group: ClientRoutes, time: Time): PrivateLinks {
   };
 }
 
-/** Ignores errors, since the history contains them. Returns null for every error of a server. */
+/**
+ * Returns null in place of a ZooKeeperError. Such errors are normal under faults, and the history
+ * has them.
+ */
 export async function attempt<T>(act: () => Promise<T>): Promise<T | null> {
   try {
     return await act();
@@ -277,25 +317,36 @@ export async function prepare(
 }
 
 export interface Workload {
+  /** Command lines and saved schedules refer to the workload by this name. */
   readonly name: string;
-  /** One sentence. */
+
+  /** One sentence, for `npm run faults -- --list`. */
+
   readonly about: string;
+
   /** Approximate number of operations per second without delays. */
   readonly perSecond: number;
+
   /** Lines of zoo.cfg that it needs. */
   readonly settings?: Settings;
-  /** It cannot run without this. */
+
+  /** A request that not all servers support, and without which the workload cannot run. */
   readonly uses?: OptionalRequest;
-  /** A sentence why it cannot run with this kind of servers; null if it can. */
+
+  /** Returns a sentence that says why it cannot run with this kind of servers; null if it can. */
   readonly lacks?: (kind: ServerKind | "given") => string | null;
+
   /** Called before the load, without faults. */
   setUp(context: WorkloadContext, client: RecordedClient): Promise<void>;
+
   /** Returns when the load has ended. */
   run(context: WorkloadContext): Promise<void>;
+
   /** Called after the load, when all servers serve again. */
   finish?(): Promise<void>;
 }
 
+/** Runs `count` actors at the same time, and waits for all of them. */
 export function several(count: number, actor: (index: number) => Promise<void>): Promise<void> {
   return Promise.all(Array.from({ length: count }, (_, index) => actor(index))).then(() => {});
 }
