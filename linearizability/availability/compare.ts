@@ -1,6 +1,7 @@
 /**
- * `npm run faults -- --compare`: the same lasting faults on Zoetrope and on Apache ZooKeeper, side
- * by side.
+ * `npm run faults -- --compare`: runs the same lasting faults (scenarios.ts) on real processes of
+ * Zoetrope and of Apache ZooKeeper, and prints a table of how much each is disturbed. It reports if
+ * Zoetrope has more elections or expired sessions than Apache.
  */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
@@ -19,19 +20,24 @@ export interface ComparisonPlan {
   readonly seed: number;
   readonly seconds: number;
   readonly servers: number;
+
+  /** The directory of another build of Zoetrope; null for this one. */
   readonly serverBuild: string | null;
-  /** Gets the servers' logs and the table. */
+
+  /** The directory for the servers' logs and the table. */
   readonly directory: string;
 }
 
 const seconds = (ms: number): string => (ms / 1000).toFixed(1);
-const COLUMNS: Readonly<Record<string, (found: Measurement) => number | string>> = {
-  elections: (found) => found.elections,
-  disconnections: (found) => found.disconnections,
-  "expired sessions": (found) => found.expiredSessions,
-  "failed requests": (found) => found.failedRequests,
-  "read wait": (found) => seconds(found.readWaitMs),
-  "write wait": (found) => seconds(found.writeWaitMs),
+
+/** The columns of the table, by their headings. */
+const COLUMNS: Readonly<Record<string, (measured: Measurement) => number | string>> = {
+  elections: (measured) => measured.elections,
+  disconnections: (measured) => measured.disconnections,
+  "expired sessions": (measured) => measured.expiredSessions,
+  "failed requests": (measured) => measured.failedRequests,
+  "read wait": (measured) => seconds(measured.readWaitMs),
+  "write wait": (measured) => seconds(measured.writeWaitMs),
 };
 
 const LEGEND =
@@ -39,7 +45,8 @@ const LEGEND =
   "Write wait: in which no writer got one.";
 
 /**
- * "found": Zoetrope had needless elections or expiries. "invalid": something could not be compared.
+ * Runs all scenarios of the plan, and prints the table. Returns "found" if Zoetrope had needless
+ * elections or expiries, and else "invalid" if something could not be compared.
  */
 export async function compare(
   plan: ComparisonPlan,
@@ -52,19 +59,23 @@ export async function compare(
     );
     return "invalid";
   }
+
   mkdirSync(plan.directory, { recursive: true });
   say(`folder: ${relative(process.cwd(), plan.directory)}`);
+
   const rows = [[`Zoetrope : Apache ${apacheVersion ?? ""}`, ...Object.keys(COLUMNS)]];
   const found: string[] = [];
   const invalid: string[] = [];
   for (const scenario of plan.scenarios) {
     const { name, about } = scenario;
     say(`${name}: ${about}, for ${plan.seconds} s`);
+
     // Both run at the same time, so that other work on this machine disturbs them alike.
     const [ours, theirs] = await Promise.all([
       attempt(plan, scenario, "zoetrope"),
       attempt(plan, scenario, "apache"),
     ]);
+
     const repeat =
       `npm run faults -- --compare ${name} --seed ${plan.seed} --seconds ${plan.seconds} ` +
       `--servers ${plan.servers}`;
@@ -73,7 +84,8 @@ export async function compare(
     } else if (typeof ours === "string") {
       found.push(`FOUND: ${name}: ${ours}. To repeat it: ${repeat}`);
     } else {
-      rows.push([name, ...Object.values(COLUMNS).map((of) => `${of(ours)} : ${of(theirs)}`)]);
+      const cells = Object.values(COLUMNS).map((cell) => `${cell(ours)} : ${cell(theirs)}`);
+      rows.push([name, ...cells]);
       found.push(
         ...needless(scenario, ours, theirs).map(
           (what) => `FOUND: ${name}: ${what}. To repeat it: ${repeat}`,
@@ -81,14 +93,16 @@ export async function compare(
       );
     }
   }
+
   const report = [...formatTable(rows), "", LEGEND, ...found, ...invalid].join("\n");
   writeFileSync(join(plan.directory, "comparison.txt"), `${report}\n`);
   say(`\n${report}`);
+
   if (found.length > 0) return "found";
   return invalid.length > 0 ? "invalid" : "fine";
 }
 
-/** Returns a sentence if there is no measurement. */
+/** Measures one scenario on a new ensemble. If that fails, it returns a sentence that says why. */
 async function attempt(
   plan: ComparisonPlan,
   scenario: Scenario,
@@ -96,6 +110,7 @@ async function attempt(
 ): Promise<Measurement | string> {
   const lack = scenario.needsSlowDisks ? straceLacks() : null;
   if (lack !== null) return lack;
+
   const directory = join(plan.directory, scenario.name, kind);
   const nothing = (): void => {};
   const events = { started: nothing, ended: nothing, role: nothing };
@@ -111,6 +126,7 @@ async function attempt(
     facilities: [],
     prepare: nothing,
   });
+
   try {
     const measurement = await measure(cluster, scenario, plan.seed, plan.seconds * 1000);
     return cluster.crashes[0] ?? measurement;

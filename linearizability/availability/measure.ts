@@ -1,4 +1,8 @@
-/** Runs a scenario, and counts how much it disturbs a reader and a writer at each server. */
+/**
+ * Measures how much a lasting fault (scenarios.ts) disturbs an ensemble. A reader and a writer
+ * start at each voter, and work through the fault. The result counts elections, lost connections
+ * and sessions, and the longest waits. It works on real processes and in the simulator.
+ */
 import { setMaxListeners } from "node:events";
 import { epochOf, type Zxid } from "../../spec/vocabulary.ts";
 import { connect } from "../../src/client/connect.ts";
@@ -7,10 +11,14 @@ import { Random } from "../../src/testing/random.ts";
 import type { ClientRoutes, Machine, Testbed } from "../cluster/testbed.ts";
 import type { Scenario } from "./scenarios.ts";
 
-/** Those of Apache's zoo_sample.cfg. */
+/** The settings of Apache's zoo_sample.cfg. */
 export const USUAL_LIMITS = { tickTime: "2000", initLimit: "10", syncLimit: "5" };
+
+/** All servers must serve within this time, before the fault and after it. */
 const SERVE_LIMIT_MS = 90_000;
 const BETWEEN_REQUESTS_MS = 100;
+
+/** A writer of large values pauses longer, so that it stays below this rate. */
 const WRITTEN_BYTES_PER_MS = 250;
 const NODES_AT_ONCE = 500;
 
@@ -20,14 +28,16 @@ export interface Measurement {
   readonly disconnections: number;
   readonly expiredSessions: number;
   readonly failedRequests: number;
+
   /** The longest time in which some reader got no answer, until its session expired. */
   readonly readWaitMs: number;
+
   /** The longest time in which no write succeeded. */
   readonly writeWaitMs: number;
 }
 
 /**
- * The servers must have been started with `USUAL_LIMITS`.
+ * Runs a scenario for `forMs`. The servers must have been started with `USUAL_LIMITS`.
  * @throws if they do not all serve after the faults
  */
 export async function measure(
@@ -40,6 +50,7 @@ export async function measure(
   await cluster.serves(SERVE_LIMIT_MS);
   const routes = await cluster.network.openClientLinks();
   const firstEpoch = await write(cluster, routes, scenario.nodes ?? 0);
+
   const leader = await cluster.leader();
   const followers = cluster.voters.filter((server) => server !== leader);
   const users = () =>
@@ -49,7 +60,9 @@ export async function measure(
   const readers = users();
   const writers = users();
   const all = [...readers, ...writers];
-  await Promise.all(all.map(({ zk }, at) => zk.create(`/lock${at}`, "", { ephemeral: true })));
+  await Promise.all(
+    all.map(({ zk }, index) => zk.create(`/lock${index}`, "", { ephemeral: true })),
+  );
 
   const startMs = time.nowMs();
   const value = Buffer.alloc(scenario.valueBytes ?? 100);
@@ -62,6 +75,7 @@ export async function measure(
       ),
     ),
   ];
+
   const ending = new AbortController();
   const { signal } = ending;
   setMaxListeners(0, signal);
@@ -74,10 +88,14 @@ export async function measure(
     rest,
     random: Random.of(seed, scenario.name),
   };
+
   await Promise.all([time.sleep(forMs).then(() => ending.abort()), scenario.run(stage)]);
+
+  // A client's last wait ends only with an answer, so the ensemble must recover first.
   for (const server of cluster.servers) if (!server.running) server.start();
   await cluster.serves(SERVE_LIMIT_MS);
   const lastEpoch = await write(cluster, routes, 0);
+
   for (const user of all) user.isLeaving = true;
   await Promise.all(working);
   await Promise.all(all.map(({ zk }) => zk.close()));
@@ -94,7 +112,7 @@ export async function measure(
   };
 }
 
-/** Creates so many nodes, and changes one. Returns the epoch of that change. */
+/** Creates this number of nodes, and then writes to the root. Returns the epoch of that write. */
 async function write(
   cluster: Testbed,
   { addresses }: ClientRoutes,
@@ -104,32 +122,41 @@ async function write(
     sessionTimeoutMs: 40_000,
     runtime: cluster.clientRuntime(addresses),
   });
+
   const data = Buffer.alloc(1000);
   for (let done = 0; done < nodes; done += NODES_AT_ONCE) {
     await Promise.all(
       Array.from({ length: NODES_AT_ONCE }, (_, at) => zk.create(`/n${done + at}`, data)),
     );
   }
+
   const { mzxid } = await zk.with({ retry: true }).setData("/", "");
   await zk.close();
   return epochOf(Number(mzxid) as Zxid);
 }
 
+/** The longest interval between two neighbours among these times, which it sorts. */
 function longestGap(timesMs: number[]): number {
   timesMs.sort((a, b) => a - b);
-  return Math.round(
-    timesMs.reduce((longest, ms, at) => Math.max(longest, ms - (timesMs[at - 1] ?? ms)), 0),
-  );
+
+  let longestMs = 0;
+  for (let index = 1; index < timesMs.length; index++) {
+    longestMs = Math.max(longestMs, timesMs[index]! - timesMs[index - 1]!);
+  }
+  return Math.round(longestMs);
 }
 
 /** One session, which begins at `home` and may move to any server. */
 class User {
   readonly zk: ZooKeeper;
+
   /** When a request has succeeded, or the client has learned that none will. */
   readonly answeredMs: number[] = [];
+
   disconnections = 0;
   failures = 0;
   hasExpired = false;
+
   /** Set to end `repeat` after the next answer. */
   isLeaving = false;
   readonly #cluster: Testbed;
@@ -139,12 +166,14 @@ class User {
     const addresses = [...links.slice(first), ...links.slice(0, first)]
       .map(({ address }) => address)
       .join(",");
+
     let wasConnected = false;
     const stateChanged = (state: string): void => {
       if (wasConnected && state === "disconnected") this.disconnections++;
       wasConnected = state === "connected";
       this.hasExpired ||= state === "expired";
     };
+
     const oneSession = { renewSession: false, localExpiry: false, shuffle: false };
     const runtime = cluster.clientRuntime(addresses);
     this.zk = connect(addresses, {
@@ -156,35 +185,47 @@ class User {
     this.#cluster = cluster;
   }
 
+  /** Sends the request again and again, until the session expires or the user leaves. */
   async repeat(request: (zk: ZooKeeper) => Promise<unknown>, pauseMs: number): Promise<void> {
     const { time } = this.#cluster;
-    for (let isDone = false; !isDone; await time.sleep(pauseMs)) {
+    let isDone = false;
+
+    while (!isDone) {
       const hasSucceeded = await request(this.zk).then(
         () => true,
         () => false,
       );
       if (!hasSucceeded) this.failures++;
       if (hasSucceeded || this.hasExpired) this.answeredMs.push(time.nowMs());
+
       isDone = this.hasExpired || (hasSucceeded && this.isLeaving);
+      await time.sleep(pauseMs);
     }
   }
 }
 
-/** The first false alarm cannot be avoided, and the second happens only after half of syncLimit. */
+/**
+ * The elections that are forgiven if the leader falls silent for a while. The first false alarm
+ * cannot be avoided, and the second happens only after half of syncLimit.
+ */
 const FALSE_ALARMS = 1;
 
-/** In what `ours` is worse than an ensemble that judges by syncLimit alone; one sentence each. */
+/**
+ * Compares `ours` with `theirs`, the measurement of an ensemble that detects failures by syncLimit
+ * alone. Returns a sentence for each way in which ours is worse.
+ */
 export function needless(
   { silencesLeader }: Scenario,
   ours: Measurement,
   theirs: Measurement,
 ): string[] {
-  const allowed = { elections: silencesLeader ? FALSE_ALARMS : 0, expiredSessions: 0 };
-  return (["elections", "expiredSessions"] as const)
-    .filter((name) => ours[name] > theirs[name] + allowed[name])
-    .map(
-      (name) =>
-        `${ours[name]} ${name === "elections" ? name : "expired sessions"} ` +
-        `instead of ${theirs[name]}`,
-    );
+  const problems: string[] = [];
+  const forgiven = silencesLeader ? FALSE_ALARMS : 0;
+  if (ours.elections > theirs.elections + forgiven) {
+    problems.push(`${ours.elections} elections instead of ${theirs.elections}`);
+  }
+  if (ours.expiredSessions > theirs.expiredSessions) {
+    problems.push(`${ours.expiredSessions} expired sessions instead of ${theirs.expiredSessions}`);
+  }
+  return problems;
 }

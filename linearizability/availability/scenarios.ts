@@ -1,52 +1,65 @@
 /**
- * Faults that last, and under which an ensemble should stay calm. They run on processes and in the
- * simulator.
+ * Faults that last, such as slow disks, slow links and pauses, and under which an ensemble should
+ * stay available, without needless elections or expired sessions. measure.ts runs them, on real
+ * processes (compare.ts) and in the simulator (simulated.test.ts).
  */
 
 import type { Disturbance } from "../../src/testing/host/wire.ts";
 import { Random } from "../../src/testing/random.ts";
 import type { Machine, PeerPort, Testbed } from "../cluster/testbed.ts";
 
+/** What a scenario acts on. */
 interface Stage {
   readonly cluster: Testbed;
-  /** As at the beginning. */
+
+  /** The roles at the beginning of the scenario. */
   readonly leader: Machine;
   readonly followers: readonly Machine[];
   readonly random: Random;
+
   /** Aborted when the faults must end. */
   readonly signal: AbortSignal;
-  /** Ends early with the signal. */
+
+  /** Waits, by default until the end of the scenario. Ends early with the signal. */
   rest(ms?: number): Promise<void>;
 }
 
 export interface Scenario {
   readonly name: string;
   readonly about: string;
+
   /**
    * Ends when the stage's signal is aborted, and leaves no fault behind except for stopped servers.
    */
   run(stage: Stage): Promise<unknown>;
+
   readonly needsSlowDisks?: boolean;
+
   /**
    * Whether the leader is silent for half a second or more, which nobody can tell from the
    * beginning of a freeze.
    */
   readonly silencesLeader?: boolean;
+
   /**
    * For the simulator: how long a read may wait, if that is less than the faults alone would
    * explain.
    */
   readonly mostReadWaitMs?: number;
-  /** Default 6000. */
+
+  /** The clients' session timeout. Default 6000. */
   readonly sessionMs?: number;
+
   /** Size of the values that are written. Default 100. */
   readonly valueBytes?: number;
+
   /** Number of nodes of 1 KB that are created first. */
   readonly nodes?: number;
 }
 
+/** Keeps a fault on these servers until the scenario ends. */
 type Fault = (stage: Stage, servers: readonly Machine[]) => Promise<unknown>;
-type Range = readonly [least: number, most: number];
+type Range = readonly [min: number, max: number];
 
 /**
  * Repeats something on each server, with that server's own random numbers, so that two runs have
@@ -62,6 +75,7 @@ const repeated =
       }),
     );
 
+/** Slow syncs. With `forMs`, a new delay is drawn at this interval. */
 const slowDisks = (syncMs: Range, forMs?: number): Fault =>
   repeated(async ({ cluster, random, rest }, server) => {
     const lift = await cluster.disks.slow(server, random.int(...syncMs));
@@ -69,6 +83,7 @@ const slowDisks = (syncMs: Range, forMs?: number): Fault =>
     await lift();
   });
 
+/** The servers run and pause in turns. */
 const pauses = (pauseMs: Range, runMs: Range): Fault =>
   repeated(async ({ random, rest }, server) => {
     await rest(random.int(...runMs));
@@ -77,6 +92,7 @@ const pauses = (pauseMs: Range, runMs: Range): Fault =>
     server.resume();
   });
 
+/** One disturbance on all links between these servers and others, or on one kind of port. */
 const links =
   (draw: (random: Random) => Disturbance, only?: PeerPort): Fault =>
   async ({ cluster, random, rest }, servers) => {
@@ -84,16 +100,18 @@ const links =
     const routes = cluster.network.peerLinks.filter(({ from, to }) =>
       servers.some(({ id }) => id === from || id === to),
     );
+
     const lifts = routes
       .filter(({ kind }) => kind === (only ?? kind))
       .flatMap(({ forth, back }) => [forth.disturb(disturbance), back.disturb(disturbance)]);
+
     await rest();
     for (const lift of lifts) lift();
   };
 
 const thinLinks = links((random) => ({ bytesPerSecond: random.int(400_000, 1_000_000) }));
 
-/** The fault on a follower, on the leader, and on all servers. */
+/** Makes three scenarios of a fault: on a follower, on the leader, and on all servers. */
 function everywhere({ name, about, ...rest }: Omit<Scenario, "run">, fault: Fault): Scenario[] {
   const at = (
     place: string,
@@ -105,6 +123,7 @@ function everywhere({ name, about, ...rest }: Omit<Scenario, "run">, fault: Faul
     about: `${about}, ${where}`,
     run: (stage) => fault(stage, pick(stage)),
   });
+
   return [
     {
       ...at("follower", "at a follower", ({ followers }) => followers.slice(0, 1)),
@@ -115,6 +134,7 @@ function everywhere({ name, about, ...rest }: Omit<Scenario, "run">, fault: Faul
   ];
 }
 
+/** Acts five seconds into the scenario. */
 async function later({ rest }: Stage, act: () => unknown): Promise<void> {
   await rest(5000);
   await act();
@@ -126,6 +146,7 @@ async function pauseFor({ rest }: Stage, server: Machine, ms?: number): Promise<
   server.resume();
 }
 
+/** The one scenario in which an election is wanted, and soon. */
 export const FROZEN_LEADER: Scenario = {
   name: "frozen-leader",
   about: "the leader freezes on a healthy network",
@@ -206,13 +227,14 @@ export const SCENARIOS: readonly Scenario[] = [
     name: "blackouts",
     about: "all links carry nothing for 2 s every few seconds, and return one by one",
     run: async ({ cluster, random, rest, signal }) => {
-      for (; !signal.aborted; await rest(5000)) {
+      while (!signal.aborted) {
         const blackouts = cluster.network.peerLinks.map(async ({ forth, back }) => {
           const lifts = [forth.disturb({ hold: true }), back.disturb({ hold: true })];
           await rest(random.int(2000, 3500));
           for (const lift of lifts) lift();
         });
         await Promise.all(blackouts);
+        await rest(5000);
       }
     },
   },

@@ -10,7 +10,9 @@ const SEEDS = Array.from(
 
 test.for(SCENARIOS)("$name", { timeout: 600_000 }, async ({ name }) => {
   for (const seed of SEEDS) {
-    const repeat = `TEST_SEED=${seed} AVAILABILITY_SEEDS=1 AVAILABILITY_LOG=1 npx vitest run availability/simulated -t ${name}`;
+    const repeat =
+      `TEST_SEED=${seed} AVAILABILITY_SEEDS=1 AVAILABILITY_LOG=1 ` +
+      `npx vitest run availability/simulated -t ${name}`;
     expect(await disturbances(name, seed).catch(String), repeat).toEqual([]);
   }
 });

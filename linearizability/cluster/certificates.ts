@@ -1,15 +1,20 @@
-/** Creates certificates for a test with openssl, in a separate directory. */
+/**
+ * Creates certificate authorities, certificates, key stores and revocation lists for the tests of
+ * TLS. It runs the `openssl` command in a directory of the test.
+ */
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execaSync } from "execa";
 
+/** Whether openssl is installed. */
 export const openssl: boolean = !execaSync("openssl", ["version"], { reject: false }).failed;
 
 export interface IssueOptions {
-  /** `DNS:…,IP:…`; default: none. */
+  /** The subject alternative names, as `DNS:…,IP:…`. Default: none. */
   readonly hosts?: string;
-  /** 0: already expired. */
+
+  /** How long the certificate is valid; with 0 it has already expired. Default 30. */
   readonly days?: number;
 }
 
@@ -18,14 +23,16 @@ export class Authority {
   readonly name: string;
   readonly #directory: string;
 
-  /** `parent`: makes this an intermediate authority; it has to be in the same directory. */
+  /** With a `parent`, which must use the same directory, this is an intermediate authority. */
   constructor(directory: string, name = "authority", parent?: Authority) {
     this.#directory = directory;
     this.name = name;
+
     const subject = ["-subj", `/CN=${name}`, "-addext", "keyUsage=critical,keyCertSign,cRLSign"];
     if (parent !== undefined) {
       subject.push("-CA", `${parent.name}.pem`, "-CAkey", `${parent.name}.key`);
     }
+
     this.#run(
       "req",
       "-x509",
@@ -52,6 +59,7 @@ export class Authority {
       this.#file(`${name}.ext`),
       hosts === undefined ? "" : `subjectAltName=${hosts}\n`,
     );
+
     const signer = ["-CA", `${this.name}.pem`, "-CAkey", `${this.name}.key`, "-CAcreateserial"];
     const options = [
       "-in",
@@ -64,6 +72,7 @@ export class Authority {
       `${name}.ext`,
     ];
     this.#run("x509", "-req", ...signer, ...options);
+
     const both =
       readFileSync(this.#file(`${name}.key`), "utf8") +
       readFileSync(this.#file(`${name}.crt`), "utf8");
@@ -89,6 +98,7 @@ export class Authority {
     ];
     writeFileSync(this.#file("ca.cnf"), settings.join("\n"));
     writeFileSync(this.#file("index.txt"), "");
+
     for (const name of names) this.#run("ca", "-config", "ca.cnf", "-revoke", `${name}.crt`);
     this.#run("ca", "-config", "ca.cnf", "-gencrl", "-out", "revoked.crl");
     return this.#file("revoked.crl");
@@ -103,4 +113,5 @@ export class Authority {
   }
 }
 
+/** The options of openssl for a new P-256 key without a passphrase. */
 const NEW_KEY = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"];

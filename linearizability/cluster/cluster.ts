@@ -1,6 +1,8 @@
 /**
- * What a fault run adds to an ensemble: a network in which faults can be injected, log files,
- * observed roles, and restarts of servers that end by themselves.
+ * The testbed of `npm run faults`: an ensemble of real processes on this machine. To a plain
+ * `Ensemble` it adds TCP proxies ("links") between all servers and clients, in which faults can be
+ * injected. It also keeps the servers' logs, follows their roles, and restarts servers that end by
+ * themselves.
  */
 
 import { createWriteStream, mkdirSync, type WriteStream } from "node:fs";
@@ -29,6 +31,7 @@ import {
 import { sleep, until } from "./until.ts";
 import { type Settings, serverLine, zooCfg } from "./zoo-cfg.ts";
 
+/** What the cluster reports for the history of the run. */
 interface ClusterEvents {
   started(server: Machine): void;
   ended(server: Machine, how: string, expected: boolean): void;
@@ -39,11 +42,16 @@ export interface ClusterOptions {
   readonly system: System;
   readonly servers: number;
   readonly seed: number;
+
   /** The run folder. */
   readonly directory: string;
+
   readonly settings: Settings;
   readonly events: ClusterEvents;
+
+  /** What the nemeses of the run need, and what must be prepared before the first start. */
   readonly facilities: readonly Facility[];
+
   /** Puts files into data directories before the first start. */
   readonly prepare: (testbed: Testbed) => void;
 }
@@ -56,6 +64,7 @@ const SETTINGS = [
   "maxClientCnxns=0",
   "preAllocSize=512",
 ];
+
 /** Delay in ms after which a server that ended by itself is restarted, as by a service manager. */
 const RESTART_AFTER_MS = 800;
 
@@ -67,9 +76,11 @@ export class Cluster extends Ensemble implements Testbed {
   readonly #options: ClusterOptions;
   readonly #roles: Roles<ServerProcess>;
   #closed = false;
+
   /** Sentences about servers that ended unexpectedly. */
   readonly crashes: string[] = [];
-  /** It looks at the servers, and at the clients in this process. */
+
+  /** A clock that stops while a server, or this process with its clients, waits for a processor. */
   readonly patienceMs = new CpuAdjustedClock(() => [
     process.pid,
     ...this.servers.filter(({ healthy }) => healthy).map(({ pid }) => pid),
@@ -88,6 +99,7 @@ export class Cluster extends Ensemble implements Testbed {
     this.#logs = this.servers.map((server) => this.#supervise(server));
   }
 
+  /** Opens the links and starts the servers, without waiting until they serve. */
   static async start(options: ClusterOptions): Promise<Cluster> {
     const cluster = new Cluster(options, await Network.open(options.servers, options.seed));
     options.prepare(cluster);
@@ -138,7 +150,7 @@ export class Cluster extends Ensemble implements Testbed {
     return this.#roles.of(server);
   }
 
-  /** The leader as last observed; asks the servers if none is known. */
+  /** The leader as last observed; waits for one if none is known. */
   override leader(timeoutMs?: number): Promise<ServerProcess> {
     return this.#roles.leader(timeoutMs);
   }
@@ -151,7 +163,7 @@ export class Cluster extends Ensemble implements Testbed {
     const serves = async (server: ServerProcess) => (await this.#roles.ask(server)) !== "looking";
     await until(
       "every server to serve",
-      async () => (await Promise.all(this.servers.map(serves))).every((one) => one),
+      async () => (await Promise.all(this.servers.map(serves))).every(Boolean),
       { timeoutMs, everyMs: 100, nowMs: this.patienceMs },
     );
   }
@@ -202,6 +214,7 @@ export class Cluster extends Ensemble implements Testbed {
   #ended(server: ServerProcess, how: string, expected: boolean): void {
     this.#roles.forget(server);
     this.#options.events.ended(server, how, expected);
+
     if (expected || this.#closed) return;
     if (server.excused === null) this.crashes.push(`server ${server.id} ended by itself (${how})`);
     void this.#startAgain(server);
@@ -239,9 +252,9 @@ function createServer(
 }
 
 /**
- * Each server has its own ports in its configuration, and links instead of the other servers'
- * ports. With `reconfigEnabled` all servers need the same configuration, so there are no links.
- * `ids`: the members; default: all.
+ * The zoo.cfg of one server, with the members `ids` (default: all). It names the server's own
+ * ports, and links in place of the other servers' ports. With `reconfigEnabled` all servers need
+ * the same configuration, so they connect without links.
  */
 function configOf(
   own: ServerPorts,
@@ -255,6 +268,7 @@ function configOf(
     const quorum = network.link(own.id, peer.id, "quorum").port;
     return { ...peer, quorum, election: network.link(own.id, peer.id, "election").port };
   };
+
   return zooCfg(join(directory, "data"), own.client, [
     ...SETTINGS,
     // Steps of the charts, for trace validation.

@@ -1,15 +1,19 @@
+/**
+ * A clock that stops while one of a run's processes is ready to run but waits for a processor. Time
+ * limits for a healthy ensemble use it, so that a busy machine is not mistaken for a hanging
+ * server. Without Linux's /proc/<pid>/schedstat, it is an ordinary clock.
+ */
 import { readFileSync } from "node:fs";
 
-/**
- * A clock that stops while one of the run's processes is ready to run but waits for a processor.
- * Time limits for a healthy ensemble use it, so that a busy machine is not mistaken for a hanging
- * server.
- */
 export class CpuAdjustedClock {
   readonly #pids: () => readonly number[];
-  #waited = new Map<number, number>();
-  #atMs = performance.now();
-  #grantedMs = 0;
+
+  /** At the last reading: how long each process had waited in total, and the real time. */
+  #waitedMs = new Map<number, number>();
+  #readAtMs = performance.now();
+
+  /** The time that this clock shows. */
+  #elapsedMs = 0;
 
   /** `pids`: returns the processes that are currently running. */
   constructor(pids: () => readonly number[]) {
@@ -17,17 +21,18 @@ export class CpuAdjustedClock {
   }
 
   /**
-   * Call this about once a second. For longer intervals only the sum of all waits is known, and
-   * waits of several processes overlap.
+   * Call this about once a second. It subtracts the longest wait of any process since the last
+   * call, because the kernel does not say how the waits of several processes overlap.
    */
   readonly nowMs = (): number => {
-    const nowMs = performance.now();
-    const waited = new Map(this.#pids().map((pid) => [pid, waitedMs(pid)]));
-    const waits = [...waited].map(([pid, ms]) => ms - (this.#waited.get(pid) ?? ms));
-    this.#grantedMs += Math.max(0, nowMs - this.#atMs - Math.max(0, ...waits));
-    this.#atMs = nowMs;
-    this.#waited = waited;
-    return this.#grantedMs;
+    const realMs = performance.now();
+    const totalsMs = new Map(this.#pids().map((pid) => [pid, waitedMs(pid)]));
+    const newWaitsMs = [...totalsMs].map(([pid, ms]) => ms - (this.#waitedMs.get(pid) ?? ms));
+    this.#elapsedMs += Math.max(0, realMs - this.#readAtMs - Math.max(0, ...newWaitsMs));
+
+    this.#readAtMs = realMs;
+    this.#waitedMs = totalsMs;
+    return this.#elapsedMs;
   };
 }
 

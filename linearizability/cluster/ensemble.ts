@@ -1,4 +1,9 @@
-/** Ensembles of real processes: `await using ensemble = await startEnsemble({ servers: 3 })`. */
+/**
+ * Ensembles of real server processes on this machine, of Zoetrope, Apache ZooKeeper or both, for
+ * system tests, benchmarks and runs with faults:
+ *
+ *     await using ensemble = await startEnsemble({ servers: 3 });
+ */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -11,27 +16,37 @@ import { serverLine, zooCfg } from "./zoo-cfg.ts";
 export interface EnsembleOptions {
   /** Number of servers; 1 is a standalone server. */
   readonly servers: number;
+
   /** One kind for all servers, or one for each. */
   readonly kind?: ServerKind | readonly ServerKind[];
+
   /** Default: the one for each server's kind. */
   readonly launcher?: Launcher;
+
   /** Where the temporary directory is created; default: the system's place. */
   readonly parentDir?: string | null;
+
   /** Additional lines of zoo.cfg for all servers. */
   readonly settings?: readonly string[];
+
   /** Additional lines for one server, whose data is in `home`. */
   readonly ownSettings?: (server: ServerPorts & { readonly home: string }) => readonly string[];
+
   /**
    * Whether the configuration is in a separate file, as Apache writes it if the membership can
    * change.
    */
   readonly dynamicConfigFile?: boolean;
+
   /** Ids of observers. */
   readonly observers?: readonly number[];
+
   /** false: prepare the servers without starting them. */
   readonly start?: boolean;
+
   /** Puts files into a server's data directory before its first start. */
   readonly seed?: (dataDir: string) => void;
+
   /** Time limit until all servers serve. */
   readonly timeoutMs?: number;
 }
@@ -45,6 +60,7 @@ process.once("exit", () => {
   }
 });
 
+/** A set of server processes. Disposing of it kills them, and removes its temporary directory. */
 export class Ensemble implements AsyncDisposable {
   readonly servers: readonly ServerProcess[];
   readonly #temporaryDir: string | null;
@@ -90,15 +106,16 @@ export class Ensemble implements AsyncDisposable {
 
   /** The leader or standalone server; waits for one if necessary. */
   async leader(timeoutMs = 30_000): Promise<ServerProcess> {
-    const lead = async (server: ServerProcess) =>
+    const leads = async (server: ServerProcess) =>
       ["leader", "standalone"].includes((await server.mode()) ?? "");
+
     return until(
       "a leader",
       async () => {
-        const modes = await Promise.all(
-          this.running.map(async (server) => ((await lead(server)) ? server : null)),
+        const leaders = await Promise.all(
+          this.running.map(async (server) => ((await leads(server)) ? server : null)),
         );
-        return modes.find((server) => server !== null);
+        return leaders.find((server) => server !== null);
       },
       { timeoutMs },
     );
@@ -134,6 +151,7 @@ export class Ensemble implements AsyncDisposable {
     undisposed.delete(this);
   }
 
+  /** Removes the temporary directory, unless ZOETROPE_KEEP_DATA=1 asks to keep it. */
   removeFiles(): void {
     if (this.#temporaryDir === null) return;
     if (process.env["ZOETROPE_KEEP_DATA"] === "1") {
@@ -148,6 +166,7 @@ export class Ensemble implements AsyncDisposable {
 export async function startEnsemble(options: EnsembleOptions): Promise<Ensemble> {
   const { servers: count, kind = "zoetrope", launcher, settings = [], observers = [] } = options;
   const directory = mkdtempSync(join(options.parentDir ?? tmpdir(), "zoetrope-test-"));
+
   const all = await serverPorts(count);
   const members = all.map((ports) =>
     serverLine(ports, observers.includes(ports.id) ? "observer" : "participant"),
@@ -157,6 +176,7 @@ export async function startEnsemble(options: EnsembleOptions): Promise<Ensemble>
     writeFileSync(file, members.join("\n"));
     members.splice(0, members.length, `dynamicConfigFile=${file}`);
   }
+
   const servers = all.map((ports, index) => {
     const home = join(directory, String(ports.id));
     const lines = [
@@ -165,17 +185,18 @@ export async function startEnsemble(options: EnsembleOptions): Promise<Ensemble>
       ...(count > 1 ? members : []),
     ];
     options.seed?.(home);
-    const own = typeof kind === "string" ? kind : kind[index]!;
     return new ServerProcess({
-      kind: own,
+      kind: typeof kind === "string" ? kind : kind[index]!,
       launcher,
       ports,
       directory: home,
       zooCfg: zooCfg(home, ports.client, lines),
     });
   });
+
   const ensemble = new Ensemble(servers, directory);
   if (options.start === false) return ensemble;
+
   try {
     ensemble.startAll();
     await ensemble.serves(options.timeoutMs);

@@ -1,6 +1,7 @@
 /**
- * Finds other software for tests on this machine: Debian's packages, or a ZooKeeper release in
- * ZOOKEEPER_HOME.
+ * Finds the other software that tests use, if it is installed: Apache ZooKeeper, Curator, kazoo and
+ * so on. It looks for Debian's packages, and in ZOOKEEPER_HOME and CURATOR_HOME. Tests that need a
+ * missing program are skipped.
  */
 
 import { existsSync, readdirSync } from "node:fs";
@@ -10,6 +11,7 @@ import { execaSync } from "execa";
 
 const SLF4J = "/usr/share/java/slf4j-simple.jar";
 
+/** Whether the command can be run, and succeeds. */
 function run(command: string, args: readonly string[]): boolean {
   return !execaSync(command, args, { stdio: "ignore", reject: false, timeout: 30_000 }).failed;
 }
@@ -18,6 +20,7 @@ function run(command: string, args: readonly string[]): boolean {
 export const apacheClassPath: string | null = (() => {
   const home = process.env["ZOOKEEPER_HOME"];
   if (home !== undefined && existsSync(join(home, "lib"))) return `${join(home, "lib")}/*`;
+
   const jar = "/usr/share/java/zookeeper.jar";
   if (!existsSync(jar) || !run("java", ["-version"])) return null;
   return existsSync(SLF4J) ? `${jar}:${SLF4J}` : jar;
@@ -26,6 +29,7 @@ export const apacheClassPath: string | null = (() => {
 /** The class path including the libraries that Apache ZooKeeper needs for TLS, or null. */
 export const apacheTlsClassPath: string | null = (() => {
   if (apacheClassPath === null || apacheClassPath.endsWith("/*")) return apacheClassPath;
+
   const jars = readdirSync("/usr/share/java").filter(
     (name) => /^netty-[a-z-]+\.jar$/.test(name) && name !== "netty-all.jar",
   );
@@ -50,11 +54,13 @@ export const referenceClassPath: string | null = (() => {
 export const curatorClassPath: string | null = (() => {
   const home = process.env["CURATOR_HOME"];
   if (home !== undefined) return join(home, "*");
+
   const curator = ["client", "framework", "recipes", "x-discovery"].map(
     (part) => `curator-${part}`,
   );
   const names = [...curator, "guava", "jackson-core", "jackson-annotations", "jackson-databind"];
   const jars = names.map((name) => `/usr/share/java/${name}.jar`);
+
   return apacheClassPath !== null && jars.every((jar) => existsSync(jar))
     ? [apacheClassPath, ...jars].join(":")
     : null;
@@ -73,9 +79,10 @@ export const cShell: string | null =
 export const kazooPython: string | null =
   ["/usr/bin/python3", "python3"].find((python) => run(python, ["-c", "import kazoo"])) ?? null;
 
+/** Whether curl is installed. */
 export const curl: boolean = run("curl", ["--version"]);
 
-/** For a test's name: the reason why it did not run. */
+/** A suffix for the name of a test, which says why it did not run; empty if it can run. */
 export function unless(installed: boolean, what: string): string {
   return installed ? "" : ` (not run: ${what} is not installed)`;
 }
@@ -83,6 +90,7 @@ export function unless(installed: boolean, what: string): string {
 /** Version of the installed Apache server, such as 3.8.0, or null. */
 export const apacheVersion: string | null = (() => {
   if (apacheClassPath === null) return null;
+
   const folder = apacheClassPath.endsWith("/*") ? apacheClassPath.slice(0, -2) : "/usr/share/java";
   const names = readdirSync(folder).map(
     (name) => /^zookeeper-(\d+\.\d+\.\d+)\.jar$/.exec(name)?.[1],

@@ -1,9 +1,14 @@
-/** Controls an interactive program: sends a line and waits for the expected answer. */
+/**
+ * Controls an interactive program, such as a ZooKeeper shell, for a test. Like `expect`, it sends a
+ * line and waits until the output matches a pattern.
+ */
 import { execa } from "execa";
 import { until } from "./until.ts";
 
 export interface ConversationOptions {
   readonly env?: Readonly<Record<string, string>>;
+
+  /** The time limit of each wait for output. */
   readonly timeoutMs?: number;
 }
 
@@ -11,8 +16,11 @@ export class InteractiveProgram implements AsyncDisposable {
   readonly #child;
   readonly #timeoutMs: number;
   #output = "";
+
   /** Position in the output up to which it has been matched. */
   #read = 0;
+
+  /** undefined while the program runs; null if a signal has ended it. */
   #exitCode: number | null | undefined;
 
   constructor(
@@ -28,9 +36,11 @@ export class InteractiveProgram implements AsyncDisposable {
       buffer: false,
       cleanup: true,
     });
+
     this.#child.all.on("data", (chunk: Buffer) => {
       this.#output += chunk.toString();
     });
+
     // Ignores errors from writing to a program that has ended.
     this.#child.stdin.on("error", () => {});
     this.#child.then((result) => {
@@ -56,7 +66,7 @@ export class InteractiveProgram implements AsyncDisposable {
     this.#child.stdin.write(`${line}\n`);
   }
 
-  /** Waits for output without sending anything. */
+  /** Waits for output without sending anything. `after` is only for the message of a timeout. */
   async hears(answer: RegExp, after = ""): Promise<RegExpExecArray> {
     const look = () => {
       const match = new RegExp(answer.source, answer.flags.replace("g", "")).exec(
@@ -67,6 +77,7 @@ export class InteractiveProgram implements AsyncDisposable {
       }
       return match;
     };
+
     try {
       const match = await until(`${answer}${after === "" ? "" : ` after "${after}"`}`, look, {
         timeoutMs: this.#timeoutMs,
@@ -85,7 +96,7 @@ export class InteractiveProgram implements AsyncDisposable {
     this.#child.kill(name);
   }
 
-  /** Waits until the program has ended and returns its exit code. */
+  /** Closes the program's input, waits until it has ended, and returns its exit code. */
   async ended(): Promise<number | null> {
     this.#child.stdin.end();
     const result = await this.#child;

@@ -1,4 +1,7 @@
-/** The commands that start Zoetrope and Apache ZooKeeper. */
+/**
+ * The command lines with which tests start real processes: servers of Zoetrope and of Apache
+ * ZooKeeper, the commands of bin/zoetrope, and Apache's shell.
+ */
 import { existsSync, readFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { execa } from "execa";
@@ -8,14 +11,17 @@ import { InteractiveProgram } from "./interactive-program.ts";
 
 export type ServerKind = "zoetrope" | "apache";
 
+/** How to start one server process. */
 export interface Launch {
   readonly command: string;
   readonly args: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
+
   /**
    * Opens an IPC channel. A Zoetrope server with one ends when this process does, even by SIGKILL.
    */
   readonly ipc?: boolean;
+
   /**
    * Sends a signal to the server, if that is not the process `pid` itself. The process then leads a
    * group of its own.
@@ -23,6 +29,7 @@ export interface Launch {
   readonly signal?: (name: NodeJS.Signals, pid: number) => void;
 }
 
+/** Gives the launch of a server with this zoo.cfg. */
 export type Launcher = (configFile: string) => Launch;
 
 const EXECUTABLE = inCheckout("bin/zoetrope");
@@ -32,6 +39,7 @@ export function entryOf(build: string): string {
   return join(build, "src", "cli", "main.js");
 }
 
+/** Whether the directory holds a compiled Zoetrope. */
 export function isBuild(directory: string): boolean {
   return existsSync(entryOf(directory));
 }
@@ -39,9 +47,11 @@ export function isBuild(directory: string): boolean {
 interface ZoetropeOptions extends Pick<Launch, "env" | "ipc"> {
   /** bin/zoetrope of a built checkout, or the entry point of a build; default: this checkout. */
   readonly main?: string;
+
   readonly nodeArgs?: readonly string[];
 }
 
+/** Starts Zoetrope's server. */
 export function zoetropeLauncher({
   main,
   nodeArgs = [],
@@ -53,6 +63,7 @@ export function zoetropeLauncher({
   const file = main ?? EXECUTABLE;
   const [command, ...args] =
     file.endsWith(".js") || nodeArgs.length > 0 ? [process.execPath, ...nodeArgs, file] : [file];
+
   return (configFile) => ({
     command,
     args: [...args, "server", configFile],
@@ -61,16 +72,18 @@ export function zoetropeLauncher({
   });
 }
 
-/** The default options make the JVM small and quick to start. */
+/** Starts Apache ZooKeeper's server. The default options make the JVM small and quick to start. */
 export function apacheLauncher(
   jvmArgs = ["-Xmx256m", "-XX:TieredStopAtLevel=1"],
   classPath = apacheTlsClassPath ?? apacheClassPath,
 ): Launcher {
   return (configFile) => {
     if (classPath === null) throw new Error("Apache ZooKeeper is not installed");
+
     // Apache ZooKeeper reads this setting only from a system property.
     const readOnly = /^readonlymode\.enabled=true$/m.test(readFileSync(configFile, "utf8"));
     const properties = ["-Dzookeeper.jmx.log4j.disable=true", `-Dreadonlymode.enabled=${readOnly}`];
+
     const main = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
     return {
       command: "java",
@@ -96,7 +109,7 @@ export async function zoetrope(...args: readonly string[]): Promise<CommandResul
   return { exitCode, output: all };
 }
 
-/** Starts a command that runs until it is stopped. */
+/** Starts a command of bin/zoetrope that runs until it is stopped. */
 export function zoetropeConversation(...args: readonly string[]): InteractiveProgram {
   return new InteractiveProgram(EXECUTABLE, args, { timeoutMs: 30_000 });
 }

@@ -1,4 +1,7 @@
-/** TCP ports for servers under test, on 127.0.0.1. */
+/**
+ * Reserves TCP ports on 127.0.0.1 for servers under test. A reservation holds across processes, so
+ * that tests can run in parallel, and ends when its process exits.
+ */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -7,40 +10,45 @@ import { portProblem } from "../../src/cli/start/free-ports.ts";
 export const HOST = "127.0.0.1";
 
 /**
- * Below the range that Linux uses for outgoing connections (32768–60999), so that no client can
- * occupy the port.
+ * Ports are drawn from this range. It is below the one that Linux uses for outgoing connections
+ * (32768–60999), so that no client can occupy a port.
  */
-const FIRST = 10_000;
-const LAST = 32_000;
+const FIRST_PORT = 10_000;
+const LAST_PORT = 32_000;
 
 /**
- * Directory with one file per reserved port. A port may be unused for seconds before its server
- * listens or between restarts, so the files prevent that another test uses it and that clients
- * reach the wrong ensemble.
+ * A directory with one file per reserved port, which holds the pid of its owner. A port may be
+ * unused for seconds, before its server listens or between restarts. Without the file, another test
+ * could take it, and clients would reach the wrong ensemble.
  */
 const CLAIMS = join(tmpdir(), "zoetrope-ports");
 
-const given = new Set<number>();
+/** The ports that this process has reserved. */
+const reserved = new Set<number>();
 
 /** Random ports on which nobody listens and that are not reserved, by this or another process. */
 export async function freePorts(count: number): Promise<number[]> {
   const ports: number[] = [];
   while (ports.length < count) {
-    const port = FIRST + Math.floor(Math.random() * (LAST - FIRST));
-    if (given.has(port) || !claim(port) || (await portProblem(port)) !== null) continue;
+    const port = FIRST_PORT + Math.floor(Math.random() * (LAST_PORT - FIRST_PORT));
+    if (reserved.has(port) || !claim(port) || (await portProblem(port)) !== null) continue;
     ports.push(port);
   }
   return ports;
 }
 
+/** The ports of one server. */
 export interface ServerPorts {
   readonly id: number;
+
   /** Default: HOST. */
   readonly host?: string;
+
   readonly client: number;
   readonly quorum: number;
   readonly election: number;
-  /** Of the AdminServer. */
+
+  /** The HTTP port of the AdminServer. */
   readonly admin: number;
 }
 
@@ -59,10 +67,12 @@ export function serverPorts(count: number): Promise<ServerPorts[]> {
   );
 }
 
+/** Reserves a port. Returns false if another process has it. */
 function claim(port: number): boolean {
   const file = join(CLAIMS, String(port));
   mkdirSync(CLAIMS, { recursive: true });
   if (isHeld(file)) return false;
+
   try {
     rmSync(file, { force: true });
     writeFileSync(file, String(process.pid), { flag: "wx" });
@@ -70,8 +80,9 @@ function claim(port: number): boolean {
     if ((error as NodeJS.ErrnoException).code === "EEXIST") return false;
     throw error;
   }
-  if (given.size === 0) process.once("exit", release);
-  given.add(port);
+
+  if (reserved.size === 0) process.once("exit", release);
+  reserved.add(port);
   return true;
 }
 
@@ -86,5 +97,5 @@ function isHeld(file: string): boolean {
 }
 
 function release(): void {
-  for (const port of given) rmSync(join(CLAIMS, String(port)), { force: true });
+  for (const port of reserved) rmSync(join(CLAIMS, String(port)), { force: true });
 }

@@ -1,9 +1,14 @@
-/** Follows the roles of servers by asking them four-letter words. */
+/**
+ * Follows which real server processes lead, follow or look for a leader, by asking them the
+ * four-letter word `srvr` regularly. Nemeses choose their victims by these roles, and the history
+ * records each change.
+ */
 import { type Machine, ROLE_OF_MODE, type Role } from "./testbed.ts";
 import { until } from "./until.ts";
 
 const POLL_MS = 400;
 
+/** A server that answers four-letter words. */
 export interface Askable extends Machine {
   ask(word: string): Promise<string>;
 }
@@ -14,17 +19,18 @@ export class Roles<Server extends Askable> {
   readonly #known = new Map<Server, { readonly role: Role; readonly epoch: number | null }>();
   readonly #poll: NodeJS.Timeout;
 
-  /** `changed` gets an epoch only for a leader. */
+  /** Starts to poll. `changed` is called for each new role; it gets an epoch only for a leader. */
   constructor(
     servers: readonly Server[],
     changed: (server: Server, role: Role, epoch: number | null) => void,
   ) {
     this.#servers = servers;
     this.#changed = changed;
+
     // A server that does not answer must not delay the questions to the others.
     const asked = new Set<Server>();
     this.#poll = setInterval(() => {
-      for (const server of servers.filter((it) => !asked.has(it))) {
+      for (const server of servers.filter((candidate) => !asked.has(candidate))) {
         asked.add(server);
         void this.ask(server).then(() => asked.delete(server));
       }
@@ -35,22 +41,25 @@ export class Roles<Server extends Askable> {
     clearInterval(this.#poll);
   }
 
-  /** As last observed. */
+  /** The role as last observed. */
   of(server: Server): Role {
     return (server.running && this.#known.get(server)?.role) || "looking";
   }
 
+  /** Waits until a healthy server is known to lead. */
   leader(timeoutMs = 15_000): Promise<Server> {
     return until(
       "a leader",
-      () => this.#servers.find((it) => it.healthy && this.of(it) === "leading"),
+      () => this.#servers.find((server) => server.healthy && this.of(server) === "leading"),
       { timeoutMs },
     );
   }
 
+  /** Asks a server for its role now. Without an answer, the result is "looking". */
   async ask(server: Server): Promise<Role> {
     const answer = await askIfHealthy(server, "srvr");
     const role = ROLE_OF_MODE[/^Mode: (.+)$/m.exec(answer)?.[1] ?? ""] ?? "looking";
+
     // A missing answer proves nothing: the server may be busy or about to be paused.
     if (answer !== "" && server.healthy) {
       this.set(server, role, Math.floor((zxidIn(answer) ?? 0) / 2 ** 32));
@@ -58,9 +67,11 @@ export class Roles<Server extends Askable> {
     return role;
   }
 
+  /** Records a role that was observed, here or elsewhere. The epoch counts only for a leader. */
   set(server: Server, role: Role, anyEpoch: number): void {
     const known = this.#known.get(server);
     const epoch = role === "leading" ? anyEpoch : null;
+
     // A new epoch is recorded even if the same server leads again.
     if (known?.role === role && (epoch ?? 0) <= (known.epoch ?? 0)) return;
     this.#known.set(server, { role, epoch });
@@ -72,6 +83,7 @@ export class Roles<Server extends Askable> {
   }
 }
 
+/** The answer to a four-letter word; empty if there is none. */
 const askIfHealthy = async (server: Askable, word: string): Promise<string> =>
   server.healthy ? server.ask(word).catch(() => "") : "";
 
@@ -80,6 +92,7 @@ function zxidIn(answer: string): number | null {
   return zxid === undefined ? null : Number.parseInt(zxid, 16);
 }
 
+/** The last zxid that a server has applied; null if it does not serve. */
 export const lastZxidOf = async (server: Askable): Promise<number | null> =>
   zxidIn(await askIfHealthy(server, "srvr"));
 

@@ -1,5 +1,7 @@
 /**
- * A server process of Zoetrope or Apache ZooKeeper that can be started, stopped, paused and killed.
+ * One real server process of Zoetrope or Apache ZooKeeper, which tests can start, stop, pause and
+ * kill. The object outlives its processes: it keeps the configuration, the data directory and the
+ * output across restarts.
  */
 
 import { EventEmitter } from "node:events";
@@ -19,18 +21,23 @@ import { HOST, type ServerPorts } from "./ports.ts";
 import type { Machine } from "./testbed.ts";
 import { until } from "./until.ts";
 
+/** If `log` grows beyond this number of characters, its older half is dropped. */
 const MAX_LOG_LENGTH = 2 ** 25;
 
 interface ServerProcessOptions {
   readonly kind: ServerKind;
+
   /** Default: the one for `kind`. */
   readonly launcher?: Launcher | undefined;
   readonly ports: ServerPorts;
+
   /** Contains zoo.cfg. */
   readonly directory: string;
+
   /** Contains myid and version-2; default: `directory`. */
   readonly dataDir?: string;
   readonly zooCfg: string;
+
   /**
    * Whether a restart finds zoo.cfg as the server has rewritten it; otherwise each start writes the
    * file anew.
@@ -51,22 +58,32 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
   readonly clientPort: number;
   readonly directory: string;
   readonly dataDir: string;
-  /** A change takes effect at the next start. */
+
+  /** Zoetrope or Apache. A change takes effect at the next start. */
   kind: ServerKind;
+
   /** Runs the server under another program, such as a tracer. */
   wrap = (launch: Launch): Launch => launch;
+
   /** Output of all starts so far. */
   log = "";
+
   paused = false;
   heldDown = false;
   excused: string | null = null;
+
   /** Resolves when the latest process is gone, to its exit code or to null if a signal ended it. */
   ended: Promise<number | null> = Promise.resolve(null);
+
   readonly #options: ServerProcessOptions;
   #zooCfg: string;
   #configWritten = false;
   #child: Child | null = null;
+
+  /** Whether the current process has been asked to end. */
   #ending = false;
+
+  /** Sends a signal to the current process, if there is one. */
   #signal: (name: NodeJS.Signals) => void = () => {};
 
   constructor(options: ServerProcessOptions) {
@@ -126,6 +143,7 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
   /** Starts the process without waiting until it serves. */
   start(): void {
     if (this.running) throw new Error(`Server ${this.id} runs already`);
+
     const launcher =
       this.#options.launcher ?? (this.kind === "apache" ? apacheLauncher() : zoetropeLauncher());
     const launch = this.wrap(launcher(this.#writeConfig()));
@@ -133,16 +151,25 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
     for (const input of [child.stdout, child.stderr]) {
       createInterface({ input }).on("line", (line) => this.#logged(line));
     }
+
     this.#child = child;
-    this.#signal = (name) =>
-      this.#child === child && (launch.signal ? launch.signal(name, child.pid!) : child.kill(name));
+    this.#signal = (name) => {
+      if (this.#child !== child) return;
+      if (launch.signal) {
+        launch.signal(name, child.pid!);
+      } else {
+        child.kill(name);
+      }
+    };
     this.#ending = false;
+
     this.ended = child.then(({ exitCode = null, signal }) => {
       this.#child = null;
       this.paused = false;
       this.emit("ended", signal ?? `exit code ${exitCode}`, this.#ending);
       return exitCode;
     });
+
     this.emit("started", launch);
   }
 
@@ -159,10 +186,12 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
    */
   async stop(graceMs = 5000): Promise<number | null> {
     if (!this.running) return null;
+
     this.#ending = true;
     this.#signal("SIGTERM");
     // A paused process handles SIGTERM only after SIGCONT.
     this.resume();
+
     const timer = setTimeout(() => this.#signal("SIGKILL"), graceMs);
     return this.ended.finally(() => clearTimeout(timer));
   }
@@ -185,6 +214,7 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
     rmSync(this.filesDir, { recursive: true, force: true });
   }
 
+  /** Asks a four-letter word, such as `srvr`. */
   ask(word: string): Promise<string> {
     return askFourLetterWord(HOST, this.clientPort, word);
   }
@@ -203,10 +233,11 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
     });
   }
 
-  /** Returns the path of zoo.cfg. */
+  /** Writes zoo.cfg and myid, unless they must be kept. Returns the path of zoo.cfg. */
   #writeConfig(): string {
     const file = join(this.directory, "zoo.cfg");
     if (this.#configWritten && this.#options.keepsConfig) return file;
+
     mkdirSync(this.dataDir, { recursive: true });
     writeFileSync(file, this.#zooCfg);
     writeFileSync(join(this.dataDir, "myid"), `${this.id}\n`);
@@ -220,6 +251,7 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
     this.emit("line", line);
   }
 
+  /** An error whose message ends with the server's last output. */
   #failure(message: string): Error {
     return new Error(`${message}\n--- its log:\n${this.log.slice(-6000)}`);
   }

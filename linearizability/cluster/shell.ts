@@ -1,15 +1,18 @@
-/** Commands for a shell. */
+/** Helpers for the test tools that print or run command lines. */
 import { execaSync } from "execa";
 import { UsageError } from "../../src/cli/command-line.ts";
 
-/** These words as a line that a POSIX shell splits into them again. */
+/** Joins words to a line, quoted so that a POSIX shell splits it into the same words. */
 export function quoted(...words: readonly string[]): string {
   return words
     .map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`))
     .join(" ");
 }
 
-/** CONTAINER_ENGINE, or else podman, or else docker. @throws UsageError */
+/**
+ * The command that runs containers: CONTAINER_ENGINE, or else podman, or else docker.
+ * @throws UsageError if there is none
+ */
 export function containerEngine(): string {
   const isInstalled = (name: string) => !execaSync(name, ["--version"], { reject: false }).failed;
   const engine = process.env["CONTAINER_ENGINE"] ?? ["podman", "docker"].find(isInstalled);
@@ -19,7 +22,7 @@ export function containerEngine(): string {
   return engine;
 }
 
-/** `--name value` for each option that is given. */
+/** The words `--name value` for each option that is defined. A list is joined with commas. */
 export function argsOf(
   options: Readonly<Record<string, string | number | readonly string[] | undefined>>,
 ): string[] {

@@ -1,4 +1,7 @@
-/** Finds out what a server of another system can do, without changing its tree. */
+/**
+ * Finds out which of the newer requests a server supports, without changing its tree. Runs against
+ * old versions of ZooKeeper, or against other implementations, skip what those do not have.
+ */
 import { randomUUID } from "node:crypto";
 import { connect, ErrorCode, type ZooKeeper, ZooKeeperError } from "../../src/client/index.ts";
 import { within } from "./until.ts";
@@ -6,8 +9,8 @@ import { within } from "./until.ts";
 const ANSWER_WITHIN_MS = 10_000;
 
 /**
- * Each is tried below a znode that does not exist. A server that knows it accepts it, or says
- * NONODE.
+ * The requests that a server may lack. Each is tried below a znode that does not exist, so a server
+ * that knows the request either accepts it or answers NONODE.
  */
 const OPTIONAL = {
   create2: (zk, path) => zk.create2(path),
@@ -36,9 +39,12 @@ export async function inSession<T>(
   }
 }
 
+/** The optional requests that the servers of this connect string do not support. */
 export async function requestsMissingAt(connectString: string): Promise<Set<OptionalRequest>> {
   const missing = new Set<OptionalRequest>();
-  // Some servers close the connection after an unknown request.
+
+  // Each request gets its own session, because some servers close the connection after an unknown
+  // request.
   for (const [name, request] of Object.entries(OPTIONAL)) {
     await inSession<unknown>(connectString, (zk) =>
       request(zk, `/zoetrope-${randomUUID()}/probe`),

@@ -1,6 +1,7 @@
 /**
- * The servers that a tool starts and tests: ours, a release of Apache ZooKeeper, a local command,
- * or an image.
+ * The system under test: the kind of servers that a tool such as `npm run faults` starts. It is
+ * Zoetrope, a release of Apache ZooKeeper, a local command, or a container image. This file has the
+ * command-line options that choose it, and the way to launch each.
  */
 import { randomUUID } from "node:crypto";
 import { dirname, join, resolve } from "node:path";
@@ -22,15 +23,19 @@ import { argsOf, containerEngine, quoted } from "./shell.ts";
 export interface System {
   /** For reports: "Apache ZooKeeper 3.9.3". */
   readonly name: string;
-  /** Of every server but ours, only what Apache ZooKeeper does is expected. */
+
+  /** Every server other than Zoetrope counts as "apache": only Apache's behaviour is expected. */
   readonly kind: ServerKind;
   readonly launcher: Launcher;
+
   /** Whether another program stands between this process and the server. */
   readonly isWrapped: boolean;
+
   /** The words of a command line that choose it. */
   readonly args: readonly string[];
 }
 
+/** The values of `SYSTEM_OPTIONS`. */
 export interface SystemOptions {
   readonly peer?: string;
   readonly serverBuild?: string;
@@ -38,6 +43,7 @@ export interface SystemOptions {
   readonly image?: string;
 }
 
+/** In a user's command, this stands for the path of the server's zoo.cfg. */
 const CONFIG = "{config}";
 const IN_AN_IMAGE = `zkServer.sh start-foreground ${CONFIG}`;
 const VERSION = /^\d+\.\d+\.\d+$/;
@@ -61,7 +67,10 @@ export const SYSTEM_OPTIONS = {
   ),
 };
 
-/** Downloads a release if that is needed. @throws UsageError */
+/**
+ * The system that the options choose. A release of Apache ZooKeeper is downloaded if need be.
+ * @throws UsageError
+ */
 export function systemOf({
   peer = "zoetrope",
   serverBuild,
@@ -73,52 +82,59 @@ export function systemOf({
       `--command must contain ${CONFIG}, which stands for the server's zoo.cfg.`,
     );
   }
+
   const args = argsOf({
     peer: peer === "zoetrope" ? undefined : peer,
     "server-build": serverBuild,
     command,
     image,
   });
-  const other = { kind: "apache", isWrapped: (image ?? command) !== undefined, args } as const;
+
+  const common = { kind: "apache", isWrapped: (image ?? command) !== undefined, args } as const;
   if (image !== undefined) {
-    return { ...other, name: image, launcher: inContainer(image, command ?? IN_AN_IMAGE) };
+    return { ...common, name: image, launcher: inContainer(image, command ?? IN_AN_IMAGE) };
   }
-  if (command !== undefined) return { ...other, name: command, launcher: inShell(command) };
+  if (command !== undefined) return { ...common, name: command, launcher: inShell(command) };
+
   if (peer === "zoetrope") {
     const launcher = zoetropeLauncher({
       main: entryOf(serverBuild ?? inCheckout("build")),
       ipc: true,
     });
-    return { ...other, name: "Zoetrope", kind: peer, launcher };
+    return { ...common, name: "Zoetrope", kind: peer, launcher };
   }
+
   if (serverBuild !== undefined) {
     throw new UsageError("--server-build is only for Zoetrope's servers.");
   }
   if (VERSION.test(peer)) {
     return {
-      ...other,
+      ...common,
       name: `Apache ZooKeeper ${peer}`,
-      launcher: apacheLauncher(undefined, release(peer)),
+      launcher: apacheLauncher(undefined, fetchRelease(peer)),
     };
   }
+
   if (peer !== "apache" && peer !== "zookeeper") {
     throw new UsageError(
       `--peer takes zoetrope, apache, or a version such as 3.9.3, and not "${peer}".`,
     );
   }
+
   if (apacheVersion === null) {
     throw new UsageError(
       "Apache ZooKeeper is not installed. Set ZOOKEEPER_HOME, or name a version: --peer 3.9.7",
     );
   }
-  return { ...other, name: `Apache ZooKeeper ${apacheVersion}`, launcher: apacheLauncher() };
+  return { ...common, name: `Apache ZooKeeper ${apacheVersion}`, launcher: apacheLauncher() };
 }
 
-/** Returns the class path. */
-function release(version: string): string {
+/** Downloads a release of Apache ZooKeeper unless it is cached. Returns its class path. */
+function fetchRelease(version: string): string {
   if (execaSync("java", ["-version"], { reject: false }).failed) {
     throw new UsageError("Apache ZooKeeper needs Java, which is not installed.");
   }
+
   const { failed, stdout, stderr } = execaSync(inCheckout(".ci/fetch-apache"), [version], {
     reject: false,
   });
@@ -149,10 +165,12 @@ function inContainer(image: string, line: string): Launcher {
   const engine = containerEngine();
   // podman's own limits are higher than a process in another container may ask for.
   const limits = ["--ulimit=nofile=4096", "--ulimit=nproc=4096"];
-  // In both cases the server's files belong to the user who runs this.
-  const own = engine.endsWith("podman")
+
+  // With either engine, the server's files must belong to the user who runs the tool.
+  const engineOptions = engine.endsWith("podman")
     ? ["--cgroups=disabled", "--user=0", ...limits]
     : [`--user=${process.getuid!()}`];
+
   return (file) => {
     const name = `zoetrope-test-${randomUUID()}`;
     const folder = dirname(file);
@@ -162,8 +180,9 @@ function inContainer(image: string, line: string): Launcher {
       "--network=host",
       `--volume=${folder}:${folder}`,
       `--env=ZOO_LOG_DIR=${folder}`,
-      ...own,
+      ...engineOptions,
     ];
+
     return {
       command: engine,
       args: ["run", ...options, "--entrypoint=sh", image, "-c", `exec ${withConfig(line, file)}`],
@@ -172,7 +191,8 @@ function inContainer(image: string, line: string): Launcher {
           reject: false,
         });
         if (!failed || signal !== "SIGKILL") return;
-        // The container does not run yet.
+
+        // The container does not run yet, so the command that is starting it is killed.
         execaSync("sh", ["-c", `kill -9 ${pid}`], { reject: false });
         execaSync(engine, ["rm", "--force", name], { reject: false });
       },
@@ -180,6 +200,7 @@ function inContainer(image: string, line: string): Launcher {
   };
 }
 
+/** Parses the argument of --server-build. */
 function buildIn(directory: string): string {
   if (isBuild(directory)) return resolve(directory);
   throw new InvalidArgumentError(

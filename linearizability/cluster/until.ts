@@ -1,8 +1,15 @@
-/** Waits for events in another process. */
-export interface Patience {
+/**
+ * Waits in real time, for tests and tools that depend on another process. Each wait has a time
+ * limit, after which it rejects with a description of what it has waited for.
+ */
+
+export interface UntilOptions {
   readonly timeoutMs?: number;
+
+  /** The pause between two tries. */
   readonly everyMs?: number;
-  /** Of the clock that `timeoutMs` is measured with. */
+
+  /** The clock with which `timeoutMs` is measured. */
   readonly nowMs?: () => number;
 }
 
@@ -13,7 +20,7 @@ export interface Patience {
 export async function until<T>(
   what: string,
   ask: () => Promise<T | null | undefined | false> | T | null | undefined | false,
-  { timeoutMs = 20_000, everyMs = 50, nowMs = () => performance.now() }: Patience = {},
+  { timeoutMs = 20_000, everyMs = 50, nowMs = () => performance.now() }: UntilOptions = {},
 ): Promise<T> {
   const deadline = nowMs() + timeoutMs;
   for (;;) {
@@ -28,7 +35,7 @@ export function sleep(ms: number): Promise<void> {
   return new Promise((wake) => setTimeout(wake, ms));
 }
 
-/** The promise's result. Rejects with a description if it takes longer. */
+/** Returns the promise's result, or rejects if that takes longer than `timeoutMs`. */
 export function within<T>(timeoutMs: number, what: string, promise: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(

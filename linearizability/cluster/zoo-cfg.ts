@@ -1,6 +1,7 @@
-/** The zoo.cfg of a server under test. */
+/** Writes the zoo.cfg of a server process that a test starts on this machine. */
 import { HOST, type ServerPorts } from "./ports.ts";
 
+/** Lines of zoo.cfg, by key. */
 export type Settings = Readonly<Record<string, string>>;
 
 /** A short tick, so that failures are noticed soon. Session timeouts are 2 to 20 ticks. */
@@ -14,7 +15,7 @@ const DEFAULTS = [
   "admin.enableServer=false",
 ];
 
-/** Of several lines with the same key, only the last is written. */
+/** The text of a zoo.cfg. `lines` override the defaults, and a later line an earlier one. */
 export function zooCfg(dataDir: string, clientPort: number, lines: readonly string[] = []): string {
   const all = [
     ...DEFAULTS,
@@ -27,6 +28,7 @@ export function zooCfg(dataDir: string, clientPort: number, lines: readonly stri
   return `${[...byKey.values()].join("\n")}\n`;
 }
 
+/** The line that makes a server a member, as a "participant" (a voter) or an "observer". */
 export function serverLine({ id, quorum, election }: ServerPorts, role = "participant"): string {
   return `server.${id}=${HOST}:${quorum}:${election}:${role}`;
 }

@@ -1,5 +1,6 @@
 /**
- * Converts the client's operations to the format of the history: arguments and successful results.
+ * Wraps the methods of a ZooKeeper client for `RecordedClient`. Each wrapper converts the arguments
+ * and the successful result of its method to the format of the history (../history/format.ts).
  */
 import { formatSessionId } from "../../spec/vocabulary.ts";
 import type {
@@ -22,6 +23,7 @@ import type {
   SubResult,
 } from "../history/format.ts";
 
+/** Performs `call` and records it as the operation `op`. `result` converts its value. */
 type Run = <T>(
   op: Operation["op"],
   args: Arguments,
@@ -29,10 +31,12 @@ type Run = <T>(
   result: (value: T) => Result,
 ) => Promise<T>;
 
+/** Replaces one method of `zk` by one that passes the original call to `run`. */
 type Wrap = (zk: ZooKeeper, run: Run) => void;
 
 const nothing = (): Result => ({});
 
+/** One wrapper for each method that is recorded. */
 export const CLIENT_OPERATIONS: readonly Wrap[] = [
   (zk, run) => {
     const plain = zk.create.bind(zk);
@@ -44,6 +48,7 @@ export const CLIENT_OPERATIONS: readonly Wrap[] = [
         (created) => ({ path: created }),
       );
   },
+
   (zk, run) => {
     const plain = zk.create2.bind(zk);
     zk.create2 = (path, data = null, options = {}) =>
@@ -54,11 +59,13 @@ export const CLIENT_OPERATIONS: readonly Wrap[] = [
         (created) => ({ path: created.path, stat: statRecord(created.stat) }),
       );
   },
+
   (zk, run) => {
     const plain = zk.delete.bind(zk);
     zk.delete = (path, version = -1) =>
       run("delete", { path, version }, () => plain(path, version), nothing);
   },
+
   (zk, run) => {
     const plain = zk.setData.bind(zk);
     zk.setData = (path, data, version = -1) =>
@@ -71,12 +78,14 @@ export const CLIENT_OPERATIONS: readonly Wrap[] = [
         }),
       );
   },
+
   (zk, run) => {
     const plain = zk.setAcl.bind(zk);
     const result = (stat: Stat) => ({ stat: statRecord(stat) });
     zk.setAcl = (path, acl, version = -1) =>
       run("setACL", { path, acl, version }, () => plain(path, acl, version), result);
   },
+
   (zk, run) => {
     const plain = zk.getAcl.bind(zk);
     zk.getAcl = (path) =>
@@ -87,6 +96,7 @@ export const CLIENT_OPERATIONS: readonly Wrap[] = [
         ({ acl, stat }) => ({ acl, stat: statRecord(stat) }),
       );
   },
+
   (zk, run) => {
     const plain = zk.multi.bind(zk);
     zk.multi = (ops) =>
@@ -97,6 +107,7 @@ export const CLIENT_OPERATIONS: readonly Wrap[] = [
         (results) => ({ results: results.map(subResult) }),
       );
   },
+
   (zk, run) => {
     const plain = zk.getData.bind(zk);
     zk.getData = (path, watcher) =>
@@ -110,6 +121,7 @@ export const CLIENT_OPERATIONS: readonly Wrap[] = [
         }),
       );
   },
+
   (zk, run) => {
     const plain = zk.exists.bind(zk);
     // A missing node is recorded as `fail` with NONODE, so a success always has a Stat.
@@ -121,6 +133,7 @@ export const CLIENT_OPERATIONS: readonly Wrap[] = [
         (stat) => ({ stat: statRecord(stat as Stat) }),
       );
   },
+
   (zk, run) => {
     const plain = zk.getChildren.bind(zk);
     zk.getChildren = (path, watcher) =>
@@ -131,6 +144,7 @@ export const CLIENT_OPERATIONS: readonly Wrap[] = [
         (children) => ({ children }),
       );
   },
+
   (zk, run) => {
     const plain = zk.getChildren2.bind(zk);
     zk.getChildren2 = (path, watcher) =>
@@ -144,10 +158,12 @@ export const CLIENT_OPERATIONS: readonly Wrap[] = [
         }),
       );
   },
+
   (zk, run) => {
     const plain = zk.sync.bind(zk);
     zk.sync = (path) => run("sync", { path }, () => plain(path), nothing);
   },
+
   (zk, run) => {
     const plain = zk.addWatch.bind(zk);
     zk.addWatch = (path, watcher, options = {}) => {
@@ -155,6 +171,7 @@ export const CLIENT_OPERATIONS: readonly Wrap[] = [
       return run("addWatch", { path, mode }, () => plain(path, watcher, options), nothing);
     };
   },
+
   (zk, run) => {
     const plain = zk.removeWatches.bind(zk);
     zk.removeWatches = (path, type = "any", watcher, options) =>

@@ -1,6 +1,7 @@
 /**
- * After the faults: reads all nodes from every server after a sync, and checks that all servers
- * have the same tree.
+ * The last phase of a run, after all faults are healed. It reads the nodes from every server after
+ * a sync, so that the history shows the checker what each server has kept. Then it checks that all
+ * servers reach the same zxid, and have the same digests of their trees.
  */
 
 import { counterOf, type Zxid } from "../../spec/vocabulary.ts";
@@ -11,14 +12,16 @@ import type { Recorder } from "./recorder.ts";
 
 /** Maximum number of nodes that are read on every server; parents come first. */
 const MAX_NODES = 3000;
+
 /**
- * Servers remember the digest of every 128th txn; after this many further txns there is a common
- * one.
+ * Servers remember the digest of every 128th txn. After this many further txns, they all have one
+ * in common.
  */
-const FILLER = 130;
+const FILLER_TXNS = 130;
+
 const CAUGHT_UP_WITHIN_MS = 20_000;
 
-/** @returns problems as sentences */
+/** Returns a sentence for each problem. Unless `leaderServes`, no client reads from the leader. */
 export async function finalPhase(
   cluster: Testbed,
   workloadContext: WorkloadContext,
@@ -31,17 +34,23 @@ export async function finalPhase(
   const clients = await Promise.all(
     serving.map((member) => onlyOn(cluster, workloadContext, member)),
   );
+
   const [first] = clients as [RecordedClient, ...RecordedClient[]];
   await attempt(() => first.zk.create("/final"));
   await Promise.all(
-    Array.from({ length: FILLER }, (_, i) => attempt(() => first.zk.setData("/final", String(i)))),
+    Array.from({ length: FILLER_TXNS }, (_, i) =>
+      attempt(() => first.zk.setData("/final", String(i))),
+    ),
   );
+
   for (const client of clients) await readAll(client);
   for (const client of clients) await workloadContext.close(client);
+
   const findings = await sameZxid(cluster);
   return [...findings, ...(await sameDigests(cluster, recorder))];
 }
 
+/** Opens a client that can reach only this server. */
 async function onlyOn(
   cluster: Testbed,
   workloadContext: WorkloadContext,
@@ -57,9 +66,11 @@ async function onlyOn(
   return client;
 }
 
+/** Syncs, and then reads the tree level by level, except for /zookeeper. */
 async function readAll(client: RecordedClient): Promise<void> {
   const { zk } = client;
   await zk.sync("/");
+
   let level = ["/"];
   for (let read = 0; level.length > 0 && read < MAX_NODES; read += level.length) {
     const nodes = level.slice(0, MAX_NODES - read);
@@ -77,26 +88,32 @@ async function readAll(client: RecordedClient): Promise<void> {
   }
 }
 
+/** Waits until all servers have applied the same txns. Returns a sentence if they do not. */
 async function sameZxid(cluster: Testbed): Promise<string[]> {
   const zxids = async () => Promise.all(cluster.servers.map((member) => cluster.lastZxid(member)));
   const untilMs = cluster.patienceMs() + CAUGHT_UP_WITHIN_MS;
+
   // Until its first txn, a leader shows the beginning of its epoch.
   const differ = (all: (number | null)[]) =>
-    new Set(all.filter((it) => !it || counterOf(it as Zxid) > 0)).size > 1;
+    new Set(all.filter((zxid) => !zxid || counterOf(zxid as Zxid) > 0)).size > 1;
+
   for (let last = await zxids(); differ(last); last = await zxids()) {
     await cluster.time.sleep(50);
     if (cluster.patienceMs() <= untilMs) continue;
-    const said = last.map(
+
+    const states = last.map(
       (zxid, index) => `server ${index + 1}: ${zxid === null ? "none" : `0x${zxid.toString(16)}`}`,
     );
-    return [`The servers do not come to one zxid: ${said.join(", ")}.`];
+    return [`The servers do not come to one zxid: ${states.join(", ")}.`];
   }
   return [];
 }
 
+/** Records the servers' digests. Returns sentences about the first few that differ at one zxid. */
 async function sameDigests(cluster: Testbed, recorder: Recorder): Promise<string[]> {
   const findings: string[] = [];
   const known = new Map<number, { readonly digest: string; readonly server: number }>();
+
   for (const member of cluster.servers) {
     for (const [zxid, digest] of await cluster.digests(member)) {
       recorder.write({ kind: "digest", t: recorder.now(), server: member.id, zxid, digest });

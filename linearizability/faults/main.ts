@@ -1,5 +1,7 @@
 /**
- * `npm run faults`: injects faults into ensembles of real processes and records what clients see.
+ * The command `npm run faults`: it injects faults into ensembles of real processes under load, and
+ * records what the clients see, in one folder per run. `npm run check:linearizability` judges these
+ * records afterwards.
  */
 import { randomUUID } from "node:crypto";
 import { join, relative, resolve } from "node:path";
@@ -24,24 +26,27 @@ import type { RunPlan } from "./tiers.ts";
  */
 const EXIT = { fine: 0, found: 1, invalid: 2, interrupted: 130 } as const;
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+
+/** Marks all runs of this command as belonging together. */
 const BATCH = randomUUID();
 
+/** Returns the exit code. */
 async function main(options: OptionsOf<typeof command>): Promise<number> {
   if (options.list) {
     process.stdout.write(list());
     return EXIT.fine;
   }
+
   if (options.compare !== undefined) {
     // The servers end with this process.
     for (const name of SIGNALS) process.on(name, () => process.exit(EXIT.interrupted));
-    return EXIT[
-      await compare(comparisonOf(options, options.compare), (line) =>
-        process.stdout.write(`${line}\n`),
-      )
-    ];
+    const print = (line: string) => process.stdout.write(`${line}\n`);
+    return EXIT[await compare(comparisonOf(options, options.compare), print)];
   }
+
   const plans = await plansOf(options);
   const interruption = new AbortController();
+
   // Faults must be healed even if the terminal or the reader of a pipe has gone.
   for (const stream of [process.stdout, process.stderr]) {
     stream.removeAllListeners("error").on("error", () => interruption.abort());
@@ -56,16 +61,19 @@ async function main(options: OptionsOf<typeof command>): Promise<number> {
       interruption.abort();
     });
   }
+
   let worst: number = EXIT.fine;
   for (const [index, plan] of plans.entries()) {
     if (interruption.signal.aborted) break;
     const title = plans.length > 1 ? `run ${index + 1} of ${plans.length}: ` : "";
-    worst = Math.max(worst, await one(plan, resolve(options.out), title, interruption.signal));
+    const exitCode = await runAndReport(plan, resolve(options.out), title, interruption.signal);
+    worst = Math.max(worst, exitCode);
   }
   return interruption.signal.aborted ? EXIT.interrupted : worst;
 }
 
-async function one(
+/** Makes one run in a new folder below `out`, and prints its summary. Returns its exit code. */
+async function runAndReport(
   plan: RunPlan,
   out: string,
   title: string,
@@ -76,6 +84,7 @@ async function one(
   progress.say(`${title}${plan.command}`);
   progress.say(`folder: ${relative(process.cwd(), directory)}`);
   const started = (recorder: Recorder, cluster: Testbed): void => progress.watch(recorder, cluster);
+
   let result: RunResult;
   try {
     result = await run({
@@ -93,18 +102,21 @@ async function one(
     process.stdout.write(`The run broke off: ${(error as Error).stack ?? error}\n`);
     return EXIT.invalid;
   }
+
   progress.end();
   const { findings, mishaps, skipped, interrupted } = result;
   if (interrupted) {
     process.stdout.write("Interrupted: the history has no end, so it is no evidence.\n");
     return EXIT.interrupted;
   }
+
   writeJsonFile(RunSummary, join(directory, SUMMARY_FILE), {
     command: plan.command,
     findings,
     mishaps,
     skipped,
   });
+
   const { historyFile, manifest } = openRun(directory);
   const history = readHistoryFile(historyFile);
   const figures = figuresOf(history, manifest);
@@ -112,6 +124,7 @@ async function one(
     ...mishaps,
     ...doubtsOf(history, manifest, figures).map(({ summary }) => summary),
   ];
+
   const under = out === resolve("runs") ? "" : ` -- --under ${quoted(out)}`;
   const lines = [
     describeFigures(figures),
@@ -120,6 +133,7 @@ async function one(
     `Now: npm run check:linearizability${under}`,
   ];
   process.stdout.write(`${lines.join("\n")}\n`);
+
   if (findings.length > 0 && mishaps.length === 0) return EXIT.found;
   return doubts.length > 0 ? EXIT.invalid : EXIT.fine;
 }

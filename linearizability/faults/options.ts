@@ -1,4 +1,7 @@
-/** The command line of `npm run faults`. */
+/**
+ * The command line of `npm run faults`, and how its options become plans: the runs of a tier (a
+ * named set of runs), a single run, or a comparison with Apache ZooKeeper.
+ */
 import { resolve } from "node:path";
 import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import {
@@ -38,8 +41,10 @@ const TIER_LIST = Object.entries(TIERS).map(([name, { about }]) => ({ name: name
 
 export const command = commandLine(
   "npm run faults --",
-  `Runs an ensemble of real processes under load, injects faults, and records what clients saw in runs/<time>-<seed>.
-  Check the record with: npm run check:linearizability. For your own ensemble, see docs/check-your-ensemble.md.`,
+  "Runs an ensemble of real processes under load, injects faults, " +
+    "and records what clients saw in runs/<time>-<seed>.\n" +
+    "  Check the record with: npm run check:linearizability. " +
+    "For your own ensemble, see docs/check-your-ensemble.md.",
 )
   .addOption(
     new Option("--tier <name>", "a set of runs")
@@ -119,13 +124,18 @@ export const command = commandLine(
   )
   .addHelpText("after", `\nTiers:\n${tableOf(TIER_LIST)}`);
 
-/** @throws UsageError */
+/**
+ * The runs that the options ask for.
+ * @throws UsageError
+ */
 export async function plansOf(options: OptionsOf<typeof command>): Promise<readonly RunPlan[]> {
   const { seed = anySeed(), load, seconds, faultSeconds, workload: workloads } = options;
   const isDefault = (name: string) => command.getOptionValueSource(name) !== "cli";
   const given = await givenOf(options);
   const subject = { seed, load, system: given ?? systemOf(options) };
   if (given === null && SINGLE_RUN.every(isDefault)) return tierPlans(options.tier, subject);
+
+  // Somebody's own ensemble gets faults only if they are asked for.
   const nemeses = given !== null && isDefault("nemesis") ? [NONE] : options.nemesis;
   const plan = planRun({
     ...subject,
@@ -135,7 +145,8 @@ export async function plansOf(options: OptionsOf<typeof command>): Promise<reado
     workloads,
     nemeses,
   });
-  for (const name of nemeses.filter((it) => it !== NONE && it !== EVERYTHING)) {
+
+  for (const name of nemeses.filter((nemesis) => nemesis !== NONE && nemesis !== EVERYTHING)) {
     const reason = given && adapterLacks(given.adapter, name);
     if (reason !== null) throw new UsageError(`The nemesis ${name} cannot run: ${reason}.`);
     if (strikesIn({ ...plan, seconds: seconds - 0.5 }) < 1) {
@@ -147,12 +158,14 @@ export async function plansOf(options: OptionsOf<typeof command>): Promise<reado
   return [plan];
 }
 
+/** The plan for `--compare` with the scenarios of these names. */
 export function comparisonOf(
   options: OptionsOf<typeof command>,
   names: readonly string[],
 ): ComparisonPlan {
   const { seed = anySeed(), seconds, servers, serverBuild = null, out } = options;
   if (servers < 3) command.error("A comparison needs at least 3 servers.");
+
   const scenarios = SCENARIOS.filter(({ name }) => names.includes(name));
   return {
     scenarios,
@@ -164,6 +177,7 @@ export function comparisonOf(
   };
 }
 
+/** The current time and the seed, such as `2025-01-31-12-00-00-42`. */
 export function folderName(seed: number): string {
   return `${new Date().toISOString().slice(0, 19).replaceAll(/[:T]/g, "-")}-${seed}`;
 }
@@ -172,6 +186,7 @@ function anySeed(): number {
   return 1 + Math.floor(Math.random() * 1e6);
 }
 
+/** The output of `--list`. */
 export function list(): string {
   return (
     `Workloads\n${tableOf(WORKLOADS)}\n\nNemeses\n${tableOf(NEMESES)}\n\n` +

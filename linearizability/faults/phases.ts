@@ -1,6 +1,7 @@
 /**
- * The phases of every run, on processes and in the simulator: load with faults, load without them,
- * final reads.
+ * The phases of a run with workloads, on real processes and in the simulator: the workloads are set
+ * up, run under faults ("load"), run without faults ("heal"), and end with reads from every server
+ * ("final").
  */
 
 import { UsageError } from "../../src/cli/command-line.ts";
@@ -15,10 +16,14 @@ import {
 import { finalPhase } from "./final-phase.ts";
 import type { Recorder } from "./recorder.ts";
 
+/** The time in which all servers must serve, at the start and after the last fault. */
 export const SERVING_WITHIN_MS = 40_000;
-const SETTLED_WITHIN_MS = 30_000;
-const LOOKED_AT_EVERY_MS = 500;
 
+/** The time in which clients must finish a task when there are no faults. */
+const SETTLED_WITHIN_MS = 30_000;
+const POLL_MS = 500;
+
+/** What `runPhases` needs. */
 export interface Phases
   extends Pick<
     WorkloadContextOptions,
@@ -27,33 +32,44 @@ export interface Phases
   readonly cluster: Testbed;
   readonly recorder: Recorder;
   readonly workloads: readonly Workload[];
+
   /** Injects faults and heals them; the load runs meanwhile. */
   faults(context: WorkloadContext): Promise<void>;
+
   /** Duration of the load without faults before the end. */
   readonly healMs: number;
+
   /** The servers' setting of this name; default true. */
   readonly leaderServes?: boolean;
+
   /** Interrupts the run. */
   readonly signal: AbortSignal;
+
   say(text: string): void;
 }
 
-/** The history has this create too, so that it can be judged by itself. @throws UsageError */
+/**
+ * Creates the znode below which a run works in somebody else's ensemble, and writes it through each
+ * other server to see that they are one ensemble. These writes are recorded too, so that the
+ * history can be judged by itself.
+ * @throws UsageError
+ */
 async function createRoot(
   { chroot, root }: Sandbox,
   context: WorkloadContext,
   { cluster, say }: Phases,
 ): Promise<void> {
-  for (const [at, { address, to }] of cluster.network.clientLinks.entries()) {
+  for (const [index, { address, to }] of cluster.network.clientLinks.entries()) {
     const client = context.open(context.random("root"), { addresses: address, isOutside: true });
     const { zk } = client;
-    const problem = await (at === 0 ? zk.create(root) : zk.setData(root, null)).then(
+    const problem = await (index === 0 ? zk.create(root) : zk.setData(root, null)).then(
       () => null,
       messageOf,
     );
     await context.close(client);
     if (problem === null) continue;
-    if (at > 0) {
+
+    if (index > 0) {
       throw new UsageError(`Server ${to} seems not to be in the ensemble of server 1: ${problem}`);
     }
     throw new UsageError(
@@ -64,31 +80,29 @@ async function createRoot(
   say(`all work is below ${chroot}${root}`);
 }
 
-/** @returns sentences about problems that no fault explains */
+/** Runs all phases. Returns a sentence for each problem that no fault explains. */
 export async function runPhases(phases: Phases): Promise<string[]> {
   const { cluster, recorder, signal, say } = phases;
   const findings: string[] = [];
 
   /**
-   * Clients should work without faults. If they do not, this is reported, and the run continues.
+   * Waits for clients, which should work when there are no faults. If they take too long, this adds
+   * a finding and returns null, and the run continues.
    */
   async function within<T>(promise: Promise<T>, what: string): Promise<T | null> {
     const late = Symbol("late");
-    for (
-      const untilMs = cluster.patienceMs() + SETTLED_WITHIN_MS;
-      cluster.patienceMs() < untilMs;
-    ) {
-      const outcome = await Promise.race([
-        promise,
-        cluster.time.sleep(LOOKED_AT_EVERY_MS).then(() => late),
-      ]);
+    const untilMs = cluster.patienceMs() + SETTLED_WITHIN_MS;
+    while (cluster.patienceMs() < untilMs) {
+      const outcome = await Promise.race([promise, cluster.time.sleep(POLL_MS).then(() => late)]);
       if (typeof outcome !== "symbol") return outcome;
     }
+
     findings.push(`${SETTLED_WITHIN_MS / 1000} s without faults, and still ${what}.`);
     return null;
   }
 
   await cluster.serves(SERVING_WITHIN_MS);
+
   const workloads = [...phases.workloads, vanishing];
   const context = new WorkloadContext({
     ...phases,
@@ -97,6 +111,7 @@ export async function runPhases(phases: Phases): Promise<string[]> {
   });
   signal.addEventListener("abort", () => context.stop(), { once: true });
   if (signal.aborted) return findings;
+
   if (cluster.sandbox !== undefined) await createRoot(cluster.sandbox, context, phases);
   const first = context.open(context.random("set up"));
   for (const workload of workloads) await workload.setUp(context, first);
@@ -111,11 +126,13 @@ export async function runPhases(phases: Phases): Promise<string[]> {
       context.stop();
     },
   );
+
   await phases.faults(context);
   recorder.phase("heal");
   say("heal: no more faults");
   await context.sleep(phases.healMs);
   context.stop();
+
   if (signal.aborted) return findings;
   await within(load, "clients wait for their last answers");
   if (failure !== null) throw failure;
@@ -135,6 +152,7 @@ export async function runPhases(phases: Phases): Promise<string[]> {
       `Not every server serves after the last fault: ${silent.join(", ")} ${verb} not.`,
     ];
   }
+
   for (const workload of workloads) await workload.finish?.();
   const found = await within(
     finalPhase(cluster, context, recorder, phases.leaderServes ?? true),

@@ -1,17 +1,22 @@
 /**
- * Progress of a run: one line that is updated on a terminal, or a line every few seconds elsewhere.
+ * Shows the progress of `npm run faults`: the number of operations, the throughput and the roles of
+ * the servers. A terminal gets one status line that is updated in place; any other output gets a
+ * new line every few seconds.
  */
 import type { Testbed } from "../cluster/testbed.ts";
 import type { Recorder } from "./recorder.ts";
 
-const TERMINAL_MS = 500;
-const PLAIN_MS = 5000;
+const TERMINAL_INTERVAL_MS = 500;
+const PLAIN_INTERVAL_MS = 5000;
+
+/** A carriage return, and the ANSI code that erases the line. */
+const ERASE_LINE = "\r\x1b[K";
 
 export class Progress {
-  readonly #terminal = process.stdout.isTTY;
+  readonly #isTerminal = process.stdout.isTTY;
   readonly #startedMs = performance.now();
   #timer: NodeJS.Timeout | null = null;
-  #shown = false;
+  #hasStatusLine = false;
 
   /** Prints a permanent line. */
   say(text: string): void {
@@ -20,10 +25,11 @@ export class Progress {
     process.stdout.write(`${seconds.padStart(6)}s  ${text}\n`);
   }
 
+  /** Shows the status regularly, until `end` is called. */
   watch(recorder: Recorder, cluster: Testbed): void {
     this.#timer = setInterval(
       () => this.#show(recorder, cluster),
-      this.#terminal ? TERMINAL_MS : PLAIN_MS,
+      this.#isTerminal ? TERMINAL_INTERVAL_MS : PLAIN_INTERVAL_MS,
     );
   }
 
@@ -40,14 +46,20 @@ export class Progress {
     const text =
       `${counts.invoked} operations, ${Math.round(tally.throughput)}/s answered, ` +
       `${counts.info} unknown, ${tally.leaderChanges} leader changes  [${servers.join(" ")}]`;
-    if (!this.#terminal) return this.say(text);
+
+    if (!this.#isTerminal) {
+      this.say(text);
+      return;
+    }
+
+    // A line that wraps could not be erased.
     this.#clear();
     process.stdout.write(text.slice(0, Math.max(20, (process.stdout.columns ?? 80) - 1)));
-    this.#shown = true;
+    this.#hasStatusLine = true;
   }
 
   #clear(): void {
-    if (this.#shown) process.stdout.write("\r\x1b[K");
-    this.#shown = false;
+    if (this.#hasStatusLine) process.stdout.write(ERASE_LINE);
+    this.#hasStatusLine = false;
   }
 }

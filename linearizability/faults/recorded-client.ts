@@ -1,7 +1,10 @@
 /**
  * A client that records all its operations, replies, watch events and connection changes in the
- * history, in the order of the protocol. The methods of the ZooKeeper object are replaced in place,
- * so that recipes that use it are recorded too.
+ * history of a run, in the order of the protocol. The methods of the ZooKeeper object are replaced
+ * in place, so that recipes that use it are recorded too.
+ *
+ * As in Jepsen, an operation begins with an "invoke" line and ends with "ok", "fail" (it has not
+ * taken effect) or "info" (its outcome is unknown).
  */
 import { formatSessionId } from "../../spec/vocabulary.ts";
 import {
@@ -33,17 +36,22 @@ import type { Recorder } from "./recorder.ts";
 
 export interface RecordedClientOptions {
   readonly recorder: Recorder;
+
   /** A connect string. */
   readonly addresses: string;
   readonly timeoutMs: number;
+
   readonly random: Random;
+
+  /** Whether the client accepts a server in read-only mode. */
   readonly readOnly: boolean;
   readonly cluster: Pick<Testbed, "network" | "clientRuntime" | "sandbox">;
-  /** Whether it works above the root of the sandbox. */
+
+  /** Whether its paths start above the sandbox's root, so that it can create that root. */
   readonly isOutside?: boolean;
 }
 
-/** The call in progress: the observer is notified of its request before the call returns. */
+/** A call of a method of the client. The observer learns of its request before the call returns. */
 interface Call {
   readonly t: number;
   readonly op: Operation["op"];
@@ -55,11 +63,14 @@ interface Call {
 /** An operation without an answer. */
 interface Pending {
   readonly id: number;
-  /** Whether it was sent by the client library itself, so that no caller waits for it. */
-  readonly own: boolean;
+
+  /** Whether the client library has sent it by itself, so that no caller waits for it. */
+  readonly isInternal: boolean;
   readonly call: Call | null;
+
   /** Connection and server to which it was sent; null while it waits for a connection. */
   sent: { readonly conn: number; readonly server: number } | null;
+
   /** Set when the reply has arrived and only its value is missing. */
   fill: ((outcome: { readonly value: unknown } | { readonly error: unknown }) => void) | null;
 }
@@ -71,7 +82,8 @@ const EVENTS: Readonly<Partial<Record<WatchedEvent["type"], WatchEvent["type"]>>
   NodeChildrenChanged: "childrenChanged",
 };
 
-const OWN_OPERATIONS: ReadonlyMap<number, Operation["op"]> = new Map([
+/** The requests that the client library sends by itself, by opcode. */
+const INTERNAL_OPERATIONS: ReadonlyMap<number, Operation["op"]> = new Map([
   [OpCode.setWatches, "setWatches"],
   [OpCode.setWatches2, "setWatches"],
   [OpCode.closeSession, "closeSession"],
@@ -91,23 +103,34 @@ const BACKOFF = { firstMs: 20, maxMs: 2000 };
 
 export class RecordedClient {
   readonly zk: ZooKeeper;
-  /** Number of the client's lane in the history. */
+
+  /** The client's number in the history. */
   readonly proc: number;
+
   readonly #recorder: Recorder;
   readonly #serverOf: (address: string) => number;
+
   /**
    * By xid. The setWatches requests of the client library share one xid and are answered in order.
    */
   readonly #pending = new Map<number, Pending[]>();
+
+  /** The call that is executing right now. */
   #call: Call | null = null;
+
   /** The call whose request has just failed, which the client may now make again. */
   #failed: Call | null = null;
+
   /** The operation whose reply has arrived last. */
   #answered: Pending | null = null;
-  /** The history has this before each of the client's paths. */
+
+  /** The prefix that the history has before each of the client's paths. */
   readonly #root: string;
+
+  /** The id of the server of the current or last connection. */
   #server = 0;
   #vanished = false;
+
   /** The invalid answer that the client has just reported, if any. */
   #broken: string | null = null;
 
@@ -118,6 +141,7 @@ export class RecordedClient {
     this.#recorder = recorder;
     this.#serverOf = (address) => cluster.network.serverOf(address);
     this.proc = recorder.nextProc();
+
     const observer: ClientObserver = {
       requested: (request) => this.#requested(request),
       replied: (reply) => this.#replied(reply),
@@ -125,13 +149,15 @@ export class RecordedClient {
       notified: (event, zxid, connection) => this.#notified(event, zxid, connection),
       stateChanged: (state, connection) => this.#stateChanged(state, connection),
     };
+
     const given = cluster.clientRuntime(addresses);
     const runtime = { ...given, environment: { ...given.environment, random: random.next } };
     const logger: Logger = ({ level, message, data }) => {
       if (level === "error") this.#broken = String(data?.["reason"] ?? message);
     };
-    // A lane of the history is one session, and the checker holds the servers to what they say of
-    // its expiry.
+
+    // In the history, a client has exactly one session. It learns of its expiry only from the
+    // servers, because the checker judges what they say.
     const oneSession = { renewSession: false, localExpiry: false };
     this.zk = connect(addresses + chroot + this.#root, {
       ...oneSession,
@@ -142,6 +168,7 @@ export class RecordedClient {
       logger,
       backoff: BACKOFF,
     });
+
     for (const wrap of CLIENT_OPERATIONS) {
       wrap(this.zk, (op, args, call, result) => this.#run(op, args, call, result));
     }
@@ -178,6 +205,7 @@ export class RecordedClient {
     void this.zk.close();
   }
 
+  /** Makes a call, and tells the observer's callbacks which operation its request belongs to. */
   #run<T>(
     op: Operation["op"],
     args: Arguments,
@@ -193,8 +221,10 @@ export class RecordedClient {
     } finally {
       this.#call = outer;
     }
+
     // The client refused the call without sending a request.
     if (current.pending === null) return promise;
+
     // Registered first, so that the answer is recorded before the application reacts to it.
     promise.then(
       (value) => current.pending?.fill?.({ value }),
@@ -209,27 +239,31 @@ export class RecordedClient {
     if (this.#vanished) return;
     const call = this.#call ?? this.#failed;
     this.#failed = null;
-    const own = OWN_OPERATIONS.get(op);
-    const name = own ?? call?.op;
+
+    const internal = INTERNAL_OPERATIONS.get(op);
+    const isInternal = internal !== undefined;
+    const name = internal ?? call?.op;
     if (name === undefined) throw new Error(`A request with opcode ${op} that nobody called`);
+
     const id = this.#recorder.nextId();
-    const args =
-      own === "setWatches"
-        ? { relativeZxid: this.zk.lastZxid }
-        : own === undefined
-          ? call!.args
-          : {};
-    const t = own === undefined && call!.pending === null ? call!.t : this.#recorder.now();
-    const serving = own !== undefined || this.zk.state === "connected";
-    const sent = serving ? { conn: generation, server: this.#serverOf(server) } : null;
-    const pending: Pending = { id, own: own !== undefined, call, sent, fill: null };
+    const internalArgs = internal === "setWatches" ? { relativeZxid: this.zk.lastZxid } : {};
+    const args = isInternal ? internalArgs : call!.args;
+
+    // The first request of a call begins with the call; a repeated one begins now.
+    const t = !isInternal && call!.pending === null ? call!.t : this.#recorder.now();
+    const isSentAtOnce = isInternal || this.zk.state === "connected";
+    const sent = isSentAtOnce ? { conn: generation, server: this.#serverOf(server) } : null;
+
+    const pending: Pending = { id, isInternal, call, sent, fill: null };
+
     const waiting = this.#pending.get(xid);
     if (waiting === undefined) {
       this.#pending.set(xid, [pending]);
     } else {
       waiting.push(pending);
     }
-    if (own === undefined) call!.pending = pending;
+    if (!isInternal) call!.pending = pending;
+
     const where = this.#where({ sessionId, generation, server });
     this.#recorder.write({
       kind: "invoke",
@@ -250,13 +284,16 @@ export class RecordedClient {
       throw new Error(`A reply to ${xid}, which was not asked`);
     }
     if (waiting.length === 0) this.#pending.delete(xid);
+
     const { id } = pending;
     const answered = this.#where({ sessionId, generation, server });
     const completion = { t: this.#recorder.now(), id, xid, zxid };
+
     if (zxid < 0) {
       this.#failed = pending.call;
-      // There is no reply. A request that was never sent did not take effect; for all others this
-      // is unknown. OPERATIONTIMEOUT: it was withdrawn before the end of the turn.
+
+      // There is no reply. A request that was never sent has not taken effect; for all others this
+      // is unknown. OPERATIONTIMEOUT means that it was withdrawn before it was sent.
       const sent = err === ErrorCode.OPERATIONTIMEOUT ? null : pending.sent;
       const where =
         sent === null ? answered : { ...answered, conn: sent.conn, server: sent.server };
@@ -264,14 +301,21 @@ export class RecordedClient {
       this.#recorder.write({ kind, ...completion, ...where, err: errorName(err) });
       return;
     }
+
     if (err !== ErrorCode.OK) {
       this.#recorder.write({ kind: "fail", ...completion, ...answered, err: errorName(err) });
       return;
     }
+
+    // The value comes only with the call's promise, but the line must keep its place in the order.
     const fill = this.#recorder.reserve();
     const ok = (res: Result): void =>
       fill({ kind: "ok", ...completion, ...answered, res: below(this.#root, res) });
-    if (pending.own) return ok({});
+    if (pending.isInternal) {
+      ok({});
+      return;
+    }
+
     this.#answered = pending;
     pending.fill = (outcome) => {
       pending.fill = null;
@@ -306,19 +350,23 @@ export class RecordedClient {
       ...where,
       state: state as Connection["state"],
     };
+
     if (state !== "connected") {
       this.#recorder.write(this.#broken === null ? line : { ...line, broken: this.#broken });
       this.#broken = null;
       return;
     }
+
     const { sessionTimeoutMs: timeoutMs, lastZxid: lastZxidSeen } = this.zk;
     this.#recorder.write({ ...line, timeoutMs, lastZxidSeen });
+
     // All waiting requests are sent now.
     for (const waiting of this.#pending.values()) {
       for (const pending of waiting) pending.sent ??= { conn: where.conn, server: where.server };
     }
   }
 
+  /** The fields that say on which session, connection and server something has happened. */
   #where({ sessionId, generation, server }: ConnectionInfo): Where {
     if (server !== "") this.#server = this.#serverOf(server);
     const session = formatSessionId(sessionId);
@@ -338,6 +386,7 @@ function errorName(code: number): string {
   return CODE_NAMES.get(code) ?? String(code);
 }
 
+/** The fields of a "fail" line. A failed multi also has the error of each of its operations. */
 function failure(error: unknown): {
   readonly err: string;
   readonly res?: { readonly results: readonly string[] };

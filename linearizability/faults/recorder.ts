@@ -1,6 +1,7 @@
 /**
- * Collects the history of a run (history/format.ts). Lines are in the order in which events were
- * observed. A completion whose result is not available yet reserves its position.
+ * Collects the history of a run: one line for each operation, answer, watch event, fault and change
+ * of a server (../history/format.ts). Lines are in the order in which their events were observed.
+ * An answer whose result is not available yet reserves its position, and fills it later.
  */
 import type { Time } from "../cluster/testbed.ts";
 import {
@@ -18,7 +19,7 @@ interface Slot {
   line: Line | null;
 }
 
-/** Counts of what was written so far, for the progress line and the floors. */
+/** Numbers of the lines written so far. `info` counts operations with an unknown outcome. */
 export interface Counts {
   invoked: number;
   ok: number;
@@ -40,8 +41,10 @@ export class Recorder {
     expired: 0,
     faults: 0,
   };
+
   /** Receives each line as soon as it is known. */
   observed: (line: Line) => void = () => {};
+
   readonly #time: Time;
   readonly #startedMs: number;
   #slots: Slot[] = [];
@@ -66,10 +69,12 @@ export class Recorder {
     return Math.floor((this.#time.nowMs() - this.#startedMs) * 1000);
   }
 
+  /** The id of a new operation. */
   nextId(): number {
     return this.#nextId++;
   }
 
+  /** The number of a new client, which Jepsen calls a process. */
   nextProc(): number {
     return this.#nextProc++;
   }
@@ -83,7 +88,7 @@ export class Recorder {
     this.#slots.push({ line: this.#counted(line) });
   }
 
-  /** @returns a function that fills the reserved position */
+  /** Reserves the next position. Returns a function that fills it. */
   reserve(): (line: Line) => void {
     const slot: Slot = { line: null };
     this.#slots.push(slot);
@@ -111,8 +116,9 @@ export class Recorder {
 
   /** Removes and returns the lines before the first position that is still reserved. */
   take(): Line[] {
-    const open = this.#slots.findIndex(({ line }) => line === null);
-    return this.#slots.splice(0, open < 0 ? this.#slots.length : open).map(({ line }) => line!);
+    const firstReserved = this.#slots.findIndex(({ line }) => line === null);
+    const count = firstReserved < 0 ? this.#slots.length : firstReserved;
+    return this.#slots.splice(0, count).map(({ line }) => line!);
   }
 
   #counted(line: Line): Line {
@@ -134,6 +140,7 @@ export class Recorder {
       case "conn":
         if (line.state === "expired") this.counts.expired++;
     }
+
     this.#lines++;
     this.tally.line(line);
     this.observed(line);

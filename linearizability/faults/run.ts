@@ -1,6 +1,7 @@
 /**
- * One run: starts an ensemble or takes a given one, applies load, injects faults, and writes the
- * run folder.
+ * One run of `npm run faults`. It starts an ensemble of real processes, or attaches to a "given"
+ * one that somebody else has started. It lets workloads run and nemeses inject faults (phases.ts),
+ * and writes the history and a manifest to the run's folder, where the checker finds them.
  */
 import { appendFileSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -30,18 +31,26 @@ import { QUIET_MS, type RunPlan } from "./tiers.ts";
  * required floor (tiers.ts).
  */
 const MIN_PER_SECOND = 420;
+
 /** Shorter than a fault lasts, so that a paused server misses the end of sessions. */
 const SESSION_MS = 3000;
+
 const FLUSH_MS = 100;
 
 export interface RunOptions {
   readonly plan: RunPlan;
+
+  /** Marks the runs of one command as belonging together. */
   readonly batch?: string;
+
   /** The run folder, which is created here. */
   readonly directory: string;
+
   /** Aborted by Ctrl-C. */
   readonly signal: AbortSignal;
+
   readonly say: (text: string) => void;
+
   /** Called when recording has started. */
   readonly started: (recorder: Recorder, cluster: Testbed) => void;
 }
@@ -52,24 +61,33 @@ export interface RunResult {
    * a different tree.
    */
   readonly findings: readonly string[];
+
   /** Sentences about failures of the adapter, or of the cleanup. */
   readonly mishaps: readonly string[];
+
+  /** Sentences about nemeses and workloads that could not run here. */
   readonly skipped: readonly string[];
   readonly interrupted: boolean;
 }
 
-/** @throws UsageError if the servers do not begin to serve, or can run none of the workloads */
+/**
+ * Makes one run.
+ * @throws UsageError if the servers do not begin to serve, or can run none of the workloads
+ */
 export async function run(options: RunOptions): Promise<RunResult> {
   const { plan, directory, signal, say } = options;
   const { system } = plan;
   const recorder = new Recorder(REAL_TIME);
   const skipped: string[] = [];
+
+  // What cannot run here is skipped, and the history says so.
   const isPossible = (name: string, reason: string | null): boolean => {
     if (reason === null) return true;
     const detail = `${name}: ${reason}`;
     say(`skipped: ${detail}`);
+    skipped.push(detail);
     recorder.fault({
-      fault: `skipped#${skipped.push(detail)}`,
+      fault: `skipped#${skipped.length}`,
       nemesis: name,
       action: "skipped",
       targets: [],
@@ -77,38 +95,45 @@ export async function run(options: RunOptions): Promise<RunResult> {
     });
     return false;
   };
-  const nemeses = askedNemeses(plan).filter((it) => isPossible(it.name, nemesisLacks(it, plan)));
+
+  const nemeses = askedNemeses(plan).filter((nemesis) =>
+    isPossible(nemesis.name, nemesisLacks(nemesis, plan)),
+  );
   const asked = WORKLOADS.filter(
-    (it) =>
-      plan.workloads.includes(it.name) && isPossible(it.name, it.lacks?.(system.kind) ?? null),
+    ({ name, lacks }) =>
+      plan.workloads.includes(name) && isPossible(name, lacks?.(system.kind) ?? null),
   );
   const settings: Settings = Object.assign(
     {},
-    ...[...asked, ...nemeses].map((one) => one.settings ?? {}),
+    ...[...asked, ...nemeses].map((part) => part.settings ?? {}),
   );
+
   const flush = (): void => {
     const lines = recorder.take().map((line) => `${JSON.stringify(line)}\n`);
     appendFileSync(join(directory, HISTORY_FILE), lines.join(""));
   };
-  // A run that fails to start is the newest too, so that no older one is judged in its place.
+
+  // Even a run that fails to start must leave a folder, so that the checker does not judge an older
+  // run in its place.
   mkdirSync(directory, { recursive: true });
   flush();
+
   const random = Random.of(plan.seed, "nemesis");
-  const cluster = await open(options, { recorder, random, nemeses }, settings);
+  const cluster = await openEnsemble(options, { recorder, random, nemeses }, settings);
   const given = cluster instanceof GivenEnsemble ? cluster : null;
+
   let findings: string[];
   let interrupted = true;
-  /** The copies of its logs show nothing of what a given ensemble does after this time. */
+  // The copies of its logs show nothing of what a given ensemble does after this time.
   let copiedUs: number | undefined;
   const flushing = setInterval(flush, FLUSH_MS);
   try {
     options.started(recorder, cluster);
     await cluster.serves(SERVING_WITHIN_MS).catch(() => {
-      throw new UsageError(
-        "The servers do not begin to " +
-          `serve.${given ? "" : ` Their output is in ${directory}/servers/*/server.log.`}`,
-      );
+      const hint = given ? "" : ` Their output is in ${directory}/servers/*/server.log.`;
+      throw new UsageError(`The servers do not begin to serve.${hint}`);
     });
+
     const missingRequests =
       system.kind === "zoetrope"
         ? new Set<OptionalRequest>()
@@ -116,17 +141,20 @@ export async function run(options: RunOptions): Promise<RunResult> {
     if (missingRequests.size > 0) {
       say(`the servers do not have these requests: ${[...missingRequests].join(", ")}`);
     }
+
     const workloads = asked.filter(({ name, uses }) =>
       isPossible(name, uses && missingRequests.has(uses) ? `it needs ${uses}` : null),
     );
     if (workloads.length === 0) {
       throw new UsageError("None of these workloads can run on these servers.");
     }
+
     writeJsonFile(
       RunManifest,
       join(directory, MANIFEST_FILE),
       manifest(options, given, settings, workloads),
     );
+
     findings = await runPhases({
       ...plan,
       cluster,
@@ -138,8 +166,9 @@ export async function run(options: RunOptions): Promise<RunResult> {
       // A given ensemble gets no further clients when it is slow.
       leastPerSecond: given ? 0 : MIN_PER_SECOND * plan.load,
       sessionMs: SESSION_MS,
-      faults: (context) => faults(options, { cluster, recorder, random, nemeses }, context),
+      faults: (context) => injectFaults(options, { cluster, recorder, random, nemeses }, context),
     });
+
     if (given) copiedUs = recorder.now();
     if (!signal.aborted) {
       await (cluster instanceof Cluster ? cluster.stopAll() : cluster.copyLogs());
@@ -155,13 +184,15 @@ export async function run(options: RunOptions): Promise<RunResult> {
     }
     flush();
   }
+
   if (cluster instanceof Cluster) findings.push(...cluster.crashes);
   return { findings, mishaps: given?.mishaps ?? [], skipped, interrupted };
 }
 
-function open(
+/** Starts the servers of the plan, or attaches to those that run already. */
+function openEnsemble(
   { plan, directory, say }: RunOptions,
-  { recorder, random, nemeses }: Omit<Scene, "cluster">,
+  { recorder, random, nemeses }: Omit<FaultSetup, "cluster">,
   settings: Settings,
 ) {
   const { system, servers, seed } = plan;
@@ -172,6 +203,7 @@ function open(
     role: ({ id }, state, epoch) =>
       recorder.server({ server: id, state, ...(epoch !== null && { epoch }) }),
   };
+
   if (system.kind === "given") {
     return GivenEnsemble.attach(system, { seed, directory, events, say });
   }
@@ -189,24 +221,26 @@ function open(
   });
 }
 
-interface Scene {
+/** What the faults of a run work with. */
+interface FaultSetup {
   readonly cluster: Testbed;
   readonly recorder: Recorder;
   readonly random: Random;
   readonly nemeses: readonly Nemesis[];
 }
 
-async function faults(
+/** Lets the nemeses strike, and returns when the time of the load phase is over. */
+async function injectFaults(
   { plan, say }: RunOptions,
-  scene: Scene,
+  { cluster, recorder, random, nemeses }: FaultSetup,
   workloadContext: WorkloadContext,
 ): Promise<void> {
-  const { cluster, recorder, random, nemeses } = scene;
   const untilMs = performance.now() + plan.seconds * 1000;
   const given = cluster instanceof GivenEnsemble ? cluster : null;
   const signal = given
     ? AbortSignal.any([workloadContext.signal, given.halted])
     : workloadContext.signal;
+
   const strike: Strike = {
     random,
     get over() {
@@ -224,6 +258,7 @@ async function faults(
     },
     say,
   };
+
   await strike.rest(QUIET_MS);
   const { holdMs, calmMs } = plan;
   if (plan.nemeses.includes(EVERYTHING)) {
@@ -240,6 +275,7 @@ async function faults(
       await strike.rest(calmMs);
     }
   }
+
   await strike.rest(Math.max(0, untilMs - performance.now()));
 }
 
@@ -274,6 +310,7 @@ const NOT_TOGETHER: readonly string[] = [
   "reconfig",
 ];
 
+/** Describes the run for the checker. */
 function manifest(
   { plan, batch, directory }: RunOptions,
   given: GivenEnsemble | null,
@@ -282,6 +319,7 @@ function manifest(
 ): RunManifest {
   const { system } = plan;
   const juteMaxBuffer = settings["jute.maxbuffer"];
+
   return {
     format: "zoetrope-history",
     version: HISTORY_VERSION,

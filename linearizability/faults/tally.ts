@@ -1,25 +1,35 @@
 /**
- * What is known of a run while it goes on. Its final figures are the checker's
- * (checker/figures.ts).
+ * Running figures of a run that is still going on: its throughput, its leader changes, and whether
+ * it has been free of faults. They serve the progress line, and decide whether workloads need more
+ * clients. The final figures are computed by the checker (../checker/figures.ts).
  */
 import type { Line } from "../history/format.ts";
 
+/** Answers are counted in buckets of this length. Times in a history are in microseconds. */
 const BUCKET_US = 500_000;
+
 /** Throughput is averaged over this many buckets to smooth bursts. */
 const WINDOW = 5;
 
 export class Tally {
-  /** Number of answers per half second. */
+  /** Number of answers in each bucket. */
   readonly #answers: number[] = [];
-  /** Faults from injection to heal, in µs; unhealed ones end at infinity. */
-  readonly #bands: { readonly fault: string; readonly from: number; to: number }[] = [];
-  #loadFrom: number | null = null;
-  #elections = 0;
-  #now = 0;
 
+  /** The faults, each from its injection to its healing; an active one ends at infinity. */
+  readonly #faults: { readonly fault: string; readonly fromUs: number; toUs: number }[] = [];
+
+  /** The start of the load phase. */
+  #loadFromUs: number | null = null;
+  #elections = 0;
+
+  /** The time of the last line. */
+  #nowUs = 0;
+
+  /** Takes the next line of the history into account. */
   line(line: Line): void {
     if (line.kind === "header") return;
-    this.#now = line.t;
+    this.#nowUs = line.t;
+
     switch (line.kind) {
       case "ok":
       case "fail":
@@ -27,16 +37,16 @@ export class Tally {
         return;
       case "fault":
         if (line.action === "inject") {
-          this.#bands.push({ fault: line.fault, from: line.t, to: Number.POSITIVE_INFINITY });
+          this.#faults.push({ fault: line.fault, fromUs: line.t, toUs: Number.POSITIVE_INFINITY });
         } else if (line.action === "heal") {
-          for (const band of this.#bands) if (band.fault === line.fault) band.to = line.t;
+          for (const period of this.#faults) if (period.fault === line.fault) period.toUs = line.t;
         }
         return;
       case "server":
         if (line.state === "leading") this.#elections++;
         return;
       case "phase":
-        if (line.phase === "load") this.#loadFrom = line.t;
+        if (line.phase === "load") this.#loadFromUs = line.t;
     }
   }
 
@@ -46,25 +56,21 @@ export class Tally {
 
   /** Whether no fault was active during the period over which `throughput` is averaged. */
   get isQuiet(): boolean {
-    const since = this.#now - WINDOW * BUCKET_US;
-    return (
-      this.#loadFrom !== null && this.#loadFrom < since && this.#bands.every(({ to }) => to < since)
-    );
+    const sinceUs = this.#nowUs - WINDOW * BUCKET_US;
+    const hasFullWindow = this.#loadFromUs !== null && this.#loadFromUs < sinceUs;
+    return hasFullWindow && this.#faults.every(({ toUs }) => toUs < sinceUs);
   }
 
   /** Answers per second, averaged over the last few buckets. */
   get throughput(): number {
-    return this.#rate(Math.floor(this.#now / BUCKET_US) - WINDOW);
-  }
-
-  #answered(t: number): void {
-    const at = Math.floor(t / BUCKET_US);
-    while (this.#answers.length <= at) this.#answers.push(0);
-    this.#answers[at]!++;
-  }
-
-  #rate(from: number): number {
-    const counts = this.#answers.slice(Math.max(0, from), Math.max(0, from) + WINDOW);
+    const first = Math.max(0, Math.floor(this.#nowUs / BUCKET_US) - WINDOW);
+    const counts = this.#answers.slice(first, first + WINDOW);
     return counts.reduce((sum, count) => sum + count, 0) / ((WINDOW * BUCKET_US) / 1e6);
+  }
+
+  #answered(timeUs: number): void {
+    const bucket = Math.floor(timeUs / BUCKET_US);
+    while (this.#answers.length <= bucket) this.#answers.push(0);
+    this.#answers[bucket]!++;
   }
 }

@@ -1,24 +1,38 @@
+/**
+ * Plans the runs of `npm run faults`. A tier is a named set of runs, from a short smoke test to a
+ * long soak. A plan also has floors: the least that a run must achieve, such as a number of
+ * operations and of leader changes, before its history counts as evidence.
+ */
 import type { Given } from "../cluster/given/given-ensemble.ts";
 import { argsOf, quoted } from "../cluster/shell.ts";
 import type { System } from "../cluster/system.ts";
 import type { Floors } from "../history/format.ts";
 import { EVERYTHING, NEMESES } from "../nemeses/index.ts";
 
+/** Everything that decides one run. */
 export interface RunPlan {
   readonly seed: number;
+
+  /** The servers to start, or an ensemble that runs already. */
   readonly system: System | Given;
   readonly servers: number;
   readonly workloads: readonly string[];
   readonly nemeses: readonly string[];
+
   /** Duration of the load phase. */
   readonly seconds: number;
+
   /** Duration of a fault and of the pause after it. */
   readonly holdMs: number;
   readonly calmMs: number;
+
   /** Duration of the load without faults before the end. */
   readonly healMs: number;
+
+  /** Factor for the rate of every workload. */
   readonly load: number;
   readonly floors: Floors;
+
   /** Command that repeats the schedule. */
   readonly command: string;
 }
@@ -57,18 +71,21 @@ const GROUPS: readonly (readonly string[])[] = [
   ["register", "containers", "permissions", "read-only"],
   ["register", "limits"],
 ];
+
 /**
  * Without the last group, whose low jute.maxbuffer would prevent some nemeses from writing what
  * they need.
  */
 const ALL = GROUPS.slice(0, -1).flat();
 
+const SMOKE_WORKLOADS = ["register", "pipeline", "watch", "sessions"];
 const SMOKE_NEMESES = ["kill-leader", "pause-leader", "partition-leader", "pause-one", "snapshots"];
 const STANDARD_NEMESES = ["kill-leader", "pause-leader", "partition-halves", "slow-disk-leader"];
 
 /** What a tier does not determine. */
 export type Subject = Pick<RunPlan, "seed" | "load" | "system">;
 
+/** What the user or a tier asks of one run. */
 interface Asked extends Subject {
   readonly faultSeconds?: number | undefined;
   readonly servers: number;
@@ -77,6 +94,7 @@ interface Asked extends Subject {
   readonly nemeses: readonly string[];
 }
 
+/** The runs of a tier. Each has its own seed, counted up from that of the subject. */
 export function tierPlans(tier: Tier, subject: Subject): readonly RunPlan[] {
   const plan = (
     index: number,
@@ -85,41 +103,48 @@ export function tierPlans(tier: Tier, subject: Subject): readonly RunPlan[] {
     workloads: readonly string[],
     nemeses: readonly string[],
   ) => planRun({ ...subject, seed: subject.seed + index, servers, seconds, workloads, nemeses });
+
   switch (tier) {
     case "smoke":
-      return [plan(0, 3, 80, GROUPS_OF_SMOKE, SMOKE_NEMESES)];
+      return [plan(0, 3, 80, SMOKE_WORKLOADS, SMOKE_NEMESES)];
+
     case "standard":
-      return GROUPS.flatMap((group, g) =>
-        STANDARD_NEMESES.map((nemesis, n) =>
-          plan(g * STANDARD_NEMESES.length + n, 5, 50, group, [nemesis]),
+      return GROUPS.flatMap((group, groupIndex) =>
+        STANDARD_NEMESES.map((nemesis, nemesisIndex) =>
+          plan(groupIndex * STANDARD_NEMESES.length + nemesisIndex, 5, 50, group, [nemesis]),
         ),
       );
+
     case "nightly": {
       const names = [
         ...NEMESES.filter(({ needs }) => needs !== "clocks").map(({ name }) => name),
         EVERYTHING,
       ];
-      return names.flatMap((nemesis, n) =>
-        GROUPS.map((group, g) =>
-          plan(n * GROUPS.length + g, n % 3 === 0 ? 3 : 5, 60, group, [nemesis]),
-        ),
-      );
+      return names.flatMap((nemesis, nemesisIndex) => {
+        const servers = nemesisIndex % 3 === 0 ? 3 : 5;
+        return GROUPS.map((group, groupIndex) =>
+          plan(nemesisIndex * GROUPS.length + groupIndex, servers, 60, group, [nemesis]),
+        );
+      });
     }
+
     case "soak":
       return [plan(0, 5, 5400, ALL, [EVERYTHING])];
   }
 }
 
-const GROUPS_OF_SMOKE = ["register", "pipeline", "watch", "sessions"];
-
+/** The default duration of a fault. */
 export const FAULT_SECONDS = 6.5;
 const holdMsOf = ({ faultSeconds = FAULT_SECONDS }: Asked): number => faultSeconds * 1000;
+
+/** The pause after each fault, and the time without faults at the end. */
 const CALM_MS = 7500;
 const HEAL_MS = 8000;
 
 /** Duration in ms of the fault-free start, during which the normal throughput is measured. */
 export const QUIET_MS = 5000;
 
+/** Completes what is asked for with durations, floors, and the command that repeats the run. */
 export function planRun(asked: Asked): RunPlan {
   const { seed, load, system, servers, seconds, workloads: workload, nemeses: nemesis } = asked;
   const options = argsOf({
@@ -131,6 +156,7 @@ export function planRun(asked: Asked): RunPlan {
     "fault-seconds": asked.faultSeconds,
     load: load === 1 ? undefined : load,
   });
+
   return {
     ...asked,
     holdMs: holdMsOf(asked),
@@ -156,20 +182,23 @@ function floorsOf(asked: Asked): Floors {
   const { seconds, workloads, nemeses, load, system } = asked;
   const everything = nemeses.includes(EVERYTHING);
   const leaderNemeses = nemeses.filter((name) =>
-    NEMESES.some((one) => one.name === name && one.changesLeader === true),
+    NEMESES.some((nemesis) => nemesis.name === name && nemesis.changesLeader === true),
   );
+
   // Nemeses alternate, so at least this many strikes affect a leader; one of them may fall into an
   // election.
   const share = leaderNemeses.length / Math.max(1, nemeses.length);
   const expected = everything ? seconds / 60 : Math.floor(strikesIn(asked) * share) - 1;
   const aimsAtLeaders = everything || leaderNemeses.length > 0;
-  // How fast another system works and recovers is its own affair.
+
+  // Another system may work and recover as slowly as it likes.
   if (system.kind !== "zoetrope") {
     return {
       completed: Math.ceil(10 * seconds * load),
       leaderChanges: Number(leaderNemeses.length > 0),
     };
   }
+
   // Clients wait for each answer, so they send no requests while a fault stops the service.
   const calmShare = everything ? 0.4 : 1 - (strikesIn(asked) * holdMsOf(asked)) / (seconds * 1000);
   return {

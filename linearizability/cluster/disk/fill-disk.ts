@@ -1,15 +1,20 @@
-/** Fills a disk, for tests with a full disk. */
+/**
+ * Fills a small file system with one large file, so that a server's writes fail with ENOSPC. Tests
+ * and the nemesis "full-disk" use it.
+ */
 import { closeSync, openSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
 
-const NAME = "ballast";
+const FILLER_FILE = "ballast";
 const CHUNK = Buffer.alloc(1 << 20);
 
 /** Fills the disk completely, even if others write at the same time. Only for small disks. */
 export function fillDisk(directory: string): void {
-  const file = openSync(join(directory, NAME), "w");
+  const file = openSync(join(directory, FILLER_FILE), "w");
   try {
-    for (let length = CHUNK.length; length >= 1; ) {
+    // The chunks get smaller until not even one byte fits.
+    let length = CHUNK.length;
+    while (length >= 1) {
       const written = write(file, length);
       if (written === 0) length = Math.floor(length / 2);
     }
@@ -18,8 +23,9 @@ export function fillDisk(directory: string): void {
   }
 }
 
+/** Undoes `fillDisk`. */
 export function freeDisk(directory: string): void {
-  rmSync(join(directory, NAME), { force: true });
+  rmSync(join(directory, FILLER_FILE), { force: true });
 }
 
 /** @returns the number of bytes written; 0 if the disk is full */

@@ -1,4 +1,8 @@
-/** Faults of the disks of real processes, made with strace and a small tmpfs. */
+/**
+ * Disk faults for real server processes. strace delays or fails their writes and syncs, and records
+ * which writes a power failure may undo. For a full disk, one server keeps its data on a small
+ * tmpfs.
+ */
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { execaSync } from "execa";
@@ -13,7 +17,7 @@ import { type UnsyncedWrite, unsyncedWrites } from "./unsynced.ts";
 /** Size of the file system that contains one server's data. */
 const SMALL_DISK = "64m";
 
-/** A sentence why processes cannot have this here; null if they can. */
+/** Returns a sentence that says why real processes cannot have this facility; null if they can. */
 export function processesLack(facility: Facility, { kind, isWrapped }: System): string | null {
   switch (facility) {
     case "failing syncs":
@@ -38,9 +42,13 @@ export class ProcessDisks implements Disks {
   constructor(servers: readonly ServerProcess[], facilities: readonly Facility[], random: Random) {
     this.#servers = servers;
     if (facilities.includes("power failures")) {
-      for (const server of servers) server.wrap = (launch) => noteWrites(launch, notesOf(server));
+      for (const server of servers) {
+        server.wrap = (launch) => noteWrites(launch, writeTraceOf(server));
+      }
     }
+
     if (!facilities.includes("a small disk")) return;
+
     const server = random.pick(servers);
     fs.mkdirSync(server.filesDir, { recursive: true });
     execaSync("mount", [
@@ -56,7 +64,8 @@ export class ProcessDisks implements Disks {
 
   /** To be called after the servers have ended for the last time. */
   cleanUp(): void {
-    for (const server of this.#servers) fs.rmSync(notesOf(server), { force: true });
+    for (const server of this.#servers) fs.rmSync(writeTraceOf(server), { force: true });
+
     for (const { filesDir } of this.small.splice(0)) {
       // The files are copied to the run folder before the file system is removed.
       const copy = `${filesDir}.copy`;
@@ -82,16 +91,20 @@ export class ProcessDisks implements Disks {
   }
 
   /**
-   * Keeps a random prefix of the unsynced writes and a part of the next one; the rest is undone.
+   * Kills the server. A random prefix of its unsynced writes and a part of the next write survive;
+   * the rest is overwritten with zeros.
    */
   async cutPower(server: ServerProcess, random: Random): Promise<string> {
     await killTraced(server);
-    const notes = fs.existsSync(notesOf(server)) ? fs.readFileSync(notesOf(server), "latin1") : "";
-    const writes = unsyncedWrites(notes).filter(
+    const traceFile = writeTraceOf(server);
+    const trace = fs.existsSync(traceFile) ? fs.readFileSync(traceFile, "latin1") : "";
+    const writes = unsyncedWrites(trace).filter(
       ({ file }) => file.startsWith(server.filesDir) && fs.existsSync(file),
     );
-    // The restarted server gets a new record.
-    fs.writeFileSync(notesOf(server), "");
+
+    // The restarted server gets a new trace.
+    fs.writeFileSync(traceFile, "");
+
     const kept = random.int(0, writes.length);
     let lost = 0;
     for (const [index, write] of writes.entries()) {
@@ -100,6 +113,7 @@ export class ProcessDisks implements Disks {
       blank(write, survives);
       lost += write.length - survives;
     }
+
     const unsynced = writes.reduce((sum, { length }) => sum + length, 0);
     return (
       `server ${server.id} loses ${lost} of ${unsynced} bytes that were not synced ` +
@@ -124,10 +138,12 @@ export class ProcessDisks implements Disks {
   }
 }
 
-function notesOf({ directory }: ServerProcess): string {
+/** The file in which strace records the server's writes and syncs. */
+function writeTraceOf({ directory }: ServerProcess): string {
   return join(directory, "writes.strace");
 }
 
+/** Overwrites a write with zeros, except for its first `survives` bytes. */
 function blank({ file, offset, length }: UnsyncedWrite, survives: number): void {
   const descriptor = fs.openSync(file, "r+");
   try {

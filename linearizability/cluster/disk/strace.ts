@@ -1,6 +1,7 @@
 /**
- * Observes, delays or fails system calls of a process with strace, if it is installed and
- * permitted.
+ * Records, delays or fails the writes and syncs of a real server process with strace. The disk
+ * faults of process-disks.ts are built on it. It needs Linux, and the permission to trace
+ * processes.
  */
 
 import { existsSync, readFileSync } from "node:fs";
@@ -9,6 +10,7 @@ import type { Launch } from "../launch.ts";
 import type { ServerProcess } from "../server-process.ts";
 import { until } from "../until.ts";
 
+/** The cached result of `probe`; undefined before the first call. */
 let missing: string | null | undefined;
 
 /** Why strace cannot be used here; null if it can. */
@@ -17,6 +19,7 @@ export function straceLacks(): string | null {
   return missing;
 }
 
+/** Tries a fault injection on a trivial program. */
 function probe(): string | null {
   const inject = [
     "-f",
@@ -32,6 +35,7 @@ function probe(): string | null {
     reject: false,
     timeout: 10_000,
   });
+
   if (code === "ENOENT") return "strace is not installed";
   return exitCode === 0 ? null : "strace may not attach to processes here";
 }
@@ -53,7 +57,10 @@ const DURABLE_CALLS = "fsync,fdatasync,pwrite64,pwritev";
  */
 const NOTED_WRITE_US = 4000;
 
-/** Attaches to a running server and affects all its file writes and syncs until `lift`. */
+/**
+ * Attaches to a running server, and affects all its file writes and syncs until `lift`. `what` is
+ * in strace's syntax, such as `error=EIO`.
+ */
 export async function injectIntoSyncs(member: ServerProcess, what: string): Promise<Injection> {
   const trace = ["-e", `trace=${DURABLE_CALLS}`, "-e", `inject=${DURABLE_CALLS}:${what}`];
   const options = ["-f", "-o", "/dev/null", ...trace];
@@ -63,6 +70,7 @@ export async function injectIntoSyncs(member: ServerProcess, what: string): Prom
     stdin: "ignore",
   });
   await attached(tracer);
+
   return {
     lift: async () => {
       // On SIGINT, strace detaches from the process before it ends.
@@ -72,7 +80,7 @@ export async function injectIntoSyncs(member: ServerProcess, what: string): Prom
   };
 }
 
-/** strace reports this on its standard error. */
+/** Resolves when strace says on its standard error that it has attached, or when it ends. */
 function attached(
   tracer: PromiseLike<unknown> & { readonly stderr: NodeJS.ReadableStream },
 ): Promise<void> {
@@ -85,18 +93,18 @@ function attached(
 }
 
 /**
- * Starts a server under a tracer that records every file write and sync (`ProcessDisks.cutPower`
- * reads the record). The tracer is a grandchild (-D), so that the process that was started is the
- * server itself.
+ * Changes a launch so that strace records every file write and sync in `traceFile`, which
+ * `ProcessDisks.cutPower` reads. The tracer is a grandchild (-D), so that the process that was
+ * started is the server itself.
  */
-export function noteWrites(launch: Launch, notes: string): Launch {
-  const noted = ["-e", `trace=openat,${DURABLE_CALLS}`, "-e", "signal=none", "-y", "-s", "0"];
-  const late = ["-e", `inject=${DURABLE_CALLS}:delay_exit=${NOTED_WRITE_US}`];
-  const options = ["-D", "-f", "-qq", "--seccomp-bpf", ...noted, ...late];
+export function noteWrites(launch: Launch, traceFile: string): Launch {
+  const traced = ["-e", `trace=openat,${DURABLE_CALLS}`, "-e", "signal=none", "-y", "-s", "0"];
+  const delayed = ["-e", `inject=${DURABLE_CALLS}:delay_exit=${NOTED_WRITE_US}`];
+  const options = ["-D", "-f", "-qq", "--seccomp-bpf", ...traced, ...delayed];
   return {
     ...launch,
     command: "strace",
-    args: [...options, "-o", notes, launch.command, ...launch.args],
+    args: [...options, "-o", traceFile, launch.command, ...launch.args],
   };
 }
 
@@ -115,6 +123,7 @@ export async function killTraced(member: ServerProcess): Promise<void> {
   }
 }
 
+/** The pid of the process that traces this one; 0 if there is none. */
 function tracerOf(pid: number): number {
   return Number(
     /^TracerPid:\s+(\d+)$/m.exec(readFileSync(`/proc/${pid}/status`, "latin1"))?.[1] ?? 0,

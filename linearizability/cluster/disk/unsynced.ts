@@ -11,36 +11,46 @@ export interface UnsyncedWrite {
 }
 
 /**
- * `4711 pwrite64(18</dir/log.1>, ""..., 120, 4096) = 120`, and the two halves of an interrupted
- * call.
+ * A line of strace with a whole call: `4711 pwrite64(18</dir/log.1>, ""..., 120, 4096) = 120`. If
+ * another thread interrupts a call, the call has two lines, "unfinished" and "resumed".
  */
 const CALL = /^(\d+)\s+(\w+)\((.*)\)\s+= (-?\d+)/;
 const UNFINISHED = /^(\d+)\s+(\w+)\((.*) <unfinished \.\.\.>$/;
 const RESUMED = /^(\d+)\s+<\.\.\. (\w+) resumed>(.*)\)\s+= (-?\d+)/;
+
+/** The first argument of a call: a descriptor, and the path of its file. */
 const FILE = /^(\d+)<([^>]*)>/;
 
 interface Written extends UnsyncedWrite {
+  /** Writes are numbered in the order in which they have returned. */
   readonly order: number;
 }
 
-/** A call in progress: a sync with the writes that it covers, or a write. */
+/** A call that has begun, and has not returned yet. */
 interface Begun {
   readonly name: string;
   readonly args: string;
+
+  /** The number of the last write before it. If the call is a sync, it covers these writes. */
   readonly order: number;
 }
 
-/** In the order of the writes. */
-export function unsyncedWrites(notes: string): UnsyncedWrite[] {
-  const reading = new Reading();
-  for (const line of notes.split("\n")) reading.line(line);
-  return reading.left();
+/** The unsynced writes in the output of strace, in the order in which they were made. */
+export function unsyncedWrites(trace: string): UnsyncedWrite[] {
+  const parser = new TraceParser();
+  for (const line of trace.split("\n")) parser.line(line);
+  return parser.unsynced();
 }
 
-class Reading {
+class TraceParser {
   #order = 0;
+
+  /** The writes that no sync has covered yet, by file. */
   readonly #pending = new Map<string, Written[]>();
+
+  /** By thread. */
   readonly #begun = new Map<string, Begun>();
+
   /** Descriptors whose writes are durable when they return. */
   readonly #durable = new Set<string>();
 
@@ -51,12 +61,14 @@ class Reading {
       this.#returned(name, args, Number(returned), this.#order);
       return;
     }
+
     const unfinished = UNFINISHED.exec(line);
     if (unfinished !== null) {
       const [, thread = "", name = "", args = ""] = unfinished;
       this.#begun.set(thread, { name, args, order: this.#order });
       return;
     }
+
     const resumed = RESUMED.exec(line);
     if (resumed === null) return;
     const [, thread = "", , rest = "", returned = ""] = resumed;
@@ -67,11 +79,12 @@ class Reading {
     }
   }
 
-  left(): UnsyncedWrite[] {
+  unsynced(): UnsyncedWrite[] {
     // For calls in progress when the process was killed, the kernel may have done any part.
     for (const { name, args } of this.#begun.values()) {
       if (isWrite(name)) this.#written(args, lengthIn(args));
     }
+
     const all = [...this.#pending.values()].flat().sort((a, b) => a.order - b.order);
     return all.map(({ file, offset, length }) => ({ file, offset, length }));
   }
@@ -98,6 +111,7 @@ class Reading {
     const file = FILE.exec(args)?.[2];
     const offset = Number(/, (\d+)$/.exec(args)?.[1]);
     if (file === undefined || length <= 0 || Number.isNaN(offset)) return;
+
     const list = this.#pending.get(file) ?? [];
     list.push({ file, offset, length, order: ++this.#order });
     this.#pending.set(file, list);

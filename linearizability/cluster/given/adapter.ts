@@ -1,6 +1,7 @@
 /**
- * How faults reach the servers of an ensemble that somebody else has started: a module, shell
- * commands, or containers.
+ * An adapter injects faults into a "given" ensemble, one that somebody else has started (`npm run
+ * faults -- --connect`). The user says how to stop, pause or isolate a server and how to undo that:
+ * with a JavaScript module, with shell commands, or by naming containers.
  */
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -18,7 +19,7 @@ export interface Address {
   readonly port: number;
 }
 
-/** Each fault, and what ends it. */
+/** The actions in pairs: each fault, and the action that ends it. */
 const PAIRS = [
   ["stop", "start"],
   ["pause", "resume"],
@@ -26,19 +27,21 @@ const PAIRS = [
 ] as const;
 export type Action = (typeof PAIRS)[number][number];
 export const ACTIONS: readonly Action[] = PAIRS.flat();
-/** undefined if the action ends no fault. */
+
+/** The fault that this action ends; undefined if the action is itself a fault. */
 export const faultEndedBy = (action: Action): Action | undefined =>
   PAIRS.find(([, cure]) => cure === action)?.[0];
 
 /** A function returns, or resolves, when its work is done, and throws if that fails. */
 export type Adapter = Partial<Record<Action, (server: Address) => unknown>>;
 
+/** The options of the command line: a shell command per action, a module, or containers. */
 export interface AdapterOptions extends Partial<Record<Action, string>> {
   readonly adapter?: string;
   readonly containers?: readonly string[];
 }
 
-/** The nemeses that work on a given ensemble, by the action that they need. */
+/** The nemeses that work on a given ensemble. Each row begins with the action that they need. */
 const NEMESES: readonly (readonly [Action | null, ...nemeses: string[]])[] = [
   [
     "stop",
@@ -55,19 +58,19 @@ const NEMESES: readonly (readonly [Action | null, ...nemeses: string[]])[] = [
   [null, "partition-clients", "connection-storm", "slow-readers"],
 ];
 
-/** A sentence why this nemesis cannot run; null if it can. */
+/** Returns a sentence that says why this nemesis cannot run with the adapter; null if it can. */
 export function adapterLacks(adapter: Adapter, nemesis: string): string | null {
   const [action] = NEMESES.find((row) => row.includes(nemesis)) ?? [];
   if (action === undefined) return "it needs servers that this command starts itself";
   if (action === null || adapter[action]) return null;
-  return (
-    `it needs --${PAIRS.find(([fault]) => fault === action)!.join(" and --")}, ` +
-    "or an adapter with these"
-  );
+
+  const pair = PAIRS.find(([fault]) => fault === action)!;
+  return `it needs --${pair.join(" and --")}, or an adapter with these`;
 }
 
 /**
- * Commands take the place of the module's functions, and those of the containers'.
+ * Builds the adapter. A shell command overrides the module's function, and that overrides the
+ * action on containers.
  * @throws UsageError
  */
 export async function adapterOf(options: AdapterOptions): Promise<Adapter> {
@@ -79,6 +82,7 @@ export async function adapterOf(options: AdapterOptions): Promise<Adapter> {
     const line = options[action];
     if (line !== undefined) adapter[action] = (server) => inShell(line, server);
   }
+
   const half = PAIRS.find(([fault, cure]) => !adapter[fault] !== !adapter[cure]);
   if (half) {
     throw new UsageError(
@@ -89,22 +93,25 @@ export async function adapterOf(options: AdapterOptions): Promise<Adapter> {
 }
 
 /**
- * A server that the command leaves behind must outlive this process and its Ctrl-C, and must not
- * keep a pipe open.
+ * Runs a user's command for a server. If the command starts a server, that must outlive this
+ * process and its Ctrl-C, and must not keep a pipe open. So the shell is detached, and its errors
+ * go to a file.
  */
 async function inShell(line: string, server: Address): Promise<void> {
   const filled = line.replaceAll(/\{(id|host|port)\}/g, (_, name: keyof Address) =>
     quoted(String(server[name])),
   );
+
   const file = join(mkdtempSync(join(tmpdir(), "zoetrope-adapter-")), "stderr");
   const { failed, exitCode } = await execa("sh", ["-c", `exec 2> ${quoted(file)}\n${filled}`], {
     detached: true,
     stdio: "ignore",
     reject: false,
   });
-  const said = readFileSync(file, "utf8").trim();
+
+  const errors = readFileSync(file, "utf8").trim();
   rmSync(dirname(file), { recursive: true });
-  if (failed) throw new Error(`exit code ${exitCode} of ${filled}${said && `: ${said}`}`);
+  if (failed) throw new Error(`exit code ${exitCode} of ${filled}${errors && `: ${errors}`}`);
 }
 
 function ofContainers(names: readonly string[]): Adapter {
@@ -113,8 +120,9 @@ function ofContainers(names: readonly string[]): Adapter {
     (...args: string[]) =>
     ({ id }: Address) =>
       execa(engine, [...args, names[id - 1]!], { detached: true });
-  // `pause` freezes all processes of a container, but needs cgroups. A signal reaches only the
-  // first.
+
+  // `pause` freezes all processes of a container, but needs cgroups. The fallback, a signal,
+  // reaches only the first process.
   return {
     stop: (server) => run("kill")(server).then(() => run("wait")(server)),
     start: run("start"),
@@ -127,6 +135,7 @@ async function ofModule(file: string): Promise<Adapter> {
   const module = await import(pathToFileURL(resolve(file)).href).catch((error: unknown) => {
     throw new UsageError(`The adapter ${file} cannot be loaded: ${messageOf(error)}`);
   });
+
   const exported = module.default ?? module;
   const actions = ACTIONS.filter((action) => typeof exported[action] === "function");
   if (actions.length === 0) {
@@ -134,6 +143,7 @@ async function ofModule(file: string): Promise<Adapter> {
       `The adapter ${file} exports none of the functions ${ACTIONS.join(", ")}.`,
     );
   }
+
   return Object.fromEntries(
     actions.map((action) => [action, (server: Address) => exported[action](server)]),
   );

@@ -1,6 +1,9 @@
 /**
- * A testbed made of an ensemble that runs already. Clients stay below one new znode, which is
- * removed at the end.
+ * The testbed for a "given" ensemble, one that somebody else has started (`npm run faults --
+ * --connect`). Faults reach its servers only through the user's adapter (adapter.ts).
+ *
+ * The ensemble may be in use, so a run takes care: its clients stay below one new znode, which is
+ * removed at the end, and no further fault begins once an action has failed.
  */
 import { randomUUID } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
@@ -20,31 +23,38 @@ import { type Lift, REAL_TIME, type Role, type Sandbox, type Testbed } from "../
 import { until, within } from "../until.ts";
 import { type Action, type Adapter, type Address, faultEndedBy } from "./adapter.ts";
 
+/** Time limits: for an action, for a stopped server to fall silent, and for the cleanup. */
 const ACTION_WITHIN_MS = 120_000;
 const SILENT_WITHIN_MS = 10_000;
 const CLEAN_WITHIN_MS = 60_000;
 
+/** What the command line says of the ensemble. */
 export interface Given {
   readonly kind: "given";
   readonly addresses: readonly Address[];
-  /** Of the connect string. */
+
+  /** The chroot of the connect string; empty if it has none. */
   readonly chroot: string;
   readonly adapter: Adapter;
-  /** One for each server, or none. */
+
+  /** The servers' data directories: one for each server, or none. */
   readonly dataDirs: readonly string[];
+
   /** The words of a command line that choose it. */
   readonly args: readonly string[];
 }
 
 type Options = Pick<ClusterOptions, "seed" | "directory" | "events"> & { say(text: string): void };
 
+/** One server of the ensemble. Its state is what the run has asked for, and is not observed. */
 class GivenServer implements Askable {
   readonly id: number;
   readonly address: string;
   running = true;
   heldDown = false;
   excused: string | null = null;
-  /** Actions happen one after the other. */
+
+  /** Resolves when all actions so far are over. Actions happen one after the other. */
   done: Promise<unknown> = Promise.resolve();
   #isPaused = false;
   readonly #at: Address;
@@ -116,21 +126,31 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
   readonly addresses: string;
   readonly network: Network;
   readonly sandbox: Sandbox;
+
+  /** For reports: the connect string, and the version if a server tells it. */
   name = "";
+
   /** Sentences about actions that have failed, and about a znode that is left behind. */
   readonly mishaps: string[] = [];
+
   readonly #halt = new AbortController();
   /**
    * Aborted when an action has failed, or a server has not come back. Another fault could then take
    * the ensemble's quorum.
    */
   readonly halted = this.#halt.signal;
+
   /** The faults that were tried and not ended yet, such as "stop 2". */
   readonly #faults = new Set<string>();
+
+  /** Resolves when all actions that end a fault are over. */
   #cures: Promise<unknown> = Promise.resolve();
+
   readonly #given: Given;
   readonly #options: Options;
   readonly #roles: Roles<GivenServer>;
+
+  /** The modification time of each log and snapshot before the run. */
   readonly #modifiedBefore: ReadonlyMap<string, number>;
 
   private constructor(given: Given, options: Options) {
@@ -141,6 +161,7 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
     );
     this.ids = this.servers.map(({ id }) => id);
     this.addresses = this.servers.map(({ address }) => address).join() + given.chroot;
+
     const ports = given.addresses.map(({ id, host, port }) => ({
       id,
       host,
@@ -150,6 +171,7 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
       admin: 0,
     }));
     this.network = new Network(ports, options.seed);
+
     this.sandbox = { chroot: given.chroot, root: `/zoetrope-${randomUUID().slice(0, 8)}` };
     this.#modifiedBefore = new Map(
       given.dataDirs.flatMap(filesIn).map((file) => [file, statSync(file).mtimeMs]),
@@ -157,10 +179,14 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
     this.#roles = new Roles(this.servers, options.events.role);
   }
 
-  /** @throws UsageError if a server does not serve */
+  /**
+   * Checks that every server serves clients.
+   * @throws UsageError if one does not
+   */
   static async attach(given: Given, options: Options): Promise<GivenEnsemble> {
     const ensemble = new GivenEnsemble(given, options);
     const { servers, addresses } = ensemble;
+
     const serving = await Promise.all(servers.map((server) => server.serves()));
     const silent = servers.filter((_, at) => !serving[at]).map(({ address }) => address);
     if (silent.length > 0) {
@@ -170,6 +196,7 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
           "Each address must serve clients, without TLS or a login.",
       );
     }
+
     const version = /version: ([^\s,-]+)/.exec(await servers[0]!.ask("srvr").catch(() => ""))?.[1];
     ensemble.name = `${addresses}${version ? ` (version ${version})` : ""}`;
     return ensemble;
@@ -206,8 +233,10 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
 
   async serves(timeoutMs: number): Promise<void> {
     await Promise.all(
-      this.servers.map((it) =>
-        it.done.then(() => until(`${it.address} to serve`, () => it.serves(), { timeoutMs })),
+      this.servers.map((server) =>
+        server.done.then(() =>
+          until(`${server.address} to serve`, () => server.serves(), { timeoutMs }),
+        ),
       ),
     ).catch((error: unknown) => {
       this.#halt.abort();
@@ -229,21 +258,23 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
    * explains a gap.
    */
   copyLogs(): void {
-    for (const [at, dataDir] of this.#given.dataDirs.entries()) {
-      const folder = serverPath(this.#options.directory, at + 1);
+    const isModified = (file: string) => statSync(file).mtimeMs !== this.#modifiedBefore.get(file);
+
+    for (const [index, dataDir] of this.#given.dataDirs.entries()) {
+      const folder = serverPath(this.#options.directory, index + 1);
       mkdirSync(folder, { recursive: true });
-      for (const file of filesIn(dataDir).filter(
-        (it) => statSync(it).mtimeMs !== this.#modifiedBefore.get(it),
-      )) {
+      for (const file of filesIn(dataDir).filter(isModified)) {
         const bytes = basename(file).startsWith("log.") ? readFileSync(file) : Buffer.alloc(0);
         writeFileSync(join(folder, basename(file)), bytes.subarray(0, lengthWithoutZeros(bytes)));
       }
     }
   }
 
+  /** Waits for the last actions, and removes the run's znode. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#roles.stop();
     await Promise.all([this.network.close(), ...this.servers.map(({ done }) => done)]);
+
     const { chroot, root } = this.sandbox;
     const isGone = () =>
       inSession(
@@ -255,6 +286,7 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
         },
         CLEAN_WITHIN_MS,
       ).catch(() => false);
+
     await until("the removal", isGone, { timeoutMs: CLEAN_WITHIN_MS, everyMs: 1000 }).catch(() =>
       this.#failed(
         "The run's znode could not be removed. " +
@@ -269,6 +301,10 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
     this.#options.say(sentence);
   }
 
+  /**
+   * A fault begins only after earlier faults have been ended, and not at all after a failure. Only
+   * a fault that was tried is ended.
+   */
   async #perform(action: Action, at: Address): Promise<void> {
     const fault = faultEndedBy(action);
     if (fault === undefined) {
@@ -282,11 +318,13 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
     }
   }
 
+  /** Calls the adapter, and checks its effect. A failure becomes a mishap, and halts all faults. */
   async #attempt(action: Action, at: Address): Promise<void> {
     const server = this.servers[at.id - 1]!;
     const call = async () =>
       within(ACTION_WITHIN_MS, "its end", Promise.resolve(this.#given.adapter[action]!(at)));
     const isSilent = async () => (await server.ask("srvr").catch(() => "")) === "";
+
     try {
       // A Ctrl-C also ends the programs that a module has started, so the end of a fault is tried
       // twice.
@@ -294,6 +332,7 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
       if (action === "stop" || action === "pause") {
         await until("the server to fall silent", isSilent, { timeoutMs: SILENT_WITHIN_MS });
       }
+
       if (action === "start") this.#options.events.started(server);
       if (action === "stop") {
         this.#roles.forget(server);
@@ -307,7 +346,7 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
   }
 }
 
-/** The logs and snapshots at any depth. */
+/** The paths of the logs and snapshots in a directory, at any depth. */
 export function filesIn(dataDir: string): string[] {
   const names = readdirSync(dataDir, { recursive: true, encoding: "utf8" });
   return names

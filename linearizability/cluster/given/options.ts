@@ -1,4 +1,7 @@
-/** Checks what a command line says of an ensemble that runs already. */
+/**
+ * Checks the options of `npm run faults` that describe a "given" ensemble, one that somebody else
+ * has started: `--connect`, and those that say how to inject faults and where the servers' data is.
+ */
 import { basename } from "node:path";
 import { UsageError } from "../../../src/cli/command-line.ts";
 import { parseConnectString } from "../../../src/client/connection/connect-string.ts";
@@ -12,7 +15,10 @@ interface GivenOptions extends AdapterOptions {
   readonly dataDirs?: readonly string[];
 }
 
-/** null without a connect string. @throws UsageError */
+/**
+ * The ensemble that the options describe; null if there is no `--connect`.
+ * @throws UsageError
+ */
 export async function givenOf(options: GivenOptions): Promise<Given | null> {
   const { connect, adapter, containers, dataDirs } = options;
   const args = argsOf({
@@ -20,12 +26,13 @@ export async function givenOf(options: GivenOptions): Promise<Given | null> {
     adapter,
     containers,
     "data-dirs": dataDirs,
-    ...Object.fromEntries(ACTIONS.map((it) => [it, options[it]])),
+    ...Object.fromEntries(ACTIONS.map((action) => [action, options[action]])),
   });
   if (connect === undefined) {
     if (args.length > 0) throw new UsageError(`${args[0]} needs --connect.`);
     return null;
   }
+
   const { servers, chroot } = orUsageError(() => parseConnectString(connect));
   if ([containers, dataDirs].some((list) => list !== undefined && list.length !== servers.length)) {
     throw new UsageError(
@@ -33,20 +40,21 @@ export async function givenOf(options: GivenOptions): Promise<Given | null> {
         "addresses, in their order.",
     );
   }
+
   if (dataDirs !== undefined && chroot !== "") {
     throw new UsageError("--data-dirs needs a connect string without a chroot.");
   }
   for (const dataDir of dataDirs ?? []) {
-    if (
-      !orUsageError(() => filesIn(dataDir)).some((file) => basename(file).startsWith("snapshot."))
-    ) {
+    const files = orUsageError(() => filesIn(dataDir));
+    if (!files.some((file) => basename(file).startsWith("snapshot."))) {
       throw new UsageError(
         `There is no snapshot below ${dataDir}. ` +
           "Name a folder that contains the server's dataDir and dataLogDir.",
       );
     }
   }
-  const addresses = servers.map(({ host, port }, at) => ({ id: at + 1, host, port }));
+
+  const addresses = servers.map(({ host, port }, index) => ({ id: index + 1, host, port }));
   return {
     kind: "given",
     addresses,

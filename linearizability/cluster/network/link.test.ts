@@ -20,6 +20,7 @@ beforeEach(async () => {
   taken = [];
   clients = [];
   errors = [];
+
   server = createServer((socket) => {
     taken.push(socket);
     socket.on("error", () => {});
@@ -30,6 +31,7 @@ beforeEach(async () => {
   });
   server.listen({ host: "127.0.0.1", port: targetPort });
   await once(server, "listening");
+
   link = new Link({
     from: 1,
     to: 2,

@@ -1,6 +1,7 @@
 /**
- * A TCP proxy in front of one port of a server. Clients and other servers are given the proxy's
- * port, so that each direction of their connections can be disturbed separately.
+ * A link is a TCP proxy in front of one port of a server. Clients and other servers are given the
+ * proxy's port, so that faults can be injected into their connections. Each of the two directions
+ * has a `Wire`, which holds its current faults, such as a delay.
  */
 
 import { connect, createServer, type Server, type Socket } from "node:net";
@@ -18,11 +19,13 @@ export interface LinkOptions {
   readonly targetPort: number;
   readonly targetHost?: string | undefined;
   readonly random: Random;
+
   /** Changes the first bytes of a connection. */
   readonly rewrite?: ((first: Buffer) => Buffer) | undefined;
 }
 
 const HOST = "127.0.0.1";
+
 /**
  * Time in ms to wait until somebody listens on the target port. A proxy accepts a connection before
  * it knows this, and can then only reset it, while a kernel would have refused it. The difference
@@ -30,7 +33,12 @@ const HOST = "127.0.0.1";
  * it tries again. Leaders start to listen shortly after their election, so links to quorum ports
  * keep trying for a while.
  */
-const PATIENCE_MS: Readonly<Record<LinkKind, number>> = { quorum: 1000, election: 60, client: 60 };
+const CONNECT_WITHIN_MS: Readonly<Record<LinkKind, number>> = {
+  quorum: 1000,
+  election: 60,
+  client: 60,
+};
+
 const RETRY_MS = 10;
 
 export class Link implements Route {
@@ -38,12 +46,15 @@ export class Link implements Route {
   readonly to: number;
   readonly kind: LinkKind;
   readonly port: number;
-  /** The direction towards the server. */
+
+  /** The direction towards the server, and the other one. */
   readonly forth = new Wire();
   readonly back = new Wire();
+
   readonly #options: LinkOptions;
   readonly #relays = new Set<Relay>();
   readonly #server: Server;
+
   /** Number of accepted connections so far. */
   accepted = 0;
 
@@ -81,6 +92,7 @@ export class Link implements Route {
     return count;
   }
 
+  /** The open connections carry nothing more. The returned function resets them. */
   forget(): () => void {
     const relays = [...this.#relays];
     for (const relay of relays) relay.forget();
@@ -104,10 +116,12 @@ export class Link implements Route {
       near.resetAndDestroy();
       return;
     }
+
     const { targetPort, targetHost, random, rewrite } = this.#options;
     const { forth, back } = this;
-    const ended = (): void => void this.#relays.delete(relay);
-    const patienceMs = PATIENCE_MS[this.kind];
+    const ended = (): void => {
+      this.#relays.delete(relay);
+    };
     const relay = new Relay({
       near,
       forth,
@@ -116,15 +130,17 @@ export class Link implements Route {
       targetHost,
       random,
       rewrite,
-      patienceMs,
+      connectWithinMs: CONNECT_WITHIN_MS[this.kind],
       ended,
     });
+
     this.#relays.add(relay);
     relay.start();
   }
 }
 
 interface RelayOptions {
+  /** The socket that the proxy has accepted. */
   readonly near: Socket;
   readonly forth: Wire;
   readonly back: Wire;
@@ -132,19 +148,23 @@ interface RelayOptions {
   readonly targetHost?: string | undefined;
   readonly random: Random;
   readonly rewrite?: ((first: Buffer) => Buffer) | undefined;
-  readonly patienceMs: number;
+  readonly connectWithinMs: number;
   readonly ended: () => void;
 }
 
-/** A connection and its continuation to the target. */
+/** One proxied connection: the accepted socket (near), one to the target (far), and two pipes. */
 class Relay {
   readonly #options: RelayOptions;
   readonly #forth: Pipe;
   #back: Pipe | null = null;
   #far: Socket | null = null;
+
+  /** Whether the connection was accepted during a fault that never lets it reach the target. */
   readonly #halfOpen: boolean;
   readonly #giveUpAtMs: number;
   #retry: NodeJS.Timeout | null = null;
+
+  /** Number of directions that have forwarded their end. */
   #finished = 0;
   #over = false;
 
@@ -152,8 +172,9 @@ class Relay {
     this.#options = options;
     const { near, forth, back } = options;
     this.#halfOpen = forth.halfOpen || back.halfOpen;
-    this.#giveUpAtMs = performance.now() + options.patienceMs;
+    this.#giveUpAtMs = performance.now() + options.connectWithinMs;
     this.#forth = this.#pipe(near, forth, options.rewrite);
+
     // The connecting side gave up before the target was reached.
     const gaveUp = (): void => {
       if (this.#far !== null) return;
@@ -187,12 +208,15 @@ class Relay {
   readonly #proceed = (): void => {
     const { near, forth, back, targetPort, targetHost = HOST } = this.#options;
     if (this.#over || this.#far !== null) return;
+
     if (this.#halfOpen) {
       if (!forth.halfOpen && !back.halfOpen) this.reset();
       return;
     }
+
     // A TCP handshake needs both directions.
     if (forth.hold || back.hold) return;
+
     const far = connect({ host: targetHost, port: targetPort, noDelay: true, allowHalfOpen: true });
     this.#far = far;
     far.on("error", () => {});
@@ -206,6 +230,7 @@ class Relay {
     });
   };
 
+  /** Nobody listens on the target port, at least not yet. */
   #refused(): void {
     if (this.#over) return;
     this.#far = null;

@@ -1,6 +1,8 @@
 /**
- * All links of an ensemble: one from every server to the quorum port and the election port of every
- * other, and one from the clients to every server.
+ * The network of an ensemble of real processes under test. All traffic passes through links, TCP
+ * proxies in which faults can be injected (link.ts). There is one link from every server to the
+ * quorum port and to the election port of every other, and one from each group of clients to every
+ * server.
  */
 
 import { Random } from "../../../src/testing/random.ts";
@@ -14,9 +16,10 @@ import {
 } from "../testbed.ts";
 import { Link } from "./link.ts";
 
-/** Represents clients as the start of a link. */
+/** Stands in place of a server id for the start of a link from clients. */
 const CLIENTS = 0;
 
+/** The links of one group of clients. */
 class ClientLinks implements ClientRoutes {
   readonly links: readonly Link[];
   readonly #closed: () => void;
@@ -38,6 +41,8 @@ class ClientLinks implements ClientRoutes {
 
 export class Network implements Routes {
   readonly servers: readonly ServerPorts[];
+
+  /** By "from to kind". */
   readonly #peerLinks = new Map<string, Link>();
   readonly #clientLinks = new Set<ClientLinks>();
   readonly #serverOfPort = new Map<number, number>();
@@ -77,6 +82,7 @@ export class Network implements Routes {
     );
     await Promise.all(links.map((link) => link.listen()));
     for (const link of links) this.#serverOfPort.set(link.port, link.to);
+
     const group = new ClientLinks(links, () => this.#clientLinks.delete(group));
     this.#clientLinks.add(group);
     return group;
@@ -97,6 +103,7 @@ export class Network implements Routes {
         .filter((to) => to !== from)
         .flatMap((to) => PEER_PORTS.map((kind) => ({ from, to, kind }))),
     );
+
     const ports = await freePorts(pairs.length);
     for (const [index, { from, to, kind }] of pairs.entries()) {
       const link = this.#newLink(from.id, to, kind, ports[index]!);
@@ -107,7 +114,7 @@ export class Network implements Routes {
 
   #newLink(from: number, to: ServerPorts, kind: LinkKind, listenPort: number): Link {
     const rewrite =
-      kind === "election" ? (first: Buffer) => this.#introduce(first, from, to.id) : undefined;
+      kind === "election" ? (first: Buffer) => this.#rewriteAddress(first, from, to.id) : undefined;
     return new Link({
       from,
       to: to.id,
@@ -121,18 +128,20 @@ export class Network implements Routes {
   }
 
   /**
-   * Apache's servers send each other their own election address and connect to it, which would
-   * bypass the links. Therefore the address is replaced; ports have the same number of digits, so
-   * the length of the message does not change.
+   * In its first election message, an Apache server sends its own election address, to which the
+   * receiver may connect back. That would bypass the links, so the address is replaced by that of a
+   * link. Ports have the same number of digits, so the length of the message does not change.
    */
-  #introduce(first: Buffer, from: number, to: number): Buffer {
+  #rewriteAddress(first: Buffer, from: number, to: number): Buffer {
     const own = this.servers.find((server) => server.id === from)?.election;
     const back = this.#peerLinks.get(`${to} ${from} election`)?.port;
     if (own === undefined || back === undefined) return first;
+
     const text = `127.0.0.1:${own}`;
     const at = first.subarray(0, 64).indexOf(text);
     const replacement = `127.0.0.1:${back}`;
     if (at < 0 || replacement.length !== text.length) return first;
+
     const changed = Buffer.from(first);
     changed.write(replacement, at, "latin1");
     return changed;
