@@ -1,6 +1,10 @@
 /**
- * Judges the packets and files of the server under test by Zab's invariants. A history is named by
- * its last zxid.
+ * The judge of `npm run check:zab`. It sees every packet between the one real server under test and
+ * its simulated peers, reads the server's files, and checks both against Zab's invariants. In the
+ * symptoms, "it" is always the server under test.
+ *
+ * A history is represented by the zxid of its last txn. The judge remembers with which history each
+ * epoch began, so it can tell whether one history contains another.
  */
 import { ZAB_INVARIANTS } from "../../spec/invariants/zab.invariants.ts";
 import {
@@ -23,6 +27,7 @@ import { HANDSHAKE_PACKETS, type Link } from "./link.ts";
 import type { Stored } from "./stored.ts";
 import { type Observer, SERVER } from "./switchboard.ts";
 
+/** What each invariant demands, by its name. */
 export const SENTENCES: Readonly<Record<string, string>> = {
   ...Object.fromEntries(ZAB_INVARIANTS.map(({ name, sentence }) => [name, sentence])),
   HistoryBeforeEpoch: "A server stores currentEpoch only after the initial history of that epoch.",
@@ -32,57 +37,82 @@ export const SENTENCES: Readonly<Record<string, string>> = {
 
 export interface Finding {
   readonly invariant: string;
-  /** Without numbers. Findings with the same symptom count as one. */
+
+  /** It has no numbers, so that findings with the same symptom can count as one. */
   readonly symptom: string;
+
   readonly detail: string;
 }
 
-/** So many learners are a quorum together with their leader. */
+/** This many learners are a quorum of the five servers, together with their leader. */
 const ENOUGH_LEARNERS = 2;
-/** The root, /zookeeper with two children, and the root's second name. */
+
+/** The node count of an empty tree: /zookeeper with two children, and the root counted twice. */
 const FIRST_NODES = 5;
+
+const LEADING = "leading";
 const hex = (zxid: number) => formatZxid(zxid as Zxid);
 
 /** What has passed over one link. */
 class Exchange {
   epoch = 0;
-  /** DIFF, TRUNC or SNAP. */
+
+  /** How the leader synchronizes the learner: DIFF, TRUNC or SNAP. */
   method = "";
+
   /**
    * The learner's history with all that it has been sent, and the committed part that came before
    * NEWLEADER.
    */
   received = 0;
   initial = 0;
+
   hasNewLeader = false;
+
+  /** Whether a TRUNC has named the start of an epoch, which is no txn. */
   truncatesToEpoch = false;
+
+  /** The highest zxid whose ack has arrived at the leader. */
   acknowledged = 0;
+
   /**
-   * The packets since the last one of the handshake. UPTODATE counts as that when it has been
-   * answered.
+   * The name of the last packet of the handshake, and those of the packets since. UPTODATE counts
+   * as a packet of the handshake once it has been answered.
    */
-  lately = new Set<string>();
+  recentPackets = new Set<string>();
 }
 
 export class Judge implements Observer {
   readonly findings: Finding[] = [];
-  /** By invariant. */
+
+  /** How often each invariant was evaluated. */
   readonly counts = new Map<string, number>();
+
   /** The packets to and from the server. The player adds its steps. */
   readonly story: string[] = [];
-  /** Of the present leader. */
+
+  /** The last zxids that the current leader has proposed and committed. */
   proposed = 0;
   committed = 0;
+
   /** The server's latest ack. */
   acknowledged = 0;
+
+  /** The history with which the current leader was elected, and that of each epoch's leader. */
   #leadersHistory = 0;
   readonly #initialHistories = new Map<number, number>();
+
+  /** The bytes of each proposed txn, by zxid. */
   readonly #entries = new Map<number, Buffer>();
   readonly #exchanges = new Map<Link, Exchange>();
-  /** What the server has last done. */
-  #past = "its start";
-  /** The committed history that the server's files have had. */
+
+  /** What the server has last done, in words that follow "After". */
+  #lastActivity = "its start";
+
+  /** The longest committed history that the server's files have had. */
   #kept = 0;
+
+  /** The history in the server's files when they were last read. */
   #onDisk = 0;
   readonly #read: () => Stored;
 
@@ -90,41 +120,49 @@ export class Judge implements Observer {
     this.#read = read;
   }
 
+  /** Records a finding unless the invariant holds or the symptom is known. Returns `holds`. */
   require(invariant: string, holds: boolean, symptom: string, detail = ""): boolean {
     this.counts.set(invariant, (this.counts.get(invariant) ?? 0) + 1);
-    if (holds || this.findings.some((it) => it.symptom === symptom)) return holds;
+    if (holds || this.findings.some((known) => known.symptom === symptom)) return holds;
+
     this.findings.push({ invariant, symptom, detail });
     this.story.push(`  ✗ ${symptom}. ${detail}`);
     return false;
   }
 
+  /** A new leader has been elected with this history. */
   elected(history: number): void {
-    this.#leadersHistory = this.proposed = this.lastTxn(history);
+    this.#leadersHistory = this.lastTxn(history);
+    this.proposed = this.#leadersHistory;
     this.#exchanges.clear();
   }
 
-  /** Apache names a history without txns in its last epoch by the start of that epoch. */
+  /**
+   * The zxid of the last real txn of a history. Apache names a history without txns in its last
+   * epoch by the start of that epoch.
+   */
   lastTxn(zxid: number): number {
     return counterOf(zxid as Zxid) === 0
       ? (this.#initialHistories.get(epochOf(zxid as Zxid)) ?? 0)
       : zxid;
   }
 
-  /** The server looks for a leader, so its files are at rest. */
+  /** The server looks for a leader. Its files are at rest then, and its vote must match them. */
   voted({ zxid, peerEpoch }: Vote): void {
     const { currentEpoch, last } = this.files();
     const detail =
       `It votes with ${hex(zxid)} and epoch ${peerEpoch}. ` +
       `Its files end at ${hex(last)}, in epoch ${currentEpoch}.`;
-    const symptom = (what: string) => `After ${this.#past}, ${what}`;
-    if (
-      this.require(
-        "MemoryWithinDisk",
-        this.#contains(last, zxid) && peerEpoch <= currentEpoch,
-        symptom("its vote is ahead of its files"),
-        detail,
-      )
-    ) {
+
+    const symptom = (what: string) => `After ${this.#lastActivity}, ${what}`;
+
+    const isWithinFiles = this.require(
+      "MemoryWithinDisk",
+      this.#contains(last, zxid) && peerEpoch <= currentEpoch,
+      symptom("its vote is ahead of its files"),
+      detail,
+    );
+    if (isWithinFiles) {
       this.require(
         "MemoryWithinDisk",
         this.#contains(zxid, last) && peerEpoch === currentEpoch,
@@ -132,6 +170,7 @@ export class Judge implements Observer {
         detail,
       );
     }
+
     this.require(
       "CommittedLogDurability",
       this.#contains(last, this.#kept),
@@ -140,13 +179,15 @@ export class Judge implements Observer {
     );
   }
 
-  /** Judges what must hold of the files at any moment. */
+  /** Reads the server's files, and judges what must hold at any moment. `last` is their history. */
   files(): Stored & { readonly last: number } {
     const stored = this.#read();
     const { currentEpoch, acceptedEpoch, snapshotZxid, txns } = stored;
+
     let last = this.lastTxn(snapshotZxid);
     for (const { zxid, entry } of txns) {
-      const isKnown = this.#entries.get(zxid)?.equals(entry) ?? this.#past === LEADING;
+      // A leader logs its own proposals before any peer has seen them.
+      const isKnown = this.#entries.get(zxid)?.equals(entry) ?? this.#lastActivity === LEADING;
       const follows = this.lastTxn(zxid - 1) === last;
       this.require(
         "Integrity",
@@ -164,13 +205,16 @@ export class Judge implements Observer {
       );
       last = zxid;
     }
+
     this.require(
       "EpochDiscipline",
       currentEpoch <= acceptedEpoch,
       "Its currentEpoch is above its acceptedEpoch",
     );
+
+    // Once the server has accepted a later epoch, that epoch's leader may remove txns of the
+    // initial history that were never committed.
     const initial = this.lastTxn(makeZxid(currentEpoch, 0));
-    // A later leader may remove what was never committed.
     if (currentEpoch === acceptedEpoch) {
       this.require(
         "HistoryBeforeEpoch",
@@ -180,17 +224,19 @@ export class Judge implements Observer {
           `Its files end at ${hex(last)}.`,
       );
     }
+
     if (this.#contains(last, this.committed)) this.#kept = this.committed;
     this.#onDisk = last;
     return { ...stored, last };
   }
 
-  /** The server has applied all that is committed. */
+  /** The server has applied all that is committed, and reports this number of nodes. */
   shows(nodes: number): void {
     let expected = FIRST_NODES;
     for (let zxid = this.committed; zxid > 0; zxid = this.lastTxn(zxid - 1)) {
       if (typeOfEntry(this.#entries.get(zxid)!) === OpCode.create) expected++;
     }
+
     this.require(
       "DigestAgreement",
       nodes === expected,
@@ -202,11 +248,18 @@ export class Judge implements Observer {
   sentByLearner(link: Link, packet: QuorumPacket): void {
     const { type, zxid } = packet;
     const exchange = this.#exchangeOf(link);
-    if (type === PacketType.ACKEPOCH) exchange.received = exchange.initial = this.lastTxn(zxid);
+    if (type === PacketType.ACKEPOCH) {
+      exchange.initial = this.lastTxn(zxid);
+      exchange.received = exchange.initial;
+    }
+
     if (link.learner !== SERVER) return;
     this.#tell("sends", link, packet);
     if (type === PacketType.ACKEPOCH) this.#promises(exchange.epoch, "ACKEPOCH");
+
     if (type !== PacketType.ACK) return;
+
+    // An ACK answers a txn or, with the counter 0, first NEWLEADER and then UPTODATE.
     if (counterOf(zxid) > 0) {
       this.acknowledged = zxid;
       // Apache's leader takes the first ack for that of NEWLEADER, and then never counts this
@@ -217,6 +270,7 @@ export class Judge implements Observer {
         "It acknowledges a txn before NEWLEADER",
         `It is ${hex(zxid)}.`,
       );
+
       const isStored =
         this.#contains(this.#onDisk, zxid) || this.#contains(this.files().last, zxid);
       this.require(
@@ -226,7 +280,7 @@ export class Judge implements Observer {
         `It is ${hex(zxid)}.`,
       );
     } else if (link.sent < HANDSHAKE_PACKETS) {
-      this.#past = "following";
+      this.#lastActivity = "following";
       this.require(
         "NoUnexpectedMessage",
         exchange.hasNewLeader,
@@ -234,7 +288,7 @@ export class Judge implements Observer {
       );
       this.#begins(exchange.epoch, exchange.initial, "acknowledges NEWLEADER");
     } else {
-      exchange.lately = new Set(["UPTODATE"]);
+      exchange.recentPackets = new Set(["UPTODATE"]);
     }
   }
 
@@ -249,61 +303,73 @@ export class Judge implements Observer {
   arrivesAtLearner(link: Link, packet: QuorumPacket): void {
     if (isHeartbeat(packet)) return;
     const { type, zxid, data } = packet;
+
     const exchange = this.#exchangeOf(link);
     if (type === PacketType.LEADERINFO) {
       exchange.epoch = epochOf(zxid);
       this.#initialHistories.set(exchange.epoch, this.#leadersHistory);
     }
+
     if (link.learner === SERVER) this.#tell("gets", link, packet);
     if (link.leader === SERVER) this.#sentAsLeader(link, exchange, packet);
-    if (!["PROPOSAL", "COMMIT", "UPTODATE"].includes(packetName(type))) exchange.lately.clear();
-    exchange.lately.add(packetName(type));
+
+    const isOfHandshake = !["PROPOSAL", "COMMIT", "UPTODATE"].includes(packetName(type));
+    if (isOfHandshake) exchange.recentPackets.clear();
+    exchange.recentPackets.add(packetName(type));
+
     switch (type) {
       case PacketType.DIFF:
       case PacketType.TRUNC:
       case PacketType.SNAP:
         exchange.method = packetName(type);
         exchange.truncatesToEpoch = type === PacketType.TRUNC && zxid > 0 && counterOf(zxid) === 0;
-        if (type !== PacketType.DIFF) exchange.received = exchange.initial = this.lastTxn(zxid);
-        if (link.learner === SERVER) this.#past = `an interrupted ${exchange.method}`;
+        if (type !== PacketType.DIFF) {
+          exchange.initial = this.lastTxn(zxid);
+          exchange.received = exchange.initial;
+        }
+        if (link.learner === SERVER) this.#lastActivity = `an interrupted ${exchange.method}`;
         return;
+
       case PacketType.PROPOSAL:
         if (!this.#entries.has(zxid)) this.#entries.set(zxid, Buffer.from(data ?? []));
         this.proposed = Math.max(this.proposed, zxid);
         exchange.received = Math.max(exchange.received, zxid);
         return;
+
       case PacketType.COMMIT:
         if (!exchange.hasNewLeader) exchange.initial = Math.max(exchange.initial, zxid);
         if (epochOf(zxid) === exchange.epoch) this.committed = Math.max(this.committed, zxid);
         return;
+
       case PacketType.NEWLEADER:
         exchange.hasNewLeader = true;
         return;
+
       case PacketType.UPTODATE:
         this.committed = Math.max(this.committed, this.#leadersHistory);
     }
   }
 
   /**
-   * The start of an epoch names no txn. After a TRUNC to it, a peer connects again to say where its
-   * history ends.
+   * Whether the peer on this link must connect again. The start of an epoch names no txn, so after
+   * a TRUNC to it, the peer connects again to say where its history now ends.
    */
   beginsAgain(link: Link): boolean {
     return link.leader === SERVER && this.#exchangeOf(link).truncatesToEpoch;
   }
 
+  /** One end has closed a link although no fault was injected. */
   closed(link: Link, by: number): void {
     if (by !== SERVER && this.beginsAgain(link)) return;
-    const [last = "connecting", ...txns] = this.#exchangeOf(link).lately;
+
+    const [last = "connecting", ...txns] = this.#exchangeOf(link).recentPackets;
     const when = `after ${last}${txns.includes("COMMIT") ? " and a COMMIT" : ""}`;
-    const who =
-      by !== SERVER
-        ? "A peer gives up a link"
-        : `It drops its ${link.leader === SERVER ? "learner" : "leader"}`;
+    const otherEnd = link.leader === SERVER ? "learner" : "leader";
+    const who = by === SERVER ? `It drops its ${otherEnd}` : "A peer gives up a link";
     this.suffers("Progress", `${who} ${when}`, "No fault was injected.");
   }
 
-  /** After another finding, this would only be its consequence. */
+  /** Records a finding only if it is the first. After another one, it would be a consequence. */
   suffers(invariant: string, symptom: string, detail: string): void {
     if (this.findings.length === 0) this.require(invariant, false, symptom, detail);
   }
@@ -312,14 +378,16 @@ export class Judge implements Observer {
     this.require("NoUnexpectedMessage", false, "It sends bytes that are no packet", message);
   }
 
+  /** Judges a packet that the server under test sends as the leader. */
   #sentAsLeader(link: Link, exchange: Exchange, packet: QuorumPacket): void {
     const { type, zxid, data } = packet;
     const { epoch, received, method } = exchange;
-    this.#past = LEADING;
+    this.#lastActivity = LEADING;
     this.#tell("sends", link, packet);
+
     const needsQuorum = (has: (link: Link, exchange: Exchange) => boolean): void => {
       const learners = new Set(
-        [...this.#exchanges].filter((it) => has(...it)).map(([{ learner }]) => learner),
+        [...this.#exchanges].filter((entry) => has(...entry)).map(([{ learner }]) => learner),
       );
       this.require(
         "QuorumDecides",
@@ -327,17 +395,24 @@ export class Judge implements Observer {
         `It sends ${packetName(type)} without a quorum`,
       );
     };
-    const needs = (holds: boolean, txn: number) =>
-      this.require(
+
+    // Requires that the learner has been sent `txn`, as `holds` says.
+    const needs = (holds: boolean, txn: number): boolean => {
+      const phase = exchange.hasNewLeader ? "broadcast" : method;
+      const isInLog = holds || this.files().logged.includes(txn);
+      return this.require(
         "LogContinuity",
         holds,
-        `Its ${exchange.hasNewLeader ? "broadcast" : method} leaves out txns that ` +
-          `${holds || this.files().logged.includes(txn) ? "its log has" : "only its snapshot has"}`,
+        `Its ${phase} leaves out txns that ${isInLog ? "its log has" : "only its snapshot has"}`,
         `Peer ${link.learner} has got to ${hex(received)}, and needs ${hex(txn)}.`,
       );
+    };
+
     switch (type) {
       case PacketType.LEADERINFO:
-        return needsQuorum(({ delivered }) => delivered >= 1);
+        needsQuorum(({ delivered }) => delivered >= 1);
+        return;
+
       case PacketType.TRUNC:
         this.require(
           "PrefixConsistency",
@@ -346,6 +421,7 @@ export class Judge implements Observer {
           `It sends TRUNC ${hex(zxid)} to peer ${link.learner}, which is at ${hex(received)}.`,
         );
         return;
+
       case PacketType.PROPOSAL:
         this.require(
           "Integrity",
@@ -359,11 +435,13 @@ export class Judge implements Observer {
           this.lastTxn(zxid - 1),
         );
         return;
+
       case PacketType.COMMIT:
         if (epochOf(zxid) === epoch && zxid > this.committed) {
           needsQuorum((_, { acknowledged }) => acknowledged >= zxid);
         }
         return;
+
       case PacketType.NEWLEADER:
         needsQuorum(({ delivered }) => delivered >= 2);
         // From here on, the leader's own promise is part of the quorum.
@@ -377,12 +455,14 @@ export class Judge implements Observer {
           );
         }
         return;
+
       case PacketType.UPTODATE:
         needsQuorum(({ delivered }) => delivered >= HANDSHAKE_PACKETS);
-        return this.#begins(epoch, this.#leadersHistory, "sends UPTODATE");
+        this.#begins(epoch, this.#leadersHistory, "sends UPTODATE");
     }
   }
 
+  /** The packet promises to follow no earlier epoch. A crash must not undo that promise. */
   #promises(epoch: number, packet: string): void {
     this.require(
       "EpochDiscipline",
@@ -391,6 +471,9 @@ export class Judge implements Observer {
     );
   }
 
+  /**
+   * The server claims to have begun the epoch, so the epoch and its history must be on its disk.
+   */
   #begins(epoch: number, history: number, does: string): void {
     const { currentEpoch, last } = this.files();
     this.require(
@@ -406,6 +489,7 @@ export class Judge implements Observer {
     );
   }
 
+  /** Whether `prefix` is a prefix of `history`. It follows the history back epoch by epoch. */
   #contains(history: number, prefix: number): boolean {
     const wanted = this.lastTxn(prefix) as Zxid;
     let zxid = this.lastTxn(history) as Zxid;
@@ -420,15 +504,13 @@ export class Judge implements Observer {
     return this.#exchanges.get(link)!;
   }
 
+  /** Adds a packet of the server under test to the story. */
   #tell(verb: "gets" | "sends", { learner }: Link, packet: QuorumPacket): void {
-    const peer = learner === SERVER ? "" : ` ${verb === "gets" ? "from" : "to"} peer ${learner}`;
-    if (!isHeartbeat(packet)) {
-      this.story.push(
-        `    it ${verb} ` +
-          `${packetName(packet.type)}${packet.zxid < 0 ? "" : ` ${hex(packet.zxid)}`}${peer}`,
-      );
-    }
+    if (isHeartbeat(packet)) return;
+
+    const zxid = packet.zxid < 0 ? "" : ` ${hex(packet.zxid)}`;
+    const direction = verb === "gets" ? "from" : "to";
+    const peer = learner === SERVER ? "" : ` ${direction} peer ${learner}`;
+    this.story.push(`    it ${verb} ${packetName(packet.type)}${zxid}${peer}`);
   }
 }
-
-const LEADING = "leading";

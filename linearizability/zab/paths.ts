@@ -1,5 +1,6 @@
 /**
- * Generates paths from the learner-handler chart, which describes the link between a leader and one
+ * Generates the paths that `npm run check:zab` plays against one real server. A path is a sequence
+ * of steps through the learner-handler chart, which describes the link between a leader and one
  * learner. The server under test is either end of that link. In each state of the chart a path may
  * also propose, commit, break the link, or crash one side.
  */
@@ -10,7 +11,7 @@ import { learnerHandlerMachine } from "../../spec/ensemble/learner-handler.machi
 import { makeZxid } from "../../spec/vocabulary.ts";
 import type { Random } from "../../src/testing/random.ts";
 
-/** Those in capitals are events of the chart. */
+/** Each step with its description. Those in capitals are events of the chart. */
 export const STEPS = {
   "peer-leads": "A peer is elected. The server is its learner.",
   "server-leads": "The server is elected. Its learner is a peer that has been away.",
@@ -33,26 +34,36 @@ export const STEP_NAMES = Object.keys(STEPS) as Step[];
 
 /** What a leader decides with a quorum, in this order. */
 export const DECISIONS: readonly Step[] = ["EPOCH_ANNOUNCED", "SYNCHRONIZE", "SERVING"];
+
 export const FAULTS: readonly Step[] = ["link-breaks", "server-crashes", "peers-crash"];
 
-/** Where a path has come to. */
+/** The abstract state that a path has reached. It decides which steps are possible next. */
 export interface Position {
+  /** The state of the learner-handler chart. */
   readonly chart: AnyMachineSnapshot;
   readonly leader: "peer" | "server" | null;
+
+  /** How many of the `DECISIONS` the leader has made. */
   readonly decisions: number;
+
+  /** Whether something is proposed and not committed yet. */
   readonly hasProposal: boolean;
+
   /**
-   * The rest is an estimate, which only tells situations apart: whether the server lacks committed
-   * txns, or has some that are lost.
+   * Whether the server lacks committed txns, and whether it has txns that are lost. These and
+   * `traffic` are estimates, which only serve to tell situations apart.
    */
   readonly isBehind: boolean;
   readonly isAhead: boolean;
+
   /** The last thing that has happened to txns while the link is in this state. */
   readonly traffic: "none" | "proposed" | "acknowledged" | "committed";
 }
 
 const INPUT = { epochAnnounced: null, synchronizing: false, serving: false, initLimitMs: 1 };
 const graph = new PairGraph(learnerHandlerMachine, INPUT, new ChartCoverage(learnerHandlerMachine));
+
+/** The fields of every event. Their values do not matter for the shape of a path. */
 const DATA = {
   sid: 1,
   acceptedEpoch: 0,
@@ -73,62 +84,77 @@ const NO_LEADER = {
 } as const;
 export const START: Position = { ...NO_LEADER, isBehind: false, isAhead: false };
 
-/** null if the step is not possible there. */
+/** The position after a step; null if the step is not possible at `from`. */
 export function after(from: Position, step: Step): Position | null {
   const { chart, leader, decisions, hasProposal, traffic } = from;
   if (step === "peer-leads" || step === "server-leads") {
     if (leader !== null) return null;
-    return step === "peer-leads"
-      ? { ...from, leader: "peer" }
-      : from.isBehind
-        ? null
-        : { ...START, leader: "server" };
+    if (step === "peer-leads") return { ...from, leader: "peer" };
+
+    // A server that lacks committed txns cannot win an election.
+    return from.isBehind ? null : { ...START, leader: "server" };
   }
+
   if (leader === null) return null;
   const isEstablished = decisions === DECISIONS.length;
   const isStreaming = chart.matches("streaming");
   const receives = !chart.hasTag("handshake");
+
   // What the server is left with if the link ends here.
-  const left = {
+  const ifLinkEnds = {
     ...from,
     isAhead: from.isAhead && !receives,
     isBehind: from.isBehind || (leader === "peer" && traffic === "committed" && !isStreaming),
   };
   const unlinked = {
-    ...left,
+    ...ifLinkEnds,
     chart: DECISIONS.slice(0, decisions).reduce(stepped, START.chart),
     traffic: "none",
   } as const;
+
   switch (step) {
     case "propose":
     case "propose-many":
       return isEstablished && !hasProposal
         ? { ...from, hasProposal: true, traffic: receives ? "proposed" : "none" }
         : null;
+
     case "commit":
       if (!hasProposal) return null;
       if (receives) return { ...from, hasProposal: false, traffic: "committed" };
       return { ...from, hasProposal: false, isBehind: leader === "peer" };
+
     case "link-breaks":
       return chart.matches("awaitingInfo") ? null : unlinked;
+
     case "server-crashes":
       return leader === "peer" ? unlinked : { ...from, ...NO_LEADER };
+
     case "peers-crash":
       // A leader without a quorum would wait for initLimit.
       if (leader === "server" && !isEstablished) return null;
-      return { ...left, ...NO_LEADER, isAhead: left.isAhead || traffic === "acknowledged" };
+      return {
+        ...ifLinkEnds,
+        ...NO_LEADER,
+        isAhead: ifLinkEnds.isAhead || traffic === "acknowledged",
+      };
   }
+
+  // All other steps are events of the chart.
   if (!listedIn(chart).includes(step)) return null;
   if (step === "ACK" && isStreaming) {
     return leader === "peer" && traffic === "proposed"
       ? { ...from, traffic: "acknowledged" }
       : null;
   }
+
   const isDecision = DECISIONS.includes(step);
   const next = stepped(chart, step);
   if (isDecision ? DECISIONS[decisions] !== step : next.value === chart.value) return null;
+
   // A leader that is not established would yield to a longer history.
   if (step === "ACKEPOCH" && from.isAhead && !isEstablished) return null;
+
   const synchronized = step === "ACK" && { isBehind: false, isAhead: false };
   return {
     ...from,
@@ -150,7 +176,7 @@ const keyOf = ({
 }: Position): string =>
   [chart.value, leader, decisions, hasProposal, isBehind, isAhead, traffic].join();
 
-/** A shortest path to each position, by its key. */
+/** A shortest path to each position, by its key. It searches breadth first, through `steps`. */
 function waysFrom(
   start: Position,
   steps: () => readonly Step[],
@@ -169,24 +195,32 @@ function waysFrom(
 
 const SHORTEST = waysFrom(START, () => STEP_NAMES);
 
-/** The steps that are possible one after the other, and where they lead. */
+/**
+ * Takes these steps from the start, and skips impossible ones. Returns those taken, and the end.
+ */
 export function walked(steps: readonly Step[]): { readonly end: Position; readonly path: Step[] } {
   let end = START;
-  const path = steps.filter((step) => {
+  const path: Step[] = [];
+  for (const step of steps) {
     const next = after(end, step);
-    end = next ?? end;
-    return next !== null;
-  });
+    if (next === null) continue;
+    end = next;
+    path.push(step);
+  }
   return { end, path };
 }
 
+/** A shortest path that ends at the same position as this one. */
 export const shortcutFor = (path: readonly Step[]): Step[] =>
   SHORTEST.get(keyOf(walked(path).end))!.path;
 
 /** A transition tour: it goes on until every step has been taken at every position. */
 export class Tour {
+  /** The pairs of a position and a step that have not been taken yet. */
   readonly #open = new Map<string, readonly [position: string, step: Step]>();
   readonly #random: Random;
+
+  /** The number of all such pairs. */
   readonly size: number;
 
   constructor(random: Random) {
@@ -204,16 +238,20 @@ export class Tour {
   }
 
   /**
-   * A path from the start through some of the open steps. Each counts as taken when it has been
-   * drawn.
+   * Yields a path from the start through `targets` of the open steps. A step counts as taken when
+   * it has been yielded.
    */
   *path(targets: number): Generator<Step> {
     const random = this.#random;
-    // A crash and a large write take long, so they are seldom a mere way to somewhere.
+
+    // A crash and a large write take long, so they are seldom used only to get somewhere.
     const cheap = () =>
       random
         .shuffled(STEP_NAMES)
-        .filter((it) => (it !== "server-crashes" && it !== "propose-many") || random.chance(0.1));
+        .filter(
+          (step) => (step !== "server-crashes" && step !== "propose-many") || random.chance(0.1),
+        );
+
     let position = START;
     for (let left = targets; left > 0 && this.left > 0; left--) {
       const [key, last] = random.pick([...this.#open.values()]);

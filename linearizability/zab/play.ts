@@ -1,7 +1,8 @@
 /**
- * Plays a path: one real server process among four peers, which are production's servers on the
- * simulated host. The path decides the elections, when each packet of a handshake arrives, and when
- * the peers' disks work. So the server gets only what correct peers can send.
+ * Plays one path (paths.ts) of `npm run check:zab`. "The server" is the one real process under
+ * test. Its four peers are Zoetrope's production code on the simulated host, so the server gets
+ * only what correct peers can send. The path decides the elections, when each packet of a handshake
+ * arrives, and when the peers' disks work.
  */
 import { mkdirSync, mkdtempSync, watch } from "node:fs";
 import { tmpdir } from "node:os";
@@ -28,12 +29,15 @@ import { after, DECISIONS, type Position, START, STEPS, type Step } from "./path
 import { readStored } from "./stored.ts";
 import { SERVER, Switchboard } from "./switchboard.ts";
 
-/**
- * These peers take part in every epoch, and are a quorum. The straggler joins only when the server
- * leads.
- */
-const [STRAGGLER, ...REGULARS] = [1, 2, 3, 4] as const;
+/** These peers take part in every epoch, and are a quorum of the five servers. */
+const REGULARS = [2, 3, 4] as const;
+
+/** This peer joins only when the server leads, and is then the learner that the path is about. */
+const STRAGGLER = 1;
+
+/** The number of txns of the step "propose-many". */
 const MANY = 200;
+
 /** No timeout of Zab ends within the time that the server has for an answer. */
 const SETTINGS = [
   "tickTime=100",
@@ -42,26 +46,35 @@ const SETTINGS = [
   "preAllocSize=64",
   "zoetrope.suspectAfter=0",
 ];
+
 const ANSWER_WITHIN_MS = 20_000;
 const SESSION_MS = 3_600_000;
-/** The server gets so long to act on the last packets, before a fault and after a finding. */
+
+/** The time that the server gets to act on the last packets, before a fault and after a finding. */
 const REACTION_MS = { fault: 15, finding: 150 };
 
+/** The result of a play. */
 export interface Played extends Pick<Judge, "findings" | "counts" | "story"> {
-  /** Up to the first finding. */
+  /** The steps that were taken, up to the first finding. */
   readonly path: readonly Step[];
+
+  /** The server's output. */
   readonly log: string;
 }
 
+/** Thrown to end a play at its first finding. */
 class Ended extends Error {}
 
-/** `ports`: of five servers. @throws UsageError if the server does not start */
+/**
+ * Starts a new server, and plays the steps. `ports` are those of all five servers.
+ * @throws UsageError if the server does not start
+ */
 export async function play(
   system: System,
   ports: readonly ServerPorts[],
   steps: Iterable<Step>,
 ): Promise<Played> {
-  const directory = mkdtempSync(join(tmpdir(), "zoetrope-peers-"));
+  const directory = mkdtempSync(join(tmpdir(), "zoetrope-zab-"));
   const server = new ServerProcess({
     ...system,
     ports: ports[SERVER - 1]!,
@@ -75,7 +88,7 @@ export async function play(
 function configOf(id: number, ports: readonly ServerPorts[], dataDir: string): string {
   return zooCfg(dataDir, ports[id - 1]!.client, [
     ...SETTINGS,
-    ...ports.map((it) => serverLine(it)),
+    ...ports.map((member) => serverLine(member)),
   ]);
 }
 
@@ -93,8 +106,11 @@ class Player {
     ...(this.#server.running ? [this.#server.pid] : []),
   ]).nowMs;
   #position = START;
+
   /** The leader's vote. */
   #elected!: Vote;
+
+  /** The session of the current epoch's txns; null before its first txn. */
   #session: SessionId | null = null;
   #requests = 0;
   #isRestarting = false;
@@ -102,6 +118,7 @@ class Player {
   constructor(server: ServerProcess, ports: readonly ServerPorts[]) {
     this.#server = server;
     this.#network = new Switchboard(ports, this.#clock, this.#judge);
+
     this.#peers = [STRAGGLER, ...REGULARS].map(
       (id) =>
         new SimServer({
@@ -131,8 +148,14 @@ class Player {
     const server = this.#server;
     const judge = this.#judge;
     const path: Step[] = [];
+
     mkdirSync(server.filesDir);
-    const watcher = watch(server.filesDir, (_, name) => name === "currentEpoch" && judge.files());
+
+    // The files are judged at the very moment at which currentEpoch changes.
+    const watcher = watch(server.filesDir, (_, name) => {
+      if (name === "currentEpoch") judge.files();
+    });
+
     server.on("ended", (how, expected) =>
       judge.require(
         "Progress",
@@ -141,6 +164,7 @@ class Player {
         `It has ended with ${how}.`,
       ),
     );
+
     try {
       await this.#network.open();
       server.start();
@@ -152,6 +176,7 @@ class Player {
           ),
         ),
       );
+
       for (const step of steps) {
         path.push(step);
         await this.#take(step);
@@ -164,6 +189,7 @@ class Player {
       watcher.close();
       this.#network.close();
     }
+
     return {
       findings: judge.findings,
       counts: judge.counts,
@@ -185,20 +211,25 @@ class Player {
       "ACK",
       "commit",
     ];
+
     for (const step of ending) if (after(this.#position, step) !== null) await this.#take(step);
     await this.#compareTree();
   }
 
+  /** Performs a step, and waits for what must follow from it. */
   async #take(step: Step): Promise<void> {
     const from = this.#position;
     const to = after(this.#position, step)!;
     this.#judge.story.push(`${step}: ${STEPS[step]}`);
+
     await this.#perform(step, from, to);
     this.#position = to;
-    if (!to.chart.hasTag("handshake")) await this.#history();
+
+    if (!to.chart.hasTag("handshake")) await this.#awaitHistory();
     if (to.chart.matches("streaming") && !from.chart.matches("streaming")) {
       await this.#compareTree();
     }
+
     this.#settle();
   }
 
@@ -207,7 +238,7 @@ class Player {
     switch (step) {
       case "peer-leads":
       case "server-leads":
-        return this.#elect(step === "server-leads");
+        return this.#elect({ wantsServer: step === "server-leads" });
       case "EPOCH_ANNOUNCED":
       case "SYNCHRONIZE":
       case "SERVING":
@@ -226,19 +257,20 @@ class Player {
       case "propose-many":
         return this.#propose(step === "propose" ? 1 : MANY);
       case "commit":
-        this.#stallDisks(false);
+        this.#setDisksStalled(false);
         return this.#until("commit", () => judge.committed === judge.proposed);
       default:
-        return this.#fault(step, to.leader === null);
+        return this.#fault(step, { endsEpoch: to.leader === null });
     }
   }
 
-  /** Only a server with the most recent history of a quorum is elected. */
-  async #elect(wantsServer: boolean): Promise<void> {
+  /** Decides an election. As in a real one, the winner has the most recent history of a quorum. */
+  async #elect({ wantsServer }: { wantsServer: boolean }): Promise<void> {
     const own = await this.#ballot();
     await this.#until("let its peers start", () =>
       REGULARS.every((id) => this.#election(id) !== null),
     );
+
     const best = REGULARS.map((id) => this.#election(id)!.context.initialVote as Vote).reduce(
       (a, b) => (isMoreRecent(b, a) ? b : a),
     );
@@ -246,21 +278,24 @@ class Player {
     if (wantsServer && !serverLeads) {
       this.#judge.story.push("  Its history is too old for that, so a peer leads.");
     }
+
     this.#elected = serverLeads ? own : best;
     this.#judge.elected(this.#elected.zxid);
     this.#session = null;
+
     if (serverLeads) {
       this.#network.answer(new Map(REGULARS.map((id) => [id, "LOOKING"])), own);
     } else {
       this.#appoint(best.leader);
     }
+
     for (const id of this.#followers) this.#appoint(id);
     await this.#until("listen as the leader", () =>
       this.#followers.every((id) => this.#hasConnected(id)),
     );
   }
 
-  /** Lets the followers' handshakes go on, until the leader has made so many decisions. */
+  /** Lets the followers' handshakes go on, until the leader has made this number of decisions. */
   async #decide(decisions: number): Promise<void> {
     const links = this.#followers.map((id) => this.#network.links.get(id)!);
     for (const link of links) {
@@ -274,17 +309,21 @@ class Player {
     );
   }
 
+  /** Tells the learner who leads, and waits until it has connected to that leader. */
   async #join(): Promise<void> {
     const { leader } = this.#elected;
     if (leader === SERVER) {
       await this.#until("let its learner go", () => this.#election(STRAGGLER) !== null);
     }
+
     const vote =
       leader === SERVER
         ? (this.#election(STRAGGLER)!.context.initialVote as Vote)
         : await this.#ballot();
-    // The leader would yield, unless it is established.
+
+    // A leader would yield to a learner with a more recent history, unless it is established.
     if (isMoreRecent(vote, this.#elected)) await this.#decide(DECISIONS.length);
+
     if (leader === SERVER) {
       this.#appoint(STRAGGLER);
     } else {
@@ -299,17 +338,24 @@ class Player {
         { ...this.#elected, peerEpoch },
       );
     }
+
     await this.#until("connect", () => this.#hasConnected(this.#learner));
   }
 
-  async #history(): Promise<void> {
+  /** Waits until the leader has sent its history to the learner, up to NEWLEADER. */
+  async #awaitHistory(): Promise<void> {
     const isSent = () => this.#link.fromLeader.has(PacketType.NEWLEADER);
     const peer = this.#peers[this.#elected.leader - 1];
     this.#settle();
-    // It has to read its log. Together with the server it is still no quorum.
+
+    // A peer that leads may have to read its log, so its disk must work. That commits nothing: with
+    // the server it is still no quorum.
     if (peer !== undefined && !isSent()) peer.isDiskStalled = false;
     await this.#until("send a history", () => isSent() || this.#judge.beginsAgain(this.#link));
+
     if (!this.#judge.beginsAgain(this.#link)) return;
+
+    // After a TRUNC to the start of an epoch, the learner repeats the handshake.
     this.#link.close();
     await this.#join();
     await this.#pass(1);
@@ -317,22 +363,29 @@ class Player {
     await this.#until("send a history", isSent);
   }
 
+  /** Waits until the learner has sent this number of handshake packets, and lets them arrive. */
   async #pass(packets: number): Promise<void> {
     await this.#until(
       `answer ${packets === 2 ? "LEADERINFO" : "NEWLEADER"}`,
       () => this.#link.sent >= packets,
     );
+
     this.#link.allow(packets);
   }
 
-  /** A follower forwards the requests of a client. The first txn of an epoch opens its session. */
+  /**
+   * Makes the leader propose txns, by requests that seem to come from a follower. The first txn of
+   * an epoch opens their session. The peers' disks stall, so that nothing is committed yet.
+   */
   async #propose(count: number): Promise<void> {
     const follower = this.#followers[0]!;
-    this.#stallDisks(true);
+    this.#setDisksStalled(true);
     const last = (this.#session === null ? 0 : this.#judge.proposed % 2 ** 32) + count;
     const before = this.#judge.proposed;
+
     for (let left = count; left > 0; left--) {
-      const cxid = ++this.#requests;
+      this.#requests++;
+      const cxid = this.#requests;
       const [op, write]: RawRequest =
         this.#session === null
           ? [OpCode.createSession, (writer) => writer.int(SESSION_MS)]
@@ -343,22 +396,28 @@ class Player {
         .get(follower)!
         .learnerWrote(bytesOf((writer) => writeRequestPacket(writer, request, [])));
     }
+
     await this.#until(
       "propose",
       () => this.#judge.proposed > before && this.#judge.proposed % 2 ** 32 >= last,
     );
   }
 
-  async #fault(step: Step, endsEpoch: boolean): Promise<void> {
+  /**
+   * Breaks the learner's link, or crashes the server or all peers, and restarts what has crashed.
+   */
+  async #fault(step: Step, { endsEpoch }: { endsEpoch: boolean }): Promise<void> {
     await sleep(REACTION_MS.fault);
     this.#settle();
+
     const killed = step === "server-crashes" ? this.#server.kill() : null;
     this.#network.links.get(this.#learner)?.close();
     if (endsEpoch) {
       for (const peer of this.#peers) peer.crash(false);
-      this.#stallDisks(false);
+      this.#setDisksStalled(false);
       for (const peer of this.#peers) peer.start();
     }
+
     if (killed !== null) {
       await killed;
       this.#network.serverEnded();
@@ -366,22 +425,24 @@ class Player {
       this.#isRestarting = true;
       this.#server.start();
     }
+
     if (endsEpoch || this.#learner === SERVER) await this.#ballot();
     this.#isRestarting = false;
   }
 
+  /** Waits until the server has applied all that is committed, and judges its number of nodes. */
   async #compareTree(): Promise<void> {
     let nodes = 0;
     await this.#until("serve what is committed", async () => {
-      const [, zxid, count] =
-        /^Zxid: (\w+).*^Node count: (\d+)/ms.exec(await this.#server.ask("srvr").catch(() => "")) ??
-        [];
+      const answer = await this.#server.ask("srvr").catch(() => "");
+      const [, zxid, count] = /^Zxid: (\w+).*^Node count: (\d+)/ms.exec(answer) ?? [];
       nodes = Number(count);
       return zxid !== undefined && this.#judge.lastTxn(Number(zxid)) === this.#judge.committed;
     });
     this.#judge.shows(nodes);
   }
 
+  /** Waits until the server looks for a leader. Judges and returns its vote. */
   async #ballot(): Promise<Vote> {
     await this.#until("look for a leader", () => this.#network.isAsked);
     const { vote } = this.#network.ballot!;
@@ -390,11 +451,13 @@ class Player {
     return vote;
   }
 
+  /** The election chart of a peer; null unless the peer looks for a leader. */
   #election(id: number) {
     const chart = this.#peers[id - 1]!.server?.member.election?.chart;
     return chart?.matches("looking") ? chart : null;
   }
 
+  /** Ends a peer's election with the leader that the path has chosen. */
   #appoint(id: number): void {
     // Any input begins a turn, at whose end the effects are performed.
     this.#peers[id - 1]!.input({ type: "LISTENING", port: "client" });
@@ -402,7 +465,7 @@ class Player {
     this.#settle();
   }
 
-  #stallDisks(isStalled: boolean): void {
+  #setDisksStalled(isStalled: boolean): void {
     for (const id of REGULARS) this.#peers[id - 1]!.isDiskStalled = isStalled;
   }
 
@@ -410,6 +473,7 @@ class Player {
     return REGULARS.filter((id) => id !== this.#elected.leader);
   }
 
+  /** The learner whose link the path is about. */
   get #learner(): number {
     return this.#elected.leader === SERVER ? STRAGGLER : SERVER;
   }
@@ -423,7 +487,7 @@ class Player {
     return link?.isOpen === true && link.sent > 0;
   }
 
-  /** The longer the server runs on while its files are read, the less is seen of a wrong order. */
+  /** Pauses the server during a read of its files. If it ran on, a wrong order could go unseen. */
   #frozen<T>(read: () => T): T {
     if (!this.#server.running) return read();
     this.#server.pause();
@@ -434,16 +498,26 @@ class Player {
     }
   }
 
-  /** Lets the peers work. @throws Ended after any finding */
+  /**
+   * Lets the peers work for 3 ms of their virtual time.
+   * @throws Ended after any finding
+   */
   #settle(): void {
-    for (const untilMs = this.#clock.nowMs + 3; this.#clock.next(untilMs); );
+    const untilMs = this.#clock.nowMs + 3;
+    while (this.#clock.next(untilMs));
+
     if (this.#judge.findings.length > 0) throw new Ended();
   }
 
-  /** `what` completes "It does not". */
+  /**
+   * Lets the peers work until the condition holds. If that takes too long, the finding is "It does
+   * not" followed by `what`.
+   */
   async #until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
     const untilMs = this.#patienceMs() + ANSWER_WITHIN_MS;
-    for (this.#settle(); !(await holds()); this.#settle()) {
+
+    this.#settle();
+    while (!(await holds())) {
       if (this.#patienceMs() > untilMs) {
         this.#judge.require(
           "Progress",
@@ -453,6 +527,7 @@ class Player {
         );
       }
       await sleep(3);
+      this.#settle();
     }
   }
 }

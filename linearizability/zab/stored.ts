@@ -1,4 +1,7 @@
-/** What a server would find in its files if it were killed now. */
+/**
+ * Reads the data directory of the server that `npm run check:zab` tests. The result is what the
+ * server would find in its files if it were killed now.
+ */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { OperatingError } from "../../src/common/errors.ts";
@@ -10,16 +13,20 @@ import { entryAt, logOfFiles } from "../checker/witness/server-log.ts";
 export interface Stored {
   readonly currentEpoch: number;
   readonly acceptedEpoch: number;
-  /** Of the newest snapshot that is complete. */
+
+  /** The zxid of the newest snapshot that is complete; 0 if there is none. */
   readonly snapshotZxid: number;
+
+  /** The zxids of all txns in the logs. */
   readonly logged: Float64Array;
-  /** The log after that snapshot. */
+
+  /** The txns in the logs after that snapshot. */
   readonly txns: readonly { readonly zxid: number; readonly entry: Buffer }[];
 }
 
 /**
- * The server may go on writing. So whatever relies on another file is read before that file:
- * epochs, then logs, then snapshots.
+ * The server may go on writing meanwhile. So a file that relies on another is read before that
+ * other one: first the epochs, then the logs, then the snapshots.
  */
 export function readStored(folder: string): Stored {
   const read = (name: string): Buffer => {
@@ -33,18 +40,22 @@ export function readStored(folder: string): Stored {
   const list = () =>
     (existsSync(folder) ? readdirSync(folder) : []).map((name) => ({ name, size: 1 }));
   const epoch = (name: string) => Number.parseInt(String(read(name)), 10) || 0;
+
   const currentEpoch = epoch("currentEpoch");
   const acceptedEpoch = epoch("acceptedEpoch");
+
   const logs = list().filter(({ name }) => name.startsWith("log."));
   const log = logOfFiles(
     0,
     "",
     logs.map((file) => ({ ...file, read: () => read(file.name) })),
   );
+
   const snapshots = list()
     .flatMap((file) => parseSnapshotName(file) ?? [])
     .sort((a, b) => b.zxid - a.zxid);
   const snapshotZxid = snapshots.find(({ name }) => isComplete(read(name)))?.zxid ?? 0;
+
   const txns = [...log.zxids].flatMap((zxid, at) =>
     zxid > snapshotZxid ? { zxid, entry: entryAt(log, at) } : [],
   );

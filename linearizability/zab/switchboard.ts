@@ -1,6 +1,8 @@
 /**
- * The network of a play: the peers' simulated sockets, and real TCP between them and the server
- * under test.
+ * The network of `npm run check:zab`. The four simulated peers use it in place of sockets, and it
+ * connects them by real TCP to the one real server under test. Each connection between a learner
+ * and a leader becomes a `Link`. Elections are not relayed: the switchboard collects the server's
+ * vote, and answers it as the player says.
  */
 import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
@@ -23,24 +25,32 @@ import { type End, Link, type LinkObserver } from "./link.ts";
  * election.
  */
 export const SERVER = 5;
+
 const RETRY_MS = 10;
 
 export interface Observer extends LinkObserver {
   /** One end has closed the link by itself. */
   closed(link: Link, by: number): void;
+
   unreadable(error: JuteError): void;
 }
 
 export class Switchboard implements Sockets {
   /** The latest link of each learner. */
   readonly links = new Map<number, Link>();
-  /** The server's first vote in an election that has not been answered. */
+
+  /** The server's latest vote in an election that has not been answered. */
   ballot: Notification | null = null;
   #answeredRound = 0;
+
+  /** The server's connections to the peers' election ports, by peer. */
   readonly #electors = new Map<number, Socket>();
+
   readonly #ports: readonly ServerPorts[];
   readonly #clock: VirtualClock;
   readonly #observer: Observer;
+
+  /** The peers' listeners, by address. */
   readonly #accepts = new Map<string, Accept>();
   readonly #listeners: Server[] = [];
   readonly #sockets = new Set<Socket>();
@@ -51,8 +61,9 @@ export class Switchboard implements Sockets {
     this.#observer = observer;
   }
 
+  /** Listens on the real quorum and election ports of all peers. */
   async open(): Promise<void> {
-    for (const { id, quorum, election } of this.#ports.filter((it) => it.id !== SERVER)) {
+    for (const { id, quorum, election } of this.#ports.filter((ports) => ports.id !== SERVER)) {
       this.#listeners.push(
         createServer((socket) => this.#serverFollows(id, this.#own(socket))).listen(quorum, HOST),
         createServer((socket) => this.#serverVotes(id, this.#own(socket))).listen(election, HOST),
@@ -72,7 +83,7 @@ export class Switchboard implements Sockets {
     return this.ballot !== null && this.#electors.size === SERVER - 1;
   }
 
-  /** The peers tell the server these states, and this vote. */
+  /** Answers the server's ballot: each of these peers sends its state, and this vote. */
   answer(states: ReadonlyMap<number, PeerState>, vote: Omit<Vote, "electionEpoch">): void {
     const {
       version,
@@ -81,18 +92,14 @@ export class Switchboard implements Sockets {
     } = this.ballot!;
     this.ballot = null;
     this.#answeredRound = electionEpoch;
+
     for (const [id, state] of states) {
-      this.#electors
-        .get(id)!
-        .write(
-          bytesOf((writer) =>
-            writeNotification(writer, { state, version, config, vote: { ...vote, electionEpoch } }),
-          ),
-        );
+      const notification = { state, version, config, vote: { ...vote, electionEpoch } };
+      this.#electors.get(id)!.write(bytesOf((writer) => writeNotification(writer, notification)));
     }
   }
 
-  /** The server's next process counts its rounds anew. */
+  /** Forgets the server's process. Its next one counts the rounds of elections anew. */
   serverEnded(): void {
     for (const socket of this.#sockets) socket.destroy();
     this.#electors.clear();
@@ -109,22 +116,25 @@ export class Switchboard implements Sockets {
     this.#accepts.delete(address);
   }
 
-  /** Hosts are named by their ids. */
+  /** Closes the links of a peer that has crashed. Hosts are named by their ids. */
   crash(host: string): void {
     for (const link of this.links.values()) {
       if ([link.leader, link.learner].includes(Number(host))) link.close();
     }
   }
 
+  /** A simulated peer connects to a quorum port or an election port. */
   connect(address: string, end: StreamEnd): Stream {
     const leader = this.#ports.find(({ quorum }) => address.endsWith(`:${quorum}`));
     // The path decides the elections, so the peers' votes reach nobody.
+
     if (leader === undefined) {
       return streamOf(
         () => {},
         () => {},
       );
     }
+
     const link = this.#link(Number(end.host), leader.id, this.#simulated(end), () =>
       this.#clock.after(0, () => end.connected()),
     );
@@ -134,18 +144,22 @@ export class Switchboard implements Sockets {
     );
   }
 
+  /** The server has connected to the quorum port of this peer. */
   #serverFollows(leader: number, socket: Socket): void {
     const link = this.#link(SERVER, leader, real(socket), () => {});
     this.#read(socket, (bytes) => link.learnerWrote(bytes));
     socket.on("close", () => this.#closed(link, SERVER));
   }
 
+  /** Makes the link of a learner, and connects it to the leader, which is real or simulated. */
   #link(learner: number, leader: number, learnersEnd: End, connected: () => void): Link {
     const ends = { learner: learnersEnd, leader: { write: () => {}, close: () => {} } as End };
     const link = new Link(learner, leader, ends, this.#observer);
     this.links.set(learner, link);
+
     const { quorum } = this.#ports[leader - 1]!;
-    // A leader listens some time after its election.
+
+    // A leader begins to listen only some time after its election, so this tries until it does.
     const dial = (): void => {
       if (!link.isOpen) return;
       const socket = this.#own(connect(quorum, HOST));
@@ -157,6 +171,7 @@ export class Switchboard implements Sockets {
         connected();
       });
     };
+
     if (leader === SERVER) {
       dial();
     } else {
@@ -180,6 +195,7 @@ export class Switchboard implements Sockets {
     link.close();
   }
 
+  /** The server has connected to the election port of this peer. */
   #serverVotes(peer: number, socket: Socket): void {
     const decoder = new ElectionDecoder("acceptor");
     this.#electors.set(peer, socket);
@@ -206,6 +222,7 @@ export class Switchboard implements Sockets {
     });
   }
 
+  /** Registers a socket, so that it is destroyed with the switchboard. */
   #own(socket: Socket): Socket {
     this.#sockets.add(socket);
     // "close" follows every error.
@@ -215,6 +232,7 @@ export class Switchboard implements Sockets {
       .on("close", () => this.#sockets.delete(socket));
   }
 
+  /** The end of a link at a simulated peer. It gets its input when the peers' clock runs. */
   #simulated(end: StreamEnd): End {
     return {
       write: (bytes) => this.#clock.after(0, () => end.data(bytes)),
@@ -223,7 +241,7 @@ export class Switchboard implements Sockets {
   }
 }
 
-/** What was written before the end still arrives. */
+/** The end of a link at the real server. What was written before `close` still arrives. */
 const real = (socket: Socket): End => ({
   write: (bytes) => socket.write(bytes),
   close: () => socket.end(),
