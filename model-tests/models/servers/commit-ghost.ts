@@ -45,7 +45,7 @@ export class CommitGhost {
   /** To be called for each new process. */
   watch(server: Server): void {
     const { storage, replica } = server;
-    const append = storage.log.append.bind(storage);
+    const append = storage.log.append.bind(storage.log);
     storage.log.append = (zxid, entry) => {
       if (!this.#proposed.has(zxid)) this.#proposed.set(zxid, decodeTxn(Buffer.from(entry)));
       append(zxid, entry);
