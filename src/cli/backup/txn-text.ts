@@ -108,7 +108,7 @@ export function dataText(data: Buffer | null): string {
   return `${size} ${JSON.stringify(text)}${ellipsis}`;
 }
 
-/** The format of zkCli: `world:anyone:cdrwa`. */
+/** Formats an ACL as zkCli accepts it: `world:anyone:rwcda`. */
 export function aclText(acl: readonly Acl[]): string {
   return acl.map(({ scheme, id, perms }) => `${scheme}:${id}:${permsText(perms)}`).join(",");
 }
