@@ -13,7 +13,7 @@ const require = createRequire(import.meta.url);
 const WEB = inCheckout("src/web");
 
 /**
- * Replacements for Node's modules in a page. All others are empty, since nothing in a page calls
+ * Replacements for modules in a page. Node's other modules are empty, since nothing in a page calls
  * them.
  */
 const SHIMS: Readonly<Record<string, string>> = {
@@ -21,6 +21,8 @@ const SHIMS: Readonly<Record<string, string>> = {
   "node:zlib": "zlib.ts",
   "node:crypto": "crypto.ts",
   "node:diagnostics_channel": "diagnostics-channel.ts",
+  hysnappy: "snappy.ts",
+  snappyjs: "snappy.ts",
 };
 
 function browserPlugin(): Plugin {

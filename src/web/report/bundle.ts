@@ -11,7 +11,8 @@ export async function bundle(
 ): Promise<{ script: string; notices: string }> {
   const project = { cwd: inCheckout("."), tsconfig: inCheckout("tsconfig.json") };
   const bundler = await rolldown({ input, platform: "browser", ...project, ...options });
-  const { output } = await bundler.generate({ format: "iife", minify: true });
+  // No comment is needed in the script: the licences are collected below.
+  const { output } = await bundler.generate({ format: "iife", minify: true, comments: false });
   await bundler.close();
 
   return {

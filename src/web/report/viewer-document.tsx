@@ -4,7 +4,7 @@
  */
 // biome-ignore-all lint/security/noDangerouslySetInnerHtml: HTML has no escaping in scripts.
 import { readFileSync } from "node:fs";
-import { gzipSync } from "node:zlib";
+import { constants, gzipSync } from "node:zlib";
 import type { ComponentChildren } from "preact";
 import { inCheckout } from "../../testing/support/checkout.ts";
 import type { Atlas } from "../viewer/atlas.ts";
@@ -43,7 +43,9 @@ export function viewerDocument(
 
   // The page's script unpacks this with `atlasOfPage`.
   const text = JSON.stringify({ ...atlas, files: readSourceFiles(atlas) });
-  const json = JSON.stringify(gzipSync(text).toString("base64"));
+  const json = JSON.stringify(
+    gzipSync(text, { level: constants.Z_BEST_COMPRESSION }).toString("base64"),
+  );
 
   return htmlDocument({ ...parts, style }, [body, <Data id="atlas" json={json} />]);
 }
