@@ -1,21 +1,26 @@
 /**
- * Counts the transitions of a chart that were taken. Keys are the same as in the diagrams, "path
- * EVENT#index" ("always" for eventless transitions), so that the counts can be shown there.
+ * Counts which transitions of a statechart were taken, so that a search or a test can report the
+ * ones that it never reached. A transition has the same key as in the diagrams, "path EVENT#index"
+ * ("always" for eventless transitions), so that the counts can be shown there.
  */
 
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
 import { watchTransitions } from "../../src/common/charts/chart-step.ts";
 import type { Coverage, FiredCounts } from "./model.ts";
 
+/** The counts of one chart. */
 export class ChartCoverage {
+  /** Id of the chart. */
   readonly chart: string;
+
   /** How often each transition was taken, by key; a memoised step counts once. */
   readonly taken = new Map<string, number>();
+
   readonly #keys = new Map<AnyTransitionDefinition, string>();
 
   constructor(machine: AnyStateMachine) {
     this.chart = machine.id;
-    this.#enter(machine.root);
+    this.#register(machine.root);
   }
 
   /** Undefined for a transition of another chart. */
@@ -23,8 +28,8 @@ export class ChartCoverage {
     return this.#keys.get(transition);
   }
 
-  /** Transitions of other charts are ignored. */
-  note(transitions: readonly AnyTransitionDefinition[]): void {
+  /** Counts each of these transitions once more. Transitions of other charts are ignored. */
+  record(transitions: readonly AnyTransitionDefinition[]): void {
     for (const transition of transitions) {
       const key = this.#keys.get(transition);
       if (key !== undefined) this.taken.set(key, (this.taken.get(key) ?? 0) + 1);
@@ -36,22 +41,24 @@ export class ChartCoverage {
       .filter(([, count]) => count === 0)
       .map(([key]) => `${this.chart}: ${key}`);
     const counts = { [this.chart]: Object.fromEntries(this.taken) };
+
     return { fired: this.taken.size - missing.length, total: this.taken.size, missing, counts };
   }
 
-  #enter(node: AnyStateNode): void {
+  /** Gives a key and a count of 0 to every transition of this state and of its descendants. */
+  #register(node: AnyStateNode): void {
     const path = node.path.join(".");
-    for (const [eventType, transitions] of [
-      ...node.transitions,
-      ["always", node.always ?? []] as const,
-    ]) {
+    const transitionsByEvent = [...node.transitions, ["always", node.always ?? []] as const];
+
+    for (const [eventType, transitions] of transitionsByEvent) {
       for (const [index, transition] of transitions.entries()) {
         const key = `${path} ${eventType}#${index}`;
         this.#keys.set(transition, key);
         this.taken.set(key, 0);
       }
     }
-    for (const child of Object.values(node.states)) this.#enter(child);
+
+    for (const child of Object.values(node.states)) this.#register(child);
   }
 }
 
@@ -61,16 +68,19 @@ export function coverageOf(charts: Iterable<ChartCoverage>): Coverage {
   let total = 0;
   const missing: string[] = [];
   let counts: FiredCounts = {};
+
   for (const { coverage } of charts) {
-    counts = summed(counts, coverage.counts);
+    counts = addCounts(counts, coverage.counts);
     fired += coverage.fired;
     total += coverage.total;
     missing.push(...coverage.missing);
   }
+
   return { fired, total, missing, counts };
 }
 
-export function summed(a: FiredCounts, b: FiredCounts): FiredCounts {
+/** Adds two sets of counts, transition by transition. */
+export function addCounts(a: FiredCounts, b: FiredCounts): FiredCounts {
   const sum: Record<string, Record<string, number>> = {};
   for (const [chart, transitions] of [...Object.entries(a), ...Object.entries(b)]) {
     sum[chart] ??= {};
@@ -91,8 +101,9 @@ export class LiveCoverage {
   async during<T>(run: () => T | Promise<T>): Promise<T> {
     const watch = watchTransitions((transitions: readonly AnyTransitionDefinition[]) => {
       const chart = transitions[0]?.source.machine.id;
-      if (chart !== undefined) this.#charts.get(chart)?.note(transitions);
+      if (chart !== undefined) this.#charts.get(chart)?.record(transitions);
     });
+
     try {
       return await run();
     } finally {

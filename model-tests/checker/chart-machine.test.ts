@@ -115,6 +115,7 @@ test("a production chart with eventless transitions behaves in the same way", ()
     initLimitMs: 1000,
   };
   let { state } = chart.initial(input);
+
   const effects = (event: Parameters<typeof chart.parts.events.intern>[0]) => {
     const transition = chart.parts.step(state, chart.parts.events.intern(event));
     state = chart.parts.next(transition);
@@ -122,12 +123,14 @@ test("a production chart with eventless transitions behaves in the same way", ()
       .outputs(transition)
       .map((output) => (output.type === "effect" ? output.effect.type : output.type));
   };
+
   effects({ type: "FOLLOWERINFO", sid: 2 as ServerId, acceptedEpoch: 0 as Epoch });
   expect(effects({ type: "ACKEPOCH", currentEpoch: 0, lastZxid: 0 as Zxid })).toContain(
     "history.send",
   );
   expect(effects({ type: "HISTORY_SENT" })).toEqual(["packet.send"]);
   expect(effects({ type: "ACK", zxid: makeZxid(1, 0) })).toContain("newLeaderAcked.tell");
+
   expect(
     [...chart.coverage.taken].filter(([key, count]) => key.includes("always") && count > 0),
   ).not.toEqual([]);

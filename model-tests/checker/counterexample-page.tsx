@@ -1,6 +1,7 @@
 /**
- * A counterexample as a page: its sequence diagram, and above it the charts of the model in the
- * viewer, step by step.
+ * Renders a counterexample of the model checker as an HTML page. The page has a sequence diagram of
+ * the trace. If the model runs production statecharts, the chart viewer above the diagram shows
+ * their states step by step.
  */
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import type { Frame } from "../../src/web/counterexample/frames.ts";
@@ -23,44 +24,52 @@ export type CounterexamplePage = <State>(
   model: Model<State>,
   trace: readonly TraceStep[],
   title: string,
-  note?: string,
+  remark?: string,
 ) => string;
 
 /** Bundles the script once for all pages. */
 export async function counterexamplePages(): Promise<CounterexamplePage> {
   const script = await bundle(inCheckout("src/web/counterexample/main.tsx"));
   const style = REPORT_STYLE + SEQUENCE_STYLE + stylesOf("counterexample/style.css");
-  return (model, trace, title, note) => {
+
+  return (model, trace, title, remark) => {
     const steps = changesOf(model, trace);
     const heading = (
       <h1>
-        {`${title}: ${steps.length} steps`} <small>{note}</small>
+        {`${title}: ${steps.length} steps`} <small>{remark}</small>
       </h1>
     );
     const { lanes } = model.storyboard;
     const diagram = (
       <SequenceDiagram lanes={lanes.length > 0 ? lanes : [model.name]} steps={steps} />
     );
+
+    // The atlas has the layouts of the charts. A model without charts gets only the diagram.
     const pictures = trace.map(
       ({ words }) => model.storyboard.charts?.(model.decode(words, undefined)) ?? [],
     );
     const atlas = storedAtlas(pictures[0]?.map(({ chart }) => chart) ?? []);
     if (atlas.charts.length === 0) return htmlDocument({ title, style }, [heading, diagram]);
+
+    // A model may give the full path of a state, or only the end of that path.
     const pathsOf = (id: string, name: string): string[] => {
       const paths =
         atlas.charts.find((chart) => chart.id === id)?.states.map(({ path }) => path) ?? [];
       return paths.includes(name) ? [name] : paths.filter((path) => path.endsWith(`.${name}`));
     };
+
+    // There is one frame for each state of the trace. Step `at - 1` has led to state `at`.
     const frames = pictures.map(
       (charts, at): Frame => ({
         text: steps[at - 1]?.text ?? "the start",
         lane: steps[at - 1]?.lane ?? null,
-        charts: charts.map(({ value, ...it }) => ({
-          ...it,
-          leaves: leavesOf(value).flatMap((leaf) => pathsOf(it.chart, leaf)),
+        charts: charts.map(({ value, ...picture }) => ({
+          ...picture,
+          leaves: leavesOf(value).flatMap((leaf) => pathsOf(picture.chart, leaf)),
         })),
       }),
     );
+
     const body = [
       heading,
       <div id="charts" />,

@@ -1,6 +1,10 @@
 /**
- * Visits every reachable state of a model breadth first, so the first counterexample of a property
- * is a shortest one.
+ * The search of the model checker. It visits every reachable state of a model breadth first and
+ * checks the model's properties, so the first counterexample of a property is a shortest one.
+ *
+ * A state is a tuple of 32-bit "words" (model.ts). Only the states that wait to be expanded are
+ * stored in full. Of the others, the search keeps a fingerprint, the parent, and the "ordinal": the
+ * state's position among its parent's successors. The ordinals suffice to rebuild a trace.
  */
 
 import { Fingerprinter } from "./fingerprint.ts";
@@ -14,10 +18,12 @@ import { VisitedSet } from "./visited-set.ts";
 export interface ExploreOptions {
   /** Whether states that differ only by a renaming of servers count as one. Default false. */
   readonly symmetry?: boolean;
+
   /**
    * Whether to continue after a violation and report the first one of each property. Default false.
    */
   readonly keepGoing?: boolean;
+
   /**
    * Limits for distinct states, seconds and levels, after which the search stops incomplete.
    * Default: none.
@@ -25,10 +31,12 @@ export interface ExploreOptions {
   readonly maxStates?: number;
   readonly maxSeconds?: number;
   readonly maxDepth?: number;
+
   /** Called every few seconds. */
   readonly onProgress?: (progress: Progress) => void;
 }
 
+/** The counters of a running search. They mean the same as in `Report`. */
 export interface Progress {
   readonly depth: number;
   readonly distinct: number;
@@ -37,29 +45,33 @@ export interface Progress {
   readonly seconds: number;
 }
 
-const SLICE = 8192;
+/** The clock is read after each batch of this many expanded states. */
+const BATCH_STATES = 8192;
 const PROGRESS_SECONDS = 5;
 
+/** Searches the model until every state is expanded, a property fails, or a limit is reached. */
 export function explore<State>(model: Model<State>, options: ExploreOptions = {}): Report {
   const { symmetry = false, maxSeconds, maxDepth, onProgress } = options;
   const search = new BreadthFirstSearch(model, options);
   const started = performance.now();
   const elapsed = () => (performance.now() - started) / 1000;
   let nextProgress = PROGRESS_SECONDS;
-  let cut = false;
+  let isLimitReached = false;
 
   search.seed();
-  while (!cut && !search.halted && search.advance() > 0) {
+  while (!isLimitReached && !search.halted && search.advance() > 0) {
     if (maxDepth !== undefined && search.depth >= maxDepth) {
-      cut = true;
+      isLimitReached = true;
       break;
     }
-    while (!search.expand(SLICE)) {
+
+    while (!search.expand(BATCH_STATES)) {
       const seconds = elapsed();
       if (maxSeconds !== undefined && seconds > maxSeconds) {
-        cut = true;
+        isLimitReached = true;
         break;
       }
+
       if (onProgress !== undefined && seconds > nextProgress) {
         nextProgress = seconds + PROGRESS_SECONDS;
         const { depth, distinct, generated, queue } = search;
@@ -68,21 +80,21 @@ export function explore<State>(model: Model<State>, options: ExploreOptions = {}
     }
   }
 
-  const complete = !cut && !search.halted;
+  const complete = !isLimitReached && !search.halted;
   const violations = search.findings.map(({ property, kind, parent, ordinal }) =>
     counterexampleAt(model, property, kind, [...search.ancestry.ordinalsTo(parent), ordinal]),
   );
+
+  // In an incomplete graph, every state that was not expanded would look like a dead end.
   if (complete && search.graph !== null) {
-    for (const { property, state } of unreachableGoals(
-      model.properties.reachable,
-      search.graph,
-      search.distinct,
-    )) {
+    const deadEnds = unreachableGoals(model.properties.reachable, search.graph, search.distinct);
+    for (const { property, state } of deadEnds) {
       violations.push(
         counterexampleAt(model, property, "reachable", search.ancestry.ordinalsTo(state)),
       );
     }
   }
+
   const seconds = elapsed();
   return {
     model: model.name,
@@ -119,16 +131,28 @@ interface Finding {
  * numbers.
  */
 class BreadthFirstSearch<State> {
+  /** Number of initial states and successors, including repeated ones. */
   generated = 0;
+
   /** Number of states without a successor. */
   terminal = 0;
+
   /** The last level with a state; initial states are on level 1. */
   depth = 0;
+
+  /** Whether a violation or `maxStates` has ended the search. */
   halted = false;
+
   readonly ancestry = new Ancestry();
   readonly findings: Finding[] = [];
+
+  /** How many steps of each kind were generated. */
   readonly taken: Float64Array;
+
+  /** For each `sometimes` goal, whether a state has met it. */
   readonly reached: boolean[];
+
+  /** The steps between states; null unless the model has `reachable` properties. */
   readonly graph: RecordedGraph | null;
 
   readonly #model: Model<State>;
@@ -136,8 +160,12 @@ class BreadthFirstSearch<State> {
   readonly #maxStates: number;
   readonly #fingerprinter: Fingerprinter;
   readonly #visited: VisitedSet;
+
+  /** The level that is being expanded, and the new states that it leads to. */
   #current: LevelQueue;
   #next: LevelQueue;
+
+  /** The number of the first state in `#current`, and the index of the next state to expand. */
   #levelStart = 0;
   #position = 0;
 
@@ -148,6 +176,8 @@ class BreadthFirstSearch<State> {
   #ordinal = 0;
   #before: State | undefined;
   #after: State | undefined;
+
+  /** The `sometimes` goals that no state has met yet. */
   readonly #unreached: StateProperty<State>[];
 
   constructor(model: Model<State>, options: ExploreOptions) {
@@ -155,6 +185,7 @@ class BreadthFirstSearch<State> {
     this.#model = model;
     this.#keepGoing = options.keepGoing ?? false;
     this.#maxStates = options.maxStates ?? Number.POSITIVE_INFINITY;
+
     this.#fingerprinter = new Fingerprinter(
       model.width,
       options.symmetry ? (model.symmetry ?? null) : null,
@@ -163,6 +194,7 @@ class BreadthFirstSearch<State> {
     this.#current = new LevelQueue(model.width);
     this.#next = new LevelQueue(model.width);
     this.#words = new Int32Array(model.width);
+
     this.taken = new Float64Array(model.actionKinds.length);
     this.reached = model.properties.sometimes.map(() => false);
     this.#unreached = [...model.properties.sometimes];
@@ -184,24 +216,28 @@ class BreadthFirstSearch<State> {
     return this.#visited.bytes + this.ancestry.bytes;
   }
 
+  /** Puts the initial states into the first level. */
   seed(): void {
     this.#model.initial((words) => this.#admit(words, NO_PARENT, this.generated++));
   }
 
-  /** Expands at most `budget` states of the present level; returns true when the level is done. */
+  /** Expands at most `budget` states of the current level; returns true when the level is done. */
   expand(budget: number): boolean {
     const end = Math.min(this.#current.size, this.#position + budget);
-    const watchSteps = this.#model.properties.neverStep.length > 0;
+    const hasStepProperties = this.#model.properties.neverStep.length > 0;
+
     while (this.#position < end && !this.halted) {
       this.#current.read(this.#position, this.#words);
       this.#number = this.#levelStart + this.#position;
       this.#ordinal = 0;
-      if (watchSteps) this.#before = this.#model.decode(this.#words, this.#before);
+      if (hasStepProperties) this.#before = this.#model.decode(this.#words, this.#before);
+
       this.graph?.offsets.push(this.graph.targets.size);
       this.#model.successors(this.#words, this.#emit);
       if (this.#ordinal === 0) this.terminal += 1;
       this.#position += 1;
     }
+
     return this.#position === this.#current.size || this.halted;
   }
 
@@ -213,17 +249,22 @@ class BreadthFirstSearch<State> {
     this.#next = done;
     this.#next.clear(this.#current.size);
     this.#position = 0;
+
     if (this.#current.size > 0) this.depth += 1;
     return this.#current.size;
   }
 
+  /** Receives one successor of the state that is being expanded. */
   readonly #emit = (words: Words, action: number): void => {
     if (this.halted) return;
+
     const ordinal = this.#ordinal++;
     this.generated += 1;
     this.#count(action);
     if (this.#before !== undefined) this.#checkStep(words, action, ordinal);
     const number = this.#admit(words, this.#number, ordinal);
+
+    // A goal must be reachable without faults, so the graph leaves them out.
     if (this.graph !== null && this.#model.isFault?.(action) !== true) {
       this.graph.targets.push(number);
     }
@@ -241,6 +282,7 @@ class BreadthFirstSearch<State> {
     const number = this.ancestry.size;
     const known = this.#visited.add(lo, hi, number);
     if (known !== -1) return known;
+
     this.ancestry.push(parent, ordinal);
     this.#next.push(words);
     this.#checkState(words, parent, ordinal);
@@ -252,15 +294,19 @@ class BreadthFirstSearch<State> {
     const { always, reachable } = this.#model.properties;
     const state = this.#model.decode(words, this.#after);
     this.#after = state;
+
     for (const property of always) {
       if (!property.holds(state)) this.#found("always", property.name, parent, ordinal);
     }
+
     for (let i = this.#unreached.length - 1; i >= 0; i--) {
       const goal = this.#unreached[i] as StateProperty<State>;
       if (!goal.holds(state)) continue;
       this.#unreached.splice(i, 1);
       this.reached[this.#model.properties.sometimes.indexOf(goal)] = true;
     }
+
+    // Which `reachable` goals hold here is recorded for the analysis after the search.
     if (this.graph !== null) {
       let goals = 0;
       for (let i = 0; i < reachable.length; i++) {
@@ -281,6 +327,7 @@ class BreadthFirstSearch<State> {
     }
   }
 
+  /** Records a violation, unless the property has failed before. */
   #found(kind: Finding["kind"], property: string, parent: number, ordinal: number): void {
     if (!this.#keepGoing) this.halted = true;
     if (this.findings.some((finding) => finding.property === property)) return;

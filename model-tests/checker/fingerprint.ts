@@ -2,7 +2,7 @@
  * 64-bit fingerprints of states, as two 32-bit halves (JavaScript has no fast 64-bit integers). The
  * visited set contains only these, so two different states with the same fingerprint would be
  * treated as one. With n states, the probability is about n² / 2⁶⁵: 1 in 3,700 for 100 million
- * states. The report contains it.
+ * states. The report of a search states this probability.
  */
 
 import type { Symmetry, Words } from "./model.ts";
@@ -25,6 +25,7 @@ function mixHi(hash: number, word: number): number {
   return (Math.imul((h << 17) | (h >>> 15), 9) + 0x561ccd1b) | 0;
 }
 
+/** Murmur3's finalizer, after which every bit of the result depends on every bit of the input. */
 function finish(hash: number): number {
   let h = hash ^ (hash >>> 16);
   h = Math.imul(h, 0x85ebca6b);
@@ -33,6 +34,7 @@ function finish(hash: number): number {
   return h ^ (h >>> 16);
 }
 
+/** A 64-bit hash of a text, as two halves. */
 export function hashText(text: string): [lo: number, hi: number] {
   let a = text.length;
   let b = ~text.length;
@@ -44,7 +46,7 @@ export function hashText(text: string): [lo: number, hi: number] {
   return [finish(a), finish(b)];
 }
 
-/** A 64-bit hash of a text in text form, used in keys instead of long values. */
+/** A 64-bit hash of a text as a short string, which keys contain in place of a long value. */
 export function hashOf(text: string): string {
   return hashText(text).join(".");
 }
@@ -59,34 +61,43 @@ export class Fingerprinter {
   readonly #width: number;
   readonly #symmetry: Symmetry | null;
   readonly #permuted: Words;
-  readonly #all: readonly number[];
+  readonly #allPermutations: readonly number[];
 
   constructor(width: number, symmetry: Symmetry | null) {
     this.#width = width;
     this.#symmetry = symmetry;
     this.#permuted = new Int32Array(width);
-    this.#all = Array.from({ length: symmetry?.size ?? 1 }, (_, permutation) => permutation);
+    this.#allPermutations = Array.from({ length: symmetry?.size ?? 1 }, (_, index) => index);
   }
 
   /**
+   * Computes the fingerprint of a state into `lo` and `hi`.
+   *
    * With symmetry, the smallest fingerprint over all renamings identifies the whole class. The
    * state that is stored is the one that was actually reached, so traces remain real runs.
    */
   of(words: Words): void {
     const symmetry = this.#symmetry;
-    if (symmetry === null) return this.#hash(words);
-    const candidates = symmetry.candidates?.(words) ?? this.#all;
+    if (symmetry === null) {
+      this.#hash(words);
+      return;
+    }
+
+    const candidates = symmetry.candidates?.(words) ?? this.#allPermutations;
     let lo = 0;
     let hi = 0;
     for (let i = 0; i < candidates.length; i++) {
       const permutation = candidates[i] as number;
       if (permutation !== 0) symmetry.permute(words, permutation, this.#permuted);
       this.#hash(permutation === 0 ? words : this.#permuted);
-      if (i === 0 || this.hi < hi || (this.hi === hi && this.lo < lo)) {
+
+      const isSmaller = this.hi < hi || (this.hi === hi && this.lo < lo);
+      if (i === 0 || isSmaller) {
         lo = this.lo;
         hi = this.hi;
       }
     }
+
     this.lo = lo;
     this.hi = hi;
   }
@@ -100,6 +111,7 @@ export class Fingerprinter {
       a = mixLo(a, word);
       b = mixHi(b, word);
     }
+
     this.lo = finish(a);
     this.hi = finish(b);
   }

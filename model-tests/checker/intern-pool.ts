@@ -1,6 +1,6 @@
 /**
- * Numbers values that occur in many states: a state contains the number, and the value is stored
- * once.
+ * Gives numbers to values that occur in many states of a model. A state contains only the number,
+ * so it stays a small tuple of integers, and each distinct value is stored once.
  */
 
 import { assert } from "../../src/common/assert.ts";
@@ -9,8 +9,10 @@ export class InternPool<T> {
   readonly name: string;
   readonly #key: (value: T) => string;
   readonly #ids = new Map<string, number>();
+
   /** The values stored in this pool, whose keys need not be computed again. */
   readonly #own = new WeakMap<object, number>();
+
   readonly #values: T[] = [];
 
   /** `key` must be equal only for equal values; sort sets first. */
@@ -27,9 +29,11 @@ export class InternPool<T> {
   intern(value: T): number {
     const own = this.#own.get(value as object);
     if (own !== undefined) return own;
+
     const key = this.#key(value);
     const known = this.#ids.get(key);
     if (known !== undefined) return known;
+
     const id = this.#values.length;
     this.#ids.set(key, id);
     this.#values.push(value);
@@ -37,6 +41,7 @@ export class InternPool<T> {
     return id;
   }
 
+  /** The value with this id, which `intern` must have returned. */
   get(id: number): T {
     assert(id >= 0 && id < this.#values.length, `Pool ${this.name} holds no value ${id}.`);
     return this.#values[id] as T;

@@ -1,7 +1,10 @@
 /**
- * The interface between the explorer and a model. A state is a fixed tuple of 32-bit words:
- * numbers, or ids of values in an intern pool. Only the tuple is copied, hashed and queued;
- * `decode` converts it for properties.
+ * What a model must provide for the model checker (explorer.ts) to search it: its initial states,
+ * the successors of a state, and the properties to check.
+ *
+ * A state is a fixed tuple of 32-bit words: numbers, or ids of values in an intern pool. Only the
+ * tuple is copied, hashed and queued; `decode` converts it for properties. An action is a number
+ * whose meaning the model chooses.
  *
  * Traces rely on one rule: `initial` and `successors` emit in an order that depends only on the
  * state's content, never on an intern id.
@@ -9,44 +12,55 @@
 
 import type { StateValue } from "xstate";
 
+/** An encoded state. */
 export type Words = Int32Array;
 
-/** Copies `words`, so a model can reuse one tuple for everything that it emits. */
+/** The receiver copies `words`, so a model can reuse one tuple for everything that it emits. */
 export type EmitInitial = (words: Words) => void;
 export type EmitSuccessor = (words: Words, action: number) => void;
 
 export interface Model<State> {
   readonly name: string;
+
   /** Number of words in a state. */
   readonly width: number;
+
   initial(emit: EmitInitial): void;
+
   /**
    * Emits every enabled step. If two steps lead to the same successor, it is emitted twice, which
    * is how TLC counts generated states.
    */
   successors(words: Words, emit: EmitSuccessor): void;
+
   /**
    * Decodes a tuple. `reuse` is an earlier result of this function that may be overwritten instead
    * of allocating a new object.
    */
   decode(words: Words, reuse: State | undefined): State;
+
   readonly properties: Properties<State>;
   readonly symmetry?: Symmetry;
 
   /** Names of the kinds of steps (`FollowerProcessPROPOSE`); the report counts each. */
   readonly actionKinds: readonly string[];
+
   /** Index into `actionKinds`. */
   kindOf(action: number): number;
+
   /**
    * Whether the action is a crash, a broken link or a timeout, which liveness properties must not
    * rely on.
    */
   isFault?(action: number): boolean;
+
   /** Transitions of the production charts taken so far, for the report. */
   coverage?(): Coverage;
+
   readonly storyboard: Storyboard<State>;
 }
 
+/** How many transitions of the statecharts were taken, and the names of those that were not. */
 export interface Coverage {
   readonly fired: number;
   readonly total: number;
@@ -64,8 +78,12 @@ export type FiredCounts = Readonly<Record<string, Readonly<Record<string, number
  * identity.
  */
 export interface Symmetry {
+  /** Number of renamings, including the identity. */
   readonly size: number;
+
+  /** Writes the state after the renaming with this number to `into`. */
   permute(words: Words, permutation: number, into: Words): void;
+
   /**
    * Optional optimization: the renamings to try for this state, at least one. For all states of a
    * class, they must lead to the same set of states. Renamings that sort the parts by a property
@@ -77,10 +95,13 @@ export interface Symmetry {
 export interface Properties<State> {
   /** Properties of every reachable state. */
   readonly always: readonly StateProperty<State>[];
+
   /** Properties that no step may have. */
   readonly neverStep: readonly StepProperty<State>[];
+
   /** Properties of at least one reachable state, which prevent vacuous success of `always`. */
   readonly sometimes: readonly StateProperty<State>[];
+
   /** Goals that must be reachable from every reachable state by steps that are not faults. */
   readonly reachable: readonly StateProperty<State>[];
 }
@@ -97,11 +118,13 @@ export interface StateProperty<State> {
   applies?(state: State): boolean;
 }
 
+/** Something that must not happen in any step. */
 export interface StepProperty<State> {
   readonly name: string;
   happens(before: State, after: State, action: number): boolean;
 }
 
+/** An invariant: it must hold in every reachable state. */
 export function always<State>(
   name: string,
   holds: (state: State) => boolean,
@@ -109,6 +132,7 @@ export function always<State>(
   return { name, holds };
 }
 
+/** A goal that at least one reachable state must meet. */
 export function sometimes<State>(
   name: string,
   holds: (state: State) => boolean,
@@ -116,6 +140,7 @@ export function sometimes<State>(
   return { name, holds };
 }
 
+/** A goal that must remain reachable from every state, without the help of faults. */
 export function reachable<State>(
   name: string,
   holds: (state: State) => boolean,
@@ -123,6 +148,7 @@ export function reachable<State>(
   return { name, holds };
 }
 
+/** Something that must not happen in any step. */
 export function neverStep<State>(
   name: string,
   happens: (before: State, after: State, action: number) => boolean,
@@ -134,25 +160,32 @@ export function neverStep<State>(
 export interface Storyboard<State> {
   /** Names of the lanes, one for each acting part, in display order. */
   readonly lanes: readonly string[];
+
   describe(action: number): ActionStory;
+
   /** Named values of a state; each step shows those that changed. */
   facts(state: State): ReadonlyMap<string, string>;
+
   /** Packets in transit, oldest first; the arrows of a step are the packets it sent or received. */
   channels(state: State): readonly ChannelPicture[];
+
   /** The production charts that the model runs, the same ones in every state. */
   charts?(state: State): readonly ChartPicture[];
+
   /**
    * For a model in which much happens between two steps: all of it up to this state, line by line.
    */
   history?(state: State): readonly string[];
 }
 
+/** A step as a trace displays it. */
 export interface ActionStory {
   readonly text: string;
   /** Index of the acting lane; null for a step of the environment. */
   readonly lane: number | null;
 }
 
+/** The state of one running statechart, for display. */
 export interface ChartPicture {
   /** Who runs it: "s1", "client 2". */
   readonly name: string;
@@ -163,6 +196,7 @@ export interface ChartPicture {
   readonly value: StateValue;
 }
 
+/** The packets in transit from one lane to another, for display. */
 export interface ChannelPicture {
   readonly from: number;
   readonly to: number;

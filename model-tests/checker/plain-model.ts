@@ -8,12 +8,13 @@ import { assert } from "../../src/common/assert.ts";
 import { InternPool } from "./intern-pool.ts";
 import type { ChannelPicture, ChartPicture, Model, Properties } from "./model.ts";
 
+/** One possible step from a state. */
 export interface PlainStep<State> {
   /** One of `PlainModelOptions.actions`. */
   readonly action: string;
   /** Its parameters in readable form. */
   readonly detail?: string;
-  /** Index of the acting lane. */
+  /** Index into `lanes` of the part that acts. */
   readonly lane?: number;
   readonly next: State;
 }
@@ -21,19 +22,28 @@ export interface PlainStep<State> {
 export interface PlainModelOptions<State> {
   readonly name: string;
   readonly initial: readonly State[];
+
+  /** Names of all kinds of steps. */
   readonly actions: readonly string[];
+
   /** The `actions` that are faults. */
   readonly faults?: readonly string[];
-  /** The order must depend only on the state. */
+
+  /** Lists the possible steps from a state. Their order must depend only on the state. */
   readonly steps: (state: State) => Iterable<PlainStep<State>>;
+
   /**
    * Must be equal only for equal states. Default: `JSON.stringify`, which requires that all states
    * have the same order of fields.
    */
   readonly key?: (state: State) => string;
+
   readonly properties?: Partial<Properties<State>>;
+
   /** Renamings of interchangeable parts, without the identity. */
   readonly renamings?: readonly ((state: State) => State)[];
+
+  // The remaining options say how to display a trace: see `Storyboard` in model.ts.
   readonly lanes?: readonly string[];
   /** Default: the fields of the state. */
   readonly facts?: (state: State) => ReadonlyMap<string, string>;
@@ -42,12 +52,15 @@ export interface PlainModelOptions<State> {
   readonly history?: (state: State) => readonly string[];
 }
 
+/** Builds a model whose encoded state is one word: the id of the plain state in a pool. */
 export function plainModel<State>(options: PlainModelOptions<State>): Model<State> {
   const { actions, faults = [], renamings = [], properties = {} } = options;
   const pool = new InternPool<State>(
     options.name,
     options.key ?? ((state) => JSON.stringify(state)),
   );
+
+  // An action is an index into this list. Steps with the same lane and text share one.
   const described: {
     readonly kind: number;
     readonly text: string;
@@ -61,6 +74,7 @@ export function plainModel<State>(options: PlainModelOptions<State>): Model<Stat
     const key = `${lane ?? ""}|${text}`;
     const seen = known.get(key);
     if (seen !== undefined) return seen;
+
     const kind = actions.indexOf(action);
     assert(kind !== -1, `${options.name}: ${action} is not among the model's actions.`);
     known.set(key, described.length);
@@ -108,6 +122,7 @@ export function plainModel<State>(options: PlainModelOptions<State>): Model<Stat
   };
 }
 
+/** The default display of a state: each of its fields as JSON. */
 function factsOf(state: unknown): Map<string, string> {
   if (typeof state !== "object" || state === null) return new Map([["state", String(state)]]);
   return new Map(

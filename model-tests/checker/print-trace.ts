@@ -1,6 +1,7 @@
 /**
- * Prints a counterexample: one line per step with its changes, at most 25 lines, then its history
- * if any.
+ * Formats a counterexample of the model checker for the terminal: a heading, and one line for each
+ * step with what the step changed, in at most 25 lines. If the model records a more detailed
+ * history, that history follows.
  */
 
 import { formatRow } from "../../src/cli/table.ts";
@@ -20,6 +21,8 @@ export function printTrace<State>(model: Model<State>, counterexample: Counterex
   const steps = changesOf(model, counterexample.trace);
   const { lanes } = model.storyboard;
   const lines = [headline(model, counterexample, steps.length)];
+
+  // The first `folded` steps share lines.
   const perLine = foldSize(steps.length);
   const excess = Math.max(0, steps.length - MAX_LINES);
   const folded = excess === 0 ? 0 : excess + Math.ceil(excess / (perLine - 1));
@@ -28,9 +31,11 @@ export function printTrace<State>(model: Model<State>, counterexample: Counterex
     const names = steps.slice(at, end).map(({ text }) => text);
     lines.push(row(at + 1, end, names.join(" · ")));
   }
+
   steps.slice(folded).forEach((step, i) => {
     lines.push(stepLine(folded + i + 1, step, lanes));
   });
+
   const last = model.decode(counterexample.trace.at(-1)!.words, undefined);
   return [...lines, ...(model.storyboard.history?.(last) ?? [])];
 }
@@ -67,7 +72,7 @@ function packets(moves: readonly PacketMove[], lanes: readonly string[]): string
   return moves.map(({ from, to, packet }) => `${packet} ${lanes[from]}→${lanes[to]}`).join(", ");
 }
 
-/** The line of the steps from `first` to `last`. */
+/** The line for the steps from `first` to `last`, shortened to MAX_WIDTH. */
 function row(first: number, last: number, ...cells: readonly string[]): string {
   const line = formatRow([first === last ? `${first}` : `${first}–${last}`, ...cells], [5, 34], {
     right: [0],

@@ -8,8 +8,12 @@ import { Fingerprinter } from "./fingerprint.ts";
 import type { Model, StateProperty, Words } from "./model.ts";
 import { type Counterexample, counterexampleAt, type TraceStep } from "./trace.ts";
 
+/** How often `randomTrace` chooses among the steps that are not faults, if there are any. */
+const FAULT_FREE_CHANCE = 0.85;
+
 export interface WalkOptions {
   readonly seed: number;
+  /** Maximum number of runs. */
   readonly walks: number;
   /** Maximum number of steps per run. */
   readonly maxSteps: number;
@@ -30,20 +34,20 @@ export interface WalkReport {
   readonly violation: Counterexample | null;
 }
 
+/** Takes random runs until a property fails or a limit is reached. */
 export function randomWalks<State>(model: Model<State>, options: WalkOptions): WalkReport {
   const walker = new Walker(model, options.seed);
   const started = performance.now();
   const seconds = () => (performance.now() - started) / 1000;
+  const maxSeconds = options.maxSeconds ?? Number.POSITIVE_INFINITY;
+
   let walks = 0;
   let violation: Counterexample | null = null;
-  while (
-    walks < options.walks &&
-    violation === null &&
-    seconds() < (options.maxSeconds ?? Number.POSITIVE_INFINITY)
-  ) {
+  while (walks < options.walks && violation === null && seconds() < maxSeconds) {
     violation = walker.walk(options.maxSteps);
     walks += 1;
   }
+
   const sometimes = model.properties.sometimes.map(({ name }, i) => ({
     name,
     reached: walker.reached[i] ?? false,
@@ -59,14 +63,18 @@ export function randomWalks<State>(model: Model<State>, options: WalkOptions): W
   };
 }
 
+/** Takes one run after another, and remembers which `sometimes` goals any of them has reached. */
 class Walker<State> {
   steps = 0;
   readonly reached: boolean[];
   readonly #model: Model<State>;
   readonly #random: Random;
   readonly #fingerprinter: Fingerprinter;
+
+  /** The current state, and the successor that `#choose` has picked. */
   readonly #words: Words;
   readonly #chosen: Words;
+
   #before: State | undefined;
   #after: State | undefined;
 
@@ -79,29 +87,35 @@ class Walker<State> {
     this.reached = model.properties.sometimes.map(() => false);
   }
 
+  /** Takes one run from an initial state. Returns null if no property fails. */
   walk(maxSteps: number): Counterexample | null {
+    // For each state of the run: its position among the alternatives, and its fingerprint.
     const ordinals: number[] = [];
-    const marks: string[] = [];
+    const fingerprints: string[] = [];
+
+    /** Moves to the chosen state, and returns an invariant that fails there, if any does. */
     const enter = (ordinal: number) => {
       this.#words.set(this.#chosen);
       this.#fingerprinter.of(this.#words);
       ordinals.push(ordinal);
-      marks.push(`${this.#fingerprinter.lo},${this.#fingerprinter.hi}`);
+      fingerprints.push(`${this.#fingerprinter.lo},${this.#fingerprinter.hi}`);
+
       this.#after = this.#model.decode(this.#words, this.#after);
-      this.#noteGoals(this.#after);
+      this.#recordGoals(this.#after);
       return this.#model.properties.always.find(
         (property) => !property.holds(this.#after as State),
       );
     };
-    const broken = enter(
-      this.#choose((emit) => this.#model.initial((words) => emit(words, -1))).ordinal,
-    );
+
+    const initial = this.#choose((emit) => this.#model.initial((words) => emit(words, -1)));
+    const broken = enter(initial.ordinal);
     if (broken !== undefined) return counterexampleAt(this.#model, broken.name, "always", ordinals);
 
     for (let step = 0; step < maxSteps; step++) {
       this.#before = this.#model.decode(this.#words, this.#before);
       const { ordinal, action } = this.#choose((emit) => this.#model.successors(this.#words, emit));
       if (ordinal === -1) return null;
+
       this.steps += 1;
       const failed = enter(ordinal);
       if (failed !== undefined) {
@@ -109,14 +123,18 @@ class Walker<State> {
           this.#model,
           failed.name,
           "always",
-          withoutDetours(ordinals, marks),
+          withoutLoops(ordinals, fingerprints),
         );
       }
+
       const happened = this.#model.properties.neverStep.find((property) =>
         property.happens(this.#before as State, this.#after as State, action),
       );
-      if (happened !== undefined) return this.#stepCounterexample(happened.name, ordinals, marks);
+      if (happened !== undefined) {
+        return this.#stepCounterexample(happened.name, ordinals, fingerprints);
+      }
     }
+
     return null;
   }
 
@@ -124,8 +142,12 @@ class Walker<State> {
    * The last step is the violation, so it remains in the trace even if it leads back to an earlier
    * state.
    */
-  #stepCounterexample(property: string, ordinals: number[], marks: string[]): Counterexample {
-    const before = withoutDetours(ordinals.slice(0, -1), marks.slice(0, -1));
+  #stepCounterexample(
+    property: string,
+    ordinals: number[],
+    fingerprints: string[],
+  ): Counterexample {
+    const before = withoutLoops(ordinals.slice(0, -1), fingerprints.slice(0, -1));
     return counterexampleAt(this.#model, property, "neverStep", [
       ...before,
       ordinals.at(-1) as number,
@@ -134,7 +156,7 @@ class Walker<State> {
 
   /**
    * Chooses one of the emitted states with equal probability, without storing all: the n-th one
-   * replaces the choice with probability 1/n.
+   * replaces the choice with probability 1/n. The ordinal is -1 if nothing was emitted.
    */
   #choose(emitAll: (emit: (words: Words, action: number) => void) => void): {
     ordinal: number;
@@ -152,7 +174,7 @@ class Walker<State> {
     return choice;
   }
 
-  #noteGoals(state: State): void {
+  #recordGoals(state: State): void {
     this.#model.properties.sometimes.forEach((goal: StateProperty<State>, i) => {
       if (this.reached[i] === false && goal.holds(state)) this.reached[i] = true;
     });
@@ -160,32 +182,36 @@ class Walker<State> {
 }
 
 /** Removes the steps between two visits of the same state. */
-function withoutDetours(ordinals: readonly number[], marks: readonly string[]): number[] {
+function withoutLoops(ordinals: readonly number[], fingerprints: readonly string[]): number[] {
   const kept: number[] = [];
-  for (let at = 0; at < ordinals.length; at = marks.lastIndexOf(marks[at] as string) + 1) {
+  let at = 0;
+  while (at < ordinals.length) {
     kept.push(ordinals[at] as number);
+    at = fingerprints.lastIndexOf(fingerprints[at] as string) + 1;
   }
   return kept;
 }
 
-// Random runs of a model, as traces.
-
+/** One random run of at most `steps` steps, as a trace. No property is checked. */
 export function randomTrace(model: Model<unknown>, seed: number, steps: number): TraceStep[] {
   const random = new Random(seed);
   const initial: Words[] = [];
   model.initial((words) => initial.push(words.slice()));
   const trace: TraceStep[] = [{ action: null, words: random.pick(initial) }];
+
   while (trace.length <= steps) {
     const next: TraceStep[] = [];
     model.successors((trace.at(-1) as TraceStep).words, (words, action) =>
       next.push({ action, words: words.slice() }),
     );
+
     // There are many possible faults in every state, so other steps are preferred most of the time.
     const useful = next.filter(({ action }) => model.isFault?.(action as number) !== true);
-    const pool = useful.length > 0 && random.chance(0.85) ? useful : next;
+    const pool = useful.length > 0 && random.chance(FAULT_FREE_CHANCE) ? useful : next;
     const chosen = pool[random.below(pool.length)];
     if (chosen === undefined) break;
     trace.push(chosen);
   }
+
   return trace;
 }

@@ -9,7 +9,7 @@ export const ReplayFile = S.Struct({
   check: S.String,
   property: S.String,
   kind: S.optionalWith(S.String, { default: () => "always" }),
-  /** The index of the successor at each step: see trace.ts. */
+  /** The index of the initial state, and then of the chosen successor at each step. */
   ordinals: S.Array(S.NonNegativeInt),
   /** The same steps for human readers. */
   actions: S.optional(S.Array(S.Unknown)),

@@ -1,4 +1,4 @@
-/** The result of a search, as data and as text. */
+/** What the model checker reports about one search of a model, as data and as lines of text. */
 
 import { formatRow } from "../../src/cli/table.ts";
 import type { Coverage } from "./model.ts";
@@ -8,6 +8,7 @@ export interface Report {
   readonly model: string;
   /** Whether every reachable state within the model's bounds was expanded. */
   readonly complete: boolean;
+  /** Number of different states that were found. */
   readonly distinct: number;
   /** Number of initial states and successors, including repeated ones. */
   readonly generated: number;
@@ -15,14 +16,20 @@ export interface Report {
   readonly depth: number;
   /** Number of states that were found but not expanded; 0 if complete. */
   readonly queue: number;
+  /** Number of states without a successor. */
   readonly terminal: number;
   readonly seconds: number;
   /** Generated states per second. */
   readonly statesPerSecond: number;
+  /** Whether states that differ only by a renaming of servers counted as one. */
   readonly symmetry: boolean;
+  /** Memory for the visited states and their parents. */
   readonly bytes: number;
+  /** How many steps of each kind were generated. */
   readonly actions: readonly { readonly name: string; readonly taken: number }[];
+  /** The goals that at least one state should meet. */
   readonly sometimes: readonly { readonly name: string; readonly reached: boolean }[];
+  /** The statechart transitions that were taken; null if the model does not count them. */
   readonly coverage: Coverage | null;
   /** At most one per property, in the order in which they were found. */
   readonly violations: readonly Counterexample[];
@@ -47,11 +54,11 @@ export function summaryLine(report: Report, name: string, bounds: string, verdic
   const cells = [
     name,
     bounds,
-    `distinct ${group(report.distinct)}`,
-    `generated ${group(report.generated)}`,
+    `distinct ${formatCount(report.distinct)}`,
+    `generated ${formatCount(report.generated)}`,
     `depth ${report.depth}`,
     `${report.seconds.toFixed(1)} s`,
-    `${group(report.statesPerSecond)}/s`,
+    `${formatCount(report.statesPerSecond)}/s`,
     sometimes.length === 0 ? "" : `goals ${goals} of ${sometimes.length}`,
     coverage === null ? "" : `chart transitions ${coverage.fired} of ${coverage.total}`,
     verdict,
@@ -62,13 +69,15 @@ export function summaryLine(report: Report, name: string, bounds: string, verdic
 /** The details of a search in a few lines. */
 export function detailLines(report: Report): string[] {
   const lines: string[] = [];
+
   const mode = report.symmetry ? "symmetry; " : "";
   const perState = report.distinct === 0 ? 0 : report.bytes / report.distinct;
   lines.push(
-    `  ${mode}queue ${group(report.queue)}; states without successor ${group(report.terminal)}; ` +
+    `  ${mode}queue ${formatCount(report.queue)}; states without successor ${formatCount(report.terminal)}; ` +
       `${Math.round(report.bytes / 2 ** 20)} MiB, ${perState.toFixed(1)} bytes a state; ` +
       `chance of a fingerprint collision ${collisionChance(report.distinct).toExponential(1)}`,
   );
+
   const unmet = report.sometimes.filter(({ reached }) => !reached);
   if (report.sometimes.length > 0) {
     lines.push(
@@ -76,17 +85,20 @@ export function detailLines(report: Report): string[] {
         `goals reached${listed(unmet)}`,
     );
   }
+
   const idle = report.actions.filter(({ taken }) => taken === 0);
   lines.push(
     `  actions: ${report.actions.length - idle.length} of ` +
       `${report.actions.length} taken${listed(idle)}`,
   );
+
   if (report.coverage !== null) {
     const { fired, total, missing } = report.coverage;
     lines.push(
       `  chart transitions: ${fired} of ${total} fired${listed(missing.map((name) => ({ name })))}`,
     );
   }
+
   return lines;
 }
 
@@ -95,10 +107,12 @@ function collisionChance(states: number): number {
   return (states * states) / 2 ** 65;
 }
 
-export function group(value: number): string {
+/** Rounds a number and groups its digits: "1,234,567". */
+export function formatCount(value: number): string {
   return Math.round(value).toLocaleString("en-US");
 }
 
+/** The end of a line that names the items that were missed; empty if there are none. */
 function listed(items: readonly { readonly name: string }[]): string {
   return items.length === 0 ? "" : `; not: ${items.map(({ name }) => name).join(", ")}`;
 }

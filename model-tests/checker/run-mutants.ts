@@ -5,7 +5,7 @@
 import { formatRow } from "../../src/cli/table.ts";
 import { explore } from "./explorer.ts";
 import type { Model } from "./model.ts";
-import { group } from "./report.ts";
+import { formatCount } from "./report.ts";
 import type { Mutant } from "./search.ts";
 import type { Counterexample } from "./trace.ts";
 
@@ -76,7 +76,7 @@ export async function runMutants(
       mutant.name,
       mutant.killer,
       `depth ${mutant.depth}`,
-      `${group(result.distinct)} states`,
+      `${formatCount(result.distinct)} states`,
       `${result.seconds.toFixed(1)} s`,
       result.killed ? "" : `but noticed: ${noticed}`,
     ];

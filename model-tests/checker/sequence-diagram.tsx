@@ -5,13 +5,16 @@
 
 import type { PacketMove, StepChanges } from "./trace-changes.ts";
 
+// Sizes in pixels. The notes to the right of the lanes say what each step has changed.
 const LANE_WIDTH = 320;
 const ROW_HEIGHT = 54;
 const TOP = 8;
 const NOTES_WIDTH = 470;
 const BOX_HALF = 116;
 
+/** The journey of one packet. */
 interface Arrow extends PacketMove {
+  /** Row of the step that sent the packet. */
   readonly sentAt: number;
   /** Whether the arrow starts at the box in that row; otherwise it starts at the lane. */
   readonly fromBox: boolean;
@@ -20,15 +23,23 @@ interface Arrow extends PacketMove {
   readonly lost: boolean;
 }
 
+/** The CSS that a page with a `SequenceDiagram` needs. */
 export const SEQUENCE_STYLE = `
-.sequence svg { font-size: 11px; fill: var(--ink); } .notes { fill: var(--soft); }
-.names { position: sticky; top: 0; display: flex; text-align: center; background: var(--paper); } .lane line { stroke: #c9d1da; stroke-width: 1.5; }
-.step { text-anchor: middle; } .step rect { fill: var(--card); stroke: var(--soft); }
-.step.global rect { fill: #f3e3c3; } .step.last rect { fill: #f8ddd6; stroke: var(--bad); }
-.packet path { stroke: var(--blue); stroke-width: 1.4; } .packet.lost path, #gone { stroke: var(--bad); }
-.packet text, #head { fill: var(--blue); } .packet text { font-size: 10.5px; stroke: var(--paper); stroke-width: 3; paint-order: stroke; }
+.sequence svg { font-size: 11px; fill: var(--ink); }
+.notes { fill: var(--soft); }
+.names { position: sticky; top: 0; display: flex; text-align: center; background: var(--paper); }
+.lane line { stroke: #c9d1da; stroke-width: 1.5; }
+.step { text-anchor: middle; }
+.step rect { fill: var(--card); stroke: var(--soft); }
+.step.global rect { fill: #f3e3c3; }
+.step.last rect { fill: #f8ddd6; stroke: var(--bad); }
+.packet path { stroke: var(--blue); stroke-width: 1.4; }
+.packet.lost path, #gone { stroke: var(--bad); }
+.packet text, #head { fill: var(--blue); }
+.packet text { font-size: 10.5px; stroke: var(--paper); stroke-width: 3; paint-order: stroke; }
 `;
 
+/** The whole diagram as SVG, below the names of its lanes. */
 export function SequenceDiagram({
   lanes,
   steps,
@@ -39,6 +50,7 @@ export function SequenceDiagram({
   const lanesWidth = lanes.length * LANE_WIDTH;
   const width = lanesWidth + NOTES_WIDTH;
   const height = TOP + steps.length * ROW_HEIGHT + 30;
+
   return (
     <div class="sequence">
       <div class="names" style={{ maxWidth: `${width}px` }}>
@@ -85,6 +97,12 @@ export function SequenceDiagram({
 const laneX = (lane: number) => lane * LANE_WIDTH + LANE_WIDTH / 2;
 const rowY = (row: number) => TOP + row * ROW_HEIGHT + ROW_HEIGHT / 2;
 
+function stepClass({ lane, isLast }: { lane: number | null; isLast: boolean }): string {
+  if (isLast) return "step last";
+  return lane === null ? "step global" : "step";
+}
+
+/** The box of a step, and its notes. A step of the environment has no lane, and is centred. */
 function Step({
   lane,
   text,
@@ -95,11 +113,14 @@ function Step({
 }: StepChanges & { row: number; notesX: number; isLast: boolean }) {
   const x = lane === null ? notesX / 2 : laneX(lane);
   const y = rowY(row);
+
+  // A row has room for three lines of notes.
   const notes = facts.map(({ name, from, to }) => `${name}: ${from} → ${to}`);
   const shown = notes.length > 3 ? [...notes.slice(0, 2), notes.slice(2).join("; ")] : notes;
+
   return (
     <>
-      <g class={isLast ? "step last" : lane === null ? "step global" : "step"}>
+      <g class={stepClass({ lane, isLast })}>
         <rect x={x - BOX_HALF} y={y - 12} width={BOX_HALF * 2} height={24} rx={5} />
         <text x={x} y={y + 4}>
           {clipped(`${row + 1}. ${text}`, 42)}
@@ -114,6 +135,7 @@ function Step({
   );
 }
 
+/** The arrow of a packet. If the packet is lost or still in transit, the arrow ends halfway. */
 function Packet({
   from,
   to,
@@ -126,11 +148,16 @@ function Packet({
 }: Arrow & { rows: number }) {
   const towards = to > from ? 1 : -1;
   const arrives = !lost && endedAt !== null;
+
   const x1 = laneX(from) + (fromBox ? towards * BOX_HALF : 0);
   const y1 = rowY(sentAt);
   const x2 = arrives ? laneX(to) - towards * BOX_HALF : (laneX(from) + laneX(to)) / 2;
   const y2 = endedAt === null ? rowY(rows - 1) + 24 : rowY(endedAt);
-  const end = arrives ? "url(#head)" : lost ? "url(#gone)" : "none";
+
+  let end = "none";
+  if (arrives) end = "url(#head)";
+  if (lost) end = "url(#gone)";
+
   return (
     <g class={lost ? "packet lost" : "packet"}>
       <path
@@ -158,20 +185,24 @@ function arrowsOf(steps: readonly StepChanges[]): Arrow[] {
     underWay.set(key, known);
     return known;
   };
+
   steps.forEach((step, row) => {
-    const end = (move: PacketMove, lost: boolean) => {
+    const end = (move: PacketMove, { lost }: { lost: boolean }) => {
       const sent = queue(move).shift();
       if (sent !== undefined) arrows.push({ ...sent, endedAt: row, lost });
     };
-    for (const move of step.delivered) end(move, false);
-    for (const move of step.lost) end(move, true);
+
+    for (const move of step.delivered) end(move, { lost: false });
+    for (const move of step.lost) end(move, { lost: true });
     for (const move of step.sent) {
       queue(move).push({ ...move, sentAt: row, fromBox: step.lane === move.from });
     }
   });
+
   for (const rest of underWay.values()) {
     for (const sent of rest) arrows.push({ ...sent, endedAt: null, lost: false });
   }
+
   return arrows;
 }
 

@@ -1,11 +1,13 @@
 /**
- * Describes the changes of each step in a trace: values, and packets that were sent, delivered or
- * lost.
+ * Compares the consecutive states of a trace, to tell what each step has changed: values, and
+ * packets that were sent, delivered or lost. The terminal output and the sequence diagram of a
+ * counterexample both show the result. A "lane" is the index of a server or another acting part.
  */
 
 import type { ChannelPicture, Model } from "./model.ts";
 import type { TraceStep } from "./trace.ts";
 
+/** A packet on its way from one lane to another. */
 export interface PacketMove {
   readonly from: number;
   readonly to: number;
@@ -17,6 +19,7 @@ export interface StepChanges {
   readonly text: string;
   /** Index of the acting lane; null for the environment. */
   readonly lane: number | null;
+  /** The named values of the state that the step has changed. */
   readonly facts: readonly { readonly name: string; readonly from: string; readonly to: string }[];
   readonly sent: readonly PacketMove[];
   readonly delivered: readonly PacketMove[];
@@ -30,8 +33,10 @@ export function changesOf<State>(model: Model<State>, trace: readonly TraceStep[
     const state = model.decode(words, undefined);
     return { facts: storyboard.facts(state), channels: storyboard.channels(state) };
   };
+
   const first = trace[0];
   if (first === undefined) return [];
+
   const changes: StepChanges[] = [];
   let before = picture(first);
   for (const step of trace.slice(1)) {
@@ -42,6 +47,7 @@ export function changesOf<State>(model: Model<State>, trace: readonly TraceStep[
     changes.push({ text, lane, facts: differences(before.facts, after.facts), ...moves });
     before = after;
   }
+
   return changes;
 }
 
@@ -55,6 +61,7 @@ function differences(
     .filter(({ from, to }) => from !== to);
 }
 
+/** Infers from the channels before and after a step of `lane` what has happened to packets. */
 function movesOf(
   before: readonly ChannelPicture[],
   after: readonly ChannelPicture[],
@@ -65,24 +72,32 @@ function movesOf(
     delivered: [] as PacketMove[],
     lost: [] as PacketMove[],
   };
-  const old = new Map(before.map((channel) => [keyOf(channel), channel.packets]));
-  const now = new Map(after.map((channel) => [keyOf(channel), channel.packets]));
-  for (const channel of new Map([...before, ...after].map((c) => [keyOf(c), c])).values()) {
-    const { from, to } = channel;
-    const was = old.get(keyOf(channel)) ?? [];
-    const is = now.get(keyOf(channel)) ?? [];
+  const channelsBefore = new Map(before.map((channel) => [keyOf(channel), channel.packets]));
+  const channelsAfter = new Map(after.map((channel) => [keyOf(channel), channel.packets]));
+  const channels = new Map([...before, ...after].map((channel) => [keyOf(channel), channel]));
+
+  for (const [key, { from, to }] of channels) {
+    const packetsBefore = channelsBefore.get(key) ?? [];
+    const packetsAfter = channelsAfter.get(key) ?? [];
+    const toMove = (packet: string) => ({ from, to, packet });
+
     // Channels are FIFO: packets are removed at the front and added at the end.
     let gone = 0;
-    while (gone < was.length && !startsWith(is, was.slice(gone))) gone += 1;
-    const removed = was.slice(0, gone).map((packet) => ({ from, to, packet }));
-    // A packet removed by the receiver's own step was delivered; all others were lost.
+    while (gone < packetsBefore.length && !startsWith(packetsAfter, packetsBefore.slice(gone))) {
+      gone += 1;
+    }
+    const removed = packetsBefore.slice(0, gone).map(toMove);
+    const added = packetsAfter.slice(packetsBefore.length - gone).map(toMove);
+
+    // A single packet removed by the receiver's own step was delivered; all others were lost.
     if (gone === 1 && lane === to) {
       moves.delivered.push(...removed);
     } else {
       moves.lost.push(...removed);
     }
-    moves.sent.push(...is.slice(was.length - gone).map((packet) => ({ from, to, packet })));
+    moves.sent.push(...added);
   }
+
   return moves;
 }
 

@@ -1,4 +1,8 @@
-/** Reconstructs a run of a model from the choices that led along it. */
+/**
+ * Traces and counterexamples of the model checker. A search does not keep the states that it has
+ * passed. It keeps only "ordinals": which of the initial states it took, and then which successor
+ * at each step. This file runs the model again along these choices to get the states back.
+ */
 
 import { assert } from "../../src/common/assert.ts";
 import type { Model, Words } from "./model.ts";
@@ -9,6 +13,7 @@ export interface TraceStep {
   readonly words: Words;
 }
 
+/** A run of a model in which the property with this name fails. */
 export interface Counterexample {
   readonly property: string;
   readonly kind: "always" | "neverStep" | "reachable";
@@ -21,6 +26,7 @@ export interface Counterexample {
   readonly trace: readonly TraceStep[];
 }
 
+/** The counterexample that ends in the state to which `ordinals` lead. */
 export function counterexampleAt<State>(
   model: Model<State>,
   property: string,
@@ -33,23 +39,28 @@ export function counterexampleAt<State>(
 /** Executes the model along `ordinals`: the index of the initial state, then of each successor. */
 export function traceOf<State>(model: Model<State>, ordinals: readonly number[]): TraceStep[] {
   const trace: TraceStep[] = [];
+
   for (const ordinal of ordinals) {
     const last = trace.at(-1);
     let count = 0;
     let step: TraceStep | undefined;
     const emit = (words: Words, action: number | null) => {
-      if (count++ === ordinal) step = { action, words: words.slice() };
+      if (count === ordinal) step = { action, words: words.slice() };
+      count += 1;
     };
+
     if (last === undefined) {
       model.initial((words) => emit(words, null));
     } else {
       model.successors(last.words, emit);
     }
+
     assert(
       step !== undefined,
       "A trace follows successors that exist: the model must emit in an order of its own.",
     );
     trace.push(step);
   }
+
   return trace;
 }

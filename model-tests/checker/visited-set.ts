@@ -8,9 +8,13 @@ const MAX_LOAD = 0.8;
 
 export class VisitedSet {
   size = 0;
+
+  /** Two entries for each slot: the low and the high half of a fingerprint. */
   #slots: Int32Array;
   #numbers: Uint32Array | null;
   #mask: number;
+
+  /** The size at which the table grows. */
   #limit: number;
 
   /**
@@ -34,19 +38,22 @@ export class VisitedSet {
    */
   add(lo: number, hi: number, number: number): number {
     if (this.size >= this.#limit) this.#grow();
+
     // (0, 0) marks an empty slot, so the state with this fingerprint is stored as (1, 0).
     const low = lo === 0 && hi === 0 ? 1 : lo;
+
     const slots = this.#slots;
     let slot = low & this.#mask;
     for (;;) {
-      const a = slots[slot * 2] as number;
-      const b = slots[slot * 2 + 1] as number;
-      if (a === low && b === hi) {
+      const storedLo = slots[slot * 2] as number;
+      const storedHi = slots[slot * 2 + 1] as number;
+      if (storedLo === low && storedHi === hi) {
         return this.#numbers === null ? 0 : (this.#numbers[slot] as number);
       }
-      if (a === 0 && b === 0) break;
+      if (storedLo === 0 && storedHi === 0) break;
       slot = (slot + 1) & this.#mask;
     }
+
     slots[slot * 2] = low;
     slots[slot * 2 + 1] = hi;
     if (this.#numbers !== null) this.#numbers[slot] = number;
@@ -54,22 +61,27 @@ export class VisitedSet {
     return -1;
   }
 
+  /** Doubles the capacity, and inserts every fingerprint again. */
   #grow(): void {
     const old = this.#slots;
     const oldNumbers = this.#numbers;
+
     const capacity = (this.#mask + 1) * 2;
     this.#slots = new Int32Array(capacity * 2);
     this.#numbers = oldNumbers === null ? null : new Uint32Array(capacity);
     this.#mask = capacity - 1;
     this.#limit = Math.floor(capacity * MAX_LOAD);
+
     for (let from = 0; from < old.length; from += 2) {
       const lo = old[from] as number;
       const hi = old[from + 1] as number;
       if (lo === 0 && hi === 0) continue;
+
       let slot = lo & this.#mask;
       while (this.#slots[slot * 2] !== 0 || this.#slots[slot * 2 + 1] !== 0) {
         slot = (slot + 1) & this.#mask;
       }
+
       this.#slots[slot * 2] = lo;
       this.#slots[slot * 2 + 1] = hi;
       if (this.#numbers !== null && oldNumbers !== null) {

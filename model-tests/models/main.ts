@@ -14,11 +14,17 @@ import {
   UsageError,
 } from "../../src/cli/command-line.ts";
 import { formatTable } from "../../src/cli/table.ts";
-import { LiveCoverage, summed } from "../checker/chart-coverage.ts";
+import { addCounts, LiveCoverage } from "../checker/chart-coverage.ts";
 import { explore, type Progress } from "../checker/explorer.ts";
 import type { FiredCounts } from "../checker/model.ts";
 import { randomWalks } from "../checker/random-walk.ts";
-import { detailLines, group, type Report, summaryLine, verdictOf } from "../checker/report.ts";
+import {
+  detailLines,
+  formatCount,
+  type Report,
+  summaryLine,
+  verdictOf,
+} from "../checker/report.ts";
 import type { Search } from "../checker/search.ts";
 import {
   counterexamplePrinter,
@@ -85,7 +91,7 @@ async function main(names: readonly string[], options: OptionsOf<typeof command>
     allPassed &&= done.asExpected;
 
     // Models that run their own charts also count hot events.
-    counts = summed(counts, { ...live.counts, ...done.counts });
+    counts = addCounts(counts, { ...live.counts, ...done.counts });
   }
 
   if (options.coverage !== undefined) {
@@ -118,7 +124,7 @@ async function run(search: Search, limits: { maxSeconds?: number }, show: ShowCo
   const cpuSeconds = (user + system) / 1e6;
   print(
     `  ${cpuSeconds.toFixed(1)} s of CPU, ` +
-      `${group(report.generated / cpuSeconds)} generated states per second of it`,
+      `${formatCount(report.generated / cpuSeconds)} generated states per second of it`,
   );
 
   for (const violation of report.violations) {
@@ -154,7 +160,7 @@ function judged(
     report.distinct === distinct && report.generated === generated && report.depth === depth;
   if (equal) return { verdict: "holds, counts as TLC's", asExpected: true };
   return {
-    verdict: `COUNTS DIFFER from ${group(distinct)} / ${group(generated)} / ${depth}`,
+    verdict: `COUNTS DIFFER from ${formatCount(distinct)} / ${formatCount(generated)} / ${depth}`,
     asExpected: false,
   };
 }
@@ -171,7 +177,7 @@ async function walkThrough(
   const reached = sometimes.filter((goal) => goal.reached).length;
   if (violation !== null) show(search.name, model, violation);
   print(
-    `${search.name}: ${group(walks)} walks, ${group(steps)} steps, ${seconds.toFixed(1)} s, ` +
+    `${search.name}: ${formatCount(walks)} walks, ${formatCount(steps)} steps, ${seconds.toFixed(1)} s, ` +
       `seed ${walk.seed}; ${reached} of ${sometimes.length} goals reached; ` +
       `${violation === null ? "nothing failed" : "violated"}`,
   );
@@ -201,8 +207,8 @@ function showProgress(progress: Progress): void {
 
   const { depth, distinct, generated, queue, seconds } = progress;
   print(
-    `  depth ${depth}  distinct ${group(distinct)}  generated ${group(generated)}  queue ` +
-      `${group(queue)}  ${seconds.toFixed(0)} s`,
+    `  depth ${depth}  distinct ${formatCount(distinct)}  generated ${formatCount(generated)}  queue ` +
+      `${formatCount(queue)}  ${seconds.toFixed(0)} s`,
   );
 }
 

@@ -135,7 +135,7 @@ export class Reference<M extends AnyStateMachine = AnyStateMachine> {
 
   step(event: EventObject): void {
     const next = this.#steps.after(this.snapshot, event);
-    this.#steps.coverage.note(next.transitions);
+    this.#steps.coverage.record(next.transitions);
     this.snapshot = next.snapshot;
     this.label = next.label;
     this.#configuration = compileHotTable(this.#steps.machine).of(this.snapshot);

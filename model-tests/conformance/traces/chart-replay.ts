@@ -40,7 +40,7 @@ export class ReplayCoverage {
   during<T>(run: () => T): T {
     const watch = watchTransitions((transitions) => {
       const chart = transitions[0]?.source.machine.id;
-      if (chart !== undefined) this.#charts.get(chart)?.note(transitions);
+      if (chart !== undefined) this.#charts.get(chart)?.record(transitions);
     });
     try {
       return run();
@@ -71,7 +71,7 @@ export class ReplayCoverage {
         const { machine } = snapshot;
         const coverage = this.#charts.get(machine.id);
         const transitions = machine.getTransitionData(snapshot, { type }) ?? [];
-        for (let i = 0; i < count; i++) coverage?.note(transitions);
+        for (let i = 0; i < count; i++) coverage?.record(transitions);
       }
     }
     this.#hot.clear();

@@ -15,7 +15,7 @@ import { simulate } from "../../../linearizability/simulator/simulate.ts";
 import { ChartCoverage, LiveCoverage } from "../../../model-tests/checker/chart-coverage.ts";
 import { explore } from "../../../model-tests/checker/explorer.ts";
 import type { FiredCounts } from "../../../model-tests/checker/model.ts";
-import { group } from "../../../model-tests/checker/report.ts";
+import { formatCount } from "../../../model-tests/checker/report.ts";
 import { chartSamples } from "../../../model-tests/conformance/parity/samples.ts";
 import { RUNS, STEPS, walks } from "../../../model-tests/conformance/parity/walk.ts";
 import { CHARTS_UNDER_TEST } from "../../../model-tests/conformance/paths/charts-under-test.ts";
@@ -93,7 +93,7 @@ function tested({ told }: MeasureOptions): Fired {
     paths += covered.paths;
     return covered.coverage.coverage.counts;
   });
-  told(`${group(paths)} generated tests of ${counts.length} charts`);
+  told(`${formatCount(paths)} generated tests of ${counts.length} charts`);
   return firedOf(counts);
 }
 
@@ -107,7 +107,7 @@ async function modelled({ searches, told }: MeasureOptions): Promise<Fired> {
       explore(model, { symmetry, maxStates }),
     );
     if (violations.length > 0) throw new Error(`${name}: ${violations[0]?.property} fails`);
-    told(`${name}: ${group(distinct)} states`);
+    told(`${name}: ${formatCount(distinct)} states`);
     counts.push(live.counts, coverage?.counts ?? {});
   }
   return firedOf(counts);
@@ -158,7 +158,7 @@ function walkOnce(
 }
 
 function watched(coverage: ChartCoverage, run: () => void): void {
-  const watch = watchTransitions((transitions) => coverage.note(transitions));
+  const watch = watchTransitions((transitions) => coverage.record(transitions));
   try {
     run();
   } finally {
