@@ -4,9 +4,9 @@ import { expect, test } from "vitest";
 import { PROTOCOL } from "../../spec/proof/protocol.ts";
 import { isQuorum, type QuorumConfig } from "../../spec/quorum.ts";
 import { makeZxid, type ServerId } from "../../spec/vocabulary.ts";
-import { violation } from "./counterexample.ts";
+import { findViolation } from "./counterexample.ts";
 import { EMPTY, Histories } from "./histories.ts";
-import { interpret, isIn, smallWorld } from "./interpretation.ts";
+import { interpret, isIn, smallStructure } from "./interpretation.ts";
 import { State } from "./state.ts";
 
 const SERVERS = [1, 2, 3, 4, 5] as ServerId[];
@@ -41,8 +41,8 @@ test("the axioms hold for any logs, and for majorities, groups and weights", () 
     fc.property(logs, fc.oneof(majority, hierarchy), (all, config: QuorumConfig) => {
       const histories = new Histories();
       for (const txns of all) add(histories, txns);
-      const small = smallWorld([0, 1, 2]);
-      const world = interpret({
+      const small = smallStructure([0, 1, 2]);
+      const interpretation = interpret({
         ...small,
         servers: SERVERS,
         histories,
@@ -52,7 +52,7 @@ test("the axioms hold for any logs, and for majorities, groups and weights", () 
           Servers: Array.from({ length: 2 ** SERVERS.length }, (_, bits) => bits << 1),
         },
       });
-      expect(violation(new State(world), PROTOCOL.axioms)).toBeNull();
+      expect(findViolation(new State(interpretation), PROTOCOL.axioms)).toBeNull();
     }),
   );
 });

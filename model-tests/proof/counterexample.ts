@@ -1,7 +1,10 @@
 /**
- * Counterexamples to the induction: a state in which all invariants hold, and a step after which
- * one does not. The solver looks for them in a small world, and state.ts confirms each, so the two
- * readings of the formulas check each other.
+ * Finds counterexamples to the induction of the proof (spec/proof): a state in which all invariants
+ * hold, and a step after which one does not. `check:proof` uses them to explain a failed proof, and
+ * to show that every guard is needed.
+ *
+ * The solver looks for them in a small finite interpretation. The evaluator (state.ts) confirms
+ * each one, so the two readings of the formulas check each other.
  */
 import { type Action, and, not, type Protocol, type Statements } from "../../spec/proof/logic.ts";
 import { assert } from "../../src/common/assert.ts";
@@ -11,6 +14,7 @@ import type { Solve } from "./solver.ts";
 import { type Bindings, type Interpretation, State } from "./state.ts";
 import { affects, claimsOf, closed, freeNames } from "./terms.ts";
 
+/** A copy of the action that lacks the guard with this name. */
 export const withoutGuard = (action: Action, guard: string): Action => {
   const { [guard]: _, ...guards } = action.guards;
   return { ...action, guards };
@@ -19,11 +23,12 @@ export const withoutGuard = (action: Action, guard: string): Action => {
 /**
  * The first statement that does not hold, with the values for which it does not; null if all hold.
  */
-export function violation(state: State, statements: Statements): string | null {
+export function findViolation(state: State, statements: Statements): string | null {
   for (const [name, statement] of Object.entries(statements)) {
     const bindings: Bindings = {};
     if (!state.evaluate(closed(statement), bindings)) {
-      return `"${name}" for ${describeBindings(state.interpretation, freeNames(statement), bindings)}`;
+      const values = describeBindings(state.interpretation, freeNames(statement), bindings);
+      return `"${name}" for ${values}`;
     }
   }
   return null;
@@ -31,62 +36,76 @@ export function violation(state: State, statements: Statements): string | null {
 
 export class Counterexamples {
   readonly #solve: Solve;
-  readonly #world: Interpretation;
+  readonly #interpretation: Interpretation;
   readonly #smt: SmallSmtWriter;
   readonly #invariants: Statements;
-  readonly #goodState: readonly string[];
 
-  constructor(solve: Solve, protocol: Protocol, world: Interpretation) {
-    const smt = new SmallSmtWriter(protocol, world);
+  /** SMT-LIB commands that declare any state in which all invariants hold. */
+  readonly #validState: readonly string[];
+
+  constructor(solve: Solve, protocol: Protocol, interpretation: Interpretation) {
+    const smt = new SmallSmtWriter(protocol, interpretation);
     this.#solve = solve;
-    this.#world = world;
+    this.#interpretation = interpretation;
     this.#smt = smt;
     this.#invariants = claimsOf(protocol, "invariants");
-    this.#goodState = [
+    this.#validState = [
       ...smt.anyState(),
-      ...Object.values(this.#invariants).map((it) => smt.assert(closed(it))),
+      ...Object.values(this.#invariants).map((invariant) => smt.assert(closed(invariant))),
     ];
   }
 
   /**
+   * Looks for a step of this action that breaks an invariant.
+   *
    * @param size the smallest one differs least from the initial state, and takes longer to find
    * @returns lines for a reader; null if the solver finds none
    */
   async find(name: string, action: Action, size: "any" | "smallest"): Promise<string[] | null> {
     const smt = this.#smt;
-    const world = this.#world;
+    const interpretation = this.#interpretation;
     const invariants = this.#invariants;
-    const affected = Object.values(invariants).filter((it) => affects(action, it));
+
+    // Only an invariant that reads a variable which the action writes can break.
+    const affected = Object.values(invariants).filter((invariant) => affects(action, invariant));
+    const anyIsBroken = not(and(...affected.map((invariant) => closed(invariant))));
     const commands = [
-      ...this.#goodState,
+      ...this.#validState,
       ...smt.step(action),
-      smt.assert(not(and(...affected.map((it) => closed(it)))), true),
+      smt.assert(anyIsBroken, { afterStep: true }),
     ];
     const { verdict, values } = await this.#solve(
       commands,
       size === "smallest" ? smt.preferInitial() : [],
     );
     if (verdict !== "sat") return null;
+
+    // The solver leaves out a parameter whose value does not matter.
     const params = Object.values(action.params);
     const args = Object.fromEntries(
-      params.map(({ name, sort }) => [name, parse(values.get(name)) ?? world.domain(sort)[0]!]),
+      params.map(({ name, sort }) => [
+        name,
+        parse(values.get(name)) ?? interpretation.domain(sort)[0]!,
+      ]),
     );
-    const state = new State(world, smt.cellsIn(values));
+
+    // Repeat the step with the evaluator. `cells` is the state before the step.
+    const state = new State(interpretation, smt.cellsIn(values));
     const { cells } = state;
-    const isPossible = violation(state, invariants) === null && state.take(action, args) === null;
-    const broken = violation(state, invariants);
+    const isPossible =
+      findViolation(state, invariants) === null && state.take(action, args) === null;
+    const broken = findViolation(state, invariants);
     assert(isPossible && broken !== null, `The solver and the evaluator agree about ${name}.`);
+
     const variables = [...new Set(cells.map(([variable]) => variable))];
+    const stateLines = variables.map((variable) => {
+      const entries = cells.filter(([owner]) => owner === variable);
+      return `          ${entries.map((cell) => describeCell(interpretation, cell)).join("; ")}`;
+    });
     return [
       `state   as at the start${cells.length > 0 ? ", but" : ""}`,
-      ...variables.map(
-        (variable) =>
-          `          ${cells
-            .filter(([it]) => it === variable)
-            .map((cell) => describeCell(world, cell))
-            .join("; ")}`,
-      ),
-      `step    ${name}: ${describeBindings(world, params, args)}`,
+      ...stateLines,
+      `step    ${name}: ${describeBindings(interpretation, params, args)}`,
       `breaks  ${broken}`,
     ];
   }

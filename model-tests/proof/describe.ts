@@ -1,16 +1,19 @@
-/** Steps and states as text. */
+/**
+ * Writes values and states of the abstract protocol (spec/proof) as text, for counterexamples and
+ * for the failures of the refinement check.
+ */
 import type { Name, Term } from "../../spec/proof/logic.ts";
 import type { Bindings, Cell, Interpretation, State } from "./state.ts";
 import { freeNames, isVariable, partsOf, tuples } from "./terms.ts";
 
-/** `s = s1, e = 2` */
+/** The values of these names, such as `s = s1, e = 2`. */
 export const describeBindings = (
   { show }: Interpretation,
   names: readonly Name[],
   bindings: Bindings,
 ): string => names.map(({ name, sort }) => `${name} = ${show(sort, bindings[name]!)}`).join(", ");
 
-/** `acceptedEpoch(s1) = 2`, `not intact(s2)` */
+/** One entry of a state variable, such as `acceptedEpoch(s1) = 2` or `not intact(s2)`. */
 export function describeCell(
   { show }: Interpretation,
   [{ name, params, sort }, args, value]: Cell,
@@ -19,11 +22,9 @@ export function describeCell(
     args.length === 0
       ? name
       : `${name}(${params.map((param, at) => show(param.sort, args[at]!)).join(", ")})`;
-  return typeof value === "number"
-    ? `${entry} = ${show(sort, value)}`
-    : value
-      ? entry
-      : `not ${entry}`;
+
+  if (typeof value === "number") return `${entry} = ${show(sort, value)}`;
+  return value ? entry : `not ${entry}`;
 }
 
 /** The entries of the state that these guards of an action read. */
@@ -38,12 +39,17 @@ export function describeReads(
     .flatMap((guard) => [...partsOf(guard)])
     .flatMap((part) => {
       if (part.kind !== "application" || !isVariable(part.of)) return [];
+
+      // A name that is not a parameter is bound by a quantifier, so all its values are read.
       const quantified = freeNames(part).filter((name) => !params.includes(name));
       return tuples(quantified.map(({ sort }) => interpretation.domain(sort))).map((values) => {
         const bindings = Object.fromEntries(quantified.map(({ name }, at) => [name, values[at]!]));
-        const at = part.args.map((arg) => state.evaluate(arg, { ...args, ...bindings }) as number);
-        return describeCell(interpretation, [part.of, at, state.read(part.of, at)]);
+        const indices = part.args.map(
+          (arg) => state.evaluate(arg, { ...args, ...bindings }) as number,
+        );
+        return describeCell(interpretation, [part.of, indices, state.read(part.of, indices)]);
       });
     });
+
   return [...new Set(lines)];
 }

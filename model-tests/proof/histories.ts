@@ -1,9 +1,17 @@
-/** Histories as numbers. They form a tree, in which a history's parent lacks its last txn. */
+/**
+ * Gives a number to every history (a sequence of txns) that occurs, because the evaluator of the
+ * proof's formulas works on numbers. The histories form a tree, in which a history's parent lacks
+ * its last txn. A history always has a larger number than its prefixes.
+ */
 import { counterOf, epochOf, ZERO_ZXID, type Zxid } from "../../spec/vocabulary.ts";
 
+/** The history without a txn: the root of the tree. */
 export const EMPTY = 0;
+
+/** `show` prints at most this many runs of consecutive zxids. */
 const SHOWN_RUNS = 3;
 
+/** A node of the tree, with the last txn of its history. */
 interface Entry {
   readonly zxid: Zxid;
   /** Tells txns with the same zxid apart. */
@@ -18,6 +26,7 @@ interface Entry {
 }
 
 export class Histories {
+  /** The numbers of all histories so far. */
   readonly all = [EMPTY];
   readonly #entries: Entry[] = [
     { zxid: ZERO_ZXID, checksum: 0, parent: -1, branch: EMPTY, children: [] },
@@ -30,10 +39,12 @@ export class Histories {
   extend(parent: number, zxid: Zxid, checksum = 0): number {
     const { children, branch, zxid: last } = this.#entries[parent]!;
     if (zxid <= last) throw new RangeError(`The txn ${short(zxid)} comes after ${short(last)}.`);
+
     const known = children.find(
       (child) => this.zxidOf(child) === zxid && this.#entries[child]!.checksum === checksum,
     );
     if (known !== undefined) return known;
+
     const id = this.#entries.length;
     this.#entries.push({
       zxid,
@@ -47,6 +58,7 @@ export class Histories {
     return id;
   }
 
+  /** The zxid of the last txn. */
   zxidOf(history: number): Zxid {
     return this.#entries[history]!.zxid;
   }
@@ -56,8 +68,11 @@ export class Histories {
     return this.#entries[history]!.parent;
   }
 
+  /** Whether `history` begins with `prefix`, or is equal to it. */
   isPrefix(prefix: number, history: number): boolean {
     const { branch } = this.#entries[prefix]!;
+
+    // Climb a whole line of the tree at a time. On one line, the smaller number is the prefix.
     let at = history;
     while (at > prefix && this.#entries[at]!.branch !== branch) {
       at = this.parentOf(this.#entries[at]!.branch);
@@ -81,11 +96,14 @@ export class Histories {
 
   /** `[1.1-1.5 3.1]`: the last runs of zxids, each as epoch and counter. */
   show(history: number): string {
-    const zxids = this.between(EMPTY, history).map((it) => this.zxidOf(it));
+    const zxids = this.between(EMPTY, history).map((prefix) => this.zxidOf(prefix));
+
+    // Of a run of consecutive zxids, only the first and the last are written.
     const parts = zxids.map((zxid, at) => {
       if (zxids[at - 1] !== zxid - 1) return ` ${short(zxid)}`;
       return zxids[at + 1] === zxid + 1 ? "" : `-${short(zxid)}`;
     });
+
     const runs = parts.join("").trim().split(" ");
     return `[${runs.length > SHOWN_RUNS ? "… " : ""}${runs.slice(-SHOWN_RUNS).join(" ")}]`;
   }

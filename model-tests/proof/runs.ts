@@ -1,14 +1,22 @@
-/** Runs of the abstract protocol from its start, in the small world of interpretation.ts. */
+/**
+ * Hand-written runs of the abstract protocol (spec/proof) from its initial state, which
+ * `check:proof` evaluates in the small structure of interpretation.ts. One run shows that every
+ * action can occur. The others show that known bugs break a theorem.
+ *
+ * The parameters are named as in the proof: s is a server, l a leader, d and e are epochs, h is a
+ * history, q a set of servers, r a round of the election, x a session and t a time.
+ */
 
 import type { ActionName } from "../../spec/abstract-actions.ts";
 import { PROTOCOL } from "../../spec/proof/protocol.ts";
-import { violation, withoutGuard } from "./counterexample.ts";
+import { findViolation, withoutGuard } from "./counterexample.ts";
 import { describeBindings } from "./describe.ts";
 import { EMPTY } from "./histories.ts";
 import { setOf } from "./interpretation.ts";
 import { type Interpretation, State } from "./state.ts";
 import { claimsOf } from "./terms.ts";
 
+/** A value for each parameter of the action with this name. */
 export type ArgumentsOf<Name extends ActionName> = Record<
   keyof (typeof PROTOCOL.actions)[Name]["params"],
   number
@@ -18,21 +26,32 @@ type Step = { [Name in ActionName]: readonly [Name, ArgumentsOf<Name>] }[ActionN
 export interface Run {
   readonly steps: readonly Step[];
   /** These actions do not wait until the leader's history is on the disk. */
-  readonly hasty?: readonly ActionName[];
+  readonly withoutDiskGuard?: readonly ActionName[];
 }
 
 /** The histories [1.1] and [1.1 1.2]. */
 const ONE = 1;
 const TWO = 2;
 
-/** l, which has `h`, begins e with the promise of s, which has `d` and `has`. */
-const discovery = (l: number, e: number, h: number, s: number, d: number, has: number): Step[] => [
+/**
+ * The leader l, whose history is h, begins epoch e with the promise of s. The current epoch of s is
+ * d, and its history is `promised`.
+ */
+const discovery = (
+  l: number,
+  e: number,
+  h: number,
+  s: number,
+  d: number,
+  promised: number,
+): Step[] => [
   ["acceptEpoch", { s: l, e }],
   ["acceptEpoch", { s, e }],
-  ["promise", { s, e, l, d, h: has }],
+  ["promise", { s, e, l, d, h: promised }],
   ["lead", { l, e, q: setOf([l, s]), h }],
 ];
 
+/** The server s completes its synchronization in epoch e. */
 const join = (s: number, e: number): Step[] => [
   ["enterEpoch", { s, e }],
   ["ackNewLeader", { s, e }],
@@ -51,6 +70,7 @@ const PROPOSAL: Step[] = [
   ["append", { s: 1, e: 1, h: ONE }],
 ];
 
+/** s2 logs that txn too, and s1 commits and applies it. */
 const COMMIT: Step[] = [
   ["append", { s: 2, e: 1, h: ONE }],
   ["ack", { s: 1, e: 1, h: ONE }],
@@ -61,7 +81,7 @@ const COMMIT: Step[] = [
 
 const ballot = { r: 1, l: 1, d: 0, h: EMPTY };
 
-/** Has every action. */
+/** A run in which every action occurs. */
 export const TOUR: Run = {
   steps: [
     ["stand", { s: 1, d: 0, h: EMPTY }],
@@ -101,10 +121,10 @@ export const TOUR: Run = {
   ],
 };
 
-/** Each loses an acknowledged write. */
+/** Bugs of Apache ZooKeeper, by their issues. Each of these runs loses an acknowledged write. */
 export const KNOWN_BUGS: Readonly<Record<string, Run>> = {
   "ZOOKEEPER-4643": {
-    hasty: ["enterEpoch"],
+    withoutDiskGuard: ["enterEpoch"],
     steps: [
       ...PROPOSAL,
       ...COMMIT,
@@ -116,7 +136,7 @@ export const KNOWN_BUGS: Readonly<Record<string, Run>> = {
     ],
   },
   "ZOOKEEPER-3911": {
-    hasty: ["enterEpoch", "ackNewLeader"],
+    withoutDiskGuard: ["enterEpoch", "ackNewLeader"],
     steps: [
       ...PROPOSAL,
       ...discovery(1, 2, ONE, 2, 1, EMPTY),
@@ -132,22 +152,27 @@ export const KNOWN_BUGS: Readonly<Record<string, Run>> = {
 };
 
 /**
- * `refused`: the guard that has ended the run. `broken`: a theorem that does not hold at its end.
+ * Takes the steps of a run. The result has a line for each step, the guard that has `refused` a
+ * step and so ended the run, if any, and a theorem that is `broken` at the end, if any.
  */
 export function play(
-  { steps, hasty = [] }: Run,
-  world: Interpretation,
+  { steps, withoutDiskGuard = [] }: Run,
+  interpretation: Interpretation,
 ): { lines: string[]; refused: string | null; broken: string | null } {
-  const state = new State(world);
+  const state = new State(interpretation);
   const lines: string[] = [];
+
   for (const [name, args] of steps) {
     const action = PROTOCOL.actions[name];
-    lines.push(`${name}: ${describeBindings(world, Object.values(action.params), args)}`);
+    lines.push(`${name}: ${describeBindings(interpretation, Object.values(action.params), args)}`);
     const refused = state.take(
-      hasty.includes(name) ? withoutGuard(action, "the leader's history is on the disk") : action,
+      withoutDiskGuard.includes(name)
+        ? withoutGuard(action, "the leader's history is on the disk")
+        : action,
       { ...args },
     );
     if (refused !== null) return { lines, refused, broken: null };
   }
-  return { lines, refused: null, broken: violation(state, claimsOf(PROTOCOL, "theorems")) };
+
+  return { lines, refused: null, broken: findViolation(state, claimsOf(PROTOCOL, "theorems")) };
 }

@@ -1,6 +1,7 @@
 /**
- * Writes a protocol in SMT-LIB for one small world, without quantifiers. The solver decides such a
- * question quickly.
+ * Writes a protocol in SMT-LIB for one small finite interpretation, in which counterexample.ts
+ * searches. Every quantifier is expanded into its instances. The solver decides such a question
+ * quickly, and its answer can be read as a concrete state.
  */
 import {
   type Declaration,
@@ -14,22 +15,26 @@ import { call, define, list, real, SmtWriter } from "./smt.ts";
 import { type Cell, type Interpretation, State, type Value } from "./state.ts";
 import { isVariable, tuples } from "./terms.ts";
 
-const literal = (sort: Sort, value: Value): string =>
-  typeof value === "boolean" ? String(value) : sort === "Time" ? real(value) : `${sort}_${value}`;
+/** A value in SMT-LIB. An element of an enumerated sort is written like `Server_1`. */
+function literal(sort: Sort, value: Value): string {
+  if (typeof value === "boolean") return String(value);
+  return sort === "Time" ? real(value) : `${sort}_${value}`;
+}
 
-/** A value as the solver reports it. */
+/** Reads a value as the solver reports it. */
 export function parse(text: string | undefined): Value | undefined {
   if (text === undefined) return undefined;
-  return text === "true" || text === "false" ? text === "true" : Number(text.replace(/^\w+_/, ""));
+  if (text === "true" || text === "false") return text === "true";
+  return Number(text.replace(/^\w+_/, ""));
 }
 
 /** Sorts are enumerations, and constants are tables. */
 export class SmallSmtWriter extends SmtWriter {
-  readonly #world: Interpretation;
+  readonly #interpretation: Interpretation;
 
-  constructor(protocol: Protocol, world: Interpretation) {
+  constructor(protocol: Protocol, interpretation: Interpretation) {
     super(protocol);
-    this.#world = world;
+    this.#interpretation = interpretation;
   }
 
   /** Each entry of a variable has a name of its own, under which the solver reports its value. */
@@ -40,18 +45,20 @@ export class SmallSmtWriter extends SmtWriter {
       ),
       this.#table(variable, (args) => entryName(variable, args)),
     ]);
-    return [...this.world(), ...tables];
+    return [...this.signature(), ...tables];
   }
 
+  /** Times are reals, not an enumeration, so each time is restricted to the listed values. */
   override choose(names: readonly Name[]): string[] {
     const isListed = ({ name }: Name) =>
-      list("or", ...this.#world.domain("Time").map((it) => list("=", name, real(it))));
+      list("or", ...this.#interpretation.domain("Time").map((time) => list("=", name, real(time))));
     return [
       ...super.choose(names),
-      ...names.filter(({ sort }) => sort === "Time").map((it) => list("assert", isListed(it))),
+      ...names.filter(({ sort }) => sort === "Time").map((name) => list("assert", isListed(name))),
     ];
   }
 
+  /** The entries of the state in the solver's answer. */
   *cellsIn(values: ReadonlyMap<string, string>): Generator<Cell> {
     for (const variable of this.variables) {
       for (const args of this.#argumentsOf(variable)) {
@@ -61,9 +68,9 @@ export class SmallSmtWriter extends SmtWriter {
     }
   }
 
-  /** The entries of the state should have their initial values. */
+  /** Soft assertions that each entry of the state has its initial value. */
   preferInitial(): string[] {
-    const initial = new State(this.#world);
+    const initial = new State(this.#interpretation);
     return this.variables.flatMap((variable) =>
       this.#argumentsOf(variable).map((args) =>
         list(
@@ -86,8 +93,9 @@ export class SmallSmtWriter extends SmtWriter {
   #ground(term: Term, isNext: boolean, bound: Map<Name, number>): Value | string {
     if (term.kind === "name") return bound.get(term) ?? term.name;
     if (term.kind === "literal") return term.value;
+
     if (term.kind === "forAll") {
-      const instances = tuples(term.names.map(({ sort }) => this.#world.domain(sort))).map(
+      const instances = tuples(term.names.map(({ sort }) => this.#interpretation.domain(sort))).map(
         (values) => {
           for (const [at, name] of term.names.entries()) bound.set(name, values[at]!);
           return this.#ground(term.body, isNext, bound);
@@ -95,52 +103,61 @@ export class SmallSmtWriter extends SmtWriter {
       );
       return junction("and", instances);
     }
+
     const args = term.args.map((arg) => this.#ground(arg, isNext, bound));
     const texts = () => args.map((arg, at) => textOf(term.args[at]!.sort, arg));
     if (term.kind === "operation") {
       if (term.operator === "and" || term.operator === "or") return junction(term.operator, args);
-      return term.operator === "not" && typeof args[0] === "boolean"
-        ? !args[0]
-        : list(term.operator, ...texts());
+      if (term.operator === "not" && typeof args[0] === "boolean") return !args[0];
+      return list(term.operator, ...texts());
     }
+
+    // An application of a variable or a constant. It is looked up here if its arguments are known.
     const { of } = term;
     if (isNext && isVariable(of)) return call(`${of.name}.next`, texts());
     if (!args.every((arg) => typeof arg === "number")) return call(of.name, texts());
-    return isVariable(of) ? entryName(of, args) : this.#world.constants[of.name]!(...args);
+    return isVariable(of) ? entryName(of, args) : this.#interpretation.constants[of.name]!(...args);
   }
 
-  protected override world(): string[] {
-    const { domain, constants } = this.#world;
+  protected override signature(): string[] {
+    const { domain, constants } = this.#interpretation;
     return [
       ...this.sorts.map((sort) =>
-        list("declare-datatype", sort, list(...domain(sort).map((it) => list(literal(sort, it))))),
+        list(
+          "declare-datatype",
+          sort,
+          list(...domain(sort).map((value) => list(literal(sort, value)))),
+        ),
       ),
-      ...this.constants.map((it) =>
-        this.#table(it, (args) => literal(it.sort, constants[it.name]!(...args))),
+      ...this.constants.map((constant) =>
+        this.#table(constant, (args) => literal(constant.sort, constants[constant.name]!(...args))),
       ),
     ];
   }
 
   #argumentsOf({ params }: Declaration): number[][] {
-    return tuples(params.map(({ sort }) => this.#world.domain(sort)));
+    return tuples(params.map(({ sort }) => this.#interpretation.domain(sort)));
   }
 
+  /** Defines a function by cases: nested if-then-else over all values of its parameters. */
   #table(declaration: Declaration, valueAt: (args: number[]) => string): string {
     const choice = (args: number[]): string => {
       const param = declaration.params[args.length];
       if (param === undefined) return valueAt(args);
-      const [first, ...others] = this.#world.domain(param.sort);
+
+      const [first, ...others] = this.#interpretation.domain(param.sort);
       return others.reduce(
-        (otherwise, it) =>
+        (otherwise, value) =>
           list(
             "ite",
-            list("=", param.name, literal(param.sort, it)),
-            choice([...args, it]),
+            list("=", param.name, literal(param.sort, value)),
+            choice([...args, value]),
             otherwise,
           ),
         choice([...args, first!]),
       );
     };
+
     return define(declaration, choice([]));
   }
 }
@@ -151,9 +168,11 @@ const entryName = ({ name }: Declaration, args: readonly number[]): string =>
 const textOf = (sort: Sort, value: Value | string): string =>
   typeof value === "string" ? value : literal(sort, value);
 
+/** A conjunction or disjunction, simplified by the parts whose truth is known. */
 function junction(operator: "and" | "or", parts: readonly (Value | string)[]): Value | string {
   const decisive = operator === "or";
   if (parts.includes(decisive)) return decisive;
+
   const open = parts.filter((part) => typeof part === "string");
   return open.length > 1 ? list(operator, ...open) : (open[0] ?? !decisive);
 }

@@ -1,4 +1,4 @@
-/** Z3, compiled to WebAssembly. */
+/** Runs the SMT solver Z3, compiled to WebAssembly, on the questions of `check:proof`. */
 import { init, killThreads, type Z3_context, Z3_error_code, Z3_lbool } from "z3-solver";
 
 interface Answer {
@@ -25,26 +25,28 @@ const SETTINGS = {
 
 type Api = Awaited<ReturnType<typeof init>>["Z3"];
 
+/** Starts Z3, calls `use` with a function that asks it, and stops Z3's threads afterwards. */
 export async function withSolver<T>(use: (solve: Solve) => Promise<T>): Promise<T> {
   const { Z3, em } = await init();
   for (const [name, value] of Object.entries(SETTINGS)) Z3.global_param_set(name, value);
   const config = Z3.mk_config();
+
+  // Each question gets a context of its own, so nothing is left of an earlier one.
   const solve: Solve = async (commands, soft = []) => {
     const context = Z3.mk_context(config);
     try {
-      const { check, model } = (soft.length === 0 ? solverFor : optimizerFor)(
-        Z3,
-        context,
-        [...commands, ...soft].join("\n"),
-      );
+      const load = soft.length === 0 ? solverFor : optimizerFor;
+      const { check, model } = load(Z3, context, [...commands, ...soft].join("\n"));
       const code = Z3.get_error_code(context);
       if (code !== Z3_error_code.Z3_OK) {
         throw new Error(`The solver refuses a command: ${Z3.get_error_msg(context, code)}`);
       }
+
       const result = await check();
       if (result !== Z3_lbool.Z3_L_TRUE) {
         return { verdict: result === Z3_lbool.Z3_L_FALSE ? "unsat" : "unknown", values: new Map() };
       }
+
       const lines = Z3.model_to_string(context, model()).matchAll(/^(\S+) -> (.*)$/gm);
       return {
         verdict: "sat",
@@ -54,6 +56,7 @@ export async function withSolver<T>(use: (solve: Solve) => Promise<T>): Promise<
       Z3.del_context(context);
     }
   };
+
   try {
     return await use(solve);
   } finally {
@@ -62,6 +65,8 @@ export async function withSolver<T>(use: (solve: Solve) => Promise<T>): Promise<
 }
 
 /**
+ * Loads the commands into a solver.
+ *
  * This does not use eval_smtlib2_string, whose thread reads the text after its memory was released.
  */
 function solverFor(Z3: Api, context: Z3_context, text: string) {
@@ -74,6 +79,7 @@ function solverFor(Z3: Api, context: Z3_context, text: string) {
   };
 }
 
+/** Like `solverFor`, but for commands with soft assertions. */
 function optimizerFor(Z3: Api, context: Z3_context, text: string) {
   const optimizer = Z3.mk_optimize(context);
   Z3.optimize_inc_ref(context, optimizer);

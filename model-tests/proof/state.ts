@@ -1,9 +1,14 @@
-/** Evaluates the formulas and actions of spec/proof on concrete values. */
+/**
+ * A concrete state of the abstract protocol (spec/proof), in which formulas are evaluated and
+ * actions are taken without a solver. The refinement check keeps such a state beside a simulated
+ * run, and `check:proof` uses one for its fixed runs and to confirm counterexamples.
+ */
 import type { Action, Declaration, Operator, Sort, Term } from "../../spec/proof/logic.ts";
 
 /** Everything but a truth value is a number; interpretation.ts says which. */
 export type Value = number | boolean;
-/** Values of names. */
+
+/** The values of logical variables and of an action's parameters, by name. */
 export type Bindings = Record<string, Value>;
 
 /** The meaning of sorts and constants. */
@@ -21,7 +26,7 @@ export class State {
   readonly interpretation: Interpretation;
   readonly #tables = new Map<Declaration, Map<string | number, Cell>>();
 
-  /** All other entries have their initial values. */
+  /** Every entry that is not among `cells` has its initial value. */
   constructor(interpretation: Interpretation, cells: Iterable<Cell> = []) {
     this.interpretation = interpretation;
     for (const cell of cells) this.write(...cell);
@@ -46,16 +51,18 @@ export class State {
     return compiled(term)(this, bindings);
   }
 
-  /** The first guard that does not hold; null if the step is possible. */
+  /** The name of the first guard that does not hold; null if the step is possible. */
   refusal({ guards }: Action, args: Bindings): string | null {
     for (const sentence in guards) if (!this.evaluate(guards[sentence]!, args)) return sentence;
     return null;
   }
 
-  /** Takes the step, or returns its `refusal`. */
+  /** Takes the step and returns null, or changes nothing and returns the step's `refusal`. */
   take(action: Action, args: Bindings): string | null {
     const refusal = this.refusal(action, args);
     if (refusal !== null) return refusal;
+
+    // The effects are simultaneous, so all are evaluated before the first is written.
     const cells = action.effects.map(
       ({ target, value }): Cell => [
         target.of,
@@ -74,10 +81,11 @@ export class State {
   }
 }
 
-/** Arguments are integers below 2^26. */
+/** The key of an entry in its variable's table. Arguments are integers below 2^26. */
 const keyOf = (args: readonly number[]): string | number =>
   args.length > 2 ? args.join() : (args[0] ?? 0) * 2 ** 26 + (args[1] ?? 0);
 
+/** A term as a closure, so that its syntax tree is walked only once. */
 type Compiled = (state: State, bindings: Bindings) => Value;
 
 const cache = new WeakMap<Term, Compiled>();
@@ -95,10 +103,13 @@ function compile(term: Term): Compiled {
   switch (term.kind) {
     case "name":
       return (_, bindings) => bindings[term.name]!;
+
     case "literal":
       return () => term.value;
+
     case "operation":
       return operation(term.operator, term.args.map(compile));
+
     case "application": {
       const args = term.args.map(compile);
       const { of } = term;
@@ -109,6 +120,7 @@ function compile(term: Term): Compiled {
           : state.read(of, values);
       };
     }
+
     case "forAll":
       // If the result is false, the bindings keep the values for which it is.
       return term.names.reduce<Compiled>(

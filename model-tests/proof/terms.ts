@@ -1,4 +1,8 @@
-/** What occurs in the formulas of spec/proof. */
+/**
+ * Inspects the syntax trees of spec/proof: which names, constants and state variables occur in a
+ * formula. A "name" is a logical variable, such as the server s. A "declaration" is a function: a
+ * state variable if it has an initial value, and otherwise a constant.
+ */
 import type {
   Action,
   Declaration,
@@ -34,15 +38,20 @@ export function closed(body: Formula, fixed: readonly Name[] = []): Formula {
   return names.length === 0 ? body : { kind: "forAll", sort: "Bool", names, body };
 }
 
+/** The constants and state variables that occur in these terms, each once. */
 export function declarationsIn(terms: readonly Term[]): Declaration[] {
   const parts = terms.flatMap((term) => [...partsOf(term)]);
   return [...new Set(parts.flatMap((part) => (part.kind === "application" ? [part.of] : [])))];
 }
 
+/** The invariants or the theorems of all lemmas, by name. */
 export const claimsOf = ({ proof }: Protocol, kind: "invariants" | "theorems"): Statements =>
   Object.fromEntries(proof.flatMap((lemma) => Object.entries(lemma[kind] ?? {})));
 
-/** Constants first, because the initial values of variables refer to them. */
+/**
+ * All declarations of a protocol. Constants come first, because the initial values of variables
+ * refer to them.
+ */
 export function declarationsOf(protocol: Protocol): Declaration[] {
   const { axioms, actions } = protocol;
   const terms = [
@@ -54,13 +63,15 @@ export function declarationsOf(protocol: Protocol): Declaration[] {
       ...effects.flatMap(({ target, value }) => [target, value]),
     ]),
   ];
+
   const all = declarationsIn([
     ...terms,
     ...declarationsIn(terms).flatMap(({ initially }) => initially ?? []),
   ]);
-  return [...all.filter((it) => !isVariable(it)), ...all.filter(isVariable)];
+  return [...all.filter((declaration) => !isVariable(declaration)), ...all.filter(isVariable)];
 }
 
+/** Whether the declaration is a state variable, and not a constant. */
 export const isVariable = ({ initially }: Declaration): boolean => initially !== null;
 
 /** Whether the action changes a variable that the formula reads. */
@@ -72,7 +83,7 @@ export function affects({ effects }: Action, formula: Formula): boolean {
 /** All lists with one value from each domain. */
 export function tuples<T>(domains: readonly (readonly T[])[]): T[][] {
   return domains.reduce<T[][]>(
-    (heads, domain) => heads.flatMap((head) => domain.map((it) => [...head, it])),
+    (heads, domain) => heads.flatMap((head) => domain.map((value) => [...head, value])),
     [[]],
   );
 }

@@ -1,4 +1,9 @@
-/** One server as it takes the actions of spec/proof. */
+/**
+ * One server's access to the abstract state of the proved protocol (spec/proof), which all servers
+ * of a run share. The mappings in this folder observe what a real server does, and tell its actor
+ * to take the matching actions. If a guard of such an action does not hold, the server has done
+ * something that the protocol does not allow, and the actor reports that to its judge.
+ */
 import type { ActionName } from "../../spec/abstract-actions.ts";
 import type { Action, Declaration } from "../../spec/proof/logic.ts";
 import { PROTOCOL } from "../../spec/proof/protocol.ts";
@@ -7,11 +12,15 @@ import { setOf } from "../proof/interpretation.ts";
 import type { ArgumentsOf } from "../proof/runs.ts";
 import type { State, Value } from "../proof/state.ts";
 
+/** The name of the property under which a wrong step is reported. */
 export const REFINEMENT = "Refinement";
 
+/** Receives the result of each action that a server takes. */
 export interface Judge {
+  /** The guards held, and the abstract state has changed accordingly. */
   taken(action: ActionName): void;
-  /** The step of the server is no step of the protocol. */
+
+  /** The server has done something that the protocol does not allow. */
   wrong(action: ActionName, reason: string): void;
 }
 
@@ -28,38 +37,47 @@ export class Actor {
     this.#judge = judge;
   }
 
-  /** The server has visibly done this. */
+  /** Takes an action that the server has visibly performed. It is an error if a guard fails. */
   take<Name extends ActionName>(name: Name, args: ArgumentsOf<Name>): void {
     const action: Action = PROTOCOL.actions[name];
     const refusal = this.#state.take(action, args);
-    if (refusal === null) return this.#judge.taken(name);
+    if (refusal === null) {
+      this.#judge.taken(name);
+      return;
+    }
+
     const params = Object.values(action.params);
     const guards = Object.values(action.guards);
     const guard = action.guards[refusal]!;
     const readBy = (formulas: typeof guards) =>
       describeReads(this.#state, formulas, params, args).join("; ");
-    // A set of servers is too small because of the guards that follow.
+
+    // If the guard reads no state, it says that a set of servers is too small. The set was chosen
+    // to meet the guards that follow, so what those read is the explanation.
     const facts = readBy([guard]) || readBy(guards.slice(guards.indexOf(guard)));
     const step = `${name}(${describeBindings(this.#state.interpretation, params, args)})`;
     this.#judge.wrong(name, `${step} needs "${refusal}". But: ${facts}.`);
   }
 
   /**
-   * For what a server does without a message or a write, such as a leader's own ack: it counts if
-   * it is possible.
+   * Takes the action if it is possible, and otherwise does nothing. This is for what a server does
+   * without a message or a write, such as a leader's own ack.
    */
   attempt<Name extends ActionName>(name: Name, args: ArgumentsOf<Name>): void {
     this.#state.take(PROTOCOL.actions[name], args);
   }
 
+  /** Whether all guards of the action hold. */
   can<Name extends ActionName>(name: Name, args: ArgumentsOf<Name>): boolean {
     return this.#state.refusal(PROTOCOL.actions[name], args) === null;
   }
 
+  /** Reads an entry of a numeric state variable. */
   get({ declaration }: Variable, ...args: number[]): number {
     return this.#state.read(declaration, args) as number;
   }
 
+  /** Reads an entry of a boolean state variable. */
   is({ declaration }: Variable, ...args: number[]): boolean {
     return this.#state.read(declaration, args) as boolean;
   }
@@ -72,8 +90,8 @@ export class Actor {
     this.#state.write(declaration, args, value);
   }
 
-  /** A set of servers. */
-  those(holds: (id: number) => boolean): number {
+  /** The set of the servers for which `holds` is true, as a bit mask. */
+  serversWhere(holds: (id: number) => boolean): number {
     return setOf(this.#state.interpretation.domain("Server").filter(holds));
   }
 }

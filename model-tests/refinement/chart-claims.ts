@@ -1,6 +1,10 @@
 /**
- * Holds one server to the actions that its charts name (spec/abstract-actions.ts), and says where a
- * wrong step has happened.
+ * Checks that one server's statecharts tell the truth about the proof. A transition or a state of a
+ * chart names the abstract actions that it implements (spec/abstract-actions.ts); each such mention
+ * is a "claim". It is a failure if the server takes an action that nothing claims at that moment,
+ * or if a transition does not take an action that it claims.
+ *
+ * The claims also locate other failures: a message begins with the transition that was responsible.
  */
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
 import { type ActionName, actionsIn } from "../../spec/abstract-actions.ts";
@@ -21,8 +25,8 @@ const MACHINES: Readonly<Record<string, AnyStateMachine>> = {
 const UNNAMED: readonly ActionName[] = ["loseHistory", "wait", "follow", "grantLease", "answer"];
 
 /**
- * The transitions with actions that the chart which is stepping has taken. One chart steps at a
- * time.
+ * The transitions with claims that were taken in the current step of a chart. One set is enough for
+ * all servers, because only one chart steps at a time.
  */
 const justTaken = new Set<AnyTransitionDefinition>();
 
@@ -32,46 +36,63 @@ watchTransitions((transitions) => {
   }
 });
 
-/** An action, and the transition that names it, in words. */
+/** For each claimed action, a description of the transition that claims it. */
 type Claims = Map<ActionName, string>;
 
 export class ChartClaims implements Judge {
   readonly #fail: (text: string) => void;
-  /** Of the present step of the server. */
+
+  /** Claimed by transitions. These must happen within the input that is being processed. */
   readonly #due: Claims = new Map();
+
+  /** Claimed by states, which start work such as a write. These may happen until `settled`. */
   readonly #started: Claims = new Map();
+
+  /** Claimed by the transitions that run without the interpreter. These may happen at any time. */
   #hot: ReadonlyMap<ActionName, string> = new Map();
+
+  /** The current state of each chart, by the name of its runner. */
   readonly #states = new Map<string, string>();
+
+  /** The last transition of the peer chart, which locates an action that nothing claims. */
   #lastOfPeer = "";
 
   constructor(fail: (text: string) => void) {
     this.#fail = fail;
   }
 
+  /** Forgets the charts of the previous process. Work that they started may still complete. */
   processStarts(): void {
     this.#states.clear();
     this.#lastOfPeer = "peer: recovering";
     this.#hot = new Map();
   }
 
-  /** To be called after each step of a chart, before its effects. @returns the state from before */
+  /**
+   * To be called after each step of a chart, before its effects.
+   * @returns the chart's state before the step
+   */
   chartStepped(chart: string, to: string, event: string): string {
     const from = this.#states.get(chart) ?? "";
     const machine = MACHINES[chart.split(".", 1)[0]!];
     this.#states.set(chart, to);
     if (justTaken.size === 0 && (machine === undefined || from === to)) return from;
+
     const where = `${chart}: ${from} --${event}--> ${to}`;
     for (const { meta } of justTaken) {
       for (const action of actionsIn(meta)) this.#due.set(action, where);
     }
     justTaken.clear();
+
     if (machine === peerMachine) {
       this.#hot = hotClaims(to);
       this.#lastOfPeer = `after ${where}`;
     }
+
     for (const { meta } of machine === undefined ? [] : lineage(machine, to)) {
       for (const action of actionsIn(meta)) this.#started.set(action, `after ${where}`);
     }
+
     return from;
   }
 
@@ -91,26 +112,33 @@ export class ChartClaims implements Judge {
     );
     this.#hot = new Map(
       transitions.flatMap(({ meta }) =>
-        actionsIn(meta).map((it) => [it, `${machine.id}: ${state} on ${event}`]),
+        actionsIn(meta).map((action) => [action, `${machine.id}: ${state} on ${event}`]),
       ),
     );
+
     step();
     this.#hot = outer;
   }
 
   /**
-   * The transition has happened at a server for which it is none of these actions, such as one
-   * without a vote.
+   * Releases the transition that was just taken from these claims. This is for a case in which the
+   * transition is none of these actions, such as at a server without a vote.
    */
   waive(...actions: ActionName[]): void {
     for (const action of actions) this.#due.delete(action);
   }
 
-  /** Servers that nobody watches may have stepped since the last time. */
+  /**
+   * To be called before the server processes an input. Servers that nobody watches may have taken
+   * transitions since the last one.
+   */
   stepBegins(): void {
     justTaken.clear();
   }
 
+  /**
+   * To be called after the server has processed an input. Fails for each claim that is still due.
+   */
   stepEnded(): void {
     for (const [action, where] of this.#due) {
       this.#fail(`${where}: the transition names ${action}, which has not happened.`);
@@ -119,14 +147,11 @@ export class ChartClaims implements Judge {
   }
 
   taken(action: ActionName): void {
-    if (
-      this.#due.delete(action) ||
-      this.#hot.has(action) ||
-      this.#started.has(action) ||
-      UNNAMED.includes(action)
-    ) {
-      return;
-    }
+    const wasDue = this.#due.delete(action);
+    const isAllowed =
+      this.#hot.has(action) || this.#started.has(action) || UNNAMED.includes(action);
+    if (wasDue || isAllowed) return;
+
     this.wrong(action, `${action} has happened, which the charts do not name here.`);
   }
 
@@ -136,19 +161,23 @@ export class ChartClaims implements Judge {
   }
 }
 
-/** The state and those around it. */
+/** The state with this dotted path and all its ancestors, beginning with the root. */
 function lineage(machine: AnyStateMachine, path: string): AnyStateNode[] {
   const nodes: AnyStateNode[] = [machine.root];
   for (const key of path.split(".")) nodes.push(nodes.at(-1)!.states[key]!);
   return nodes;
 }
 
+/** The claims of the hot transitions that are active in this state of the peer chart. */
 function hotClaims(state: string): Claims {
   const claims: Claims = new Map();
-  for (const { meta, eventType, actions } of lineage(peerMachine, state).flatMap((node) =>
+  const transitions = lineage(peerMachine, state).flatMap((node) =>
     [...node.transitions.values()].flat(),
-  )) {
+  );
+
+  for (const { meta, eventType, actions } of transitions) {
     if (!actions.some((action) => typeof action === "object" && action.type === "hot")) continue;
+
     for (const action of actionsIn(meta)) {
       claims.set(
         action,
@@ -158,5 +187,6 @@ function hotClaims(state: string): Claims {
       );
     }
   }
+
   return claims;
 }

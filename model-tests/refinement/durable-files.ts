@@ -1,7 +1,11 @@
 /**
- * Reads from the bytes of a simulated disk what its server has made durable, without recovery's
- * code and without asking the server. Damage from outside is left out: a server must go on as if it
- * had these files, or give up its vote.
+ * Reads from the bytes of a simulated disk what its server has made durable: the two epochs and the
+ * history of txns. The refinement check takes its disk actions from changes of these values. The
+ * files are read without recovery's code and without asking the server, so that a bug there cannot
+ * hide itself.
+ *
+ * Damage from outside is left out: a server must go on as if it had the files that it wrote, or
+ * give up its vote.
  */
 import { ZERO_ZXID, type Zxid } from "../../spec/vocabulary.ts";
 import type { DiskArea } from "../../src/common/io/disk-io.ts";
@@ -24,21 +28,29 @@ const EPOCH_FILES = ["currentEpoch", ...filesOf("acceptedEpoch")];
 const CHUNK_BYTES = 2048;
 
 export class DurableFiles implements Durable {
+  /** The newest snapshot and all logged txns after it, as a number in `Histories`. */
   history = EMPTY;
+
   readonly #disk: FakeDisk;
   readonly #histories: Histories;
-  readonly #named: (zxid: Zxid) => number;
-  /** The first lines of the epoch files. */
+  readonly #historyAt: (zxid: Zxid) => number;
+
+  /** The first line of each epoch file, by the file's name. */
   readonly #epochs = new Map<string, string>();
+
+  /** The zxid of each snapshot, by the file's name. */
   readonly #snapshots = new Map<string, Zxid>();
-  /** By the zxid in the name. */
+
+  /** The records of each log file, by the zxid in its name. */
   readonly #logs = new Map<Zxid, LogRecord[]>();
 
-  /** `named`: the history in a snapshot with this zxid. Its content is not read. */
-  constructor(disk: FakeDisk, histories: Histories, named: (zxid: Zxid) => number) {
+  /**
+   * `historyAt` returns the history of a snapshot with this zxid. Snapshots themselves are not read.
+   */
+  constructor(disk: FakeDisk, histories: Histories, historyAt: (zxid: Zxid) => number) {
     this.#disk = disk;
     this.#histories = histories;
-    this.#named = named;
+    this.#historyAt = historyAt;
   }
 
   get acceptedEpoch(): number {
@@ -55,6 +67,7 @@ export class DurableFiles implements Durable {
     this.#logs.clear();
     if (withEpochs) this.#epochs.clear();
     this.history = EMPTY;
+
     for (const area of ["snap", "log"] as const) {
       for (const name of this.#disk.files(area).keys()) {
         if (withEpochs || !EPOCH_FILES.includes(name)) this.read(area, name);
@@ -62,14 +75,16 @@ export class DurableFiles implements Durable {
     }
   }
 
-  /** The server has changed this file. */
+  /** To be called when the server has changed this file. Returns which kind of file it is. */
   read(area: DiskArea, name: string): Cause {
     const bytes = this.#disk.durable(area, name);
     const log = parseLogName({ name, size: 0 });
     const snapshot = parseSnapshotName({ name, size: 0 });
+
     if (EPOCH_FILES.includes(name)) this.#readEpoch(name, bytes);
     if (log !== null) this.#readLog(log.zxid, bytes);
     if (snapshot === null) return "other";
+
     if (bytes === null) {
       this.#snapshots.delete(name);
     } else {
@@ -80,8 +95,13 @@ export class DurableFiles implements Durable {
   }
 
   #readEpoch(name: string, bytes: PagedBytes | null): void {
-    if (bytes === null) return void this.#epochs.delete(name);
+    if (bytes === null) {
+      this.#epochs.delete(name);
+      return;
+    }
+
     const [line = ""] = bytes.whole().toString("latin1").split("\n");
+
     // In a damaged file, only the digit that the server has overwritten is its own.
     const mended = (this.#epochs.get(name) ?? "0").replace(
       /./g,
@@ -93,9 +113,11 @@ export class DurableFiles implements Durable {
   #readLog(first: Zxid, bytes: PagedBytes | null): void {
     const records = this.#logs.get(first) ?? [];
     const end = records.at(-1)?.end ?? LOG_HEADER_BYTES;
+
     if (bytes === null) {
       this.#logs.delete(first);
     } else if (bytes.length < end) {
+      // The file was truncated.
       this.#logs.set(
         first,
         records.filter((record) => record.end <= bytes.length),
@@ -104,17 +126,21 @@ export class DurableFiles implements Durable {
       const added = recordsIn(bytes, end);
       records.push(...added);
       this.#logs.set(first, records);
+
+      // Records that continue the history need no replay of all files.
       if (added.every(({ zxid }) => zxid > this.#histories.zxidOf(this.history))) {
-        return this.#apply(added);
+        this.#apply(added);
+        return;
       }
     }
+
     this.#replay();
   }
 
-  /** The newest snapshot, and all txns after it. */
+  /** Computes the history anew, from the newest snapshot and all txns after it. */
   #replay(): void {
     const newest = Math.max(ZERO_ZXID, ...this.#snapshots.values()) as Zxid;
-    this.history = this.#named(newest);
+    this.history = this.#historyAt(newest);
     for (const [, records] of [...this.#logs].sort(([a], [b]) => a - b)) {
       this.#apply(records.filter(({ zxid }) => zxid > newest));
     }
@@ -127,14 +153,13 @@ export class DurableFiles implements Durable {
   }
 }
 
+/** The complete records of a log file from this offset on. */
 function recordsIn(bytes: PagedBytes, from: number): LogRecord[] {
   const records: LogRecord[] = [];
   const scanner = new RecordScanner(bytes.length);
-  for (
-    let at = from;
-    scanner.stop === "more" && at + scanner.needed <= bytes.length;
-    at += scanner.offset
-  ) {
+
+  let at = from;
+  while (scanner.stop === "more" && at + scanner.needed <= bytes.length) {
     const chunk = bytes.read(at, scanner.needed + CHUNK_BYTES);
     scanner.reset(chunk, 0);
     while (scanner.next()) {
@@ -144,6 +169,8 @@ function recordsIn(bytes: PagedBytes, from: number): LogRecord[] {
         end: at + scanner.offset,
       });
     }
+    at += scanner.offset;
   }
+
   return records;
 }

@@ -1,3 +1,8 @@
+/**
+ * Lets the refinement check observe the method calls of a production server, which therefore needs
+ * no hooks for the check.
+ */
+
 // biome-ignore lint/suspicious/noExplicitAny: stands for the parameters of any method
 type Method = (...args: any[]) => unknown;
 

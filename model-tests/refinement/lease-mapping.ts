@@ -1,4 +1,12 @@
-/** Which actions of spec/proof/lease.ts a process takes. */
+/**
+ * The refinement mapping for sessions: it translates what one process does into the actions of
+ * spec/proof/lease.ts. A lease is the time in which a server knows that a session cannot expire,
+ * and may therefore answer its client. The leader tracks, touches and expires sessions; every
+ * server obtains and renews leases, and answers clients.
+ *
+ * The parameters are named as in the proof: s is a server, l a leader, e an epoch, x the number of
+ * a session, t a time, and q a set of servers.
+ */
 import { followedAt } from "../../spec/proof/lease.ts";
 import { leaseRenewalMachine } from "../../spec/serving/lease-renewal.machine.ts";
 import { sessionMachine } from "../../spec/session/session.machine.ts";
@@ -22,17 +30,24 @@ const LEASE_STATES = compileTable(leaseRenewalMachine, { runsTimers: true }).sta
  * change their timeouts.
  */
 export class Sessions {
+  /** The timeout of each session, by its number. */
   readonly timeoutsMs: number[] = [];
-  /** By history. */
+
+  /** For each history whose last txn expires a session, the number of that session. */
   readonly expiries = new Map<number, number>();
+
+  /** The number of each session that is being checked. */
   readonly numbers = new Map<SessionId, number>();
+
   /** Until its upgrade is committed, a local session needs no lease. */
   readonly everGlobal = new Set<SessionId>();
-  /** A deposed leader may still propose the upgrade of such a session. */
+
+  /** Sessions that their clients have closed. A deposed leader may still propose their upgrade. */
   readonly closed = new Set<SessionId>();
+
   isStopped = false;
 
-  /** An assumption of the proof no longer holds. */
+  /** Stops checking leases, because an assumption of the proof no longer holds. */
   stop(): void {
     this.isStopped = true;
     this.numbers.clear();
@@ -49,24 +64,31 @@ export interface LeaseMappingOptions {
 
 export class LeaseMapping {
   readonly #options: LeaseMappingOptions;
+
   /** The `fromMs` of each connection, as far as the abstract state has it. */
   readonly #leases = new WeakMap<ClientConnection, number>();
+
   #tracker: SessionTracker | undefined;
-  /** The last one in which the process has served. */
+
+  /** The last epoch in which the process has served. */
   #epoch = 0;
 
   constructor(options: LeaseMappingOptions) {
     this.#options = options;
+
+    // Observe the events of the chart that renews leases. Only a confirmed report extends them.
     const { leases } = options.server.service;
     const send = leases.send.bind(leases);
     leases.send = (event) => {
       if (event.type === "SESSION_REQUESTED") this.#forgetNewTimeouts();
       if (event.type !== "REPORT_CONFIRMED") return send(event);
+
       const state = LEASE_STATES[leases.state]!;
       const connections = [...options.server.service.connections()].filter(
-        (it) => this.#leased(it) !== undefined,
+        (connection) => this.#leased(connection) !== undefined,
       );
       send(event);
+
       options.claims.during(leaseRenewalMachine, state, event.type, () => {
         // A server that makes a lease older only uses less of it.
         for (const connection of connections) {
@@ -78,29 +100,35 @@ export class LeaseMapping {
     };
   }
 
-  serves(e: number, isLeader: boolean): void {
+  /**
+   * The process begins to serve in epoch e. A leader tracks all sessions of its tree from now on.
+   */
+  serves(e: number, { isLeader }: { readonly isLeader: boolean }): void {
     const { server, sessions } = this.#options;
     this.#epoch = e;
     if (!isLeader) return;
+
     for (const [id] of server.database.sessions) {
       this.#asLeader("track", sessions.numbers.get(id as SessionId));
     }
   }
 
-  /** To be called when the role of a leader may have got its tracker, before that is used. */
+  /**
+   * Observes the leader's session tracker. To be called whenever there may be a new one, before it
+   * is used.
+   */
   watchTracker(): void {
     const { server, sessions, claims } = this.#options;
     const tracker = server.member.primary?.tracker;
     if (tracker === undefined || tracker === this.#tracker) return;
     this.#tracker = tracker;
+
     // With local sessions, the tracker of a role that has ended is still told of clients.
-    before(
-      tracker,
-      "touch",
-      (id) =>
-        server.member.primary?.tracker === tracker &&
-        this.#asLeader("touch", sessions.numbers.get(id)),
-    );
+    before(tracker, "touch", (id) => {
+      const isCurrent = server.member.primary?.tracker === tracker;
+      if (isCurrent) this.#asLeader("touch", sessions.numbers.get(id));
+    });
+
     const expire = tracker.expire.bind(tracker);
     tracker.expire = (nowMs) => {
       const expired = expire(nowMs);
@@ -113,14 +141,21 @@ export class LeaseMapping {
     };
   }
 
-  /** To be called before the action `propose`. */
+  /** Records a txn that creates or closes a session. To be called before the action `propose`. */
   proposes(history: number, { sessionId, cxid, body }: Txn): void {
     const { numbers, timeoutsMs, expiries, closed, isStopped } = this.#options.sessions;
+
     if (body.type === OpCode.createSession && !isStopped && !closed.has(sessionId)) {
-      if (!numbers.has(sessionId)) numbers.set(sessionId, timeoutsMs.push(body.timeOut) - 1);
+      if (!numbers.has(sessionId)) {
+        numbers.set(sessionId, timeoutsMs.length);
+        timeoutsMs.push(body.timeOut);
+      }
       this.#asLeader("track", numbers.get(sessionId));
     }
+
     if (body.type !== OpCode.closeSession || !numbers.has(sessionId)) return;
+
+    // A closeSession with cxid 0 does not come from the client: it is an expiry.
     if (cxid === 0) {
       expiries.set(history, numbers.get(sessionId)!);
     } else {
@@ -129,46 +164,49 @@ export class LeaseMapping {
     }
   }
 
+  /** The server sends a PING or an ACK to the leader of epoch e, or is that leader. */
   follows(e: number): void {
     const actor = this.#now();
     actor.take("follow", { s: actor.id, e });
   }
 
+  /** Takes the action `answer` for each client to which these effects write. */
   wrote(effects: readonly Effect[]): void {
     const { service, database } = this.#options.server;
     const sockets = effects.flatMap((effect) =>
       effect.type === "socket.write" ? [effect.socket] : [],
     );
     if (sockets.length === 0) return;
+
     for (const connection of service.connections()) {
       const x = sockets.includes(connection.socket) ? this.#leased(connection) : undefined;
       if (x === undefined) continue;
+
       // A client that has fallen silent still gets its watch events, unless it has ephemeral nodes
       // to lose.
-      if (
-        connection.lastActiveMs <= this.#leases.get(connection)! &&
-        !database.ownsEphemerals(connection.sessionId)
-      ) {
-        continue;
-      }
+      const isSilent = connection.lastActiveMs <= this.#leases.get(connection)!;
+      if (isSilent && !database.ownsEphemerals(connection.sessionId)) continue;
+
       const actor = this.#now();
       actor.take("answer", { s: actor.id, x });
     }
   }
 
   /**
-   * The number of its session, if the connection is served under a lease. A new one gets its first
-   * lease here.
+   * The number of the connection's session, if the connection is served under a lease. A new
+   * connection gets its first lease here.
    */
   #leased(connection: ClientConnection): number | undefined {
     const { server, sessions } = this.#options;
     const { peer } = server.member;
     const { state, sessionId } = connection;
+
     if (peer.hasTag("established") && server.database.sessions.has(sessionId)) {
       sessions.everGlobal.add(sessionId);
     }
     const mayBeLocal = server.config.localSessionsEnabled && !sessions.everGlobal.has(sessionId);
     if (!isServed[state] || mayBeLocal || peer.matches("looking.readOnly")) return undefined;
+
     const x = sessions.numbers.get(sessionId);
     if (x !== undefined && !this.#leases.has(connection)) this.#lease("grantLease", connection);
     return x;
@@ -180,22 +218,22 @@ export class LeaseMapping {
     const t = connection.lease.fromMs;
     const x = this.#options.sessions.numbers.get(connection.sessionId)!;
     this.#leases.set(connection, t);
-    actor.take(action, {
-      s: actor.id,
-      e,
-      x,
-      t,
-      q: actor.those((s) => actor.get(followedAt, s, e) >= t),
-    });
+
+    // A lease from time t rests on the servers that were still in the epoch at t or later.
+    const q = actor.serversWhere((s) => actor.get(followedAt, s, e) >= t);
+    actor.take(action, { s: actor.id, e, x, t, q });
   }
 
+  /** Takes an action of the leader, unless the session is not being checked. */
   #asLeader(action: "track" | "touch" | "expire", x: number | undefined): void {
     if (x === undefined) return;
+
     const { actor } = this.#options;
     this.follows(this.#epoch);
     actor.take(action, { l: actor.id, e: this.#epoch, x });
   }
 
+  /** Stops checking each session whose timeout has changed, which the proof does not cover. */
   #forgetNewTimeouts(): void {
     const { numbers, timeoutsMs } = this.#options.sessions;
     for (const { sessionId, timeoutMs } of this.#options.server.service.connections()) {
@@ -203,7 +241,7 @@ export class LeaseMapping {
     }
   }
 
-  /** The actor, after the time has advanced. */
+  /** Advances the abstract time to that of the run, and returns the actor. */
   #now(): Actor {
     const { actor, nowMs } = this.#options;
     actor.take("wait", { t: nowMs() });

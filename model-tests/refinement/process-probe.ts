@@ -1,6 +1,9 @@
 /**
- * Watches one process of a production server, and tells the mappings what it sends, logs and
- * applies.
+ * Connects one process of a production server to the refinement check. The probe intercepts what
+ * the process sends, logs and applies, and the steps of its charts. It passes these to the mappings
+ * for Zab, elections and leases, which take the matching actions of spec/proof.
+ *
+ * A history is a number in `Histories`, and a `tree` is the history that a data tree has applied.
  */
 import type { ElectionContext, ElectionEvent } from "../../spec/election/counting.ts";
 import { peerStates } from "../../spec/peer/peer.machine.ts";
@@ -28,12 +31,15 @@ export interface ProbeOptions extends LeaseMappingOptions {
   readonly histories: Histories;
   readonly rules: QuorumRules;
   readonly theorems: TheoremWatch;
-  /** Of all servers. */
+
+  /** The newest epoch that any server has established. All probes share this object. */
   readonly latest: { establishedEpoch: number };
-  /** The peer chart has entered one of these states. */
+
+  /** Called when the peer chart has entered one of these states. */
   entered(state: (typeof ROLES)[number]): void;
 }
 
+/** The packets with which a leader tells a learner that a txn is committed. */
 const COMMITS: readonly number[] = [
   PacketType.COMMIT,
   PacketType.COMMITANDACTIVATE,
@@ -46,7 +52,8 @@ const checksumOf = (entry: Buffer): number => adler32(ADLER_START, entry, 0, ent
 export class ProcessProbe {
   readonly #options: ProbeOptions;
   readonly #leases: LeaseMapping;
-  /** The configuration in its files, if no txn can change that. */
+
+  /** The configuration in the server's files; null if reconfig txns can change it. */
   readonly #listed: QuorumConfig | null;
 
   /** The process must not have read its disk yet. */
@@ -55,11 +62,13 @@ export class ProcessProbe {
     const election = new ElectionMapping(actor, zab, claims);
     this.#options = options;
     this.#leases = new LeaseMapping(options);
+
     this.#listed = server.config.reconfigEnabled
       ? null
       : quorumOf(server.member.membership.current);
     if (this.#listed !== null) rules.list(this.#listed);
     claims.processStarts();
+
     server.trace.watchers.add((chart, to, { context }, event) => {
       const from = claims.chartStepped(chart, to, event.type);
       if (chart === "election") {
@@ -69,15 +78,17 @@ export class ProcessProbe {
       } else if (chart === "serving") {
         this.#leases.watchTracker();
       } else if (event.type === "ACKEPOCH") {
+        // The chart of a learner's handler is named "learner.N".
         this.#watchLearner(server.member.leaderRole?.handler(Number(chart.split(".")[1])));
       }
     });
-    before(
-      server.storage.log,
-      "append",
-      (zxid, entry) => this.#peer.matches("leading") && this.#proposes(zxid, entry),
-    );
+
+    before(server.storage.log, "append", (zxid, entry) => {
+      if (this.#peer.matches("leading")) this.#proposes(zxid, entry);
+    });
     before(server.replica, "deliverTxn", ({ zxid }, entry) => this.#applies(zxid, entry));
+
+    // What a transition claims must happen within the same input.
     const step = server.step.bind(server);
     server.step = (input, effects) => {
       const earlier = effects.length;
@@ -96,8 +107,9 @@ export class ProcessProbe {
     return this.#peer.context.newEpoch;
   }
 
+  /** The history that the server has applied. */
   get #tree(): number {
-    return this.#options.zab.named(this.#options.server.database.lastProcessedZxid);
+    return this.#options.zab.historyAt(this.#options.server.database.lastProcessedZxid);
   }
 
   #peerStepped(from: string, event: string): void {
@@ -108,56 +120,76 @@ export class ProcessProbe {
       peer.matches(state) && !peerStates.matches(from, state);
     const gains = (tag: Parameters<typeof peer.hasTag>[0]) =>
       peer.hasTag(tag) && !peerStates.hasTag(from, tag);
+
     for (const state of ROLES) if (enters(state)) entered(state);
     if (enters("looking")) zab.looks();
     // A damaged server leaves its files alone, so they may have writes of an earlier process that
     // are not synced.
     if (enters("looking") && !peer.context.damaged) claims.settled();
     if (enters("looking.readOnly")) zab.shows(latest.establishedEpoch, this.#tree);
+
     if (event === "LEADER_CONNECTED" && peer.matches("following")) {
       this.#watchLeader(server.member.roles.learner!.connection.link);
     }
+
+    // A quorum has promised to follow this leader: discovery is complete.
     if (gains("epochAccepted")) {
-      this.#decides(this.#tree, false, () => zab.leads(e, peer.context.epochAcked, this.#tree));
+      this.#decides(this.#tree, { commits: false }, () =>
+        zab.leads(e, peer.context.epochAcked, this.#tree),
+      );
       theorems.led(claims, server.config.serverId, e);
     }
+
+    // Synchronization is complete: the history is committed, and clients may see it.
     if (!gains("established")) return;
-    if (peer.matches("leading")) this.#decides(this.#tree, true, () => zab.establishes(e));
+    if (peer.matches("leading")) {
+      this.#decides(this.#tree, { commits: true }, () => zab.establishes(e));
+    }
     latest.establishedEpoch = Math.max(latest.establishedEpoch, e);
     this.#shows(this.#tree);
-    this.#leases.serves(e, peer.matches("leading"));
+    this.#leases.serves(e, { isLeader: peer.matches("leading") });
   }
 
+  /** Observes the packets that this follower sends to its leader. */
   #watchLeader(link: PacketLink): void {
     const { zab, claims } = this.#options;
     const { leader } = this.#peer.context;
+
     before(link, "send", (type, zxid, data) => {
-      if (
-        type === PacketType.ACKEPOCH &&
-        !zab.sendsAckEpoch(leader!, this.#epoch, data!.readInt32BE(), zxid as Zxid)
-      ) {
-        claims.waive("promise");
+      if (type === PacketType.ACKEPOCH) {
+        const isPromise = zab.sendsAckEpoch(
+          leader!,
+          this.#epoch,
+          data!.readInt32BE(),
+          zxid as Zxid,
+        );
+        if (!isPromise) claims.waive("promise");
       }
       if (type === PacketType.ACK) zab.sendsAck(this.#epoch, zxid as Zxid);
       if (type === PacketType.ACK || type === PacketType.PING) this.#leases.follows(this.#epoch);
     });
   }
 
+  /** Observes the packets that this leader sends to one learner. */
   #watchLearner(handler: LearnerHandler | undefined): void {
     if (handler === undefined) return;
+
     const { zab, histories } = this.#options;
     const e = this.#epoch;
+
+    // A DIFF is one action, which is taken when NEWLEADER shows that all its txns were sent.
     /** What the learner has after the txns of a DIFF so far. */
     let afterDiff: number | null = null;
     const endsHistory = (): void => {
       if (afterDiff !== null) zab.offers(e, handler.sid, afterDiff);
       afterDiff = null;
     };
+
     before(handler.link, "sendBulk", (type, zxid, data) => {
       if (type === PacketType.TRUNC || type === PacketType.SNAP) {
-        zab.offers(e, handler.sid, zab.named(zxid as Zxid));
+        zab.offers(e, handler.sid, zab.historyAt(zxid as Zxid));
       } else if (type === PacketType.DIFF) {
-        afterDiff = zab.named(handler.chart.context.learnerZxid);
+        afterDiff = zab.historyAt(handler.chart.context.learnerZxid);
       } else if (type === PacketType.NEWLEADER) {
         endsHistory();
       } else if (
@@ -168,49 +200,63 @@ export class ProcessProbe {
         afterDiff = histories.extend(afterDiff, zxid as Zxid, checksumOf(data!));
       }
     });
+
     before(handler.link, "send", (type, zxid, data) => {
       if (type === PacketType.NEWLEADER) {
         endsHistory();
       } else if (type === PacketType.PROPOSAL) {
         this.#proposes(zxid as Zxid, data!);
       } else if (COMMITS.includes(type)) {
-        this.#commits(zab.named(zxid as Zxid));
+        this.#commits(zab.historyAt(zxid as Zxid));
       }
     });
   }
 
+  /** The leader logs or sends a txn. Only the first time is the action `propose`. */
   #proposes(zxid: Zxid, entry: Buffer): void {
     const { zab, rules } = this.#options;
     const history = zab.newProposal(this.#epoch, zxid, () => checksumOf(entry));
     if (history === null) return;
+
     const txn = decodeTxn(entry);
     if (txn.body.type === OpCode.reconfig) {
       rules.proposed(history, quorumOf(parseMembership(String(txn.body.data))!));
     }
+
     this.#leases.proposes(history, txn);
     zab.proposes(this.#epoch, history);
   }
 
   #commits(history: number): void {
-    this.#decides(history, true, () => this.#options.zab.commits(this.#epoch, history));
+    this.#decides(history, { commits: true }, () =>
+      this.#options.zab.commits(this.#epoch, history),
+    );
   }
 
-  /** What a server applies before it serves, it shows only when it begins to. */
+  /**
+   * The server applies a txn. Before its epoch is established no client sees that, so it is no
+   * action.
+   */
   #applies(zxid: Zxid, entry: Buffer): void {
     const { histories } = this.#options;
     if (!this.#peer.hasTag("established")) return;
+
     const tree = histories.extend(this.#tree, zxid, checksumOf(entry));
     if (this.#peer.matches("leading")) this.#commits(tree);
     this.#shows(tree);
   }
 
+  /** Clients can see this history from now on. */
   #shows(tree: number): void {
     const { zab, theorems, claims } = this.#options;
     zab.shows(this.#epoch, tree);
     theorems.delivered(claims, this.#epoch, tree);
   }
 
-  #decides(history: number, commits: boolean, step: () => void): void {
+  /**
+   * Runs a step that needs a quorum, with the configurations that are in force for this history.
+   */
+  #decides(history: number, { commits }: { readonly commits: boolean }, step: () => void): void {
     const { rules } = this.#options;
     if (this.#listed !== null) rules.list(this.#listed);
     rules.decide(history, step, { commits });

@@ -2,6 +2,10 @@
  * Checks that production's servers on the simulated host follow spec/proof: each of their steps is
  * a sequence of actions whose guards hold, or changes nothing (Abadi and Lamport, "The Existence of
  * Refinement Mappings", 1991).
+ *
+ * One `Refinement` keeps the abstract state of the protocol beside one simulated run. It observes
+ * every server's disk itself, and every process through a `ProcessProbe`. docs/proof.md lists what
+ * the check leaves out.
  */
 import { NO_EPOCH, type ServerId } from "../../spec/vocabulary.ts";
 import type { Server } from "../../src/server/server.ts";
@@ -19,14 +23,14 @@ import { TheoremWatch } from "./theorem-watch.ts";
 import { ZabMapping } from "./zab-mapping.ts";
 
 export interface RefinementOptions {
-  /** At the start. */
+  /** The ids of the voters at the start of the run. */
   readonly voters: readonly number[];
   nowMs(): number;
   /** Called for the first wrong step. */
   failed(detail: string): void;
 }
 
-/** What outlives a process. */
+/** What the check knows about one server. It outlives the server's processes. */
 interface Machine {
   readonly actor: Actor;
   readonly zab: ZabMapping;
@@ -53,6 +57,7 @@ export class Refinement {
     const rules = new QuorumRules({ voters: options.voters as ServerId[] }, this.#histories);
     const isQuorum = (set: number) => rules.isQuorum(set);
     this.#options = options;
+
     this.#rules = rules;
     this.#state = new State(
       interpret({ servers: this.#ids, histories: this.#histories, isQuorum, timeoutsMs, expiries }),
@@ -63,8 +68,11 @@ export class Refinement {
   /** To be called for each new process, before it reads its disk. */
   watch(server: Server, disk: FakeDisk): void {
     if (this.#isStopped) return;
+
     const id = server.config.serverId;
     const machine = this.#machines.get(id) ?? this.#add(id, disk);
+
+    // The probe attaches itself to the server.
     new ProcessProbe({
       ...machine,
       server,
@@ -84,18 +92,22 @@ export class Refinement {
   }
 
   /**
-   * The files of a stopped server were changed in a way that it need not notice. They count as they
-   * are now.
+   * Accepts the files of a stopped server as they are now. To be called after they were changed in
+   * a way that the server need not notice.
    */
   acceptFiles(id: number): void {
     const machine = this.#machines.get(id);
     if (machine === undefined || this.#isStopped) return;
+
     machine.isExempt = true;
     machine.files.readAnew({ withEpochs: true });
     machine.zab.assumeDisk(machine.files);
   }
 
-  /** Clocks drift by more than the proof allows, or a leader is Apache's. */
+  /**
+   * Stops checking leases. To be called if clocks drift by more than the proof allows, or a leader
+   * is Apache's.
+   */
   stopLeases(): void {
     this.#sessions.stop();
   }
@@ -105,6 +117,7 @@ export class Refinement {
     this.#isStopped = true;
   }
 
+  /** Begins to observe a server that is new to the run. */
   #add(id: number, disk: FakeDisk): Machine {
     const claims = new ChartClaims((text) => {
       if (!this.#isStopped) this.#options.failed(`s${id}, ${text}`);
@@ -112,26 +125,33 @@ export class Refinement {
     });
     const actor = new Actor(id, this.#state, claims);
     const zab = new ZabMapping(actor, this.#histories);
-    const files = new DurableFiles(disk, this.#histories, (zxid) => zab.named(zxid));
+    const files = new DurableFiles(disk, this.#histories, (zxid) => zab.historyAt(zxid));
     const machine: Machine = { actor, zab, claims, files, isExempt: false };
     this.#ids.push(id);
     this.#machines.set(id, machine);
+
     // An ensemble may be set up with a snapshot.
     files.readAnew({ withEpochs: true });
     zab.assumeDisk(files);
     if (files.history !== EMPTY) zab.assumeCommitted(files.history);
+
     disk.changed = (area, name) => {
       if (this.#isStopped) return;
+
       const cause = files.read(area, name);
+
+      // A repair has begun. The server gives up its history, so its files count with their damage.
       if (name === "currentEpoch" && files.currentEpoch === NO_EPOCH) {
         files.readAnew({ withEpochs: false });
       }
+
       if (machine.isExempt) {
         zab.assumeDisk(files);
       } else {
         zab.diskChanged(files, cause);
       }
     };
+
     return machine;
   }
 }

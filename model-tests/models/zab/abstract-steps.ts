@@ -228,7 +228,7 @@ export class AbstractSteps {
         const { packet, learner } = output;
         // A whole history is sent within one step, so a DIFF ends where it says.
         if (packet.type === "DIFF" || packet.type === "TRUNC" || packet.type === "SNAP") {
-          yield (mapping) => mapping.offers(e, learner, mapping.named(packet.zxid));
+          yield (mapping) => mapping.offers(e, learner, mapping.historyAt(packet.zxid));
         }
       }
     }
