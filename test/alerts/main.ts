@@ -24,8 +24,8 @@ const say = (text: string): void => void process.stdout.write(`${text}\n`);
 
 const command = commandLine(
   "npm run check:alerts --",
-  `Tests that the alerts of deploy/prometheus/alerts.yml fire and are resolved again, as far as they can be
-  provoked. Takes about a minute.`,
+  `Tests that the alerts of deploy/prometheus/alerts.yml fire and are resolved again, as far as they
+  can be provoked. Takes about a minute.`,
 );
 
 async function main(): Promise<number> {
@@ -35,6 +35,7 @@ async function main(): Promise<number> {
       return 1;
     }
   }
+
   const directory = mkdtempSync(join(tmpdir(), "zoetrope-alerts-"));
   try {
     await drill(directory);
@@ -44,6 +45,7 @@ async function main(): Promise<number> {
   }
 }
 
+/** Starts the servers and Prometheus, and provokes one alert after another. */
 async function drill(directory: string): Promise<void> {
   const ports = await freePorts(3);
   await using ensemble = await startEnsemble({
@@ -56,10 +58,11 @@ async function drill(directory: string): Promise<void> {
     ports.map((port) => `127.0.0.1:${port}`),
     RULES,
   );
+
   const zk = connect(ensemble.addresses);
   await zk.create("/drill", "0");
   await dashboardIsAnswered(prometheus);
-  await quiet(prometheus);
+  await expectNoAlert(prometheus);
 
   await connections(ensemble, prometheus);
   await slowDisk(ensemble, prometheus, () => zk.setData("/drill", "1"));
@@ -77,13 +80,15 @@ async function dashboardIsAnswered(prometheus: Prometheus): Promise<void> {
   say(`dashboard: ${DASHBOARD_METRICS.length} queries return numbers`);
 }
 
-async function quiet(prometheus: Prometheus): Promise<void> {
+/** Checks that no alert fires. */
+async function expectNoAlert(prometheus: Prometheus): Promise<void> {
   const firing = await prometheus.firing();
   if (firing.size > 0) throw new Error(`Alerts fire without a reason: ${[...firing].join(", ")}`);
   say("healthy ensemble: no alert fires");
 }
 
-async function fires(prometheus: Prometheus, alert: string): Promise<void> {
+/** Waits until the alert fires. */
+async function untilFiring(prometheus: Prometheus, alert: string): Promise<void> {
   const startMs = performance.now();
   await until(`${alert} to fire`, async () => (await prometheus.firing()).has(alert), {
     timeoutMs: 60_000,
@@ -91,23 +96,26 @@ async function fires(prometheus: Prometheus, alert: string): Promise<void> {
   say(`${alert} fires after ${Math.round((performance.now() - startMs) / 1000)} s`);
 }
 
-async function goesOut(prometheus: Prometheus, alert: string): Promise<void> {
+/** Waits until the alert is resolved. */
+async function untilResolved(prometheus: Prometheus, alert: string): Promise<void> {
   await until(`${alert} to go out`, async () => !(await prometheus.firing()).has(alert), {
     timeoutMs: 60_000,
   });
   say(`${alert} goes out`);
 }
 
+/** Opens many connections to one server. */
 async function connections(ensemble: Ensemble, prometheus: Prometheus): Promise<void> {
   const { clientPort } = ensemble.servers[0]!;
   const sockets: Socket[] = Array.from({ length: 55 }, () =>
     connectSocket(clientPort, "127.0.0.1").on("error", () => {}),
   );
-  await fires(prometheus, "TooManyConnections");
+  await untilFiring(prometheus, "TooManyConnections");
   for (const socket of sockets) socket.destroy();
-  await goesOut(prometheus, "TooManyConnections");
+  await untilResolved(prometheus, "TooManyConnections");
 }
 
+/** Delays the leader's writes and syncs by 300 ms with strace, while a client writes. */
 async function slowDisk(
   ensemble: Ensemble,
   prometheus: Prometheus,
@@ -125,27 +133,31 @@ async function slowDisk(
     cleanup: true,
     stdio: "ignore",
   });
+
   let writing = true;
   const writer = (async () => {
     while (writing) await write();
   })();
-  await fires(prometheus, "SlowLog");
+  await untilFiring(prometheus, "SlowLog");
+
   writing = false;
   await writer;
   tracer.kill("SIGINT");
   await tracer;
 }
 
+/** Kills two of the three servers, and starts them again. */
 async function noLeader(ensemble: Ensemble, prometheus: Prometheus): Promise<void> {
   const [first, second] = ensemble.servers;
   await Promise.all([first!.kill(), second!.kill()]);
-  await fires(prometheus, "ServerDown");
-  await fires(prometheus, "NoLeader");
+  await untilFiring(prometheus, "ServerDown");
+  await untilFiring(prometheus, "NoLeader");
+
   ensemble.startAll();
   await ensemble.serves();
-  await goesOut(prometheus, "NoLeader");
-  await goesOut(prometheus, "ServerDown");
-  await fires(prometheus, "LeaderElected");
+  await untilResolved(prometheus, "NoLeader");
+  await untilResolved(prometheus, "ServerDown");
+  await untilFiring(prometheus, "LeaderElected");
 }
 
 await runTool(command, main);

@@ -1,6 +1,6 @@
 /**
- * A real Prometheus that scrapes every second, on the loopback interface and with a temporary
- * directory.
+ * Runs a real Prometheus for `check:alerts`, and asks it for metrics and firing alerts. It scrapes
+ * every second, listens on the loopback interface, and keeps its data in a temporary directory.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -68,8 +68,8 @@ export class Prometheus implements AsyncDisposable {
   }
 
   /**
-   * `rules`: a file with alerts, which fire here at once, without the delay that they have in
-   * production.
+   * Starts Prometheus and waits until it is ready. `targets` are the addresses to scrape. `rules`
+   * is a file with alerts, which fire here at once, without the delay that they have in production.
    */
   static async start(
     directory: string,
@@ -78,10 +78,12 @@ export class Prometheus implements AsyncDisposable {
   ): Promise<Prometheus> {
     const [port] = await freePorts(1);
     const address = `127.0.0.1:${port}`;
+
     writeFileSync(
       join(directory, "alerts.yml"),
       readFileSync(rules, "utf8").replace(/^ +for: .*\n/gm, ""),
     );
+
     const config = {
       global: { scrape_interval: "1s", evaluation_interval: "1s" },
       rule_files: ["alerts.yml"],
@@ -89,6 +91,7 @@ export class Prometheus implements AsyncDisposable {
     };
     // JSON is YAML too.
     writeFileSync(join(directory, "prometheus.yml"), JSON.stringify(config));
+
     const server = new Prometheus(`http://${address}`, launch(directory, address));
     await until("Prometheus to be ready", () => server.#isReady(), { timeoutMs: 30_000 });
     return server;

@@ -16,22 +16,29 @@ async function served(
 ): Promise<Set<string>> {
   const ensemble = await TestEnsemble.for(t, { ports: true });
   const port = Number(ensemble.connectString.split(":")[1]);
+
   const used = new Set<string>();
   for (const [index, address] of ADDRESSES.entries()) {
     if (kinds[index] === "dead") continue;
     const server = createServer((socket) => {
-      if (kinds[index] === "frozen") return void socket.resume();
+      if (kinds[index] === "frozen") {
+        socket.resume();
+        return;
+      }
+
       used.add(address);
       pipeline(socket, createConnection(port, "127.0.0.1"), socket, () => {});
     });
     await once(server.listen(port, address), "listening");
     t.onTestFinished(() => void server.close());
   }
+
   const found = ADDRESSES.map((address) => ({ address, family: 4 }));
   const lookup = vi
     .spyOn(dns, "lookup")
     .mockImplementation((...args) => void setImmediate(args.at(-1) as never, null, found));
   t.onTestFinished(() => lookup.mockRestore());
+
   const use = async () => {
     await using zk = connect(`service.test:${port}`, { sessionTimeoutMs: 9000 });
     await Promise.all([zk.exists("/"), zk.connected()]);

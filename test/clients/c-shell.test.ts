@@ -38,7 +38,10 @@ async function children(zk: InteractiveProgram): Promise<void> {
   await zk.say("create +es /c/es-", /name = \/c\/es-0000000003\n/);
   await zk.say(
     "ls /c",
-    /\/c: rc = 0\n\tes-0000000003\n\teph\n\tseq-0000000002\n\ttwo\n|\/c: rc = 0\n(\t[a-z0-9-]+\n){4}/,
+    new RegExp(
+      /\/c: rc = 0\n\tes-0000000003\n\teph\n\tseq-0000000002\n\ttwo\n/.source +
+        /|\/c: rc = 0\n(\t[a-z0-9-]+\n){4}/.source,
+    ),
   );
   await zk.say("ls2 /c", /\/c: rc = 0\n(\t[a-z0-9-]+\n){4}[\s\S]*version=1\t/);
   await zk.say("delete /c", /\/c: rc = -111\n/);

@@ -169,7 +169,10 @@ for (const { kind, installed, what } of KINDS) {
         const unknown = await at("frobnicate");
         expect(unknown.code).toBe(127);
         expect(unknown.errors).toMatch(
-          /\tls \[-s\] \[-w\] \[-R\] path\n[\s\S]*Command not found: Command not found frobnicate\n$/,
+          new RegExp(
+            /\tls \[-s\] \[-w\] \[-R\] path\n[\s\S]*/.source +
+              /Command not found: Command not found frobnicate\n$/.source,
+          ),
         );
       });
 
@@ -207,7 +210,10 @@ for (const { kind, installed, what } of KINDS) {
         expect(output).toMatch(/\tsetAcl \[-s\] \[-v version\] \[-R\] path acl\n/);
         expect(output).toMatch(/^ls \[-s\] \[-w\] \[-R\] path$/m);
         expect(output).toMatch(
-          /state:Closed type:None path:null\nNot connected\n[\s\S]*state:SyncConnected[\s\S]*\[zookeeper\]\n/,
+          new RegExp(
+            /state:Closed type:None path:null\nNot connected\n[\s\S]*/.source +
+              /state:SyncConnected[\s\S]*\[zookeeper\]\n/.source,
+          ),
         );
       });
 

@@ -83,11 +83,13 @@ function shape(word: string, text: string): readonly string[] {
 async function compare(zoetrope: ServerProcess, apache: ServerProcess): Promise<void> {
   const ours = await answersOf(zoetrope);
   const theirs = await answersOf(apache);
+
   for (const word of WORDS) {
     expect
       .soft(shape(word, ours.words.get(word)!), word)
       .toEqual(shape(word, theirs.words.get(word)!));
   }
+
   const unknown = [...ours.mntr.keys()].filter((key) => !theirs.mntr.has(key));
   // The first of these keys exists in Apache ZooKeeper 3.9.
   expect
@@ -99,11 +101,13 @@ async function compare(zoetrope: ServerProcess, apache: ServerProcess): Promise<
       "snapshot_error_count",
       "chart_steps",
     ]);
+
   for (const [key, value] of ours.mntr) {
     if (theirs.mntr.has(key) && key !== "version") {
       expect.soft(numberFormats(value), key).toBe(numberFormats(theirs.mntr.get(key)!));
     }
   }
+
   for (const key of [
     "server_state",
     "znode_count",

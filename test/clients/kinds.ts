@@ -1,6 +1,7 @@
 /**
- * The kinds of servers with which the client sessions are tested: Zoetrope, and with
- * ZOETROPE_ORACLE=1 also Apache, to verify the tests themselves.
+ * The kinds of servers against which the client tests run. The default is Zoetrope.
+ * ZOETROPE_ORACLE=1 adds Apache ZooKeeper, to verify the tests themselves, and ZOETROPE_ORACLE=only
+ * runs them against Apache alone.
  */
 import { apacheClassPath } from "../../linearizability/cluster/installed.ts";
 import type { ServerKind } from "../../linearizability/cluster/launch.ts";
@@ -10,9 +11,9 @@ if (oracle && apacheClassPath === null) {
   throw new Error("ZOETROPE_ORACLE needs Apache ZooKeeper, which is not installed.");
 }
 
-export const KINDS: readonly ServerKind[] =
-  oracle === undefined || oracle === ""
-    ? ["zoetrope"]
-    : oracle === "only"
-      ? ["apache"]
-      : ["zoetrope", "apache"];
+function selectedKinds(): ServerKind[] {
+  if (oracle === undefined || oracle === "") return ["zoetrope"];
+  return oracle === "only" ? ["apache"] : ["zoetrope", "apache"];
+}
+
+export const KINDS: readonly ServerKind[] = selectedKinds();

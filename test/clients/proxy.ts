@@ -1,9 +1,16 @@
-/** A proxy between one client and one server. */
+/**
+ * A TCP proxy between one client and one server, with which a test breaks or stalls their
+ * connection.
+ */
 import { Link } from "../../linearizability/cluster/network/link.ts";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
 import { Random } from "../../src/testing/random.ts";
 
-/** Each fault returns the function that ends it. @param server `127.0.0.1:port` */
+/**
+ * Starts a proxy, to whose `address` the client connects. Each fault returns the function that ends
+ * it.
+ * @param server `127.0.0.1:port`
+ */
 export async function openProxy(server: string) {
   const [listenPort] = await freePorts(1);
   const targetPort = Number(server.split(":")[1]);
@@ -16,18 +23,26 @@ export async function openProxy(server: string) {
     random: new Random(1),
   });
   await link.listen();
+
   return {
     link,
     address: link.address,
+
+    /** Resets the open connections, and refuses new ones. */
     cut(): () => void {
       const heal = link.forth.disturb({ refuse: true });
       link.reset();
       return heal;
     },
+
+    /** Holds back all bytes in both directions, but leaves the connections open. */
     mute(): () => void {
       const lifts = [link.forth, link.back].map((wire) => wire.disturb({ hold: true }));
-      return () => lifts.forEach((lift) => void lift());
+      return () => {
+        for (const lift of lifts) lift();
+      };
     },
+
     [Symbol.asyncDispose]: () => link.close(),
   };
 }

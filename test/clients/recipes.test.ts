@@ -156,6 +156,7 @@ for (const { name, classPath } of SERVERS) {
     test("recipes need no right above their own node, and give their nodes an ACL", async () => {
       await other.create("/a/mine", null, { parents: true });
       await other.setAcl("/a", READ_ACL);
+
       const options = { acl: [{ perms: Perms.ALL & ~Perms.ADMIN, scheme: "world", id: "anyone" }] };
       await acquireLock(other, "/a/mine/x/lock", options);
       await acquirePermit(other, "/a/mine/permits", 1, options);
@@ -164,12 +165,14 @@ for (const { name, classPath } of SERVERS) {
       for (const item of ["taken", "left"]) await enqueue(other, "/a/mine/queue", item, options);
       await dequeue(other, "/a/mine/queue");
       await new Counter(other, "/a/mine/counters/n", options).add(1);
+
       await using cache = await TreeCache.of(other, "/a/mine");
       const paths = () =>
         [...cache.entries()].map(([path]) => path).filter((path) => path !== "/a/mine");
       for (const parent of ["x/lock", "permits/leases", "group", "barrier", "queue", "counters"]) {
         expect(paths()).toContainEqual(expect.stringContaining(`/a/mine/${parent}/`));
       }
+
       // The semaphore deletes its inner lock in the background, so the cache may list a node that
       // is gone.
       const nodes = await vi.waitFor(

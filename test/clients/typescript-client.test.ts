@@ -106,6 +106,7 @@ for (const { kind, installed, what } of KINDS) {
         { type: "setData", stat: { version: 1, dataLength: 1 } },
         { type: "check" },
       ]);
+
       const failed = zk
         .transaction()
         .setData("/m", "3")
@@ -115,6 +116,7 @@ for (const { kind, installed, what } of KINDS) {
         .commit();
       await expect(failed).rejects.toMatchObject({ name: "NoNode", results: [0, 0, -101, -2] });
       expect((await zk.getData("/m")).data?.toString()).toBe("2");
+
       await expect(zk.check("/m", 7)).rejects.toBeInstanceOf(BadVersion);
       await zk.check("/m", 1);
       await zk.delete("/m");
@@ -200,12 +202,14 @@ for (const { kind, installed, what } of KINDS) {
         backoff: { firstMs: 1000, maxMs: 1000 },
       });
       await first.create("/moved", null, { ephemeral: true });
+
       const second = connect(ensemble.addresses, {
         sessionTimeoutMs: 6000,
         session: { id: first.sessionId, password: first.sessionPassword },
       });
       await second.connected();
       expect(second.sessionId).toBe(first.sessionId);
+
       const expired = new Promise<void>((resolve) =>
         first.onState((state) => {
           if (state === "Expired") resolve();
@@ -247,6 +251,7 @@ for (const { kind, installed, what } of KINDS) {
       const log: string[] = [];
       const fences: number[] = [];
       let holders = 0;
+
       const work = clients.map(async (client, i) => {
         const lease = await acquireLock(client, "/locks/one");
         expect(++holders).toBe(1);
@@ -260,10 +265,12 @@ for (const { kind, installed, what } of KINDS) {
       await Promise.all(work);
       expect(log).toHaveLength(8);
       expect(fences).toEqual([...fences].sort((a, b) => a - b));
+
       const lease = await acquireLock(clients[0]!, "/locks/one");
       const impatient = acquireLock(clients[1]!, "/locks/one", { timeoutMs: 100 });
       await expect(impatient).rejects.toMatchObject({ name: "OperationTimeout" });
       await expect.poll(() => zk.getChildren("/locks/one")).toHaveLength(2);
+
       const next = acquireLock(clients[1]!, "/locks/one");
       // The lock is released when its holder's session ends, even without a call of `release`.
       await clients[0]!.close();

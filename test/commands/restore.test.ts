@@ -43,9 +43,11 @@ describe("an earlier state", { timeout: 60_000 }, () => {
     await using ensemble = await startEnsemble({ servers: 3, settings: SETTINGS });
     await using zk = connect(ensemble.addresses, { sessionTimeoutMs: 40_000, renewSession: false });
     await zk.create("/a");
+
     const { directory } = await ensemble.leader();
     const backup = join(directory, "backup");
     await zoetrope("backup", "--once", directory, backup);
+
     for (let i = 0; i < 3; i++) {
       await (await ensemble.leader()).kill();
       ensemble.startAll();
@@ -53,6 +55,7 @@ describe("an earlier state", { timeout: 60_000 }, () => {
     }
     await zk.with(PATIENT).exists("/a");
     const before = await zk.setData("/a", "late");
+
     await ensemble.killAll();
     for (const server of ensemble.servers) {
       server.wipe();
@@ -60,6 +63,7 @@ describe("an earlier state", { timeout: 60_000 }, () => {
     }
     ensemble.startAll();
     await ensemble.serves();
+
     await using other = connect(ensemble.addresses);
     expect(epochOf((await other.setData("/a", "new")).mzxid)).toBeGreaterThan(
       epochOf(before.mzxid),
@@ -81,11 +85,13 @@ describe("an earlier state", { timeout: 60_000 }, () => {
       `DigestAuthenticationProvider.superDigest=super:${hash}`,
     ];
     await using ensemble = await startEnsemble({ servers: 1, settings });
+
     const { directory } = ensemble.server(1);
     await zoetrope("restore", directory, "--to", join(directory, "other"), "--epoch", "0x5000");
     const body = new Uint8Array(
       readFileSync(join(directory, "other", "version-2", "snapshot.500000000000")),
     );
+
     const restore = async (query: string): Promise<unknown> => {
       await ensemble.serves();
       const headers = { authorization: "digest super:secret", connection: "close" };
@@ -97,6 +103,7 @@ describe("an earlier state", { timeout: 60_000 }, () => {
         })
       ).json();
     };
+
     expect(await restore("")).toMatchObject({ last_zxid: 21_480 * 2 ** 32 });
     expect(await restore("?epoch=21480")).toMatchObject({
       error: expect.stringContaining("a number from 21481"),

@@ -143,9 +143,11 @@ test("a port in use is reported in one sentence", async () => {
   const port = await clientPort();
   const other = createServer().listen(Number(port), "127.0.0.1");
   onTestFinished(() => void other.close());
+
+  const inUse = `Port ${port} is in use, perhaps by another ensemble`;
   expect(await zoetrope("start", "--client-port", port, "--data", temporaryDirectory())).toEqual({
     exitCode: 2,
-    output: `Port ${port} is in use, perhaps by another ensemble; choose others with --client-port.`,
+    output: `${inUse}; choose others with --client-port.`,
   });
 });
 
@@ -164,11 +166,16 @@ test("a data directory that another ensemble uses is refused with one sentence; 
   ];
   await using start = zoetropeConversation(...(await options()));
   await start.hears(/Zoetrope is running/);
+
   const { exitCode, output } = await zoetrope(...(await options()));
   expect(exitCode).toBe(2);
   expect(output).toMatch(
-    /^.* is in use by process \d+ on .* \(zoetrope start, since .*Choose another directory with --data\.$/,
+    new RegExp(
+      /^.* is in use by process \d+ on .* \(zoetrope start, since .*/.source +
+        /Choose another directory with --data\.$/.source,
+    ),
   );
+
   start.signal("SIGKILL");
   await start.ended();
   await using again = zoetropeConversation(...(await options()));
@@ -187,7 +194,10 @@ test("a data directory that cannot be created is refused with one sentence", asy
   );
   expect(exitCode).toBe(2);
   expect(output).toMatch(
-    /^Cannot write to the data directory .*\/file: a (part of the path is not a directory|file of that name is in the way)\.$/,
+    new RegExp(
+      /^Cannot write to the data directory .*\/file: a /.source +
+        /(part of the path is not a directory|file of that name is in the way)\.$/.source,
+    ),
   );
 });
 

@@ -85,7 +85,8 @@ test.for(["commonjs", "node16", "nodenext"])(
   async (module) => {
     write(
       "program.ts",
-      `import { type Client, createClient, Exception, type Stat, State } from "node-zookeeper-client";
+      `import { type Client, createClient, Exception, type Stat, State } \
+from "node-zookeeper-client";
      import { z } from "zod";
      import { connect } from "zoetrope";
      import { withLock } from "zoetrope/recipes";
@@ -94,11 +95,13 @@ test.for(["commonjs", "node16", "nodenext"])(
      import ZooKeeper = require("zookeeper");
      TestEnsemble.start().then(async (ensemble) => {
        const zk = connect(ensemble.connectString);
-       const count: number = await withLock(zk, "/lock", () => zk.update("/n", (n = 0) => n + 1, { as: z.number() }));
+       const count: number = await withLock(zk, "/lock", \
+() => zk.update("/n", (n = 0) => n + 1, { as: z.number() }));
        const old: Client = createClient(ensemble.connectString, { retries: 1 });
        old.getData("/n", (event) => event.getPath().length, (error, data, stat: Stat) => {
          const code = error instanceof Exception ? error.getCode() : Exception.OK;
-         console.log(count, code, data.toString(), stat.version, old.getState() === State.SYNC_CONNECTED, typeof startServer, ZooKeeper.constants.ZOK);
+         console.log(count, code, data.toString(), stat.version, \
+old.getState() === State.SYNC_CONNECTED, typeof startServer, ZooKeeper.constants.ZOK);
        });
      });`,
     );
@@ -132,6 +135,7 @@ test("Jest runs the guide's test, also with fake timers, and starts a server", {
       },
     }),
   );
+
   const [port] = await freePorts(1);
   write("guide.test.ts", example("@jest/globals"));
   const settings = {
@@ -154,6 +158,7 @@ test("Jest runs the guide's test, also with fake timers, and starts a server", {
        await server.ended;
      });`,
   );
+
   const jest = (...args: string[]) =>
     succeeds("jest", "--runInBand", "--preset", "ts-jest", ...args);
   expect(await jest("guide", "server")).toMatch(/Tests: +2 passed/);
@@ -178,9 +183,11 @@ test("Vitest and node:test run the guide's test", async () => {
 test("with the guide's overrides, a package that depends on node-zookeeper-client runs on this client", async () => {
   write(
     "dependent.js",
-    `require("zoetrope/testing").TestEnsemble.start({ tree: { "/a": "seen" } }).then(({ connectString }) => {
+    `require("zoetrope/testing").TestEnsemble.start({ tree: { "/a": "seen" } })\
+.then(({ connectString }) => {
        const client = new (require("zookeeper-watcher"))({ hosts: [connectString], root: "/" });
-       client.once("connected", () => client.watch("/a", (error, data) => { console.log(error, String(data)); client.close(); }));
+       client.once("connected", () => client.watch("/a", \
+(error, data) => { console.log(error, String(data)); client.close(); }));
      });`,
   );
   expect(await succeeds("node", "dependent.js")).toBe("null seen");

@@ -1,4 +1,7 @@
-/** A project of docker-compose. */
+/**
+ * A group of containers that a deployment test starts, replaces and inspects: one project of
+ * docker-compose, on the test's own container engine (engine.ts).
+ */
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { execa } from "execa";
@@ -11,9 +14,13 @@ export type Service = { readonly volumes?: readonly string[] } & Readonly<Record
 export class Deployment implements AsyncDisposable {
   /** In the order of their names. */
   containers: Container[] = [];
+
   /** For files and volumes of the test. */
   readonly directory: string;
+
   readonly #engine: Engine;
+
+  /** The compose file that is running; empty before the first start. */
   #file = "";
 
   constructor(engine: Engine) {
@@ -27,6 +34,7 @@ export class Deployment implements AsyncDisposable {
    */
   async replace(source: string | readonly Service[]): Promise<void> {
     if (this.#file !== "") await this.#compose("stop");
+
     const isFile = typeof source === "string";
     this.#file = isFile ? source : this.#write(source);
     await this.#compose(
@@ -35,6 +43,7 @@ export class Deployment implements AsyncDisposable {
       "--force-recreate",
       ...(isFile ? [] : ["--renew-anon-volumes"]),
     );
+
     const { output } = await this.#engine.podman(
       "ps",
       "--all",
@@ -45,6 +54,7 @@ export class Deployment implements AsyncDisposable {
     this.containers = output.split("\n").map((id) => new Container(this.#engine, id));
   }
 
+  /** Waits until every container serves. */
   async ready(): Promise<void> {
     for (const container of this.containers) await container.ready();
   }
@@ -64,6 +74,7 @@ export class Deployment implements AsyncDisposable {
     });
   }
 
+  /** Writes a compose file with these services and their named volumes, and returns its path. */
   #write(services: readonly Service[]): string {
     const named = services.flatMap(({ volumes = [] }) =>
       volumes.flatMap((volume) => /^\w+/.exec(volume) ?? []),
@@ -72,12 +83,14 @@ export class Deployment implements AsyncDisposable {
       services: Object.fromEntries(services.map((service, at) => [`server${at}`, service])),
       volumes: Object.fromEntries(named.map((name) => [name, {}])),
     };
+
     const file = join(this.directory, "compose.json");
     writeFileSync(file, JSON.stringify(project).replaceAll("$", "$$$$"));
     return file;
   }
 }
 
+/** One container of a deployment. */
 export class Container {
   readonly #engine: Engine;
   readonly #id: string;
@@ -95,23 +108,26 @@ export class Container {
     return (await this.#engine.podman("logs", this.#id)).output;
   }
 
-  /** Waits for its end. */
+  /** Waits until the container has ended, and returns its exit code. */
   async exitCode(): Promise<number> {
     return Number((await this.#engine.podman("wait", this.#id)).output);
   }
 
   /** Waits until the server serves, and its health check succeeds. */
   async ready(): Promise<void> {
-    for (const probe of [
+    const probes = [
       ["exec", this.#id, "zkServer.sh", "status"],
       ["healthcheck", "run", this.#id],
-    ]) {
+    ];
+
+    for (const probe of probes) {
       let last = "";
       const succeeds = async () => {
         const { ok, output } = await this.#engine.podman(...probe);
         last = output;
         return ok || output.includes("no defined healthcheck");
       };
+
       await until(probe.join(" "), succeeds, { timeoutMs: 60_000, everyMs: 300 }).catch(
         async (cause) => {
           throw new Error(`${last}\n${await this.log()}`, { cause });

@@ -152,6 +152,7 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
         });
       }
       await execa("chown", ["-R", "1001:1001", join(deployment.directory, "data-zk-0")]);
+
       await survives(
         deployment,
         statefulSet(file("bitnami-chart.yaml"), deployment.directory).map((spec) => ({
@@ -172,6 +173,7 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
     mkdirSync(certificates);
     new Authority(certificates, "ca").issue("tls", "/CN=zk", { hosts: "DNS:localhost" });
     await execa("chown", ["-R", "1001", certificates]);
+
     const stores = {
       KEYSTORE_FILE: "/tmp/key.jks",
       KEYSTORE_PASSWORD: "secret",
@@ -181,10 +183,13 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
     const env = Object.fromEntries(
       Object.entries(stores).map(([name, value]) => [`ZOO_TLS_CLIENT_${name}`, value]),
     );
-    const script = `openssl pkcs12 -export -in /certs/tls.crt -inkey /certs/tls.key -passout pass:secret -out /tmp/key.p12
-      keytool -importkeystore -srckeystore /tmp/key.p12 -srcstoretype PKCS12 -destkeystore /tmp/key.jks
+    const script = `openssl pkcs12 -export -in /certs/tls.crt -inkey /certs/tls.key \
+-passout pass:secret -out /tmp/key.p12
+      keytool -importkeystore -srckeystore /tmp/key.p12 -srcstoretype PKCS12 \
+-destkeystore /tmp/key.jks
       keytool -import -file /certs/ca.pem -keystore /tmp/trust.jks -noprompt
       chmod a+r /tmp/*.jks; exec /entrypoint.sh /run.sh`;
+
     await deployment.replace([
       {
         ...single("bitnami", { ...env, ALLOW_ANONYMOUS_LOGIN: "yes" }, `${certificates}:/certs`),
@@ -192,6 +197,7 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
       },
     ]);
     await deployment.ready();
+
     const ask = async (options: string) =>
       (
         await deployment.containers[0]!.exec(

@@ -1,5 +1,6 @@
 /**
- * Podman with Docker's API. It has its own network, mounts and processes, which all end with it.
+ * The container engine of the deployment tests: Podman, serving Docker's API. It runs in namespaces
+ * of its own, so its network, mounts and processes all end with it.
  */
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,16 +9,20 @@ import { until } from "../../linearizability/cluster/until.ts";
 
 export class Engine implements AsyncDisposable {
   readonly directory: string;
+
   /** For buildah, podman and docker-compose. */
   readonly env: Readonly<Record<string, string>>;
+
   #stop = async (): Promise<unknown> => undefined;
 
+  /** Writes Podman's configuration. All files of the engine are kept in `directory`. */
   constructor(directory: string) {
     this.directory = directory;
     const write = (name: string, text: string): string => {
       writeFileSync(join(directory, name), text);
       return join(directory, name);
     };
+
     this.env = {
       DOCKER_HOST: `unix://${directory}/socket`,
       CONTAINERS_STORAGE_CONF: write(
@@ -26,13 +31,16 @@ export class Engine implements AsyncDisposable {
       ),
       CONTAINERS_CONF: write(
         "containers.conf",
-        `containers = { cgroups = "disabled", default_ulimits = [], log_driver = "k8s-file", http_proxy = false }
+        `containers = { cgroups = "disabled", default_ulimits = [], \
+log_driver = "k8s-file", http_proxy = false }
         network = { network_backend = "netavark", network_config_dir = "${directory}/networks" }
-        engine = { runtime = "crun", cgroup_manager = "cgroupfs", events_logger = "file", lock_type = "file" }`,
+        engine = { runtime = "crun", cgroup_manager = "cgroupfs", \
+events_logger = "file", lock_type = "file" }`,
       ),
     };
   }
 
+  /** Starts the service, and waits until its socket exists. */
   async start(): Promise<void> {
     // crun refuses a machine that has both versions of cgroups.
     const script = `ip link set lo up; mount -t tmpfs run /run; umount -q /sys/fs/cgroup/unified
@@ -44,6 +52,7 @@ export class Engine implements AsyncDisposable {
       reject: false,
     });
     this.#stop = async () => service.kill() && (await service);
+
     await until(
       "podman's socket",
       () => service.exitCode !== null || existsSync(join(this.directory, "socket")),
@@ -51,6 +60,7 @@ export class Engine implements AsyncDisposable {
     if (service.exitCode !== null) throw new Error(`Podman has ended: ${(await service).stderr}`);
   }
 
+  /** Runs a podman command. `output` has both stdout and stderr. */
   async podman(
     ...args: readonly string[]
   ): Promise<{ readonly ok: boolean; readonly output: string }> {

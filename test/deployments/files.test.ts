@@ -26,23 +26,28 @@ describe.skipIf(!installed)("our files (needs conda-forge)", () => {
     writeFileSync(join(cwd, "tokens"), `${token},test,1,system:masters`);
     const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
     writeFileSync(join(cwd, "key"), privateKey.export({ type: "pkcs1", format: "pem" }));
+
     const run = execa({ cwd, reject: false, all: true, killSignal: "SIGKILL" });
     const servers = [
-      run`etcd --listen-client-urls=http://127.0.0.1:${etcd!} --advertise-client-urls=http://127.0.0.1:${etcd!}
+      run`etcd --listen-client-urls=http://127.0.0.1:${etcd!}
+        --advertise-client-urls=http://127.0.0.1:${etcd!}
         --listen-peer-urls=http://127.0.0.1:${peers!}`,
-      run`kube-apiserver --etcd-servers=http://127.0.0.1:${etcd!} --bind-address=127.0.0.1 --secure-port=${api!}
-        --advertise-address=192.0.2.1 --cert-dir=. --token-auth-file=tokens --service-cluster-ip-range=10.96.0.0/24
-        --service-account-issuer=test --service-account-key-file=key --service-account-signing-key-file=key`,
+      run`kube-apiserver --etcd-servers=http://127.0.0.1:${etcd!} --bind-address=127.0.0.1
+        --secure-port=${api!} --advertise-address=192.0.2.1 --cert-dir=. --token-auth-file=tokens
+        --service-cluster-ip-range=10.96.0.0/24 --service-account-issuer=test
+        --service-account-key-file=key --service-account-signing-key-file=key`,
     ];
     onTestFinished(async () => {
       for (const server of servers) server.kill();
       await Promise.all(servers);
       rmSync(cwd, { recursive: true, force: true });
     });
+
     const kubectl = (command: string, input = "") =>
       run({
         input,
-      })`kubectl --kubeconfig=/dev/null --cache-dir=cache --server=https://127.0.0.1:${api!} --token=${token}
+      })`kubectl --kubeconfig=/dev/null --cache-dir=cache
+        --server=https://127.0.0.1:${api!} --token=${token}
         --insecure-skip-tls-verify --warnings-as-errors ${command.split(" ")}`;
     await expect
       .poll(async () => (await kubectl("get --raw /readyz")).all, {
@@ -50,6 +55,7 @@ describe.skipIf(!installed)("our files (needs conda-forge)", () => {
         interval: 1000,
       })
       .toBe("ok");
+
     await kubectl("label namespace default pod-security.kubernetes.io/warn=restricted");
     const manifest = readFileSync(inCheckout("deploy/kubernetes.yaml"), "utf8");
     const apply = (text: string) => kubectl("apply --dry-run=server --validate=strict -f -", text);

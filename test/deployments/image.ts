@@ -1,6 +1,7 @@
 /**
- * Builds deploy/Containerfile from the packed package with buildah, without a daemon and without
- * the network.
+ * Builds the container images for the deployment tests: deploy/Containerfile with the packed
+ * package, using buildah. It needs neither a daemon nor the network, because the base image is made
+ * of this machine's programs, and a local registry serves the npm dependencies.
  */
 
 import { once } from "node:events";
@@ -22,11 +23,14 @@ import type { Engine } from "./engine.ts";
 
 /** What the base image has, and what the Containerfile would add to it. */
 const PROGRAMS =
-  `node sh bash env cat sed grep tail tr ls cp rm ln mkdir chmod chown install readlink dirname basename id hostname
-  sleep timeout nohup touch true setpriv useradd nc curl wget openssl ps`.split(/\s+/);
+  `node sh bash env cat sed grep tail tr ls cp rm ln mkdir chmod chown install readlink dirname
+  basename id hostname sleep timeout nohup touch true setpriv useradd nc curl wget openssl
+  ps`.split(/\s+/);
 
 const works = (command: string, ...args: string[]) =>
   !execaSync(command, args, { reject: false }).failed;
+
+/** Whether this machine has the programs and the privileges that the tests need. */
 export const canRunContainers =
   works(
     "sh",
@@ -50,6 +54,7 @@ export async function buildImages({ directory, env }: Engine): Promise<void> {
         cwd: directory,
       },
     );
+
   await using registry = await serveDependencies();
   await layOutBase(join(directory, "base/root"));
   writeFileSync(
@@ -78,7 +83,7 @@ export async function buildImages({ directory, env }: Engine): Promise<void> {
   }
 }
 
-/** This machine's programs with their libraries. */
+/** Fills `root` with the base image's files: this machine's programs with their libraries. */
 async function layOutBase(root: string): Promise<void> {
   const find = async (name: string) =>
     realpathSync(
@@ -90,27 +95,31 @@ async function layOutBase(root: string): Promise<void> {
         ])
       ).stdout,
     );
+
   for (const folder of ["usr/bin", "usr/lib", "usr/lib64", "usr/local/bin", "etc", "tmp"]) {
     mkdirSync(join(root, folder), { recursive: true });
   }
   for (const folder of ["bin", "lib", "lib64"]) symlinkSync(`usr/${folder}`, join(root, folder));
   await execa("chmod", ["1777", join(root, "tmp")]);
+
   for (const name of PROGRAMS) {
     const file = await find(name);
     cpSync(file, join(root, "usr/bin", name));
-    for (const library of (await execa("ldd", [file], { reject: false })).stdout.match(/\/\S+/g) ??
-      []) {
+
+    const { stdout: linked } = await execa("ldd", [file], { reject: false });
+    for (const library of linked.match(/\/\S+/g) ?? []) {
       const copy = join(root, library.replace(/^(\/usr)?/, "/usr"));
       if (!existsSync(copy)) cpSync(library, copy, { dereference: true });
     }
   }
+
   cpSync(dirname(dirname(await find("npm"))), join(root, "usr/lib/npm"), { recursive: true });
   symlinkSync("../lib/npm/bin/npm-cli.js", join(root, "usr/bin/npm"));
   writeFileSync(join(root, "etc/passwd"), "root:x:0:0::/root:/bin/bash\n");
   writeFileSync(join(root, "etc/group"), "root:x:0:\n");
 }
 
-/** A registry of npm with the run-time dependencies that are installed here. */
+/** Starts an npm registry that serves the run-time dependencies which are installed here. */
 async function serveDependencies(): Promise<{ readonly url: string } & AsyncDisposable> {
   const { stdout } = await execa("npm", ["ls", "--omit=dev", "--all", "--parseable"], {
     cwd: inCheckout("."),
@@ -120,8 +129,11 @@ async function serveDependencies(): Promise<{ readonly url: string } & AsyncDisp
   const manifests = folders.map((folder) =>
     JSON.parse(readFileSync(join(folder, "package.json"), "utf8")),
   );
+
   const server = createServer((request, response) => {
     const name = decodeURIComponent(request.url!.slice(1));
+
+    // A request is either for a tarball, whose name is an index into `folders`, or for a package.
     const folder = folders[Number.parseInt(name, 10)];
     if (folder !== undefined) {
       const args = [
@@ -131,14 +143,19 @@ async function serveDependencies(): Promise<{ readonly url: string } & AsyncDisp
         dirname(folder),
         basename(folder),
       ];
-      return void execa("tar", args, { buffer: false }).stdout.pipe(response);
+      execa("tar", args, { buffer: false }).stdout.pipe(response);
+      return;
     }
-    const versions = manifests.flatMap((it, at) =>
-      it.name === name ? [[it.version, { ...it, dist: { tarball: `${url}/${at}.tgz` } }]] : [],
+
+    const versions = manifests.flatMap((manifest, at) =>
+      manifest.name === name
+        ? [[manifest.version, { ...manifest, dist: { tarball: `${url}/${at}.tgz` } }]]
+        : [],
     );
     response.writeHead(versions.length > 0 ? 200 : 404, { "content-type": "application/json" });
     response.end(JSON.stringify({ name, versions: Object.fromEntries(versions) }));
   });
+
   await once(server.listen(0, "127.0.0.1"), "listening");
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   return { url, [Symbol.asyncDispose]: () => server[Symbol.asyncDispose]() };

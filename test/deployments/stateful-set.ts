@@ -1,6 +1,6 @@
 /**
- * Does a kubelet's work, because one needs cgroups: turns the pods of a StatefulSet into services
- * of compose.
+ * Turns the pods of a Kubernetes StatefulSet into services of docker-compose, so that the tests can
+ * run a manifest. This stands in for a kubelet, which would need cgroups.
  */
 import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -13,7 +13,10 @@ type Yaml = any;
 
 const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`;
 
-/** Creates the missing volumes in `directory`. They belong to root and the pod's fsGroup. */
+/**
+ * Returns a service for each pod of the manifest in `file`. Creates the missing volumes in
+ * `directory`; they belong to root and the pod's fsGroup.
+ */
 export function statefulSet(file: string, directory: string): Service[] {
   const documents: Yaml[] = parseAllDocuments(readFileSync(file, "utf8")).map((document) =>
     document.toJS(),
@@ -25,6 +28,8 @@ export function statefulSet(file: string, directory: string): Service[] {
     volumes = [],
   } = spec.template.spec;
   const security = { ...securityContext, ...container.securityContext };
+
+  // The probes become shell commands, which together are the service's health check.
   const probes = [container.readinessProbe, container.livenessProbe]
     .filter(Boolean)
     .map(({ exec, httpGet }) => {
@@ -33,10 +38,13 @@ export function statefulSet(file: string, directory: string): Service[] {
         exec?.command.map(quoted).join(" ") ?? `curl --fail http://localhost:${port}${httpGet.path}`
       );
     });
+
+  // The directory on the host that backs a volume of a pod.
   const sourceOf = (name: string, pod: string): string => {
-    if (volumes.some((it: Yaml) => it.name === name && it.secret)) {
+    if (volumes.some((volume: Yaml) => volume.name === name && volume.secret)) {
       return inCheckout("test/deployments/files/secret");
     }
+
     const source = join(directory, `${name}-${pod}`);
     if (existsSync(source)) return source;
     mkdirSync(source);
@@ -44,6 +52,7 @@ export function statefulSet(file: string, directory: string): Service[] {
     chmodSync(source, 0o2775);
     return source;
   };
+
   return Array.from({ length: spec.replicas }, (_, at) => `${metadata.name}-${at}`).map((pod) => ({
     image: container.image,
     hostname: pod,

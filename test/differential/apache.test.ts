@@ -140,6 +140,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
       op.create("/r/ünïcödé→", { data: "ü" }),
     ];
     for (const request of made) await client.ask(request);
+
     const paths = [
       "/r",
       "/r/null",
@@ -170,6 +171,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
       if (path !== "") await client.ask(op.plain(OpCode.getAllChildrenNumber, path));
       await client.ask(op.sync(path));
     }
+
     await client.ask(op.plain(OpCode.getAllChildrenNumber, "/"));
     for (const prefix of [null, "", "/", " ", "/r", "/r/eph", "/x"]) {
       await client.ask(op.plain(OpCode.getEphemerals, prefix));
@@ -249,11 +251,13 @@ function compare(reference: (typeof REFERENCES)[number]): void {
       multi([op.setAcl("/m", op.OPEN)]),
       multi([multi([])]),
     ];
+
     for (const request of requests) {
       await client.ask(request);
       await client.ask(op.exists("/m"));
       await client.ask(op.getChildren("/m", false, OpCode.getChildren2));
     }
+
     await client.ask(
       multi(
         [op.getData("/m"), op.getChildren("/m"), op.getData("/none"), op.getData("/m", true)],
@@ -283,6 +287,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
     await watcher.ask(op.exists("/w", true));
     await watcher.ask(op.getChildren("/", true));
     await change(op.create("/w"), op.setData("/w", "unwatched"));
+
     for (const request of [
       op.getData("/w", true),
       op.exists("/w", true),
@@ -296,6 +301,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
       op.create("/w/c"),
       op.create("/w/d"),
     );
+
     for (const request of [
       op.getData("/w/c", true),
       op.getChildren("/w/c", true),
@@ -304,11 +310,13 @@ function compare(reference: (typeof REFERENCES)[number]): void {
       await watcher.ask(request);
     }
     await change(op.remove("/w/c"), op.remove("/w/d"));
+
     await watcher.ask(op.getChildren("/", true));
     await watcher.ask(op.getData("/w", true));
     await change(
       op.multi([op.setData("/w", "1"), op.remove("/w"), op.create("/w"), op.setData("/w", "2")]),
     );
+
     await watcher.ask(op.getData("/none", true));
     await change(op.create("/none"));
     // If a client writes the node that it watches, the event arrives before the reply.
@@ -319,6 +327,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
       op.setData("/w", "own"),
       op.ping,
     ]);
+
     await watcher.ask(op.create("/w/e1", { flags: 1 }));
     await writer.ask(op.getData("/w/e1", true));
     await writer.ask(op.getChildren("/w", true));
@@ -330,6 +339,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
     const { watcher, change } = await watcherAndWriter();
     await watcher.ask(op.addWatch("/p", AddWatchMode.persistent));
     await watcher.ask(op.addWatch("/rec", AddWatchMode.persistentRecursive));
+
     await change(
       op.create("/p"),
       op.setData("/p", "1"),
@@ -344,6 +354,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
       op.setData("/rec/a/b", "1"),
     );
     await change(op.remove("/rec/a/b"), op.remove("/rec/a"), op.remove("/p"));
+
     for (const type of isOld ? [WatcherType.any] : Object.values(WatcherType)) {
       for (const path of ["/p", "/rec", "/none"]) await watcher.ask(op.checkWatches(path, type));
     }
@@ -353,6 +364,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
         await watcher.ask(op.removeWatches(path, type));
       }
     }
+
     await change(op.create("/p"), op.create("/p/c"), op.create("/rec/c"));
     await watcher.ask(op.removeWatches("/p", WatcherType.any));
     await watcher.ask(op.removeWatches("/p", WatcherType.any));
@@ -366,6 +378,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
     for (const request of [op.create("/sw"), op.create("/sw/a"), op.create("/sw/b")]) {
       await writer.ask(request);
     }
+
     const all = ["/sw", "/sw/a", "/sw/gone"];
     // Relative zxids before and after all txns.
     for (const relative of [0, 0x7fffffff]) {
@@ -379,6 +392,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
       await writer.ask(op.remove("/sw/gone"));
       await watcher.hear();
     }
+
     await watcher.ask(op.setWatches2(0x7fffffff, [[], [], [], ["/sw/a"], ["/sw/b"]]), {}, -8);
     for (const path of ["/sw/a/1", "/sw/b/1", "/sw/b/1/2"]) {
       await writer.ask(op.create(path));
@@ -396,6 +410,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
     await bob.ask(op.auth("digest", "bob:a:b"), {}, -4);
     await alice.ask(op.whoAmI);
     await bob.ask(op.whoAmI);
+
     const mine = [{ perms: 31, scheme: "auth", id: "" }];
     await alice.ask(op.create("/mine", { acl: mine }));
     await alice.ask(op.create("/mine/double", { acl: [...mine, ...mine, ...op.OPEN, ...op.OPEN] }));
@@ -407,12 +422,14 @@ function compare(reference: (typeof REFERENCES)[number]): void {
         await client.ask(op.setAcl(path, [...op.OPEN, ...mine]));
       }
     }
+
     await bob.ask(op.create("/net", { acl: [{ perms: 31, scheme: "ip", id: "127.0.0.0/8" }] }));
     await alice.ask(op.getData("/net"));
     await bob.ask(
       op.create("/othernet", { acl: [{ perms: 31, scheme: "ip", id: "10.1.0.0/16" }] }),
     );
     await bob.ask(op.getData("/othernet"));
+
     await bob.ask(op.auth("nope", "x"), {}, -4);
     expect(await bob.closes()).toBe(true);
   });

@@ -1,13 +1,16 @@
 /**
- * Describes a frame without the parts that must differ between two servers: session ids, passwords,
- * times. Everything else is included; bytes after the end of a record are shown in hex.
+ * Decodes a server's frames into plain values that a differential test can compare between Zoetrope
+ * and Apache ZooKeeper. The parts that must differ between two servers are left out: session ids,
+ * passwords, times. Everything else is included; bytes after the end of a record are shown in hex.
  */
 import { JuteError, JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
 import { OpCode, Xid } from "../../src/common/protocol/opcodes.ts";
 import { AclRecord, ClientInfo, Stat } from "../../src/common/protocol/records.ts";
 
-const NO_REPLY_BODY = 0;
+/** The error code of success. Only such a reply has a record after its header. */
+const OK = 0;
 
+/** A reply or a watch event in comparable form. */
 export interface Described {
   readonly xid: number;
   readonly zxid: string;
@@ -17,8 +20,8 @@ export interface Described {
 }
 
 /**
- * `op`: opcode of the request that the frame answers; undefined for an event. `base`: zxids are
- * shown relative to it.
+ * Describes a reply or a watch event. `op` is the opcode of the request that the frame answers, and
+ * undefined for an event. Zxids are shown relative to `base`.
  */
 export function describeReply(
   frame: Buffer,
@@ -30,12 +33,14 @@ export function describeReply(
   const xid = reader.int();
   const zxid = reader.long();
   const err = reader.int();
+
   let record: unknown = "none";
   if (xid === Xid.notification) {
     record = { type: reader.int(), state: reader.int(), path: reader.ustring() };
-  } else if (err === NO_REPLY_BODY && op !== undefined) {
+  } else if (err === OK && op !== undefined) {
     record = describeRecord(reader, op, sessionId, base);
   }
+
   return {
     xid,
     zxid: describeZxid(zxid, base),
@@ -122,11 +127,21 @@ function describeStat(reader: JuteReader, sessionId: bigint, base: number): unkn
     czxid: describeZxid(stat.czxid, base),
     mzxid: describeZxid(stat.mzxid, base),
     pzxid: describeZxid(stat.pzxid, base),
-    // Two txns may have the same millisecond.
-    times: ctime === 0 && mtime === 0 ? "zero" : mtime >= ctime ? "set" : "backwards",
-    ephemeralOwner:
-      ephemeralOwner === 0n ? "none" : ephemeralOwner === sessionId ? "own" : "another's",
+    times: describeTimes(ctime, mtime),
+    ephemeralOwner: describeOwner(ephemeralOwner, sessionId),
   };
+}
+
+function describeTimes(ctime: number, mtime: number): string {
+  if (ctime === 0 && mtime === 0) return "zero";
+
+  // Two txns may have the same millisecond.
+  return mtime >= ctime ? "set" : "backwards";
+}
+
+function describeOwner(owner: bigint, sessionId: bigint): string {
+  if (owner === 0n) return "none";
+  return owner === sessionId ? "own" : "another's";
 }
 
 /** Sorted, since the order is not specified. */

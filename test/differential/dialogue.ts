@@ -1,4 +1,7 @@
-/** Sends the same bytes to two servers and checks that both answer the same. */
+/**
+ * The harness of the differential tests. It sends the same bytes to Zoetrope and to Apache
+ * ZooKeeper, and checks that both answer the same.
+ */
 
 import { once } from "node:events";
 import { expect } from "vitest";
@@ -27,8 +30,9 @@ import { type Described, describeConnectResponse, describeReply, sessionIn } fro
 
 /** Long enough that no session expires during the test. */
 const SESSION_TIMEOUT_MS = 600_000;
+
 /** The longest wait for Apache. What is still missing then is reported by the comparison. */
-const PATIENCE_MS = 5000;
+const MAX_WAIT_MS = 5000;
 
 /** Differences to ignore, because they are intended or cannot be avoided. */
 export interface Leniency {
@@ -56,14 +60,14 @@ export interface Sides {
 export const REFERENCES = [
   { version: "3.8", classPath: apacheVersion?.startsWith("3.8.") ? apacheClassPath : null },
   { version: "3.9", classPath: referenceClassPath },
-].map((it) => ({
-  ...it,
-  isOld: it.version === "3.8",
-  lacks: unless(it.classPath !== null, `Apache ZooKeeper ${it.version}`),
+].map((reference) => ({
+  ...reference,
+  isOld: reference.version === "3.8",
+  lacks: unless(reference.classPath !== null, `Apache ZooKeeper ${reference.version}`),
 }));
 type Reference = (typeof REFERENCES)[number];
 
-/** `more`: additional lines of Apache's zoo.cfg. */
+/** Starts one standalone server of each kind. `more` are additional lines of Apache's zoo.cfg. */
 export async function startSides(
   { classPath, isOld }: Reference,
   more: readonly string[] = [],
@@ -75,6 +79,7 @@ export async function startSides(
     ...more,
   ];
   const launcher = apacheLauncher(undefined, classPath);
+
   return {
     own: new StandaloneServer({ maxSessionTimeoutMs: SESSION_TIMEOUT_MS }),
     apache: await startEnsemble({
@@ -88,6 +93,7 @@ export async function startSides(
   };
 }
 
+/** One test's conversation with both servers. It opens the clients, and keeps what they share. */
 export class Dialogue {
   readonly #sides: Sides;
   /** Per server, the first zxid of the test; other zxids are compared relative to it. */
@@ -117,6 +123,7 @@ export class Dialogue {
   }
 }
 
+/** A request whose reply has not been compared yet. */
 interface Asked {
   readonly xid: number;
   readonly op: number;
@@ -145,18 +152,24 @@ export class Pair {
     this.#apache.send(bytesFor(1));
   }
 
-  /** `of`: the client whose session to continue. */
+  /**
+   * Opens a session on both servers, or continues that of the client `of`, and compares the
+   * answers.
+   */
   async connect({ of, ...fields }: ConnectFields & { readonly of?: Pair } = {}): Promise<void> {
     this.say((at) =>
       connectFrame({ timeOut: SESSION_TIMEOUT_MS, sessionId: of?.sessionIds[at] ?? 0n, ...fields }),
     );
+
     const answers = await this.#frames();
     const [ours, theirs] = answers.map((frames) => frames.map(describeConnectResponse));
     expect(ours).toEqual(theirs);
+
     for (const [at, frames] of answers.entries()) {
       if (frames[0] === undefined) continue;
       this.sessionIds[at] = sessionIn(frames[0]);
     }
+
     await this.closes();
     if (this.#dialogue.bases.length === 0 && this.sessionIds[0] !== 0n) await this.#findBases();
   }
@@ -214,10 +227,14 @@ export class Pair {
     return this.hear(leniency);
   }
 
-  /** Everything that arrived from both servers since the last call. */
+  /**
+   * Compares everything that has arrived from the two servers since the last call, and returns it.
+   */
   async hear(leniency: Leniency = {}): Promise<Described[]> {
     const answers = await this.#frames();
     const asked = this.#asked;
+
+    // The xid of a reply finds its request, whose type says how to decode the reply.
     const [ours, theirs] = answers.map((frames, at) => {
       const open = [...asked];
       return frames.map((bytes) => {
@@ -225,18 +242,21 @@ export class Pair {
         const index = xid === Xid.notification ? -1 : open.findIndex((one) => one.xid === xid);
         const [one] = index < 0 ? [] : open.splice(index, 1);
         const base = this.#dialogue.bases[at] as number;
-        const told = describeReply(bytes, one?.op, this.sessionIds[at] as bigint, base);
+        const reply = describeReply(bytes, one?.op, this.sessionIds[at] as bigint, base);
+
         // The events of 3.8 have no zxid.
         return leniency.zxid === true || (xid === Xid.notification && this.#dialogue.isOld)
-          ? { ...told, zxid: "any" }
-          : told;
+          ? { ...reply, zxid: "any" }
+          : reply;
       });
     });
     this.#asked = [];
+
     if (leniency.eventOrder === true) {
-      for (const told of [ours, theirs]) sortEvents(told as Described[]);
+      for (const replies of [ours, theirs]) sortEvents(replies as Described[]);
     }
     expect(ours, "ours, compared with Apache's").toEqual(theirs);
+
     await this.closes();
     if (leniency.zxid === true) await this.#findBases();
     return ours as Described[];
@@ -246,11 +266,12 @@ export class Pair {
   async closes(): Promise<boolean> {
     const { closed } = this.#own;
     // If Apache's connection stays open, the wait gives up and the comparison fails.
-    if (closed) await this.#apache.untilOrGiveUp(() => false, PATIENCE_MS);
+    if (closed) await this.#apache.untilOrGiveUp(() => false, MAX_WAIT_MS);
     expect(closed ? "closed" : "open").toBe(this.#apache.closed ? "closed" : "open");
     return closed;
   }
 
+  /** The frames that have arrived from our server, and those from Apache's. */
   async #frames(): Promise<readonly Buffer[][]> {
     const ours: Buffer[] = [];
     const theirs: Buffer[] = [];
@@ -263,12 +284,12 @@ export class Pair {
     // If Apache sends fewer frames, the wait gives up and the caller shows the difference.
     await this.#apache.untilOrGiveUp(
       () => theirs.push(...this.#apache.frames()) >= ours.length,
-      PATIENCE_MS,
+      MAX_WAIT_MS,
     );
     return [ours, theirs];
   }
 
-  /** Determines the present zxid of both servers. */
+  /** Takes the current zxid of each server as its base. */
   async #findBases(): Promise<void> {
     if (this.#own.closed) return;
     this.say(() => request(Xid.ping, OpCode.ping));
@@ -283,13 +304,15 @@ export class Pair {
  * Sorts each group of consecutive events separately, so that their position relative to replies is
  * preserved.
  */
-function sortEvents(told: Described[]): void {
-  const text = (one: Described): string => JSON.stringify(one);
-  for (let start = 0; start < told.length; start++) {
+function sortEvents(frames: Described[]): void {
+  const text = (frame: Described): string => JSON.stringify(frame);
+
+  for (let start = 0; start < frames.length; start++) {
     let end = start;
-    while (told[end]?.xid === Xid.notification) end++;
-    const run = told.slice(start, end).sort((a, b) => (text(a) < text(b) ? -1 : 1));
-    told.splice(start, run.length, ...run);
+    while (frames[end]?.xid === Xid.notification) end++;
+
+    const run = frames.slice(start, end).sort((a, b) => (text(a) < text(b) ? -1 : 1));
+    frames.splice(start, run.length, ...run);
     start = end;
   }
 }

@@ -299,7 +299,8 @@ server.2:localhost:2889:3889
 server.3:localhost:2890:3890`,
   },
   "Windows line ends, a repeated key and numbers far from each other": {
-    text: `tickTime=2000\r\ninitLimit=10\r\nsyncLimit=5\r\ndataDir=DATA\r\nclientPort=2181\r\ntickTime=3000\r
+    text: `tickTime=2000\r\ninitLimit=10\r\nsyncLimit=5\r\ndataDir=DATA\r\nclientPort=2181\r\n\
+tickTime=3000\r
 server.1=a:2888:3888\r\nserver.1002=b:2888:3888\r\nserver.1003=c:2888:3888\r\n`,
   },
 };

@@ -1,3 +1,7 @@
+/**
+ * Reads the txns in a server's log and describes them, so that a differential test can compare what
+ * Zoetrope and Apache ZooKeeper have logged for the same requests.
+ */
 import { entryAt, readServerLogs } from "../../linearizability/checker/witness/server-log.ts";
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
@@ -17,20 +21,23 @@ function isMalformed(body: TxnBody): boolean {
  * session ids, and digests, which depend on these.
  */
 function describeTxn({ cxid, digest, body }: Txn): unknown {
-  const told = { cxid, digest: digest === null ? "none" : digest.version };
+  const common = { cxid, digest: digest === null ? "none" : digest.version };
+
   if (body.type === OpCode.closeSession) {
-    return { ...told, type: body.type, paths: [...(body.paths ?? [])].sort() };
+    return { ...common, type: body.type, paths: [...(body.paths ?? [])].sort() };
   }
+
   if (body.type === OpCode.multi && body.txns.some(isError)) {
     // For a failed multi, Apache logs the ops before the failed one as if they had succeeded; all
     // readers treat them as errors.
     return {
-      ...told,
+      ...common,
       type: body.type,
       txns: body.txns.map((sub) => (isError(sub) ? sub : { type: OpCode.error, err: 0 })),
     };
   }
-  return { ...told, ...body };
+
+  return { ...common, ...body };
 }
 
 function isError(body: TxnBody): boolean {

@@ -108,10 +108,12 @@ async function programOn(library: Library, options: Partial<original.Option> = {
   const chroot = await other.create(`/program${++programs}`);
   const proxy = await openProxy(ensemble.addresses);
   const client = library.createClient(proxy.address + chroot, { spinDelay: 20, ...options });
+
   const said: string[] = [];
   const watchers = [0, 1].map(
     (index) => (event: original.Event) => void said.push(`watcher ${index}: ${event}`),
   );
+
   const call = ({ method, path, watcher }: Call): Promise<void> =>
     new Promise((resolve) => {
       const callback = (...results: unknown[]) =>
@@ -130,11 +132,13 @@ async function programOn(library: Library, options: Partial<original.Option> = {
         client.setData(path, data, 1, callback);
       } else {
         const isRead = method === "getData" || method === "exists" || method === "getChildren";
-        const middle = /create|setData|mkdirp/.test(method)
-          ? [data]
-          : isRead && watcher !== null
-            ? [watchers[watcher]]
-            : [];
+        let middle: unknown[] = [];
+        if (/create|setData|mkdirp/.test(method)) {
+          middle = [data];
+        } else if (isRead && watcher !== null) {
+          middle = [watchers[watcher]];
+        }
+
         (client as unknown as Record<string, (...args: unknown[]) => void>)[method]!(
           path,
           ...middle,
@@ -142,6 +146,7 @@ async function programOn(library: Library, options: Partial<original.Option> = {
         );
       }
     });
+
   client.on("state", (state) => said.push(`state ${state}`));
   client.connect();
   await once(client, "connected");
@@ -161,7 +166,11 @@ async function play(
   outageMs = 60,
 ): Promise<void> {
   const callAll = () => Promise.all(calls.map(call));
-  if (fault === "none") return void (await callAll());
+  if (fault === "none") {
+    await callAll();
+    return;
+  }
+
   const reconnected = once(client, "connected");
   if (fault === "lost answers") {
     const lift = proxy.link.back.disturb({ hold: true });

@@ -1,5 +1,6 @@
 /**
- * Random scripts for two servers: a few clients write, read, watch, connect and disconnect on a few
+ * Generates the random scripts (with fast-check) that a differential test runs against both
+ * Zoetrope and Apache ZooKeeper. A few clients write, read, watch, connect and disconnect on a few
  * paths, so that they interact. The scripts avoid all intended differences from Apache
  * (docs/deviations.md).
  */
@@ -26,8 +27,8 @@ import * as op from "../../src/testing/support/raw-requests.ts";
 export const CLIENTS = 3;
 
 /**
- * For a request: a function that creates it, given the root path of the script. Everything else is
- * plain data, so that failures are readable.
+ * One step of a script. A request is a function that creates it, given the root path of the script.
+ * Everything else is plain data, so that failures are readable.
  */
 export type Act =
   | {
@@ -53,8 +54,11 @@ export type Act =
   /** The client closes its session and opens another. */
   | { readonly act: "close"; readonly client: number };
 
+/** Paths below the script's root. */
 const NAMES = ["", "/a", "/b", "/a/a", "/a/b", "/b/a", "/é", "/a/a/a"];
-const ODD = [
+
+/** Paths that are invalid, lack a parent, or collide with the names of sequential nodes. */
+const ODD_PATHS = [
   "/a/",
   "//a",
   "/a/.",
@@ -68,7 +72,7 @@ const ODD = [
 
 const path = fc.oneof(
   { weight: 10, arbitrary: fc.constantFrom(...NAMES) },
-  { weight: 2, arbitrary: fc.constantFrom(...ODD) },
+  { weight: 2, arbitrary: fc.constantFrom(...ODD_PATHS) },
 );
 const sequence = fc.constantFrom("/s", "/a/s", "/a/", "/b/s");
 const data = fc.constantFrom<(string | null)[]>(null, "", "x", "yes", "z".repeat(700));
@@ -107,35 +111,42 @@ const createType = fc.constantFrom(OpCode.create, OpCode.create2);
 const isSequential = (mode: number): boolean =>
   mode === CreateFlags.persistentSequential || mode === CreateFlags.ephemeralSequential;
 
-type Made = { readonly what: string; readonly request: (root: string) => RawRequest };
-const made = (what: string, request: (root: string) => RawRequest): Made => ({ what, request });
+/** A request, with a description for the report of a failure. */
+type DescribedRequest = { readonly what: string; readonly request: (root: string) => RawRequest };
+const described = (what: string, request: (root: string) => RawRequest): DescribedRequest => ({
+  what,
+  request,
+});
 
-const create = (types: fc.Arbitrary<number>): fc.Arbitrary<Made> =>
+const create = (types: fc.Arbitrary<number>): fc.Arbitrary<DescribedRequest> =>
   fc
     .record({ mode: flags, plain: path, seq: sequence, content: data, access: acl, type: types })
     .map(({ mode, plain, seq, content, access, type }) => {
       const below = isSequential(mode) ? seq : plain;
-      return made(`create ${below} mode ${mode} type ${type} ${JSON.stringify(access)}`, (root) =>
-        op.create(`${root}${below}`, { data: content, acl: access, flags: mode, type }),
+      return described(
+        `create ${below} mode ${mode} type ${type} ${JSON.stringify(access)}`,
+        (root) => op.create(`${root}${below}`, { data: content, acl: access, flags: mode, type }),
       );
     });
 const remove = fc
   .record({ below: path, at: version })
   .map(({ below, at }) =>
-    made(`delete ${below} ${at}`, (root) => op.remove(`${root}${below}`, at)),
+    described(`delete ${below} ${at}`, (root) => op.remove(`${root}${below}`, at)),
   );
 const setData = fc
   .record({ below: path, content: data, at: version })
   .map(({ below, content, at }) =>
-    made(`setData ${below} ${at}`, (root) => op.setData(`${root}${below}`, content, at)),
+    described(`setData ${below} ${at}`, (root) => op.setData(`${root}${below}`, content, at)),
   );
 const check = fc
   .record({ below: path, at: version })
-  .map(({ below, at }) => made(`check ${below} ${at}`, (root) => op.check(`${root}${below}`, at)));
+  .map(({ below, at }) =>
+    described(`check ${below} ${at}`, (root) => op.check(`${root}${below}`, at)),
+  );
 const setAcl = fc
   .record({ below: path, access: acl, at: version })
   .map(({ below, access, at }) =>
-    made(`setACL ${below} ${at} ${JSON.stringify(access)}`, (root) =>
+    described(`setACL ${below} ${at} ${JSON.stringify(access)}`, (root) =>
       op.setAcl(`${root}${below}`, access, at),
     ),
   );
@@ -144,88 +155,94 @@ const multi = (types: fc.Arbitrary<number>) =>
   fc
     .array(fc.oneof(create(types), remove, setData, check), { maxLength: 5 })
     .map((ops) =>
-      made(`multi [${ops.map(({ what }) => what).join("; ")}]`, (root) =>
-        op.multi(ops.map((it) => it.request(root))),
+      described(`multi [${ops.map(({ what }) => what).join("; ")}]`, (root) =>
+        op.multi(ops.map((part) => part.request(root))),
       ),
     );
 const multiRead = fc
   .array(
     path.chain((below) =>
       fc.constantFrom(
-        made(`getData ${below}`, (root: string) => op.getData(`${root}${below}`)),
-        made(`getChildren ${below}`, (root: string) => op.getChildren(`${root}${below}`)),
+        described(`getData ${below}`, (root: string) => op.getData(`${root}${below}`)),
+        described(`getChildren ${below}`, (root: string) => op.getChildren(`${root}${below}`)),
       ),
     ),
     { maxLength: 4 },
   )
   .map((ops) =>
-    made(`multiRead [${ops.map(({ what }) => what).join("; ")}]`, (root) =>
+    described(`multiRead [${ops.map(({ what }) => what).join("; ")}]`, (root) =>
       op.multi(
-        ops.map((it) => it.request(root)),
+        ops.map((part) => part.request(root)),
         OpCode.multiRead,
       ),
     ),
   );
 
-const read = (watched: fc.Arbitrary<boolean>): fc.Arbitrary<Made> =>
+const read = (watched: fc.Arbitrary<boolean>): fc.Arbitrary<DescribedRequest> =>
   fc.tuple(path, watched, fc.nat({ max: 6 })).map(([below, watch, kind]) => {
     const at = (root: string) => `${root}${below}`;
     switch (kind) {
       case 0:
-        return made(`getAllChildrenNumber ${below}`, (root) =>
+        return described(`getAllChildrenNumber ${below}`, (root) =>
           op.plain(OpCode.getAllChildrenNumber, at(root)),
         );
       case 1:
-        return made(`getData ${below} ${watch}`, (root) => op.getData(at(root), watch));
+        return described(`getData ${below} ${watch}`, (root) => op.getData(at(root), watch));
       case 2:
-        return made(`getChildren ${below} ${watch}`, (root) => op.getChildren(at(root), watch));
+        return described(`getChildren ${below} ${watch}`, (root) =>
+          op.getChildren(at(root), watch),
+        );
       case 3:
-        return made(`getChildren2 ${below} ${watch}`, (root) =>
+        return described(`getChildren2 ${below} ${watch}`, (root) =>
           op.getChildren(at(root), watch, OpCode.getChildren2),
         );
       case 4:
-        return made(`getACL ${below}`, (root) => op.getAcl(at(root)));
+        return described(`getACL ${below}`, (root) => op.getAcl(at(root)));
       case 5:
-        return made(`getEphemerals ${below}`, (root) => op.plain(OpCode.getEphemerals, at(root)));
+        return described(`getEphemerals ${below}`, (root) =>
+          op.plain(OpCode.getEphemerals, at(root)),
+        );
       default:
-        return made(`sync ${below}`, (root) => op.sync(at(root)));
+        return described(`sync ${below}`, (root) => op.sync(at(root)));
     }
   });
 
 const persistentWatches = (
   modes: readonly AddWatchMode[],
   types: readonly WatcherType[],
-): fc.Arbitrary<Made> =>
+): fc.Arbitrary<DescribedRequest> =>
   fc
     .tuple(path, fc.nat({ max: 3 }), fc.constantFrom(...modes), fc.constantFrom(...types))
     .map(([below, kind, mode, type]) => {
       if (kind < 2) {
-        return made(`addWatch ${below} ${mode}`, (root) => op.addWatch(`${root}${below}`, mode));
+        return described(`addWatch ${below} ${mode}`, (root) =>
+          op.addWatch(`${root}${below}`, mode),
+        );
       }
       // 3.8.0 finds the watches of other sessions too.
       if (kind === 2 && types.length > 1) {
-        return made(`checkWatches ${below} ${type}`, (root) =>
+        return described(`checkWatches ${below} ${type}`, (root) =>
           op.checkWatches(`${root}${below}`, type),
         );
       }
-      return made(`removeWatches ${below} ${type}`, (root) =>
+      return described(`removeWatches ${below} ${type}`, (root) =>
         op.removeWatches(`${root}${below}`, type),
       );
     });
 
 const auth = fc
   .constantFrom("ann:secret", "bob:secret", "ann:other")
-  .map((who) => made(`addauth ${who}`, () => op.auth("digest", who)));
+  .map((who) => described(`addauth ${who}`, () => op.auth("digest", who)));
 
 /**
  * Whole records generated from their declarations: any version, permission bits and data; only the
  * path is one of the script's.
  */
-const declared: fc.Arbitrary<Made> = fc.oneof(
+const declared: fc.Arbitrary<DescribedRequest> = fc.oneof(
   fc
     .tuple(path, arbitraryOf(SetDataRequest))
     .map(([below, value]) =>
-      made(`setData ${below} ${value.version}`, (root) => [
+      described(`setData ${below} ${value.version}`, (root) => [
         OpCode.setData,
         (w) => SetDataRequest.write(w, { ...value, path: `${root}${below}` }),
       ]),
@@ -233,7 +250,7 @@ const declared: fc.Arbitrary<Made> = fc.oneof(
   fc
     .tuple(path, arbitraryOf(DeleteRequest))
     .map(([below, value]) =>
-      made(`delete ${below} ${value.version}`, (root) => [
+      described(`delete ${below} ${value.version}`, (root) => [
         OpCode.delete,
         (w) => DeleteRequest.write(w, { ...value, path: `${root}${below}` }),
       ]),
@@ -241,7 +258,7 @@ const declared: fc.Arbitrary<Made> = fc.oneof(
   fc
     .tuple(path, arbitraryOf(SetACLRequest))
     .map(([below, value]) =>
-      made(`setACL ${below} ${JSON.stringify(value.acl)}`, (root) => [
+      described(`setACL ${below} ${JSON.stringify(value.acl)}`, (root) => [
         OpCode.setACL,
         (w) => SetACLRequest.write(w, { ...value, path: `${root}${below}` }),
       ]),
@@ -249,7 +266,7 @@ const declared: fc.Arbitrary<Made> = fc.oneof(
   fc
     .tuple(path, arbitraryOf(CreateRequest), flags)
     .map(([below, value, mode]) =>
-      made(`create ${below} mode ${mode} ${JSON.stringify(value.acl)}`, (root) => [
+      described(`create ${below} mode ${mode} ${JSON.stringify(value.acl)}`, (root) => [
         OpCode.create2,
         (w) => CreateRequest.write(w, { ...value, path: `${root}${below}`, flags: mode }),
       ]),
@@ -257,13 +274,13 @@ const declared: fc.Arbitrary<Made> = fc.oneof(
   fc
     .tuple(path, arbitraryOf(GetDataRequest))
     .map(([below]) =>
-      made(`getData ${below}`, (root) => [
+      described(`getData ${below}`, (root) => [
         OpCode.getData,
         (w) => GetDataRequest.write(w, { path: `${root}${below}`, watch: false }),
       ]),
     ),
   arbitraryOf(GetChildrenRequest).map((value) =>
-    made(`getChildren ${JSON.stringify(value.path)}`, () => [
+    described(`getChildren ${JSON.stringify(value.path)}`, () => [
       OpCode.getChildren2,
       (w) => GetChildrenRequest.write(w, { ...value, watch: false }),
     ]),
@@ -271,7 +288,7 @@ const declared: fc.Arbitrary<Made> = fc.oneof(
 );
 
 const client = fc.nat({ max: CLIENTS - 1 });
-const asked = (request: fc.Arbitrary<Made>): fc.Arbitrary<Act> =>
+const asked = (request: fc.Arbitrary<DescribedRequest>): fc.Arbitrary<Act> =>
   fc.tuple(client, request).map(([who, { what, request: make }]) => ({
     act: "ask" as const,
     client: who,
@@ -281,12 +298,13 @@ const asked = (request: fc.Arbitrary<Made>): fc.Arbitrary<Act> =>
   }));
 
 /**
- * `modes`: of the script's persistent watches. In 3.8, a watch replaces one of another kind, so a
- * script has one kind.
+ * One random step of a script. `modes` are the kinds of persistent watches that it may set. In
+ * Apache 3.8 (`isOld`), a watch replaces one of another kind, so a script has only one kind.
  */
 function acts(modes: readonly AddWatchMode[], isOld: boolean): fc.Arbitrary<Act> {
   const persistent = isOld && modes.length > 0;
   const types = isOld ? [WatcherType.any] : Object.values(WatcherType);
+
   return fc.oneof(
     { weight: 14, arbitrary: asked(create(createType)) },
     { weight: 6, arbitrary: asked(remove) },

@@ -155,6 +155,7 @@ async function generateChains(): Promise<typeof CLIENTS> {
   };
   const trust = (name: string) =>
     appendFileSync(file("generated.pem"), String(new X509Certificate(pem(name))));
+
   for (const name of ["known", "unknown"]) await make(name, name, null, SIGNERS.authority);
   trust("known");
   for (const [kind, extensions] of Object.entries(SIGNERS)) {
@@ -189,6 +190,7 @@ async function reachedBy(trustStoreLocation: string, chains: typeof CLIENTS): Pr
     logger: () => {},
     portName: "",
   });
+
   const reached: string[] = [];
   for (const [name, files] of Object.entries(chains)) {
     await using server = createServer({ key: pem(name), cert: files.map(pem).join("") }, (it) =>
@@ -211,9 +213,10 @@ describe.skipIf(!installed)(
   () => {
     beforeAll(async () => {
       directory = mkdtempSync(join(tmpdir(), "zoetrope-tls-"));
-      const [root, old, own] = ["root", "old", "own"].map(
-        (name) => new Authority(directory, name),
-      ) as [Authority, Authority, Authority];
+      const root = new Authority(directory, "root");
+      const old = new Authority(directory, "old");
+      const own = new Authority(directory, "own");
+
       for (const name of ["good", "sibling"]) {
         root.issue(name, `/CN=${name}`, { hosts: "DNS:client" });
       }
@@ -223,12 +226,14 @@ describe.skipIf(!installed)(
       new Authority(directory, "intermediate", root).issue("below", "/CN=below");
       old.issue("heir", "/CN=heir");
       old.issue("late", "/CN=late", { days: 0 });
+
       const run = (command: string) => execa("openssl", command.split(" "), { cwd: directory });
       await run("x509 -in old.pem -signkey old.key -days 0 -out old.pem");
       await run(
         "req -x509 -newkey rsa:2048 -nodes -keyout forged.pem -out forged.pem -subj /CN=forged " +
           "-CA good.crt -CAkey good.key",
       );
+
       await keyStore("both.jks", "JKS");
       await trustStore("both.jks", "root.pem");
       await keytool(

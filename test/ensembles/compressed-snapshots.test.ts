@@ -36,6 +36,7 @@ describe.skipIf(apacheClassPath === null)(
         const files = (pattern: RegExp) =>
           readdirSync(server.filesDir).filter((name) => pattern.test(name));
         const snapshots = () => files(/^snapshot\./);
+
         {
           await using zk = connect(server.address);
           for (const [at, value] of VALUES.entries()) await zk.create(`/${at}`, value);
@@ -48,12 +49,14 @@ describe.skipIf(apacheClassPath === null)(
             { everyMs: 1 },
           );
         }
+
         await server.kill();
         expect(snapshots().filter((name) => !name.endsWith(`.${method}`))).toEqual([]);
         // Without the first logs, only a snapshot has the first nodes.
         for (const name of files(/^log\./)) {
           if (Number.parseInt(name.slice(4), 16) < 20) rmSync(join(server.filesDir, name));
         }
+
         server.kind = reader;
         server.start();
         await server.serves();

@@ -152,10 +152,12 @@ test("with db.autocreate=false a server without data does not vote, and joins th
   }
   ensemble.startAll();
   await ensemble.serves();
+
   const writers = await startWriters(ensemble);
   await moreWrites(writers);
   await Promise.all(writers.map((writer) => writer.stop()));
   await Promise.all(writers.map(({ zk }) => zk.close()));
+
   const [emptied, other] = await ensemble.followers();
   const leader = await ensemble.leader();
   await ensemble.killAll();
@@ -166,6 +168,7 @@ test("with db.autocreate=false a server without data does not vote, and joins th
   // those that the emptied server has lost.
   await sleep(3000);
   expect([await emptied!.mode(), await leader.mode()]).toEqual([null, null]);
+
   other!.start();
   await ensemble.serves();
   expect(await emptied!.mode()).toBe("follower");

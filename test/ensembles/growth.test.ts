@@ -43,14 +43,17 @@ test(
       server.start();
     }
     await ensemble.serves();
+
     const old = await ensemble.leader();
     const zk = connect(old.address);
     await zk.create("/before", "1");
+
     for (const server of servers.slice(3)) {
       server.configure(whole);
       server.start();
     }
     await ensemble.serves();
+
     const first = servers.find((server) => server !== old) as ServerProcess;
     await first.kill();
     first.configure(
@@ -62,6 +65,7 @@ test(
     await zk.create("/during", "2");
     await zk.close();
     expect(first.log).toContain("differs from this server's: it lacks server.4; it lacks server.5");
+
     const late = connect((servers[4] as ServerProcess).address);
     await late.sync("/");
     expect((await late.getChildren("/")).toSorted()).toEqual(["before", "during", "zookeeper"]);
@@ -82,15 +86,18 @@ test(
       return zooCfg;
     });
     const [quorumPort, electionPort] = ports as [number, number];
+
     for (const epoch of [0, 1, ABSURD_EPOCH]) {
       await exchange(quorumPort, [followerInfo(follower.id, epoch)], 300);
     }
     await exchange(quorumPort, [followerInfo(99, ABSURD_EPOCH)], 300);
     for (const sid of [follower.id, 99]) await exchange(electionPort, [absurdVote(sid)], 300);
+
     expect(await leader.mode()).toBe("leader");
     expect(await follower.mode()).toBe("follower");
     await until("the refusals", () => leader.log.includes("no election can have reached round"));
     expect(leader.log).toMatch(/a learner was refused .*127\.0\.0\.1:\d+.*names epoch 2097150/);
+
     await leader.kill();
     const next = await ensemble.leader();
     leader.start();

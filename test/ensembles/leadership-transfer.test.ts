@@ -54,6 +54,7 @@ test("each server becomes the leader in turn; no request fails, and no client lo
   const writers = await Promise.all(
     ensemble.servers.map(({ id, address }) => SteadyWriter.start(address, `w${id}`)),
   );
+
   for (const successor of [1, 2, 3, 1]) {
     const before = await ensemble.leader();
     const outcome = await lead(String(successor), "--admin", admin);
@@ -71,6 +72,7 @@ test("each server becomes the leader in turn; no request fails, and no client lo
       writers.every(({ acknowledged }, i) => acknowledged.size > written[i]!),
     );
   }
+
   const [, second = "", third = ""] = admin.split(",");
   const nobody = `127.0.0.1:${(await freePorts(1))[0]}`;
   expect(await lead("3", "--admin", `${nobody},${second}`)).toEqual({
@@ -85,6 +87,7 @@ test("each server becomes the leader in turn; no request fails, and no client lo
       "The leader has not changed: server 4 is not a voting member of this ensemble.",
     ),
   });
+
   await Promise.all(writers.map((writer) => writer.stop()));
   // A lost connection would have made the results of its requests unknown; some were always in
   // progress.
@@ -104,6 +107,7 @@ test("a stopped leader that freezes past its time limit ends, although it then m
     settings: ["tickTime=8000", "syncLimit=1"],
   });
   const leader = await ensemble.leader();
+
   // This client never closes its side, so the server waits for it.
   const client = createConnection({
     host: "127.0.0.1",
@@ -116,6 +120,7 @@ test("a stopped leader that freezes past its time limit ends, although it then m
   connectRequest.writeInt32BE(16, 28);
   client.on("error", () => {}).write(connectRequest);
   await once(client, "data");
+
   const stopped = leader.stop(25_000);
   await once(client, "end");
   // If the process is frozen while it is idle, its timers fire before it reads anything.
@@ -127,6 +132,7 @@ test("a stopped leader that freezes past its time limit ends, although it then m
     ensemble.servers.filter((server) => server !== leader).map((server) => server.kill()),
   );
   await sleep(8200);
+
   leader.resume();
   expect(await stopped, leader.log).toBe(0);
   client.destroy();
@@ -171,10 +177,12 @@ test.skipIf(apacheClassPath === null)(
       ensemble.startAll();
       await ensemble.serves();
     }
+
     // The server with the smallest number does not open a closed election connection again.
     await lead("1", "--admin", admin);
     await ensemble.serves();
     expect((await ensemble.leader()).id).toBe(1);
+
     const [quorum, election, client] = await freePorts(3);
     const zk = connect(ensemble.servers[1]!.address);
     await zk.reconfig({ joining: [`server.4=127.0.0.1:${quorum}:${election}:observer;${client}`] });

@@ -24,6 +24,7 @@ test.skipIf(!isInstalled)(
     });
     await using writer = new InteractiveProgram(kazooPython!, [WRITER, ensemble.addresses]);
     await writer.hears(/ready/);
+
     const move = async (kind: ServerKind, ...options: readonly string[]): Promise<void> => {
       const check = (...more: readonly string[]) =>
         zoetrope("check-migration", ...options, ...more, ensemble.addresses);
@@ -54,6 +55,7 @@ test.skipIf(!isInstalled)(
       expect(output).toContain("Nothing is left to replace.");
       expect(exitCode).toBe(0);
     };
+
     await move("zoetrope");
     await move("apache", "--back");
     const [told] = await writer.say("", /\d+ writes, .*/);

@@ -55,11 +55,13 @@ async function workTogether(ensemble: Ensemble, path: string): Promise<void> {
   const other = clientOf(ensemble.server(3));
   await zk.create(path, "0");
   await zk.create(`${path}/e`, null, { ephemeral: true });
+
   const seen: string[] = [];
   await zk.getData(path, ({ type }) => seen.push(type));
   const sets = Array.from({ length: 300 }, (_, i) => zk.setData(path, `value ${i}`, i));
   expect((await Promise.all(sets)).at(-1)).toMatchObject({ version: 300 });
   expect(seen).toEqual(["NodeDataChanged"]);
+
   await other.sync(path);
   // Apache's leader may answer a sync of its own client before it has applied everything that is
   // committed.
@@ -70,9 +72,11 @@ async function workTogether(ensemble: Ensemble, path: string): Promise<void> {
     );
   }
   expect(String((await other.getData(path)).data)).toBe("value 299");
+
   await other.setData(path, "from the leader");
   await zk.sync(path);
   expect(String((await zk.getData(path)).data)).toBe("from the leader");
+
   const { sessionId } = zk;
   // The leader hears of this session only through the follower.
   await sleep(5000);
@@ -94,12 +98,14 @@ test("a Zoetrope observer learns from a follower, from the leader when that dies
     .poll(() => ensemble.server(4).ask("mntr"))
     .toMatch(/^zk_observer_master_id\t[123]$/m);
   await workTogether(ensemble, "/a");
+
   const zk = clientOf(ensemble.server(4));
   await zk.exists("/a");
   const states: string[] = [];
   void (async () => {
     for await (const state of zk.states()) states.push(state);
   })();
+
   await ensemble.server(1).kill();
   await until(
     "the leader to serve the observer",
@@ -107,16 +113,21 @@ test("a Zoetrope observer learns from a follower, from the leader when that dies
   );
   await zk.setData("/a", "after");
   expect(states).not.toContain("Disconnected");
+
   ensemble.server(1).start();
   await learnsFromFollower(ensemble);
   await zk.setData("/a", "returned");
   expect(states).not.toContain("Disconnected");
+
   const { log } = ensemble.server(4);
   expect(log).toContain("changing from the leader to a follower that accepts observers");
   // All voters have the same address here, so the observer may take server 1 for another one.
   // The kernel resets the connection if the killed master had unread input.
   expect(log).toMatch(
-    /the observer master is lost master=(\d) reason="(server \1 closed the connection|\w+ E(CONNRESET|PIPE))"/,
+    new RegExp(
+      String.raw`the observer master is lost master=(\d) ` +
+        String.raw`reason="(server \1 closed the connection|\w+ E(CONNRESET|PIPE))"`,
+    ),
   );
   expect(log).not.toContain("the leader is lost");
 });

@@ -45,6 +45,7 @@ for (const others of ["zoetrope", "apache"] as const) {
       });
       const victim = ensemble.server(1);
       await write(victim);
+
       await victim.kill();
       const { name, bytes } = flipBit(victim);
       victim.start();
@@ -53,10 +54,12 @@ for (const others of ["zoetrope", "apache"] as const) {
       expect(victim.log).toMatch(
         new RegExp(`ERROR .*${name} is damaged at offset \\d+.*code=DAMAGED`),
       );
+
       const aside = readdirSync(victim.filesDir).find(
         (one) => one.startsWith("damaged-") && one.endsWith(name),
       )!;
       expect(readFileSync(join(victim.filesDir, aside)).equals(bytes)).toBe(true);
+
       await (await ensemble.leader()).kill();
       await ensemble.leader();
       await victim.serves();
@@ -74,13 +77,16 @@ test("the last copy of committed txns is kept, and salvage continues from it", {
   await c.stop();
   await ensemble.serves();
   await write(a);
+
   await ensemble.killAll();
   b.wipe();
   for (const server of [b, c]) server.start();
   await ensemble.serves();
+
   a.start();
   expect(await a.ended).toBe(1);
   expect(a.log).toContain("HISTORY_AT_STAKE");
+
   const salvage = () =>
     zoetrope(
       "salvage",
@@ -95,6 +101,7 @@ test("the last copy of committed txns is kept, and salvage continues from it", {
   expect(await salvage()).toMatchObject({ exitCode: 1 });
   await ensemble.stopAll();
   expect(await salvage()).toMatchObject({ exitCode: 0 });
+
   ensemble.startAll();
   await ensemble.serves();
   for (const server of ensemble.servers) expect(await countAt(server)).toBe(NODES);
@@ -106,6 +113,7 @@ test("salvage finds the best of the damaged copies, and says what is lost", {
   await using ensemble = await startEnsemble({ servers: 3, settings: ["preAllocSize=64"] });
   await write(ensemble.server(1));
   await ensemble.killAll();
+
   for (const server of ensemble.servers) {
     const log = readdirSync(server.filesDir).find((one) => one.startsWith("log."))!;
     flipBit(
@@ -114,18 +122,21 @@ test("salvage finds the best of the damaged copies, and says what is lost", {
     );
   }
   ensemble.server(3).wipe();
+
   const directories = ensemble.servers.map(({ dataDir }) => dataDir);
   for (const options of [[], ["--servers=3"]]) {
     expect((await zoetrope("salvage", directories[0]!, "--apply", ...options)).output).toContain(
       "would split",
     );
   }
+
   const { output } = await zoetrope("salvage", ...directories);
   expect(output).toContain(`continues from ${directories[1]}`);
   expect(output).toMatch(/Lost: the txns of .* after 0x\w+29, up to 0x\w+34/);
   expect(await zoetrope("salvage", ...directories, "--apply", "--servers=3")).toMatchObject({
     exitCode: 0,
   });
+
   ensemble.startAll();
   await ensemble.serves();
   for (const server of ensemble.servers) expect(await countAt(server)).toBe(40);

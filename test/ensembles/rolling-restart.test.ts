@@ -18,6 +18,7 @@ test("all servers are restarted in turn: clients of the others do not notice, an
     ensemble.servers.map(({ id, address }) => SteadyWriter.start(address, `w${id}`, SESSION_MS)),
   );
   const sessions = writers.map((writer) => writer.zk.sessionId);
+
   const leader = await ensemble.leader();
   const pauses: number[] = [];
   const leaders = new Set([leader.id]);
@@ -39,6 +40,7 @@ test("all servers are restarted in turn: clients of the others do not notice, an
     leaders.add((await ensemble.leader()).id);
   }
   expect(leaders.size).toBeGreaterThan(1);
+
   await Promise.all(writers.map((writer) => writer.stop()));
   expect(writers.map((writer) => writer.zk.sessionId)).toEqual(sessions);
   for (const { ephemeral } of writers) expect(await zk.exists(ephemeral)).not.toBeNull();
@@ -47,6 +49,7 @@ test("all servers are restarted in turn: clients of the others do not notice, an
     invented: [],
   });
   await Promise.all([zk, ...writers.map((writer) => writer.zk)].map((client) => client.close()));
+
   const longest = pauses.map((pause) => pause.toFixed(0)).join(", ");
   process.stdout.write(
     `Servers restarted in turn. Longest pauses of writers on the others: ${longest} ms\n`,

@@ -1,4 +1,8 @@
-/** A client that writes continuously and records acknowledged writes, while servers are killed. */
+/**
+ * The load of the ensemble tests: a client that writes continuously while servers are killed, and
+ * records which writes were acknowledged. Afterwards, `loadOf` and `differences` show whether a
+ * server has lost any of them.
+ */
 
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
 import { sleep } from "../../linearizability/cluster/until.ts";
@@ -7,9 +11,10 @@ import { connect } from "./one-session.ts";
 
 /** Number of concurrent writes, so that some are in progress at every crash. */
 const DEPTH = 8;
+
 /**
- * Between two writes of one of them. Without it, most of the tests' time goes into more writes than
- * they need.
+ * Each of the concurrent loops pauses for this long between two writes. Without the pause, most of
+ * the tests' time would go into more writes than they need.
  */
 const PAUSE_MS = 40;
 const PAUSE_AFTER_LOSS_MS = 20;
@@ -17,11 +22,14 @@ const PAUSE_AFTER_LOSS_MS = 20;
 export class SteadyWriter {
   readonly zk: ZooKeeper;
   readonly name: string;
+
   /** Data of acknowledged creates by path, and paths whose result is unknown. */
   readonly acknowledged = new Map<string, string>();
   readonly unknown = new Set<string>();
+
   /** Longest time in ms between two acknowledgements; set it to 0 to measure from now on. */
   pauseMs = 0;
+
   #acknowledgedAtMs = performance.now();
   #stopped = false;
   #sequence = 0;
@@ -52,7 +60,9 @@ export class SteadyWriter {
 
   async #write(): Promise<void> {
     while (!this.#stopped) {
-      const path = `/load/${this.name}-${++this.#sequence}`;
+      this.#sequence += 1;
+      const path = `/load/${this.name}-${this.#sequence}`;
+
       try {
         await this.zk.create(path, path);
         this.acknowledged.set(path, path);
@@ -76,10 +86,12 @@ export async function loadOf(server: ServerProcess): Promise<Map<string, string>
     await zk.connected();
     await zk.sync("/load");
     const paths = (await zk.getChildren("/load")).map((name) => `/load/${name}`);
+
     const found = new Map<string, string>();
     const read = async (path: string) => {
       found.set(path, (await zk.getData(path)).data?.toString() ?? "");
     };
+
     // Read in batches, so that not all replies are in memory at once.
     for (let i = 0; i < paths.length; i += 1000) {
       await Promise.all(paths.slice(i, i + 1000).map(read));
@@ -104,5 +116,6 @@ export function differences(
     }
     for (const path of unknown) known.add(path);
   }
+
   return { lost, invented: [...found.keys()].filter((path) => !known.has(path)) };
 }

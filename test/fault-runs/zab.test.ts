@@ -50,13 +50,15 @@ describe.skipIf(!isInstalled)(
         4925,
         "3.9.3",
         "3.9.4",
-        `server-leads,${LEADS},${JOINS},propose,commit,peers-crash,peer-leads,${LEADS},propose,commit,${JOINS},peers-crash,server-leads`,
+        `server-leads,${LEADS},${JOINS},propose,commit,peers-crash,` +
+          `peer-leads,${LEADS},propose,commit,${JOINS},peers-crash,server-leads`,
       ],
       [
         5094,
         "3.9.4",
         "zoetrope",
-        `peer-leads,${LEADS},${JOINS},propose,commit,propose,ACK,link-breaks,peers-crash,peer-leads,${LEADS},FOLLOWERINFO,ACKEPOCH,propose,commit,link-breaks`,
+        `peer-leads,${LEADS},${JOINS},propose,commit,propose,ACK,link-breaks,peers-crash,` +
+          `peer-leads,${LEADS},FOLLOWERINFO,ACKEPOCH,propose,commit,link-breaks`,
       ],
     ])(
       "ZOOKEEPER-%d is reported for %s, and not for %s",

@@ -1,4 +1,7 @@
-/** Requests that follow the protocol's grammar, with extreme sizes, counts and names. */
+/**
+ * Generates the requests of the fuzzer (`npm run check:fuzz`). They follow the client protocol's
+ * grammar, but have extreme sizes, counts and names, and some are corrupted.
+ */
 import type { Acl } from "../../spec/vocabulary.ts";
 import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
 import { AddWatchMode, OpCode } from "../../src/common/protocol/opcodes.ts";
@@ -9,6 +12,7 @@ const COUNTS = [0, 1, 2, 30, 700, 6000];
 const LENGTHS = [1, 20, 900, 30_000, 400_000];
 const HOSTILE_INTS = [-1, -2, 0, 1, 0x7fffffff, -0x80000000, 0x00ffffff, 65_536];
 const NAMES = ["a", "b", "é", "\u001b[2J", "\u202e", "%s", "zookeeper", ".", ""];
+
 /**
  * The maximum size of a request: slightly above the server's limit, which is therefore exceeded now
  * and then.
@@ -29,10 +33,12 @@ export class HostileRequests {
     const writer = new JuteWriter();
     write(writer);
     const record = Buffer.from(writer.take().subarray(0, MAX_BYTES));
+
     if (record.length >= 4 && this.#random.chance(0.15)) {
       const at = this.#random.below(Math.min(record.length - 3, 200));
       record.writeInt32BE(this.#random.pick(HOSTILE_INTS), at);
     }
+
     return [type, (w) => w.raw(record)];
   }
 

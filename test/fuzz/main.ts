@@ -7,9 +7,9 @@ import { fuzz } from "./fuzz-run.ts";
 
 const command = commandLine(
   "npm run check:fuzz --",
-  `Clients that send requests by the protocol's grammar, with hostile sizes, counts, numbers and orders, and one
-  that means well. Nothing may be thrown, the well-behaved one is always answered at once, and everything is
-  given back in the end. A seed repeats a run.
+  `Clients that send requests by the protocol's grammar, with hostile sizes, counts, numbers and
+  orders, and one that means well. Nothing may be thrown, the well-behaved one is always answered at
+  once, and everything is given back in the end. A seed repeats a run.
 
   Exit code: 0 nothing was found, 1 a run failed, 2 wrong usage.`,
 )
@@ -25,6 +25,7 @@ await runTool(command, ({ seconds, steps, seed: onlySeed }) => {
   let longestTurnMs = 0;
   let slowestSeed = seed;
   let failed = 0;
+
   do {
     const outcome = fuzz(seed, steps);
     runs++;
@@ -33,15 +34,18 @@ await runTool(command, ({ seconds, steps, seed: onlySeed }) => {
       longestTurnMs = outcome.longestTurnMs;
       slowestSeed = seed;
     }
+
     if (outcome.problem !== null) {
       failed++;
       process.stdout.write(
-        `seed ${seed}: ${outcome.problem}\n  npm run check:fuzz -- --seed ` +
-          `${seed} --steps ${steps}\n`,
+        `seed ${seed}: ${outcome.problem}\n` +
+          `  npm run check:fuzz -- --seed ${seed} --steps ${steps}\n`,
       );
     }
+
     seed++;
   } while (onlySeed === undefined && performance.now() < endMs);
+
   process.stdout.write(
     `${runs} runs, ${requests} requests, ${failed} failed; ` +
       `the longest turn took ${longestTurnMs.toFixed(0)} ms (seed ${slowestSeed})\n`,

@@ -1,3 +1,4 @@
+/** Extracts the examples from the pages of docs/guide, so that tests can compile and run them. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
@@ -5,9 +6,8 @@ import { inCheckout } from "../../src/testing/support/checkout.ts";
 export const GUIDE = inCheckout("docs/guide");
 
 /** The code blocks of one language on a page of the guide. */
-export const blocksOf = (page: string, language: string): string[] =>
-  [
-    ...readFileSync(join(GUIDE, page), "utf8").matchAll(
-      new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\``, "gms"),
-    ),
-  ].map((match) => match[1] as string);
+export function blocksOf(page: string, language: string): string[] {
+  const text = readFileSync(join(GUIDE, page), "utf8");
+  const block = new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\``, "gms");
+  return [...text.matchAll(block)].map((match) => match[1] as string);
+}

@@ -50,6 +50,7 @@ test("every example compiles in strict TypeScript", async () => {
       return source.includes("@jest/globals") ? [] : file;
     }),
   );
+
   const sources = Object.entries(entries()).map(([name, file]) => [
     `zoetrope${name.slice(1)}`,
     [inCheckout(file.replace(/build\/(.*)\.js/, "$1.ts"))],
@@ -63,6 +64,7 @@ test("every example compiles in strict TypeScript", async () => {
     join(EXTRACTED, "tsconfig.json"),
     JSON.stringify({ extends: "../../tsconfig.json", compilerOptions, files, include: [] }),
   );
+
   const { all } = await execa("tsc", ["-p", EXTRACTED], {
     preferLocal: true,
     reject: false,
@@ -116,6 +118,7 @@ test.skipIf(!curl)(
     const [client, admin] = await freePorts(2);
     const here = (text: string): string =>
       text.replaceAll(":2181", `:${client}`).replaceAll("8080", `${admin}`);
+
     const [config] = blocksOf("operate.md", "ini");
     writeFileSync(
       join(directory, "zoo.cfg"),
@@ -129,6 +132,7 @@ test.skipIf(!curl)(
         join(directory, `zk${id}.log`),
       );
     }
+
     const [start, ...others] = blocksOf("operate.md", "sh");
     const script = [
       `set -e; PATH="${directory}/bin:$PATH"`,
@@ -138,6 +142,7 @@ test.skipIf(!curl)(
       "zoetrope cli -server 127.0.0.1:2181 create /app 1",
       ...others,
     ];
+
     const { all, exitCode } = await execa("bash", ["-c", here(script.join("\n"))], {
       cwd: directory,
       all: true,
@@ -145,7 +150,11 @@ test.skipIf(!curl)(
       timeout: 50_000,
     });
     expect(all).toMatch(
-      /The nodes are the same\.[\s\S]*Nodes to create: 0;[\s\S]*restored is ready[\s\S]*server 2, the leader, was paused\.[\s\S]*Nothing is damaged\.$/m,
+      new RegExp(
+        /The nodes are the same\.[\s\S]*Nodes to create: 0;[\s\S]*restored is ready[\s\S]*/.source +
+          /server 2, the leader, was paused\.[\s\S]*Nothing is damaged\.$/.source,
+        "m",
+      ),
     );
     expect(exitCode).toBe(0);
   },

@@ -103,8 +103,10 @@ test("every export can be imported, and required, without a warning", async () =
 test("every module can be parsed by this version of Node.js", async () => {
   const modules = shipped().filter((file) => file.endsWith(".js"));
   expect(modules).toContain("src/cli/main.js");
-  const source = `const { readFileSync } = require("node:fs"); const { SourceTextModule } = require("node:vm");
-    for (const file of process.argv.slice(2)) new SourceTextModule(readFileSync(file, "utf8"), { identifier: file });`;
+  const source = `const { readFileSync } = require("node:fs"); \
+const { SourceTextModule } = require("node:vm");
+    for (const file of process.argv.slice(2)) \
+new SourceTextModule(readFileSync(file, "utf8"), { identifier: file });`;
   writeFileSync(join(project, "parse.cjs"), source);
   const options = ["--experimental-vm-modules", "--no-warnings", "parse.cjs"];
   const { stderr } = await execa(
@@ -121,10 +123,13 @@ test("every module can be parsed by this version of Node.js", async () => {
 test("programs for the older clients work with their package names", async () => {
   const source = `const { createClient, CreateMode } = require("node-zookeeper-client");
     const ZooKeeper = require("zookeeper");
-    console.log(typeof createClient, CreateMode.EPHEMERAL, new ZooKeeper("a:1").state, ZooKeeper.ZOO_EPHEMERAL);`;
+    console.log(typeof createClient, CreateMode.EPHEMERAL, \
+new ZooKeeper("a:1").state, ZooKeeper.ZOO_EPHEMERAL);`;
   expect(await run("older.cjs", source)).toBe("function 1 0 1");
-  const named = `import zookeeper, { createClient, State } from "node-zookeeper-client"; import { constants } from "zookeeper";
-    console.log(createClient === zookeeper.createClient, State.EXPIRED.code, constants.ZOO_EPHEMERAL);`;
+  const named = `import zookeeper, { createClient, State } from "node-zookeeper-client"; \
+import { constants } from "zookeeper";
+    console.log(createClient === zookeeper.createClient, \
+State.EXPIRED.code, constants.ZOO_EPHEMERAL);`;
   expect(await run("older.mjs", named)).toBe("true -122 1");
 });
 
@@ -146,7 +151,8 @@ test("a process that imports and requires the package has one copy of it", async
 });
 
 test("a process ends by itself if its ensemble is stopped, or forgotten, while recipes wait", async () => {
-  const source = `import { acquireLock, dequeue } from "zoetrope/recipes"; import { TestEnsemble } from "zoetrope/testing";
+  const source = `import { acquireLock, dequeue } from "zoetrope/recipes"; \
+import { TestEnsemble } from "zoetrope/testing";
     for (const stops of [true, false]) {
       const ensemble = await TestEnsemble.start();
       const zk = ensemble.connect();
@@ -162,6 +168,7 @@ test("the types are valid in strict TypeScript", async () => {
   for (const name of ["@types", "undici-types"]) {
     symlinkSync(join(ROOT, "node_modules", name), join(project, "node_modules", name));
   }
+
   writeFileSync(
     join(project, "user.mts"),
     `import { connect, NoNode, type Stat } from "zoetrope";
@@ -182,6 +189,7 @@ test("the types are valid in strict TypeScript", async () => {
      // @ts-expect-error: there is no such operation
      zk.dance();`,
   );
+
   const compiler = inCheckout("node_modules/.bin/tsc");
   const options = [
     "--strict",
@@ -225,7 +233,9 @@ test("the trace decoder contains only a small part of effect, and its licence", 
   expect(code.length).toBeLessThan(500_000);
 });
 
-/** Runs the installed `zoetrope explain` on a trace of server 1 with these lines after its first. */
+/**
+ * Runs the installed `zoetrope explain` on a trace of server 1 with these lines after its first.
+ */
 async function explainTrace(...lines: readonly unknown[][]) {
   const header = {
     format: 1,
@@ -328,7 +338,8 @@ test("the client package works alone, has no server, has source maps, and instal
   expect((await execa(process.execPath, args, { cwd, reject: false })).stderr).toMatch(
     /client\/connect\.ts:\d+/,
   );
-  const source = `import { connect } from "zoetrope-client"; import { acquireLock } from "zoetrope-client/recipes";
+  const source = `import { connect } from "zoetrope-client"; \
+import { acquireLock } from "zoetrope-client/recipes";
     console.log(typeof connect, typeof acquireLock);`;
   expect(await run("client-alone.mjs", source, { cwd })).toBe("function function");
 
@@ -340,13 +351,15 @@ test("the client package works alone, has no server, has source maps, and instal
       recursive: true,
     },
   );
-  const together = `import { connect, NoNode } from "zoetrope-client"; import { acquireLock } from "zoetrope-client/recipes";
+  const together = `import { connect, NoNode } from "zoetrope-client"; \
+import { acquireLock } from "zoetrope-client/recipes";
     import { TestEnsemble } from "zoetrope/testing";
     const ensemble = await TestEnsemble.start();
     const zk = connect(ensemble.connectString);
     const { lost } = await acquireLock(zk, "/a/lock");
     await ensemble.expire(zk);
     await acquireLock(ensemble.connect(), "/b/lock");
-    console.log(lost.aborted, await ensemble.connect().getData("/c").catch((error) => error instanceof NoNode));`;
+    console.log(lost.aborted, await ensemble.connect().getData("/c")\
+.catch((error) => error instanceof NoNode));`;
   expect(await run("together.mjs", together)).toBe("true true");
 });

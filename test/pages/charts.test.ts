@@ -133,6 +133,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
       await button("Fit").click();
       await expect.poll(drawing).toEqual(home);
     };
+
     await page.mouse.move(100, 300);
     await changes(page.mouse.wheel(0, -200));
     await changes(
@@ -145,6 +146,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     for (const key of ["+", "-", "ArrowLeft", "ArrowDown"]) {
       await changes(pane("leader").press(key));
     }
+
     await button("Zoom in").click();
     await button("leading.broadcast").click();
     await details().waitFor();
@@ -214,6 +216,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     ];
     const fire = (name: string) =>
       page.getByRole("region", { name: "Events" }).getByRole("button", { name }).first().click();
+
     for (const name of [
       ...events,
       "NEWLEADER [namesNewEpoch]",
@@ -231,6 +234,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
       /PROPOSAL.*send ACK.*COMMIT/s,
     );
     await details().getByText("Fired UPTODATE: packet.send ACK, learner.open.").waitFor();
+
     await button("Step back").click();
     await expect
       .poll(() => labels(".walked"))
@@ -248,6 +252,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     await expect
       .poll(() => labels(".marked", pane("learner-handler")))
       .toContain("ACK to awaitingStart");
+
     await clickArrow("at once to leading.broadcast");
     await expect
       .poll(() => labels(".marked", pane("learner-handler")))
@@ -256,6 +261,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     await expect
       .poll(() => labels(".marked", pane("follower")))
       .toContain("following.discovery.awaitingLeaderInfo");
+
     await button(
       /^LEADERINFO \[sameEpoch\]/,
       page.getByRole("region", { name: "Taken by follower" }),

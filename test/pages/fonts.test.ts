@@ -37,9 +37,8 @@ test.skipIf(browser === "")(
       // Up to date, as stale.test.ts checks.
       const charts = join(import.meta.dirname, "../../docs/charts");
       const pictures = readdirSync(charts).filter((name) => name.endsWith(".svg"));
-      const page =
-        "<meta " +
-        `charset="utf-8">${pictures.map((name) => readFileSync(join(charts, name), "utf8")).join("")}`;
+      const drawings = pictures.map((name) => readFileSync(join(charts, name), "utf8"));
+      const page = `<meta charset="utf-8">${drawings.join("")}`;
       writeFileSync(join(folder, "page.html"), `${page}<script>${MEASURE}</script>`);
       const { stdout } = await execa(browser, [
         "--headless",

@@ -113,6 +113,7 @@ describe.skipIf(executablePath === "")("the lab (needs chromium)", () => {
     });
     await ensemble.run(UNTIL_MS);
     ensemble.stop();
+
     const told = await page.evaluate(
       async ([seed, untilMs]) => {
         const { zoetrope } = globalThis as unknown as {
@@ -130,6 +131,7 @@ describe.skipIf(executablePath === "")("the lab (needs chromium)", () => {
       },
       [SEED, UNTIL_MS] as const,
     );
+
     expect(lines).toBeGreaterThan(100);
     expect(createHash("sha256").update(told.join("")).digest("hex")).toBe(hash.digest("hex"));
   }, 60_000);

@@ -23,7 +23,8 @@ const INSPECTOR = `<script>
 const actors = new Set();
 addEventListener("message", ({ data }) => {
   if (typeof data?.type !== "string" || typeof data._version !== "string") return;
-  if (data.type === "@xstate.actor") actors.add(data.name + " " + JSON.stringify(data.snapshot.value));
+  if (data.type === "@xstate.actor") \
+actors.add(data.name + " " + JSON.stringify(data.snapshot.value));
   document.title = data.type;
   document.body.textContent = [...actors].sort().join("; ");
 });
@@ -46,6 +47,7 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
     const members = Object.fromEntries(
       IDS.map((id) => [`server.${id}`, `127.0.0.1:${portsOf(id)[2]}:${portsOf(id)[3]}`]),
     );
+
     servers = await Promise.all(
       IDS.map((serverId) => {
         const [clientPort, adminPort] = portsOf(serverId);
@@ -66,6 +68,7 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
         });
       }),
     );
+
     browser = await chromium.launch({
       executablePath,
       args: ["--host-resolver-rules=MAP foreign.example 127.0.0.1"],
@@ -83,10 +86,12 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
     const zk = connect(clients);
     await zk.connected();
     await zk.create("/app", "");
+
     const page = await browser.newPage();
     const errors: string[] = [];
     page.on("pageerror", (error) => errors.push(String(error)));
     await page.goto(`http://${admin[0]}/?with=${admin.slice(1).join(",")}`);
+
     await page.getByRole("tab", { name: "Messages" }).click();
     await page.getByRole("button", { name: "Last election" }).click();
     await page.getByText(/^Epoch 1, .* messages within \d+ ms/).waitFor();
@@ -97,6 +102,7 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
     for (const name of ["FOLLOWERINFO", "LEADERINFO", "ACKEPOCH", "NEWLEADER", "ACK", "UPTODATE"]) {
       await expect.poll(titles).toMatch(new RegExp(`Server \\d to Server \\d: ${name}\\b`));
     }
+
     await page.getByRole("button", { name: "Now" }).click();
     await page.getByText("Idle servers exchange only pings, which are not shown.").waitFor();
     await expect
@@ -105,6 +111,7 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
         return titles();
       })
       .toMatch(/Server \d to Server \d: PROPOSAL ×\d+ 0x1000/);
+
     await zk.close();
     expect(errors).toEqual([]);
   }, 60_000);
@@ -133,6 +140,7 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
       route.fulfill({ contentType: "text/html", body: INSPECTOR }),
     );
     await page.goto(`http://${admin[0]}/inspector?with=${admin.slice(1).join(",")}`);
+
     const body = page.frameLocator("iframe").locator("body");
     await expect
       .poll(() => body.textContent())
@@ -142,6 +150,7 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
       await expect.poll(() => body.textContent()).toContain(`server ${id}: election`);
     }
     await expect.poll(() => body.textContent()).toMatch(/server \d: learner\.\d+ "streaming"/);
+
     const others = servers.splice(0, 1);
     others[0]?.stop();
     await others[0]?.ended;

@@ -23,6 +23,7 @@ test("its identities are those of ACLs, also for writes through a follower", asy
     "tokens.mjs": source,
     "tokens.json": '{ "t1": ["ann", "admins"], "t2": ["bob"] }',
   });
+
   const settings = [
     `authProvider.1=${directory}/tokens.mjs`,
     "enforce.auth.enabled=true",
@@ -30,6 +31,7 @@ test("its identities are those of ACLs, also for writes through a follower", asy
   ];
   await using ensemble = await startEnsemble({ servers: 3, settings });
   const [follower] = await ensemble.followers();
+
   const clientWith = async (token: string) => {
     const zk = connect(`127.0.0.1:${follower!.clientPort}`);
     onTestFinished(() => zk.close());
@@ -38,6 +40,7 @@ test("its identities are those of ACLs, also for writes through a follower", asy
   };
   const ann = await clientWith("t1");
   const bob = await clientWith("t2");
+
   await ann.create("/a", "", { acl: [{ perms: 31, scheme: "token", id: "admins" }] });
   await ann.setData("/a", "changed");
   await expect(bob.setData("/a", "")).rejects.toThrow(NoAuth);

@@ -9,10 +9,10 @@ import { execa, execaSync } from "execa";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
 import { until } from "../../linearizability/cluster/until.ts";
 
-/** Not in the PATH of a normal user. */
-const [KDC, ADMIN, DATABASE] = ["krb5kdc", "kadmin.local", "kdb5_util"].map(
-  (name) => `/usr/sbin/${name}`,
-) as [string, string, string];
+// MIT's programs, which are not in the PATH of a normal user.
+const KDC = "/usr/sbin/krb5kdc";
+const ADMIN = "/usr/sbin/kadmin.local";
+const DATABASE = "/usr/sbin/kdb5_util";
 
 /** Whether a realm can be started. */
 export const kerberos: boolean = [KDC, ADMIN, DATABASE].every((file) => existsSync(file));
@@ -32,11 +32,15 @@ export class KerberosRealm implements AsyncDisposable {
     this.#environment = { KRB5_CONFIG: this.config, KRB5_KDC_PROFILE: join(directory, "kdc.conf") };
   }
 
-  /** `encryption`: types of keys and tickets, as in krb5.conf. */
+  /**
+   * Creates a realm in `directory` and starts its KDC. `encryption` lists the types of keys and
+   * tickets, as in krb5.conf.
+   */
   static async start(directory: string, name: string, encryption: string): Promise<KerberosRealm> {
     mkdirSync(directory, { recursive: true });
     const realm = new KerberosRealm(directory, name);
     const [port] = (await freePorts(1)) as [number];
+
     writeFileSync(
       realm.config,
       `[libdefaults]
@@ -55,6 +59,7 @@ export class KerberosRealm implements AsyncDisposable {
   }
 `,
     );
+
     writeFileSync(
       join(directory, "kdc.conf"),
       `[kdcdefaults]
@@ -68,6 +73,7 @@ export class KerberosRealm implements AsyncDisposable {
   }
 `,
     );
+
     realm.#run(DATABASE, "create", "-s", "-r", name, "-P", "a password of the database");
     realm.#process = startKdc(name, realm.#environment);
     await until("the KDC to listen", () => accepts(port));

@@ -39,6 +39,7 @@ describe.skipIf(!possible)(`Kerberos logins${unless(possible, missing)}`, () => 
       jaas,
       `Client { com.sun.security.auth.module.Krb5LoginModule required ${options}; };`,
     );
+
     const properties = {
       "java.security.auth.login.config": jaas,
       "java.security.krb5.conf": realm.config,
@@ -54,6 +55,7 @@ describe.skipIf(!possible)(`Kerberos logins${unless(possible, missing)}`, () => 
       "-server",
       server,
     ];
+
     const { all } = await execa("java", [...java, ...main, ...command], {
       all: true,
       reject: false,
@@ -95,6 +97,7 @@ describe.skipIf(!possible)(`Kerberos logins${unless(possible, missing)}`, () => 
     for (const user of ["alice", "bob"]) realm.keytab(user);
     await using ensemble = await serverOf(realm, realm.keytab(SERVICE));
     const { addresses } = ensemble;
+
     const created = await shell(
       realm,
       "alice",

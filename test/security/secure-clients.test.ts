@@ -91,16 +91,20 @@ describe.skipIf(!openssl)(`a server with TLS and SASL${unless(openssl, "openssl"
     }
     symlinkSync("first", file("..data"));
     symlinkSync("..data/tls.pem", file("tls.pem"));
+
     authority.issue("ann", "/C=US/O=Org, Inc/CN=ann");
     authority.issue("revoked", "/CN=revoked");
     authority.issue("expired", "/CN=expired", { days: 0 });
     new Authority(directory, "unknown").issue("foreign", "/CN=foreign");
     const crl = authority.revoke("revoked");
+
     writeFileSync(
       file("jaas.conf"),
       `Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_bob="secret"; };
-       Client { org.apache.zookeeper.server.auth.DigestLoginModule required username="bob" password="secret"; };`,
+       Client { org.apache.zookeeper.server.auth.DigestLoginModule required \
+username="bob" password="secret"; };`,
     );
+
     securePort = (await freePorts(1))[0]!;
     const settings = [
       "tickTime=2000",
@@ -209,11 +213,13 @@ describe.skipIf(!openssl)(`a server with TLS and SASL${unless(openssl, "openssl"
     await zk.create("/typescript", "x", { acl: [{ perms: 31, scheme: "sasl", id: "bob" }] });
     expect(String((await zk.getData("/typescript")).data)).toBe("x");
     await zk.close();
+
     const unknown = connectClient(`127.0.0.1:${securePort}`, {
       tls,
       sasl: { ...sasl, password: "guess" },
     });
     await expect(unknown.getData("/typescript")).rejects.toThrow("AuthFailed");
+
     const stores = `zookeeper.client.secure=true
 zookeeper.ssl.keyStore.location=${file("ann.pem")}
 zookeeper.ssl.trustStore.location=${authority.certificate}
@@ -226,6 +232,7 @@ java.security.auth.login.config=${file("jaas.conf")}\n`;
       file("client.cfg"),
     ];
     expect((await zoetrope("cli", ...options, "get", "/typescript")).output).toMatch(/^x$/m);
+
     const env = { CLIENT_JVMFLAGS: `-Xmx1g ${stores.replace(/^(?=.)/gm, "-D")}` };
     const { stdout } = await execa(
       here("../../bin/zkCli.sh"),

@@ -108,6 +108,7 @@ describe.skipIf(!openssl)(`servers with TLS between them${unless(openssl, "opens
       const right = jaas("right.conf", "pw");
       vi.stubEnv("JAVA_TOOL_OPTIONS", `-Djava.security.auth.login.config=${right}`);
       onTestFinished(() => void vi.unstubAllEnvs());
+
       const logins = ["enableSasl", "learnerRequireSasl", "serverRequireSasl"].map(
         (key) => `quorum.auth.${key}=true`,
       );
@@ -118,10 +119,12 @@ describe.skipIf(!openssl)(`servers with TLS between them${unless(openssl, "opens
         `java.security.auth.login.config=${right}`,
       ];
       const kind = ["zoetrope", "zoetrope", "apache"] as const;
+
       await using ensemble = await startEnsemble({ servers: 3, kind, settings, start: false });
       for (const server of ensemble.servers) set(server, "onlySecure");
       ensemble.startAll();
       await ensemble.serves();
+
       const [first, second] = ensemble.servers as [ServerProcess, ServerProcess];
       await first.kill();
       first.set("java.security.auth.login.config", jaas("wrong.conf", "guess"));
@@ -145,6 +148,7 @@ describe.skipIf(!openssl)(`servers with TLS between them${unless(openssl, "opens
       ServerProcess,
       ServerProcess,
     ];
+
     for (const [pem, message] of [
       [unknown, 'its certificate of "foreign" is refused'],
       [elsewhere, "it was made for IP Address:192.0.2.1, not for 127.0.0.1"],
@@ -156,9 +160,11 @@ describe.skipIf(!openssl)(`servers with TLS between them${unless(openssl, "opens
       expect(await third.mode()).toBeNull();
       await third.kill();
     }
+
     third.set("ssl.quorum.keyStore.location", certificate);
     third.start();
     await ensemble.serves();
+
     const zooCfg = readFileSync(join(first.directory, "zoo.cfg"), "utf8");
     const port = Number(/^server\.1=127\.0\.0\.1:\d+:(\d+)/m.exec(zooCfg)?.[1]);
     const plain = connectPlain({ host: "127.0.0.1", port }).on("error", () => {});

@@ -44,10 +44,11 @@ const STORES = {
 function lines(prefix: string, settings: Settings): string {
   return Object.entries({ ...STORES, ...settings })
     .filter(([, value]) => value !== "")
-    .map(
-      ([key, value]) =>
-        `${key === "crl.location" ? "zoetrope" : "zookeeper"}.${prefix}${key}=${key.endsWith("location") ? file(value) : value}\n`,
-    )
+    .map(([key, value]) => {
+      const namespace = key === "crl.location" ? "zoetrope" : "zookeeper";
+      const text = key.endsWith("location") ? file(value) : value;
+      return `${namespace}.${prefix}${key}=${text}\n`;
+    })
     .join("");
 }
 
@@ -331,10 +332,12 @@ describe.skipIf(!openssl)(`trust${unless(openssl, "openssl")}`, () => {
     copyFileSync(file("trusted.pem"), file("changing.pem"));
     const port = await echoing("secureClient", { "trustStore.location": "changing.pem" }, log);
     expect(await isAnswered(port, peer("good"))).toBe(true);
+
     copyFileSync(file("intermediate.pem"), file("changing.pem"));
     await vi.waitFor(() => expect(log.join()).toContain("were reloaded"), 10_000);
     expect(await isAnswered(port, peer("good"))).toBe(false);
     expect(await isAnswered(port, peer("below"))).toBe(true);
+
     const options = {
       host: HOST,
       port,
@@ -347,6 +350,7 @@ describe.skipIf(!openssl)(`trust${unless(openssl, "openssl")}`, () => {
     onTestFinished(() => void [first.destroy(), second.destroy()]);
     await once(second, "secureConnect");
     expect(second.isSessionReused()).toBe(false);
+
     const outcome = await new Promise((resolve) =>
       second.on("error", resolve).renegotiate({}, resolve),
     );
