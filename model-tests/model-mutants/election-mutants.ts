@@ -4,7 +4,11 @@
  */
 
 import { assign } from "xstate";
-import type { ElectionContext, ElectionEvent } from "../../spec/election/counting.ts";
+import {
+  beatsProposal,
+  type ElectionContext,
+  type ElectionEvent,
+} from "../../spec/election/counting.ts";
 import { electionMachine } from "../../spec/election/election.machine.ts";
 import { beats, sameSettledVote, sameVote } from "../../spec/election/vote-order.ts";
 import { ELECTION_GOALS } from "../../spec/invariants/election.invariants.ts";
@@ -245,6 +249,10 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     story: "A delayed vote of the previous election replaces this round's vote of the same server.",
     chart: guarded({
       olderRound: () => false,
+      sameRoundBetterVote: (step) => {
+        const notification = notificationFrom(step, "LOOKING");
+        return notification !== null && beatsProposal(step.context, notification);
+      },
       sameRound: (step) => notificationFrom(step, "LOOKING") !== null,
     }),
     killer: "E5 BallotsOfThisRound",
