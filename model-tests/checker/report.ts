@@ -73,7 +73,8 @@ export function detailLines(report: Report): string[] {
   const mode = report.symmetry ? "symmetry; " : "";
   const perState = report.distinct === 0 ? 0 : report.bytes / report.distinct;
   lines.push(
-    `  ${mode}queue ${formatCount(report.queue)}; states without successor ${formatCount(report.terminal)}; ` +
+    `  ${mode}queue ${formatCount(report.queue)}; ` +
+      `states without successor ${formatCount(report.terminal)}; ` +
       `${Math.round(report.bytes / 2 ** 20)} MiB, ${perState.toFixed(1)} bytes a state; ` +
       `chance of a fingerprint collision ${collisionChance(report.distinct).toExponential(1)}`,
   );

@@ -44,9 +44,7 @@ export class DurableFiles implements Durable {
   /** The records of each log file, by the zxid in its name. */
   readonly #logs = new Map<Zxid, LogRecord[]>();
 
-  /**
-   * `historyAt` returns the history of a snapshot with this zxid. Snapshots themselves are not read.
-   */
+  /** `historyAt` returns the history of a snapshot with this zxid. Its content is not read. */
   constructor(disk: FakeDisk, histories: Histories, historyAt: (zxid: Zxid) => number) {
     this.#disk = disk;
     this.#histories = histories;
