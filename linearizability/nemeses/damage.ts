@@ -35,7 +35,7 @@ async function strikeWithDamage(
   const files = context.cluster.disks.files(member);
 
   // All other servers must have all data before this one loses any.
-  if (!(await everybodyServes(context, SYNCED_WITHIN_MS))) return;
+  if (!(await untilAllServeOrTimeout(context, SYNCED_WITHIN_MS))) return;
 
   let done: string | null = null;
   await context.fault([member.id], `${kind} of server ${member.id} while it is down`, {
@@ -63,7 +63,8 @@ async function strikeWithDamage(
     heal: async () => {
       member.excused = null;
       startAll([member]);
-      await everybodyServes(context, SYNCED_WITHIN_MS);
+      // Another fault may keep a server away. The next damage waits again before it begins.
+      await untilAllServeOrTimeout(context, SYNCED_WITHIN_MS);
     },
   });
 }
@@ -72,7 +73,10 @@ async function strikeWithDamage(
  * Waits until all servers serve under a single leader. A deposed leader serves for a while too, but
  * lacks what the others have committed since.
  */
-async function everybodyServes(context: NemesisContext, timeoutMs: number): Promise<boolean> {
+async function untilAllServeOrTimeout(
+  context: NemesisContext,
+  timeoutMs: number,
+): Promise<boolean> {
   const { cluster } = context;
   const untilMs = cluster.time.nowMs() + timeoutMs;
 
