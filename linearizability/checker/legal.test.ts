@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { Line } from "../history/format.ts";
 import { historyOf } from "../history/read-history.ts";
 import { checkHistory, type Verdict } from "./check-history.ts";
-import { LegalWorld, type WorldOptions } from "./self-test/legal-world.ts";
+import { LegalWorld, type WorldOptions } from "./self-test/history-generator.ts";
 import { everything } from "./self-test/mixes.ts";
 import { play, type Twin } from "./self-test/script.ts";
 import { logOf } from "./self-test/txns.ts";

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { LegalWorld } from "../checker/self-test/legal-world.ts";
+import { LegalWorld } from "../checker/self-test/history-generator.ts";
 import { everything } from "../checker/self-test/mixes.ts";
 import type { Line } from "./format.ts";
 import type { History } from "./history.ts";

@@ -6,7 +6,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { Random } from "../../src/testing/random.ts";
 import { checkHistory } from "../checker/check-history.ts";
-import { LegalWorld } from "../checker/self-test/legal-world.ts";
+import { LegalWorld } from "../checker/self-test/history-generator.ts";
 import { everything, familyMix, smallMix } from "../checker/self-test/mixes.ts";
 import type { Line } from "../history/format.ts";
 import { historyOf } from "../history/read-history.ts";

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { checkHistory } from "../checker/check-history.ts";
 import { describeOp } from "../checker/describe.ts";
-import { LegalWorld } from "../checker/self-test/legal-world.ts";
+import { LegalWorld } from "../checker/self-test/history-generator.ts";
 import { everything } from "../checker/self-test/mixes.ts";
 import { play } from "../checker/self-test/script.ts";
 import type { Line } from "../history/format.ts";

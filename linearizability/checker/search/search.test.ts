@@ -5,8 +5,8 @@
 import { expect, test } from "vitest";
 import type { Line } from "../../history/format.ts";
 import { historyOf } from "../../history/read-history.ts";
+import { LegalWorld } from "../self-test/history-generator.ts";
 import { HistoryWriter } from "../self-test/history-writer.ts";
-import { LegalWorld } from "../self-test/legal-world.ts";
 import { everything } from "../self-test/mixes.ts";
 import { create } from "../self-test/requests.ts";
 import type { Entry } from "./problem.ts";

@@ -7,7 +7,7 @@
 import type { Txn } from "../../../src/common/protocol/txn.ts";
 import { Random } from "../../../src/testing/random.ts";
 import type { Line } from "../../history/format.ts";
-import { LegalWorld } from "./legal-world.ts";
+import { LegalWorld } from "./history-generator.ts";
 import { smallMix } from "./mixes.ts";
 
 export interface SmallHistory {

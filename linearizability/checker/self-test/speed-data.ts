@@ -12,7 +12,7 @@ import {
   MANIFEST_FILE,
   type RunManifest,
 } from "../../history/format.ts";
-import { LegalWorld } from "./legal-world.ts";
+import { LegalWorld } from "./history-generator.ts";
 import { everything, type Mix, registerMix } from "./mixes.ts";
 import { logOf } from "./txns.ts";
 
