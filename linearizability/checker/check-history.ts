@@ -15,7 +15,7 @@ import { isDocumented } from "./promises.ts";
 import { undivided } from "./search/partitions.ts";
 import { BUDGETS, checkBySearch, type SearchVerdict } from "./search/search.ts";
 import { type Doubt, isRecordBroken, type Violation } from "./violation.ts";
-import { STALE } from "./witness/real-time.ts";
+import { STALE_READ } from "./witness/real-time.ts";
 import { checkByWitness, type WitnessOptions, type WitnessVerdict } from "./witness/witness.ts";
 
 /** Up to this many operations, all znodes are also searched together, even if there are zxids. */
@@ -146,7 +146,7 @@ function mergeViolations(
 ): Violation[] {
   // The witness's report of a stale sync is preferred, because only the witness can tell whether
   // the leader had been replaced.
-  const hasStaleSync = ofWitness.some(({ anomaly }) => anomaly.startsWith(STALE));
+  const hasStaleSync = ofWitness.some(({ anomaly }) => anomaly.startsWith(STALE_READ));
   const isDuplicate = ({ property, ops }: Violation): boolean =>
     (hasStaleSync && property === "C8 sync") ||
     ofWitness.some((known) => isDocumented(known) && known.ops[0] === ops[0]);

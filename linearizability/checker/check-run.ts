@@ -59,7 +59,7 @@ export function checkRun(
   const { box = manifest.box, traces: withTraces = true, progress = () => {} } = options;
   const started = performance.now();
   const history = readHistoryFile(historyFile);
-  let broken = brokenRecord(history, box === "white" ? folder : null, manifest);
+  let broken = findMissingEvidence(history, box === "white" ? folder : null, manifest);
 
   // If the record is incomplete, the rest is judged only by the clients' view, which the missing
   // part could not refute.
@@ -149,7 +149,7 @@ const NOT_CHECKED: Verdict = {
  * Says what is missing from the record of a run; null if it is complete. `folder` holds the
  * servers' files, and is null if they are not needed.
  */
-function brokenRecord(
+function findMissingEvidence(
   history: History,
   folder: string | null,
   manifest: RunManifest,

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { History } from "../history/history.ts";
 import { Op, Outcome } from "../history/operations.ts";
-import { type Band, timesWithoutWrites } from "./fault-free-periods.ts";
+import { type FaultPeriod, timesWithoutWrites } from "./fault-free-periods.ts";
 
 /** Each operation is answered at its time, and was invoked just before. */
 function historyOf(
@@ -20,7 +20,13 @@ function historyOf(
   } as never;
 }
 
-const band = (from: number, to: number): Band => ({ from, to, fault: "", nemesis: "", detail: "" });
+const band = (from: number, to: number): FaultPeriod => ({
+  from,
+  to,
+  fault: "",
+  nemesis: "",
+  detail: "",
+});
 const write = (at: number) => [Op.setData, Outcome.ok, at] as const;
 
 test("the time without writes is the longest gap of each fault, in which reads and failed writes do not count", () => {

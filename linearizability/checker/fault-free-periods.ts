@@ -8,7 +8,7 @@ import type { History } from "../history/history.ts";
 import { isWrite, Outcome } from "../history/operations.ts";
 
 /** The period in which one injected fault was active. */
-export interface Band {
+export interface FaultPeriod {
   readonly from: number;
   /** Infinity if the fault was never repaired. */
   readonly to: number;
@@ -21,8 +21,8 @@ export interface Band {
  * Lists the periods of all faults, by their start. A fault lasts until it is healed. A point fault
  * (a kill) lasts only an instant, and the later return of the server is not its end.
  */
-export function bandsOf({ faults }: History): Band[] {
-  const bands: Band[] = [];
+export function faultPeriodsOf({ faults }: History): FaultPeriod[] {
+  const bands: FaultPeriod[] = [];
   const open = new Map<string, { from: number; nemesis: string; detail: string }>();
 
   for (const { t, fault, nemesis, action, detail } of faults) {
@@ -80,7 +80,7 @@ export function outagesOf({
  */
 export function timesWithoutWrites(
   history: History,
-  bands: readonly Band[],
+  bands: readonly FaultPeriod[],
   untilUs: number,
 ): (number | null)[] {
   const { count, op, outcome, invoked, completed } = history.operations;
@@ -124,7 +124,7 @@ export class FaultFreePeriods {
     more: readonly { readonly from: number; readonly to: number }[] = [],
   ) {
     const disturbances = history.servers.map(({ t }) => ({ from: t, to: t }));
-    this.#bands = [...bandsOf(history), ...disturbances, ...more]
+    this.#bands = [...faultPeriodsOf(history), ...disturbances, ...more]
       .map(({ from, to }) => ({ from, to: to + graceUs }))
       .sort((a, b) => a.from - b.from);
   }
@@ -132,17 +132,17 @@ export class FaultFreePeriods {
   /** The length of the longest undisturbed period between two times. */
   longestWithin(from: number, to: number): number {
     let calmFrom = from;
-    let longest = 0;
+    let maxLength = 0;
     for (const band of this.#bands) {
       if (band.to < from || band.from > to) continue;
-      longest = Math.max(longest, band.from - calmFrom);
+      maxLength = Math.max(maxLength, band.from - calmFrom);
       calmFrom = Math.max(calmFrom, band.to);
     }
-    return Math.max(longest, to - calmFrom);
+    return Math.max(maxLength, to - calmFrom);
   }
 
   /** Whether the whole period between two times was undisturbed. */
-  between(from: number, to: number): boolean {
+  isCalmBetween(from: number, to: number): boolean {
     return !this.#bands.some((band) => band.from <= to && band.to >= from);
   }
 }

@@ -7,7 +7,7 @@
 import type { RunManifest } from "../history/format.ts";
 import type { History } from "../history/history.ts";
 import { Outcome } from "../history/operations.ts";
-import { bandsOf, timesWithoutWrites } from "./fault-free-periods.ts";
+import { faultPeriodsOf, timesWithoutWrites } from "./fault-free-periods.ts";
 import type { Doubt } from "./violation.ts";
 
 /** The statistics of a run. */
@@ -51,12 +51,12 @@ export interface Figures {
 export const BUCKET_US = 500_000;
 
 /** Throughput is averaged over this many buckets to smooth bursts. */
-const WINDOW = 5;
+const WINDOW_BUCKETS = 5;
 
 // Defaults for floors that the manifest omits.
-const DEFAULT_COMPLETED = 10;
-const DEFAULT_SHARE = 0.8;
-const DEFAULT_WITHIN_MS = 10_000;
+const DEFAULT_MIN_COMPLETED = 10;
+const DEFAULT_RECOVERED_SHARE = 0.8;
+const DEFAULT_RECOVERY_WITHIN_MS = 10_000;
 
 /** Matches the names of nemeses (kinds of faults) that must cause a change of leader. */
 const AIMS_AT_LEADERS =
@@ -64,7 +64,7 @@ const AIMS_AT_LEADERS =
 
 export function figuresOf(history: History, { floors }: RunManifest): Figures {
   const { operations, servers, phases, faults } = history;
-  const bands = bandsOf(history);
+  const bands = faultPeriodsOf(history);
   const [loadFrom, loadTo] = loadPhase(history);
 
   let ok = 0;
@@ -109,7 +109,7 @@ export function figuresOf(history: History, { floors }: RunManifest): Figures {
     seconds: history.endedAt / 1e6,
     offeredPerSecond: phases.length === 0 && offered === 0 ? 0 : offered / seconds,
     determinateShare: outside === 0 ? 1 : determinate / outside,
-    withoutWritesMs: timesWithoutWrites(history, bands, workEnds(history)).map((us, i) => ({
+    withoutWritesMs: timesWithoutWrites(history, bands, endOfLoad(history)).map((us, i) => ({
       fault: bands[i]!.fault,
       ms: us === null ? null : Math.round(us / 1000),
     })),
@@ -117,8 +117,8 @@ export function figuresOf(history: History, { floors }: RunManifest): Figures {
       bands,
       answers,
       loadFrom,
-      workEnds(history),
-      floors.recoveredShare ?? DEFAULT_SHARE,
+      endOfLoad(history),
+      floors.recoveredShare ?? DEFAULT_RECOVERED_SHARE,
     ),
   };
 }
@@ -127,30 +127,30 @@ export function figuresOf(history: History, { floors }: RunManifest): Figures {
 export function doubtsOf(history: History, manifest: RunManifest, figures: Figures): Doubt[] {
   const { floors } = manifest;
   const doubts: Doubt[] = [];
-  const vacuous = (summary: string): void => {
+  const addDoubt = (summary: string): void => {
     doubts.push({ reason: "too little happened", summary });
   };
 
-  const silent = manifest.servers.filter(
+  const withoutDigest = manifest.servers.filter(
     (id) => !history.digests.some(({ server }) => server === id),
   );
-  if (silent.length > 0 && manifest.promises !== "zookeeper") {
-    vacuous(`Without a digest of its tree at the end: server ${silent.join(", ")}.`);
+  if (withoutDigest.length > 0 && manifest.promises !== "zookeeper") {
+    addDoubt(`Without a digest of its tree at the end: server ${withoutDigest.join(", ")}.`);
   }
 
   const completed = figures.ok + figures.failed;
-  const wanted = floors.completed ?? DEFAULT_COMPLETED;
-  if (completed < wanted) {
-    vacuous(`Only ${completed} operations were answered; ${wanted} are the least.`);
+  const minCompleted = floors.completed ?? DEFAULT_MIN_COMPLETED;
+  if (completed < minCompleted) {
+    addDoubt(`Only ${completed} operations were answered; ${minCompleted} are the least.`);
   }
-  if (figures.ok === 0) vacuous("Not one operation succeeded.");
+  if (figures.ok === 0) addDoubt("Not one operation succeeded.");
 
-  const leaders =
+  const minLeaderChanges =
     floors.leaderChanges ?? (manifest.nemeses.some((name) => AIMS_AT_LEADERS.test(name)) ? 1 : 0);
-  if (figures.leaderChanges < leaders) {
-    vacuous(
+  if (figures.leaderChanges < minLeaderChanges) {
+    addDoubt(
       `The leader changed ${figures.leaderChanges} times; ` +
-        `${leaders} is the least under these nemeses.`,
+        `${minLeaderChanges} is the least under these nemeses.`,
     );
   }
 
@@ -158,10 +158,10 @@ export function doubtsOf(history: History, manifest: RunManifest, figures: Figur
     offeredPerSecond = 0,
     determinateShare = 0,
     recoveredShare = 0,
-    recoveryWithinMs = DEFAULT_WITHIN_MS,
+    recoveryWithinMs = DEFAULT_RECOVERY_WITHIN_MS,
   } = floors;
   if (figures.offeredPerSecond < offeredPerSecond) {
-    vacuous(
+    addDoubt(
       `${figures.offeredPerSecond.toFixed(0)} operations a second were offered; ` +
         `${offeredPerSecond} are needed.`,
     );
@@ -170,14 +170,14 @@ export function doubtsOf(history: History, manifest: RunManifest, figures: Figur
   if (figures.determinateShare < determinateShare) {
     const share = percent(figures.determinateShare);
     const floor = percent(determinateShare);
-    vacuous(`${share} of the operations outside faults have a known result; ${floor} are needed.`);
+    addDoubt(`${share} of the operations outside faults have a known result; ${floor} are needed.`);
   }
 
   const judgedRecoveries = recoveredShare > 0 ? figures.recoveriesMs : [];
   for (const { fault, ms } of judgedRecoveries) {
     if (ms !== null && ms <= recoveryWithinMs) continue;
     const took = ms === null ? "was not regained" : `took ${ms} ms to be regained`;
-    vacuous(
+    addDoubt(
       `After ${fault} was healed, ${percent(recoveredShare)} of the throughput ${took}; ` +
         `${recoveryWithinMs} ms is the limit.`,
     );
@@ -193,7 +193,7 @@ function loadPhase({ phases, endedAt }: History): readonly [from: number, to: nu
 }
 
 /** The time at which the clients stop their load. The load continues while the last fault heals. */
-function workEnds({ phases, endedAt }: History): number {
+function endOfLoad({ phases, endedAt }: History): number {
   return phases.find(({ phase }) => phase === "final")?.t ?? endedAt;
 }
 
@@ -203,7 +203,7 @@ function workEnds({ phases, endedAt }: History): number {
  * `answers` has the number of answers per bucket.
  */
 function recoveries(
-  bands: ReturnType<typeof bandsOf>,
+  bands: ReturnType<typeof faultPeriodsOf>,
   answers: Float64Array,
   from: number,
   to: number,
@@ -214,8 +214,8 @@ function recoveries(
   };
 
   const begin = Math.ceil(from / BUCKET_US) + 1;
-  const usual = rate(begin, Math.max(1, Math.floor((bands[0]?.from ?? to) / BUCKET_US) - begin));
-  if (usual === 0) return [];
+  const baseline = rate(begin, Math.max(1, Math.floor((bands[0]?.from ?? to) / BUCKET_US) - begin));
+  if (baseline === 0) return [];
 
   const recovered: { fault: string; ms: number | null }[] = [];
   for (const band of bands) {
@@ -226,15 +226,22 @@ function recoveries(
     const later = bands.filter((other) => other.from >= band.to && other !== band);
     const calmUntil = Math.min(to, ...later.map((other) => other.from));
     let at = Math.ceil(band.to / BUCKET_US);
-    while ((at + WINDOW) * BUCKET_US <= calmUntil && rate(at, WINDOW) < usual * share) at++;
+    while (
+      (at + WINDOW_BUCKETS) * BUCKET_US <= calmUntil &&
+      rate(at, WINDOW_BUCKETS) < baseline * share
+    )
+      at++;
 
     const fault = `${band.fault} (${band.nemesis})`;
     const isPointFault = band.to <= band.from;
-    const minCalmUs = isPointFault ? DEFAULT_WITHIN_MS * 1000 : (WINDOW + 2) * BUCKET_US;
-    if ((at + WINDOW) * BUCKET_US <= calmUntil) {
+    const minCalmUs = isPointFault
+      ? DEFAULT_RECOVERY_WITHIN_MS * 1000
+      : (WINDOW_BUCKETS + 2) * BUCKET_US;
+    if ((at + WINDOW_BUCKETS) * BUCKET_US <= calmUntil) {
       // A burst at the end of the window can lift its average, so the first good bucket counts.
       const first =
-        at + answers.subarray(at, at + WINDOW).findIndex((count) => count >= usual * share);
+        at +
+        answers.subarray(at, at + WINDOW_BUCKETS).findIndex((count) => count >= baseline * share);
       recovered.push({ fault, ms: (first * BUCKET_US - band.to) / 1000 });
     } else if (calmUntil - band.to > minCalmUs) {
       recovered.push({ fault, ms: null });

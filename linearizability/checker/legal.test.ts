@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { Line } from "../history/format.ts";
 import { historyOf } from "../history/read-history.ts";
 import { checkHistory, type Verdict } from "./check-history.ts";
-import { LegalWorld, type WorldOptions } from "./self-test/history-generator.ts";
+import { type GeneratorOptions, LegalHistoryGenerator } from "./self-test/history-generator.ts";
 import { everything } from "./self-test/mixes.ts";
 import { play, type Twin } from "./self-test/script.ts";
 import { logOf } from "./self-test/txns.ts";
@@ -12,14 +12,14 @@ import { checkByWitness } from "./witness/witness.ts";
 
 const TICK_MS = 1000;
 
-function runWorld(options: WorldOptions, operations: number) {
+function generateRun(options: GeneratorOptions, operations: number) {
   const lines: Line[] = [];
-  const world = new LegalWorld(options, (line) => lines.push(line));
-  world.run(operations);
-  return { history: historyOf(lines), logs: [serverLogOf(1, [logOf(world.txns)])] };
+  const generator = new LegalHistoryGenerator(options, (line) => lines.push(line));
+  generator.run(operations);
+  return { history: historyOf(lines), logs: [serverLogOf(1, [logOf(generator.txns)])] };
 }
 
-function runtimeOf(seed: number): WorldOptions {
+function optionsOf(seed: number): GeneratorOptions {
   const mix = everything(1 + (seed % 3));
   const load = { mix, procs: 2 + (seed % 4), pipeline: 1 + (seed % 5) };
   return { seed, ...load, breaks: 0.02, expires: 0.3, finalReads: true };
@@ -34,7 +34,7 @@ function alarms({ violations, doubts }: Pick<Verdict, "violations" | "doubts">):
 
 test("a hundred valid histories with broken connections and expired sessions cause no false alarm", () => {
   for (let seed = 1; seed <= 100; seed++) {
-    const { history, logs } = runWorld(runtimeOf(seed), 150);
+    const { history, logs } = generateRun(optionsOf(seed), 150);
     expect(history.ending).toBe("whole");
     const verdict = checkHistory(history, { logs, tickTimeMs: TICK_MS });
     expect([seed, alarms(verdict)]).toEqual([seed, []]);
@@ -44,7 +44,7 @@ test("a hundred valid histories with broken connections and expired sessions cau
 
 test("two hundred valid histories without logs cause no false alarm", () => {
   for (let seed = 1; seed <= 200; seed++) {
-    const { history } = runWorld({ ...runtimeOf(seed), writesReturn: true }, 150);
+    const { history } = generateRun({ ...optionsOf(seed), writesReturn: true }, 150);
     const verdict = checkByWitness(history, { logs: null, tickTimeMs: TICK_MS });
     expect([seed, alarms(verdict)]).toEqual([seed, []]);
   }

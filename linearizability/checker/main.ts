@@ -25,7 +25,7 @@ import { measureSpeed } from "./speed.ts";
 
 /** Progress is printed only after this time, so that small histories are judged without noise. */
 const PROGRESS_AFTER_SECONDS = 5;
-const FAULTS = fileURLToPath(new URL("../faults/main.js", import.meta.url));
+const FAULTS_PROGRAM = fileURLToPath(new URL("../faults/main.js", import.meta.url));
 
 const command = commandLine(
   "npm run check:linearizability --",
@@ -60,7 +60,11 @@ const command = commandLine(
         "edn: maps with :process, :type, :f, :value and perhaps :key (default: as the file begins)",
     ).choices(["jepsen", "edn"]),
   )
-  .option("--initial <value>", "the first value of each register, in EDN (default: nil)", scalarIn);
+  .option(
+    "--initial <value>",
+    "the first value of each register, in EDN (default: nil)",
+    parseInitialValue,
+  );
 
 type Options = OptionsOf<typeof command>;
 
@@ -74,18 +78,18 @@ async function main(paths: readonly string[], options: Options): Promise<number>
     throw new UsageError("--initial needs --model register.");
   }
 
-  if (model !== undefined) return worst(paths, (file) => foreign(file, model, options));
+  if (model !== undefined) return judgeAll(paths, (file) => judgeForeignFile(file, model, options));
 
   if (paths.length === 0 && runsUnder(under).length === 0) smokeRun(under);
   const runs =
     paths.length === 0
       ? newestRuns(under)
       : paths.flatMap((path) => (runsUnder(path).length > 0 ? runsUnder(path) : path));
-  return worst(runs, (path) => one(path, options));
+  return judgeAll(runs, (path) => judgeRun(path, options));
 }
 
 /** Parses the value of `--initial`. It is wrapped in a tuple, because nil is a valid value. */
-function scalarIn(text: string): readonly [Scalar] {
+function parseInitialValue(text: string): readonly [Scalar] {
   const values = /^[^[\](){}"]*$|^"[^"]*"$/.test(text) ? parseEdn(text) : [];
   if (values.length === 1 && isScalar(values[0])) return [values[0]];
   throw new InvalidArgumentError(
@@ -94,7 +98,7 @@ function scalarIn(text: string): readonly [Scalar] {
 }
 
 /** Judges one run, prints the result, and writes its report. */
-async function one(path: string, { blackBox, traces, zxids }: Options): Promise<Result> {
+async function judgeRun(path: string, { blackBox, traces, zxids }: Options): Promise<Result> {
   print(path);
   try {
     const run = openRun(path);
@@ -103,7 +107,7 @@ async function one(path: string, { blackBox, traces, zxids }: Options): Promise<
     const judgement = checkRun(run, {
       traces,
       zxids,
-      progress: progressOf(),
+      progress: progressPrinter(),
       ...(blackBox || !zxids ? { box: "black" } : {}),
     });
 
@@ -112,16 +116,16 @@ async function one(path: string, { blackBox, traces, zxids }: Options): Promise<
 
     // The verdict is printed last, after the report.
     const reportFolder = run.folder === null ? `${path}.report` : reportPath(run.folder);
-    print(`report: ${await report(judgement, reportFolder)}`);
+    print(`report: ${await tryWriteReport(judgement, reportFolder)}`);
     print(lines.at(-1)!);
     return judgement.verdict;
   } catch (error) {
-    return unreadable(error);
+    return printUnreadable(error);
   }
 }
 
 /** Returns a function that prints progress messages, once the check has taken long. */
-function progressOf(): (text: string) => void {
+function progressPrinter(): (text: string) => void {
   const started = performance.now();
   return (text) => {
     const seconds = (performance.now() - started) / 1000;
@@ -135,7 +139,7 @@ function progressOf(): (text: string) => void {
  * Writes the report and returns the path of its page. If that fails, it returns the reason, so that
  * the verdict is still printed.
  */
-async function report(judgement: Judgement, folder: string): Promise<string> {
+async function tryWriteReport(judgement: Judgement, folder: string): Promise<string> {
   try {
     const page = await writeReport(judgement, folder);
     if (judgement.violations.length > 0) {
@@ -148,7 +152,7 @@ async function report(judgement: Judgement, folder: string): Promise<string> {
 }
 
 /** Judges one history of another system, and prints the result. */
-async function foreign(
+async function judgeForeignFile(
   file: string,
   model: ModelName,
   { format, initial }: Options,
@@ -177,17 +181,17 @@ async function foreign(
       return verdict;
     }
 
-    const { page, story } = await foreignReport(file, kind, { ...judged, broken });
+    const { page, story } = await tryWriteForeignReport(file, kind, { ...judged, broken });
     for (const line of story) print(`  ${line}`);
     print(`report: ${page}`);
     return verdict;
   } catch (error) {
     print(file);
-    return unreadable(error);
+    return printUnreadable(error);
   }
 }
 
-async function foreignReport(
+async function tryWriteForeignReport(
   ...[file, kind, verdict]: Parameters<typeof writeForeignReport>
 ): Promise<ForeignReport> {
   try {
@@ -199,7 +203,7 @@ async function foreignReport(
 
 function smokeRun(under: string): void {
   print(`There is no run under ${under}: making one, npm run faults -- --tier smoke.`);
-  execaSync(process.execPath, [FAULTS, "--tier", "smoke", "--out", under], {
+  execaSync(process.execPath, [FAULTS_PROGRAM, "--tier", "smoke", "--out", under], {
     stdio: "inherit",
     reject: false,
   });
@@ -207,7 +211,7 @@ function smokeRun(under: string): void {
 }
 
 /** Prints why an input cannot be read. Rethrows all other errors, which are bugs of the checker. */
-function unreadable(error: unknown): Result {
+function printUnreadable(error: unknown): Result {
   const isBadInput =
     error instanceof OperatingError ||
     error instanceof FileFormatError ||
@@ -221,7 +225,7 @@ function unreadable(error: unknown): Result {
 }
 
 /** Judges the inputs one after the other, and returns the exit code of the worst result. */
-async function worst(
+async function judgeAll(
   inputs: readonly string[],
   judge: (input: string) => Promise<Result>,
 ): Promise<number> {

@@ -50,7 +50,8 @@ export const DOCUMENTED: readonly Guarantee[] = [
     name: "linearizable writes",
     unit: "writes",
     statement:
-      "Writes take effect in one order that respects real time, with the results, versions and sequence numbers of that order.",
+      "Writes take effect in one order that respects real time, " +
+      "with the results, versions and sequence numbers of that order.",
   },
   {
     ids: "C2",
@@ -70,7 +71,8 @@ export const DOCUMENTED: readonly Guarantee[] = [
     name: "consistent reads",
     unit: "reads",
     statement:
-      "A session sees states of that one order, and never an older one than before, on whichever server (single system image).",
+      "A session sees states of that one order, and never an older one than before, " +
+      "on whichever server (single system image).",
   },
   {
     ids: "C5",
@@ -89,7 +91,8 @@ export const DOCUMENTED: readonly Guarantee[] = [
     name: "read after sync",
     unit: "syncs",
     statement:
-      "After a sync, a session sees every write that was acknowledged before it, unless its leader has been replaced.",
+      "After a sync, a session sees every write that was acknowledged before it, " +
+      "unless its leader has been replaced.",
   },
   {
     ids: "W1 W2 W3 W4 W5",
@@ -97,7 +100,8 @@ export const DOCUMENTED: readonly Guarantee[] = [
     unit: "watch events",
     needs: "zxids",
     statement:
-      "A watch gets one event of the right type for its change, in order, and before any answer that shows the change.",
+      "A watch gets one event of the right type for its change, in order, " +
+      "and before any answer that shows the change.",
   },
   {
     ids: "S4 S5 S8",
@@ -144,7 +148,8 @@ export const STRONGER: readonly Guarantee[] = [
     unit: "syncs",
     needs: "zxids",
     statement:
-      "A server has caught up when it answers a sync, even if its leader has been replaced and does not know it yet.",
+      "A server has caught up when it answers a sync, " +
+      "even if its leader has been replaced and does not know it yet.",
   },
   {
     ids: "P4",
@@ -159,7 +164,8 @@ export const STRONGER: readonly Guarantee[] = [
     unit: "sessions",
     needs: "logs",
     statement:
-      "No answer lets a client believe in a session that has expired, or in an expiry that is not committed.",
+      "No answer lets a client believe in a session that has expired, " +
+      "or in an expiry that is not committed.",
   },
   {
     ids: "T1",

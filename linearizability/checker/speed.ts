@@ -17,7 +17,7 @@ import { checkByWitness } from "./witness/witness.ts";
 const SERVERS = [1, 2, 3];
 
 /** The data is generated in another process, so that its memory does not count. */
-const MAKER = fileURLToPath(new URL("./self-test/speed-data.js", import.meta.url));
+const GENERATOR_PROGRAM = fileURLToPath(new URL("./self-test/speed-data.js", import.meta.url));
 
 /** @returns an exit code: 0 if both judged their valid histories as valid */
 export function measureSpeed(print: (line: string) => void): number {
@@ -28,7 +28,7 @@ export function measureSpeed(print: (line: string) => void): number {
     const searchRun = join(folder, "b");
     const made = execaSync(
       process.execPath,
-      ["--max-old-space-size=6000", MAKER, witnessRun, searchRun],
+      ["--max-old-space-size=6000", GENERATOR_PROGRAM, witnessRun, searchRun],
       {
         stdio: "inherit",
         reject: false,

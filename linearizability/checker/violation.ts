@@ -131,7 +131,7 @@ export class Findings {
 }
 
 /** Rules, ordered from causes to symptoms. */
-const ORDER: readonly string[] = [
+const RULE_ORDER: readonly string[] = [
   "1 logs",
   "3 uniqueness",
   "2 unknown writes",
@@ -153,7 +153,7 @@ const ORDER: readonly string[] = [
 ];
 
 /** If servers disagree or their logs are broken, this explains everything else. */
-const FIRST: readonly Property[] = ["Z2 agreement", "Z3 total order", "I8 log continuity"];
+const ROOT_CAUSES: readonly Property[] = ["Z2 agreement", "Z3 total order", "I8 log continuity"];
 
 /**
  * Sorts causes before symptoms, and then by time. One fault often causes several violations: if
@@ -170,8 +170,8 @@ function positionOf({ zxid, line }: Violation): number {
 }
 
 function rankOf({ property, rule, anomaly }: Violation): number {
-  if (FIRST.includes(property) && rule === "1 logs") return -1;
+  if (ROOT_CAUSES.includes(property) && rule === "1 logs") return -1;
 
   // A lost refusal (an error txn that is in no log) changed nothing, so it ranks after lost writes.
-  return ORDER.indexOf(anomaly === "lost refusal" ? "4 replay" : rule);
+  return RULE_ORDER.indexOf(anomaly === "lost refusal" ? "4 replay" : rule);
 }

@@ -8,26 +8,26 @@ import type { Connection, Digest, Fault, Phase, ServerLine, WatchEvent } from ".
 import type { Operations } from "./operations.ts";
 
 /** A record together with its line number in the history file, counted from 0. */
-export type Noted<T> = T & { readonly line: number };
+export type WithLine<T> = T & { readonly line: number };
 
 export interface History {
   /** The clients' requests with their answers, in the order of the requests. */
   readonly operations: Operations;
 
   /** The watch events that clients received. */
-  readonly events: readonly Noted<WatchEvent>[];
+  readonly events: readonly WithLine<WatchEvent>[];
 
   /** The changes in the state of the clients' connections. */
-  readonly connections: readonly Noted<Connection>[];
+  readonly connections: readonly WithLine<Connection>[];
 
   /** The injected faults and their repairs. */
-  readonly faults: readonly Noted<Fault>[];
+  readonly faults: readonly WithLine<Fault>[];
 
   /** The starts, exits and role changes of the servers. */
-  readonly servers: readonly Noted<ServerLine>[];
+  readonly servers: readonly WithLine<ServerLine>[];
 
-  readonly phases: readonly Noted<Phase>[];
-  readonly digests: readonly Noted<Digest>[];
+  readonly phases: readonly WithLine<Phase>[];
+  readonly digests: readonly WithLine<Digest>[];
 
   /** Wall clock in ms since 1970 at t = 0; 0 if unknown. */
   readonly startedAt: number;

@@ -273,7 +273,7 @@ export class Operations {
     if (stat !== undefined) {
       const row = STAT_FIELDS.map((field) => (field === "ephemeralOwner" ? 0 : stat[field]));
       row[StatOffset.ephemeralOwner] = this.sessions.index(stat.ephemeralOwner);
-      this.#answerStat(i, row);
+      this.#storeStat(i, row);
     }
 
     if (children !== undefined) this.extra[i] = { children };
@@ -310,7 +310,7 @@ export class Operations {
   }
 
   /** `values`: in the order of STAT_FIELDS, with the owner as an index into `sessions`. */
-  #answerStat(i: number, values: ArrayLike<number>): void {
+  #storeStat(i: number, values: ArrayLike<number>): void {
     const row = this.statCount++;
     const at = row * STAT_WIDTH;
     if (at + STAT_WIDTH > this.stats.length) {
@@ -325,29 +325,29 @@ export class Operations {
   }
 
   #grow(capacity: number): void {
-    const longer = <T extends Int32Array | Uint8Array | Float64Array>(old: T): T => {
+    const enlarge = <T extends Int32Array | Uint8Array | Float64Array>(old: T): T => {
       const grown = new (old.constructor as new (length: number) => T)(capacity);
       grown.set(old);
       return grown;
     };
 
-    this.id = longer(this.id);
-    this.proc = longer(this.proc);
-    this.session = longer(this.session);
-    this.conn = longer(this.conn);
-    this.server = longer(this.server);
-    this.xid = longer(this.xid);
-    this.op = longer(this.op);
-    this.outcome = longer(this.outcome);
-    this.mode = longer(this.mode);
-    this.watch = longer(this.watch);
-    this.version = longer(this.version);
-    this.invoked = longer(this.invoked);
-    this.completed = longer(this.completed);
-    this.invokeLine = longer(this.invokeLine);
-    this.completeLine = longer(this.completeLine);
-    this.zxid = longer(this.zxid);
-    this.stat = longer(this.stat);
+    this.id = enlarge(this.id);
+    this.proc = enlarge(this.proc);
+    this.session = enlarge(this.session);
+    this.conn = enlarge(this.conn);
+    this.server = enlarge(this.server);
+    this.xid = enlarge(this.xid);
+    this.op = enlarge(this.op);
+    this.outcome = enlarge(this.outcome);
+    this.mode = enlarge(this.mode);
+    this.watch = enlarge(this.watch);
+    this.version = enlarge(this.version);
+    this.invoked = enlarge(this.invoked);
+    this.completed = enlarge(this.completed);
+    this.invokeLine = enlarge(this.invokeLine);
+    this.completeLine = enlarge(this.completeLine);
+    this.zxid = enlarge(this.zxid);
+    this.stat = enlarge(this.stat);
   }
 }
 

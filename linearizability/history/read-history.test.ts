@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { LegalWorld } from "../checker/self-test/history-generator.ts";
+import { LegalHistoryGenerator } from "../checker/self-test/history-generator.ts";
 import { everything } from "../checker/self-test/mixes.ts";
 import type { Line } from "./format.ts";
 import type { History } from "./history.ts";
@@ -76,7 +76,7 @@ test("all fields of a history are read", () => {
   for (let seed = 1; seed <= 10; seed++) {
     const lines: Line[] = [];
     const mix = everything(1 + (seed % 3));
-    new LegalWorld({ seed, mix, breaks: 0.02, expires: 0.3, finalReads: true }, (line) =>
+    new LegalHistoryGenerator({ seed, mix, breaks: 0.02, expires: 0.3, finalReads: true }, (line) =>
       lines.push(line),
     ).run(150);
     const text = lines.map((line) => `${JSON.stringify(line)}\n`).join("");

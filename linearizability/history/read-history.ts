@@ -9,7 +9,7 @@ import { decodeJson, decodeValue, readLines } from "../../src/cli/json-files.ts"
 import { FileFormatError } from "../../src/common/errors.ts";
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { type Completion, Header, type Invoke, Line, resultSchema, type Where } from "./format.ts";
-import type { History, Noted } from "./history.ts";
+import type { History, WithLine } from "./history.ts";
 import { OPS, Op, Operations, Outcome } from "./operations.ts";
 
 /**
@@ -120,7 +120,7 @@ class HistoryBuilder {
         this.#startedAt = line.startedAt;
         return;
       case "invoke":
-        return this.#invoked(line, at);
+        return this.#addRequest(line, at);
       case "ok": {
         const i = this.#complete(line, Outcome.ok, at);
         const schema = resultSchema(OPS[this.#operations.op[i]!]!);
@@ -146,22 +146,22 @@ class HistoryBuilder {
       }
 
       case "event":
-        this.#events.push(noted(line, at));
+        this.#events.push(withLine(line, at));
         return;
       case "conn":
-        this.#connections.push(noted(line, at));
+        this.#connections.push(withLine(line, at));
         return;
       case "fault":
-        this.#faults.push(noted(line, at));
+        this.#faults.push(withLine(line, at));
         return;
       case "server":
-        this.#servers.push(noted(line, at));
+        this.#servers.push(withLine(line, at));
         return;
       case "phase":
-        this.#phases.push(noted(line, at));
+        this.#phases.push(withLine(line, at));
         return;
       case "digest":
-        this.#digests.push(noted(line, at));
+        this.#digests.push(withLine(line, at));
         return;
       case "end":
         this.#ending = line.lines === this.#lines ? "whole" : "lines missing";
@@ -185,7 +185,7 @@ class HistoryBuilder {
     };
   }
 
-  #invoked(line: Invoke, at: number): void {
+  #addRequest(line: Invoke, at: number): void {
     if (this.#open.has(line.id)) {
       throw this.#wrongId(`another operation in progress has the id ${line.id}`);
     }
@@ -196,7 +196,7 @@ class HistoryBuilder {
     operations.id[i] = line.id;
     operations.invoked[i] = line.t;
     operations.invokeLine[i] = at;
-    this.#where(i, line);
+    this.#setClient(i, line);
     operations.xid[i] = line.xid;
   }
 
@@ -213,12 +213,12 @@ class HistoryBuilder {
     operations.zxid[i] = line.zxid;
 
     // If the request was not sent, the completion may contain less information than the request.
-    if (line.session !== "0x0" || line.conn > 0) this.#where(i, line);
+    if (line.session !== "0x0" || line.conn > 0) this.#setClient(i, line);
     if (line.xid !== 0) operations.xid[i] = line.xid;
     return i;
   }
 
-  #where(i: number, { proc, session, conn, server }: Where): void {
+  #setClient(i: number, { proc, session, conn, server }: Where): void {
     const operations = this.#operations;
     operations.proc[i] = proc;
     operations.session[i] = operations.sessions.index(session);
@@ -231,6 +231,6 @@ class HistoryBuilder {
   }
 }
 
-function noted<T extends object>(line: T, at: number): Noted<T> {
+function withLine<T extends object>(line: T, at: number): WithLine<T> {
   return { ...line, line: at };
 }

@@ -29,7 +29,7 @@ export interface RunFolder {
  * The manifest for a history without a run folder: the servers are unknown, and one answered
  * operation is enough.
  */
-const BARE: Omit<RunManifest, "name"> = {
+const BARE_MANIFEST: Omit<RunManifest, "name"> = {
   format: "zoetrope-history",
   version: 1,
   command: "",
@@ -59,7 +59,11 @@ export function openRun(path: string): RunFolder {
     if (basename(path) === HISTORY_FILE && existsSync(join(folder, MANIFEST_FILE))) {
       return openRun(folder);
     }
-    return { folder: null, historyFile: path, manifest: { ...BARE, name: basename(path) } };
+    return {
+      folder: null,
+      historyFile: path,
+      manifest: { ...BARE_MANIFEST, name: basename(path) },
+    };
   }
 
   const historyFile = join(path, HISTORY_FILE);
@@ -113,12 +117,12 @@ export function reportPath(folder: string): string {
 }
 
 function readManifest(file: string, name: string): RunManifest {
-  return existsSync(file) ? readJsonFile(RunManifest, file) : { ...BARE, name };
+  return existsSync(file) ? readJsonFile(RunManifest, file) : { ...BARE_MANIFEST, name };
 }
 
 // ---- detecting an incomplete copy of a run folder
 
-const IS_EVIDENCE = /^(log|snapshot)\./;
+const LOG_OR_SNAPSHOT_NAME = /^(log|snapshot)\./;
 
 /**
  * Records the sizes of all logs and snapshots at the end of a run, so that the checker can tell a
@@ -164,6 +168,8 @@ function filesBelow(folder: string, directory: string): [path: string, size: num
   return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
     const path = join(directory, entry.name);
     if (entry.isDirectory()) return filesBelow(folder, path);
-    return IS_EVIDENCE.test(entry.name) ? [[relative(folder, path), statSync(path).size]] : [];
+    return LOG_OR_SNAPSHOT_NAME.test(entry.name)
+      ? [[relative(folder, path), statSync(path).size]]
+      : [];
   });
 }

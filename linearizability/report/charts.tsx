@@ -8,18 +8,18 @@ import { barX, binX, line, type Markish, rectX, rectY, text } from "@observableh
 import { range } from "d3-array";
 import { Figure, Legend, Section } from "../../src/web/report/document.tsx";
 import { Plot } from "../../src/web/report/plot.ts";
-import { type Band, bandsOf } from "../checker/fault-free-periods.ts";
+import { type FaultPeriod, faultPeriodsOf } from "../checker/fault-free-periods.ts";
 import { BUCKET_US } from "../checker/figures.ts";
 import type { History } from "../history/history.ts";
 import { Outcome } from "../history/operations.ts";
-import { type Reign, reignsOf } from "./lanes.ts";
-import { clock, whole } from "./numbers.ts";
+import { type LeaderTerm, leaderTermsOf } from "./lanes.ts";
+import { formatCount, formatTime } from "./numbers.ts";
 import { OUTCOME_LEGEND } from "./page-parts.tsx";
 
 const WIDTH = 1200;
 
 /** Average width of a letter of a label, as a share of the time axis. */
-const LETTER = 6.8 / WIDTH;
+const LETTER_SHARE = 6.8 / WIDTH;
 
 const LABEL_LEVELS = [0, 1, 2];
 const MAX_BINS = 300;
@@ -31,7 +31,7 @@ const OUTCOMES = {
 export function Charts({ history }: { history: History }) {
   const { count, outcome, invoked, completed } = history.operations;
   const endUs = Math.max(1, history.endedAt);
-  const bands = bandsOf(history);
+  const bands = faultPeriodsOf(history);
 
   const x = {
     domain: [0, endUs / 1e6],
@@ -44,10 +44,12 @@ export function Charts({ history }: { history: History }) {
     x1: "from",
     x2: "to",
     insetRight: -2,
-    fill: ({ from, to }: Band) => (from === to ? "var(--bad)" : "var(--band)"),
+    fill: ({ from, to }: FaultPeriod) => (from === to ? "var(--bad)" : "var(--band)"),
     fillOpacity: 0.55,
-    title: ({ fault, detail, from, to }: Band) =>
-      `${fault}: ${detail} (${clock(from)}${Number.isFinite(to) ? ` to ${clock(to)}` : ""})`,
+    title: ({ fault, detail, from, to }: FaultPeriod) => {
+      const until = Number.isFinite(to) ? ` to ${formatTime(to)}` : "";
+      return `${fault}: ${detail} (${formatTime(from)}${until})`;
+    },
   });
 
   // Throughput: operations per bin, stacked by their outcome.
@@ -61,7 +63,7 @@ export function Charts({ history }: { history: History }) {
   const perSecond = ({ length }: unknown[]): number => (length * 1e6) / interval;
   const stacked = { ...bins, fill: (i: number) => outcome[i], order: OUTCOMES.domain };
   const rates = binX(
-    { y: perSecond, title: (ops: unknown[]) => `${whole(perSecond(ops))} a second` },
+    { y: perSecond, title: (ops: unknown[]) => `${formatCount(perSecond(ops))} a second` },
     stacked,
   );
 
@@ -74,11 +76,11 @@ export function Charts({ history }: { history: History }) {
     line(answered, { ...binX({ y, filter: null }, latencies), stroke });
 
   const servers = [...new Set(history.servers.map(({ server }) => server))].sort((a, b) => a - b);
-  const reigns = reignsOf(history);
-  const nameOf = ({ epoch }: Reign): string => (epoch === null ? "leads" : `epoch ${epoch}`);
+  const reigns = leaderTermsOf(history);
+  const nameOf = ({ epoch }: LeaderTerm): string => (epoch === null ? "leads" : `epoch ${epoch}`);
 
-  const hasRoomForName = (term: Reign): boolean =>
-    (term.to - term.from) / endUs > (nameOf(term).length + 1) * LETTER;
+  const hasRoomForName = (term: LeaderTerm): boolean =>
+    (term.to - term.from) / endUs > (nameOf(term).length + 1) * LETTER_SHARE;
 
   return (
     <Section
@@ -146,8 +148,9 @@ export function Charts({ history }: { history: History }) {
               insetRight: -1,
               rx: 3,
               fill: "var(--blue)",
-              title: (term: Reign) =>
-                `server ${term.server}, ${nameOf(term)}: ${clock(term.from)} to ${clock(term.to)}`,
+              title: (term: LeaderTerm) =>
+                `server ${term.server}, ${nameOf(term)}: ` +
+                `${formatTime(term.from)} to ${formatTime(term.to)}`,
             }),
             text(reigns.filter(hasRoomForName), {
               x: "from",
@@ -168,12 +171,12 @@ export function Charts({ history }: { history: History }) {
  * Labels the faults above the plot, on several levels so that the names of short faults do not
  * overlap. A name that fits on no level is left out.
  */
-function faultNames(bands: readonly Band[], endUs: number): Markish {
+function faultNames(bands: readonly FaultPeriod[], endUs: number): Markish {
   const ends = LABEL_LEVELS.map(() => 0);
   const labels = bands.map(({ from, fault }) => {
     const name = fault.replace(/#\d+$/, "");
     const level = ends.findIndex((end) => end <= from);
-    if (level >= 0) ends[level] = from + (name.length + 1) * LETTER * endUs;
+    if (level >= 0) ends[level] = from + (name.length + 1) * LETTER_SHARE * endUs;
     return { from, name, level };
   });
 

@@ -6,7 +6,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { Random } from "../../src/testing/random.ts";
 import { checkHistory } from "../checker/check-history.ts";
-import { LegalWorld } from "../checker/self-test/history-generator.ts";
+import { LegalHistoryGenerator } from "../checker/self-test/history-generator.ts";
 import { everything, familyMix, smallMix } from "../checker/self-test/mixes.ts";
 import type { Line } from "../history/format.ts";
 import { historyOf } from "../history/read-history.ts";
@@ -28,7 +28,7 @@ test.each([everything, smallMix, familyMix].map((mix) => [mix.name, mix] as cons
         procs: random.int(2, 4),
         pipeline: random.int(1, 3),
       };
-      new LegalWorld(
+      new LegalHistoryGenerator(
         { seed, ...load, breaks: random.pick([0, 0.005, 0.02]), expires: 0.3 },
         (line) => lines.push(line),
       ).run(80);

@@ -9,18 +9,18 @@ import { formatZxid, type Zxid } from "../../spec/vocabulary.ts";
 import { checkHistory } from "../checker/check-history.ts";
 import type { Judgement } from "../checker/check-run.ts";
 import { describeAnswer, describeOp, describeRequest } from "../checker/describe.ts";
-import { bandsOf } from "../checker/fault-free-periods.ts";
+import { faultPeriodsOf } from "../checker/fault-free-periods.ts";
 import { titleOf } from "../checker/promises.ts";
 import type { Violation } from "../checker/violation.ts";
 import { serverFolder, type WatchEvent } from "../history/format.ts";
-import type { History, Noted } from "../history/history.ts";
+import type { History, WithLine } from "../history/history.ts";
 import { isWrite, Op, type Operations } from "../history/operations.ts";
 import { historyOf } from "../history/read-history.ts";
 import { type Minimal, minimise } from "./minimise.ts";
-import { moment } from "./numbers.ts";
+import { formatExactTime } from "./numbers.ts";
 
 /** Longer requests are abbreviated in a story. */
-const MAX_REQUEST = 90;
+const MAX_REQUEST_LENGTH = 90;
 
 /**
  * The numbers of violations that are explained, and of examples tried for each. They are small
@@ -33,7 +33,7 @@ const MAX_TRIED = 3;
  * A story names at most this many faults and changes of leader, within NEAR_US of the violation.
  */
 const MAX_NEAR = 5;
-const NEAR = 10_000_000;
+const NEAR_US = 10_000_000;
 
 /** At most this many watch events are shown, up to this many lines after the last operation. */
 const MAX_EVENTS = 12;
@@ -54,7 +54,7 @@ export interface Explanation {
   readonly minimal: Minimal;
 
   /** Watch events in the smallest history. */
-  readonly events: readonly Noted<WatchEvent>[];
+  readonly events: readonly WithLine<WatchEvent>[];
 
   /** The longest valid order, followed by the operation that does not fit. */
   readonly order: readonly Placed[];
@@ -122,8 +122,8 @@ function bestExample(
 function nearMinimal(
   { history: { operations } }: Judgement,
   { ops }: Minimal,
-  events: readonly Noted<WatchEvent>[],
-): Noted<WatchEvent>[] {
+  events: readonly WithLine<WatchEvent>[],
+): WithLine<WatchEvent>[] {
   const first = Math.min(...ops.map((i) => operations.invokeLine[i]!));
   const last = Math.max(
     ...ops.map((i) => Math.max(operations.completeLine[i]!, operations.invokeLine[i]!)),
@@ -146,7 +146,7 @@ function orderOf(
   const { operations } = history;
   const culprit = violation.ops[0] ?? -1;
   const placeOf = (i: number): number =>
-    witness === null ? operations.zxid[i]! : witness.timeline.place[i]!;
+    witness === null ? operations.zxid[i]! : witness.timeline.orderedAt[i]!;
 
   const options = { logs: null, tickTimeMs: manifest.tickTimeMs, only: "search" } as const;
   const stuck =
@@ -315,11 +315,13 @@ function verdictOf({ rule, property }: Violation): string {
 }
 
 function shortened(request: string): string {
-  return request.length <= MAX_REQUEST ? request : `${request.slice(0, MAX_REQUEST - 1)}…`;
+  return request.length <= MAX_REQUEST_LENGTH
+    ? request
+    : `${request.slice(0, MAX_REQUEST_LENGTH - 1)}…`;
 }
 
 function at(us: number): string {
-  return moment(us).padStart(10);
+  return formatExactTime(us).padStart(10);
 }
 
 /** Formats a zxid, or a dash if there is none. */
@@ -338,7 +340,7 @@ interface Happening {
  * was answered.
  */
 function surroundingsOf(history: History, moment: number): string {
-  const faults = bandsOf(history).map(({ from, to, fault, detail }): Happening => {
+  const faults = faultPeriodsOf(history).map(({ from, to, fault, detail }): Happening => {
     const what = detail.replace(/^over: /, "");
     return { from, to, text: what === "" ? fault : `${fault} (${what})` };
   });
@@ -352,7 +354,7 @@ function surroundingsOf(history: History, moment: number): string {
 
   const distance = ({ from, to }: Happening): number => Math.max(from - moment, moment - to, 0);
   const near = [...faults, ...leaders]
-    .filter((happening) => distance(happening) <= NEAR)
+    .filter((happening) => distance(happening) <= NEAR_US)
     .sort((a, b) => distance(a) - distance(b))
     .slice(0, MAX_NEAR)
     .sort((a, b) => a.from - b.from);

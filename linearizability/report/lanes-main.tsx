@@ -13,8 +13,8 @@ import type { LanesData } from "./lanes.ts";
 const WIDTH = 1240;
 const LEFT = 54;
 const RIGHT = WIDTH - 8;
-const ROW = 16;
-const HEAD = 40;
+const ROW_HEIGHT = 16;
+const HEADER_HEIGHT = 40;
 
 /** The names of the colours, by an operation's outcome. */
 const OUTCOMES = ["info", "ok", "fail"];
@@ -28,7 +28,7 @@ const MAX_DRAWN = 6000;
 /** In µs. */
 type Period = readonly [from: number, to: number];
 
-const place = document.getElementById("lanes")!;
+const container = document.getElementById("lanes")!;
 let data: LanesData;
 
 function clock(us: number, digits: number): string {
@@ -75,10 +75,10 @@ function Timeline() {
 
   // Of the operations without an answer, only those of the violation stay in view.
   const inView = data.ops.filter(
-    ([, , asked, end, , , isFew]) =>
-      asked <= to && (end < 0 ? isFew || asked >= from : end >= from),
+    ([, , asked, end, , , isHighlighted]) =>
+      asked <= to && (end < 0 ? isHighlighted || asked >= from : end >= from),
   );
-  const ops = sampleOf(inView, ([, , , , , , isFew]) => isFew === 1);
+  const ops = sampleOf(inView, ([, , , , , , isHighlighted]) => isHighlighted === 1);
   const zoomHint = ops.length < inView.length ? " (zoom in to see all)" : "";
 
   // The height of a lane depends on the operations in view.
@@ -87,8 +87,8 @@ function Timeline() {
     if (us >= from && us <= to) rows[lane] = 1;
   }
   for (const [lane, row] of ops) rows[lane] = Math.max(rows[lane]!, row + 1);
-  const tops = [HEAD];
-  for (const count of rows) tops.push(tops.at(-1)! + (count && count * ROW + 9));
+  const tops = [HEADER_HEIGHT];
+  for (const count of rows) tops.push(tops.at(-1)! + (count && count * ROW_HEIGHT + 9));
 
   return (
     <>
@@ -102,7 +102,7 @@ function Timeline() {
       <div class="controls">
         <button onClick={() => zoom(0.5)}>closer</button>
         <button onClick={() => zoom(2)}>farther</button>
-        <button onClick={() => show(...data.focus)}>{place.dataset["home"]}</button>
+        <button onClick={() => show(...data.focus)}>{container.dataset["home"]}</button>
         <button onClick={() => show(0, data.endUs)}>the whole run</button>
         {Boolean(data.sights?.length) && (
           <select
@@ -262,37 +262,40 @@ function Operations({ view, tops, ops }: Layout & Pick<LanesData, "ops">) {
         op,
         {
           ...extent(view, asked, end < 0 ? asked + (to - from) / 12 : end, 1.5),
-          y: tops[lane]! + row * ROW + 1,
+          y: tops[lane]! + row * ROW_HEIGHT + 1,
         },
       ];
     }),
   );
 
-  const bars = [...boxes].map(([[lane, , asked, end, outcome, server, isFew, words], box]) => {
-    const answer = data.isTimed ? `after ${((end - asked) / 1000).toFixed(2)} ms` : clock(end, 6);
-    const times = `asked ${clock(asked, 6)}, ${end < 0 ? "never answered" : `answered ${answer}`}`;
+  const bars = [...boxes].map(
+    ([[lane, , asked, end, outcome, server, isHighlighted, words], box]) => {
+      const answer = data.isTimed ? `after ${((end - asked) / 1000).toFixed(2)} ms` : clock(end, 6);
+      const ending = end < 0 ? "never answered" : `answered ${answer}`;
+      const times = `asked ${clock(asked, 6)}, ${ending}`;
 
-    return (
-      <g>
-        <rect
-          class={isFew ? "op few" : "op"}
-          fill={`var(--${OUTCOMES[outcome]})`}
-          {...box}
-          height={ROW - 3}
-          rx={2}
-        >
-          <title>
-            {`${data.lanes[lane]}: ${words}\n${times}${server ? `, server ${server}` : ""}`}
-          </title>
-        </rect>
-        {box.width > 60 && (
-          <text class="words" x={box.x + 4} y={box.y + 10}>
-            {words.slice(0, (box.width - 6) / 5.6)}
-          </text>
-        )}
-      </g>
-    );
-  });
+      return (
+        <g>
+          <rect
+            class={isHighlighted ? "op few" : "op"}
+            fill={`var(--${OUTCOMES[outcome]})`}
+            {...box}
+            height={ROW_HEIGHT - 3}
+            rx={2}
+          >
+            <title>
+              {`${data.lanes[lane]}: ${words}\n${times}${server ? `, server ${server}` : ""}`}
+            </title>
+          </rect>
+          {box.width > 60 && (
+            <text class="words" x={box.x + 4} y={box.y + 10}>
+              {words.slice(0, (box.width - 6) / 5.6)}
+            </text>
+          )}
+        </g>
+      );
+    },
+  );
 
   const events = sampleOf(data.events.filter(([, us]) => us >= from && us <= to));
   const dots = events.map(([lane, us, cause, name]) => {
@@ -326,11 +329,11 @@ function sampleOf<T>(all: readonly T[], stays: (item: T) => boolean = () => fals
   return all.filter((item, at) => at % every === 0 || stays(item));
 }
 
-const packed = atob(place.dataset["lanes"]!);
+const packed = atob(container.dataset["lanes"]!);
 const bytes = new Uint8Array(packed.length).map((_, at) => packed.charCodeAt(at));
 void new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip")))
   .json()
   .then((unpacked: LanesData) => {
     data = unpacked;
-    render(<Timeline />, place);
+    render(<Timeline />, container);
   });

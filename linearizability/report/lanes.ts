@@ -6,7 +6,7 @@
 
 import type { Judgement } from "../checker/check-run.ts";
 import { describeAnswer, describeRequest } from "../checker/describe.ts";
-import { bandsOf } from "../checker/fault-free-periods.ts";
+import { faultPeriodsOf } from "../checker/fault-free-periods.ts";
 import type { History } from "../history/history.ts";
 import { isWrite } from "../history/operations.ts";
 import { type Explanation, hex } from "./explain.ts";
@@ -18,7 +18,7 @@ const MAX_ROWS = 5;
 const FOCUS_US = 400_000;
 
 /** The overview strip divides the run into this many sections. */
-const STRIP = 600;
+const STRIP_SECTIONS = 600;
 
 export interface LanesData {
   /** Whether the history has times. If not, each line counts as a millisecond. */
@@ -71,14 +71,14 @@ export function lanesOf(
 ): LanesData {
   const { operations, endedAt } = history;
   const { count, invoked, completed, outcome, proc } = operations;
-  const few = explanations.flatMap(({ minimal }) => minimal.ops);
+  const highlighted = explanations.flatMap(({ minimal }) => minimal.ops);
   const focusOn = (some: readonly number[], moment = 0) =>
     focusOf(invoked, completed, some, moment, endedAt);
-  const bands = bandsOf(history);
+  const bands = faultPeriodsOf(history);
   const drawn = Array.from({ length: count }, (_, i) => i);
 
   // The affected clients come first.
-  const concerned = new Set(few.map((i) => proc[i]!));
+  const concerned = new Set(highlighted.map((i) => proc[i]!));
   const rank = (one: number): number => (concerned.has(one) ? 0 : 1);
   const procs = [...new Set(proc.subarray(0, count))].sort((a, b) => rank(a) - rank(b) || a - b);
   const laneOf = new Map(procs.map((one, lane) => [one, lane]));
@@ -90,7 +90,7 @@ export function lanesOf(
     const row = rows.take(lane, invoked[i]!, completed[i]!);
     const zxid = operations.zxid[i]! > 0 ? ` @ ${hex(operations.zxid[i]!)}` : "";
     const words = `${describeRequest(operations, i)} ${describeAnswer(operations, i)}${zxid}`;
-    const isFew = few.includes(i) ? 1 : 0;
+    const isHighlighted = highlighted.includes(i) ? 1 : 0;
 
     return [
       lane,
@@ -99,7 +99,7 @@ export function lanesOf(
       never ? -1 : completed[i]!,
       outcome[i]!,
       operations.server[i]!,
-      isFew,
+      isHighlighted,
       words,
     ];
   });
@@ -107,8 +107,8 @@ export function lanesOf(
   // An event is linked to its cause by the zxid.
   const writers = new Map<number, number>();
   for (const i of drawn) {
-    if (witness !== null && witness.timeline.place[i]! > 0 && isWrite(operations.op[i]!)) {
-      writers.set(witness.timeline.place[i]!, i);
+    if (witness !== null && witness.timeline.orderedAt[i]! > 0 && isWrite(operations.op[i]!)) {
+      writers.set(witness.timeline.orderedAt[i]!, i);
     }
   }
 
@@ -143,13 +143,13 @@ export function lanesOf(
       Math.min(band.to, endedAt),
       `${band.fault}: ${band.detail}`,
     ]),
-    reigns: reignsOf(history).map((reign) => [reign.from, reign.to, reign.server]),
+    reigns: leaderTermsOf(history).map((reign) => [reign.from, reign.to, reign.server]),
     strip: stripOf(invoked.subarray(0, count), endedAt),
   };
 }
 
 /** A period in which one server considered itself the leader. */
-export interface Reign {
+export interface LeaderTerm {
   readonly server: number;
   readonly epoch: number | null;
   /** In µs. */
@@ -160,8 +160,8 @@ export interface Reign {
 /**
  * Lists the periods of leadership. A server leads from the line that says so until its next line.
  */
-export function reignsOf({ servers, endedAt }: History): Reign[] {
-  const reigns: Reign[] = [];
+export function leaderTermsOf({ servers, endedAt }: History): LeaderTerm[] {
+  const reigns: LeaderTerm[] = [];
   const open = new Map<number, { readonly from: number; readonly epoch: number | null }>();
   const close = (server: number, to: number): void => {
     const begun = open.get(server);
@@ -203,9 +203,9 @@ export class Rows {
 
 /** Number of requests in each section of the run. */
 export function stripOf(invoked: Iterable<number>, endedAt: number): number[] {
-  const strip = new Array<number>(STRIP).fill(0);
+  const strip = new Array<number>(STRIP_SECTIONS).fill(0);
   for (const t of invoked) {
-    strip[Math.min(STRIP - 1, Math.floor((t / Math.max(1, endedAt)) * STRIP))]!++;
+    strip[Math.min(STRIP_SECTIONS - 1, Math.floor((t / Math.max(1, endedAt)) * STRIP_SECTIONS))]!++;
   }
   return strip;
 }
@@ -214,17 +214,20 @@ export function stripOf(invoked: Iterable<number>, endedAt: number): number[] {
 function focusOf(
   invoked: Float64Array,
   completed: Float64Array,
-  few: readonly number[],
+  highlighted: readonly number[],
   moment: number,
   endedAt: number,
 ): readonly [number, number] {
-  if (few.length === 0) return [Math.max(0, moment - 1e6), Math.min(endedAt, moment + 3e6)];
+  if (highlighted.length === 0) return [Math.max(0, moment - 1e6), Math.min(endedAt, moment + 3e6)];
 
-  const answered = few.filter((i) => completed[i] !== Number.POSITIVE_INFINITY);
-  const to = Math.max(...few.map((i) => invoked[i]!), ...answered.map((i) => completed[i]!));
+  const answered = highlighted.filter((i) => completed[i] !== Number.POSITIVE_INFINITY);
+  const to = Math.max(
+    ...highlighted.map((i) => invoked[i]!),
+    ...answered.map((i) => completed[i]!),
+  );
 
   // The cause may be long ago; the end is more relevant.
-  const from = Math.max(Math.min(...few.map((i) => invoked[i]!)), to - FOCUS_US);
+  const from = Math.max(Math.min(...highlighted.map((i) => invoked[i]!)), to - FOCUS_US);
   const margin = Math.max(2000, (to - from) * 0.15);
   return [Math.max(0, from - margin), to + margin];
 }

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { checkHistory } from "../checker/check-history.ts";
 import { describeOp } from "../checker/describe.ts";
-import { LegalWorld } from "../checker/self-test/history-generator.ts";
+import { LegalHistoryGenerator } from "../checker/self-test/history-generator.ts";
 import { everything } from "../checker/self-test/mixes.ts";
 import { play } from "../checker/self-test/script.ts";
 import type { Line } from "../history/format.ts";
@@ -107,10 +107,11 @@ test("answers that follow from a wrong refusal are no further anomalies", () => 
 
 function planted(seed: number, plant: Plant): Line[] {
   const lines: Line[] = [];
-  const world = new LegalWorld({ seed, mix: everything(3), procs: 4, pipeline: 3 }, (line) =>
-    lines.push(line),
+  const generator = new LegalHistoryGenerator(
+    { seed, mix: everything(3), procs: 4, pipeline: 3 },
+    (line) => lines.push(line),
   );
-  world.run(500);
+  generator.run(500);
   const asked = new Map<number, Loose>();
   const loose = structuredClone(lines) as unknown as Loose[];
   for (const line of loose) if (line.kind === "invoke") asked.set(line.id, line);

@@ -15,7 +15,7 @@ import { type Excerpt, Excerpts, pathsOf, type Selection } from "./excerpt.ts";
 import { shrink } from "./shrink.ts";
 
 /** Maximum number of operations to consider; those closest to the violation are chosen. */
-const MAX_CONE = 3000;
+const MAX_RELATED = 3000;
 
 /** The time that shrinking one violation may take. */
 const MAX_MS = 8000;
@@ -80,18 +80,18 @@ export function minimise(
 
   // The starting point is the first selection that shows the violation: the operations that it
   // names, or else all related ones; each without and then with their Stats and conditions.
-  const first = [named, coneOf(operations, target)]
+  const first = [named, relatedOperations(operations, target)]
     .flatMap((ops) => [false, true].map((isExact) => ({ ops, isExact, watcher })))
     .find(shows);
   if (first === undefined) return { proof: null, ops: ascending(named) };
 
   // The operations that the violation's message speaks of must stay. For a wrong write or a failed
   // search, the others that it names are merely the last ones before the culprit.
-  const spokenOf = target.rule === "4 replay" || target.rule === "search" ? [culprit] : named;
+  const required = target.rule === "4 replay" || target.rule === "search" ? [culprit] : named;
   const core = shrink(first.ops, {
     groups: [(i) => !isWrite(operations.op[i]!)],
     without: (kept, gone) => {
-      const ops = kept.filter((i) => !gone(i) || spokenOf.includes(i));
+      const ops = kept.filter((i) => !gone(i) || required.includes(i));
       return ops.length < kept.length && !isSpent() && shows({ ...first, ops }) ? ops : kept;
     },
     isSpent,
@@ -110,7 +110,7 @@ export function minimise(
   const drawn =
     proof.ops.length <= MAX_DRAWN
       ? proof.ops
-      : [...new Set([...spokenOf, ...core, ...ofZnode, ...ofSessions, ...earlier])].slice(
+      : [...new Set([...required, ...core, ...ofZnode, ...ofSessions, ...earlier])].slice(
           0,
           MAX_DRAWN,
         );
@@ -137,10 +137,10 @@ function nearby({ operations }: History, { zxid, line, path }: Violation): numbe
  * Selects the operations that may be related to a violation: those on its znodes and on their
  * children, and the syncs of its clients.
  */
-function coneOf(operations: Operations, { ops, path }: Violation): number[] {
+function relatedOperations(operations: Operations, { ops, path }: Violation): number[] {
   const paths = new Set([path, ...ops.flatMap((i) => pathsOf(operations, i))]);
   const clients = new Set(ops.map((i) => operations.proc[i]!));
-  const cone: number[] = [];
+  const related: number[] = [];
 
   const answeredAt = operations.completed[ops[0]!]!;
   for (let i = 0; i < operations.count && operations.invoked[i]! <= answeredAt; i++) {
@@ -150,17 +150,18 @@ function coneOf(operations: Operations, { ops, path }: Violation): number[] {
       path === "/" ||
       pathsOf(operations, i).some((one) => paths.has(one) || paths.has(parentOf(one)))
     ) {
-      cone.push(i);
+      related.push(i);
     }
   }
 
   // A later write proves that the owner of an ephemeral node had not expired.
   const owners = new Set(
-    cone.filter((i) => createsEphemeral(operations, i)).map((i) => operations.session[i]),
+    related.filter((i) => createsEphemeral(operations, i)).map((i) => operations.session[i]),
   );
   for (let i = ops[0]!; i < operations.count; i++) {
     const isLater = operations.outcome[i] === Outcome.ok && operations.invoked[i]! > answeredAt;
-    if (isLater && isWrite(operations.op[i]!) && owners.delete(operations.session[i])) cone.push(i);
+    if (isLater && isWrite(operations.op[i]!) && owners.delete(operations.session[i]))
+      related.push(i);
   }
-  return ascending([...ops, ...cone.slice(-MAX_CONE)]);
+  return ascending([...ops, ...related.slice(-MAX_RELATED)]);
 }

@@ -1,7 +1,7 @@
 /** Times and counts as reports show them. */
 
 /** Formats a time in µs roughly: `2.50 s`, `12.5 s`, or `1:02.5` from one minute on. */
-export function clock(us: number): string {
+export function formatTime(us: number): string {
   const seconds = us / 1e6;
   if (seconds < 60) return `${seconds.toFixed(seconds < 10 ? 2 : 1)} s`;
   const minutes = Math.floor(seconds / 60);
@@ -9,13 +9,13 @@ export function clock(us: number): string {
 }
 
 /** Formats a time in µs to the millisecond: `2.500 s`, or `1:02.500` from one minute on. */
-export function moment(us: number): string {
+export function formatExactTime(us: number): string {
   const minutes = Math.floor(us / 60e6);
   const seconds = (us / 1e6 - minutes * 60).toFixed(3);
   return minutes === 0 ? `${seconds} s` : `${minutes}:${seconds.padStart(6, "0")}`;
 }
 
 /** Rounds a number and groups its digits: `1,234`. */
-export function whole(value: number): string {
+export function formatCount(value: number): string {
   return Math.round(value).toLocaleString("en");
 }

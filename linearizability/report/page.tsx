@@ -7,14 +7,14 @@ import { range, rollup, sum } from "d3-array";
 import { Section, Table } from "../../src/web/report/document.tsx";
 import type { Judgement } from "../checker/check-run.ts";
 import { describeAnswer, describeOp, describeRequest } from "../checker/describe.ts";
-import { bandsOf } from "../checker/fault-free-periods.ts";
+import { faultPeriodsOf } from "../checker/fault-free-periods.ts";
 import { MODEL, MODEL_IN_WORDS, titleOf } from "../checker/promises.ts";
 import { guaranteesOf } from "../checker/results.ts";
 import { OPS, Outcome } from "../history/operations.ts";
 import { Charts } from "./charts.tsx";
 import { type Explanation, hex } from "./explain.ts";
 import { lanesOf } from "./lanes.ts";
-import { clock, moment, whole } from "./numbers.ts";
+import { formatCount, formatExactTime, formatTime } from "./numbers.ts";
 import { documentOf, Head, Lanes, Order, type OrderRow, Smallest, Story } from "./page-parts.tsx";
 import { drawingOf } from "./run-diagram.ts";
 
@@ -71,16 +71,16 @@ function head(
       : "There is an order of the operations that explains every answer.");
 
   const tiles: [string, string][] = [
-    [whole(figures.operations), "operations"],
+    [formatCount(figures.operations), "operations"],
     [
-      `${whole(figures.ok)} · ${whole(figures.failed)} · ${whole(figures.unknown)}`,
+      [figures.ok, figures.failed, figures.unknown].map(formatCount).join(" · "),
       "ok · failed · unknown",
     ],
-    [clock(history.endedAt), "long"],
-    [whole(figures.faults), "faults"],
-    [whole(figures.leaderChanges), "leader changes"],
+    [formatTime(history.endedAt), "long"],
+    [formatCount(figures.faults), "faults"],
+    [formatCount(figures.leaderChanges), "leader changes"],
     [`${(figures.determinateShare * 100).toFixed(1)} %`, "with a known result, outside faults"],
-    [whole(figures.offeredPerSecond), "requests per second under load"],
+    [formatCount(figures.offeredPerSecond), "requests per second under load"],
   ];
 
   const box =
@@ -140,9 +140,9 @@ function violationParts(judgement: Judgement, explanation: Explanation, alone: s
 
   const total = judgement.history.operations.count;
   const how = minimal.proof
-    ? `Of ${whole(total)} operations ${minimal.proof.ops.length} suffice, of which ` +
+    ? `Of ${formatCount(total)} operations ${minimal.proof.ops.length} suffice, of which ` +
       `${minimal.ops.length} are drawn. The marked answer is wrong whatever the others did.`
-    : `Of ${whole(total)} operations these ${minimal.ops.length} are concerned. ` +
+    : `Of ${formatCount(total)} operations these ${minimal.ops.length} are concerned. ` +
       "What is wrong with them is seen only beside the servers' logs, or all that came before.";
   const names = [
     "client",
@@ -173,8 +173,10 @@ function orderRows({ history: { operations } }: Judgement, { order }: Explanatio
       describeAnswer(operations, op),
       hex(zxid),
       operations.server[op] === 0 ? "–" : String(operations.server[op]),
-      moment(operations.invoked[op]!),
-      operations.outcome[op] === Outcome.info ? "never" : moment(operations.completed[op]!),
+      formatExactTime(operations.invoked[op]!),
+      operations.outcome[op] === Outcome.info
+        ? "never"
+        : formatExactTime(operations.completed[op]!),
       lines.map((line) => line + 1).join(", "),
     ];
     return { fits, cells };
@@ -184,14 +186,14 @@ function orderRows({ history: { operations } }: Judgement, { order }: Explanatio
 /** The time without writes during each fault, and the time to regain the throughput after it. */
 function recoveries({ history, figures }: Judgement) {
   const known = new Map(figures.recoveriesMs.map(({ fault, ms }) => [fault, ms]));
-  const rows = bandsOf(history).map(({ fault, nemesis, detail, from, to }, at) => {
+  const rows = faultPeriodsOf(history).map(({ fault, nemesis, detail, from, to }, at) => {
     const stalledMs = figures.withoutWritesMs[at]?.ms ?? null;
     return {
       cells: [
         `${fault}: ${detail}`,
-        clock(from),
+        formatTime(from),
         faultDuration(from, to),
-        stalledMs === null ? "–" : `${whole(stalledMs)} ms`,
+        stalledMs === null ? "–" : `${formatCount(stalledMs)} ms`,
         recoveryTime(known.get(`${fault} (${nemesis})`)),
       ],
     };
@@ -215,7 +217,7 @@ function recoveries({ history, figures }: Judgement) {
 
 function faultDuration(fromUs: number, toUs: number): string {
   if (toUs === Number.POSITIVE_INFINITY) return "not repaired";
-  return toUs === fromUs ? "at once" : clock(toUs - fromUs);
+  return toUs === fromUs ? "at once" : formatTime(toUs - fromUs);
 }
 
 function recoveryTime(ms: number | null | undefined) {
@@ -246,9 +248,9 @@ function outcomes({ history: { operations } }: Judgement) {
     const timesByReason = (ended: number) => [...(byOutcome.get(ended) ?? [])];
     const reasons = (ended: number) =>
       timesByReason(ended)
-        .map(([reason, times]) => `${whole(times)} ${reason}`)
+        .map(([reason, times]) => `${formatCount(times)} ${reason}`)
         .join(", ");
-    const total = (ended: number) => whole(sum(timesByReason(ended), ([, times]) => times));
+    const total = (ended: number) => formatCount(sum(timesByReason(ended), ([, times]) => times));
 
     const { ok, fail, info } = Outcome;
     return { cells: [name, reasons(fail), reasons(info), total(ok), total(fail), total(info)] };
@@ -292,13 +294,13 @@ function lanes(judgement: Judgement, explanations: readonly Explanation[]) {
 
 /** Lists doubts, remarks on the evidence, and the violations other than the first. */
 function remarks(
-  { violations, doubts, remarks: said, history }: Judgement,
+  { violations, doubts, remarks: evidenceRemarks, history }: Judgement,
   explanation: Explanation | null,
 ) {
   const others = violations.filter((violation) => violation !== explanation?.violation);
   const items = [
     ...doubts.map(({ reason, summary }) => [<b>Doubt, {reason}: </b>, summary]),
-    ...said,
+    ...evidenceRemarks,
     ...others.slice(0, MAX_OTHERS).map((other) => (
       <details>
         <summary>{titleOf(other)}</summary>

@@ -7,7 +7,7 @@ import type { Judgement } from "../checker/check-run.ts";
 import { describeAnswer, describeOp, describeRequest } from "../checker/describe.ts";
 import { Outcome } from "../history/operations.ts";
 import { type Explanation, hex } from "./explain.ts";
-import { moment } from "./numbers.ts";
+import { formatExactTime } from "./numbers.ts";
 import type { Drawing, DrawnEvent, DrawnOperation } from "./small-diagram.tsx";
 
 const OUTCOME_NAMES = {
@@ -27,9 +27,9 @@ export function drawingOf(
 
   const moments = new Map<number, string>();
   for (const i of ops) {
-    moments.set(operations.invokeLine[i]!, moment(operations.invoked[i]!));
+    moments.set(operations.invokeLine[i]!, formatExactTime(operations.invoked[i]!));
     if (operations.outcome[i] !== Outcome.info) {
-      moments.set(operations.completeLine[i]!, moment(operations.completed[i]!));
+      moments.set(operations.completeLine[i]!, formatExactTime(operations.completed[i]!));
     }
   }
 
@@ -41,7 +41,7 @@ export function drawingOf(
     const name = operations.sessions.text(operations.sessions.ids[first!]!);
     return {
       name: `client p${proc}`,
-      note: sessions.size === 1 ? `session ${name}` : `${sessions.size} sessions`,
+      subtitle: sessions.size === 1 ? `session ${name}` : `${sessions.size} sessions`,
     };
   });
 
@@ -71,9 +71,9 @@ export function drawingOf(
     };
   });
 
-  const told = explanation.events.filter(({ proc }) => procs.includes(proc));
-  const events = told.map(({ proc, t, line, zxid, type, path }): DrawnEvent => {
-    moments.set(line, moment(t));
+  const ownEvents = explanation.events.filter(({ proc }) => procs.includes(proc));
+  const events = ownEvents.map(({ proc, t, line, zxid, type, path }): DrawnEvent => {
+    moments.set(line, formatExactTime(t));
     return {
       lane: procs.indexOf(proc),
       at: line,

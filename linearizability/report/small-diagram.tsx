@@ -12,13 +12,13 @@ const TOP = 46;
 const GAP = 22;
 
 /** Minimum height of a bar in px, for three lines of text. */
-const LEAST = 58;
+const MIN_BAR_HEIGHT = 58;
 
 const PADDING = 10;
 
 /** Average widths of letters in px; requests are bold. */
-const BOLD = 7.4;
-const PLAIN = 6.5;
+const BOLD_LETTER_WIDTH = 7.4;
+const PLAIN_LETTER_WIDTH = 6.5;
 
 const MAX_LABEL = 44;
 
@@ -27,7 +27,7 @@ const MAX_LABEL = 44;
  * others.
  */
 export interface Drawing {
-  readonly lanes: readonly { readonly name: string; readonly note: string }[];
+  readonly lanes: readonly { readonly name: string; readonly subtitle: string }[];
   readonly bars: readonly DrawnOperation[];
   readonly events: readonly DrawnEvent[];
 
@@ -121,7 +121,7 @@ export function SmallDiagram({ lanes, bars: operations, events, moments }: Drawi
       >
         <path d="M0 0L8 4L0 8z" />
       </marker>
-      {lanes.map(({ name, note }, lane) => (
+      {lanes.map(({ name, subtitle }, lane) => (
         <g transform={`translate(${xs[lane]})`}>
           <rect
             class={lane % 2 === 0 ? "lane" : "lane odd"}
@@ -132,7 +132,7 @@ export function SmallDiagram({ lanes, bars: operations, events, moments }: Drawi
             {name}
           </text>
           <text class="small" x={PADDING} y={32}>
-            {note}
+            {subtitle}
           </text>
         </g>
       ))}
@@ -223,7 +223,11 @@ function barOf(drawn: DrawnOperation, rows: readonly number[]): Bar {
     to: drawn.to === null ? rows.length : rows.indexOf(drawn.to),
     width:
       Math.ceil(
-        Math.max(labels[0]!.length * BOLD, labels[1]!.length * PLAIN, labels[2]!.length * PLAIN),
+        Math.max(
+          labels[0]!.length * BOLD_LETTER_WIDTH,
+          labels[1]!.length * PLAIN_LETTER_WIDTH,
+          labels[2]!.length * PLAIN_LETTER_WIDTH,
+        ),
       ) + 30,
     labels,
   };
@@ -253,7 +257,7 @@ function spread(bars: readonly Bar[], rows: number): number[] {
   const gaps = new Array<number>(rows + 1).fill(GAP);
   for (const { from, to } of [...bars].sort((a, b) => a.to - a.from - (b.to - b.from))) {
     const has = gaps.slice(from, to).reduce((sum, gap) => sum + gap, 0);
-    if (has < LEAST) gaps[to - 1]! += LEAST - has;
+    if (has < MIN_BAR_HEIGHT) gaps[to - 1]! += MIN_BAR_HEIGHT - has;
   }
 
   const y = [TOP];

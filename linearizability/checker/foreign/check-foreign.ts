@@ -5,7 +5,7 @@
  */
 
 import type { Entry } from "../search/problem.ts";
-import { BUDGETS, rotate } from "../search/search.ts";
+import { BUDGETS, searchInTurns } from "../search/search.ts";
 import { Search } from "../search/wgl.ts";
 import { describeForeign, nameOf } from "./describe.ts";
 import { type ForeignOperation, isRead, operationsOf, type Scalar } from "./events.ts";
@@ -72,22 +72,26 @@ export function checkForeign(
         operation.key,
         initial === null
           ? [operation]
-          : [{ ...INITIAL, key: operation.key, asked: initial, answer: initial }, operation],
+          : [{ ...INITIAL, key: operation.key, argument: initial, answer: initial }, operation],
       );
     } else {
       others.push(operation);
     }
   }
 
-  const candidates = [...byKey].map(([key, own]) => ({ key, own, search: searchOf(own, model) }));
-  const { invalid, open } = rotate(candidates, BUDGETS);
+  const candidates = [...byKey].map(([key, keyOperations]) => ({
+    key,
+    keyOperations,
+    search: searchOf(keyOperations, model),
+  }));
+  const { invalid, open } = searchInTurns(candidates, BUDGETS);
   const counts = { operations: operations.length, partitions: candidates.length, broken: null };
 
   if (!operations.some(({ outcome }) => outcome === "ok")) {
     return { verdict: "unknown", ...counts, why: ["No operation in it has succeeded."] };
   }
   if (invalid !== null) {
-    const broken = { key: invalid.key, operations: invalid.own };
+    const broken = { key: invalid.key, operations: invalid.keyOperations };
     return { verdict: "violation", ...counts, why: explain(invalid), broken };
   }
 
@@ -98,12 +102,15 @@ export function checkForeign(
 }
 
 /** Creates the search for the operations of one key. */
-export function searchOf(own: readonly ForeignOperation[], model: ModelName): Search {
-  return new Search(own.map(entryOf), modelOf(own, model));
+export function searchOf(keyOperations: readonly ForeignOperation[], model: ModelName): Search {
+  return new Search(keyOperations.map(entryOf), modelOf(keyOperations, model));
 }
 
-export function modelOf(own: readonly ForeignOperation[], model: ModelName): ForeignModel {
-  return model === "register" ? new RegisterModel(own) : new ValueModel(own);
+export function modelOf(
+  keyOperations: readonly ForeignOperation[],
+  model: ModelName,
+): ForeignModel {
+  return model === "register" ? new RegisterModel(keyOperations) : new ValueModel(keyOperations);
 }
 
 /** Converts an operation for the search. Only real time restricts its position. */
@@ -121,28 +128,33 @@ export function entryOf(operation: ForeignOperation, index: number): Entry {
     lane: -1,
     pure,
     touches: [],
-    pooled: -1,
+    previousTwin: -1,
   };
 }
 
 /** Describes a failed search: the operation that cannot be placed, and the last ones before it. */
 function explain({
   key,
-  own,
+  keyOperations,
   search,
 }: {
   readonly key: string;
-  readonly own: readonly ForeignOperation[];
+  readonly keyOperations: readonly ForeignOperation[];
   readonly search: Search;
 }): string[] {
   const order = search.order();
-  const stuck = own[search.stuckAt];
-  const lines = [`${nameOf(key)}: no order of its ${own.length} operations explains all answers.`];
+  const stuck = keyOperations[search.stuckAt];
+  const lines = [
+    `${nameOf(key)}: no order of its ${keyOperations.length} operations explains all answers.`,
+  ];
   if (stuck === undefined) return lines;
 
   lines.push(
     `The longest legal order has ${order.length}; ` +
       `then ${describeForeign(stuck)} cannot be placed. It ends with`,
   );
-  return [...lines, ...order.slice(-5).map((index) => `  ${describeForeign(own[index]!)}`)];
+  return [
+    ...lines,
+    ...order.slice(-5).map((index) => `  ${describeForeign(keyOperations[index]!)}`),
+  ];
 }

@@ -9,7 +9,7 @@ const MAX_VALUE = 60;
 
 /** The request: `read`, `cas [1 2]`. */
 export function describeRequest(operation: ForeignOperation): string {
-  return isRead(operation) ? operation.f : `${operation.f} ${quote(operation.asked)}`;
+  return isRead(operation) ? operation.f : `${operation.f} ${quote(operation.argument)}`;
 }
 
 /** The result: `→ 3`, `→ ok`, or `→ ?` if it is unknown. */

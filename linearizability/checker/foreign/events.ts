@@ -56,7 +56,7 @@ export interface ForeignOperation {
   readonly key: string;
 
   /** Arguments of the request. */
-  readonly asked: Value;
+  readonly argument: Value;
 
   readonly outcome: "ok" | "info";
 
@@ -99,7 +99,7 @@ export function operationsOf(events: readonly ForeignEvent[]): ForeignOperation[
         end: Number.POSITIVE_INFINITY,
         endLine: -1,
       } as const;
-      open.set(process, { process, f, key, asked: value, call: at, line, ...unanswered });
+      open.set(process, { process, f, key, argument: value, call: at, line, ...unanswered });
       continue;
     }
 
@@ -108,7 +108,7 @@ export function operationsOf(events: readonly ForeignEvent[]): ForeignOperation[
     }
     const isSame =
       (key === "" || key === begun.key) &&
-      (isRead(begun) || value === null || isDeepStrictEqual(value, begun.asked));
+      (isRead(begun) || value === null || isDeepStrictEqual(value, begun.argument));
     if (f !== begun.f || (type === "ok" && !isSame)) {
       throw new ForeignError(
         line,

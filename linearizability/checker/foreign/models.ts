@@ -80,10 +80,10 @@ export class RegisterModel extends ForeignModel {
     super(operations, null);
   }
 
-  protected step(state: State, { f, asked, answer }: ForeignOperation): State | undefined {
+  protected step(state: State, { f, argument, answer }: ForeignOperation): State | undefined {
     if (f === "read") return state === answer ? state : undefined;
-    if (f === "write") return asked as State;
-    const [from, to] = asked as readonly [State, State];
+    if (f === "write") return argument as State;
+    const [from, to] = argument as readonly [State, State];
     // A cas with an unknown result is ordered only if it succeeds.
     return state === from ? to : undefined;
   }
@@ -95,8 +95,8 @@ export class ValueModel extends ForeignModel {
     super(operations, "");
   }
 
-  protected step(state: State, { f, asked, answer }: ForeignOperation): State | undefined {
+  protected step(state: State, { f, argument, answer }: ForeignOperation): State | undefined {
     if (f === "get") return state === (answer ?? "") ? state : undefined;
-    return `${f === "put" ? "" : String(state)}${String(asked)}`;
+    return `${f === "put" ? "" : String(state)}${String(argument)}`;
   }
 }

@@ -4,8 +4,8 @@
  *
  * - `touches`: the znodes and sessions that an entry reads or changes. Entries that have none in
  *   common can be ordered either way.
- * - `pooled`: lost writes (those without an answer) that have the same effect are interchangeable,
- *   so only their number matters.
+ * - `previousTwin`: lost writes (those without an answer) that have the same effect are twins. They
+ *   are interchangeable, so only their number matters.
  */
 
 import { MODES } from "../../history/format.ts";
@@ -14,21 +14,26 @@ import { isEphemeral, isSequential, parentOf } from "./partitions.ts";
 import type { Entry, Step } from "./problem.ts";
 
 /** An entry whose dependencies are not determined yet. */
-export type Bound = { -readonly [K in keyof Entry]: Entry[K] };
+export type MutableEntry = { -readonly [K in keyof Entry]: Entry[K] };
 
 /** The initial values of the fields that this file fills in. */
-export const UNBOUND: Pick<Entry, "touches" | "pooled"> = { touches: [], pooled: -1 };
+export const NO_DEPENDENCIES: Pick<Entry, "touches" | "previousTwin"> = {
+  touches: [],
+  previousTwin: -1,
+};
 
-/** Fills in `touches` and `pooled` of all entries. `paths` are the znodes of the partition. */
-export function bind(
+/**
+ * Fills in `touches` and `previousTwin` of all entries. `paths` are the znodes of the partition.
+ */
+export function findDependencies(
   operations: Operations,
   paths: readonly string[],
-  entries: readonly Bound[],
+  entries: readonly MutableEntry[],
   steps: readonly Step[],
 ): void {
   // With a single znode, all entries depend on each other.
   if (paths.length > 1) findTouches(operations, new Set(paths), entries, steps);
-  findLike(operations, entries, steps);
+  findInterchangeable(operations, entries, steps);
 }
 
 // ---- what an entry reads and changes
@@ -36,7 +41,7 @@ export function bind(
 function findTouches(
   operations: Operations,
   paths: ReadonlySet<string>,
-  entries: readonly Bound[],
+  entries: readonly MutableEntry[],
   steps: readonly Step[],
 ): void {
   const ids = new Map<string, number>();
@@ -86,8 +91,8 @@ function findTouches(
 
   for (const [index, step] of steps.entries()) {
     names.clear();
-    if (step.kind === "told") {
-      for (const path of [...step.there, ...step.gone]) add(path);
+    if (step.kind === "statement") {
+      for (const path of [...step.existing, ...step.missing]) add(path);
     } else if (step.kind === "end") {
       names.add(sessionKey(step.session));
       for (const path of owned.get(step.session) ?? []) addWithParent(path);
@@ -145,10 +150,10 @@ function createsOf(operations: Operations, i: number): Created[] {
   const session = operations.session[i]!;
   if (operations.op[i] === Op.create) {
     const mode = MODES[operations.mode[i]!]!;
-    const asked = { path: operations.path[i]!, mode, session };
+    const requested = { path: operations.path[i]!, mode, session };
     return operations.created[i] === null
-      ? [asked]
-      : [asked, { path: operations.created[i]!, mode, session }];
+      ? [requested]
+      : [requested, { path: operations.created[i]!, mode, session }];
   }
 
   const { ops, results } = operations.extra[i]!;
@@ -156,32 +161,36 @@ function createsOf(operations: Operations, i: number): Created[] {
   return ops.flatMap(({ op, args }, at) => {
     if (op !== "create") return [];
     const result = results?.[at];
-    const asked = { path: args.path, mode: args.mode, session };
+    const requested = { path: args.path, mode: args.mode, session };
     const name = typeof result === "object" ? result.path : undefined;
-    return name === undefined ? [asked] : [asked, { path: name, mode: args.mode, session }];
+    return name === undefined ? [requested] : [requested, { path: name, mode: args.mode, session }];
   });
 }
 
 // ---- entries with the same effect
 
-function findLike(operations: Operations, entries: readonly Bound[], steps: readonly Step[]): void {
+function findInterchangeable(
+  operations: Operations,
+  entries: readonly MutableEntry[],
+  steps: readonly Step[],
+): void {
   if (!entries.some(({ optional }) => optional)) return;
   const seen = dataSeen(operations, steps);
   const effects = entries.map(({ optional }, index) => {
     const step = steps[index]!;
     return optional && step.kind === "op" ? effectOf(operations, step.op, seen) : null;
   });
-  pool(operations, entries, steps, effects);
+  linkInterchangeable(operations, entries, steps, effects);
 }
 
 /**
- * Links interchangeable entries through `pooled`. If the last lost writes of a client all have the
- * same effect, their order does not matter. If this holds for several clients with the same effect,
- * their writes are interchangeable.
+ * Links interchangeable entries through `previousTwin`. If the last lost writes of a client all
+ * have the same effect, their order does not matter. If this holds for several clients with the
+ * same effect, their writes are interchangeable.
  */
-function pool(
+function linkInterchangeable(
   operations: Operations,
-  entries: readonly Bound[],
+  entries: readonly MutableEntry[],
   steps: readonly Step[],
   effects: readonly (string | null)[],
 ): void {
@@ -205,7 +214,7 @@ function pool(
   const last = new Map<string, number>();
   for (const index of members.reverse()) {
     const effect = effects[index]!;
-    entries[index]!.pooled = last.get(effect) ?? -1;
+    entries[index]!.previousTwin = last.get(effect) ?? -1;
     last.set(effect, index);
   }
 }
@@ -220,7 +229,7 @@ function dataSeen(operations: Operations, steps: readonly Step[]): Set<string | 
   return seen;
 }
 
-/** Describes the effect of a write as a key for comparison; null if the write is never pooled. */
+/** Describes the effect of a write as a key for comparison; null if the write can have no twin. */
 function effectOf(
   operations: Operations,
   i: number,

@@ -15,7 +15,7 @@
 import { MODES } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
 import { isRead, isWrite, Op, type Operations, Outcome } from "../../history/operations.ts";
-import { type Bound, bind, UNBOUND } from "./dependencies.ts";
+import { findDependencies, type MutableEntry, NO_DEPENDENCIES } from "./dependencies.ts";
 import { isEphemeral, isSequential, type Partition, parentOf } from "./partitions.ts";
 import type { Problem, Step } from "./problem.ts";
 import type { SessionEnd } from "./session-ends.ts";
@@ -24,7 +24,7 @@ import type { SessionEnd } from "./session-ends.ts";
  * Errors that follow from the state of the tree. Other errors only mean that nothing happened, and
  * are ignored.
  */
-const DECIDED = new Set([
+const STATE_ERRORS = new Set([
   "NONODE",
   "NODEEXISTS",
   "BADVERSION",
@@ -32,7 +32,7 @@ const DECIDED = new Set([
   "NOCHILDRENFOREPHEMERALS",
 ]);
 
-const ALWAYS_THERE = ["/", "/zookeeper", "/zookeeper/config", "/zookeeper/quota"];
+const BUILT_IN_PATHS = ["/", "/zookeeper", "/zookeeper/config", "/zookeeper/quota"];
 
 /**
  * By operation: time at which the last preceding sync of its session was requested; -1 if there is
@@ -63,7 +63,7 @@ export function problemOf(
   ends: ReadonlyMap<number, SessionEnd>,
 ): Problem {
   const { operations } = history;
-  const entries: Bound[] = [];
+  const entries: MutableEntry[] = [];
   const steps: Step[] = [];
 
   /** By client: its last entry that was answered. */
@@ -73,17 +73,17 @@ export function problemOf(
   /** The clients that have had an optional entry so far. */
   const lossy = new Set<number>();
   /** By lost write: the time at which a read proved that it had taken effect. */
-  const shown = shownIn(operations, partition.ops);
+  const confirmed = confirmedByReads(operations, partition.ops);
   /** By client: its last write without an answer. */
   const lastLost = new Map<number, number>();
   /** By client: its last unanswered write that a read has confirmed. */
-  const lastShown = new Map<number, number>();
+  const lastConfirmed = new Map<number, number>();
   /** The sessions that may own ephemeral nodes. */
   const owners = new Set<number>();
 
   for (const i of partition.ops) {
     const unknown = operations.outcome[i] === Outcome.info;
-    if (!says(operations, i)) continue;
+    if (!restrictsOrder(operations, i)) continue;
 
     const client = clientOf(operations, i);
     const after = last.get(client) ?? -1;
@@ -93,8 +93,8 @@ export function problemOf(
       : invoked;
 
     // An unanswered write whose value was read took effect before that read was answered.
-    const end = unknown ? (shown.get(i) ?? Number.POSITIVE_INFINITY) : operations.completed[i]!;
-    const optional = unknown && !shown.has(i);
+    const end = unknown ? (confirmed.get(i) ?? Number.POSITIVE_INFINITY) : operations.completed[i]!;
+    const optional = unknown && !confirmed.has(i);
     if (!unknown) last.set(client, entries.length);
 
     if (!lanes.has(client)) lanes.set(client, lanes.size);
@@ -107,8 +107,8 @@ export function problemOf(
       isRead(operations.op[i]!) || (operations.outcome[i] === Outcome.fail && !lossy.has(client));
 
     // A lost write that was confirmed precedes the later writes of its client.
-    const afterLost = lane < 0 ? -1 : (lastShown.get(client) ?? -1);
-    if (unknown && !optional) lastShown.set(client, entries.length);
+    const afterLost = lane < 0 ? -1 : (lastConfirmed.get(client) ?? -1);
+    if (unknown && !optional) lastConfirmed.set(client, entries.length);
 
     // Of the requests in progress when a connection broke, a prefix took effect.
     const sent = unknown && operations.xid[i] !== 0 && operations.conn[i]! > 0;
@@ -119,9 +119,22 @@ export function problemOf(
         : -1;
     if (sent) lastLost.set(client, entries.length);
 
-    entries.push({ op: i, call, end, optional, after, afterLost, prefix, lane, pure, ...UNBOUND });
-    const told = partition.told.get(i);
-    steps.push(told === undefined ? { kind: "op", op: i } : { kind: "told", ...told });
+    entries.push({
+      op: i,
+      call,
+      end,
+      optional,
+      after,
+      afterLost,
+      prefix,
+      lane,
+      pure,
+      ...NO_DEPENDENCIES,
+    });
+    const statements = partition.statements.get(i);
+    steps.push(
+      statements === undefined ? { kind: "op", op: i } : { kind: "statement", ...statements },
+    );
     if (createsEphemeral(operations, i)) owners.add(operations.session[i]!);
   }
 
@@ -140,19 +153,19 @@ export function problemOf(
       prefix: -1,
       lane: -1,
       pure: false,
-      ...UNBOUND,
+      ...NO_DEPENDENCIES,
     });
     steps.push({ kind: "end", session, certain: end.certain });
   }
 
-  bind(operations, partition.paths, entries, steps);
-  return { name: partition.name, entries, steps, ...givenBy(operations, partition) };
+  findDependencies(operations, partition.paths, entries, steps);
+  return { name: partition.name, entries, steps, ...assumptionsOf(operations, partition) };
 }
 
 /** Whether an operation restricts the order. An unanswered read does not, for example. */
-function says(operations: Operations, i: number): boolean {
+function restrictsOrder(operations: Operations, i: number): boolean {
   const outcome = operations.outcome[i]!;
-  if (outcome === Outcome.fail) return DECIDED.has(operations.err[i]!);
+  if (outcome === Outcome.fail) return STATE_ERRORS.has(operations.err[i]!);
   return outcome === Outcome.ok || isWrite(operations.op[i]!);
 }
 
@@ -168,7 +181,7 @@ export function createsEphemeral(operations: Operations, i: number): boolean {
 function lastOf(last: ReadonlyMap<number, number>, session: number): number {
   let latest = -1;
   for (const [client, entry] of last) {
-    if (Math.floor(client / CLIENTS) === session) latest = Math.max(latest, entry);
+    if (Math.floor(client / MAX_PROCESSES) === session) latest = Math.max(latest, entry);
   }
   return latest;
 }
@@ -178,17 +191,17 @@ function lastOf(last: ReadonlyMap<number, number>, session: number): number {
  * other partitions are assumed to exist. The partition cannot be judged if it uses a znode that no
  * recorded operation created, or one that the leader may delete by itself.
  */
-function givenBy(
+function assumptionsOf(
   operations: Operations,
-  { paths, ops, told }: Partition,
-): { readonly given: ReadonlySet<string>; readonly blind: string | null } {
+  { paths, ops, statements }: Partition,
+): { readonly assumedPaths: ReadonlySet<string>; readonly skipReason: string | null } {
   const own = new Set(paths);
-  const given = new Set(paths.map(parentOf).filter((parent) => !own.has(parent)));
-  const created = new Set(ALWAYS_THERE);
+  const assumedPaths = new Set(paths.map(parentOf).filter((parent) => !own.has(parent)));
+  const created = new Set(BUILT_IN_PATHS);
   const prefixes: string[] = [];
   let selfDeleting = null as string | null;
 
-  const note = (path: string, mode: string, name: string | null): void => {
+  const recordCreate = (path: string, mode: string, name: string | null): void => {
     if (mode === "container" || mode.endsWith("WithTTL")) selfDeleting = path;
     if (name !== null || !isSequential(mode)) {
       created.add(name ?? path);
@@ -200,53 +213,62 @@ function givenBy(
   for (const i of ops) {
     const { results, ops: subs } = operations.extra[i]!;
     if (operations.op[i] === Op.create) {
-      note(operations.path[i]!, MODES[operations.mode[i]!]!, operations.created[i]!);
+      recordCreate(operations.path[i]!, MODES[operations.mode[i]!]!, operations.created[i]!);
     }
     for (const [at, { op, args }] of (subs ?? []).entries()) {
       const result = results?.[at];
       if (op === "create") {
-        note(args.path, args.mode, typeof result === "object" ? (result.path ?? null) : null);
+        recordCreate(
+          args.path,
+          args.mode,
+          typeof result === "object" ? (result.path ?? null) : null,
+        );
       }
     }
   }
 
   if (selfDeleting !== null) {
-    return { given, blind: `the leader may delete ${selfDeleting} at any time` };
+    return { assumedPaths, skipReason: `the leader may delete ${selfDeleting} at any time` };
   }
 
   const isCreated = (path: string): boolean =>
     created.has(path) || prefixes.some((prefix) => path.startsWith(prefix));
   for (const i of ops) {
-    const lacking = told.get(i)?.there.find((path) => own.has(path) && !isCreated(path));
-    if (lacking !== undefined) return { given, blind: `no recorded operation created ${lacking}` };
-    if (operations.outcome[i] !== Outcome.ok || operations.op[i] === Op.multi || told.has(i)) {
+    const lacking = statements.get(i)?.existing.find((path) => own.has(path) && !isCreated(path));
+    if (lacking !== undefined)
+      return { assumedPaths, skipReason: `no recorded operation created ${lacking}` };
+    if (
+      operations.outcome[i] !== Outcome.ok ||
+      operations.op[i] === Op.multi ||
+      statements.has(i)
+    ) {
       continue;
     }
 
     const path =
       operations.op[i] === Op.create ? parentOf(operations.path[i]!) : operations.path[i]!;
     if (own.has(path) && !isCreated(path)) {
-      return { given, blind: `no recorded operation created ${path}` };
+      return { assumedPaths, skipReason: `no recorded operation created ${path}` };
     }
   }
-  return { given, blind: null };
+  return { assumedPaths, skipReason: null };
 }
 
 /** A client is identified by the number `session * MAX_PROCESSES + proc`. */
-const CLIENTS = 2 ** 20;
+const MAX_PROCESSES = 2 ** 20;
 
 function clientOf({ proc, session }: Operations, i: number): number {
-  return session[i]! * CLIENTS + proc[i]!;
+  return session[i]! * MAX_PROCESSES + proc[i]!;
 }
 
 /**
  * Finds the lost setData operations among `ops` that certainly took effect, because a read returned
  * a value that only they wrote. Returns, by operation, the time of the first such answer.
  */
-function shownIn(operations: Operations, ops: readonly number[]): Map<number, number> {
+function confirmedByReads(operations: Operations, ops: readonly number[]): Map<number, number> {
   const { op, outcome, path, data, completed } = operations;
-  const shown = new Map<number, number>();
-  if (!ops.some((i) => op[i] === Op.setData && outcome[i] === Outcome.info)) return shown;
+  const confirmed = new Map<number, number>();
+  if (!ops.some((i) => op[i] === Op.setData && outcome[i] === Outcome.info)) return confirmed;
 
   /** By value: the only operation that writes it, or -1 if there are several. */
   const writers = new Map<string, number>();
@@ -282,9 +304,12 @@ function shownIn(operations: Operations, ops: readonly number[]): Map<number, nu
     if (op[i] !== Op.getData || outcome[i] !== Outcome.ok || anywhere.has(data[i]!)) continue;
     const writer = writers.get(keyOf(path[i]!, data[i]!)) ?? -1;
     if (writer < 0 || op[writer] !== Op.setData || outcome[writer] !== Outcome.info) continue;
-    shown.set(writer, Math.min(shown.get(writer) ?? Number.POSITIVE_INFINITY, completed[i]!));
+    confirmed.set(
+      writer,
+      Math.min(confirmed.get(writer) ?? Number.POSITIVE_INFINITY, completed[i]!),
+    );
   }
-  return shown;
+  return confirmed;
 }
 
 function keyOf(path: string, data: string | null): string {

@@ -16,7 +16,7 @@ import {
   STAT_WIDTH,
 } from "../../history/operations.ts";
 import type { Entry, Step } from "./problem.ts";
-import { lastingIn } from "./seen-versions.ts";
+import { permanentPaths } from "./seen-versions.ts";
 
 const VERSION_AT = STAT_FIELDS.indexOf("version");
 
@@ -42,7 +42,7 @@ interface Gaps {
 }
 
 /** Information from the answers about one znode. */
-interface Told {
+interface VersionEvidence {
   /** Versions created by answered writes. */
   readonly made: Set<number>;
 
@@ -50,10 +50,10 @@ interface Told {
   readonly shown: Map<number, number>;
 
   /** Lost writes with the version that they were conditional on; -1: unconditional. */
-  readonly lost: { readonly index: number; readonly wanted: number }[];
+  readonly lost: { readonly index: number; readonly ifVersion: number }[];
 
   /** Whether the version created by some answered write is unknown. */
-  isVague: boolean;
+  hasUnknownVersion: boolean;
 }
 
 export class LostVersions {
@@ -75,7 +75,8 @@ export class LostVersions {
     this.#done = new Uint8Array(entries.length);
 
     if (!entries.some(({ optional }) => optional)) return;
-    for (const [path, told] of tellingOf(operations, entries, steps)) this.#findGaps(path, told);
+    for (const [path, evidence] of collectEvidence(operations, entries, steps))
+      this.#findGaps(path, evidence);
     if (this.#gaps.size > 0) this.#findPassed();
   }
 
@@ -107,10 +108,10 @@ export class LostVersions {
     let at = 0;
 
     for (const [i, missing] of versions.entries()) {
-      if (missing <= version || only[i]!.some((lost) => this.#canCome(lost))) continue;
+      if (missing <= version || only[i]!.some((lost) => this.#isAvailable(lost))) continue;
       needed++;
       for (; at < writers.length && this.#entries[writers[at]!]!.call <= until[i]!; at++) {
-        if (this.#canCome(writers[at]!)) found++;
+        if (this.#isAvailable(writers[at]!)) found++;
       }
       if (found < needed) return false;
     }
@@ -118,7 +119,7 @@ export class LostVersions {
   }
 
   /** Whether a lost write can still be ordered: neither it nor a later write of its client is. */
-  #canCome(lost: number): boolean {
+  #isAvailable(lost: number): boolean {
     return (
       this.#done[lost] === 0 && !this.#after.get(lost)!.some((later) => this.#done[later] === 1)
     );
@@ -127,8 +128,8 @@ export class LostVersions {
   /**
    * Records which versions of a znode are unaccounted for, and which lost writes can create them.
    */
-  #findGaps(path: string, { made, shown, lost, isVague }: Told): void {
-    if (isVague || lost.length === 0) return;
+  #findGaps(path: string, { made, shown, lost, hasUnknownVersion }: VersionEvidence): void {
+    if (hasUnknownVersion || lost.length === 0) return;
 
     const versions: number[] = [];
     const until: number[] = [];
@@ -141,11 +142,13 @@ export class LostVersions {
     }
     if (versions.length === 0) return;
 
-    const wanting = (version: number): number[] => {
-      return lost.filter(({ wanted }) => wanted === version).map(({ index }) => index);
+    const conditionalOn = (version: number): number[] => {
+      return lost.filter(({ ifVersion }) => ifVersion === version).map(({ index }) => index);
     };
-    const writers = wanting(-1).sort((a, b) => this.#entries[a]!.call - this.#entries[b]!.call);
-    const only = versions.reverse().map((version) => wanting(version - 1));
+    const writers = conditionalOn(-1).sort(
+      (a, b) => this.#entries[a]!.call - this.#entries[b]!.call,
+    );
+    const only = versions.reverse().map((version) => conditionalOn(version - 1));
     this.#gaps.set(path, { versions, until: until.reverse(), only, writers });
 
     for (const index of [...writers, ...only.flat()]) {
@@ -184,27 +187,32 @@ export class LostVersions {
 }
 
 /** Collects what the answers say about the versions of each znode that is never deleted. */
-function tellingOf(
+function collectEvidence(
   operations: Operations,
   entries: readonly Entry[],
   steps: readonly Step[],
-): Map<string, Told> {
+): Map<string, VersionEvidence> {
   const { op, outcome, path, stat, stats, extra, version } = operations;
-  const told = new Map<string, Told>();
-  for (const one of lastingIn(operations, steps)) {
-    told.set(one, { made: new Set(), shown: new Map(), lost: [], isVague: false });
+  const evidence = new Map<string, VersionEvidence>();
+  for (const ofZnode of permanentPaths(operations, steps)) {
+    evidence.set(ofZnode, {
+      made: new Set(),
+      shown: new Map(),
+      lost: [],
+      hasUnknownVersion: false,
+    });
   }
 
   /** `seen` is undefined if the answer does not contain the version. */
   const show = (where: string, seen: number | undefined, end: number, isMade: boolean): void => {
-    const one = told.get(where);
-    if (one === undefined) return;
+    const ofZnode = evidence.get(where);
+    if (ofZnode === undefined) return;
     if (seen === undefined) {
-      one.isVague ||= isMade;
+      ofZnode.hasUnknownVersion ||= isMade;
       return;
     }
-    if (isMade) one.made.add(seen);
-    one.shown.set(seen, Math.min(one.shown.get(seen) ?? end, end));
+    if (isMade) ofZnode.made.add(seen);
+    ofZnode.shown.set(seen, Math.min(ofZnode.shown.get(seen) ?? end, end));
   };
 
   for (const [index, step] of steps.entries()) {
@@ -214,9 +222,10 @@ function tellingOf(
     const { ops = [], results } = extra[i]!;
 
     if (outcome[i] === Outcome.info) {
-      if (op[i] === Op.setData) told.get(path[i]!)?.lost.push({ index, wanted: version[i]! });
+      if (op[i] === Op.setData)
+        evidence.get(path[i]!)?.lost.push({ index, ifVersion: version[i]! });
       const sets = ops.filter((sub) => sub.op === "setData").map(({ args }) => args.path);
-      for (const where of new Set(sets)) told.get(where)?.lost.push({ index, wanted: -1 });
+      for (const where of new Set(sets)) evidence.get(where)?.lost.push({ index, ifVersion: -1 });
       // Two changes of the same znode in one multi create two versions.
       for (const where of sets) {
         if (sets.indexOf(where) !== sets.lastIndexOf(where)) show(where, undefined, end, true);
@@ -235,5 +244,5 @@ function tellingOf(
       }
     }
   }
-  return told;
+  return evidence;
 }

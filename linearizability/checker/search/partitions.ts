@@ -25,17 +25,17 @@ export interface Partition {
   /**
    * Statements of split lists about these paths, by operation. Other lists are ordinary operations.
    */
-  readonly told: ReadonlyMap<number, Told>;
+  readonly statements: ReadonlyMap<number, Statement>;
 }
 
 /** What a split list of children says about one partition: which paths exist, and which do not. */
-interface Told {
-  readonly there: readonly string[];
-  readonly gone: readonly string[];
+interface Statement {
+  readonly existing: readonly string[];
+  readonly missing: readonly string[];
 }
 
 /** Maximum number of operations in a partition joined by a list. */
-const MAX_JOINED = 300;
+const MAX_JOINED_OPERATIONS = 300;
 
 /** The paths that affect the operation's effect or answer. Empty if the search cannot judge it. */
 function pathsOf(operations: Operations, i: number): string[] {
@@ -60,7 +60,7 @@ export function partition(history: History): Partition[] {
   const { operations } = history;
 
   // First, every listed parent is joined with its children.
-  const bound = parentsThatMatter(operations);
+  const bound = dependentParents(operations);
   const listed = listedParents(operations, bound);
   const joined = grouped(operations, new Set([...bound, ...listed]));
 
@@ -73,14 +73,14 @@ export function partition(history: History): Partition[] {
   }
   const sizeOf = (path: string): number =>
     sizes.get(joined.groups.root(joined.groups.of(path))) ?? 0;
-  const split = new Set([...listed].filter((path) => sizeOf(path) > MAX_JOINED));
+  const split = new Set([...listed].filter((path) => sizeOf(path) > MAX_JOINED_OPERATIONS));
 
   if (split.size === 0) return partsOf(operations, joined, new Map());
   const grouping = grouped(
     operations,
     new Set([...bound, ...listed].filter((path) => !split.has(path))),
   );
-  return partsOf(operations, grouping, toldBySplit(operations, grouping.groups, split));
+  return partsOf(operations, grouping, splitLists(operations, grouping.groups, split));
 }
 
 /**
@@ -94,7 +94,7 @@ export function undivided({ operations }: History): Partition {
   const paths = ops
     .flatMap((i) => pathsOf(operations, i))
     .flatMap((path) => [path, parentOf(path)]);
-  return { name: "/", paths: [...new Set(paths)], ops, told: new Map() };
+  return { name: "/", paths: [...new Set(paths)], ops, statements: new Map() };
 }
 
 interface Grouping {
@@ -126,11 +126,11 @@ function grouped(operations: Operations, joined: ReadonlySet<string>): Grouping 
 }
 
 /** Splits each list of the `split` parents into statements, by operation and then by group. */
-function toldBySplit(
+function splitLists(
   operations: Operations,
   groups: Groups,
   split: ReadonlySet<string>,
-): Map<number, Map<number, { there: string[]; gone: string[] }>> {
+): Map<number, Map<number, { existing: string[]; missing: string[] }>> {
   const lists: number[] = [];
   for (let i = 0; i < operations.count; i++) {
     if (operations.op[i] !== Op.getChildren || !split.has(operations.path[i]!)) continue;
@@ -151,43 +151,46 @@ function toldBySplit(
     }
   }
 
-  const told = new Map<number, Map<number, { there: string[]; gone: string[] }>>();
+  const statements = new Map<number, Map<number, { existing: string[]; missing: string[] }>>();
   for (const i of lists) {
     const path = operations.path[i]!;
-    const own = new Map<number, { there: string[]; gone: string[] }>();
-    const tell = (about: string, isThere: boolean): void => {
+    const own = new Map<number, { existing: string[]; missing: string[] }>();
+    const addStatement = (about: string, isThere: boolean): void => {
       const group = groups.root(groups.of(about));
       let one = own.get(group);
       if (one === undefined) {
-        one = { there: [], gone: [] };
+        one = { existing: [], missing: [] };
         own.set(group, one);
       }
-      one[isThere ? "there" : "gone"].push(about);
+      one[isThere ? "existing" : "missing"].push(about);
     };
 
-    told.set(i, own);
-    tell(path, operations.outcome[i] === Outcome.ok);
+    statements.set(i, own);
+    addStatement(path, operations.outcome[i] === Outcome.ok);
 
     if (operations.outcome[i] !== Outcome.ok) continue;
     const names = new Set((operations.extra[i]!.children ?? []).map((name) => childOf(path, name)));
-    for (const child of children.get(path) ?? []) tell(child, names.has(child));
+    for (const child of children.get(path) ?? []) addStatement(child, names.has(child));
   }
-  return told;
+  return statements;
 }
 
 /** Builds one partition for each group. A split list belongs to every group that it speaks of. */
 function partsOf(
   operations: Operations,
   { groups, first }: Grouping,
-  told: ReadonlyMap<number, ReadonlyMap<number, Told>>,
+  statements: ReadonlyMap<number, ReadonlyMap<number, Statement>>,
 ): Partition[] {
-  const parts = new Map<number, { paths: string[]; ops: number[]; told: Map<number, Told> }>();
+  const parts = new Map<
+    number,
+    { paths: string[]; ops: number[]; statements: Map<number, Statement> }
+  >();
 
   const partOf = (group: number) => {
     const root = groups.root(group);
     let part = parts.get(root);
     if (part === undefined) {
-      part = { paths: [], ops: [], told: new Map() };
+      part = { paths: [], ops: [], statements: new Map() };
       parts.set(root, part);
     }
     return part;
@@ -196,7 +199,7 @@ function partsOf(
   for (const [path, group] of groups.paths()) partOf(group).paths.push(path);
 
   for (let i = 0; i < operations.count; i++) {
-    const one = told.get(i);
+    const one = statements.get(i);
     if (one === undefined) {
       if (first[i]! >= 0) partOf(first[i]!).ops.push(i);
       continue;
@@ -204,7 +207,7 @@ function partsOf(
     for (const [group, what] of one) {
       const part = partOf(group);
       part.ops.push(i);
-      part.told.set(i, what);
+      part.statements.set(i, what);
     }
   }
 
@@ -223,13 +226,13 @@ function listedParents(operations: Operations, bound: ReadonlySet<string>): Set<
 }
 
 /** These errors depend on the parent, which did not exist or cannot have children. */
-const OF_THE_PARENT: ReadonlySet<string> = new Set(["NONODE", "NOCHILDRENFOREPHEMERALS"]);
+const PARENT_ERRORS: ReadonlySet<string> = new Set(["NONODE", "NOCHILDRENFOREPHEMERALS"]);
 
 /**
  * The znodes that must be searched together with their children, because a delete, a sequential
  * name or an error depends on both.
  */
-function parentsThatMatter(operations: Operations): Set<string> {
+function dependentParents(operations: Operations): Set<string> {
   const parents = new Set<string>();
   const sub = ({ op, args }: SubOperation, mayLackParent: boolean): void => {
     if (op === "delete") {
@@ -247,13 +250,13 @@ function parentsThatMatter(operations: Operations): Set<string> {
         break;
       case Op.create:
         if (isSequential(MODES[operations.mode[i]!]!)) parents.add(parentOf(path));
-        if (operations.outcome[i] === Outcome.fail && OF_THE_PARENT.has(operations.err[i]!)) {
+        if (operations.outcome[i] === Outcome.fail && PARENT_ERRORS.has(operations.err[i]!)) {
           parents.add(parentOf(path));
         }
         break;
       case Op.multi:
         for (const one of operations.extra[i]!.ops ?? []) {
-          sub(one, OF_THE_PARENT.has(operations.err[i]!));
+          sub(one, PARENT_ERRORS.has(operations.err[i]!));
         }
     }
   }

@@ -23,7 +23,7 @@ export class PersistentSet {
   readonly #done: Uint8Array;
 
   /** Whether all entries depend on each other, so that all must be tried. */
-  readonly #all: boolean;
+  readonly #selectsAll: boolean;
 
   /**
    * The number of the current selection. The arrays below mark their members with this number, so
@@ -47,18 +47,18 @@ export class PersistentSet {
    * @param done 1 for each entry that is ordered. The search changes both arrays.
    */
   constructor(entries: readonly Entry[], next: Int32Array, done: Uint8Array) {
-    const most = (values: Iterable<number>): number => {
+    const maxOf = (values: Iterable<number>): number => {
       let highest = NONE;
       for (const value of values) highest = Math.max(highest, value);
       return highest;
     };
-    const keys = most(entries.map(({ touches }) => most(touches))) + 1;
-    const lanes = most(entries.map(({ lane }) => lane)) + 1;
+    const keys = maxOf(entries.map(({ touches }) => maxOf(touches))) + 1;
+    const lanes = maxOf(entries.map(({ lane }) => lane)) + 1;
 
     this.#entries = entries;
     this.#next = next;
     this.#done = done;
-    this.#all = keys <= 1;
+    this.#selectsAll = keys <= 1;
     this.#chosen = new Float64Array(entries.length);
     this.#touched = new Float64Array(keys);
     this.#lanes = new Float64Array(lanes);
@@ -66,12 +66,12 @@ export class PersistentSet {
   }
 
   has(index: number): boolean {
-    return this.#all || this.#chosen[index] === this.#number;
+    return this.#selectsAll || this.#chosen[index] === this.#number;
   }
 
   /** Computes the selection for the current state of the search. */
-  make(): void {
-    if (this.#all) return;
+  select(): void {
+    if (this.#selectsAll) return;
 
     const count = this.#entries.length;
     const window = this.#window;
@@ -95,7 +95,7 @@ export class PersistentSet {
     while (grows) {
       grows = false;
       for (const index of window) {
-        if (this.#chosen[index] === this.#number || !this.#bears(index)) continue;
+        if (this.#chosen[index] === this.#number || !this.#dependsOnSelected(index)) continue;
         this.#choose(index);
         grows = true;
       }
@@ -118,7 +118,7 @@ export class PersistentSet {
   }
 
   /** Whether the entry depends on a selected one. */
-  #bears(index: number): boolean {
+  #dependsOnSelected(index: number): boolean {
     const { touches, lane, optional } = this.#entries[index]!;
     for (const key of touches) if (this.#touched[key] === this.#number) return true;
     // A lost write can no longer be ordered after a later write of the same client.

@@ -14,10 +14,10 @@ export interface Problem {
   readonly steps: readonly Step[];
 
   /** Znodes outside the partition that are assumed to exist, such as parents. */
-  readonly given: ReadonlySet<string>;
+  readonly assumedPaths: ReadonlySet<string>;
 
   /** Why the partition cannot be judged; null if it can. */
-  readonly blind: string | null;
+  readonly skipReason: string | null;
 }
 
 /** Something that the search must place in the order, with the constraints on its position. */
@@ -75,14 +75,18 @@ export interface Entry {
    * The previous one of the entries that are interchangeable with this one, in any lane; -1 if
    * there is none.
    */
-  readonly pooled: number;
+  readonly previousTwin: number;
 }
 
 /** What an entry does: an operation of the history, part of one, or the end of a session. */
 export type Step =
   | { readonly kind: "op"; readonly op: number }
   /** What a list of children that spans several partitions says about the znodes of this one. */
-  | { readonly kind: "told"; readonly there: readonly string[]; readonly gone: readonly string[] }
+  | {
+      readonly kind: "statement";
+      readonly existing: readonly string[];
+      readonly missing: readonly string[];
+    }
   /**
    * `certain`: the session certainly ended; otherwise the end is ordered only if it deletes
    * something.

@@ -5,7 +5,7 @@
 import { expect, test } from "vitest";
 import type { Line } from "../../history/format.ts";
 import { historyOf } from "../../history/read-history.ts";
-import { LegalWorld } from "../self-test/history-generator.ts";
+import { LegalHistoryGenerator } from "../self-test/history-generator.ts";
 import { HistoryWriter } from "../self-test/history-writer.ts";
 import { everything } from "../self-test/mixes.ts";
 import { create } from "../self-test/requests.ts";
@@ -141,7 +141,7 @@ test("a lost write is not skipped if its version is read, even much later", () =
   const lines: Line[] = [];
   const mix = { ...everything(60), weights: { set: 3, cas: 2, get: 6, multi: 0.3 } };
   const options = { seed: 4, mix, procs: 20, pipeline: 5, breaks: 0.001, expires: 0.1 };
-  new LegalWorld(options, (line) => lines.push(line)).run(6000);
+  new LegalHistoryGenerator(options, (line) => lines.push(line)).run(6000);
   const { result, operations } = checkBySearch(historyOf(lines), [10_000]);
   expect([result, operations > 5000]).toEqual(["valid", true]);
 });
@@ -154,7 +154,7 @@ test("a search stops at its budget even if most attempts lead to known states", 
     prefix: -1,
     lane: -1,
     touches: [],
-    pooled: -1,
+    previousTwin: -1,
   };
   // Thirty operations that can take effect in any order, and a thousand that never can.
   const entries = Array.from({ length: 1030 }, (_, op): Entry => {

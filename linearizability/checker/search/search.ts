@@ -61,7 +61,7 @@ export function checkBySearch(
   const syncs = syncsBefore(history);
   const ends = sessionEnds(history);
   const run = () =>
-    new Rotation(
+    new PartitionedSearch(
       history,
       parts.map((part) => problemOf(history, part, syncs, ends)),
       budgets,
@@ -85,25 +85,25 @@ export function checkBySearch(
   };
 }
 
-interface Candidate extends Rotated {
+interface Candidate extends Resumable {
   readonly problem: Problem;
 }
 
-interface Rotated {
+interface Resumable {
   readonly search: Search;
   /** Creates the same search with a limit on consecutive optional (unanswered) operations. */
-  readonly withFew?: (mostInRow: number) => Search;
+  readonly withLimit?: (maxOptionalInRow: number) => Search;
 }
 
 /** The limit on consecutive optional operations in each round. Only the full search tries more. */
-const IN_ROW = [2, 4, 6];
+const OPTIONAL_IN_ROW_LIMITS = [2, 4, 6];
 
 /**
  * Runs searches in turns until each has a result or the last budget is used. Stops at the first
  * invalid partition. If the full search does not finish, a search with few optional operations may
  * find an order much faster.
  */
-export function rotate<T extends Rotated>(
+export function searchInTurns<T extends Resumable>(
   candidates: readonly T[],
   budgets: readonly number[],
   progress: (text: string) => void = () => {},
@@ -116,8 +116,8 @@ export function rotate<T extends Rotated>(
       if (result === "invalid") return { invalid: candidate, open: [] };
       if (result !== "open") continue;
 
-      const few = IN_ROW[round];
-      if (few === undefined || candidate.withFew?.(few).run(budget) !== "valid") {
+      const limit = OPTIONAL_IN_ROW_LIMITS[round];
+      if (limit === undefined || candidate.withLimit?.(limit).run(budget) !== "valid") {
         next.push(candidate);
       }
     }
@@ -133,7 +133,7 @@ export function rotate<T extends Rotated>(
 }
 
 /** Searches the partitions of one history, and turns the result into a verdict. */
-class Rotation {
+class PartitionedSearch {
   readonly #history: History;
   readonly #problems: readonly Problem[];
   readonly #budgets: readonly number[];
@@ -154,24 +154,24 @@ class Rotation {
   run(): SearchVerdict {
     const { operations } = this.#history;
     const judged = this.#problems.filter(
-      ({ blind, entries }) => blind === null && entries.length > 0,
+      ({ skipReason, entries }) => skipReason === null && entries.length > 0,
     );
 
     const candidates = judged.map((problem): Candidate => {
-      const withFew = (mostInRow?: number): Search => {
-        return new Search(problem.entries, new ZnodeModel(operations, problem), mostInRow);
+      const withLimit = (maxOptionalInRow?: number): Search => {
+        return new Search(problem.entries, new ZnodeModel(operations, problem), maxOptionalInRow);
       };
       const lost = problem.entries.some(({ optional }) => optional);
-      return { problem, search: withFew(), ...(lost ? { withFew } : {}) };
+      return { problem, search: withLimit(), ...(lost ? { withLimit } : {}) };
     });
 
     const counts = {
-      skipped: this.#problems.flatMap(({ blind }) => blind ?? []),
+      skipped: this.#problems.flatMap(({ skipReason }) => skipReason ?? []),
       partitions: judged.length,
       operations: judged.reduce((sum, { entries }) => sum + entries.length, 0),
     };
 
-    const { invalid, open } = rotate(candidates, this.#budgets, this.#progress);
+    const { invalid, open } = searchInTurns(candidates, this.#budgets, this.#progress);
     if (invalid !== null) {
       const stuck = stuckOf(invalid);
       return {

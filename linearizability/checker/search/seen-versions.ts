@@ -30,7 +30,7 @@ export class SeenVersions {
 
   constructor(operations: Operations, steps: readonly Step[]) {
     this.#operations = operations;
-    for (const path of lastingIn(operations, steps)) this.#waiting.set(path, new Map());
+    for (const path of permanentPaths(operations, steps)) this.#waiting.set(path, new Map());
     if (this.#waiting.size === 0) return;
 
     for (const step of steps) {
@@ -64,7 +64,7 @@ export class SeenVersions {
   }
 
   /** Whether all operations that have seen this version are ordered. */
-  isOver(path: string, version: number): boolean {
+  isNoLongerNeeded(path: string, version: number): boolean {
     return (this.#waiting.get(path)?.get(version) ?? 0) === 0;
   }
 
@@ -72,7 +72,7 @@ export class SeenVersions {
    * Whether a read returned other data for this version, so that a write of `data` cannot have
    * created it.
    */
-  isOther(path: string, version: number, data: string | null): boolean {
+  hasOtherValue(path: string, version: number, data: string | null): boolean {
     const read = this.#values.get(path)?.get(version);
     return read !== undefined && read !== data;
   }
@@ -105,20 +105,20 @@ export class SeenVersions {
 }
 
 /** Znodes created by exactly one operation, with a known name, that no operation can delete. */
-export function lastingIn(operations: Operations, steps: readonly Step[]): Set<string> {
-  const made = new Map<string, number>();
-  const gone = new Set<string>();
+export function permanentPaths(operations: Operations, steps: readonly Step[]): Set<string> {
+  const createCounts = new Map<string, number>();
+  const deletable = new Set<string>();
 
   const create = (path: string, mode: string, name: string | null): void => {
     const known = name ?? path;
-    made.set(known, (made.get(known) ?? 0) + 1);
+    createCounts.set(known, (createCounts.get(known) ?? 0) + 1);
     // The name is unknown, or the node ends with its session.
-    if (isEphemeral(mode) || (isSequential(mode) && name === null)) gone.add(known);
+    if (isEphemeral(mode) || (isSequential(mode) && name === null)) deletable.add(known);
   };
 
   const sub = ({ op, args }: SubOperation, name: string | null): void => {
     if (op === "delete") {
-      gone.add(args.path);
+      deletable.add(args.path);
     } else if (op === "create") {
       create(args.path, args.mode, name);
     }
@@ -129,7 +129,7 @@ export function lastingIn(operations: Operations, steps: readonly Step[]): Set<s
     if (step.kind !== "op" || operations.outcome[step.op] === Outcome.fail) continue;
     const i = step.op;
     if (operations.op[i] === Op.delete) {
-      gone.add(operations.path[i]!);
+      deletable.add(operations.path[i]!);
     } else if (operations.op[i] === Op.create) {
       const mode = MODES[operations.mode[i]!]!;
       create(operations.path[i]!, mode, operations.created[i]!);
@@ -147,11 +147,11 @@ export function lastingIn(operations: Operations, steps: readonly Step[]): Set<s
     }
   }
 
-  const lasting = new Set<string>();
-  for (const [path, times] of made) {
-    if (times === 1 && !gone.has(path) && !unnamed.some((prefix) => path.startsWith(prefix))) {
-      lasting.add(path);
+  const permanent = new Set<string>();
+  for (const [path, times] of createCounts) {
+    if (times === 1 && !deletable.has(path) && !unnamed.some((prefix) => path.startsWith(prefix))) {
+      permanent.add(path);
     }
   }
-  return lasting;
+  return permanent;
 }

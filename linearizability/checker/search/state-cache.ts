@@ -4,14 +4,14 @@
  */
 
 /** A slot holds one hash, as four 32-bit words. */
-const WIDTH = 4;
+const WORDS_PER_SLOT = 4;
 
 /** The initial number of slots; always a power of two. */
-const FIRST_SLOTS = 256;
+const INITIAL_SLOTS = 256;
 
 export class StateCache {
-  #slots = FIRST_SLOTS;
-  #words = new Uint32Array(FIRST_SLOTS * WIDTH);
+  #slots = INITIAL_SLOTS;
+  #words = new Uint32Array(INITIAL_SLOTS * WORDS_PER_SLOT);
   size = 0;
 
   /**
@@ -27,9 +27,9 @@ export class StateCache {
 
   #grow(): void {
     const slots = this.#slots * 4;
-    const words = new Uint32Array(slots * WIDTH);
+    const words = new Uint32Array(slots * WORDS_PER_SLOT);
     const old = this.#words;
-    for (let at = 0; at < old.length; at += WIDTH) {
+    for (let at = 0; at < old.length; at += WORDS_PER_SLOT) {
       const a = old[at]!;
       const b = old[at + 1]!;
       const c = old[at + 2]!;
@@ -53,7 +53,7 @@ function insert(
 ): boolean {
   const mask = slots - 1;
   for (let slot = (a ^ c) & mask; ; slot = (slot + 1) & mask) {
-    const at = slot * WIDTH;
+    const at = slot * WORDS_PER_SLOT;
     const w = words[at]!;
     const x = words[at + 1]!;
     const y = words[at + 2]!;

@@ -74,7 +74,7 @@ export class Search {
   /** The entries that are worth trying in the current state. */
   readonly #choice: PersistentSet;
 
-  readonly #mostInRow: number;
+  readonly #maxOptionalInRow: number;
 
   /**
    * Number of consecutive optional entries at the end of the order; and the same before each step.
@@ -85,7 +85,7 @@ export class Search {
   #depth = 0;
 
   /** The number of entries that must still be ordered. Optional ones do not count. */
-  #left: number;
+  #remaining: number;
 
   /** The node of the list that is tried next. */
   #at = NONE;
@@ -105,16 +105,16 @@ export class Search {
   steps = 0;
 
   /**
-   * `mostInRow`: maximum number of consecutive optional entries. With a limit, the result "invalid"
-   * is meaningless.
+   * `maxOptionalInRow` limits the number of consecutive optional entries. With a limit, the result
+   * "invalid" is meaningless.
    */
   constructor(
     entries: readonly Entry[],
     model: Model,
-    mostInRow: number = Number.POSITIVE_INFINITY,
+    maxOptionalInRow: number = Number.POSITIVE_INFINITY,
   ) {
     const count = entries.length;
-    this.#mostInRow = mostInRow;
+    this.#maxOptionalInRow = maxOptionalInRow;
     this.#inRowBefore = new Int32Array(count);
 
     this.entries = entries;
@@ -126,7 +126,7 @@ export class Search {
     const laneCount = entries.reduce((maxLane, { lane }) => Math.max(maxLane, lane), -1) + 1;
     this.#latest = new Int32Array(laneCount).fill(NONE);
     this.#latestBefore = new Int32Array(count);
-    this.#left = entries.filter(({ optional }) => !optional).length;
+    this.#remaining = entries.filter(({ optional }) => !optional).length;
 
     this.#turns = Uint8Array.from(entries, ({ pure, optional }) => {
       if (optional) return Turn.optional;
@@ -149,9 +149,9 @@ export class Search {
    */
   run(budget: number): SearchResult {
     const count = this.entries.length;
-    const mostSteps = budget * STEPS_PER_STATE;
+    const maxSteps = budget * STEPS_PER_STATE;
 
-    while (this.#left > 0) {
+    while (this.#remaining > 0) {
       const node = this.#at;
       this.steps++;
 
@@ -169,8 +169,8 @@ export class Search {
           this.#at = taken && next === count + node ? this.#next[next]! : next;
         }
 
-        if (this.#cache.size >= budget || this.steps >= mostSteps) {
-          return this.#left > 0 ? "open" : "valid";
+        if (this.#cache.size >= budget || this.steps >= maxSteps) {
+          return this.#remaining > 0 ? "open" : "valid";
         }
       } else if (this.#turn !== Turn.optional) {
         // All calls before the first return were tried. They are scanned again for the next kind.
@@ -180,7 +180,7 @@ export class Search {
         // Reached the return of an unordered operation, or the end of the list: this order cannot
         // be completed.
         this.#remember(node);
-        if (!this.#goBack()) return "invalid";
+        if (!this.#backtrack()) return "invalid";
       }
     }
     return "valid";
@@ -188,8 +188,8 @@ export class Search {
 
   /** The valid order that was found, or else the longest partial one. */
   order(): number[] {
-    const length = this.#left === 0 ? this.#depth : this.best.length;
-    const from = this.#left === 0 ? this.#stack : this.best;
+    const length = this.#remaining === 0 ? this.#depth : this.best.length;
+    const from = this.#remaining === 0 ? this.#stack : this.best;
     return Array.from(from.subarray(0, length));
   }
 
@@ -197,13 +197,13 @@ export class Search {
   #restart(turn: number): void {
     this.#turn = turn;
     this.#at = this.#next[2 * this.entries.length]!;
-    this.#choice.make();
+    this.#choice.select();
   }
 
   /** Backtracks to the last choice. Returns false if there is none. */
-  #goBack(): boolean {
+  #backtrack(): boolean {
     while (this.#depth > 0) {
-      const index = this.#giveBack();
+      const index = this.#undoLast();
       const turn = this.#turns[index]!;
 
       // A pure entry was not a choice: no other position for it can succeed if this one failed.
@@ -211,7 +211,7 @@ export class Search {
 
       this.#turn = turn;
       this.#at = this.#next[index]!;
-      this.#choice.make();
+      this.#choice.select();
       return true;
     }
     return false;
@@ -229,12 +229,12 @@ export class Search {
     }
 
     const { lane, optional } = entry;
-    if (optional && this.#inRow >= this.#mostInRow) return false;
+    if (optional && this.#inRow >= this.#maxOptionalInRow) return false;
 
     // A lost write may be missing in the order, but cannot come after later ones of the same
     // client.
     if (lane >= 0 && this.#latest[lane]! > index) return false;
-    if (optional && this.#standsBack(index)) return false;
+    if (optional && this.#hasAvailableTwin(index)) return false;
 
     const model = this.#model;
     if (!model.apply(index)) return false;
@@ -245,8 +245,8 @@ export class Search {
     const high = this.#high ^ mix(index, 1);
     const low = this.#low ^ mix(index, 2);
     const inRow = optional ? this.#inRow + 1 : 0;
-    const again = this.#mostInRow === Number.POSITIVE_INFINITY ? 0 : mix(inRow, 3);
-    if (!entry.pure && !this.#cache.add(high | 1, low ^ again, model.high, model.low)) {
+    const inRowHash = this.#maxOptionalInRow === Number.POSITIVE_INFINITY ? 0 : mix(inRow, 3);
+    if (!entry.pure && !this.#cache.add(high | 1, low ^ inRowHash, model.high, model.low)) {
       model.undo();
       return false;
     }
@@ -262,14 +262,18 @@ export class Search {
     this.#inRowBefore[this.#depth] = this.#inRow;
     this.#inRow = inRow;
     this.#stack[this.#depth++] = index;
-    if (!entry.optional) this.#left--;
+    if (!entry.optional) this.#remaining--;
     this.#lift(index);
     return true;
   }
 
   /** Whether an interchangeable entry is still available, which is then tried instead. */
-  #standsBack(index: number): boolean {
-    for (let other = this.entries[index]!.pooled; other >= 0; other = this.entries[other]!.pooled) {
+  #hasAvailableTwin(index: number): boolean {
+    for (
+      let other = this.entries[index]!.previousTwin;
+      other >= 0;
+      other = this.entries[other]!.previousTwin
+    ) {
       if (this.#canTake(other)) return true;
     }
     return false;
@@ -287,7 +291,7 @@ export class Search {
   }
 
   /** Removes the last entry from the order, and returns its index. */
-  #giveBack(): number {
+  #undoLast(): number {
     const index = this.#stack[--this.#depth]!;
     const entry = this.entries[index]!;
 
@@ -298,7 +302,7 @@ export class Search {
     this.#high ^= mix(index, 1);
     this.#low ^= mix(index, 2);
     this.#done[index] = 0;
-    if (!entry.optional) this.#left++;
+    if (!entry.optional) this.#remaining++;
     this.#unlift(index);
     return index;
   }

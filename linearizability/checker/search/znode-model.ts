@@ -39,7 +39,7 @@ interface Node {
 type Undo = readonly [path: string, node: Node | undefined];
 
 /** The length of the number in a sequential name. */
-const DIGITS = 10;
+const SEQUENCE_DIGITS = 10;
 
 /**
  * The answer is possible in this state, but the operation would change a version that another
@@ -63,7 +63,7 @@ export class ZnodeModel implements Model {
   readonly #nodes = new Map<string, Node>();
 
   /** Nodes outside of the partition, which are assumed to exist. */
-  readonly #given: ReadonlySet<string>;
+  readonly #assumedPaths: ReadonlySet<string>;
 
   readonly #undo: Undo[] = [];
 
@@ -85,14 +85,14 @@ export class ZnodeModel implements Model {
   /** Whether the current operation changes the state; false if it was refused. */
   #changes = true;
 
-  /** `given`: znodes that are assumed to exist, such as parents in other partitions. */
+  /** `assumedPaths`: znodes that are assumed to exist, such as parents in other partitions. */
   constructor(
     operations: Operations,
-    { entries, steps, given }: Pick<Problem, "entries" | "steps" | "given">,
+    { entries, steps, assumedPaths }: Pick<Problem, "entries" | "steps" | "assumedPaths">,
   ) {
     this.#operations = operations;
     this.#steps = steps;
-    this.#given = given;
+    this.#assumedPaths = assumedPaths;
     this.#seen = new SeenVersions(operations, steps);
     this.#lost = new LostVersions(operations, entries, steps);
 
@@ -120,12 +120,12 @@ export class ZnodeModel implements Model {
 
     this.#lost.mark(index, false);
     if (step.kind === "op") this.#seen.count(step.op, 1);
-    this.#back(mark);
+    this.#undoTo(mark);
     return false;
   }
 
   undo(): void {
-    this.#back(this.#marks.pop()!);
+    this.#undoTo(this.#marks.pop()!);
 
     const index = this.#applied.pop()!;
     const step = this.#steps[index]!;
@@ -143,10 +143,10 @@ export class ZnodeModel implements Model {
     switch (step.kind) {
       case "op":
         return this.#operation(step.op);
-      case "told":
+      case "statement":
         return (
-          step.there.every((path) => this.#nodes.has(path)) &&
-          !step.gone.some((path) => this.#nodes.has(path))
+          step.existing.every((path) => this.#nodes.has(path)) &&
+          !step.missing.some((path) => this.#nodes.has(path))
         );
       case "end":
         return this.#end(step);
@@ -157,8 +157,8 @@ export class ZnodeModel implements Model {
   #operation(i: number): boolean {
     const { op, outcome, err, path, version, data, mode, session, created, extra } =
       this.#operations;
-    const known = outcome[i] !== Outcome.info;
-    const wanted = outcome[i] === Outcome.fail ? err[i]! : "";
+    const isAnswered = outcome[i] !== Outcome.info;
+    const expectedErr = outcome[i] === Outcome.fail ? err[i]! : "";
 
     // A session that has ended cannot write.
     if (isWrite(op[i]!) && this.#nodes.has(endMark(session[i]!))) return false;
@@ -168,30 +168,32 @@ export class ZnodeModel implements Model {
       case Op.getData:
       case Op.exists:
       case Op.getChildren:
-        return this.#read(i, wanted);
+        return this.#read(i, expectedErr);
 
       case Op.create: {
         const done = this.#create(path[i]!, data[i]!, MODES[mode[i]!]!, session[i]!);
-        if (!this.#fits(known, done.err, wanted)) return false;
+        if (!this.#fits(isAnswered, done.err, expectedErr)) return false;
         return (
-          !known || wanted !== "" || (done.path === created[i] && this.#versionFits(i, done.path))
+          !isAnswered ||
+          expectedErr !== "" ||
+          (done.path === created[i] && this.#versionFits(i, done.path))
         );
       }
 
       case Op.delete:
-        return this.#fits(known, this.#delete(path[i]!, version[i]!), wanted);
+        return this.#fits(isAnswered, this.#delete(path[i]!, version[i]!), expectedErr);
       case Op.setData:
-        if (!this.#fits(known, this.#setData(path[i]!, data[i]!, version[i]!), wanted)) {
+        if (!this.#fits(isAnswered, this.#setData(path[i]!, data[i]!, version[i]!), expectedErr)) {
           return false;
         }
-        return !known || wanted !== "" || this.#versionFits(i, path[i]!);
+        return !isAnswered || expectedErr !== "" || this.#versionFits(i, path[i]!);
 
       default:
         return this.#multi(
           extra[i]!.ops ?? [],
           session[i]!,
-          known,
-          wanted,
+          isAnswered,
+          expectedErr,
           extra[i]!.results ?? [],
         );
     }
@@ -202,8 +204,8 @@ export class ZnodeModel implements Model {
    * been refused too. It is then in the order only because later requests of its connection took
    * effect.
    */
-  #fits(known: boolean, err: string, wanted: string): boolean {
-    return known ? err === wanted : err !== OUT_OF_PLACE;
+  #fits(isAnswered: boolean, err: string, expectedErr: string): boolean {
+    return isAnswered ? err === expectedErr : err !== OUT_OF_PLACE;
   }
 
   #versionFits(i: number, path: string): boolean {
@@ -212,12 +214,12 @@ export class ZnodeModel implements Model {
     return row < 0 || stats[row * STAT_WIDTH + VERSION_AT] === this.#nodes.get(path)?.version;
   }
 
-  #read(i: number, wanted: string): boolean {
+  #read(i: number, expectedErr: string): boolean {
     const { op, path, data, extra } = this.#operations;
     const node = this.#nodes.get(path[i]!);
 
-    if (node === undefined) return wanted === "NONODE";
-    if (wanted !== "" || !this.#versionFits(i, path[i]!)) return false;
+    if (node === undefined) return expectedErr === "NONODE";
+    if (expectedErr !== "" || !this.#versionFits(i, path[i]!)) return false;
     if (op[i] === Op.getData) return node.data === data[i];
 
     if (op[i] !== Op.getChildren) return true;
@@ -228,17 +230,20 @@ export class ZnodeModel implements Model {
   }
 
   #create(
-    asked: string,
+    requestedPath: string,
     data: string | null,
     mode: string,
     session: number,
   ): { err: string; path: string } {
-    const parentPath = parentOf(asked);
+    const parentPath = parentOf(requestedPath);
     const parent = this.#nodes.get(parentPath);
-    if (parent === undefined && !this.#given.has(parentPath)) return { err: "NONODE", path: asked };
+    if (parent === undefined && !this.#assumedPaths.has(parentPath))
+      return { err: "NONODE", path: requestedPath };
 
-    const suffix = isSequential(mode) ? String(parent?.created ?? 0).padStart(DIGITS, "0") : "";
-    const path = asked + suffix;
+    const suffix = isSequential(mode)
+      ? String(parent?.created ?? 0).padStart(SEQUENCE_DIGITS, "0")
+      : "";
+    const path = requestedPath + suffix;
     if (this.#nodes.has(path)) return { err: "NODEEXISTS", path };
     if (parent !== undefined && parent.owner !== 0) return { err: "NOCHILDRENFOREPHEMERALS", path };
 
@@ -271,7 +276,8 @@ export class ZnodeModel implements Model {
     if (version !== -1 && version !== node.version) return "BADVERSION";
 
     const isOutOfPlace =
-      !this.#seen.isOver(path, node.version) || this.#seen.isOther(path, node.version + 1, data);
+      !this.#seen.isNoLongerNeeded(path, node.version) ||
+      this.#seen.hasOtherValue(path, node.version + 1, data);
     if (this.#changes && isOutOfPlace) return OUT_OF_PLACE;
     this.#put(path, { ...node, data, version: node.version + 1 });
     return "";
@@ -280,8 +286,8 @@ export class ZnodeModel implements Model {
   #multi(
     ops: readonly SubOperation[],
     session: number,
-    known: boolean,
-    wanted: string,
+    isAnswered: boolean,
+    expectedErr: string,
     results: readonly (
       | { readonly path?: string; readonly stat?: { readonly version: number } }
       | string
@@ -289,25 +295,26 @@ export class ZnodeModel implements Model {
   ): boolean {
     const mark = this.#undo.length;
     // A refused operation changes nothing.
-    this.#changes = wanted === "";
+    this.#changes = expectedErr === "";
 
     for (const [at, sub] of ops.entries()) {
       const { err, path } = this.#sub(sub, session);
       const result = results[at];
       if (err !== "") {
-        this.#back(mark);
-        if (!known) return err !== OUT_OF_PLACE;
-        return err === wanted && (result === undefined || result === err);
+        this.#undoTo(mark);
+        if (!isAnswered) return err !== OUT_OF_PLACE;
+        return err === expectedErr && (result === undefined || result === err);
       }
 
-      if (!known || wanted !== "" || result === undefined || typeof result === "string") continue;
+      if (!isAnswered || expectedErr !== "" || result === undefined || typeof result === "string")
+        continue;
       if (result.path !== undefined && result.path !== path) return false;
       if (result.stat !== undefined && result.stat.version !== this.#nodes.get(path)?.version) {
         return false;
       }
     }
 
-    return wanted === "";
+    return expectedErr === "";
   }
 
   #sub(sub: SubOperation, session: number): { err: string; path: string } {
@@ -368,7 +375,7 @@ export class ZnodeModel implements Model {
   }
 
   /** Undoes changes until the undo log has the length `mark`. */
-  #back(mark: number): void {
+  #undoTo(mark: number): void {
     while (this.#undo.length > mark) {
       const [path, node] = this.#undo.pop()!;
       this.#replace(path, node);

@@ -10,14 +10,14 @@ import type { Line, StatRecord } from "../../history/format.ts";
 import {
   type Actor,
   type Answer,
-  type Asking,
   HistoryWriter,
+  type PendingRequest,
   zxidAfter,
 } from "./history-writer.ts";
-import { askAnything, type Knowledge, type Mix } from "./mixes.ts";
-import { type Asked, writeOfAsked } from "./requests.ts";
+import { drawRequests, type Knowledge, type Mix } from "./mixes.ts";
+import { type ClientRequest, writeOfRequest } from "./requests.ts";
 
-export interface WorldOptions {
+export interface GeneratorOptions {
   readonly seed: number;
   readonly servers?: number;
   readonly procs?: number;
@@ -47,7 +47,7 @@ export interface WorldOptions {
    * A fault, with which the history may be invalid: reads and syncs see the tree of up to three
    * txns earlier.
    */
-  readonly careless?: boolean;
+  readonly staleReads?: boolean;
 }
 
 const DEFAULTS = {
@@ -58,7 +58,7 @@ const DEFAULTS = {
   expires: 0,
   writesReturn: false,
   finalReads: false,
-  careless: false,
+  staleReads: false,
 };
 
 interface Server {
@@ -69,20 +69,20 @@ interface Server {
 }
 
 /** Produces one history, and the txns that its servers would have logged. */
-export class LegalWorld {
-  readonly #options: Required<WorldOptions>;
+export class LegalHistoryGenerator {
+  readonly #options: Required<GeneratorOptions>;
   readonly #random: Random;
   readonly #writer: HistoryWriter;
   readonly #servers: readonly Server[];
   readonly #clients: readonly Client[];
 
   /** Passes each line to `emit` at once, so that a million of them need not be kept. */
-  constructor(options: WorldOptions, emit: (line: Line) => void) {
+  constructor(options: GeneratorOptions, emit: (line: Line) => void) {
     this.#options = { ...DEFAULTS, ...options };
-    const { seed, servers, procs, careless } = this.#options;
+    const { seed, servers, procs, staleReads } = this.#options;
     const random = new Random(seed);
     const writer = new HistoryWriter({ emit, lineUs: () => 1 + random.below(20) });
-    const staleness = () => (careless ? random.below(4) : 0);
+    const staleness = () => (staleReads ? random.below(4) : 0);
 
     this.#random = random;
     this.#writer = writer;
@@ -111,31 +111,32 @@ export class LegalWorld {
 
     // Random clients take steps until all operations are requested and none is in progress.
     let asked = 0;
-    while (asked < operations || this.#clients.some(({ underway }) => underway > 0)) {
+    while (asked < operations || this.#clients.some(({ inProgress }) => inProgress > 0)) {
       const client = random.pick(this.#clients);
       if (client.server === null) {
-        this.#bringBack(client, expires);
+        this.#stepDisconnected(client, expires);
       } else if (random.chance(breaks)) {
         client.disconnect(random);
-      } else if (asked < operations && client.underway < pipeline && random.chance(0.4)) {
+      } else if (asked < operations && client.inProgress < pipeline && random.chance(0.4)) {
         asked++;
         if (client.planned.length === 0) {
-          client.planned = askAnything(random, mix, client, String(asked));
+          client.planned = drawRequests(random, mix, client, String(asked));
         }
         client.ask(client.planned.shift()!);
       } else {
-        this.#move(client);
+        this.#stepConnected(client);
       }
     }
 
     // All clients reconnect, all servers catch up, and all messages arrive.
-    for (const client of this.#clients) while (client.server === null) this.#bringBack(client, 0);
+    for (const client of this.#clients)
+      while (client.server === null) this.#stepDisconnected(client, 0);
     for (const server of this.#servers) while (this.#apply(server));
     for (const client of this.#clients) while (client.receive());
 
     if (finalReads) {
       this.#writer.line({ kind: "phase", t: this.#writer.now, phase: "final" });
-      const reads: Asked[] = [{ op: "sync", args: { path: "/" } }, ...(mix.final ?? [])];
+      const reads: ClientRequest[] = [{ op: "sync", args: { path: "/" } }, ...(mix.final ?? [])];
       for (const client of this.#clients) this.#complete(client, reads);
     }
 
@@ -143,16 +144,16 @@ export class LegalWorld {
   }
 
   /** Lets one client send requests, and runs until all are answered. */
-  #complete(client: Client, requests: readonly Asked[]): void {
+  #complete(client: Client, requests: readonly ClientRequest[]): void {
     for (const asked of requests) client.ask(asked);
-    while (client.underway > 0) this.#move(client);
+    while (client.inProgress > 0) this.#stepConnected(client);
   }
 
   /**
    * One step of a client's connection: the server takes a request, applies a txn, or a message
    * arrives.
    */
-  #move(client: Client): void {
+  #stepConnected(client: Client): void {
     const roll = this.#random.below(5);
     // Applying is the rarest step, so that servers lag.
     if (roll === 0) {
@@ -179,7 +180,7 @@ export class LegalWorld {
    * One step of a disconnected client: a late write may arrive, its session may expire, and it may
    * reconnect to a server that is not behind it.
    */
-  #bringBack(client: Client, expires: number): void {
+  #stepDisconnected(client: Client, expires: number): void {
     const random = this.#random;
 
     // The leader may receive writes of the broken connection until the client has reconnected.
@@ -196,16 +197,19 @@ export class LegalWorld {
     }
 
     if (random.chance(0.5)) return;
-    const able = this.#servers.filter(({ applied }) => zxidAfter(applied) >= client.actor.lastZxid);
-    if (able.length > 0) {
-      this.#connect(client, random.pick(able));
+    const upToDate = this.#servers.filter(
+      ({ applied }) => zxidAfter(applied) >= client.actor.lastZxid,
+    );
+    if (upToDate.length > 0) {
+      this.#connect(client, random.pick(upToDate));
     } else {
       this.#apply(random.pick(this.#servers));
     }
   }
 
   #connect(client: Client, server: Server): void {
-    if (!client.sessionOpen && client.actor.session !== 0n) this.#writer.told(client.actor);
+    if (!client.sessionOpen && client.actor.session !== 0n)
+      this.#writer.notifyExpired(client.actor);
     this.#writer.connect(client.actor, server.id);
 
     // A server applies the creation of a new session before it answers.
@@ -225,10 +229,10 @@ class Client implements Knowledge {
   queue: readonly string[] = [];
 
   /** Operations that it asks for next. */
-  planned: Asked[] = [];
+  planned: ClientRequest[] = [];
 
   /** Writes of a broken connection that are still on their way to the leader. */
-  late: Asking[] = [];
+  late: PendingRequest[] = [];
 
   /** The zxid of its last request that the leader has ordered. */
   orderedZxid = 0;
@@ -240,16 +244,16 @@ class Client implements Knowledge {
   readonly #staleness: () => number;
 
   /** Requests that the server has not answered. */
-  #unanswered: Asking[] = [];
+  #unanswered: PendingRequest[] = [];
 
   /** Replies and events in transit to the client. */
   #inbox: (() => void)[] = [];
 
   /** The watches that the server has for this connection, as "kind path". */
-  readonly #served = new Set<string>();
+  readonly #serverWatches = new Set<string>();
 
   /** The watches that the client knows it has set, which it sets again after a reconnection. */
-  readonly #left = new Set<string>();
+  readonly #clientWatches = new Set<string>();
 
   constructor(writer: HistoryWriter, actor: Actor, staleness: () => number) {
     this.#writer = writer;
@@ -257,11 +261,11 @@ class Client implements Knowledge {
     this.#staleness = staleness;
   }
 
-  get underway(): number {
+  get inProgress(): number {
     return this.actor.waiting.length;
   }
 
-  ask(asked: Asked): void {
+  ask(asked: ClientRequest): void {
     this.#unanswered.push(this.#writer.ask(this.actor, asked));
   }
 
@@ -269,12 +273,12 @@ class Client implements Knowledge {
 
   /** Sets the watches again. The server reports the changes that they have missed. */
   connected(server: Server): void {
-    if (!this.sessionOpen) this.#left.clear();
+    if (!this.sessionOpen) this.#clientWatches.clear();
     this.sessionOpen = true;
     this.server = server;
     this.late = [];
 
-    for (const watch of this.#left) {
+    for (const watch of this.#clientWatches) {
       const [kind, path] = watch.split(" ") as [string, string];
       const node = server.tree.nodes.get(path);
       if ((kind === "data" || kind === "child") && node === undefined) {
@@ -286,7 +290,7 @@ class Client implements Knowledge {
       } else if (kind === "child" && node!.pzxid > this.actor.lastZxid) {
         this.#event("childrenChanged", path, -1);
       } else {
-        this.#served.add(`${kind === "exist" ? "data" : kind} ${path}`);
+        this.#serverWatches.add(`${kind === "exist" ? "data" : kind} ${path}`);
       }
     }
   }
@@ -298,7 +302,7 @@ class Client implements Knowledge {
     if (this.server === null) return;
 
     const unsent = this.#unanswered.filter(
-      ({ zxid, asked }) => zxid === 0 && writeOfAsked(asked) !== null,
+      ({ zxid, asked }) => zxid === 0 && writeOfRequest(asked) !== null,
     );
     this.late = unsent.slice(0, random.below(unsent.length + 1));
 
@@ -310,7 +314,7 @@ class Client implements Knowledge {
   #disconnected(): void {
     this.#unanswered = [];
     this.#inbox = [];
-    this.#served.clear();
+    this.#serverWatches.clear();
     this.planned = [];
     this.server = null;
   }
@@ -324,7 +328,7 @@ class Client implements Knowledge {
     if (next !== undefined && this.sessionOpen) this.order(next);
   }
 
-  order(asking: Asking): void {
+  order(asking: PendingRequest): void {
     this.#writer.order(asking);
     this.orderedZxid = asking.zxid;
     if (asking.asked.op === "closeSession") this.sessionOpen = false;
@@ -359,10 +363,10 @@ class Client implements Knowledge {
       );
 
       const watch = watchOf(head.asked, answer);
-      if (watch !== null) this.#served.add(watch.replace(/^exist /, "data "));
+      if (watch !== null) this.#serverWatches.add(watch.replace(/^exist /, "data "));
       this.#inbox.push(() => {
         this.#writer.deliver(head, answer);
-        if (watch !== null) this.#left.add(watch);
+        if (watch !== null) this.#clientWatches.add(watch);
         this.#learn(head.asked, answer);
       });
     }
@@ -370,12 +374,13 @@ class Client implements Knowledge {
 
   /** Whether the change fires a watch; uses up those that fire once. */
   #triggers({ kind, path }: Change): boolean {
-    let fires = this.#served.has(`persistent ${path}`);
-    for (const used of firedBy(kind)) fires = this.#served.delete(`${used} ${path}`) || fires;
+    let fires = this.#serverWatches.has(`persistent ${path}`);
+    for (const used of firedBy(kind))
+      fires = this.#serverWatches.delete(`${used} ${path}`) || fires;
 
     if (fires || kind === "childrenChanged") return fires;
     for (let root = path; root !== ""; root = root.slice(0, root.lastIndexOf("/"))) {
-      if (this.#served.has(`persistentRecursive ${root}`)) return true;
+      if (this.#serverWatches.has(`persistentRecursive ${root}`)) return true;
     }
     return false;
   }
@@ -392,11 +397,11 @@ class Client implements Knowledge {
   #event(type: Change["kind"], path: string, zxid: number): void {
     this.#inbox.push(() => {
       this.#writer.event(this.actor, type, path, zxid);
-      for (const used of firedBy(type)) this.#left.delete(`${used} ${path}`);
+      for (const used of firedBy(type)) this.#clientWatches.delete(`${used} ${path}`);
     });
   }
 
-  #learn({ op, args }: Asked, { res }: Answer): void {
+  #learn({ op, args }: ClientRequest, { res }: Answer): void {
     const { path } = args as { path?: string };
     const { stat, children } = (res ?? {}) as { stat?: StatRecord; children?: readonly string[] };
     if (path !== undefined && stat !== undefined) this.versions.set(path, stat.version);
@@ -405,12 +410,12 @@ class Client implements Knowledge {
   }
 }
 
-function needsLeader(asked: Asked): boolean {
-  return asked.op === "sync" || writeOfAsked(asked) !== null;
+function needsLeader(asked: ClientRequest): boolean {
+  return asked.op === "sync" || writeOfRequest(asked) !== null;
 }
 
 /** The watch that a request with this answer has set, as client libraries record it. */
-function watchOf({ op, args }: Asked, { err }: Answer): string | null {
+function watchOf({ op, args }: ClientRequest, { err }: Answer): string | null {
   const { path, watch, mode } = args as { path?: string; watch?: boolean; mode?: string };
   if (op === "addWatch") return `${mode} ${path}`;
   if (watch !== true) return null;

@@ -25,19 +25,19 @@ import {
   type WatchEvent,
   type Where,
 } from "../../history/format.ts";
-import { type Asked, writeOfAsked } from "./requests.ts";
+import { type ClientRequest, writeOfRequest } from "./requests.ts";
 
 export const STARTED_AT = 1_700_000_000_000;
 const EPOCH = 1;
 const TIMEOUT_MS = 6000;
 
 /** A request in progress. */
-export interface Asking {
+export interface PendingRequest {
   readonly id: number;
   readonly xid: number;
   readonly actor: Actor;
   readonly conn: number;
-  readonly asked: Asked;
+  readonly asked: ClientRequest;
 
   /** 0 until the leader has ordered it. */
   zxid: number;
@@ -51,7 +51,7 @@ export interface Answer {
   readonly res: Result | null;
 }
 
-interface StageOptions {
+interface WriterOptions {
   /** Receives the lines instead of `lines`. */
   readonly emit?: (line: Line) => void;
 
@@ -72,7 +72,7 @@ export class Actor {
   conn = 0;
   xid = 0;
   lastZxid = 0;
-  readonly waiting: Asking[] = [];
+  readonly waiting: PendingRequest[] = [];
 
   constructor(proc: number) {
     this.proc = proc;
@@ -97,7 +97,7 @@ export class HistoryWriter {
   #sessions = 0;
   #faults = 0;
 
-  constructor({ emit = (line) => this.lines.push(line), lineUs = () => 1000 }: StageOptions = {}) {
+  constructor({ emit = (line) => this.lines.push(line), lineUs = () => 1000 }: WriterOptions = {}) {
     this.#emit = emit;
     this.#lineUs = lineUs;
     this.line({
@@ -152,17 +152,20 @@ export class HistoryWriter {
 
     actor.conn++;
     actor.server = server;
-    this.note(actor, "connected", { timeoutMs: TIMEOUT_MS, lastZxidSeen: actor.lastZxid });
+    this.recordConnection(actor, "connected", {
+      timeoutMs: TIMEOUT_MS,
+      lastZxidSeen: actor.lastZxid,
+    });
 
     // The server that serves the session has applied its creation.
     if (actor.lastZxid === 0) actor.lastZxid = this.last;
   }
 
   /** The client sends a request, after connecting if necessary. */
-  ask(actor: Actor, asked: Asked): Asking {
+  ask(actor: Actor, asked: ClientRequest): PendingRequest {
     if (actor.server === 0) this.connect(actor);
 
-    const asking = {
+    const pending = {
       id: ++this.#ids,
       xid: ++actor.xid,
       actor,
@@ -171,65 +174,65 @@ export class HistoryWriter {
       zxid: 0,
       outcome: null,
     };
-    actor.waiting.push(asking);
+    actor.waiting.push(pending);
 
     const { op, args } = asked;
     this.line({
       kind: "invoke",
       t: this.#tick(),
-      id: asking.id,
-      xid: asking.xid,
+      id: pending.id,
+      xid: pending.xid,
       ...whereOf(actor),
       op,
       args,
     });
-    return asking;
+    return pending;
   }
 
   /** The leader orders a write or processes a sync. */
-  order(asking: Asking): void {
-    const write = writeOfAsked(asking.asked);
+  order(pending: PendingRequest): void {
+    const write = writeOfRequest(pending.asked);
     if (write === null) {
-      asking.zxid = this.last;
+      pending.zxid = this.last;
       return;
     }
 
-    asking.outcome = this.#commit(write, asking.actor.session, asking.xid);
-    asking.zxid = this.last;
+    pending.outcome = this.#commit(write, pending.actor.session, pending.xid);
+    pending.zxid = this.last;
   }
 
   /**
    * Computes the answer and delivers it. A read sees the tree at zxid `at`, by default the latest.
    */
-  answer(asking: Asking, at = this.last): Line {
-    return this.deliver(asking, this.answerAt(asking, at));
+  answer(pending: PendingRequest, at = this.last): Line {
+    return this.deliver(pending, this.answerAt(pending, at));
   }
 
   /**
    * The answer of a server that has applied the txns up to `at`. `tree`: its tree, if the caller
    * has it.
    */
-  answerAt(asking: Asking, at: number, tree?: ZnodeTree): Answer {
-    if (writeOfAsked(asking.asked) === null) {
-      return { zxid: at, ...readOf(asking.asked, tree ?? this.tree(at)) };
+  answerAt(pending: PendingRequest, at: number, tree?: ZnodeTree): Answer {
+    if (writeOfRequest(pending.asked) === null) {
+      return { zxid: at, ...readOf(pending.asked, tree ?? this.tree(at)) };
     }
 
-    if (asking.zxid === 0) this.order(asking);
-    const { zxid, asked, outcome } = asking;
+    if (pending.zxid === 0) this.order(pending);
+    const { zxid, asked, outcome } = pending;
     const err =
       outcome!.err ?? outcome!.results?.find((result) => result.err !== null)?.err ?? null;
     return { zxid, err, res: err === null ? resultOf(asked, outcome!) : null };
   }
 
   /** The answer arrives at the client. */
-  deliver(asking: Asking, { zxid, err, res }: Answer): Line {
-    const { actor, id, xid, asked } = asking;
-    actor.waiting.splice(actor.waiting.indexOf(asking), 1);
+  deliver(pending: PendingRequest, { zxid, err, res }: Answer): Line {
+    const { actor, id, xid, asked } = pending;
+    actor.waiting.splice(actor.waiting.indexOf(pending), 1);
     actor.lastZxid = Math.max(actor.lastZxid, zxid);
 
     const common = { t: this.#tick(), id, xid, zxid, ...whereOf(actor) };
     if (err !== null) {
-      const results = asking.outcome?.results?.map((result) => result.err ?? "OK");
+      const results = pending.outcome?.results?.map((result) => result.err ?? "OK");
       return this.line({
         kind: "fail",
         ...common,
@@ -239,7 +242,7 @@ export class HistoryWriter {
     }
 
     const line = this.line({ kind: "ok", ...common, res: res! });
-    if (asked.op === "closeSession") this.#gone(actor, "closed");
+    if (asked.op === "closeSession") this.#endSession(actor, "closed");
     return line;
   }
 
@@ -254,8 +257,8 @@ export class HistoryWriter {
   }
 
   /** The client is notified that its session has expired. */
-  told(actor: Actor): void {
-    this.#gone(actor, "expired");
+  notifyExpired(actor: Actor): void {
+    this.#endSession(actor, "expired");
   }
 
   event(actor: Actor, type: WatchEvent["type"], path: string, zxid = this.last): Line {
@@ -272,7 +275,7 @@ export class HistoryWriter {
   }
 
   /** Records a change in the state of a client's connection. */
-  note(
+  recordConnection(
     actor: Actor,
     state: "connected" | "disconnected" | "expired" | "closed",
     facts: { readonly timeoutMs?: number; readonly lastZxidSeen?: number },
@@ -301,11 +304,11 @@ export class HistoryWriter {
     for (const { id, xid } of actor.waiting.splice(0)) {
       this.line({ kind: "info", t: this.#tick(), id, xid, zxid: -1, ...whereOf(actor), err });
     }
-    this.note(actor, state, {});
+    this.recordConnection(actor, state, {});
     actor.server = 0;
   }
 
-  #gone(actor: Actor, state: "expired" | "closed"): void {
+  #endSession(actor: Actor, state: "expired" | "closed"): void {
     this.#abandon(actor, "SESSIONEXPIRED", state);
     actor.former = actor.session;
     actor.session = 0n as SessionId;
@@ -341,7 +344,7 @@ export function zxidAfter(txns: number): number {
   return txns === 0 ? 0 : makeZxid(EPOCH, txns);
 }
 
-function readOf({ op, args }: Asked, tree: ZnodeTree): Omit<Answer, "zxid"> {
+function readOf({ op, args }: ClientRequest, tree: ZnodeTree): Omit<Answer, "zxid"> {
   if (op === "sync" || op === "addWatch" || op === "removeWatches") return { err: null, res: {} };
 
   const { path } = args as { path: string };
@@ -355,7 +358,7 @@ function readOf({ op, args }: Asked, tree: ZnodeTree): Omit<Answer, "zxid"> {
 }
 
 /** The result of a successful write. */
-function resultOf(asked: Asked, outcome: Outcome): Result {
+function resultOf(asked: ClientRequest, outcome: Outcome): Result {
   const stat = outcome.stat === undefined ? {} : { stat: statRecord(outcome.stat) };
   switch (asked.op) {
     case "create":

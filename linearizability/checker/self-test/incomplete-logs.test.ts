@@ -12,7 +12,7 @@ import type { Line } from "../../history/format.ts";
 import { historyOf } from "../../history/read-history.ts";
 import { checkHistory } from "../check-history.ts";
 import { readServerLogs, type ServerLog, serverLogOf } from "../witness/server-log.ts";
-import { type Asking, HistoryWriter } from "./history-writer.ts";
+import { HistoryWriter, type PendingRequest } from "./history-writer.ts";
 import { create } from "./requests.ts";
 import { logOf, withDigests } from "./txns.ts";
 
@@ -34,7 +34,7 @@ function story({ newEpoch = 0, backAt = 0 } = {}): Told {
   const writer = new HistoryWriter();
   const one = writer.actor(1);
   const two = writer.actor(2);
-  const answered: Asking[] = [];
+  const answered: PendingRequest[] = [];
   const ask = (...[actor, asked]: Parameters<HistoryWriter["ask"]>): void => {
     answered.push(writer.ask(actor, asked));
     writer.answer(

@@ -4,7 +4,7 @@
  * queue /q, ephemeral nodes below /e, and a set below /s.
  */
 import type { Random } from "../../../src/testing/random.ts";
-import { type Asked, create } from "./requests.ts";
+import { type ClientRequest, create } from "./requests.ts";
 
 export interface Mix {
   /** The relative frequency of each kind of operation. */
@@ -14,8 +14,8 @@ export interface Mix {
   readonly keys: number;
 
   /** The requests before the random ones, and the reads after them. */
-  readonly prepare: readonly Asked[];
-  readonly final?: readonly Asked[];
+  readonly prepare: readonly ClientRequest[];
+  readonly final?: readonly ClientRequest[];
 }
 
 /** What a client knows, which makes useful conditional writes possible. */
@@ -43,14 +43,21 @@ interface Choice {
   readonly version: number;
 }
 
-const read = (op: "getData" | "exists" | "getChildren", path: string, watch = false): Asked => ({
+const read = (
+  op: "getData" | "exists" | "getChildren",
+  path: string,
+  watch = false,
+): ClientRequest => ({
   op,
   args: watch ? { path, watch } : { path },
 });
 const set = (path: string, data: string, version = -1) =>
   ({ op: "setData", args: { path, data, version } }) as const;
-const remove = (path: string, version = -1): Asked => ({ op: "delete", args: { path, version } });
-const sync = (path: string): Asked => ({ op: "sync", args: { path } });
+const remove = (path: string, version = -1): ClientRequest => ({
+  op: "delete",
+  args: { path, version },
+});
+const sync = (path: string): ClientRequest => ({ op: "sync", args: { path } });
 
 const KINDS = {
   set: ({ path, data }) => [set(path, data)],
@@ -111,15 +118,15 @@ const KINDS = {
       },
     },
   ],
-} satisfies Record<string, (choice: Choice) => Asked[]>;
+} satisfies Record<string, (choice: Choice) => ClientRequest[]>;
 
 /** Draws the next requests of a client. */
-export function askAnything(
+export function drawRequests(
   random: Random,
   { keys, weights }: Mix,
   known: Knowledge,
   data: string,
-): Asked[] {
+): ClientRequest[] {
   const path = `/r${random.below(keys)}`;
   const version = known.versions.get(path) ?? random.below(2);
   return KINDS[random.weighted(weights)]({
@@ -132,7 +139,7 @@ export function askAnything(
   });
 }
 
-function registers(keys: number): Asked[] {
+function registers(keys: number): ClientRequest[] {
   return Array.from({ length: keys }, (_, i) => create(`/r${i}`, "0", "persistent"));
 }
 

@@ -45,8 +45,8 @@ function isExplained(
   for (const at of order.slice(0, -1)) tree.run(operations, items[at]!.op, null);
 
   const last = items[order.at(-1)!]!;
-  const told = tree.run(operations, last.op, null);
-  return last.unknown || fits(operations, last.op, told, false);
+  const result = tree.run(operations, last.op, null);
+  return last.unknown || fits(operations, last.op, result, false);
 }
 
 /**
@@ -122,8 +122,8 @@ function isWitness(operations: Operations, items: readonly Item[], prefix: boole
   const tree = new TinyTree();
 
   return order.every((item) => {
-    const told = tree.run(operations, item.op, item.zxid);
-    return item.unknown || fits(operations, item.op, told, true);
+    const result = tree.run(operations, item.op, item.zxid);
+    return item.unknown || fits(operations, item.op, result, true);
   });
 }
 
@@ -210,11 +210,11 @@ interface Node {
 }
 
 /** The result of an operation on the tree; `err` is "" for a success. */
-interface Told {
+interface TreeResult {
   readonly err: string;
   readonly node?: Node & { readonly children: readonly string[] };
   readonly path?: string;
-  readonly results?: readonly Told[];
+  readonly results?: readonly TreeResult[];
 }
 
 class TinyTree {
@@ -225,7 +225,7 @@ class TinyTree {
     ]),
   );
 
-  run(operations: Operations, i: number, zxid: number | null): Told {
+  run(operations: Operations, i: number, zxid: number | null): TreeResult {
     const path = operations.path[i]!;
     const version = operations.version[i]!;
     const at = zxid ?? 0;
@@ -245,15 +245,15 @@ class TinyTree {
     }
   }
 
-  #look(path: string): Told {
+  #look(path: string): TreeResult {
     const node = this.#nodes.get(path);
     return node === undefined
       ? { err: "NONODE" }
       : { err: "", node: { ...node, children: this.#children(path) }, path };
   }
 
-  #create(asked: string, data: string | null, mode: string, zxid: number): Told {
-    const parent = this.#nodes.get(above(asked));
+  #create(asked: string, data: string | null, mode: string, zxid: number): TreeResult {
+    const parent = this.#nodes.get(parentOf(asked));
     if (parent === undefined) return { err: "NONODE" };
 
     const path = mode.includes("Sequential")
@@ -262,21 +262,21 @@ class TinyTree {
     if (this.#nodes.has(path)) return { err: "NODEEXISTS" };
 
     this.#nodes.set(path, newNode(data, zxid));
-    this.#nodes.set(above(path), { ...parent, made: parent.made + 1, pzxid: zxid });
+    this.#nodes.set(parentOf(path), { ...parent, made: parent.made + 1, pzxid: zxid });
     return this.#look(path);
   }
 
-  #delete(path: string, version: number, zxid: number): Told {
+  #delete(path: string, version: number, zxid: number): TreeResult {
     const node = this.#nodes.get(path);
     if (node === undefined) return { err: "NONODE" };
     if (version !== -1 && version !== node.version) return { err: "BADVERSION" };
     if (this.#children(path).length > 0) return { err: "NOTEMPTY" };
     this.#nodes.delete(path);
-    this.#nodes.set(above(path), { ...this.#nodes.get(above(path))!, pzxid: zxid });
+    this.#nodes.set(parentOf(path), { ...this.#nodes.get(parentOf(path))!, pzxid: zxid });
     return { err: "" };
   }
 
-  #set(path: string, data: string | null, version: number, zxid: number): Told {
+  #set(path: string, data: string | null, version: number, zxid: number): TreeResult {
     const node = this.#nodes.get(path);
     if (node === undefined) return { err: "NONODE" };
     if (version !== -1 && version !== node.version) return { err: "BADVERSION" };
@@ -284,9 +284,9 @@ class TinyTree {
     return this.#look(path);
   }
 
-  #multi(ops: readonly SubOperation[], zxid: number): Told {
+  #multi(ops: readonly SubOperation[], zxid: number): TreeResult {
     const before = new Map(this.#nodes);
-    const results: Told[] = [];
+    const results: TreeResult[] = [];
 
     for (const { op, args } of ops) {
       if (op === "create") {
@@ -322,7 +322,7 @@ function newNode(data: string | null, zxid: number): Node {
   return { data, version: 0, czxid: zxid, mzxid: zxid, pzxid: zxid, made: 0 };
 }
 
-function above(path: string): string {
+function parentOf(path: string): string {
   return path.slice(0, path.lastIndexOf("/")) || "/";
 }
 
@@ -330,25 +330,27 @@ function above(path: string): string {
  * Whether the answer of operation `i` matches the tree. `zxids`: whether to compare the zxids in
  * its Stat too.
  */
-function fits(operations: Operations, i: number, told: Told, zxids: boolean): boolean {
-  if (operations.outcome[i] === Outcome.fail || told.err !== "") {
+function fits(operations: Operations, i: number, result: TreeResult, zxids: boolean): boolean {
+  if (operations.outcome[i] === Outcome.fail || result.err !== "") {
     const codes = operations.extra[i]!.results;
-    const failedAt = (told.results?.length ?? 0) - 1;
-    return told.err === operations.err[i]! && (codes === undefined || codes[failedAt] === told.err);
+    const failedAt = (result.results?.length ?? 0) - 1;
+    return (
+      result.err === operations.err[i]! && (codes === undefined || codes[failedAt] === result.err)
+    );
   }
 
   if (operations.op[i] === Op.sync || operations.op[i] === Op.delete) return true;
-  if (operations.op[i] === Op.create && operations.created[i] !== told.path) return false;
-  if (operations.op[i] === Op.getData && operations.data[i] !== told.node!.data) return false;
+  if (operations.op[i] === Op.create && operations.created[i] !== result.path) return false;
+  if (operations.op[i] === Op.getData && operations.data[i] !== result.node!.data) return false;
   if (operations.op[i] === Op.getChildren) {
     const said = [...(operations.extra[i]!.children ?? [])].sort();
-    if (said.join() !== [...told.node!.children].sort().join()) return false;
+    if (said.join() !== [...result.node!.children].sort().join()) return false;
   }
 
   if (operations.op[i] === Op.multi) {
     const results = (operations.extra[i]!.results ?? []) as readonly SubResult[];
     return results.every(({ path, stat }, at) => {
-      const { node, path: made } = told.results![at]!;
+      const { node, path: made } = result.results![at]!;
       return (
         (path === undefined || path === made) &&
         (stat === undefined || stat.version === node!.version)
@@ -359,7 +361,7 @@ function fits(operations: Operations, i: number, told: Told, zxids: boolean): bo
   const stat = operations.statOf(i);
   if (stat === null) return true;
 
-  const { version, czxid, mzxid, pzxid, made, children } = told.node!;
+  const { version, czxid, mzxid, pzxid, made, children } = result.node!;
   if (stat.version !== version) return false;
   if (!zxids) return true;
 

@@ -8,7 +8,7 @@ import { OPEN } from "../../../src/testing/support/raw-requests.ts";
 import type { Operation } from "../../history/format.ts";
 
 /** An operation without its answer. */
-export type Asked = {
+export type ClientRequest = {
   [Op in Operation["op"]]: {
     readonly op: Op;
     readonly args: Extract<Operation, { op: Op }>["args"];
@@ -19,12 +19,12 @@ export function create(
   path: string,
   data: string | null,
   mode: Extract<CreateMode, string>,
-): Asked {
+): ClientRequest {
   return { op: "create", args: { path, data, mode } };
 }
 
 /** Converts a request to a write of the reference tree; null if it is not a write. */
-export function writeOfAsked(asked: Asked): Write | null {
+export function writeOfRequest(asked: ClientRequest): Write | null {
   switch (asked.op) {
     case "create":
       return {

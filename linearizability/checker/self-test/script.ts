@@ -19,8 +19,8 @@ import { formatSessionId } from "../../../spec/vocabulary.ts";
 import { OPEN } from "../../../src/testing/support/raw-requests.ts";
 import type { Line, StatRecord, SubOperation, WatchEvent } from "../../history/format.ts";
 import type { ServerLog } from "../witness/server-log.ts";
-import { type Asking, HistoryWriter, statRecord } from "./history-writer.ts";
-import { type Asked, create } from "./requests.ts";
+import { HistoryWriter, type PendingRequest, statRecord } from "./history-writer.ts";
+import { type ClientRequest, create } from "./requests.ts";
 import { tamperedLogs } from "./tamper.ts";
 
 export type Twin = "legal" | "bad";
@@ -48,7 +48,7 @@ const EMPTY_RESULTS = { data: "", children: [], acl: [], results: [] };
 class Player {
   readonly #twin: Twin;
   readonly #writer = new HistoryWriter();
-  readonly #named = new Map<string, Asking>();
+  readonly #named = new Map<string, PendingRequest>();
   readonly #tampering: (readonly string[])[] = [];
 
   constructor(twin: Twin) {
@@ -66,7 +66,7 @@ class Player {
 
   finish(): Played {
     const lines = this.#writer.end();
-    const zxidOf = (name: string): number => this.#asking(name).zxid;
+    const zxidOf = (name: string): number => this.#requestNamed(name).zxid;
     return { lines, logs: tamperedLogs(SERVERS, this.#writer, this.#tampering, zxidOf) };
   }
 
@@ -81,13 +81,13 @@ class Player {
 
     switch (first) {
       case "order":
-        writer.order(this.#asking(name));
+        writer.order(this.#requestNamed(name));
         break;
       case "answer":
-        this.#answer(this.#asking(name), rest.slice(1), alteration);
+        this.#answer(this.#requestNamed(name), rest.slice(1), alteration);
         break;
       case "asked":
-        this.#askedNow(this.#asking(name).id);
+        this.#askedNow(this.#requestNamed(name).id);
         break;
       case "wait":
         writer.wait(Number(name));
@@ -140,11 +140,11 @@ class Player {
         break;
 
       case "told":
-        writer.told(actor);
+        writer.notifyExpired(actor);
         break;
 
       case "sees": {
-        const zxid = at === undefined ? writer.last : this.#place(at.slice(1));
+        const zxid = at === undefined ? writer.last : this.#parseZxid(at.slice(1));
         const event = writer.event(actor, rest[0] as WatchEvent["type"], rest[1]!, zxid);
         this.#alter(event, alteration);
         break;
@@ -155,49 +155,51 @@ class Player {
         break;
 
       default: {
-        const asking = this.#ask(
+        const pending = this.#ask(
           proc,
           words.filter((word) => word !== at),
         );
-        this.#answer(asking, at === undefined ? [] : [at], alteration);
+        this.#answer(pending, at === undefined ? [] : [at], alteration);
       }
     }
   }
 
-  #ask(proc: number, words: readonly string[]): Asking {
+  #ask(proc: number, words: readonly string[]): PendingRequest {
     const as = words.lastIndexOf("as");
-    const asking = this.#writer.ask(
+    const pending = this.#writer.ask(
       this.#writer.actor(proc),
-      askedOf(as < 0 ? words : words.slice(0, as)),
+      parseRequest(as < 0 ? words : words.slice(0, as)),
     );
-    if (as >= 0) this.#named.set(words[as + 1]!, asking);
-    return asking;
+    if (as >= 0) this.#named.set(words[as + 1]!, pending);
+    return pending;
   }
 
-  #answer(asking: Asking, words: readonly string[], alteration: readonly string[]): void {
+  #answer(pending: PendingRequest, words: readonly string[], alteration: readonly string[]): void {
     const at = alteration.find((word) => word.startsWith("@")) ?? words[0];
     const line = this.#writer.answer(
-      asking,
-      at === undefined ? undefined : this.#place(at.slice(1)),
+      pending,
+      at === undefined ? undefined : this.#parseZxid(at.slice(1)),
     );
     this.#alter(
       this.#writer.lines.findLast((other) => other === line)!,
       alteration.filter((word) => !word.startsWith("@")),
-      asking,
+      pending,
     );
   }
 
-  #asking(name: string): Asking {
-    const asking = this.#named.get(name);
-    if (asking === undefined) throw new Error(`nothing is called "${name}"`);
-    return asking;
+  #requestNamed(name: string): PendingRequest {
+    const pending = this.#named.get(name);
+    if (pending === undefined) throw new Error(`nothing is called "${name}"`);
+    return pending;
   }
 
   /** Zxid of `w`, `w-1` or `last-2`; `-1` means none. */
-  #place(text: string): number {
+  #parseZxid(text: string): number {
     if (text === "-1") return -1;
     const [, name, offset] = /^(\w+?)([+-]\d+)?$/.exec(text)!;
-    return (name === "last" ? this.#writer.last : this.#asking(name!).zxid) + Number(offset ?? 0);
+    return (
+      (name === "last" ? this.#writer.last : this.#requestNamed(name!).zxid) + Number(offset ?? 0)
+    );
   }
 
   /** Moves the time of the request to now. */
@@ -210,18 +212,18 @@ class Player {
   }
 
   /** Replaces a recorded line by a copy with the changes of the bad twin, such as `data=y`. */
-  #alter(line: Line, alteration: readonly string[], asking?: Asking): void {
+  #alter(line: Line, alteration: readonly string[], pending?: PendingRequest): void {
     if (alteration.length === 0) return;
 
     const changed = structuredClone(line) as unknown as Loose;
-    for (const word of alteration) this.#alterOne(changed, word, asking);
+    for (const word of alteration) this.#alterOne(changed, word, pending);
     const { lines } = this.#writer;
     lines[lines.indexOf(line)] = changed as unknown as Line;
   }
 
-  #alterOne(line: Loose, word: string, asking: Asking | undefined): void {
+  #alterOne(line: Loose, word: string, pending: PendingRequest | undefined): void {
     const [key = "", value = ""] = word.split("=");
-    const number = (): number => (/^-?\d+$/.test(value) ? Number(value) : this.#place(value));
+    const number = (): number => (/^-?\d+$/.test(value) ? Number(value) : this.#parseZxid(value));
 
     switch (key) {
       case "err":
@@ -235,8 +237,8 @@ class Player {
         delete line["err"];
         line.res = {
           ...EMPTY_RESULTS,
-          path: pathOf(asking!),
-          stat: this.#statFor(asking!, line["zxid"] as number),
+          path: pathOf(pending!),
+          stat: this.#statFor(pending!, line["zxid"] as number),
         };
         return;
 
@@ -280,8 +282,8 @@ class Player {
   }
 
   /** The Stat that the operation would have returned if it had succeeded. */
-  #statFor(asking: Asking, zxid: number): StatRecord {
-    const stat = this.#writer.tree(zxid).stat(pathOf(asking));
+  #statFor(pending: PendingRequest, zxid: number): StatRecord {
+    const stat = this.#writer.tree(zxid).stat(pathOf(pending));
     const blank = {
       czxid: zxid,
       mzxid: zxid,
@@ -305,13 +307,13 @@ interface Loose {
   res?: { stat?: Record<string, unknown>; [key: string]: unknown };
 }
 
-function pathOf({ asked }: Asking): string {
+function pathOf({ asked }: PendingRequest): string {
   return (asked.args as { path?: string }).path ?? "/";
 }
 
 // ---- requests
 
-function askedOf(words: readonly string[]): Asked {
+function parseRequest(words: readonly string[]): ClientRequest {
   const [verb, path = "", ...rest] = words as [string, ...string[]];
   const watch = rest.includes("watch") ? { watch: true } : {};
 
@@ -336,10 +338,13 @@ function askedOf(words: readonly string[]): Asked {
       return { op: "setACL", args: { path, version: versionOf(rest), acl: OPEN } };
     case "multi": {
       const subs = words.slice(1).join(" ").split(";");
-      return { op: "multi", args: { ops: subs.map((sub) => subOf(sub.trim().split(/\s+/))) } };
+      return {
+        op: "multi",
+        args: { ops: subs.map((sub) => parseSubOperation(sub.trim().split(/\s+/))) },
+      };
     }
     default:
-      return subOf(words) as Asked;
+      return parseSubOperation(words) as ClientRequest;
   }
 }
 
@@ -350,7 +355,7 @@ const MODES: Readonly<Record<string, Parameters<typeof create>[2]>> = {
   container: "container",
 };
 
-function subOf([verb, path = "", ...rest]: readonly string[]): SubOperation {
+function parseSubOperation([verb, path = "", ...rest]: readonly string[]): SubOperation {
   switch (verb) {
     case "create":
       return create(path, rest[0] ?? "", MODES[rest[1] ?? ""] ?? "persistent") as SubOperation;

@@ -7,7 +7,7 @@
 import type { Txn } from "../../../src/common/protocol/txn.ts";
 import { Random } from "../../../src/testing/random.ts";
 import type { Line } from "../../history/format.ts";
-import { LegalWorld } from "./history-generator.ts";
+import { LegalHistoryGenerator } from "./history-generator.ts";
 import { smallMix } from "./mixes.ts";
 
 export interface SmallHistory {
@@ -26,21 +26,26 @@ const MAX_OPERATIONS = 6;
  */
 export function smallHistory(seed: number): SmallHistory {
   const random = new Random(seed);
-  const careless = random.chance(0.35);
+  const staleReads = random.chance(0.35);
   const load = { mix: smallMix(random.int(1, 2)), procs: random.int(1, 3), pipeline: 3 };
-  const faults = { careless, writesReturn: true, breaks: random.pick([0, 0.025, 0.09]) };
+  const faults = {
+    staleReads,
+    writesReturn: true,
+    breaks: random.pick([0, 0.025, 0.09]),
+  };
 
   const lines: Line[] = [];
-  const world = new LegalWorld({ seed: random.below(2 ** 31), ...load, ...faults }, (line) =>
-    lines.push(line),
+  const generator = new LegalHistoryGenerator(
+    { seed: random.below(2 ** 31), ...load, ...faults },
+    (line) => lines.push(line),
   );
-  world.run(random.int(1, MAX_OPERATIONS - 1));
+  generator.run(random.int(1, MAX_OPERATIONS - 1));
 
   const altered = random.chance(0.5);
   return {
     lines: altered ? alter(lines, random) : lines,
-    txns: world.txns,
-    altered: altered || careless,
+    txns: generator.txns,
+    altered: altered || staleReads,
   };
 }
 

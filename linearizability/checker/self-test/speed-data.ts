@@ -12,7 +12,7 @@ import {
   MANIFEST_FILE,
   type RunManifest,
 } from "../../history/format.ts";
-import { LegalWorld } from "./history-generator.ts";
+import { LegalHistoryGenerator } from "./history-generator.ts";
 import { everything, type Mix, registerMix } from "./mixes.ts";
 import { logOf } from "./txns.ts";
 
@@ -60,19 +60,19 @@ function writeRun(folder: string, { operations, ...load }: SpeedRun): void {
     buffer = "";
   };
 
-  const legal = new LegalWorld(
+  const generator = new LegalHistoryGenerator(
     { seed: 1, servers: SERVERS, breaks: 0.00002, expires: 0.1, ...load },
     (line) => {
       buffer += `${JSON.stringify(line)}\n`;
       if (buffer.length > BUFFER_CHARS) flush();
     },
   );
-  legal.run(operations);
+  generator.run(operations);
   flush();
   closeSync(file);
 
   // All servers have the same log, which starts from an empty tree.
-  const log = logOf(legal.txns);
+  const log = logOf(generator.txns);
   for (let id = 1; id <= SERVERS; id++) {
     const data = join(folder, "servers", String(id), "data", "version-2");
     mkdirSync(data, { recursive: true });

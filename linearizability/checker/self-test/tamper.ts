@@ -54,25 +54,30 @@ function tampered(
   zxidOf: (name: string) => number,
 ): Txn[] {
   const session = (): SessionId => firstSession(writer, Number(name));
-  const isIt = ({ zxid }: Txn): boolean => zxid === zxidOf(name);
-  const it = (): Txn => txns.find(isIt)!;
+  const isTarget = ({ zxid }: Txn): boolean => zxid === zxidOf(name);
+  const target = (): Txn => txns.find(isTarget)!;
   const changed = (change: (body: TxnBody) => object): Txn[] =>
     txns.map((txn) =>
-      isIt(txn) ? with_(txn, { body: { ...txn.body, ...change(txn.body) } as TxnBody }) : txn,
+      isTarget(txn)
+        ? copyWith(txn, { body: { ...txn.body, ...change(txn.body) } as TxnBody })
+        : txn,
     );
   const next = makeZxid(1, txns.length + 1);
 
   switch (verb) {
     case "lose":
-      return txns.filter((txn) => !isIt(txn));
+      return txns.filter((txn) => !isTarget(txn));
     case "cut":
       return txns.filter(({ zxid }) => zxid < zxidOf(name));
     case "again":
-      return [...txns, with_(it(), { zxid: next, cxid: value === "" ? it().cxid : Number(value) })];
+      return [
+        ...txns,
+        copyWith(target(), { zxid: next, cxid: value === "" ? target().cxid : Number(value) }),
+      ];
     case "old":
-      return [...txns, it()];
+      return [...txns, target()];
     case "cxid":
-      return txns.map((txn) => (isIt(txn) ? with_(txn, { cxid: Number(value) }) : txn));
+      return txns.map((txn) => (isTarget(txn) ? copyWith(txn, { cxid: Number(value) }) : txn));
     case "data":
       return changed(() => ({ data: bytesOf(value) }));
     case "version":
@@ -83,7 +88,9 @@ function tampered(
       return changed(() => ({ paths: value === "" ? [] : value.split(",") }));
     case "fail":
       return txns.map((txn) =>
-        isIt(txn) ? with_(txn, { body: { type: OpCode.error, err: ErrorCode.NONODE } }) : txn,
+        isTarget(txn)
+          ? copyWith(txn, { body: { type: OpCode.error, err: ErrorCode.NONODE } })
+          : txn,
       );
     case "session":
       return txns.filter(
@@ -93,7 +100,7 @@ function tampered(
       const made = txns.find(
         ({ sessionId, body }) => sessionId === session() && body.type === OpCode.createSession,
       )!;
-      return [...txns, with_(made, { zxid: next })];
+      return [...txns, copyWith(made, { zxid: next })];
     }
     case "foreign":
       return [
@@ -111,13 +118,13 @@ function tampered(
     case "digests":
       return withDigests(txns);
     case "digest":
-      return withDigests(txns, isIt);
+      return withDigests(txns, isTarget);
     default:
       throw new Error(`what is "log … ${verb}"?`);
   }
 }
 
-function with_(txn: Txn, changes: Partial<Txn>): Txn {
+function copyWith(txn: Txn, changes: Partial<Txn>): Txn {
   const { sessionId, cxid, zxid, time, body, digest } = { ...txn, ...changes };
   return makeTxn(sessionId, cxid, zxid, time, body, digest);
 }

@@ -18,7 +18,7 @@ import { Fate, isOrderedError, type Timeline } from "./timeline.ts";
 import { UncertainState } from "./uncertain-state.ts";
 
 /** Orders the operations of a history by the clients' answers alone. */
-export function resolveByTraces(
+export function resolveWithoutLogs(
   history: History,
   findings: Findings,
   localSessions: boolean,
@@ -27,7 +27,7 @@ export function resolveByTraces(
 }
 
 /** A zxid in a Stat that belongs to no answered write. */
-interface Trace {
+interface Sighting {
   readonly path: string;
   readonly kind: "create" | "set";
   readonly zxid: number;
@@ -43,7 +43,7 @@ class BlackBox {
   readonly #findings: Findings;
 
   readonly #fate: Uint8Array;
-  readonly #place: Float64Array;
+  readonly #orderedAt: Float64Array;
 
   /** The zxids that are accounted for, with their operations. */
   readonly #taken = new Map<number, number>();
@@ -52,7 +52,7 @@ class BlackBox {
    * Unanswered writes by the path that they may have changed; sequential creates by their name
    * without the number.
    */
-  readonly #open = new Map<string, Effect[]>();
+  readonly #unanswered = new Map<string, Effect[]>();
 
   /** By unanswered operation: it can only have taken effect after this zxid. */
   readonly #after = new Map<number, number>();
@@ -64,7 +64,7 @@ class BlackBox {
     this.#history = history;
     this.#findings = findings;
     this.#fate = new Uint8Array(count);
-    this.#place = new Float64Array(count).fill(-1);
+    this.#orderedAt = new Float64Array(count).fill(-1);
   }
 
   run(localSessions: boolean): Timeline {
@@ -88,51 +88,51 @@ class BlackBox {
         !owners.has(operations.session[i]!);
 
       if (!isWrite(operations.op[i]!) || mayBeLocal) {
-        if (outcome !== Outcome.info && zxid > 0) this.#settle(i, Fate.observed, zxid);
+        if (outcome !== Outcome.info && zxid > 0) this.#setFate(i, Fate.observed, zxid);
       } else if (outcome === Outcome.info) {
-        this.#leftOpen(i, seen(operations.invoked[i]!));
+        this.#recordUnanswered(i, seen(operations.invoked[i]!));
       } else if (zxid > 0 && (outcome === Outcome.ok || isOrderedError(operations.err[i]!))) {
-        this.#answered(i, zxid);
+        this.#placeAnswered(i, zxid);
       }
     }
 
-    this.#sessionsThatMayEnd();
-    this.#traces();
-    return this.#timeline();
+    this.#markPossibleExpiries();
+    this.#resolveSightings();
+    return this.#buildTimeline();
   }
 
-  #settle(i: number, fate: number, zxid: number): void {
+  #setFate(i: number, fate: number, zxid: number): void {
     this.#fate[i] = fate;
-    this.#place[i] = zxid;
+    this.#orderedAt[i] = zxid;
   }
 
-  #answered(i: number, zxid: number): void {
+  #placeAnswered(i: number, zxid: number): void {
     const other = this.#taken.get(zxid);
     if (other !== undefined) {
-      this.#twice(i, other, zxid);
+      this.#reportDuplicateZxid(i, other, zxid);
       return;
     }
 
     this.#taken.set(zxid, i);
-    this.#settle(i, Fate.ordered, zxid);
+    this.#setFate(i, Fate.ordered, zxid);
 
     if (this.#history.operations.outcome[i] !== Outcome.ok) return;
 
     // The leader may delete a container or a node with a TTL at any later time.
     for (const effect of effectsOf(this.#history.operations, i)) {
-      if (effect.mortal) this.#uncertain.add({ ...effect, kind: "delete" }, zxid);
+      if (effect.isSelfDeleting) this.#uncertain.add({ ...effect, kind: "delete" }, zxid);
     }
   }
 
   /** Records a write without an answer, which may have taken effect after the zxid `after`. */
-  #leftOpen(i: number, after: number): void {
+  #recordUnanswered(i: number, after: number): void {
     this.#fate[i] = Fate.unknown;
     this.#after.set(i, after);
     for (const effect of effectsOf(this.#history.operations, i)) {
       this.#uncertain.add(effect, after);
-      const others = this.#open.get(effect.path);
+      const others = this.#unanswered.get(effect.path);
       if (others === undefined) {
-        this.#open.set(effect.path, [effect]);
+        this.#unanswered.set(effect.path, [effect]);
       } else {
         others.push(effect);
       }
@@ -143,7 +143,7 @@ class BlackBox {
    * A session that its client did not close may have ended at any time after its last answer, so
    * its ephemeral nodes are uncertain from then on.
    */
-  #sessionsThatMayEnd(): void {
+  #markPossibleExpiries(): void {
     const { operations } = this.#history;
     const last = new Map<number, number>();
     for (let i = 0; i < operations.count; i++) {
@@ -166,7 +166,7 @@ class BlackBox {
   }
 
   /** Looks in all Stats for zxids that belong to no answered write. */
-  #traces(): void {
+  #resolveSightings(): void {
     const { operations } = this.#history;
     if (operations.statCount === 0) return;
     for (let i = 0; i < operations.count; i++) {
@@ -189,15 +189,17 @@ class BlackBox {
   }
 
   /** Finds the unanswered write that caused a sighting, and gives it the sighting's zxid. */
-  #explain(trace: Trace): void {
-    const { path, kind, zxid, data, seenBy } = trace;
+  #explain(sighting: Sighting): void {
+    const { path, kind, zxid, data, seenBy } = sighting;
     const { operations } = this.#history;
 
     const prefix = withoutNumber(path);
-    const named = this.#open.get(path) ?? [];
+    const named = this.#unanswered.get(path) ?? [];
     const numbered =
-      prefix === null ? [] : (this.#open.get(prefix) ?? []).filter(({ unnumbered }) => unnumbered);
-    const able = [...named, ...numbered].filter((effect) => {
+      prefix === null
+        ? []
+        : (this.#unanswered.get(prefix) ?? []).filter(({ unnumbered }) => unnumbered);
+    const candidates = [...named, ...numbered].filter((effect) => {
       if (effect.kind !== kind || zxid <= this.#after.get(effect.op)!) return false;
       if (data !== undefined && effect.data !== data) return false;
       return (
@@ -206,20 +208,20 @@ class BlackBox {
       );
     });
 
-    if (able.length === 0) {
-      this.#phantom(trace);
+    if (candidates.length === 0) {
+      this.#reportPhantom(sighting);
       return;
     }
 
     // If several writes may have caused it, none can be identified.
-    if (able.some(({ op }) => op !== able[0]!.op)) return;
-    this.#taken.set(zxid, able[0]!.op);
-    this.#settle(able[0]!.op, Fate.resolved, zxid);
+    if (candidates.some(({ op }) => op !== candidates[0]!.op)) return;
+    this.#taken.set(zxid, candidates[0]!.op);
+    this.#setFate(candidates[0]!.op, Fate.resolved, zxid);
   }
 
   // ---- violations
 
-  #phantom({ path, kind, zxid, seenBy }: Trace): void {
+  #reportPhantom({ path, kind, zxid, seenBy }: Sighting): void {
     const { operations } = this.#history;
     const what = kind === "create" ? "created" : "changed";
     this.#taken.set(zxid, seenBy);
@@ -237,7 +239,7 @@ class BlackBox {
     });
   }
 
-  #twice(i: number, other: number, zxid: number): void {
+  #reportDuplicateZxid(i: number, other: number, zxid: number): void {
     const { operations } = this.#history;
     this.#findings.add({
       property: "Z3 total order",
@@ -252,14 +254,14 @@ class BlackBox {
     });
   }
 
-  #timeline(): Timeline {
+  #buildTimeline(): Timeline {
     const { operations } = this.#history;
     const rows: number[] = [];
     for (let i = 0; i < operations.count; i++) {
       if (this.#fate[i] === Fate.ordered || this.#fate[i] === Fate.resolved) rows.push(i);
     }
-    const op = Int32Array.from(rows).sort((a, b) => this.#place[a]! - this.#place[b]!);
-    const zxids = Float64Array.from(op, (i) => this.#place[i]!);
+    const op = Int32Array.from(rows).sort((a, b) => this.#orderedAt[a]! - this.#orderedAt[b]!);
+    const zxids = Float64Array.from(op, (i) => this.#orderedAt[i]!);
 
     const times = timesOf(this.#history);
     return {
@@ -271,10 +273,10 @@ class BlackBox {
       txn: null,
       type: null,
       fate: this.#fate,
-      place: this.#place,
+      orderedAt: this.#orderedAt,
       uncertain: this.#uncertain,
       complete: false,
-      wholeUntil: Number.POSITIVE_INFINITY,
+      completeUntil: Number.POSITIVE_INFINITY,
     };
   }
 }

@@ -43,15 +43,16 @@ export class BlindReplay {
   }
 
   /** Whether the effect or the answer of this write depends on something uncertain. */
-  takes(i: number, zxid: number): boolean {
+  isUncertainWrite(i: number, zxid: number): boolean {
     const { uncertain, fate } = this.#timeline;
     const { operations } = this.#history;
     if (fate[i] === Fate.resolved) return true;
     if (uncertain.isEmpty) return false;
 
     const subs = operations.op[i] === Op.multi ? (operations.extra[i]!.ops ?? []) : [];
-    if (subs.some(({ op, args }) => op === "check" && uncertain.node(args.path, zxid))) return true;
-    return effectsOf(operations, i).some((effect) => uncertain.write(effect, zxid));
+    if (subs.some(({ op, args }) => op === "check" && uncertain.affectsNode(args.path, zxid)))
+      return true;
+    return effectsOf(operations, i).some((effect) => uncertain.affectsWrite(effect, zxid));
   }
 
   /**
@@ -72,7 +73,7 @@ export class BlindReplay {
   }
 
   /** Records a write that was judged and applied normally. */
-  note(i: number, zxid: number): void {
+  recordCertainWrite(i: number, zxid: number): void {
     const { operations } = this.#history;
     if (operations.outcome[i] !== Outcome.ok) return;
     for (const effect of effectsOf(operations, i)) {
@@ -81,10 +82,10 @@ export class BlindReplay {
   }
 
   /** Whether a read is about an uncertain znode, and must be judged by `judgeRead`. */
-  hidesRead(i: number): boolean {
-    return this.#timeline.uncertain.node(
+  isUncertainRead(i: number): boolean {
+    return this.#timeline.uncertain.affectsNode(
       this.#history.operations.path[i]!,
-      this.#timeline.place[i]!,
+      this.#timeline.orderedAt[i]!,
     );
   }
 
@@ -102,14 +103,14 @@ export class BlindReplay {
     const version = operations.stats[row * STAT_WIDTH + StatOffset.version]!;
     const data = operations.op[i] === Op.getData ? `${quote(operations.data[i]!)}, ` : "";
     const actual = `${data}version ${version}, mzxid ${hex(mzxid)}`;
-    if (mzxid > this.#timeline.place[i]!) {
+    if (mzxid > this.#timeline.orderedAt[i]!) {
       return { expected: "nothing newer than the reply itself", actual };
     }
 
     // A value that is newer than the last certain write may come from an unanswered one.
     if (last === undefined || mzxid > last.zxid) return null;
 
-    const { kind, data: written, version: writtenVersion, owner, mortal } = last.effect;
+    const { kind, data: written, version: writtenVersion, owner, isSelfDeleting } = last.effect;
     if (mzxid < last.zxid) {
       const what = kind === "delete" ? "deleted" : `written as ${quote(written)}`;
       return { expected: `what was ${what} at ${hex(last.zxid)}`, actual };
@@ -121,7 +122,7 @@ export class BlindReplay {
       return { expected: quote(written), actual };
     }
     const found = operations.stats[row * STAT_WIDTH + StatOffset.ephemeralOwner]!;
-    if (kind === "create" && !mortal && owner !== found) {
+    if (kind === "create" && !isSelfDeleting && owner !== found) {
       const name = (session: number): string =>
         operations.sessions.text(operations.sessions.ids[session]!);
 
@@ -136,35 +137,36 @@ export class BlindReplay {
   /** Whether a list of children matches the tree, apart from uncertain children. */
   fitsChildren(i: number, node: ModelNode): boolean {
     const path = this.#history.operations.path[i]!;
-    const zxid = this.#timeline.place[i]!;
+    const zxid = this.#timeline.orderedAt[i]!;
     const below = path === "/" ? "/" : `${path}/`;
     const names = this.#history.operations.extra[i]!.children ?? [];
     const found = new Set(names);
-    const hidden = (name: string): boolean => this.#timeline.uncertain.node(below + name, zxid);
+    const isUncertain = (name: string): boolean =>
+      this.#timeline.uncertain.affectsNode(below + name, zxid);
     return (
       found.size === names.length &&
-      [...found].every((name) => node.children.has(name) || hidden(name)) &&
-      [...node.children].every((name) => found.has(name) || hidden(name))
+      [...found].every((name) => node.children.has(name) || isUncertain(name)) &&
+      [...node.children].every((name) => found.has(name) || isUncertain(name))
     );
   }
 
   /** Returns false if nothing changed. */
-  #forceOne({ path, kind, data, owner, version, mortal }: Effect, stamp: Stamp): boolean {
+  #forceOne({ path, kind, data, owner, version, isSelfDeleting }: Effect, stamp: Stamp): boolean {
     const tree = this.#tree;
     switch (kind) {
       case "create": {
-        this.#clear(path, stamp);
-        this.#require(parentOf(path), stamp);
-        const lasting = owner !== 0 ? "ephemeral" : "persistent";
+        this.#deleteSubtree(path, stamp);
+        this.#ensureExists(parentOf(path), stamp);
+        const mode = owner !== 0 ? "ephemeral" : "persistent";
         tree.write(
-          { op: "create", path, data, acl: OPEN, mode: mortal ? "container" : lasting },
+          { op: "create", path, data, acl: OPEN, mode: isSelfDeleting ? "container" : mode },
           stamp,
         );
         return true;
       }
 
       case "set": {
-        this.#require(path, stamp);
+        this.#ensureExists(path, stamp);
         tree.write({ op: "setData", path, data, version: -1 }, stamp);
         if (version !== null) tree.nodes.set(path, { ...tree.nodes.get(path)!, version });
         return true;
@@ -172,7 +174,7 @@ export class BlindReplay {
 
       case "delete": {
         if (!tree.nodes.has(path)) return false;
-        for (const name of tree.children(path)) this.#clear(`${path}/${name}`, stamp);
+        for (const name of tree.children(path)) this.#deleteSubtree(`${path}/${name}`, stamp);
         tree.write({ op: "delete", path, version: -1 }, stamp);
         return true;
       }
@@ -183,18 +185,18 @@ export class BlindReplay {
   }
 
   /** Removes the node and everything below it, since they must have been deleted. */
-  #clear(path: string, stamp: Stamp): void {
+  #deleteSubtree(path: string, stamp: Stamp): void {
     if (!this.#tree.nodes.has(path)) return;
-    for (const name of this.#tree.children(path)) this.#clear(`${path}/${name}`, stamp);
+    for (const name of this.#tree.children(path)) this.#deleteSubtree(`${path}/${name}`, stamp);
     this.#tree.write({ op: "delete", path, version: -1 }, stamp);
   }
 
   /** Creates the node if necessary, since it must exist and be able to have children. */
-  #require(path: string, stamp: Stamp): void {
+  #ensureExists(path: string, stamp: Stamp): void {
     const { nodes } = this.#tree;
     const node = nodes.get(path);
     if (node === undefined) {
-      this.#require(parentOf(path), stamp);
+      this.#ensureExists(parentOf(path), stamp);
       this.#tree.write({ op: "create", path, data: null, acl: OPEN, mode: "persistent" }, stamp);
     } else if (typeof node.owner === "bigint") {
       nodes.set(path, { ...node, owner: null });

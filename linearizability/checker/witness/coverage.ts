@@ -35,7 +35,7 @@ export class Coverage {
     for (let i = 1; i <= zxids.length; i++) {
       const isEnd = i === zxids.length;
       const isContinuous =
-        !isEnd && !torn.has(i) && follows(zxids[i - 1]!, zxids[i]!) && !leapsOver(log, i);
+        !isEnd && !torn.has(i) && follows(zxids[i - 1]!, zxids[i]!) && !hasSnapshotBefore(log, i);
       if (isContinuous) continue;
 
       // A hole does not end the stretch: the log ought to contain the missing txns.
@@ -95,7 +95,7 @@ export class Coverage {
  */
 function isExplained(log: ServerLog, i: number): boolean {
   const { torn, damage, final } = log;
-  return torn.has(i) || damage.length > 0 || !final || leapsOver(log, i);
+  return torn.has(i) || damage.length > 0 || !final || hasSnapshotBefore(log, i);
 }
 
 /**
@@ -103,7 +103,7 @@ function isExplained(log: ServerLog, i: number): boolean {
  * do not show this at the start of an epoch. A snapshot whose zxid is not that of a logged txn came
  * from a leader.
  */
-function leapsOver({ zxids, snapshots }: ServerLog, i: number): boolean {
+function hasSnapshotBefore({ zxids, snapshots }: ServerLog, i: number): boolean {
   // Checked first, since it is true for nearly all txns, and a long run has thousands of snapshots.
   if (zxids[i] === zxids[i - 1]! + 1) return false;
   return snapshots.some(({ zxid }) => zxid > zxids[i - 1]! && zxid < zxids[i]!);

@@ -78,9 +78,9 @@ class DigestReplay {
   }
 
   run(): void {
-    const wanted = this.#snapshotDigests();
+    const snapshotDigests = this.#snapshotDigests();
     // If the servers do not compute digests, there is nothing to compare.
-    if (wanted.size === 0 && !this.#hasDigests()) return;
+    if (snapshotDigests.size === 0 && !this.#hasDigests()) return;
 
     const database = new Database({ extendedTypes: true });
     let differs = false;
@@ -104,7 +104,7 @@ class DigestReplay {
         });
       }
 
-      for (const { name, digest } of wanted.get(txn.zxid) ?? []) {
+      for (const { name, digest } of snapshotDigests.get(txn.zxid) ?? []) {
         if (database.agreesWith(digest)) continue;
         this.#findings.add({
           property: "I9 snapshots restore the tree",
@@ -133,19 +133,19 @@ class DigestReplay {
    * Returns the resulting digests by the zxid that was reached.
    */
   #snapshotDigests(): Map<number, { name: string; digest: Database["digest"] }[]> {
-    const wanted = new Map<number, { name: string; digest: Database["digest"] }[]>();
+    const snapshotDigests = new Map<number, { name: string; digest: Database["digest"] }[]>();
     for (const { name, snapshots, final } of this.#log.logs) {
       const newest = snapshots.findLast(({ zxid }) => zxid > 0);
       if (newest === undefined || !final) continue;
 
       const restored = this.#restore(newest.read(), newest.zxid);
       if (restored === null) continue;
-      wanted.set(restored.zxid, [
-        ...(wanted.get(restored.zxid) ?? []),
+      snapshotDigests.set(restored.zxid, [
+        ...(snapshotDigests.get(restored.zxid) ?? []),
         { name: `${newest.name} of ${name}`, digest: restored.digest },
       ]);
     }
-    return wanted;
+    return snapshotDigests;
   }
 
   /**

@@ -25,7 +25,7 @@ export interface Effect {
   readonly unnumbered: boolean;
 
   /** Whether servers may delete the node by themselves: a container, or a node with a TTL. */
-  readonly mortal: boolean;
+  readonly isSelfDeleting: boolean;
 }
 
 const SEQUENCE_DIGITS = 10;
@@ -34,7 +34,14 @@ const DIGIT_NINE = 0x39;
 
 /** The changes by operation `i` if it succeeds, in order. Empty for reads and for closeSession. */
 export function effectsOf(operations: Operations, i: number): Effect[] {
-  const plain = { op: i, data: null, owner: 0, version: null, unnumbered: false, mortal: false };
+  const plain = {
+    op: i,
+    data: null,
+    owner: 0,
+    version: null,
+    unnumbered: false,
+    isSelfDeleting: false,
+  };
   const path = operations.path[i]!;
   const data = operations.data[i]!;
   const results = operations.extra[i]!.results;
@@ -46,7 +53,7 @@ export function effectsOf(operations: Operations, i: number): Effect[] {
         {
           ...plain,
           data,
-          ...made(path, MODES[operations.mode[i]!]!, session, operations.created[i]!),
+          ...createEffect(path, MODES[operations.mode[i]!]!, session, operations.created[i]!),
         },
       ];
 
@@ -64,16 +71,21 @@ export function effectsOf(operations: Operations, i: number): Effect[] {
     case Op.multi:
       return (operations.extra[i]!.ops ?? []).flatMap((sub: SubOperation, at): Effect[] => {
         const result = results?.[at];
-        const told = typeof result === "object" ? result : {};
+        const answer = typeof result === "object" ? result : {};
         if (sub.op === "check") return [];
         if (sub.op === "delete") return [{ ...plain, path: sub.args.path, kind: "delete" }];
 
         const value = { ...plain, data: sub.args.data };
         if (sub.op === "create") {
-          return [{ ...value, ...made(sub.args.path, sub.args.mode, session, told.path ?? null) }];
+          return [
+            {
+              ...value,
+              ...createEffect(sub.args.path, sub.args.mode, session, answer.path ?? null),
+            },
+          ];
         }
         return [
-          { ...value, path: sub.args.path, kind: "set", version: told.stat?.version ?? null },
+          { ...value, path: sub.args.path, kind: "set", version: answer.stat?.version ?? null },
         ];
       });
 
@@ -83,18 +95,18 @@ export function effectsOf(operations: Operations, i: number): Effect[] {
 }
 
 /** The effect of a create. `name` is the path in the answer; null without an answer. */
-function made(
-  asked: string,
+function createEffect(
+  requestedPath: string,
   mode: string,
   session: number,
   name: string | null,
-): Pick<Effect, "path" | "kind" | "owner" | "unnumbered" | "mortal"> {
+): Pick<Effect, "path" | "kind" | "owner" | "unnumbered" | "isSelfDeleting"> {
   return {
-    path: name ?? asked,
+    path: name ?? requestedPath,
     kind: "create",
     owner: mode.startsWith("ephemeral") ? session : 0,
     unnumbered: name === null && mode.includes("Sequential"),
-    mortal: mode === "container" || mode.endsWith("TTL"),
+    isSelfDeleting: mode === "container" || mode.endsWith("TTL"),
   };
 }
 

@@ -18,25 +18,25 @@ import { isWrite, Op, Outcome } from "../../history/operations.ts";
 import { describeOp, hex } from "../describe.ts";
 import type { Findings, Property } from "../violation.ts";
 import { isFailedMulti } from "./requests.ts";
-import { momentOf } from "./sessions.ts";
+import { txnTimeUs } from "./sessions.ts";
 import type { Timeline } from "./timeline.ts";
 
 const RULE = "11 invariants";
 
 /** After an answer, a client assumes for this share of its timeout that its session is alive. */
-const BELIEF = 2 / 3;
+const TRUSTED_TIMEOUT_SHARE = 2 / 3;
 
 /** The tolerated difference between the leader's clock and the history's. */
-const CLOCKS_US = 100_000;
+const CLOCK_TOLERANCE_US = 100_000;
 
-const OF_A_SESSION = [
+const PER_SESSION_INVARIANTS = [
   ...byName(CLIENT_INVARIANTS, "WritesInOrder"),
   ...byName(SESSION_INVARIANTS, "CloseIsFinal"),
   ...byName(SERVICE_INVARIANTS, "AcknowledgedIsCommitted", "NoWriteReturns", "ConnectedMeansAlive"),
 ];
 
 const REPORTED_AS: Readonly<
-  Record<(typeof OF_A_SESSION)[number]["name"], readonly [Property, anomaly: string]>
+  Record<(typeof PER_SESSION_INVARIANTS)[number]["name"], readonly [Property, anomaly: string]>
 > = {
   WritesInOrder: ["C2 FIFO client order", "writes out of order"],
   CloseIsFinal: ["S3 expiry is final", "write after the session's end"],
@@ -50,13 +50,13 @@ export function checkInvariants(history: History, timeline: Timeline, findings: 
   if (timeline.type === null || !timeline.complete) return;
 
   const { operations } = history;
-  const sessions = new Sessions(history, timeline);
+  const sessions = new SessionViews(history, timeline);
   for (const all of sessions.operations.values()) {
-    const world = sessions.runtimeOf(all);
-    for (const { name, sentence, holds } of OF_A_SESSION) {
-      if (holds(world)) continue;
+    const view = sessions.viewOf(all);
+    for (const { name, sentence, holds } of PER_SESSION_INVARIANTS) {
+      if (holds(view)) continue;
 
-      const ops = culprits(all, (some) => !holds(sessions.runtimeOf(some)));
+      const ops = culprits(all, (some) => !holds(sessions.viewOf(some)));
       const [property, anomaly] = REPORTED_AS[name];
       const facts = [
         ...ops.map((i) => sessions.describe(i)),
@@ -70,7 +70,7 @@ export function checkInvariants(history: History, timeline: Timeline, findings: 
         expected: sentence,
         ops,
         line: operations.completeLine[ops[0]!]!,
-        zxid: timeline.place[ops[0]!]!,
+        zxid: timeline.orderedAt[ops[0]!]!,
       });
     }
   }
@@ -103,7 +103,7 @@ function culprits(ops: readonly number[], fails: (ops: readonly number[]) => boo
 }
 
 /** Shows the operations of one session as the invariants expect them. */
-class Sessions {
+class SessionViews {
   /** By session, in the order of their requests. */
   readonly operations = new Map<number, number[]>();
 
@@ -163,7 +163,7 @@ class Sessions {
   }
 
   /** Builds the log and the client that the invariants see, from some operations of one session. */
-  runtimeOf(ops: readonly number[]): RecordedView {
+  viewOf(ops: readonly number[]): RecordedView {
     const { session: sessions, xid, conn, zxid, outcome, op } = this.#history.operations;
     const expiry = this.#expiries.get(sessions[ops[0]!]!);
     const rows = [...ops.map((i) => this.#rows.get(i)), expiry].filter((row) => row !== undefined);
@@ -205,7 +205,7 @@ class Sessions {
     if (row === undefined) return [];
 
     const at =
-      `${seconds(momentOf(this.#history, this.#timeline, row))} with ` +
+      `${seconds(txnTimeUs(this.#history, this.#timeline, row))} with ` +
       `${hex(this.#timeline.zxids[row]!)}`;
     return [
       `the session, whose timeout is ${seconds(this.#timeouts.get(session) ?? 0)}, ` +
@@ -223,12 +223,13 @@ class Sessions {
     if (startedAt === 0 || operations.zxid[i]! <= 0) return false;
 
     const promisedUntil =
-      operations.invoked[i]! + BELIEF * (this.#timeouts.get(operations.session[i]!) ?? 0);
+      operations.invoked[i]! +
+      TRUSTED_TIMEOUT_SHARE * (this.#timeouts.get(operations.session[i]!) ?? 0);
     const disconnected =
       this.#disconnected.get(`${operations.proc[i]} ${operations.conn[i]}`) ?? promisedUntil;
     return (
       Math.min(promisedUntil, disconnected) >
-      momentOf(this.#history, this.#timeline, row) + CLOCKS_US
+      txnTimeUs(this.#history, this.#timeline, row) + CLOCK_TOLERANCE_US
     );
   }
 

@@ -19,13 +19,13 @@ export function listsOwned(
   owned: readonly string[],
   juteMaxBuffer: number,
 ): boolean {
-  const left = new Set(owned);
+  const unlisted = new Set(owned);
   let bytes = OTHER_BYTES;
   for (const path of listed) {
-    if (!left.delete(path)) return false;
+    if (!unlisted.delete(path)) return false;
     bytes += sizeOf(path);
   }
-  return [...left].every((path) => bytes + sizeOf(path) > juteMaxBuffer);
+  return [...unlisted].every((path) => bytes + sizeOf(path) > juteMaxBuffer);
 }
 
 function sizeOf(path: string): number {

@@ -26,7 +26,7 @@ import { entryAt, type ServerLog } from "./server-log.ts";
 const RULE = "1 logs";
 
 /** At most this many gaps, and as many undecided contested txns, are described. */
-const MAX_SENTENCES = 20;
+const MAX_DESCRIBED = 20;
 
 /** Txns are or may be missing after `certain` and before `next`. */
 export interface LogGap {
@@ -69,7 +69,7 @@ export class MergedLog {
   readonly bridges: readonly string[];
 
   /** Up to this zxid, the merged log contains everything that changed the tree. */
-  readonly wholeUntil: number;
+  readonly completeUntil: number;
 
   constructor(
     logs: readonly ServerLog[],
@@ -86,16 +86,16 @@ export class MergedLog {
     this.#at = rows.at;
     this.orphans = orphans;
 
-    const bridged = bridgedBy(this, gaps, answered);
+    const bridged = countBridgedGaps(this, gaps, answered);
     const open = gaps.slice(bridged);
     this.#gaps = gaps;
-    this.gaps = [...open.slice(0, MAX_SENTENCES).map(describeGap), ...unsettled];
+    this.gaps = [...open.slice(0, MAX_DESCRIBED).map(describeGap), ...unsettled];
     this.bridges = gaps.slice(0, bridged).map(describeBridge);
-    this.wholeUntil = open[0]?.certain ?? Number.POSITIVE_INFINITY;
+    this.completeUntil = open[0]?.certain ?? Number.POSITIVE_INFINITY;
   }
 
   /** Whether every possible zxid is covered by a log. */
-  get isWhole(): boolean {
+  get isComplete(): boolean {
     return this.gaps.length === 0 && this.bridges.length === 0;
   }
 
@@ -103,7 +103,7 @@ export class MergedLog {
    * Whether a txn with this zxid may have been committed although no log contains it. (In a bridged
    * gap it can only be one that changed nothing, such as a refused write.)
    */
-  hides(zxid: number): boolean {
+  isInGap(zxid: number): boolean {
     return this.#gaps.some(({ certain, next }) => zxid > certain && zxid < next);
   }
 
@@ -161,8 +161,8 @@ export function mergeLogs(
   for (const coverage of covered) checkBreaks(coverage, findings);
 
   const contested = new Map<number, Contest>();
-  const merged = unite(covered, contested, findings);
-  const { orphans, unsettled } = settle(covered, contested, findings);
+  const merged = mergeByZxid(covered, contested, findings);
+  const { orphans, unsettled } = judgeContested(covered, contested, findings);
   const agreed = orphans.size === 0 ? merged : without(merged, (zxid) => orphans.has(zxid));
 
   const found = gapsOf(covered, agreed.zxids, answered).filter(
@@ -220,7 +220,7 @@ interface Contest {
  * Merges the txns of all logs, each once, and records which of them are missing in a log that
  * covers them.
  */
-function unite(
+function mergeByZxid(
   covered: readonly Coverage[],
   contested: Map<number, Contest>,
   findings: Findings,
@@ -229,7 +229,7 @@ function unite(
   const size = logs.reduce((sum, { zxids }) => sum + zxids.length, 0);
   const zxids = new Float64Array(size);
   const owner = new Int32Array(size);
-  const place = new Int32Array(size);
+  const position = new Int32Array(size);
   const next = logs.map(() => 0);
 
   /**
@@ -256,9 +256,9 @@ function unite(
         first = i;
         zxids[count] = zxid;
         owner[count] = i;
-        place[count] = at;
-      } else if (!sameEntry(logs[first]!, place[count]!, log, at)) {
-        fork(logs[first]!, place[count]!, log, at, zxid, findings);
+        position[count] = at;
+      } else if (!sameEntry(logs[first]!, position[count]!, log, at)) {
+        reportFork(logs[first]!, position[count]!, log, at, zxid, findings);
       }
     }
 
@@ -270,7 +270,7 @@ function unite(
     }
     count++;
   }
-  return { zxids: zxids.slice(0, count), log: owner.slice(0, count), at: place.slice(0, count) };
+  return { zxids: zxids.slice(0, count), log: owner.slice(0, count), at: position.slice(0, count) };
 }
 
 function contestOf(covered: readonly Coverage[], next: readonly number[], zxid: number): Contest {
@@ -287,11 +287,11 @@ function contestOf(covered: readonly Coverage[], next: readonly number[], zxid: 
 
 /** Compares two entries by checksum and length. */
 function sameEntry(a: ServerLog, i: number, b: ServerLog, j: number): boolean {
-  return a.sums[i] === b.sums[j] && a.to[i]! - a.from[i]! === b.to[j]! - b.from[j]!;
+  return a.checksums[i] === b.checksums[j] && a.to[i]! - a.from[i]! === b.to[j]! - b.from[j]!;
 }
 
 /** Reports that two logs have different txns with the same zxid. */
-function fork(
+function reportFork(
   log: ServerLog,
   index: number,
   otherLog: ServerLog,
@@ -333,7 +333,7 @@ function fork(
  * others have too, the logs have diverged permanently. `unsettled` describes the cases that the
  * evidence cannot decide.
  */
-function settle(
+function judgeContested(
   covered: readonly Coverage[],
   contested: ReadonlyMap<number, Contest>,
   findings: Findings,
@@ -344,27 +344,27 @@ function settle(
   const isAgreed = (zxid: number): boolean => !contested.has(zxid);
 
   for (const [zxid, { holders, without }] of contested) {
-    const parted = holders.filter((i) => covered[i]!.lastFrom(zxid, isAgreed) > zxid);
-    if (parted.length === 0) {
+    const diverged = holders.filter((i) => covered[i]!.lastFrom(zxid, isAgreed) > zxid);
+    if (diverged.length === 0) {
       orphans.set(zxid, names(logs, holders));
       continue;
     }
 
-    const entry = logs[parted[0]!]!;
+    const entry = logs[diverged[0]!]!;
     const txn = describeTxn(decodeTxn(entryAt(entry, lowerBound(entry.zxids, zxid))));
     const summary =
       `The log of ${names(logs, without)} goes on without txn ${hex(zxid)}, ` +
-      `which ${names(logs, parted)} kept: ${txn}.`;
+      `which ${names(logs, diverged)} kept: ${txn}.`;
 
     // Copies taken before damage show an earlier state; the server may have been told to truncate
     // it since.
-    if (!parted.some((i) => logs[i]!.final) || !without.some((i) => logs[i]!.final)) {
-      if (unsettled.length < MAX_SENTENCES) unsettled.push(summary);
+    if (!diverged.some((i) => logs[i]!.final) || !without.some((i) => logs[i]!.final)) {
+      if (unsettled.length < MAX_DESCRIBED) unsettled.push(summary);
       continue;
     }
 
     // The majority decides whether the txn stays in the merged log.
-    const isInMinority = parted.length < without.length;
+    const isInMinority = diverged.length < without.length;
     if (isInMinority) orphans.set(zxid, names(logs, holders));
     findings.add({
       property: "Z2 agreement",
@@ -449,11 +449,11 @@ export function lowerBound(values: Float64Array, value: number): number {
 export function describeTxn(txn: Txn): string {
   const { sessionId, cxid, body } = txn;
   const session = `0x${BigInt.asUintN(64, sessionId).toString(16)}`;
-  const told = JSON.stringify(body, (key, value) => {
+  const json = JSON.stringify(body, (key, value) => {
     if (key === "acl") return undefined;
     return key === "type" && typeof value === "number" ? opName(value) : plain(value);
   });
-  return `${told} of ${session}, cxid ${cxid}`;
+  return `${json} of ${session}, cxid ${cxid}`;
 }
 
 function plain(value: unknown): unknown {
@@ -475,7 +475,7 @@ function plain(value: unknown): unknown {
  * unknown.
  * @param answered returns the largest zxid up to a given one that a client received
  */
-function bridgedBy(
+function countBridgedGaps(
   log: MergedLog,
   gaps: readonly LogGap[],
   answered: (upTo: number) => number,

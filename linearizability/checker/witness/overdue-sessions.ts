@@ -6,7 +6,7 @@
  */
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { Connection } from "../../history/format.ts";
-import type { History, Noted } from "../../history/history.ts";
+import type { History, WithLine } from "../../history/history.ts";
 import { Op, Outcome, STAT_WIDTH, StatOffset } from "../../history/operations.ts";
 import { describeOp } from "../describe.ts";
 import { FaultFreePeriods, outagesOf } from "../fault-free-periods.ts";
@@ -17,9 +17,9 @@ import type { Timeline } from "./timeline.ts";
 const SLACK_US = 5_000_000;
 
 /** A client that has lost its connection for good. */
-interface Gone {
+interface GoneClient {
   /** The last change of its connection. */
-  readonly last: Noted<Connection>;
+  readonly last: WithLine<Connection>;
   readonly timeoutMs: number;
 }
 
@@ -49,27 +49,27 @@ export function checkOverdueSessions(
     const isOverdue = (at: number): boolean =>
       quiet.longestWithin(last.t, at) > 2 * timeoutMs * 1000 + SLACK_US;
 
-    const witness = seen.get(session);
+    const lastSighting = seen.get(session);
     const end = closed?.get(session) ?? history.endedAt;
     const since = (at: number): string => `${((at - last.t) / 1e6).toFixed(1)} s`;
-    const told =
+    const intro =
       `The client of ${last.session} (p${last.proc}) was gone at ${(last.t / 1e6).toFixed(1)} s, ` +
       `and its timeout is ${timeoutMs} ms.`;
 
-    if (witness !== undefined && isOverdue(history.operations.invoked[witness]!)) {
+    if (lastSighting !== undefined && isOverdue(history.operations.invoked[lastSighting]!)) {
       const text =
-        `${since(history.operations.invoked[witness]!)} later its session still lives: ` +
-        `${describeOp(history.operations, witness)} shows its ephemeral node.`;
+        `${since(history.operations.invoked[lastSighting]!)} later its session still lives: ` +
+        `${describeOp(history.operations, lastSighting)} shows its ephemeral node.`;
       add(
-        `${told} ${text}`,
-        [witness, ...makerOf(history, witness)],
-        history.operations.completeLine[witness]!,
+        `${intro} ${text}`,
+        [lastSighting, ...createOf(history, lastSighting)],
+        history.operations.completeLine[lastSighting]!,
       );
     } else if (closed !== null && isOverdue(end)) {
       const text = closed.has(session)
         ? `Its session was closed ${since(end)} later.`
         : `Its session was never closed, in ${since(end)}.`;
-      add(`${told} ${text}`, [], last.line);
+      add(`${intro} ${text}`, [], last.line);
     }
   }
 
@@ -88,8 +88,8 @@ export function checkOverdueSessions(
 }
 
 /** Finds the clients that lost their connection and never connected again, by session. */
-function goneClients({ connections, operations }: History): Map<number, Gone> {
-  const gone = new Map<number, Gone>();
+function goneClients({ connections, operations }: History): Map<number, GoneClient> {
+  const gone = new Map<number, GoneClient>();
   const timeouts = new Map<number, number>();
   for (const last of connections) {
     const session = operations.sessions.index(last.session);
@@ -109,7 +109,10 @@ function goneClients({ connections, operations }: History): Map<number, Gone> {
 }
 
 /** By session: the last operation whose answer shows one of its ephemeral nodes. */
-function lastSeen({ operations }: History, gone: ReadonlyMap<number, Gone>): Map<number, number> {
+function lastSeen(
+  { operations }: History,
+  gone: ReadonlyMap<number, GoneClient>,
+): Map<number, number> {
   const seen = new Map<number, number>();
   for (let i = 0; i < operations.count; i++) {
     const row = operations.stat[i]!;
@@ -121,7 +124,7 @@ function lastSeen({ operations }: History, gone: ReadonlyMap<number, Gone>): Map
 }
 
 /** Finds the create of the node that the operation `shown` has read. Returns one index or none. */
-function makerOf({ operations }: History, shown: number): number[] {
+function createOf({ operations }: History, shown: number): number[] {
   const path = operations.path[shown]!;
   for (let i = shown - 1; i >= 0; i--) {
     if (operations.op[i] === Op.create && (operations.created[i] ?? operations.path[i]) === path) {

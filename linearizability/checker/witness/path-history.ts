@@ -21,8 +21,8 @@ export interface PathEvent {
 }
 
 /** Returns the successful writes to `path`, oldest first. Takes a pass over the whole timeline. */
-export function storyOf(path: string, history: History, timeline: Timeline): PathEvent[] {
-  const story: PathEvent[] = [];
+export function writesTo(path: string, history: History, timeline: Timeline): PathEvent[] {
+  const writes: PathEvent[] = [];
   for (let row = 0; row < timeline.count; row++) {
     const write = effectOf(row, history, timeline);
     if (write === null) continue;
@@ -30,8 +30,8 @@ export function storyOf(path: string, history: History, timeline: Timeline): Pat
     const zxid = timeline.zxids[row]!;
     const op = timeline.op[row]!;
     if (write.op === "closeSession") {
-      if (closes(path, row, story, history, timeline)) {
-        story.push({ zxid, op, kind: "closeSession", data: null });
+      if (closes(path, row, writes, history, timeline)) {
+        writes.push({ zxid, op, kind: "closeSession", data: null });
       }
       continue;
     }
@@ -43,10 +43,10 @@ export function storyOf(path: string, history: History, timeline: Timeline): Pat
       const data = part.op === "create" || part.op === "setData" ? part.data : null;
       const kind =
         part.op === "create" || part.op === "setData" || part.op === "delete" ? part.op : "other";
-      if (part.op !== "check") story.push({ zxid, op, kind, data });
+      if (part.op !== "check") writes.push({ zxid, op, kind, data });
     }
   }
-  return story;
+  return writes;
 }
 
 /** The write in a row; null for errors and other txns without effect, such as a failed multi. */
@@ -73,14 +73,14 @@ function created(part: SubWrite, op: number, { operations }: History): string | 
 function closes(
   path: string,
   row: number,
-  story: readonly PathEvent[],
+  writes: readonly PathEvent[],
   { operations }: History,
   timeline: Timeline,
 ): boolean {
   const body = timeline.txn?.(row).body;
   if (body?.type === OpCode.closeSession && body.paths !== null) return body.paths.includes(path);
 
-  const last = story.findLast(({ kind }) => kind !== "setData" && kind !== "other");
+  const last = writes.findLast(({ kind }) => kind !== "setData" && kind !== "other");
   if (
     last?.kind !== "create" ||
     last.op < 0 ||

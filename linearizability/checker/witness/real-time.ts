@@ -20,15 +20,15 @@ import { lowerBound } from "./merged-log.ts";
 import { Fate, type Timeline } from "./timeline.ts";
 
 /** The name of the anomaly, and the prefix of its variant for a deposed leader. */
-export const STALE = "stale read after sync";
+export const STALE_READ = "stale read after sync";
 
 /**
  * The ways in which a sync can fail. Only `stale` breaks what ZooKeeper documents: it allows a
  * stale sync while two servers believe that they lead, and says nothing of zxids.
  */
-const KINDS = {
-  stale: { property: "C8 sync", anomaly: STALE },
-  deposed: { property: "C9 linearizable sync", anomaly: `${STALE} at a deposed leader` },
+const SYNC_FAILURES = {
+  stale: { property: "C8 sync", anomaly: STALE_READ },
+  deposed: { property: "C9 linearizable sync", anomaly: `${STALE_READ} at a deposed leader` },
   behind: {
     property: "C9 linearizable sync",
     anomaly: "sync answered before the server has caught up",
@@ -46,23 +46,25 @@ export function checkRealTime(
   observers: Int32Array,
   findings: Findings,
 ): void {
-  const { zxids, count, op, place } = timeline;
+  const { zxids, count, op, orderedAt } = timeline;
   let latest = Number.NEGATIVE_INFINITY;
   let latestOp = -1;
   let next = 0;
 
   for (let row = 0; row <= count; row++) {
     const zxid = row < count ? zxids[row]! : Number.POSITIVE_INFINITY;
-    for (; next < observers.length && place[observers[next]!]! < zxid; next++) {
+    for (; next < observers.length && orderedAt[observers[next]!]! < zxid; next++) {
       const observer = observers[next]!;
       if (operations.completed[observer]! < latest) {
-        addFuture(operations, observer, latestOp, timeline, findings);
+        reportAnswerFromFuture(operations, observer, latestOp, timeline, findings);
       }
     }
 
     const i = row < count ? op[row]! : -1;
     if (i < 0) continue;
-    if (operations.completed[i]! < latest) addDisorder(operations, i, latestOp, timeline, findings);
+    if (operations.completed[i]! < latest) {
+      reportWriteOutOfOrder(operations, i, latestOp, timeline, findings);
+    }
     if (operations.invoked[i]! > latest) {
       latest = operations.invoked[i]!;
       latestOp = i;
@@ -71,11 +73,11 @@ export function checkRealTime(
 }
 
 /** Reports a write that is ordered after a write that was requested later. */
-function addDisorder(
+function reportWriteOutOfOrder(
   operations: Operations,
   i: number,
   later: number,
-  { place }: Timeline,
+  { orderedAt }: Timeline,
   findings: Findings,
 ): void {
   findings.add({
@@ -84,20 +86,20 @@ function addDisorder(
     anomaly: "order against real time",
     summary:
       `${describeOp(operations, i)} was answered before ${describeOp(operations, later)} was ` +
-      `asked for, but is ordered after it (${hex(place[i]!)} after ${hex(place[later]!)}).`,
+      `asked for, but is ordered after it (${hex(orderedAt[i]!)} after ${hex(orderedAt[later]!)}).`,
     ops: [i, later],
     line: operations.completeLine[i]!,
-    zxid: place[i]!,
+    zxid: orderedAt[i]!,
     path: operations.path[i]!,
   });
 }
 
 /** Reports an answer that reflects a write that had not been requested yet. */
-function addFuture(
+function reportAnswerFromFuture(
   operations: Operations,
   i: number,
   later: number,
-  { place }: Timeline,
+  { orderedAt }: Timeline,
   findings: Findings,
 ): void {
   findings.add({
@@ -105,11 +107,12 @@ function addFuture(
     rule: "6 real time",
     anomaly: "answer from the future",
     summary:
-      `${describeOp(operations, i)} was answered at ${hex(place[i]!)}, ` +
-      `before ${describeOp(operations, later)}, ordered at ${hex(place[later]!)}, was asked for.`,
+      `${describeOp(operations, i)} was answered at ${hex(orderedAt[i]!)}, ` +
+      `before ${describeOp(operations, later)}, ` +
+      `ordered at ${hex(orderedAt[later]!)}, was asked for.`,
     ops: [i, later],
     line: operations.completeLine[i]!,
-    zxid: place[i]!,
+    zxid: orderedAt[i]!,
     path: operations.path[i]!,
   });
 }
@@ -119,11 +122,11 @@ function addFuture(
  * Reads count too: a value that was read is committed, whether its writer has received an answer or
  * not.
  */
-class AnsweredBy {
+class NewestAnswers {
   readonly #times: Float64Array;
   readonly #ops: Int32Array;
 
-  constructor(operations: Operations, { fate, place }: Timeline) {
+  constructor(operations: Operations, { fate, orderedAt }: Timeline) {
     // Completions are recorded in the order of their lines, so sorting by line sorts them by time.
     const byLine = new Int32Array(
       operations.completeLine.reduce((maxLine, line) => Math.max(maxLine, line), 0) + 1,
@@ -140,7 +143,7 @@ class AnsweredBy {
 
     // Each position gets the operation with the largest zxid so far.
     for (let at = 1; at < order.length; at++) {
-      if (place[order[at]!]! < place[order[at - 1]!]!) order[at] = order[at - 1]!;
+      if (orderedAt[order[at]!]! < orderedAt[order[at - 1]!]!) order[at] = order[at - 1]!;
     }
   }
 
@@ -157,7 +160,7 @@ class AnsweredBy {
  */
 function missedBy(
   operations: Operations,
-  { fate, place }: Timeline,
+  { fate, orderedAt }: Timeline,
   read: number,
   { seen, sync }: { readonly seen: number; readonly sync: number },
 ): number {
@@ -165,14 +168,14 @@ function missedBy(
   for (let i = 0; i < operations.count; i++) {
     if (
       fate[i] !== Fate.ordered ||
-      place[i]! <= place[read]! ||
+      orderedAt[i]! <= orderedAt[read]! ||
       operations.outcome[i] !== Outcome.ok
     ) {
       continue;
     }
     if (operations.completed[i]! >= operations.invoked[sync]!) continue;
     if (changesAnswer(operations, i, read)) return i;
-    if (fate[best] !== Fate.ordered || place[i]! > place[best]!) best = i;
+    if (fate[best] !== Fate.ordered || orderedAt[i]! > orderedAt[best]!) best = i;
   }
   return best;
 }
@@ -181,9 +184,9 @@ function missedBy(
  * Rule 7. Visits the operations in the order of their requests, which is each client's own order.
  */
 export function checkSync({ operations }: History, timeline: Timeline, findings: Findings): void {
-  const { place } = timeline;
-  let answered: AnsweredBy | null = null;
-  const newestAt = (i: number) => place[answered!.before(operations.completed[i]!)]!;
+  const { orderedAt } = timeline;
+  let answered: NewestAnswers | null = null;
+  const newestAt = (i: number) => orderedAt[answered!.before(operations.completed[i]!)]!;
 
   /**
    * By client: the newest answer before its last sync, which its reads must reflect; and that sync.
@@ -200,23 +203,23 @@ export function checkSync({ operations }: History, timeline: Timeline, findings:
     const op = operations.op[i]!;
     if (op === Op.sync) {
       if (operations.outcome[i] !== Outcome.ok) continue;
-      answered ??= new AnsweredBy(operations, timeline);
+      answered ??= new NewestAnswers(operations, timeline);
       const seen = answered.before(operations.invoked[i]!);
-      if (seen >= 0 && place[i]! > 0 && place[i]! < place[seen]!) behind.set(i, seen);
+      if (seen >= 0 && orderedAt[i]! > 0 && orderedAt[i]! < orderedAt[seen]!) behind.set(i, seen);
 
       const client = clientOf(operations, i);
       const floor = floors.get(client);
-      if (seen < 0 || (floor !== undefined && place[floor.seen]! >= place[seen]!)) continue;
+      if (seen < 0 || (floor !== undefined && orderedAt[floor.seen]! >= orderedAt[seen]!)) continue;
       floors.set(client, { seen, sync: i });
-    } else if (isRead(op) && place[i]! > 0) {
+    } else if (isRead(op) && orderedAt[i]! > 0) {
       const floor = floors.size === 0 ? undefined : floors.get(clientOf(operations, i));
-      if (floor === undefined || place[i]! >= place[floor.seen]!) continue;
+      if (floor === undefined || orderedAt[i]! >= orderedAt[floor.seen]!) continue;
 
       behind.delete(floor.sync);
-      const isDeposed = epochOf(place[i] as Zxid) < epochOf(newestAt(i) as Zxid);
-      const staleKind = isDeposed ? KINDS.deposed : KINDS.stale;
-      const hasStaleValue = missesChange(operations, timeline, i, place[floor.seen]!);
-      const kind = hasStaleValue ? staleKind : KINDS.behind;
+      const isDeposed = epochOf(orderedAt[i] as Zxid) < epochOf(newestAt(i) as Zxid);
+      const staleKind = isDeposed ? SYNC_FAILURES.deposed : SYNC_FAILURES.stale;
+      const hasStaleValue = missesChange(operations, timeline, i, orderedAt[floor.seen]!);
+      const kind = hasStaleValue ? staleKind : SYNC_FAILURES.behind;
 
       // Finding a good example takes a pass over the history, so it is skipped for violations that
       // are only counted.
@@ -227,18 +230,18 @@ export function checkSync({ operations }: History, timeline: Timeline, findings:
         ...kind,
         rule: "7 sync",
         summary:
-          `${describeOp(operations, i)} reads at ${hex(place[i]!)}, ` +
-          `though ${describeOp(operations, missed)} had been answered at ${hex(place[missed]!)} ` +
-          "before the sync ahead of it was sent.",
+          `${describeOp(operations, i)} reads at ${hex(orderedAt[i]!)}, ` +
+          `though ${describeOp(operations, missed)} had been answered ` +
+          `at ${hex(orderedAt[missed]!)} before the sync ahead of it was sent.`,
         ops: [i, floor.sync, missed],
         line: operations.completeLine[i]!,
-        zxid: place[i]!,
+        zxid: orderedAt[i]!,
         path: operations.path[i]!,
       });
     }
   }
 
-  for (const [sync, seen] of behind) addBehind(operations, timeline, sync, seen, findings);
+  for (const [sync, seen] of behind) reportSyncBehind(operations, timeline, sync, seen, findings);
 }
 
 /**
@@ -246,12 +249,12 @@ export function checkSync({ operations }: History, timeline: Timeline, findings:
  */
 function missesChange(
   operations: Operations,
-  { zxids, op, place }: Timeline,
+  { zxids, op, orderedAt }: Timeline,
   read: number,
   upTo: number,
 ): boolean {
   return op
-    .subarray(lowerBound(zxids, place[read]! + 1), lowerBound(zxids, upTo + 1))
+    .subarray(lowerBound(zxids, orderedAt[read]! + 1), lowerBound(zxids, upTo + 1))
     .some((i) => i >= 0 && changesAnswer(operations, i, read));
 }
 
@@ -267,15 +270,15 @@ function changesAnswer(operations: Operations, write: number, read: number): boo
  * Reports a sync that was answered with too old a zxid. The reads after it are not necessarily
  * stale, because the server may have caught up in between.
  */
-function addBehind(
+function reportSyncBehind(
   operations: Operations,
   timeline: Timeline,
   i: number,
   seen: number,
   findings: Findings,
 ): void {
-  const { place } = timeline;
-  const kind = KINDS.behind;
+  const { orderedAt } = timeline;
+  const kind = SYNC_FAILURES.behind;
   const missed = findings.isFull(kind.anomaly)
     ? seen
     : missedBy(operations, timeline, i, { seen, sync: i });
@@ -283,12 +286,12 @@ function addBehind(
     ...kind,
     rule: "7 sync",
     summary:
-      `${describeOp(operations, i)} was answered at ${hex(place[i]!)}, though ` +
+      `${describeOp(operations, i)} was answered at ${hex(orderedAt[i]!)}, though ` +
       `${describeOp(operations, missed)} had been answered at ` +
-      `${hex(place[missed]!)} before it was sent.`,
+      `${hex(orderedAt[missed]!)} before it was sent.`,
     ops: [i, missed],
     line: operations.completeLine[i]!,
-    zxid: place[i]!,
+    zxid: orderedAt[i]!,
     path: operations.path[i]!,
   });
 }

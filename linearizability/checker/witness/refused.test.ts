@@ -8,7 +8,7 @@ import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { historyOf } from "../../history/read-history.ts";
 import { HistoryWriter } from "../self-test/history-writer.ts";
-import { type Asked, create } from "../self-test/requests.ts";
+import { type ClientRequest, create } from "../self-test/requests.ts";
 import { logOf } from "../self-test/txns.ts";
 import { serverLogOf } from "./server-log.ts";
 import { checkByWitness } from "./witness.ts";
@@ -53,7 +53,7 @@ test("the same applies to a late multi", () => {
   const late = writer.ask(actor, {
     op: "multi",
     args: { ops: [create("/late", "1", "persistent"), create("/later", "1", "persistent")] },
-  } as Asked);
+  } as ClientRequest);
   writer.lose(actor);
   writer.connect(actor, 2);
   writer.answer(writer.ask(actor, create("/next", "2", "persistent")));

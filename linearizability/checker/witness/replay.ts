@@ -40,7 +40,7 @@ const MAX_DIFFERENCES = 50;
 const NO_EFFECT: Outcome = { err: null };
 
 /** Errors that a read cannot return. */
-const WRITES_ONLY: ReadonlySet<string> = new Set([
+const WRITE_ONLY_ERRORS: ReadonlySet<string> = new Set([
   "NODEEXISTS",
   "BADVERSION",
   "NOTEMPTY",
@@ -126,25 +126,25 @@ class Replay {
 
   /** `reads`: indices of reads, sorted by zxid. */
   run(reads: Int32Array): boolean {
-    const { zxids, count, place, wholeUntil } = this.#timeline;
+    const { zxids, count, orderedAt, completeUntil } = this.#timeline;
     let next = 0;
     for (let row = 0; row <= count; row++) {
       const zxid = row < count ? zxids[row]! : Number.POSITIVE_INFINITY;
 
       // The reads with a smaller zxid have seen the tree as it is before this write.
-      for (; next < reads.length && place[reads[next]!]! < zxid; next++) {
-        if (place[reads[next]!]! <= wholeUntil) this.#read(reads[next]!);
+      for (; next < reads.length && orderedAt[reads[next]!]! < zxid; next++) {
+        if (orderedAt[reads[next]!]! <= completeUntil) this.#checkRead(reads[next]!);
       }
 
-      if (row === count || zxid > wholeUntil || this.#differences > MAX_DIFFERENCES) break;
-      this.#row(row, zxid);
+      if (row === count || zxid > completeUntil || this.#differences > MAX_DIFFERENCES) break;
+      this.#replayRow(row, zxid);
     }
 
-    return wholeUntil === Number.POSITIVE_INFINITY && this.#differences <= MAX_DIFFERENCES;
+    return completeUntil === Number.POSITIVE_INFINITY && this.#differences <= MAX_DIFFERENCES;
   }
 
   /** Applies the write in one row of the timeline, and checks its txn and its answer. */
-  #row(row: number, zxid: number): void {
+  #replayRow(row: number, zxid: number): void {
     const { op, session, time } = this.#timeline;
     const { operations } = this.#history;
     const i = op[row]!;
@@ -157,9 +157,9 @@ class Replay {
     };
 
     // The answer about an uncertain znode cannot be predicted, so the tree adopts it.
-    if (this.#blind?.takes(i, zxid)) {
+    if (this.#blind?.isUncertainWrite(i, zxid)) {
       this.#checkOwnZxid(i, zxid);
-      this.#watched.note(zxid, this.#blind.force(i, stamp));
+      this.#watched.record(zxid, this.#blind.force(i, stamp));
       return;
     }
 
@@ -172,7 +172,7 @@ class Replay {
     } else if (txn !== null) {
       write = writeOf(txn);
     }
-    if (write === null || (i < 0 && this.#isOfOthers(write, owner))) return;
+    if (write === null || (i < 0 && this.#isUnrelatedWrite(write, owner))) return;
 
     // These checks need the tree as it is before the write.
     const ephemerals = txn?.type === OpCode.closeSession ? this.#tree.ephemeralsOf(owner) : null;
@@ -181,7 +181,7 @@ class Replay {
       txn?.body.type === OpCode.deleteContainer &&
       !this.#tree.isRemovable(txn.body.path, txn.time)
     ) {
-      this.#impossible(
+      this.#reportImpossibleTxn(
         txn,
         `${txn.body.path} is neither a container that was emptied nor past its time to live`,
         zxid,
@@ -189,17 +189,19 @@ class Replay {
     }
 
     const outcome = this.#tree.write(write, stamp);
-    if (this.#tree.changes.length > 0) this.#watched.note(zxid, inOrderOf(txn, this.#tree.changes));
+    if (this.#tree.changes.length > 0)
+      this.#watched.record(zxid, inOrderOf(txn, this.#tree.changes));
     if (ephemerals !== null && txn !== null) this.#checkClose(ephemerals, txn, zxid);
 
     // Without a request there is no answer to compare, but the txn must at least be applicable.
     if (i < 0) {
-      if (txn !== null && failed(outcome)) this.#impossible(txn, describeOutcome(outcome), zxid);
+      if (txn !== null && hasFailed(outcome))
+        this.#reportImpossibleTxn(txn, describeOutcome(outcome), zxid);
       return;
     }
 
     if (txn === null || this.#checkTxn(i, txn, outcome)) {
-      this.#blind?.note(i, zxid);
+      this.#blind?.recordCertainWrite(i, zxid);
       if (this.#timeline.fate[i] === Fate.ordered) this.#checkReply(i, outcome);
     }
     if (this.#wrongOp === i) this.#diverge(i, zxid);
@@ -220,7 +222,7 @@ class Replay {
   }
 
   /** Whether a write comes from another user of a shared ensemble, outside the run's znodes. */
-  #isOfOthers(write: Write, owner: SessionId): boolean {
+  #isUnrelatedWrite(write: Write, owner: SessionId): boolean {
     const { root } = this.#settings;
     return (
       root !== undefined &&
@@ -253,7 +255,7 @@ class Replay {
    * Records that an operation was wrong. Returns true if it is the first for its znode, and is to
    * be reported.
    */
-  #isFirst(i: number): boolean {
+  #recordWrongOp(i: number): boolean {
     const path = subjectOfWrite(this.#history, i);
     this.#wrongOp = i;
     if (this.#blamed.has(path) || this.#diverged.has(parentOf(path))) return false;
@@ -275,22 +277,23 @@ class Replay {
 
     if (operations.outcome[i] === Ended.fail) {
       if (outcome.err !== operations.err[i]) {
-        this.#wrongWrite(i, outcome.err ?? "success", operations.err[i]!);
+        this.#reportWrongWrite(i, outcome.err ?? "success", operations.err[i]!);
       }
       return;
     }
     if (outcome.err !== null) {
-      this.#wrongWrite(i, outcome.err, "success");
+      this.#reportWrongWrite(i, outcome.err, "success");
       return;
     }
 
     if (operations.op[i] === Op.create && operations.created[i] !== outcome.path) {
-      this.#wrongWrite(i, outcome.path ?? "", operations.created[i] ?? "no path", "C10");
+      this.#reportWrongWrite(i, outcome.path ?? "", operations.created[i] ?? "no path", "C10");
       return;
     }
 
     const difference = this.#statDifference(i, outcome.stat ?? null);
-    if (difference !== null) this.#wrongWrite(i, difference.expected, difference.actual, "C10");
+    if (difference !== null)
+      this.#reportWrongWrite(i, difference.expected, difference.actual, "C10");
   }
 
   /**
@@ -308,7 +311,12 @@ class Replay {
     const found = operations.stats[at + StatOffset[name]]!;
     if (found === zxid) return;
 
-    this.#wrongWrite(i, `${name} ${shown(name, zxid)}`, `${name} ${shown(name, found)}`, "C10");
+    this.#reportWrongWrite(
+      i,
+      `${name} ${formatField(name, zxid)}`,
+      `${name} ${formatField(name, found)}`,
+      "C10",
+    );
   }
 
   #checkMulti(i: number, outcomes: readonly Outcome[]): void {
@@ -318,15 +326,15 @@ class Replay {
     const shouldFail = outcomes.some(({ err }) => err !== null);
 
     if (operations.outcome[i] === Ended.fail) {
-      const said = results.map((result) => (typeof result === "string" ? result : "OK"));
+      const reported = results.map((result) => (typeof result === "string" ? result : "OK"));
       const isCulprit = operations.err[i] === codes.find((code) => code !== "OK");
-      const same = isCulprit && (said.length === 0 || said.join() === codes.join());
-      const actual = isCulprit && said.length > 0 ? said.join(", ") : operations.err[i]!;
-      if (!shouldFail || !same) this.#wrongWrite(i, codes.join(", "), actual, "C3");
+      const same = isCulprit && (reported.length === 0 || reported.join() === codes.join());
+      const actual = isCulprit && reported.length > 0 ? reported.join(", ") : operations.err[i]!;
+      if (!shouldFail || !same) this.#reportWrongWrite(i, codes.join(", "), actual, "C3");
       return;
     }
     if (shouldFail) {
-      this.#wrongWrite(i, codes.join(", "), "success", "C3");
+      this.#reportWrongWrite(i, codes.join(", "), "success", "C3");
       return;
     }
 
@@ -334,7 +342,7 @@ class Replay {
       const result = results[at];
       if (result === undefined || typeof result === "string") continue;
       if (result.path !== undefined && result.path !== outcome.path) {
-        this.#wrongWrite(i, outcome.path ?? "", result.path, "C3");
+        this.#reportWrongWrite(i, outcome.path ?? "", result.path, "C3");
         return;
       }
       if (
@@ -343,15 +351,20 @@ class Replay {
         result.stat.version !== outcome.stat.version
       ) {
         const expected = `version ${outcome.stat.version}`;
-        this.#wrongWrite(i, expected, `version ${result.stat.version}`, "C3");
+        this.#reportWrongWrite(i, expected, `version ${result.stat.version}`, "C3");
         return;
       }
     }
   }
 
   /** `hint` is the id of the violated property: C1 result, C3 multi, C10 version or name. */
-  #wrongWrite(i: number, expected: string, actual: string, hint: "C1" | "C3" | "C10" = "C1"): void {
-    if (!this.#isFirst(i)) return;
+  #reportWrongWrite(
+    i: number,
+    expected: string,
+    actual: string,
+    hint: "C1" | "C3" | "C10" = "C1",
+  ): void {
+    if (!this.#recordWrongOp(i)) return;
     this.#findings.add(blameWrite(this.#history, this.#timeline, i, expected, actual, hint));
   }
 
@@ -361,14 +374,17 @@ class Replay {
    */
   #checkTxn(i: number, txn: Txn, outcome: Outcome): boolean {
     const { operations } = this.#history;
-    const errors = txn.body.type === OpCode.error || isFailedMulti(txn);
-    if (this.#isBeyondModel(i)) return errors || operations.outcome[i] !== Ended.fail;
+    const isLoggedAsError = txn.body.type === OpCode.error || isFailedMulti(txn);
+    if (this.#isBeyondModel(i)) return isLoggedAsError || operations.outcome[i] !== Ended.fail;
 
-    const shouldFail = failed(outcome);
+    const shouldFail = hasFailed(outcome);
     let difference: [expected: string, actual: string] | null = null;
-    if (shouldFail !== errors) {
-      difference = [describeOutcome(outcome), errors ? operations.err[i] || "an error" : "success"];
-    } else if (!errors) {
+    if (shouldFail !== isLoggedAsError) {
+      difference = [
+        describeOutcome(outcome),
+        isLoggedAsError ? operations.err[i] || "an error" : "success",
+      ];
+    } else if (!isLoggedAsError) {
       difference = this.#txnDifference(i, txn, outcome);
     } else if (
       txn.body.type === OpCode.error &&
@@ -379,13 +395,13 @@ class Replay {
     }
 
     if (difference === null) return true;
-    if (!this.#isFirst(i)) return false;
+    if (!this.#recordWrongOp(i)) return false;
 
     const [expected, actual] = difference;
     let hint: WriteFault = "Z1";
     if (operations.op[i] === Op.multi) {
       hint = "C3";
-    } else if (shouldFail !== errors) {
+    } else if (shouldFail !== isLoggedAsError) {
       hint = "C1";
     } else if (expected.startsWith("version ") || expected.startsWith("/")) {
       hint = "C10";
@@ -427,7 +443,13 @@ class Replay {
 
     if (write.op === "createSession") {
       if (sessions.has(owner)) {
-        this.#sessionFault("S1 sessions are transactions", "session created twice", owner, i, zxid);
+        this.#reportSessionViolation(
+          "S1 sessions are transactions",
+          "session created twice",
+          owner,
+          i,
+          zxid,
+        );
       }
       return;
     }
@@ -443,10 +465,16 @@ class Replay {
     const createsEphemeral = write.op === "create" && String(write.mode).startsWith("ephemeral");
     if (this.#settings.localSessions && !createsEphemeral) return;
 
-    this.#sessionFault("S3 expiry is final", "write after the session's end", owner, i, zxid);
+    this.#reportSessionViolation(
+      "S3 expiry is final",
+      "write after the session's end",
+      owner,
+      i,
+      zxid,
+    );
   }
 
-  #sessionFault(
+  #reportSessionViolation(
     property: "S1 sessions are transactions" | "S3 expiry is final",
     anomaly: string,
     owner: SessionId,
@@ -491,7 +519,7 @@ class Replay {
   }
 
   /** Reports a txn that was logged as successful, but that the reference tree cannot apply. */
-  #impossible({ zxid, body }: Txn, reason: string, at: number): void {
+  #reportImpossibleTxn({ zxid, body }: Txn, reason: string, at: number): void {
     this.#differences++;
     this.#findings.add({
       property: "Z1 integrity",
@@ -509,11 +537,11 @@ class Replay {
   // ---- reads
 
   /** Compares the answer to a read with the reference tree, which is at the read's zxid. */
-  #read(i: number): void {
+  #checkRead(i: number): void {
     const { operations } = this.#history;
     const err = operations.err[i]!;
-    if (WRITES_ONLY.has(err)) {
-      this.#wrongRead(i, "an answer that a read can have", err);
+    if (WRITE_ONLY_ERRORS.has(err)) {
+      this.#reportWrongRead(i, "an answer that a read can have", err);
       return;
     }
 
@@ -521,25 +549,25 @@ class Replay {
     if (err === "" || err === "NOAUTH") this.#checkPermission(i, path, err);
     if (err !== "" && err !== "NONODE") return;
 
-    if (this.#blind?.hidesRead(i)) {
+    if (this.#blind?.isUncertainRead(i)) {
       const difference = this.#blind.judgeRead(i);
-      if (difference !== null) this.#wrongRead(i, difference.expected, difference.actual);
+      if (difference !== null) this.#reportWrongRead(i, difference.expected, difference.actual);
       return;
     }
 
     const node = this.#tree.nodes.get(path);
     if (node === undefined || err !== "") {
       if (node !== undefined) {
-        this.#wrongRead(i, `a node with ${this.#describeNode(path)}`, "NONODE");
+        this.#reportWrongRead(i, `a node with ${this.#describeNode(path)}`, "NONODE");
       } else if (err === "") {
-        this.#wrongRead(i, "NONODE", this.#describeRead(i));
+        this.#reportWrongRead(i, "NONODE", this.#describeRead(i));
       }
       return;
     }
 
     if (operations.op[i] === Op.getData && operations.data[i] !== node.data) {
       const expected = `${quote(node.data)}, ${this.#describeNode(path)}`;
-      this.#wrongRead(i, expected, this.#describeRead(i));
+      this.#reportWrongRead(i, expected, this.#describeRead(i));
       return;
     }
     if (operations.op[i] === Op.getChildren && !this.#isListOf(i, node)) {
@@ -547,13 +575,13 @@ class Replay {
         [...node.children],
         operations.extra[i]!.children ?? [],
       );
-      this.#wrongRead(i, expected, actual);
+      this.#reportWrongRead(i, expected, actual);
       return;
     }
 
     if (this.#isStatOf(i, node)) return;
     const stat = this.#statDifference(i, this.#tree.stat(path));
-    if (stat !== null) this.#wrongRead(i, stat.expected, stat.actual);
+    if (stat !== null) this.#reportWrongRead(i, stat.expected, stat.actual);
   }
 
   /**
@@ -569,20 +597,20 @@ class Replay {
       acl === undefined ||
       (op[i] === Op.getACL ? shownAcl(caller, acl) !== null : may(caller, "read", acl));
     if (mayRead !== (err === "")) {
-      this.#wrongRead(i, mayRead ? "no refusal" : "NOAUTH", err || "an answer");
+      this.#reportWrongRead(i, mayRead ? "no refusal" : "NOAUTH", err || "an answer");
       return;
     }
 
     if (op[i] !== Op.getACL || err !== "" || acl === undefined) return;
     const expected = describePermissions(acl);
     const actual = describePermissions(extra[i]!.acl ?? []);
-    if (expected !== actual) this.#wrongRead(i, expected, actual);
+    if (expected !== actual) this.#reportWrongRead(i, expected, actual);
   }
 
   #isListOf(i: number, node: ModelNode): boolean {
     const { operations } = this.#history;
-    const { uncertain, place } = this.#timeline;
-    if (this.#blind !== null && uncertain.list(operations.path[i]!, place[i]!)) {
+    const { uncertain, orderedAt } = this.#timeline;
+    if (this.#blind !== null && uncertain.affectsChildren(operations.path[i]!, orderedAt[i]!)) {
       return this.#blind.fitsChildren(i, node);
     }
     return sameNames(operations.extra[i]!.children ?? [], node.children);
@@ -618,8 +646,8 @@ class Replay {
     );
   }
 
-  #wrongRead(i: number, expected: string, actual: string): void {
-    if (!this.#isFirst(i)) return;
+  #reportWrongRead(i: number, expected: string, actual: string): void {
+    if (!this.#recordWrongOp(i)) return;
     this.#findings.add(blameRead(this.#history, this.#timeline, this.#tree, i, expected, actual));
   }
 
@@ -653,14 +681,14 @@ class Replay {
       const found = stats[at + StatOffset[field]]!;
       if (wanted === found || Number.isNaN(wanted)) return null;
       return {
-        expected: `${field} ${shown(field, wanted)}`,
-        actual: `${field} ${shown(field, found)}`,
+        expected: `${field} ${formatField(field, wanted)}`,
+        actual: `${field} ${formatField(field, found)}`,
       };
     };
 
     const owner = sessions.ids[stats[at + StatOffset.ephemeralOwner]!]!;
 
-    if (owner !== expected.ephemeralOwner && !ownerOfOtherKind(owner)) {
+    if (owner !== expected.ephemeralOwner && !isContainerOrTtlOwner(owner)) {
       return {
         expected: `ephemeralOwner ${sessions.text(expected.ephemeralOwner)}`,
         actual: `ephemeralOwner ${sessions.text(owner)}`,
@@ -678,7 +706,8 @@ class Replay {
     if (difference !== null) return difference;
 
     // The remaining fields depend on the children, which may have changed unnoticed.
-    if (this.#timeline.uncertain.list(operations.path[i]!, this.#timeline.place[i]!)) return null;
+    if (this.#timeline.uncertain.affectsChildren(operations.path[i]!, this.#timeline.orderedAt[i]!))
+      return null;
     return differs("cversion") ?? differs("pzxid") ?? differs("numChildren");
   }
 }
@@ -692,12 +721,12 @@ function describePermissions(acl: readonly { perms: number }[]): string {
 }
 
 /** Whether an ephemeralOwner marks a container or a TTL node. The model shows 0 for these. */
-function ownerOfOtherKind(owner: bigint): boolean {
+function isContainerOrTtlOwner(owner: bigint): boolean {
   const top = BigInt.asUintN(64, owner) >> 56n;
   return top === 0xffn || BigInt.asUintN(64, owner) === 1n << 63n;
 }
 
-function failed({ err, results }: Outcome): boolean {
+function hasFailed({ err, results }: Outcome): boolean {
   return err !== null || (results ?? []).some((result) => result.err !== null);
 }
 
@@ -718,7 +747,7 @@ function describeStat({
   return `version ${version}, mzxid ${formatZxid(mzxid as Zxid)}`;
 }
 
-function shown(field: string, value: number): string {
+function formatField(field: string, value: number): string {
   return field.endsWith("zxid") ? formatZxid(value as Zxid) : String(value);
 }
 

@@ -49,7 +49,7 @@ class Resolver {
   readonly #op: Int32Array;
 
   readonly #fate: Uint8Array;
-  readonly #place: Float64Array;
+  readonly #orderedAt: Float64Array;
 
   constructor(history: History, log: MergedLog, findings: Findings) {
     const { count } = history.operations;
@@ -59,7 +59,7 @@ class Resolver {
     this.#headers = readHeaders(history, log);
     this.#op = new Int32Array(log.count).fill(-1);
     this.#fate = new Uint8Array(count);
-    this.#place = new Float64Array(count).fill(-1);
+    this.#orderedAt = new Float64Array(count).fill(-1);
   }
 
   run(localSessions: boolean): Timeline {
@@ -67,22 +67,22 @@ class Resolver {
     const { session, type } = this.#headers;
 
     // A local session has no createSession txn, and its close is not a txn either.
-    const global = new Set(session.filter((_, row) => type[row] === OpCode.createSession));
+    const globalSessions = new Set(session.filter((_, row) => type[row] === OpCode.createSession));
     // A server in read-only mode creates local sessions, whatever the setting.
     const readOnly = this.#history.connections.filter(({ state }) => state === "readOnly");
     const ofReadOnly = new Set(readOnly.map((line) => operations.sessions.index(line.session)));
     const isLocal = (index: number) =>
-      (localSessions || ofReadOnly.has(index)) && !global.has(index);
+      (localSessions || ofReadOnly.has(index)) && !globalSessions.has(index);
     const closesLocally = (i: number): boolean =>
       operations.op[i] === Op.closeSession && isLocal(operations.session[i]!);
 
     // Answered writes claim their txns first, since their zxids identify them exactly.
-    const open: number[] = [];
+    const unmatched: number[] = [];
     for (let i = 0; i < operations.count; i++) {
       const outcome = operations.outcome[i];
       if (!isWrite(operations.op[i]!) || closesLocally(i)) {
         if (outcome !== Outcome.info && operations.zxid[i]! > 0) {
-          this.#settle(i, Fate.observed, operations.zxid[i]!);
+          this.#setFate(i, Fate.observed, operations.zxid[i]!);
         }
       } else if (
         outcome === Outcome.ok ||
@@ -90,19 +90,19 @@ class Resolver {
       ) {
         // Without a zxid, the request never left the client.
         if (operations.zxid[i]! > 0) {
-          this.#acknowledged(i);
+          this.#matchByZxid(i);
         } else {
-          open.push(i);
+          unmatched.push(i);
         }
       } else {
-        open.push(i);
+        unmatched.push(i);
       }
     }
 
     // The other writes may be among the remaining txns. What is left then, nobody has requested.
     const unclaimed = this.#unclaimed();
-    for (const i of open) this.#lookUp(i, unclaimed);
-    this.#invented(unclaimed);
+    for (const i of unmatched) this.#matchByCxid(i, unclaimed);
+    this.#reportUnrequested(unclaimed);
 
     return {
       count: this.#log.count,
@@ -114,27 +114,27 @@ class Resolver {
       type: this.#headers.type,
       uncertain: new UncertainState(),
       fate: this.#fate,
-      place: this.#place,
-      complete: this.#log.isWhole,
-      wholeUntil: this.#log.wholeUntil,
+      orderedAt: this.#orderedAt,
+      complete: this.#log.isComplete,
+      completeUntil: this.#log.completeUntil,
     };
   }
 
-  #settle(i: number, fate: number, zxid: number): void {
+  #setFate(i: number, fate: number, zxid: number): void {
     this.#fate[i] = fate;
-    this.#place[i] = zxid;
+    this.#orderedAt[i] = zxid;
   }
 
   /** Matches a write with the txn whose zxid is in its answer. */
-  #acknowledged(i: number): void {
+  #matchByZxid(i: number): void {
     const { operations } = this.#history;
     const zxid = operations.zxid[i]!;
     const row = this.#log.find(zxid);
     if (row < 0) {
-      if (this.#log.hides(zxid)) {
-        this.#settle(i, Fate.ordered, zxid);
+      if (this.#log.isInGap(zxid)) {
+        this.#setFate(i, Fate.ordered, zxid);
       } else {
-        this.#lost(i, zxid);
+        this.#reportLost(i, zxid);
       }
       return;
     }
@@ -147,7 +147,7 @@ class Resolver {
         anomaly: "two writes with one zxid",
         summary:
           `Two writes were both answered with ${hex(zxid)}: ` +
-          `${this.#name(other)} and ${this.#name(i)}.`,
+          `${this.#describe(other)} and ${this.#describe(i)}.`,
         ops: [i, other],
         line: operations.completeLine[i]!,
         zxid,
@@ -164,7 +164,9 @@ class Resolver {
         property: "C1 linearizable writes",
         rule: "1 logs",
         anomaly: "answered with another's zxid",
-        summary: `${this.#name(i)} was answered with ${hex(zxid)}, which is another request's txn.`,
+        summary:
+          `${this.#describe(i)} was answered with ${hex(zxid)}, ` +
+          "which is another request's txn.",
         actual: describeTxn(this.#log.txn(row)),
         ops: [i],
         line: operations.completeLine[i]!,
@@ -174,11 +176,11 @@ class Resolver {
     }
 
     this.#op[row] = i;
-    this.#settle(i, Fate.ordered, zxid);
+    this.#setFate(i, Fate.ordered, zxid);
   }
 
   /** Reports an answered write whose txn is not in the merged log. */
-  #lost(i: number, zxid: number): void {
+  #reportLost(i: number, zxid: number): void {
     const { operations } = this.#history;
     const wasRefused = operations.outcome[i] === Outcome.fail;
     const holders = this.#log.orphans.get(zxid);
@@ -194,7 +196,7 @@ class Resolver {
       // may be lost too.
       anomaly: wasRefused ? "lost refusal" : "lost write",
       summary:
-        `${this.#name(i)} was ${wasRefused ? "refused" : "acknowledged"} at ` +
+        `${this.#describe(i)} was ${wasRefused ? "refused" : "acknowledged"} at ` +
         `${hex(zxid)}. ${where}.`,
       ops: [i],
       line: operations.completeLine[i]!,
@@ -224,7 +226,7 @@ class Resolver {
   }
 
   /** Looks for the txn of a write that got no answer, or an answer without a place in the order. */
-  #lookUp(i: number, unclaimed: Map<number, number[]>): void {
+  #matchByCxid(i: number, unclaimed: Map<number, number[]>): void {
     const { operations } = this.#history;
     const row = unclaimed.get(keyOf(operations.session[i]!, operations.xid[i]!))?.shift();
     if (row === undefined) {
@@ -235,7 +237,7 @@ class Resolver {
     }
 
     const zxid = this.#log.zxids[row]!;
-    const refusal = this.#refusal(row);
+    const refusal = this.#loggedError(row);
     // A late request of a session that has moved gets a zxid, but no position in its client's
     // order.
     if (refusal !== null && !isOrderedError(refusal)) return;
@@ -243,26 +245,27 @@ class Resolver {
     // The reference tree cannot reproduce this refusal and would execute the request, so the
     // request is kept out of the replay.
     if (refusal !== null && BEYOND_MODEL.has(refusal)) {
-      this.#settle(i, Fate.refused, -1);
+      this.#setFate(i, Fate.refused, -1);
       return;
     }
 
     this.#op[row] = i;
     if (operations.outcome[i] === Outcome.info) {
-      this.#settle(i, Fate.resolved, zxid);
+      this.#setFate(i, Fate.resolved, zxid);
       return;
     }
 
     // The client was told that the write had failed, so the log must not show a success.
     if (refusal !== null) return;
 
-    this.#settle(i, Fate.resolved, zxid);
+    this.#setFate(i, Fate.resolved, zxid);
     this.#findings.add({
       property: "C1 linearizable writes",
       rule: "2 unknown writes",
       anomaly: "refused, yet it happened",
       summary:
-        `${this.#name(i)} was refused with ${operations.err[i]}, ` + `but it is txn ${hex(zxid)}.`,
+        `${this.#describe(i)} was refused with ${operations.err[i]}, ` +
+        `but it is txn ${hex(zxid)}.`,
       actual: describeTxn(this.#log.txn(row)),
       ops: [i],
       line: operations.completeLine[i]!,
@@ -272,7 +275,7 @@ class Resolver {
   }
 
   /** Name of the logged error, for a multi that of the failed op; null if it succeeded. */
-  #refusal(row: number): string | null {
+  #loggedError(row: number): string | null {
     const type = this.#headers.type[row];
     if (type !== OpCode.error && type !== OpCode.multi) return null;
 
@@ -286,7 +289,7 @@ class Resolver {
   }
 
   /** Reports the txns of recorded sessions that no request accounts for. */
-  #invented(unclaimed: ReadonlyMap<number, readonly number[]>): void {
+  #reportUnrequested(unclaimed: ReadonlyMap<number, readonly number[]>): void {
     const { operations, connections } = this.#history;
     if (![...unclaimed.values()].some((rows) => rows.length > 0)) return;
 
@@ -294,12 +297,12 @@ class Resolver {
     const claimed = new Map<number, number>();
     for (let i = 0; i < operations.count; i++) {
       recorded[operations.session[i]!] = 1;
-      if (this.#place[i]! >= 0 && isWrite(operations.op[i]!)) {
+      if (this.#orderedAt[i]! >= 0 && isWrite(operations.op[i]!)) {
         claimed.set(keyOf(operations.session[i]!, operations.xid[i]!), i);
       }
     }
     for (const { session } of connections) recorded[operations.sessions.index(session)] = 1;
-    const nobody = operations.sessions.indexOf(0n);
+    const noSession = operations.sessions.indexOf(0n);
 
     for (const rows of unclaimed.values()) {
       for (const row of rows) {
@@ -308,24 +311,24 @@ class Resolver {
 
         // A leader logs an error txn when it transfers the leadership and when a session moves.
         // Such a txn changes nothing.
-        if ((session[row] === nobody || cxid[row] === MOVE_CXID) && type[row] === OpCode.error) {
+        if ((session[row] === noSession || cxid[row] === MOVE_CXID) && type[row] === OpCode.error) {
           continue;
         }
 
         const zxid = this.#log.zxids[row]!;
-        const twin = claimed.get(keyOf(session[row]!, cxid[row]!));
+        const original = claimed.get(keyOf(session[row]!, cxid[row]!));
         const txn = describeTxn(this.#log.txn(row));
         this.#findings.add({
-          property: twin === undefined ? "Z1 integrity" : "C1 linearizable writes",
+          property: original === undefined ? "Z1 integrity" : "C1 linearizable writes",
           rule: "1 logs",
-          anomaly: twin === undefined ? "invented txn" : "applied twice",
+          anomaly: original === undefined ? "invented txn" : "applied twice",
           summary:
-            twin === undefined
+            original === undefined
               ? `Txn ${hex(zxid)} is of a request that its client never made: ${txn}.`
-              : `${this.#name(twin)} is in the log as ${hex(this.#place[twin]!)} and ` +
-                `again as ${hex(zxid)}.`,
+              : `${this.#describe(original)} is in the log ` +
+                `as ${hex(this.#orderedAt[original]!)} and again as ${hex(zxid)}.`,
           actual: txn,
-          ops: twin === undefined ? [] : [twin],
+          ops: original === undefined ? [] : [original],
           line: -1,
           zxid,
         });
@@ -333,7 +336,7 @@ class Resolver {
     }
   }
 
-  #name(i: number): string {
+  #describe(i: number): string {
     return describeOp(this.#history.operations, i);
   }
 }

@@ -43,7 +43,7 @@ export interface ServerLog {
   readonly zxids: Float64Array;
 
   /** Adler-32 of each entry; equal txns have equal checksums. */
-  readonly sums: Uint32Array;
+  readonly checksums: Uint32Array;
 
   /** Location of each entry: index into `files`, and its range there. */
   readonly file: Int32Array;
@@ -168,7 +168,7 @@ class ServerLogBuilder {
   readonly #scanner = new RecordScanner(MAX_ENTRY_BYTES);
   #count = 0;
   #zxids = new Float64Array(1024);
-  #sums = new Uint32Array(1024);
+  #checksums = new Uint32Array(1024);
   #file = new Int32Array(1024);
   #from = new Int32Array(1024);
   #to = new Int32Array(1024);
@@ -231,7 +231,7 @@ class ServerLogBuilder {
       name: this.#name,
       final,
       zxids: this.#zxids.subarray(0, count),
-      sums: this.#sums.subarray(0, count),
+      checksums: this.#checksums.subarray(0, count),
       file: this.#file.subarray(0, count),
       from: this.#from.subarray(0, count),
       to: this.#to.subarray(0, count),
@@ -253,7 +253,7 @@ class ServerLogBuilder {
     if (this.#count === this.#zxids.length) this.#grow();
     const at = this.#count++;
     this.#zxids[at] = zxid;
-    this.#sums[at] = sum;
+    this.#checksums[at] = sum;
     this.#file[at] = file;
     this.#from[at] = from;
     this.#to[at] = to;
@@ -262,16 +262,16 @@ class ServerLogBuilder {
 
   #grow(): void {
     const length = this.#zxids.length * 2;
-    const longer = <T extends Int32Array | Uint32Array | Float64Array>(old: T): T => {
+    const enlarge = <T extends Int32Array | Uint32Array | Float64Array>(old: T): T => {
       const grown = new (old.constructor as new (size: number) => T)(length);
       grown.set(old);
       return grown;
     };
-    this.#zxids = longer(this.#zxids);
-    this.#sums = longer(this.#sums);
-    this.#file = longer(this.#file);
-    this.#from = longer(this.#from);
-    this.#to = longer(this.#to);
+    this.#zxids = enlarge(this.#zxids);
+    this.#checksums = enlarge(this.#checksums);
+    this.#file = enlarge(this.#file);
+    this.#from = enlarge(this.#from);
+    this.#to = enlarge(this.#to);
   }
 }
 

@@ -36,7 +36,7 @@ export function checkSessionOrder(
   timeline: Timeline,
   findings: Findings,
 ): void {
-  const { fate, place } = timeline;
+  const { fate, orderedAt } = timeline;
   const { outcome, conn, completeLine, zxid } = operations;
   const describe = (i: number): string => describeOp(operations, i);
 
@@ -56,7 +56,7 @@ export function checkSessionOrder(
     if (outcome[i] !== Outcome.info && zxid[i]! > 0) checkAnswer(client, i);
     if (!isWrite(operations.op[i]!)) continue;
 
-    if (place[i]! >= 0) {
+    if (orderedAt[i]! >= 0) {
       checkEffect(client, i);
     } else if (wasSentInVain(i)) {
       client.skipped = i;
@@ -91,17 +91,17 @@ export function checkSessionOrder(
   function checkEffect(client: Client, i: number): void {
     const { written, skipped, seen } = client;
 
-    if (fate[i] === Fate.resolved && seen >= 0 && place[i]! <= zxid[seen]!) {
-      reportEarlyEffect(i, place[i]!, seen);
+    if (fate[i] === Fate.resolved && seen >= 0 && orderedAt[i]! <= zxid[seen]!) {
+      reportEarlyEffect(i, orderedAt[i]!, seen);
     }
 
-    if (written >= 0 && place[i]! < place[written]!) {
+    if (written >= 0 && orderedAt[i]! < orderedAt[written]!) {
       const summary =
-        `${describe(i)} took effect at ${hex(place[i]!)}, ` +
-        `before ${describe(written)} at ${hex(place[written]!)}, which was asked for first.`;
+        `${describe(i)} took effect at ${hex(orderedAt[i]!)}, ` +
+        `before ${describe(written)} at ${hex(orderedAt[written]!)}, which was asked for first.`;
       report("C2 FIFO client order", "writes out of order", i, written, summary);
     }
-    if (written < 0 || place[i]! > place[written]!) client.written = i;
+    if (written < 0 || orderedAt[i]! > orderedAt[written]!) client.written = i;
 
     if (skipped >= 0 && conn[skipped] === conn[i]) {
       const summary =
@@ -138,7 +138,7 @@ export function checkSessionOrder(
       summary,
       ops: [i, earlier],
       line: completeLine[i]!,
-      zxid: place[i]!,
+      zxid: orderedAt[i]!,
       path: operations.path[i]!,
     });
   }
@@ -149,12 +149,12 @@ export function checkSessionOrder(
  * knows to refuse the connection. A value that is too small is an error, even if by chance the
  * server was not behind or no answer shows it.
  */
-export function checkIntroductions({ operations, connections }: History, findings: Findings): void {
+export function checkLastZxidSeen({ operations, connections }: History, findings: Findings): void {
   const { completeLine, outcome, zxid } = operations;
-  const introductions = connections.filter(({ state, conn }) => state === "connected" && conn > 1);
-  if (introductions.length === 0) return;
+  const reconnections = connections.filter(({ state, conn }) => state === "connected" && conn > 1);
+  if (reconnections.length === 0) return;
 
-  const byLine = new Int32Array(introductions.at(-1)!.line + 1).fill(-1);
+  const byLine = new Int32Array(reconnections.at(-1)!.line + 1).fill(-1);
   for (let i = 0; i < operations.count; i++) {
     if (outcome[i] !== Outcome.info && completeLine[i]! < byLine.length) {
       byLine[completeLine[i]!] = i;
@@ -164,7 +164,7 @@ export function checkIntroductions({ operations, connections }: History, finding
   /** By client: the operation with the largest zxid in its answer. */
   const seen = new Map<number, number>();
   let next = 0;
-  for (const { line, proc, session, lastZxidSeen } of introductions) {
+  for (const { line, proc, session, lastZxidSeen } of reconnections) {
     for (; next < line; next++) {
       const i = byLine[next]!;
       if (i < 0) continue;

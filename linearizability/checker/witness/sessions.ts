@@ -25,7 +25,7 @@ const GRACE_US = 10_000_000;
 const SLACK_TICKS = 2;
 
 /** Tolerance in µs, since the leader's wall clock may have been adjusted during the run. */
-const CLOCKS_US = 500_000;
+const CLOCK_TOLERANCE_US = 500_000;
 
 /** What the history and the log say about one session. Times are in µs; -1 means "none". */
 interface Session {
@@ -59,7 +59,7 @@ export function checkSessions(
 ): void {
   if (timeline.type === null) return;
 
-  const sessions = gather(history, timeline);
+  const sessions = collectSessions(history, timeline);
   checkReadsAfterEnd(history, timeline, sessions, findings);
   const quiet = new FaultFreePeriods(history, GRACE_US);
 
@@ -104,13 +104,13 @@ export function checkSessions(
       // The client was told that its session had expired, but it had not been closed yet. This can
       // happen if a server lags and does not know the session yet, or if a lost leader reported a
       // close that was never committed.
-      const closedAt = momentOf(history, timeline, session.closed);
+      const closedAt = txnTimeUs(history, timeline, session.closed);
       const later = closedAt - session.expiredAt;
-      if (later > CLOCKS_US && quiet.between(session.expiredAt, closedAt)) {
+      if (later > CLOCK_TOLERANCE_US && quiet.isCalmBetween(session.expiredAt, closedAt)) {
         const line = session.expiredLine;
         const summary =
           `The client of ${name} was told that it had expired, ` +
-          `${ms(later)} before the leader closed it.`;
+          `${formatMs(later)} before the leader closed it.`;
         add(
           "S9 an expired session is closed in the log",
           "expired before its close",
@@ -121,7 +121,7 @@ export function checkSessions(
       }
     }
 
-    checkEarly(history, timeline, session, tickTimeMs, quiet, (op, summary) => {
+    checkEarlyExpiry(history, timeline, session, tickTimeMs, quiet, (op, summary) => {
       add(
         "S2 no early expiry",
         "expired too early",
@@ -168,10 +168,10 @@ function checkReadsAfterEnd(
 }
 
 /** Collects the facts about each session, by its index. */
-function gather(history: History, timeline: Timeline): Map<number, Session> {
+function collectSessions(history: History, timeline: Timeline): Map<number, Session> {
   const { operations } = history;
   const sessions = new Map<number, Session>();
-  const of = (index: number): Session => {
+  const sessionAt = (index: number): Session => {
     let session = sessions.get(index);
     if (session === undefined) {
       session = {
@@ -193,7 +193,7 @@ function gather(history: History, timeline: Timeline): Map<number, Session> {
   for (const { state, session: text, timeoutMs, t, line } of history.connections) {
     const index = operations.sessions.index(text);
     if (index === 0) continue;
-    const session = of(index);
+    const session = sessionAt(index);
     if (state === "connected") {
       session.timeoutMs = timeoutMs ?? session.timeoutMs;
       session.connectedLine = line;
@@ -232,7 +232,7 @@ function gather(history: History, timeline: Timeline): Map<number, Session> {
  * Time in µs since the start of the run by which the leader had created a txn; its clock has a
  * resolution of a millisecond.
  */
-export function momentOf({ startedAt }: History, { time }: Timeline, row: number): number {
+export function txnTimeUs({ startedAt }: History, { time }: Timeline, row: number): number {
   return (time[row]! - startedAt + 1) * 1000;
 }
 
@@ -240,7 +240,7 @@ export function momentOf({ startedAt }: History, { time }: Timeline, row: number
  * Checks that a session did not expire sooner after its last write than its timeout allows. This
  * holds only in periods without faults, when pings can reach the leader.
  */
-function checkEarly(
+function checkEarlyExpiry(
   history: History,
   timeline: Timeline,
   session: Session,
@@ -252,22 +252,22 @@ function checkEarly(
   const hasExpired = closed >= 0 && timeline.op[closed]! < 0;
   if (!hasExpired || servedOp < 0 || timeoutMs === 0 || history.startedAt === 0) return;
 
-  const at = momentOf(history, timeline, closed);
+  const at = txnTimeUs(history, timeline, closed);
   // An answer after the session's end is another violation, which is reported elsewhere.
   if (servedAt > at) return;
 
   const allowed = (timeoutMs - SLACK_TICKS * tickTimeMs) * 1000;
-  if (at - servedAt >= allowed || !quiet.between(servedAt, at)) return;
+  if (at - servedAt >= allowed || !quiet.isCalmBetween(servedAt, at)) return;
 
   const zxid = formatZxid(timeline.zxids[closed]! as Zxid);
   add(
     servedOp,
-    `was closed at ${zxid}, ${ms(at - servedAt)} after ` +
+    `was closed at ${zxid}, ${formatMs(at - servedAt)} after ` +
       `${describeOp(history.operations, servedOp)} had been asked for; ` +
       `its timeout is ${timeoutMs} ms.`,
   );
 }
 
-function ms(us: number): string {
+function formatMs(us: number): string {
   return `${Math.round(us / 1000)} ms`;
 }

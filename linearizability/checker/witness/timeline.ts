@@ -59,7 +59,7 @@ export interface Timeline {
   readonly fate: Uint8Array;
 
   /** By operation: its zxid in the order, for reads that of their reply; -1 if it has none. */
-  readonly place: Float64Array;
+  readonly orderedAt: Float64Array;
 
   /** The znodes that may have changed unnoticed, in black-box mode. */
   readonly uncertain: UncertainState;
@@ -68,7 +68,7 @@ export interface Timeline {
   readonly complete: boolean;
 
   /** No row is missing up to this zxid; after it, the tree is unknown. */
-  readonly wholeUntil: number;
+  readonly completeUntil: number;
 }
 
 /**

@@ -35,7 +35,7 @@ export class UncertainState {
   }
 
   /** Whether the node itself may have changed unnoticed by `zxid`. */
-  node(path: string, zxid: number): boolean {
+  affectsNode(path: string, zxid: number): boolean {
     if ((this.#nodes.get(path) ?? Number.POSITIVE_INFINITY) < zxid) return true;
     if (this.#prefixes.size === 0) return false;
     const prefix = withoutNumber(path);
@@ -43,28 +43,29 @@ export class UncertainState {
   }
 
   /** Whether the node's list of children may have changed unnoticed by `zxid`. */
-  list(path: string, zxid: number): boolean {
+  affectsChildren(path: string, zxid: number): boolean {
     return (this.#lists.get(path) ?? Number.POSITIVE_INFINITY) < zxid;
   }
 
   /** Whether the effect or the answer of a write at `zxid` depends on something uncertain. */
-  write({ path, kind, unnumbered, mortal }: Effect, zxid: number): boolean {
-    if (mortal || this.node(path, zxid)) return true;
-    if (kind === "delete") return this.list(path, zxid);
+  affectsWrite({ path, kind, unnumbered, isSelfDeleting }: Effect, zxid: number): boolean {
+    if (isSelfDeleting || this.affectsNode(path, zxid)) return true;
+    if (kind === "delete") return this.affectsChildren(path, zxid);
 
     // The number in an answered name comes from the parent's counter, which includes unanswered
     // creates.
     const numbered = unnumbered || withoutNumber(path) !== null;
     return (
       kind === "create" &&
-      (this.node(parentOf(path), zxid) || (numbered && this.list(parentOf(path), zxid)))
+      (this.affectsNode(parentOf(path), zxid) ||
+        (numbered && this.affectsChildren(parentOf(path), zxid)))
     );
   }
 
   /** Whether watches on this path cannot be judged. */
   hidesChanges(path: string, recursive: boolean): boolean {
     const ever = Number.POSITIVE_INFINITY;
-    if (this.node(path, ever) || this.list(path, ever)) return true;
+    if (this.affectsNode(path, ever) || this.affectsChildren(path, ever)) return true;
     if (!recursive || this.isEmpty) return false;
 
     const below = path === "/" ? "/" : `${path}/`;

@@ -10,7 +10,7 @@ import type { History } from "../../history/history.ts";
 import { Op, STAT_WIDTH, StatOffset } from "../../history/operations.ts";
 import { describeOp, hex } from "../describe.ts";
 import type { Property, Violation } from "../violation.ts";
-import { type PathEvent, storyOf } from "./path-history.ts";
+import { type PathEvent, writesTo } from "./path-history.ts";
 import type { Timeline } from "./timeline.ts";
 
 /** The ids of the properties that a wrong write can violate. */
@@ -33,7 +33,7 @@ export function blameWrite(
   hint: WriteFault,
 ): Violation {
   const { operations } = history;
-  const zxid = timeline.place[i]!;
+  const zxid = timeline.orderedAt[i]!;
   const path = subjectOfWrite(history, i, expected);
 
   const wrongVersion = expected === "BADVERSION" || actual === "BADVERSION";
@@ -44,7 +44,7 @@ export function blameWrite(
   const [property, anomaly] =
     WRITE_FAULTS[hint === "C1" && (wrongVersion || wrongName) ? "C10" : hint];
 
-  const before = storyOf(path, history, timeline).filter(
+  const before = writesTo(path, history, timeline).filter(
     (event) => event.zxid < zxid && event.op >= 0,
   );
   return {
@@ -81,17 +81,17 @@ export function blameRead(
   actual: string,
 ): Violation {
   const { operations } = history;
-  const zxid = timeline.place[i]!;
+  const zxid = timeline.orderedAt[i]!;
   const path = subjectOf(history, tree, i);
-  const story = storyOf(path, history, timeline);
-  const now = story.findLast((event) => event.zxid <= zxid);
+  const writes = writesTo(path, history, timeline);
+  const lastWrite = writes.findLast((event) => event.zxid <= zxid);
 
-  const { property, anomaly, witness } =
+  const { property, anomaly, evidence } =
     path === operations.path[i]
-      ? judgeNode(history, tree, i, story, now)
-      : judgeChild(story, now, tree.nodes.has(path));
+      ? classifyNodeRead(history, tree, i, writes, lastWrite)
+      : classifyExistence(writes, lastWrite, tree.nodes.has(path));
 
-  const others = [now, witness]
+  const others = [lastWrite, evidence]
     .filter((event) => event !== undefined && event.op >= 0)
     .map((event) => event!.op);
   return {
@@ -110,11 +110,11 @@ export function blameRead(
   };
 }
 
-interface Judgement {
+interface Classification {
   readonly property: Property;
   readonly anomaly: string;
   /** The write whose effect was visible or missing. */
-  readonly witness?: PathEvent | undefined;
+  readonly evidence?: PathEvent | undefined;
 }
 
 /**
@@ -136,28 +136,28 @@ function subjectOf({ operations }: History, tree: ZnodeTree, i: number): string 
  * Classifies a wrong read of one znode. `writes` are all writes to the znode, and `lastWrite` is
  * the last one that the read should have seen.
  */
-function judgeNode(
+function classifyNodeRead(
   { operations }: History,
   tree: ZnodeTree,
   i: number,
-  story: readonly PathEvent[],
-  now: PathEvent | undefined,
-): Judgement {
+  writes: readonly PathEvent[],
+  lastWrite: PathEvent | undefined,
+): Classification {
   const node = tree.nodes.get(operations.path[i]!);
   const found = operations.err[i] === "";
-  if (node === undefined || !found) return judgeChild(story, now, node !== undefined);
+  if (node === undefined || !found) return classifyExistence(writes, lastWrite, node !== undefined);
 
   const row = operations.stat[i]!;
   const mzxid = row < 0 ? -1 : operations.stats[row * STAT_WIDTH + StatOffset.mzxid]!;
   const data = operations.op[i] === Op.getData ? operations.data[i]! : undefined;
-  const seen = story.find((event) => event.zxid === mzxid);
+  const seen = writes.find((event) => event.zxid === mzxid);
   const writers =
-    data === undefined ? [] : story.filter((event) => isValue(event) && event.data === data);
+    data === undefined ? [] : writes.filter((event) => isValue(event) && event.data === data);
   const zxid = operations.zxid[i]!;
 
   // The read shows the right write, so only other fields of its Stat can be wrong.
   if (mzxid === node.mzxid && (data === undefined || data === node.data)) {
-    return { property: "C10 versions and sequence numbers", anomaly: "wrong Stat", witness: seen };
+    return { property: "C10 versions and sequence numbers", anomaly: "wrong Stat", evidence: seen };
   }
 
   if (data !== undefined && writers.length === 0) {
@@ -172,7 +172,7 @@ function judgeNode(
     return {
       property: "C6 reads return only written values",
       anomaly: "read from the future",
-      witness: writers[0] ?? seen,
+      evidence: writers[0] ?? seen,
     };
   }
 
@@ -187,34 +187,34 @@ function judgeNode(
   return {
     property: "C5 durability",
     anomaly: "read misses a write",
-    witness: writers.findLast((event) => event.zxid <= zxid) ?? seen,
+    evidence: writers.findLast((event) => event.zxid <= zxid) ?? seen,
   };
 }
 
 /** Classifies a read that shows a node that should not exist, or misses one that should. */
-function judgeChild(
-  story: readonly PathEvent[],
-  now: PathEvent | undefined,
+function classifyExistence(
+  writes: readonly PathEvent[],
+  lastWrite: PathEvent | undefined,
   shouldExist: boolean,
-): Judgement {
-  const created = story.findLast(({ kind }) => kind === "create");
+): Classification {
+  const created = writes.findLast(({ kind }) => kind === "create");
 
   if (shouldExist) {
-    return { property: "C5 durability", anomaly: "read misses a node", witness: created };
+    return { property: "C5 durability", anomaly: "read misses a node", evidence: created };
   }
-  if (now?.kind === "closeSession") {
+  if (lastWrite?.kind === "closeSession") {
     const property = "S4 a close deletes exactly the session's ephemerals";
-    return { property, anomaly: "ephemeral outlives its session", witness: created };
+    return { property, anomaly: "ephemeral outlives its session", evidence: created };
   }
-  if (now?.kind === "delete") {
-    return { property: "C5 durability", anomaly: "deleted node is back", witness: created };
+  if (lastWrite?.kind === "delete") {
+    return { property: "C5 durability", anomaly: "deleted node is back", evidence: created };
   }
 
   if (created !== undefined) {
     return {
       property: "C6 reads return only written values",
       anomaly: "read from the future",
-      witness: created,
+      evidence: created,
     };
   }
   return {

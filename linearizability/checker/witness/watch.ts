@@ -80,7 +80,7 @@ export class Watch {
         (path === this.path || path.startsWith(`${this.path === "/" ? "" : this.path}/`))
       );
     }
-    return path === this.path && this.#hears(type);
+    return path === this.path && this.#isTriggeredBy(type);
   }
 
   /**
@@ -88,9 +88,9 @@ export class Watch {
    * next change that the watch must report. `catchingUp` says that the watch was just set again on
    * a new connection, so that the event may report the node's current state instead.
    */
-  tells(event: WatchEvent, catchingUp: boolean): number {
+  match(event: WatchEvent, catchingUp: boolean): number {
     if (!this.concerns(event)) return NEVER;
-    if (catchingUp && event.zxid < 0 && !this.isPersistent) return this.#tellsState(event);
+    if (catchingUp && event.zxid < 0 && !this.isPersistent) return this.#matchCurrentState(event);
 
     // When a persistent watch is set again, it reports changes from an unknown point on; the same
     // applies to a watch on a node that was created and deleted in the meantime.
@@ -120,7 +120,7 @@ export class Watch {
   caughtUp(zxid: number): void {
     // If the node of an `exist` watch was created and deleted again, timing decides whether that is
     // reported.
-    if (this.isPersistent || (this.kind === "exist" && this.#goneBy(zxid))) {
+    if (this.isPersistent || (this.kind === "exist" && this.#isDeletedBy(zxid))) {
       this.#next = this.#firstAfter(zxid);
     }
   }
@@ -136,19 +136,19 @@ export class Watch {
    * Like `match`, for an event that setWatches has triggered. The server compares the node's
    * current state with what the client has seen, and that state may result from any later change.
    */
-  #tellsState({ type }: WatchEvent): number {
+  #matchCurrentState({ type }: WatchEvent): number {
     const first = this.#next;
     for (let at = first; at < this.#changes.length; at++) {
       const { kind } = this.#changes[at]!;
       // Without a difference, the watch is set silently, and reports the next change as usual.
-      const told = stateEvent(this.kind, kind);
-      if (told === type || (at === first && kind === type)) return this.#changes[first]!.zxid;
+      const reported = stateEvent(this.kind, kind);
+      if (reported === type || (at === first && kind === type)) return this.#changes[first]!.zxid;
     }
     return NEVER;
   }
 
   /** Whether the last of the unreported changes up to `zxid` has left the node deleted. */
-  #goneBy(zxid: number): boolean {
+  #isDeletedBy(zxid: number): boolean {
     let gone = false;
     for (let at = this.#next; at < this.#changes.length && this.#changes[at]!.zxid <= zxid; at++) {
       const { kind } = this.#changes[at]!;
@@ -179,11 +179,11 @@ export class Watch {
   /** The index of the first change from the index `from` on that triggers this watch. */
   #matching(from: number): number {
     let at = from;
-    while (at < this.#changes.length && !this.#hears(this.#changes[at]!.kind)) at++;
+    while (at < this.#changes.length && !this.#isTriggeredBy(this.#changes[at]!.kind)) at++;
     return at;
   }
 
-  #hears(kind: WatchedChange["kind"]): boolean {
+  #isTriggeredBy(kind: WatchedChange["kind"]): boolean {
     switch (this.kind) {
       case "persistent":
         return true;

@@ -41,7 +41,7 @@ export class WatchedChanges {
   }
 
   /** Records the changes that the txn with this zxid has made. */
-  note(zxid: number, changes: readonly Change[]): void {
+  record(zxid: number, changes: readonly Change[]): void {
     if (this.#changes.size === 0 && this.#below.size === 0) return;
     for (const { kind, path } of changes) {
       this.#changes.get(path)?.push({ zxid, kind, path });

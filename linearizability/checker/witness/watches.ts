@@ -11,7 +11,7 @@
  */
 
 import type { Connection, WatchEvent } from "../../history/format.ts";
-import type { History, Noted } from "../../history/history.ts";
+import type { History, WithLine } from "../../history/history.ts";
 import { Op, Outcome } from "../../history/operations.ts";
 import { describeOp, hex } from "../describe.ts";
 import type { Findings, Property } from "../violation.ts";
@@ -54,7 +54,7 @@ class Client {
   lastZxid = 0;
 
   /** Zxid of the change that the last event on this connection reported. */
-  told = 0;
+  lastEventZxid = 0;
 
   /** No watch is due before this zxid. */
   nextDue = Number.POSITIVE_INFINITY;
@@ -88,18 +88,18 @@ class WatchCheck {
       }
     }
 
-    const notes = [...events, ...connections].sort((a, b) => a.line - b.line);
+    const clientLines = [...events, ...connections].sort((a, b) => a.line - b.line);
     let at = 0;
     for (let line = 0; line < ops.length; line++) {
       const i = ops[line]!;
       if (i >= 0) {
-        this.#reply(i, line);
-      } else if (notes[at]?.line === line) {
-        const note = notes[at++]!;
-        if (note.kind === "event") {
-          this.#event(note);
+        this.#onReply(i, line);
+      } else if (clientLines[at]?.line === line) {
+        const clientLine = clientLines[at++]!;
+        if (clientLine.kind === "event") {
+          this.#onEvent(clientLine);
         } else {
-          this.#connection(note);
+          this.#onConnectionChange(clientLine);
         }
       }
     }
@@ -122,7 +122,7 @@ class WatchCheck {
       client.session = session;
       client.conn = conn;
       client.lastZxid = 0;
-      client.told = 0;
+      client.lastEventZxid = 0;
       client.catchingUp = false;
       client.nextDue = Number.POSITIVE_INFINITY;
     } else if (conn > client.conn) {
@@ -133,7 +133,7 @@ class WatchCheck {
 
   // ---- connections
 
-  #connection({ proc, session, conn, state, lastZxidSeen }: Noted<Connection>): void {
+  #onConnectionChange({ proc, session, conn, state, lastZxidSeen }: WithLine<Connection>): void {
     const index = this.#history.operations.sessions.index(session);
     if (state === "connecting" || index === 0) return;
 
@@ -161,7 +161,7 @@ class WatchCheck {
 
   /** Events that are still overdue at the end of a connection were lost. */
   #connectionOver(client: Client): void {
-    for (const watch of client.overdue) this.#lost(watch);
+    for (const watch of client.overdue) this.#reportLost(watch);
     client.overdue.length = 0;
   }
 
@@ -172,14 +172,14 @@ class WatchCheck {
     this.#connectionOver(client);
     client.conn = conn;
     client.catchingUp = client.watches.size > 0;
-    client.told = 0;
+    client.lastEventZxid = 0;
     client.nextDue = Number.NEGATIVE_INFINITY;
     for (const watch of client.watches.values()) watch.setAgain(relativeZxid);
   }
 
   // ---- replies
 
-  #reply(i: number, line: number): void {
+  #onReply(i: number, line: number): void {
     const { operations } = this.#history;
     const zxid = operations.zxid[i]!;
     if (zxid <= 0) return;
@@ -189,7 +189,7 @@ class WatchCheck {
     // one.
     if (operations.conn[i]! < client.conn) return;
 
-    if (zxid < client.told) this.#older(i, client, line);
+    if (zxid < client.lastEventZxid) this.#reportOlderReply(i, client, line);
     if (client.catchingUp) {
       this.#caughtUp(client, zxid, i);
     } else if (zxid >= client.nextDue) {
@@ -207,18 +207,18 @@ class WatchCheck {
 
     switch (operations.op[i]!) {
       case Op.getData:
-        if (ok) this.#leave(client, i, "data", zxid);
+        if (ok) this.#setWatch(client, i, "data", zxid);
         return;
       case Op.exists:
         if (ok || operations.err[i] === "NONODE") {
-          this.#leave(client, i, ok ? "data" : "exist", zxid);
+          this.#setWatch(client, i, ok ? "data" : "exist", zxid);
         }
         return;
       case Op.getChildren:
-        if (ok) this.#leave(client, i, "child", zxid);
+        if (ok) this.#setWatch(client, i, "child", zxid);
         return;
       case Op.addWatch:
-        if (ok) this.#leave(client, i, operations.extra[i]!.watches as WatchKind, zxid);
+        if (ok) this.#setWatch(client, i, operations.extra[i]!.watches as WatchKind, zxid);
         return;
       case Op.removeWatches:
         if (ok) this.#remove(client, i);
@@ -226,12 +226,12 @@ class WatchCheck {
       case Op.closeSession:
         client.watches.clear();
         // Changes by the close itself need not be reported.
-        for (const watch of client.overdue) if (watch.due < zxid) this.#lost(watch);
+        for (const watch of client.overdue) if (watch.due < zxid) this.#reportLost(watch);
         client.overdue.length = 0;
     }
   }
 
-  #leave(client: Client, i: number, kind: WatchKind, zxid: number): void {
+  #setWatch(client: Client, i: number, kind: WatchKind, zxid: number): void {
     const { operations } = this.#history;
     if (operations.watch[i] !== 1 && operations.op[i] !== Op.addWatch) return;
     const path = operations.path[i]!;
@@ -290,7 +290,7 @@ class WatchCheck {
 
   // ---- events
 
-  #event(event: Noted<WatchEvent>): void {
+  #onEvent(event: WithLine<WatchEvent>): void {
     const index = this.#history.operations.sessions.index(event.session);
     const client = this.#client(event.proc, index, event.conn);
     if (event.conn < client.conn) return;
@@ -300,16 +300,16 @@ class WatchCheck {
     // One event can serve several watches. It reports the earliest change that any of them awaits.
     let matched = Number.POSITIVE_INFINITY;
     for (const watch of client.watches.values()) {
-      matched = Math.min(matched, watch.tells(event, client.catchingUp));
+      matched = Math.min(matched, watch.match(event, client.catchingUp));
     }
     if (matched === Number.POSITIVE_INFINITY) {
       if ([...client.unjudged].some((below) => `${event.path}/`.startsWith(below))) return;
-      this.#unexpected(client, event);
+      this.#reportUnexpected(client, event);
       return;
     }
 
     for (const [key, watch] of client.watches) {
-      if (watch.tells(event, client.catchingUp) !== matched) continue;
+      if (watch.match(event, client.catchingUp) !== matched) continue;
       if (watch.isPersistent) {
         watch.advance();
       } else {
@@ -325,23 +325,23 @@ class WatchCheck {
   /**
    * Reports an event that arrives after a reply that reflects its change. Returns whether it did.
    */
-  #matchOverdue(client: Client, event: Noted<WatchEvent>): boolean {
+  #matchOverdue(client: Client, event: WithLine<WatchEvent>): boolean {
     const at = client.overdue.findIndex(
-      (watch) => watch.tells(event, false) !== Number.POSITIVE_INFINITY,
+      (watch) => watch.match(event, false) !== Number.POSITIVE_INFINITY,
     );
     if (at < 0) return false;
 
     const [watch] = client.overdue.splice(at, 1);
-    this.#add(
+    this.#report(
       "W1 event before reply",
       "event after the reply that reflects it",
       event.line,
       watch!.due,
       event.path,
       {
-        ops: [watch!.overdueBy, watch!.op, ...this.#writer(watch!.due)],
+        ops: [watch!.overdueBy, watch!.op, ...this.#causeOf(watch!.due)],
         summary:
-          `${this.#name(watch!.overdueBy)} came before the event ${describeEvent(event)}, ` +
+          `${this.#describe(watch!.overdueBy)} came before the event ${describeEvent(event)}, ` +
           `though its zxid reflects that change at ${hex(watch!.due)}.`,
       },
     );
@@ -349,20 +349,20 @@ class WatchCheck {
   }
 
   /** Events must come in the order of their changes, and not before the change was requested. */
-  #checkOrder(client: Client, event: Noted<WatchEvent>, zxid: number): void {
-    if (!client.catchingUp && zxid < client.told) {
-      this.#add("W2 events in order", "events out of order", event.line, zxid, event.path, {
-        ops: this.#writer(zxid),
+  #checkOrder(client: Client, event: WithLine<WatchEvent>, zxid: number): void {
+    if (!client.catchingUp && zxid < client.lastEventZxid) {
+      this.#report("W2 events in order", "events out of order", event.line, zxid, event.path, {
+        ops: this.#causeOf(zxid),
         summary:
           `${describeEvent(event)} tells of ${hex(zxid)} after an event that told ` +
-          `of ${hex(client.told)}.`,
+          `of ${hex(client.lastEventZxid)}.`,
       });
     }
 
-    client.told = Math.max(client.told, zxid);
-    const [writer] = this.#writer(zxid);
+    client.lastEventZxid = Math.max(client.lastEventZxid, zxid);
+    const [writer] = this.#causeOf(zxid);
     if (writer !== undefined && event.t < this.#history.operations.invoked[writer]!) {
-      this.#add(
+      this.#report(
         "C6 reads return only written values",
         "event from the future",
         event.line,
@@ -372,24 +372,31 @@ class WatchCheck {
           ops: [writer],
           summary:
             `${describeEvent(event)} came before its cause was asked for: ` +
-            `${this.#name(writer)}.`,
+            `${this.#describe(writer)}.`,
         },
       );
     }
   }
 
   /** Reports a reply that is older than a change that an event has already reported. */
-  #older(i: number, client: Client, line: number): void {
-    this.#add("W2 events in order", "reply from before an event", line, client.told, undefined, {
-      ops: [i, ...this.#writer(client.told)],
-      summary:
-        `${this.#name(i)} has zxid ${hex(this.#history.operations.zxid[i]!)}, ` +
-        `after an event on this connection had told of ${hex(client.told)}.`,
-    });
+  #reportOlderReply(i: number, client: Client, line: number): void {
+    this.#report(
+      "W2 events in order",
+      "reply from before an event",
+      line,
+      client.lastEventZxid,
+      undefined,
+      {
+        ops: [i, ...this.#causeOf(client.lastEventZxid)],
+        summary:
+          `${this.#describe(i)} has zxid ${hex(this.#history.operations.zxid[i]!)}, ` +
+          `after an event on this connection had told of ${hex(client.lastEventZxid)}.`,
+      },
+    );
   }
 
   /** Reports an event that no watch expects: of the wrong type, a duplicate, or without a watch. */
-  #unexpected(client: Client, event: Noted<WatchEvent>): void {
+  #reportUnexpected(client: Client, event: WithLine<WatchEvent>): void {
     const same = ({ type, path, zxid }: WatchEvent) =>
       type === event.type && path === event.path && (zxid === event.zxid || zxid < 0);
     const watching = [...client.watches.values()].filter((watch) => watch.concerns(event));
@@ -401,19 +408,19 @@ class WatchCheck {
     if (watching.length > 0 && !(zxid > 0 && client.recent.some(same))) {
       const due = watching[0]!.due;
       const expected = watching[0]!.describeNext();
-      this.#add("W5 events have the correct type", "event of the wrong kind", line, zxid, path, {
-        ops: [...ops, ...this.#writer(due)],
+      this.#report("W5 events have the correct type", "event of the wrong kind", line, zxid, path, {
+        ops: [...ops, ...this.#causeOf(due)],
         summary:
           `${describeEvent(event)} came, ` +
           `but what happened first after the watch was left is ${expected}.`,
       });
     } else if (client.recent.some(same)) {
-      this.#add("W3 one event per change", "event told twice", line, zxid, path, {
+      this.#report("W3 one event per change", "event told twice", line, zxid, path, {
         ops,
         summary: `${describeEvent(event)} came again, though no watch was left meanwhile.`,
       });
     } else {
-      this.#add("W3 one event per change", "event without a watch", line, zxid, path, {
+      this.#report("W3 one event per change", "event without a watch", line, zxid, path, {
         ops,
         summary: `${describeEvent(event)} came, though no watch waits for it.`,
       });
@@ -421,24 +428,24 @@ class WatchCheck {
   }
 
   /** Reports an overdue watch whose event never came. */
-  #lost(watch: Watch): void {
+  #reportLost(watch: Watch): void {
     const { completeLine } = this.#history.operations;
-    this.#add(
+    this.#report(
       "W4 no lost event",
       "lost event",
       completeLine[watch.overdueBy]!,
       watch.due,
       watch.path,
       {
-        ops: [watch.overdueBy, watch.op, ...this.#writer(watch.due)],
+        ops: [watch.overdueBy, watch.op, ...this.#causeOf(watch.due)],
         summary:
-          `${this.#name(watch.overdueBy)} reflects ${watch.describeNext()}, ` +
-          `but the watch left by ${this.#name(watch.op)} was never told.`,
+          `${this.#describe(watch.overdueBy)} reflects ${watch.describeNext()}, ` +
+          `but the watch left by ${this.#describe(watch.op)} was never told.`,
       },
     );
   }
 
-  #add(
+  #report(
     property: Property,
     anomaly: string,
     line: number,
@@ -462,13 +469,13 @@ class WatchCheck {
   /**
    * The operation that caused the change at `zxid`, as a list that is empty if it was not recorded.
    */
-  #writer(zxid: number): number[] {
+  #causeOf(zxid: number): number[] {
     const { zxids, op } = this.#timeline;
     const row = lowerBound(zxids, zxid);
     return zxids[row] === zxid && op[row]! >= 0 ? [op[row]!] : [];
   }
 
-  #name(i: number): string {
+  #describe(i: number): string {
     return describeOp(this.#history.operations, i);
   }
 }

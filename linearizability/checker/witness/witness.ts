@@ -12,7 +12,7 @@ import type { RunManifest } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
 import { isRead } from "../../history/operations.ts";
 import { type Doubt, Findings, type Violation } from "../violation.ts";
-import { resolveByTraces } from "./black-box.ts";
+import { resolveWithoutLogs } from "./black-box.ts";
 import { checkDigests } from "./digests.ts";
 import { checkInvariants } from "./invariants.ts";
 import { lowerBound, type MergedLog, mergeLogs } from "./merged-log.ts";
@@ -21,7 +21,7 @@ import { checkRealTime, checkSync } from "./real-time.ts";
 import { replay } from "./replay.ts";
 import { resolveByLog } from "./resolve.ts";
 import type { ServerLog } from "./server-log.ts";
-import { checkBrokenConnections, checkIntroductions, checkSessionOrder } from "./session-order.ts";
+import { checkBrokenConnections, checkLastZxidSeen, checkSessionOrder } from "./session-order.ts";
 import { checkSessions } from "./sessions.ts";
 import { Fate, type Timeline } from "./timeline.ts";
 import { WatchedChanges } from "./watched-changes.ts";
@@ -84,9 +84,9 @@ export function checkByWitness(history: History, options: WitnessOptions): Witne
     logs === null ? null : mergeLogs(logs, answeredIn(history), findings, root !== undefined);
   const timeline =
     log === null
-      ? resolveByTraces(history, findings, localSessions)
+      ? resolveWithoutLogs(history, findings, localSessions)
       : resolveByLog(history, log, findings, localSessions);
-  const observers = byPlace(history, timeline, (op) => timeline.fate[op] === Fate.observed);
+  const observers = sortedByZxid(history, timeline, (op) => timeline.fate[op] === Fate.observed);
   const reads = observers.filter((i) => isRead(history.operations.op[i]!));
   const changes = new WatchedChanges(history, timeline);
 
@@ -94,7 +94,7 @@ export function checkByWitness(history: History, options: WitnessOptions): Witne
   checkRealTime(history, timeline, observers, findings);
   checkSync(history, timeline, findings);
   checkSessionOrder(history, timeline, findings);
-  checkIntroductions(history, findings);
+  checkLastZxidSeen(history, findings);
   checkBrokenConnections(history, findings);
 
   // Rules 4, 5 and 9: answers match the reference tree. Watches can be judged only if the replay
@@ -133,12 +133,12 @@ function answeredIn({ operations, events }: History): (upTo: number) => number {
 }
 
 /** The indices of the `wanted` operations, sorted by their zxid. */
-function byPlace(
+function sortedByZxid(
   { operations }: History,
-  { place }: Timeline,
+  { orderedAt }: Timeline,
   wanted: (i: number) => boolean,
 ): Int32Array {
   const chosen: number[] = [];
   for (let i = 0; i < operations.count; i++) if (wanted(i)) chosen.push(i);
-  return Int32Array.from(chosen).sort((a, b) => place[a]! - place[b]! || a - b);
+  return Int32Array.from(chosen).sort((a, b) => orderedAt[a]! - orderedAt[b]! || a - b);
 }

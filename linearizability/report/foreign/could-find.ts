@@ -14,45 +14,45 @@ const BUDGET = 20_000;
 const MAX_VALUES = 4;
 
 /**
- * Returns the first few values that the operation with the index `asked` can find in a legal order
+ * Returns the first few values that the operation with the index `probed` can find in a legal order
  * of the others, and the order that leads to the first. Both are empty if the others have no legal
  * order.
  */
 export function couldFind(
   operations: readonly ForeignOperation[],
-  asked: number,
+  probed: number,
   model: ModelName,
 ): { readonly values: readonly State[]; readonly order: readonly number[] } {
   const entries = operations
     .map(entryOf)
-    .map((entry) => (entry.op === asked ? { ...entry, pure: true } : entry));
+    .map((entry) => (entry.op === probed ? { ...entry, pure: true } : entry));
 
   const values: State[] = [];
   let order: readonly number[] = [];
   while (values.length < MAX_VALUES) {
-    const looking = new Looking(modelOf(operations, model), asked, values);
-    const search = new Search(entries, looking);
+    const probe = new ProbingModel(modelOf(operations, model), probed, values);
+    const search = new Search(entries, probe);
     if (search.run(BUDGET) !== "valid") break;
 
     if (values.length === 0) order = search.order();
-    values.push(looking.found);
+    values.push(probe.found);
   }
   return { values, order };
 }
 
 /** The model with one change: the given operation accepts any new state and only records it. */
-class Looking implements Model {
+class ProbingModel implements Model {
   readonly #inner: ForeignModel;
-  readonly #asked: number;
+  readonly #probed: number;
   readonly #known: readonly State[];
   /** Applied entries in order. */
   readonly #applied: number[] = [];
 
   found: State = null;
 
-  constructor(inner: ForeignModel, asked: number, known: readonly State[]) {
+  constructor(inner: ForeignModel, probed: number, known: readonly State[]) {
     this.#inner = inner;
-    this.#asked = asked;
+    this.#probed = probed;
     this.#known = known;
   }
 
@@ -66,15 +66,15 @@ class Looking implements Model {
 
   apply(index: number): boolean {
     const { state } = this.#inner;
-    const fits = index === this.#asked ? !this.#known.includes(state) : this.#inner.apply(index);
+    const fits = index === this.#probed ? !this.#known.includes(state) : this.#inner.apply(index);
     if (!fits) return false;
 
-    if (index === this.#asked) this.found = state;
+    if (index === this.#probed) this.found = state;
     this.#applied.push(index);
     return true;
   }
 
   undo(): void {
-    if (this.#applied.pop() !== this.#asked) this.#inner.undo();
+    if (this.#applied.pop() !== this.#probed) this.#inner.undo();
   }
 }

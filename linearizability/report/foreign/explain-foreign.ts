@@ -65,7 +65,7 @@ export function explainForeign(
     `linearizability: no order explains all answers of ${nameOf(key)}.`,
     `Of its ${operations.length} operations these ${smallest.length} suffice${kvRemark}; ` +
       `lines are those of ${file}:`,
-    ...told(smallest, culprit),
+    ...listOperations(smallest, culprit),
     why,
   ];
 
@@ -79,7 +79,7 @@ function expectedOf(wrong: ForeignOperation, found: string): string {
   return `${describeRequest(wrong)} → fail, as it finds ${found}`;
 }
 
-function told(smallest: readonly ForeignOperation[], culprit: number): string[] {
+function listOperations(smallest: readonly ForeignOperation[], culprit: number): string[] {
   const lines = smallest.map((one, i) => {
     const mark = i === culprit ? "  ← this one cannot be" : "";
     return (

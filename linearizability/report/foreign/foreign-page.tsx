@@ -14,7 +14,7 @@ import {
 import type { ForeignOperation } from "../../checker/foreign/events.ts";
 import { Outcome } from "../../history/operations.ts";
 import { type LanesData, Rows, stripOf } from "../lanes.ts";
-import { whole } from "../numbers.ts";
+import { formatCount } from "../numbers.ts";
 import { documentOf, Head, Lanes, Order, type OrderRow, Smallest, Story } from "../page-parts.tsx";
 import type { Drawing } from "../small-diagram.tsx";
 import { type ForeignExplanation, linesOf } from "./explain-foreign.ts";
@@ -39,11 +39,11 @@ export function foreignPage(
   const about =
     `${file}, judged as ${model === "kv" ? "a key-value store" : "a register"}, ` +
     "each key by itself. Reads without an answer, and operations that failed, are left out.";
-  const told =
+  const kvRemark =
     model === "kv" ? " What others appended is cut out of the values that were read." : "";
   const how =
-    `Of ${whole(own.length)} operations these ${smallest.length} suffice: ` +
-    `judged alone they are refused, too, whatever the others did.${told}`;
+    `Of ${formatCount(own.length)} operations these ${smallest.length} suffice: ` +
+    `judged alone they are refused, too, whatever the others did.${kvRemark}`;
 
   return documentOf(
     `violation: ${file}`,
@@ -51,12 +51,12 @@ export function foreignPage(
       <Head
         verdict="violation"
         title={`Violation of linearizability: ${nameOf(broken.key)}`}
-        lead={`No order of its ${whole(own.length)} operations explains all answers.`}
+        lead={`No order of its ${formatCount(own.length)} operations explains all answers.`}
         tiles={[
-          [whole(operations), "operations"],
-          [whole(partitions), partitions === 1 ? "key" : "keys"],
-          [whole(own.length), "of this key"],
-          [whole(new Set(own.map(({ process }) => process)).size), "processes"],
+          [formatCount(operations), "operations"],
+          [formatCount(partitions), partitions === 1 ? "key" : "keys"],
+          [formatCount(own.length), "of this key"],
+          [formatCount(new Set(own.map(({ process }) => process)).size), "processes"],
         ]}
       >
         <p>{about}</p>
@@ -105,7 +105,7 @@ function drawingOf({ smallest, order, culprit }: ForeignExplanation): Drawing {
   });
 
   return {
-    lanes: processes.map((process) => ({ name: `process ${process}`, note: "" })),
+    lanes: processes.map((process) => ({ name: `process ${process}`, subtitle: "" })),
     bars,
     events: [],
     moments,

@@ -122,7 +122,7 @@ function legalHistory(seed: number, model: ModelName): ForeignOperation[] {
       process,
       f,
       key: "",
-      asked,
+      argument: asked,
       outcome,
       answer,
       call,

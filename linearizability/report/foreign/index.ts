@@ -84,13 +84,13 @@ function dataOf(
 /** Writes operations in the format of the input, one line per event. */
 function eventsOf(operations: readonly ForeignOperation[], format: Foreign["format"]): string[] {
   const events: { readonly at: number; readonly line: string }[] = [];
-  for (const { process, f, key, asked, answer, outcome, call, end } of operations) {
+  for (const { process, f, key, argument, answer, outcome, call, end } of operations) {
     const line = (type: string, value: Value): string =>
       format === "jepsen"
         ? `${process} :${type} :${f} ${printEdn(value)}`
         : `{:process ${process}, :type :${type}, ` +
           `:f :${f},${key && ` :key ${key},`} :value ${printEdn(value)}}`;
-    events.push({ at: call, line: line("invoke", asked) });
+    events.push({ at: call, line: line("invoke", argument) });
     if (end !== Number.POSITIVE_INFINITY) events.push({ at: end, line: line(outcome, answer) });
   }
   return events.sort((a, b) => a.at - b.at).map(({ line }) => line);

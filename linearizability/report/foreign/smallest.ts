@@ -19,11 +19,11 @@ const BUDGET = 20_000;
 
 /** Shrinks `all`, the operations of one key, which have no legal order. */
 export function smallestOf(all: readonly ForeignOperation[], model: ModelName): ForeignOperation[] {
-  const operations = firstWrong(all, model);
-  const seen: Seen =
-    model === "register" ? new SwappedValues(operations) : new JoinedTexts(operations);
+  const operations = shortestInvalidPrefix(all, model);
+  const sources: ValueSources =
+    model === "register" ? new RegisterSources(operations) : new AppendSources(operations);
   const deadline = performance.now() + MAX_MS;
-  const makers = operations.map((_, i) => seen.makersFor(i));
+  const writers = operations.map((_, i) => sources.writersFor(i));
 
   /** When writers are removed, operations that have seen their values are removed too. */
   const remaining = (kept: readonly number[], gone: (i: number) => boolean): number[] => {
@@ -31,7 +31,7 @@ export function smallestOf(all: readonly ForeignOperation[], model: ModelName): 
     let sizeBefore = -1;
     while (sizeBefore !== stays.size) {
       sizeBefore = stays.size;
-      for (const i of stays) if (!makers[i]!.every((maker) => stays.has(maker))) stays.delete(i);
+      for (const i of stays) if (!writers[i]!.every((writer) => stays.has(writer))) stays.delete(i);
     }
     return [...stays];
   };
@@ -42,17 +42,17 @@ export function smallestOf(all: readonly ForeignOperation[], model: ModelName): 
     const rest = remaining(kept, gone);
     if (rest.length === kept.length || isSpent()) return kept;
     checks++;
-    return searchOf(seen.told(rest), model).run(BUDGET) === "invalid" ? rest : kept;
+    return searchOf(sources.excerpt(rest), model).run(BUDGET) === "invalid" ? rest : kept;
   };
 
   const processes = [...new Set(operations.map(({ process }) => process))];
   const groups = processes.map((process) => (i: number) => operations[i]!.process === process);
   const kept = operations.map((_, i) => i);
-  return seen.told(shrink(kept, { groups, without, isSpent }));
+  return sources.excerpt(shrink(kept, { groups, without, isSpent }));
 }
 
 /** The shortest invalid prefix. Longer prefixes remain invalid, so it is found by binary search. */
-function firstWrong(
+function shortestInvalidPrefix(
   operations: readonly ForeignOperation[],
   model: ModelName,
 ): readonly ForeignOperation[] {
@@ -88,12 +88,12 @@ function until(operations: readonly ForeignOperation[], moment: number): Foreign
 }
 
 /** Which writes the operations of a model depend on. Operations are identified by their index. */
-interface Seen {
+interface ValueSources {
   /** The operations that must have happened for operation `i` to see its value. */
-  makersFor(i: number): readonly number[];
+  writersFor(i: number): readonly number[];
 
   /** These operations, changed as if there had been no others. */
-  told(kept: readonly number[]): ForeignOperation[];
+  excerpt(kept: readonly number[]): ForeignOperation[];
 }
 
 /**
@@ -101,10 +101,10 @@ interface Seen {
  * certainly overwritten before. If none is left, the last one is returned, since even a stale value
  * was written by somebody.
  */
-function lastMakers(
+function lastWriters(
   operations: readonly ForeignOperation[],
   reader: ForeignOperation,
-  makers: readonly number[],
+  writers: readonly number[],
   renews: (operation: ForeignOperation) => boolean,
 ): readonly number[] {
   let renewed = -1;
@@ -114,31 +114,33 @@ function lastMakers(
     }
   }
 
-  const last = makers.filter((i) => operations[i]!.end >= renewed);
-  return last.length > 0 ? last : makers.slice(-1);
+  const last = writers.filter((i) => operations[i]!.end >= renewed);
+  return last.length > 0 ? last : writers.slice(-1);
 }
 
 /** For a register, where each value was written by a single operation. */
-class SwappedValues implements Seen {
+class RegisterSources implements ValueSources {
   readonly #operations: readonly ForeignOperation[];
 
   constructor(operations: readonly ForeignOperation[]) {
     this.#operations = operations;
   }
 
-  makersFor(i: number): readonly number[] {
+  writersFor(i: number): readonly number[] {
     const reader = this.#operations[i]!;
-    const { f, asked, answer, end } = reader;
+    const { f, argument, answer, end } = reader;
     if (f === "write") return [];
 
-    const value = f === "read" ? answer : (asked as readonly Value[])[0]!;
-    const makers = this.#operations.flatMap((maker, at) => {
-      return at !== i && maker.call < end && canMake(maker) && madeBy(maker) === value ? [at] : [];
+    const value = f === "read" ? answer : (argument as readonly Value[])[0]!;
+    const writers = this.#operations.flatMap((writer, at) => {
+      return at !== i && writer.call < end && canWrite(writer) && writtenBy(writer) === value
+        ? [at]
+        : [];
     });
-    return lastMakers(this.#operations, reader, makers, (one) => !isRead(one));
+    return lastWriters(this.#operations, reader, writers, (one) => !isRead(one));
   }
 
-  told(kept: readonly number[]): ForeignOperation[] {
+  excerpt(kept: readonly number[]): ForeignOperation[] {
     return kept.map((i) => this.#operations[i]!);
   }
 }
@@ -147,47 +149,49 @@ class SwappedValues implements Seen {
  * Whether an operation can write a value. A cas of a value to itself with an unknown result can be
  * ignored.
  */
-function canMake(operation: ForeignOperation): boolean {
-  const { f, outcome, asked } = operation;
+function canWrite(operation: ForeignOperation): boolean {
+  const { f, outcome, argument } = operation;
   if (isRead(operation)) return false;
-  return f === "write" || outcome === "ok" || (asked as readonly Value[])[0] !== madeBy(operation);
+  return (
+    f === "write" || outcome === "ok" || (argument as readonly Value[])[0] !== writtenBy(operation)
+  );
 }
 
-function madeBy({ f, asked }: ForeignOperation): Value {
-  return f === "write" ? asked : (asked as readonly Value[])[1]!;
+function writtenBy({ f, argument }: ForeignOperation): Value {
+  return f === "write" ? argument : (argument as readonly Value[])[1]!;
 }
 
 /**
  * For a value of a store that consists of appended texts. Texts that can be identified uniquely are
  * removed together with their writers.
  */
-class JoinedTexts implements Seen {
+class AppendSources implements ValueSources {
   readonly #operations: readonly ForeignOperation[];
   readonly #texts: readonly string[];
   readonly #canBeCut: readonly boolean[];
 
   constructor(operations: readonly ForeignOperation[]) {
     this.#operations = operations;
-    this.#texts = operations.map((one) => (isRead(one) ? "" : String(one.asked ?? "")));
+    this.#texts = operations.map((one) => (isRead(one) ? "" : String(one.argument ?? "")));
     const written = this.#texts.filter((_, i) => !isRead(operations[i]!));
     this.#canBeCut = operations.map(
       ({ f }, i) => f === "append" && isUnmistakable(this.#texts[i]!, written),
     );
   }
 
-  makersFor(i: number): readonly number[] {
+  writersFor(i: number): readonly number[] {
     const reader = this.#operations[i]!;
     if (!isRead(reader)) return [];
 
     const value = String(reader.answer ?? "");
-    const makers = this.#operations.flatMap((maker, at) => {
-      const isSeen = !isRead(maker) && !this.#canBeCut[at] && maker.call < reader.end;
+    const writers = this.#operations.flatMap((writer, at) => {
+      const isSeen = !isRead(writer) && !this.#canBeCut[at] && writer.call < reader.end;
       return isSeen && value.includes(this.#texts[at]!) ? [at] : [];
     });
-    return lastMakers(this.#operations, reader, makers, ({ f }) => f === "put");
+    return lastWriters(this.#operations, reader, writers, ({ f }) => f === "put");
   }
 
-  told(kept: readonly number[]): ForeignOperation[] {
+  excerpt(kept: readonly number[]): ForeignOperation[] {
     const stays = new Set(kept);
     const gone = this.#texts.filter((_, i) => this.#canBeCut[i] && !stays.has(i));
     return kept.map((i) => {

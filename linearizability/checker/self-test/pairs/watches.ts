@@ -8,11 +8,11 @@ import { each, type Pair } from "./pair.ts";
 
 interface Watched {
   /** Sets the watch after `create /a 0` and `create /a/c 0`. */
-  readonly leave: string;
+  readonly watch: string;
 
   /** A write that triggers the watch, and the event that it must cause. */
   readonly change: string;
-  readonly told: string;
+  readonly event: string;
 
   /** An event of the wrong kind. */
   readonly wrong: string;
@@ -23,86 +23,86 @@ interface Watched {
 
 const WATCHED: Readonly<Record<string, Watched>> = {
   "data, changed": {
-    leave: "get /a watch",
+    watch: "get /a watch",
     change: "set /a x",
-    told: "dataChanged /a",
+    event: "dataChanged /a",
     wrong: "deleted /a",
     again: "set /a y",
   },
   "data, deleted": {
-    leave: "get /b watch",
+    watch: "get /b watch",
     change: "delete /b",
-    told: "deleted /b",
+    event: "deleted /b",
     wrong: "dataChanged /b",
     again: "create /b 2",
   },
   "exists, changed": {
-    leave: "exists /a watch",
+    watch: "exists /a watch",
     change: "set /a x",
-    told: "dataChanged /a",
+    event: "dataChanged /a",
     wrong: "created /a",
     again: "set /a y",
   },
   "exists, created": {
-    leave: "exists /d watch",
+    watch: "exists /d watch",
     change: "create /d x",
-    told: "created /d",
+    event: "created /d",
     wrong: "dataChanged /d",
     again: "set /d y",
   },
   "children, a new one": {
-    leave: "ls /a watch",
+    watch: "ls /a watch",
     change: "create /a/d x",
-    told: "childrenChanged /a",
+    event: "childrenChanged /a",
     wrong: "dataChanged /a",
     again: "create /a/e x",
   },
   "children, one less": {
-    leave: "ls /a watch",
+    watch: "ls /a watch",
     change: "delete /a/c",
-    told: "childrenChanged /a",
+    event: "childrenChanged /a",
     wrong: "deleted /a",
     again: "create /a/e x",
   },
   "children, parent deleted": {
-    leave: "ls /b watch",
+    watch: "ls /b watch",
     change: "delete /b",
-    told: "deleted /b",
+    event: "deleted /b",
     wrong: "childrenChanged /b",
     again: "create /b x",
   },
   "by a multi": {
-    leave: "get /a watch",
+    watch: "get /a watch",
     change: "multi check /b v0; set /a x",
-    told: "dataChanged /a",
+    event: "dataChanged /a",
     wrong: "deleted /a",
     again: "set /a y",
   },
   "persistent, data": {
-    leave: "addWatch /a persistent",
+    watch: "addWatch /a persistent",
     change: "set /a x",
-    told: "dataChanged /a",
+    event: "dataChanged /a",
     wrong: "deleted /a",
     again: "",
   },
   "persistent, children": {
-    leave: "addWatch /a persistent",
+    watch: "addWatch /a persistent",
     change: "create /a/d x",
-    told: "childrenChanged /a",
+    event: "childrenChanged /a",
     wrong: "dataChanged /a",
     again: "",
   },
   "recursive, itself": {
-    leave: "addWatch /a persistentRecursive",
+    watch: "addWatch /a persistentRecursive",
     change: "set /a x",
-    told: "dataChanged /a",
+    event: "dataChanged /a",
     wrong: "created /a",
     again: "",
   },
   "recursive, below": {
-    leave: "addWatch /a persistentRecursive",
+    watch: "addWatch /a persistentRecursive",
     change: "create /a/d x",
-    told: "created /a/d",
+    event: "created /a/d",
     wrong: "deleted /a/d",
     again: "",
   },
@@ -113,38 +113,38 @@ const GROUND = `
   1 create /a/c 0
   1 create /b 0`;
 
-const lost: Pair[] = each(WATCHED, (name, { leave, change, told }) => ({
+const lost: Pair[] = each(WATCHED, (name, { watch, change, event }) => ({
   name: `an event is never told: ${name}`,
   property: "W4",
   script: `${GROUND}
-    2 ${leave}
+    2 ${watch}
     1 ${change}
-    ~ 2 sees ${told}
+    ~ 2 sees ${event}
     2 get /a
     2 get /a`,
 }));
 
 /** For a server that drops events, in runs whose connections never break. */
-const lostAtClose: Pair[] = each(WATCHED, (name, { leave, change, told }) => ({
+const lostAtClose: Pair[] = each(WATCHED, (name, { watch, change, event }) => ({
   name: `an event is never told before the session is closed: ${name}`,
   property: "W4",
   script: `${GROUND}
-    2 ${leave}
+    2 ${watch}
     1 ${change}
-    ~ 2 sees ${told}
+    ~ 2 sees ${event}
     2 get /a
     2 close`,
 }));
 
-const late: Pair[] = each(WATCHED, (name, { leave, change, told }) => ({
+const late: Pair[] = each(WATCHED, (name, { watch, change, event }) => ({
   name: `an event comes after a reply that reflects it: ${name}`,
   property: "W1",
   script: `${GROUND}
-    2 ${leave}
+    2 ${watch}
     1 ${change} as w
-    ~ 2 sees ${told}
+    ~ 2 sees ${event}
     2 get /a
-    ! 2 sees ${told} @w
+    ! 2 sees ${event} @w
     2 get /a`,
 }));
 
@@ -153,28 +153,28 @@ const ownWrite: Pair[] = each(
     set: ["get /a watch", "set /a x", "dataChanged /a"],
     create: ["exists /d watch", "create /d x", "created /d"],
   },
-  (name, [leave, change, told]) => ({
+  (name, [watch, change, event]) => ({
     name: `a client hears of its own change after its answer: ${name}`,
     property: "W1",
     script: `${GROUND}
-      2 ${leave}
+      2 ${watch}
       2 ask ${change} as w
       order w
-      ~ 2 sees ${told} @w
+      ~ 2 sees ${event} @w
       answer w
-      ! 2 sees ${told} @w
+      ! 2 sees ${event} @w
       2 get /a`,
   }),
 );
 
-const twice: Pair[] = each(WATCHED, (name, { leave, change, told }) => ({
+const twice: Pair[] = each(WATCHED, (name, { watch, change, event }) => ({
   name: `an event is told twice: ${name}`,
   property: "W3",
   script: `${GROUND}
-    2 ${leave}
+    2 ${watch}
     1 ${change}
-    2 sees ${told}
-    ! 2 sees ${told}
+    2 sees ${event}
+    ! 2 sees ${event}
     2 get /a`,
 }));
 
@@ -187,25 +187,25 @@ function eventOf(change: string): string {
 
 const oneShot: Pair[] = Object.entries(WATCHED)
   .filter(([, { again }]) => again !== "")
-  .map(([name, { leave, change, told, again }]) => ({
+  .map(([name, { watch, change, event, again }]) => ({
     name: `a watch that has fired fires for the next change, too: ${name}`,
     property: "W3",
     script: `${GROUND}
-      2 ${leave}
+      2 ${watch}
       1 ${change}
-      2 sees ${told}
+      2 sees ${event}
       1 ${again} as w
       ! 2 sees ${eventOf(again)}
       2 get /a`,
   }));
 
-const wrongKind: Pair[] = each(WATCHED, (name, { leave, change, told, wrong }) => ({
+const wrongKind: Pair[] = each(WATCHED, (name, { watch, change, event, wrong }) => ({
   name: `an event of the wrong kind: ${name}`,
   property: name.startsWith("children") && wrong.startsWith("dataChanged") ? "W3" : "W5",
   script: `${GROUND}
-    2 ${leave}
+    2 ${watch}
     1 ${change}
-    ~ 2 sees ${told}
+    ~ 2 sees ${event}
     ! 2 sees ${wrong}
     2 get /a`,
 }));
@@ -300,14 +300,14 @@ const fromTheFuture: Pair[] = each(
     set: ["get /a watch", "set /a x", "dataChanged /a"],
     create: ["exists /d watch", "create /d x", "created /d"],
   },
-  (name, [leave, change, told]) => ({
+  (name, [watch, change, event]) => ({
     name: `an event is told before its cause was asked for: ${name}`,
     property: "C6",
     script: `${GROUND}
-      2 ${leave}
+      2 ${watch}
       1 ask ${change} as w
       order w
-      2 sees ${told} @w
+      2 sees ${event} @w
       ! asked w
       answer w
       2 get /a`,
@@ -318,15 +318,15 @@ const away: Pair[] = each(
   Object.fromEntries(
     Object.entries(WATCHED).filter(([name]) => !/persistent|recursive/.test(name)),
   ),
-  (name, { leave, change, told }) => ({
+  (name, { watch, change, event }) => ({
     name: `what happened while a client was away is not told when it is back: ${name}`,
     property: "W4",
     script: `${GROUND}
-      2 ${leave}
+      2 ${watch}
       2 lose
       1 ${change}
       2 connect s2
-      ~ 2 sees ${told} @-1
+      ~ 2 sees ${event} @-1
       2 get /a
       2 get /a`,
   }),
@@ -338,16 +338,16 @@ const back: Pair[] = each(
     "exists, created": WATCHED["exists, created"]!,
     children: WATCHED["children, a new one"]!,
   },
-  (name, { leave, change, told }) => ({
+  (name, { watch, change, event }) => ({
     name: `a watch set again on a new connection does not fire: ${name}`,
     property: "W4",
     script: `${GROUND}
-      2 ${leave}
+      2 ${watch}
       2 lose
       2 connect s3
       2 get /b
       1 ${change}
-      ~ 2 sees ${told}
+      ~ 2 sees ${event}
       2 get /b
       2 get /b`,
   }),
