@@ -103,7 +103,7 @@ export type Notification = Extract<ElectionEvent, { type: "NOTIFICATION" }>;
  * even if no known configuration has it. Otherwise neither of us could ever adopt the other's vote.
  * To be established, the candidate still needs the quorums that it knows of itself.
  */
-export function eligibleCandidates(context: ElectionContext, event: Notification): QuorumConfig {
+function eligibleCandidates(context: ElectionContext, event: Notification): QuorumConfig {
   const { quorum, self } = context;
   const { leader, zxid } = event.vote;
   const known =

@@ -4,7 +4,7 @@
  *
  * Zab never asks a server to give up a committed txn. If a leader does, a quorum has lost data: a
  * server came back with an empty or an old volume, and helped to elect one that lagged. The learner
- * may then have the last copy, so it stops instead (docs/decisions/0014).
+ * may then have the last copy, so it stops instead (docs/decisions/0014-repair-from-peers.md).
  */
 import { counterOf, type Epoch, epochOf, formatZxid, type Zxid } from "../vocabulary.ts";
 

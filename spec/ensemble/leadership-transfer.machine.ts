@@ -1,6 +1,7 @@
 /**
  * A leader passes the leadership to a follower, its *successor*, because an operator orders that or
- * because the server is being stopped. Apache ZooKeeper has nothing like it (docs/decisions/0011).
+ * because the server is being stopped. Apache ZooKeeper has nothing like it
+ * (docs/decisions/0011-one-txn-more-for-the-successor.md).
  *
  * The successor gets one txn more than all others, so it wins the election by the ordinary rules,
  * whatever its id is, and whether the servers are Zoetrope or Apache ZooKeeper. For Zab, this is a

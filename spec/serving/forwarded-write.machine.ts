@@ -3,9 +3,10 @@
  * a sync, or a *move*: the txn that records that a session continues on a new connection.
  *
  * Apache ZooKeeper closes every connection when a server loses its leader. Here the client stays
- * connected, and its request outlives the leader (docs/decisions/0009). The chart decides whether a
- * write may be sent to the next leader without taking effect twice. A *role* is the server's term
- * under one leader.
+ * connected, and its request outlives the leader
+ * (docs/decisions/0009-clients-stay-when-a-leader-goes.md). The chart decides whether a write may
+ * be sent to the next leader without taking effect twice. A *role* is the server's term under one
+ * leader.
  *
  * The chart is compiled to a table, so the state of a request is one integer. An event that a state
  * does not list does not concern that request. Diagram: docs/charts/forwarded-write.svg.

@@ -1,6 +1,7 @@
 /**
  * How a server renews the *leases* of its clients. A lease is the time for which the server knows
- * that a session cannot expire, and may therefore answer its client (docs/decisions/0009).
+ * that a session cannot expire, and may therefore answer its client
+ * (docs/decisions/0009-clients-stay-when-a-leader-goes.md).
  *
  * A client with the session timeout T believes in its session, and in its locks, until 2T/3 after
  * the last thing that it has received. A server that is cut off from the leader must not keep that

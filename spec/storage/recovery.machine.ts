@@ -390,8 +390,8 @@ export const recoveryMachine = recoverySetup.createMachine({
 
     cutting: {
       description:
-        "All data is valid. What the next start must not find is removed, one cut after the " +
-        "other: snapshots and txns after a TRUNC, temporary files, and an incomplete last record.",
+        "All data is valid. What the next start must not find is removed: " +
+        "snapshots and txns after a TRUNC, temporary files, and an incomplete last record.",
       always: [
         { guard: "hasCut", target: "removing" },
         { guard: "needsSnapshot", target: "creating" },

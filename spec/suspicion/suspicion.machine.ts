@@ -1,7 +1,7 @@
 /**
  * Whether a server trusts its leader and its disk. A machine can freeze without closing a socket.
  * Apache ZooKeeper then waits for syncLimit; this chart replaces such a leader within about a
- * second, but keeps one that is merely slow (docs/decisions/0013).
+ * second, but keeps one that is merely slow (docs/decisions/0013-heartbeats-and-suspicion.md).
  *
  * Servers exchange a heartbeat once per *beat*, 100 ms by default. At each beat a server draws a
  * *verdict* from the heartbeats of the others (cluster-view.ts), and sends it to this chart if it

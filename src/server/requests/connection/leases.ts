@@ -1,6 +1,6 @@
 /**
  * Renews the leases of a server's clients, by running the lease-renewal chart
- * (spec/serving/lease-renewal.machine.ts, docs/decisions/0009).
+ * (spec/serving/lease-renewal.machine.ts, docs/decisions/0009-clients-stay-when-a-leader-goes.md).
  *
  * A client believes in its session, and in its locks, for as long as its server answers it. But
  * only the leader expires sessions, and a server may be cut off from the leader. So a server

@@ -9,7 +9,7 @@
  *   has a new connection, so that all servers stop taking writes from older ones.
  *
  * The requests go to the *upstream*, which is this server's current role (leader, follower, ...).
- * docs/decisions/0009 gives the reasons for moves and leases.
+ * docs/decisions/0009-clients-stay-when-a-leader-goes.md gives the reasons for moves and leases.
  */
 import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
 import { required } from "../../../common/assert.ts";

@@ -1,7 +1,8 @@
 /**
  * Whether the writes of a connection are accepted. A client that loses a connection resumes its
  * session on a new one, and no write of the old connection may take effect after that
- * (docs/decisions/0009, "A session has one connection that writes"). Reads are never affected.
+ * (docs/decisions/0009-clients-stay-when-a-leader-goes.md, "A session has one connection that
+ * writes"). Reads are never affected.
  *
  * ```
  * granted  <──  unproven        overtaken
