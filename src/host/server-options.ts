@@ -38,7 +38,10 @@ export interface CommonServerOptions {
    */
   readonly serverId?: number | undefined;
 
-  /** Receives warnings, errors and other messages for the operator. By default nothing does. */
+  /**
+   * Receives warnings, errors and other messages for the operator. By default nothing does. If it
+   * throws, the server goes on, and the error becomes a warning of the process.
+   */
   readonly logger?: Logger | undefined;
 }
 

@@ -3,6 +3,8 @@
  * `zoetrope/testing` has an ensemble that needs neither.
  */
 import { resolve } from "node:path";
+import { messageOf } from "../common/errors.ts";
+import type { Logger } from "../common/io/environment.ts";
 import type { ParsedConfig } from "../server/config/config.ts";
 import { identify, readConfigFile, readSettings, withAbsolutePaths } from "./config/load-config.ts";
 import { type RunningServer, runServer } from "./server-host.ts";
@@ -47,7 +49,21 @@ export async function startServer(...args: [ServerOptions]): Promise<RunningServ
   const { config, warnings } = identify(readOptions(options), options.serverId);
 
   // The program may change its current directory while the server runs.
-  return runServer({ config: withAbsolutePaths(config), warnings }, options.logger ?? (() => {}));
+  return runServer({ config: withAbsolutePaths(config), warnings }, guarded(options.logger));
+}
+
+/**
+ * The server logs in the middle of its steps. An error of the program's logger must not leave such
+ * a step half done, so it becomes a warning of the process.
+ */
+function guarded(logger: Logger | undefined): Logger {
+  return (message) => {
+    try {
+      logger?.(message);
+    } catch (error) {
+      process.emitWarning(`The logger of startServer has thrown: ${messageOf(error)}`);
+    }
+  };
 }
 
 function readOptions(options: ServerOptions): ParsedConfig {

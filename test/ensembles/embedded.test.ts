@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
 import { connect } from "../../src/client/index.ts";
 import {
@@ -82,6 +82,22 @@ test("a standalone server keeps its data over a restart", async () => {
 
   await start({ settings });
   expect(await childrenAt(clientPort)).toEqual(["kept", "zookeeper"]);
+});
+
+test("a logger that throws does not disturb the server", async () => {
+  const emitWarning = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => emitWarning.mockRestore());
+  const [clientPort] = (await freePorts(1)) as [number];
+
+  await start({
+    settings: { ...COMMON, dataDir: temporaryFolder(), clientPort },
+    logger: () => {
+      throw new Error("no space for logs");
+    },
+  });
+  await create(clientPort, "/written");
+
+  expect(emitWarning).toHaveBeenCalledWith(expect.stringContaining("no space for logs"));
 });
 
 test("an ensemble of three keeps its data over a restart", async () => {
