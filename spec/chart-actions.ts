@@ -53,7 +53,7 @@ export function chartActions<TEffect extends Named>(): ChartActions<TEffect> {
  * A transition that allows an event in this state, and has it handled without the interpreter. It
  * must be the only transition for its event; src/common/charts/hot-table.ts checks that.
  * @param handler the name of the function that handles the event
- * @param implemented the actions of the proof that the handler may take
+ * @param implemented the steps of the proved protocol (spec/proof) that the handler may take
  */
 export function hot<const Name extends HandlerName>(handler: Name, ...implemented: ActionName[]) {
   return {

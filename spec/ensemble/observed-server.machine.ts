@@ -100,7 +100,7 @@ const observedSetup = setup({
     lookDelay: ({ context }) => context.look?.delayMs ?? 0,
     syncLimit: ({ context }) => context.syncLimitMs,
     // How long the followers are tried. The name of a delay appears in traces.
-    patience: TRY_FOLLOWERS_FOR_MS,
+    tryFollowersFor: TRY_FOLLOWERS_FOR_MS,
     searchInterval: INQUIRY_INTERVAL_MS,
     answerLimit: ANSWER_WITHIN_MS,
   },
@@ -151,7 +151,7 @@ const rootState = observedSetup.createStateConfig({
         "and the leader if there are none or all refuse for too long.",
       initial: "ready",
       exit: assign({ hasGivenUpOnFollowers: false }),
-      after: { patience: { actions: assign({ hasGivenUpOnFollowers: true }) } },
+      after: { tryFollowersFor: { actions: assign({ hasGivenUpOnFollowers: true }) } },
       on: { CHOSEN: { target: ".ready", actions: storeFollower } },
       states: {
         ready: {

@@ -33,7 +33,7 @@ function arrayOf(accepts: ArgumentType["accepts"]): ArgumentType["accepts"] {
 
 export const TEXT: ArgumentType = { description: "a string", accepts: isText };
 export const TEXTS: ArgumentType = { description: "an array of strings", accepts: arrayOf(isText) };
-export const WHOLE: ArgumentType = { description: "a whole number", accepts: Number.isInteger };
+export const INTEGER: ArgumentType = { description: "a whole number", accepts: Number.isInteger };
 export const OBJECT: ArgumentType = { description: "an object", accepts: isObject };
 
 export const OBJECTS: ArgumentType = {

@@ -7,12 +7,12 @@ import {
   type ArgumentType,
   FLAG,
   FUNCTION,
+  INTEGER,
   MILLISECONDS,
   OBJECT,
   requireOptions,
   requireType,
   TEXT,
-  WHOLE,
 } from "./arguments.ts";
 import { parseConnectString } from "./connection/connect-string.ts";
 import { ConnectionCore } from "./connection/connection-core.ts";
@@ -94,13 +94,13 @@ export interface ClientOptions {
 }
 
 const OPTIONS: Readonly<Record<keyof ClientOptions, ArgumentType>> = {
-  sessionTimeoutMs: WHOLE,
+  sessionTimeoutMs: INTEGER,
   renewSession: FLAG,
   localExpiry: FLAG,
   holdsRequests: FLAG,
   readOnly: FLAG,
   shuffle: FLAG,
-  maxFrameBytes: WHOLE,
+  maxFrameBytes: INTEGER,
   backoff: OBJECT,
   tls: OBJECT,
   sasl: OBJECT,

@@ -11,6 +11,7 @@ import {
   ACL,
   type ArgumentType,
   FLAG,
+  INTEGER,
   OBJECT,
   type OptionTypes,
   oneOf,
@@ -18,7 +19,6 @@ import {
   requireType,
   TEXT,
   VERSION,
-  WHOLE,
 } from "./arguments.ts";
 import { withChroot } from "./replies.ts";
 
@@ -127,7 +127,7 @@ export const CREATE_OPTIONS: OptionTypes = {
   ephemeral: FLAG,
   sequential: FLAG,
   container: FLAG,
-  ttlMs: WHOLE,
+  ttlMs: INTEGER,
 };
 
 const OP_TYPE = oneOf("create", "delete", "setData", "check");

@@ -22,6 +22,7 @@ import {
   ACL,
   FLAG,
   FUNCTION,
+  INTEGER,
   LIMITS,
   OBJECTS,
   oneOf,
@@ -31,7 +32,6 @@ import {
   TEXT,
   TEXTS,
   VERSION,
-  WHOLE,
 } from "./arguments.ts";
 import type { Loop } from "./async-queue.ts";
 import { Request } from "./connection/request.ts";
@@ -465,7 +465,12 @@ export class ZooKeeper extends ClientSession {
    * @throws ReconfigDisabled, ReconfigInProgress, NewConfigNoQuorum, BadVersion, NoAuth
    */
   reconfig(options: ReconfigOptions): Promise<DataResult> {
-    requireOptions(options, { joining: TEXTS, leaving: TEXTS, members: TEXTS, fromVersion: WHOLE });
+    requireOptions(options, {
+      joining: TEXTS,
+      leaving: TEXTS,
+      members: TEXTS,
+      fromVersion: INTEGER,
+    });
     const { joining, leaving, members, fromVersion = -1 } = options;
 
     const list = (servers: readonly string[] | undefined): string | null =>

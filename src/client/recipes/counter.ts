@@ -4,7 +4,7 @@
  * DistributedAtomicInteger and SharedCount.
  */
 import type { Acl } from "../../../spec/vocabulary.ts";
-import { ACL, oneOf, requireOptions, requireType, WHOLE } from "../arguments.ts";
+import { ACL, INTEGER, oneOf, requireOptions, requireType } from "../arguments.ts";
 import { NoNode } from "../errors.ts";
 import type { WaitOptions } from "../limit.ts";
 import { OPEN_ACL } from "../operations.ts";
@@ -58,7 +58,7 @@ export class Counter {
    * @returns the new value
    */
   add(amount: number, options: WaitOptions = {}): Promise<number> {
-    requireType("amount", amount, WHOLE);
+    requireType("amount", amount, INTEGER);
     return this.update((value) => value + amount, options);
   }
 

@@ -24,7 +24,7 @@ export interface Site {
    * Whether programs may use any other name too, as scrapers and load balancers do. Browsers never
    * may.
    */
-  readonly aliases: boolean;
+  readonly allowsOtherNames: boolean;
 }
 
 /**
@@ -47,14 +47,14 @@ export function siteOf(
   return {
     names: names.map((name) => name.toLowerCase()),
     origins,
-    aliases: !isLoopback(address ?? ""),
+    allowsOtherNames: !isLoopback(address ?? ""),
   };
 }
 
 /** Why the request is refused as one that a page of another site may have caused; null if not. */
 export function foreignPageRefusal(
   headers: IncomingHttpHeaders,
-  { names, origins, aliases }: Site,
+  { names, origins, allowsOtherNames }: Site,
 ): string | null {
   const { host, origin, "sec-fetch-site": fetchSite, "user-agent": agent = "" } = headers;
 
@@ -71,7 +71,7 @@ export function foreignPageRefusal(
   }
 
   const isBrowser = origin !== undefined || fetchSite !== undefined || agent.startsWith("Mozilla/");
-  if (!isBrowser && (aliases || host === undefined)) return null;
+  if (!isBrowser && (allowsOtherNames || host === undefined)) return null;
 
   // After a DNS rebinding, the page has the same origin as this port, but under a foreign name.
   const name = nameIn(host);

@@ -14,7 +14,7 @@ import { LiveContext } from "../tls/live-context.ts";
 import { type HttpRoute, HttpService, type HttpsOptions } from "./http-service.ts";
 import { webClients } from "./web-clients.ts";
 
-const site = { names: [], origins: [], aliases: true };
+const site = { names: [], origins: [], allowsOtherNames: true };
 let counted = 0;
 
 const ROUTES: readonly HttpRoute[] = [

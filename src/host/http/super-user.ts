@@ -50,7 +50,7 @@ export function forSuperUser(
 
       // A password does not help on a connection that is not allowed at all.
       const connectionProblem =
-        foreignPageRefusal(headers, { ...site, aliases: false }) ??
+        foreignPageRefusal(headers, { ...site, allowsOtherNames: false }) ??
         missingTlsRefusal(caller.socket, view.config);
       const refusal =
         connectionProblem === null ? login.refusal : { status: 403, reason: connectionProblem };

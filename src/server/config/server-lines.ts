@@ -102,6 +102,7 @@ export class ServerLines {
     for (const { id } of this.servers) {
       const byte = id & 0xff;
 
+      // The error is about the key, so the line's value is left out.
       const fail = (expected: string) => this.#wrong(`server.${id}`, "…", expected);
       if (extendedTypes && byte === 0xff) {
         throw fail(

@@ -98,7 +98,7 @@ export class CommitMark {
     });
   }
 
-  /** Puts a token into the bucket if it is empty. */
+  /** Lets the next write pass the rate limit, so that the mark does not lag for long. */
   allowWrite(nowMs: number): void {
     this.#nextTokenMs = Math.min(this.#nextTokenMs, nowMs);
   }
@@ -118,8 +118,8 @@ export class CommitMark {
   }
 
   /**
-   * Removes the mark if it is beyond `zxid`. To be run before the log is cut there, which a master
-   * that lags behind this server may ask for.
+   * Removes the mark if it is beyond `zxid`. To be run before the log is cut there, which only
+   * happens to an observer: a follower that serves it in place of the leader may lag behind it.
    */
   *lowerTo(zxid: Zxid): Job {
     if (this.zxid <= zxid) return;

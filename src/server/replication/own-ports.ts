@@ -36,7 +36,7 @@ interface OpenPort {
    * Where the port was open before a reconfig moved it; null if it was not moved. The list is empty
    * if there is no address to go back to.
    */
-  readonly before: readonly Listen[] | null;
+  readonly previous: readonly Listen[] | null;
 }
 
 export class OwnPorts {
@@ -76,21 +76,21 @@ export class OwnPorts {
   /**
    * The port could not be opened. If a reconfig has moved it, its former address is used again: the
    * operator can correct the configuration while the server runs.
-   * @returns false if the port was not moved
+   * @returns whether the failure is handled; false if the port was not moved
    */
   failed(port: OwnPort, error: string): boolean {
-    const { at, before } = this.#open.get(port) ?? { at: [], before: null };
-    if (before === null) return false;
+    const { at, previous } = this.#open.get(port) ?? { at: [], previous: null };
+    if (previous === null) return false;
 
     const message = `cannot open the ${port} port at its new address ${textOf(at)}: ${error}`;
-    if (before.length === 0) {
+    if (previous.length === 0) {
       this.#options.logger({ level: "error", message });
     } else {
       this.#options.logger({
         level: "error",
-        message: `${message}. It stays at ${textOf(before)}`,
+        message: `${message}. It stays at ${textOf(previous)}`,
       });
-      this.#move(port, before, []);
+      this.#move(port, previous, []);
     }
 
     return true;
@@ -102,13 +102,13 @@ export class OwnPorts {
     return at === undefined ? null : { host: at.host, port: at.number };
   }
 
-  #move(port: OwnPort, to: readonly Listen[], before: readonly Listen[]): void {
+  #move(port: OwnPort, to: readonly Listen[], previous: readonly Listen[]): void {
     this.#options.effects().push({ type: "unlisten", port });
-    this.#listen(port, to, before);
+    this.#listen(port, to, previous);
   }
 
-  #listen(port: OwnPort, at: readonly Listen[], before: readonly Listen[] | null): void {
-    this.#open.set(port, { at, before });
+  #listen(port: OwnPort, at: readonly Listen[], previous: readonly Listen[] | null): void {
+    this.#open.set(port, { at, previous });
     this.#options.effects().push(...at);
   }
 

@@ -49,6 +49,7 @@ function ruleOf(match: RegExpExecArray): Rule | null {
   const references = [...format.matchAll(/\$(\d*)/g)].map(([, number]) => number);
   if (references.some((number) => number === "" || Number(number) > components)) return null;
 
+  // Each is null if the rule has no such part, and undefined if the part is malformed.
   const filter = filterText === undefined ? null : compile(`^(?:${filterText})$`);
   const pattern = patternText === undefined ? null : compile(patternText, flags);
   if (filter === undefined || pattern === undefined) return null;
