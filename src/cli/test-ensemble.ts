@@ -176,7 +176,7 @@ function sessionId(text: string | undefined): SessionId {
 /** Runs the command of a control request, and returns the status and body of the response. */
 async function answer(commands: Readonly<Record<string, Command>>, request: IncomingMessage) {
   // A web page in the user's browser can send requests to localhost too.
-  const allowedCallers = { names: ["localhost"], origins: [], aliases: false };
+  const allowedCallers = { names: ["localhost"], origins: [], allowsOtherNames: false };
   if (foreignPageRefusal(request.headers, allowedCallers) !== null) {
     return {
       status: 403,

@@ -135,7 +135,7 @@ function openAdminServer(settings: Settings): Promise<number> {
   const context = new LiveContext(config.quorumTls, "ssl.quorum.", ignore);
   context.close();
   const https = { context, required: true, needsCertificate: true };
-  const site = { names: [], origins: [], aliases: true };
+  const site = { names: [], origins: [], allowsOtherNames: true };
   const service = new HttpService({
     host: HOST,
     port: 0,

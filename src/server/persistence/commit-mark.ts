@@ -118,8 +118,8 @@ export class CommitMark {
   }
 
   /**
-   * Removes the mark if it is beyond `zxid`. To be run before the log is cut there, which only
-   * happens to an observer: a follower that serves it in place of the leader may lag behind it.
+   * Removes the mark if it is beyond `zxid`. To be run before the log is cut there, which can
+   * happen to an observer: a follower that serves it in place of the leader may lag behind it.
    */
   *lowerTo(zxid: Zxid): Job {
     if (this.zxid <= zxid) return;
