@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Starts, stops and asks one server, with the commands, variables, messages and exit codes of Apache ZooKeeper's zkServer.sh.
+# Starts, stops and queries one server, with the commands, variables, messages and exit codes of
+# Apache ZooKeeper's zkServer.sh.
 
 if [ "$1" = "--config" ]; then
   if [ ! -d "$2" ]; then echo "Error: $2 is not a directory" >&2; exit 1; fi
@@ -8,14 +9,17 @@ if [ "$1" = "--config" ]; then
 fi
 . "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/zkEnv.sh"
 
-# A name in the configuration folder, or a path.
+# The second argument is the name of a file in the configuration folder, or a path.
 if [ -n "$2" ]; then
   case "$2" in */*) ZOOCFG="$2" ;; *) ZOOCFG="${ZOOCFGDIR}/$2" ;; esac
 fi
 echo "Using config: $ZOOCFG" >&2
 
-# The value of a key: the last line of it.
-setting() { sed -n "s/^[[:space:]]*$1[[:space:]]*=[[:space:]]*\(.*[^[:space:]]\)[[:space:]]*$/\1/p" "${2:-$ZOOCFG}" 2>/dev/null | tail -n 1; }
+# setting KEY [FILE] prints the value of a key. If several lines set the key, the last one counts.
+setting() {
+  sed -n "s/^[[:space:]]*$1[[:space:]]*=[[:space:]]*\(.*[^[:space:]]\)[[:space:]]*$/\1/p" \
+    "${2:-$ZOOCFG}" 2>/dev/null | tail -n 1
+}
 
 # The server takes its properties from these, and reports what is only for a JVM.
 export JVMFLAGS SERVER_JVMFLAGS ZOO_DATADIR_AUTOCREATE_DISABLE JMXPORT ZOOMAIN ZOO_LOG4J_PROP
@@ -29,16 +33,19 @@ needs_data_dir() {
   if [ -z "$DATADIR" ]; then echo "dataDir is not set in $ZOOCFG" >&2; exit 1; fi
 }
 
-# Whether the process in the pid file is a server that uses this directory. After a crash or a reboot, another process
-# may have the same pid.
+# Whether the process in the pid file is a server that uses this directory. After a crash or a
+# reboot, another process may have the same pid.
 running() {
   local pid line
   pid="$(cat "$ZOOPIDFILE" 2>/dev/null)"
   kill -0 "$pid" 2>/dev/null || return 1
+
   line="$({ tr '\0' ' ' <"/proc/$pid/cmdline" || ps -o args= -p "$pid"; } 2>/dev/null)"
   line="${line%"${line##*[![:space:]]}"}"
   case "$line" in *"zoetrope server "* | *org.apache.zookeeper.server.*) ;; *) return 1 ;; esac
-  # The last argument is the configuration file. If it cannot be read, the process is assumed to be this server.
+
+  # The last argument is the configuration file. If it cannot be read, the process is assumed to be
+  # this server.
   [ "$(setting dataDir "${line##* }")" = "$DATADIR" ] || [ ! -r "${line##* }" ]
 }
 
@@ -46,9 +53,13 @@ start() {
   needs_data_dir
   printf 'Starting zookeeper ... '
   if running; then echo "already running as process $(cat "$ZOOPIDFILE")."; exit 1; fi
+
   mkdir -p "$ZOO_LOG_DIR" "$(dirname "$ZOOPIDFILE")"
-  nohup "${COMMAND[@]}" >"${ZOO_LOG_DIR}/${ZOO_LOG_FILE:-zookeeper-${USER:-$(id -un 2>/dev/null)}-server-$(hostname).out}" 2>&1 </dev/null &
+  local log="$ZOO_LOG_FILE"
+  log="${log:-zookeeper-${USER:-$(id -un 2>/dev/null)}-server-$(hostname).out}"
+  nohup "${COMMAND[@]}" >"${ZOO_LOG_DIR}/${log}" 2>&1 </dev/null &
   echo $! >"$ZOOPIDFILE"
+
   sleep 1
   if ! running; then echo "FAILED TO START"; exit 1; fi
   echo STARTED
@@ -57,7 +68,11 @@ start() {
 stop() {
   needs_data_dir
   printf 'Stopping zookeeper ... '
-  if [ ! -f "$ZOOPIDFILE" ]; then echo "no zookeeper to stop (could not find file $ZOOPIDFILE)"; return; fi
+  if [ ! -f "$ZOOPIDFILE" ]; then
+    echo "no zookeeper to stop (could not find file $ZOOPIDFILE)"
+    return
+  fi
+
   if running; then kill "$(cat "$ZOOPIDFILE")"; fi
   rm -f "$ZOOPIDFILE"
   echo STOPPED
@@ -72,11 +87,14 @@ own_client_address() {
   case "$line" in *\;*) echo "${line##*;}" ;; esac
 }
 
-ask() { # HOST PORT SSL WORD
+# ask HOST PORT SSL WORD sends a four-letter word to the server and prints the answer.
+ask() {
   if [ "$3" = true ]; then
-    printf '%s' "$4" | timeout 5 openssl s_client -quiet -connect "$1:$2" $CLIENT_SSL_OPTIONS 2>/dev/null
+    printf '%s' "$4" |
+      timeout 5 openssl s_client -quiet -connect "$1:$2" $CLIENT_SSL_OPTIONS 2>/dev/null
   else
-    timeout 5 bash -c 'exec 3<>"/dev/tcp/$0/$1" && printf %s "$2" >&3 && cat <&3' "$1" "$2" "$4" 2>/dev/null
+    timeout 5 bash -c 'exec 3<>"/dev/tcp/$0/$1" && printf %s "$2" >&3 && cat <&3' \
+      "$1" "$2" "$4" 2>/dev/null
   fi
 }
 
@@ -94,9 +112,14 @@ status() {
     host="$(setting secureClientPortAddress)"
     ssl=true
   fi
-  if [ -z "$port" ]; then echo "Client port not found in $ZOOCFG. The server may be listening to no client."; exit 1; fi
+  if [ -z "$port" ]; then
+    echo "Client port not found in $ZOOCFG. The server may be listening to no client."
+    exit 1
+  fi
+
   case "$host" in '' | 0.0.0.0 | '[::]' | ::) host=localhost ;; esac
   echo "Client port found: $port. Client address: $host. Client SSL: $ssl."
+
   answer="$(ask "$host" "$port" "$ssl" srvr | grep Mode)"
   if [ -z "$answer" ]; then echo "Error contacting service. It is probably not running."; exit 1; fi
   echo "$answer"
@@ -116,5 +139,8 @@ case "$1" in
   status) status ;;
   version) exec "$ZOETROPE" version ;;
   print-cmd) echo "JVMFLAGS='$JVMFLAGS' SERVER_JVMFLAGS='$SERVER_JVMFLAGS' ${COMMAND[*]}" ;;
-  *) echo "Usage: $0 [--config <conf-dir>] {start|start-foreground|stop|version|restart|status|print-cmd} [<conf-file>]" >&2 ;;
+  *)
+    echo "Usage: $0 [--config <conf-dir>]" \
+      "{start|start-foreground|stop|version|restart|status|print-cmd} [<conf-file>]" >&2
+    ;;
 esac

@@ -1,4 +1,8 @@
-"""kazoo_client.py ADDRESS KIND OUTSTANDING BYTES WARM_MS MEASURED_MS: prints kazoo's speed as JSON, like javascript-client."""
+"""Prints kazoo's speed as JSON, like javascript-client.
+
+Usage: kazoo_client.py ADDRESS KIND OUTSTANDING BYTES WARM_MS MEASURED_MS
+"""
+
 import json
 import sys
 import threading
@@ -24,7 +28,7 @@ def replied(result):
 
 
 def run(ms):
-    """Sends for `ms` milliseconds; returns the number of replies, the time in s and the CPU time in s."""
+    """Sends for `ms` milliseconds. Returns the number of replies, seconds and CPU seconds."""
     before, began, cpu = answered, time.monotonic(), time.process_time()
     while time.monotonic() - began < ms / 1000:
         free.acquire()

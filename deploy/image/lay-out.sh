@@ -1,13 +1,22 @@
 #!/usr/bin/env bash
-# lay-out.sh TARGET: creates the files of one target of the Containerfile, at the paths that its original uses.
+# lay-out.sh TARGET creates the files of one target of the Containerfile, at the paths that the
+# original image uses.
 set -e
 package="$(npm root --global)/zoetrope" here="$(dirname "$(readlink -f "$0")")"
 
 # A container may run as any user.
 writable() { mkdir -p "$@" && chmod 777 "$@"; }
-tools() { for tool in "$@"; do command -v "$tool" >/dev/null || install "$here/tools.sh" "/usr/bin/$tool"; done; }
 
-for command in zkServer.sh zkCli.sh zkCleanup.sh zoetrope; do ln -sfn "$package/bin/$command" "/usr/local/bin/$command"; done
+# Installs tools.sh under each of these names, unless the image has such a command.
+tools() {
+  for tool in "$@"; do
+    command -v "$tool" >/dev/null || install "$here/tools.sh" "/usr/bin/$tool"
+  done
+}
+
+for command in zkServer.sh zkCli.sh zkCleanup.sh zoetrope; do
+  ln -sfn "$package/bin/$command" "/usr/local/bin/$command"
+done
 tools keytool
 
 case "$1" in
@@ -32,10 +41,13 @@ case "$1" in
   confluent)
     useradd --uid 1000 --non-unique --no-create-home appuser
     # Commands append settings to a template in /etc/confluent/docker.
-    writable /etc/kafka /etc/zookeeper/secrets /etc/confluent/docker /var/lib/zookeeper{,/data,/log} ~appuser
+    writable /etc/kafka /etc/zookeeper/secrets /etc/confluent/docker \
+      /var/lib/zookeeper{,/data,/log} ~appuser
     chmod +t /etc/confluent/docker
     tools zookeeper-server-start zookeeper-shell cub
-    for script in run configure launch; do install "$here/start-as.sh" "/etc/confluent/docker/$script"; done
+    for script in run configure launch; do
+      install "$here/start-as.sh" "/etc/confluent/docker/$script"
+    done
     # `configure` does its work.
     install /bin/true /etc/confluent/docker/ensure
     ;;

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# The scripts that start the server in Bitnami's image (run.sh) and in Confluent's (run, or configure and then launch).
+# Stands in for the scripts that start the server in Bitnami's image (run.sh) and in Confluent's
+# (run, or configure and then launch).
 case "$(basename "$0")" in
   configure) exec zoetrope container >/dev/null ;;
   launch) export ZOETROPE_CONFIGURED=yes ;;

@@ -19,7 +19,7 @@ interface Rule {
 
 const IGNORED = /(^|\/)(node_modules|build|dist|data|runs|coverage|\.git|package-lock\.json)$/;
 const TEXT =
-  /\.(tsx?|css|js|mjs|jsonc?|md|yml|yaml|sh|html|svg|cfg|service|txt|py|java)$|(^|\/)[^.]+$/;
+  /\.(tsx?|css|js|mjs|jsonc?|md|yml|yaml|sh|html|svg|cfg|service|txt|py|java|grit)$|(^|\/)[^.]+$/;
 const COMMENT = /(^\s*(\*|\/\*|# )|(^|\s)\/\/ ).*/;
 /** This file and its test contain what the rules forbid. */
 const SELF = "scripts/conventions/text.";

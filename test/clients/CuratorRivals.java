@@ -15,7 +15,9 @@ public class CuratorRivals {
   static CuratorFramework client;
 
   static void log(String path, String entry) throws Exception {
-    client.create().withMode(CreateMode.PERSISTENT_SEQUENTIAL).forPath(path + "-log/" + entry + " ");
+    client.create()
+        .withMode(CreateMode.PERSISTENT_SEQUENTIAL)
+        .forPath(path + "-log/" + entry + " ");
   }
 
   static void work(String path, String role) throws Exception {
@@ -57,12 +59,15 @@ public class CuratorRivals {
         led.await();
       }
       case "count" -> {
-        DistributedAtomicLong count = new DistributedAtomicLong(client, path, new RetryNTimes(10000, 0));
+        DistributedAtomicLong count =
+            new DistributedAtomicLong(client, path, new RetryNTimes(10000, 0));
         log(path, "got " + count.increment().postValue());
       }
-      case "take" -> log(path, "got " + new String(new SimpleDistributedQueue(client, path).take()));
+      case "take" ->
+          log(path, "got " + new String(new SimpleDistributedQueue(client, path).take()));
       case "barrier" -> {
-        DistributedDoubleBarrier barrier = new DistributedDoubleBarrier(client, path + "/" + round, 4);
+        DistributedDoubleBarrier barrier =
+            new DistributedDoubleBarrier(client, path + "/" + round, 4);
         log(path, "arrive " + round);
         barrier.enter();
         log(path, "enter " + round);
@@ -77,11 +82,14 @@ public class CuratorRivals {
     client.start();
     client.blockUntilConnected();
     System.out.println("ready");
+
     for (Scanner input = new Scanner(System.in); input.hasNextLine(); ) {
       String[] words = input.nextLine().split(" ");
       new Thread(() -> {
         try {
-          for (int round = 0; round < Integer.parseInt(words[2]); round++) play(words[0], words[1], round);
+          for (int round = 0; round < Integer.parseInt(words[2]); round++) {
+            play(words[0], words[1], round);
+          }
           System.out.println("finished");
         } catch (Exception error) {
           error.printStackTrace();

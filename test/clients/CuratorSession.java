@@ -14,7 +14,10 @@ import org.apache.curator.x.discovery.ServiceDiscovery;
 import org.apache.curator.x.discovery.ServiceDiscoveryBuilder;
 import org.apache.curator.x.discovery.ServiceInstance;
 
-/** Curator's part of curator.test.ts: prints each completed step, and continues after it has received a line. */
+/**
+ * Curator's part of curator.test.ts. It prints each completed step, and continues after it has
+ * received a line.
+ */
 public class CuratorSession {
   static final Scanner input = new Scanner(System.in);
 
@@ -24,7 +27,8 @@ public class CuratorSession {
   }
 
   public static void main(String[] args) throws Exception {
-    CuratorFramework client = CuratorFrameworkFactory.newClient(args[0], 10000, 10000, new RetryNTimes(10, 100));
+    CuratorFramework client =
+        CuratorFrameworkFactory.newClient(args[0], 10000, 10000, new RetryNTimes(10, 100));
     client.start();
 
     InterProcessMutex mutex = new InterProcessMutex(client, "/lock");
@@ -53,7 +57,8 @@ public class CuratorSession {
     semaphore.acquire();
     say("has the permit again");
 
-    DistributedAtomicLong count = new DistributedAtomicLong(client, "/count", new RetryNTimes(5, 10));
+    DistributedAtomicLong count =
+        new DistributedAtomicLong(client, "/count", new RetryNTimes(5, 10));
     say("counts " + count.add(5L).postValue());
 
     LeaderLatch latch = new LeaderLatch(client, "/latch", "curator");
@@ -77,7 +82,8 @@ public class CuratorSession {
     for (ServiceInstance<Void> instance : discovery.queryForInstances("web")) {
       say("found " + instance.getAddress() + ":" + instance.getPort());
     }
-    discovery.registerService(ServiceInstance.<Void>builder().name("api").address("10.0.0.9").port(99).build());
+    discovery.registerService(
+        ServiceInstance.<Void>builder().name("api").address("10.0.0.9").port(99).build());
     say("registered");
     input.nextLine();
     client.close();

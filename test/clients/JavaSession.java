@@ -20,8 +20,8 @@ import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.data.Stat;
 
 /**
- * Tests of the Java client library that the shell does not allow: multi, asynchronous pipelines, moving a session.
- * Usage: JavaSession HOSTS.
+ * Tests of the Java client library that the shell does not allow: multi, asynchronous pipelines,
+ * moving a session. Usage: JavaSession HOSTS.
  */
 public final class JavaSession {
     private final String hosts;
@@ -60,11 +60,13 @@ public final class JavaSession {
     private Client connect(long sessionId, byte[] password) throws Exception {
         CountDownLatch connected = new CountDownLatch(1);
         Watcher watcher = event -> {
-            if (event.getType() == EventType.None && event.getState() == KeeperState.SyncConnected) {
+            if (event.getType() == EventType.None
+                && event.getState() == KeeperState.SyncConnected) {
                 connected.countDown();
             }
             events.add(event);
         };
+
         Client client = sessionId == 0
             ? new Client(hosts, watcher)
             : new Client(hosts, watcher, sessionId, password);
@@ -80,9 +82,11 @@ public final class JavaSession {
             Op.check("/j", 1),
             Op.create("/j/gone", bytes(""), Ids.OPEN_ACL_UNSAFE, CreateMode.PERSISTENT),
             Op.delete("/j/gone", 0)));
-        check(((OpResult.CreateResult) results.get(1)).getPath().equals("/j/s-0000000000"), results);
+        String sequentialPath = ((OpResult.CreateResult) results.get(1)).getPath();
+        check(sequentialPath.equals("/j/s-0000000000"), results);
         check(((OpResult.SetDataResult) results.get(2)).getStat().getVersion() == 1, results);
         check(results.size() == 6 && zk.exists("/j/gone", false) == null, results);
+
         try {
             zk.multi(Arrays.asList(
                 Op.setData("/j", bytes("never"), -1),
@@ -96,7 +100,8 @@ public final class JavaSession {
             }
             check(codes.equals(Arrays.asList(0, -103, -2)), codes);
         }
-        check(new String(zk.getData("/j", false, null), StandardCharsets.UTF_8).equals("two"), "rolled back");
+        String value = new String(zk.getData("/j", false, null), StandardCharsets.UTF_8);
+        check(value.equals("two"), "rolled back");
         ok("multi");
     }
 
@@ -106,6 +111,7 @@ public final class JavaSession {
         List<Integer> versions = new ArrayList<>();
         List<Integer> wrong = new ArrayList<>();
         zk.create("/j/p", bytes(""), Ids.OPEN_ACL_UNSAFE, CreateMode.PERSISTENT);
+
         for (int i = 1; i <= count; i++) {
             int version = i;
             zk.setData("/j/p", bytes("value " + i), -1, (rc, path, context, stat) -> {
@@ -120,6 +126,7 @@ public final class JavaSession {
                 done.countDown();
             }, null);
         }
+
         check(done.await(60, TimeUnit.SECONDS), done.getCount());
         check(wrong.isEmpty() && versions.get(count - 1) == count, wrong);
         ok("pipeline");
@@ -130,9 +137,11 @@ public final class JavaSession {
         zk.getData("/j", true, null);
         zk.getChildren("/j", true);
         zk.exists("/j/later", true);
+
         zk.create("/j/later", bytes(""), Ids.OPEN_ACL_UNSAFE, CreateMode.PERSISTENT);
         await(EventType.NodeCreated, "/j/later");
         await(EventType.NodeChildrenChanged, "/j");
+
         zk.setData("/j", bytes("three"), -1);
         await(EventType.NodeDataChanged, "/j");
         zk.setData("/j", bytes("four"), -1);
@@ -149,6 +158,7 @@ public final class JavaSession {
         long id = zk.getSessionId();
         zk.getData("/j", true, null);
         events.clear();
+
         System.out.println("kill the server of session " + Long.toHexString(id));
         System.in.read();
         while (true) {
@@ -159,13 +169,15 @@ public final class JavaSession {
                 Thread.sleep(50);
             }
         }
+
         WatchedEvent event = events.poll(20, TimeUnit.SECONDS);
         check(event != null && event.getState() == KeeperState.Disconnected, event);
         event = events.poll(20, TimeUnit.SECONDS);
         check(event != null && event.getState() == KeeperState.SyncConnected, event);
         await(EventType.NodeDataChanged, "/j");
         check(zk.getSessionId() == id, "another session");
-        check(zk.exists("/j/s-0000000000", false).getEphemeralOwner() == id, "the ephemeral of a live session is gone");
+        check(zk.exists("/j/s-0000000000", false).getEphemeralOwner() == id,
+            "the ephemeral of a live session is gone");
         ok("survives its server");
     }
 
@@ -173,6 +185,7 @@ public final class JavaSession {
     private void moves() throws Exception {
         Client old = zk;
         old.leave();
+
         byte[] wrong = old.getSessionPasswd().clone();
         wrong[3] ^= 1;
         CountDownLatch expired = new CountDownLatch(1);
@@ -183,6 +196,7 @@ public final class JavaSession {
         }, old.getSessionId(), wrong);
         check(expired.await(20, TimeUnit.SECONDS), "a wrong password was taken");
         thief.close();
+
         zk = connect(old.getSessionId(), old.getSessionPasswd());
         zk.sync("/j", (rc, path, context) -> { }, null);
         Stat stat = zk.exists("/j/s-0000000000", false);
@@ -196,6 +210,7 @@ public final class JavaSession {
         // The client may be connected to another server, which may be behind.
         zk.sync("/j", (rc, path, context) -> { }, null);
         check(zk.exists("/j/s-0000000000", false) == null, "an ephemeral outlived its session");
+
         zk.delete("/j/p", 2000);
         zk.delete("/j/later", -1);
         zk.delete("/j", -1);

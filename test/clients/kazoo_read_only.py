@@ -1,4 +1,7 @@
-"""kazoo at a server without a quorum, unmodified: usage kazoo_read_only.py HOSTS. Prints "ok NAME" after each step."""
+"""Runs an unmodified kazoo against a server without a quorum. Prints "ok NAME" after each step.
+
+Usage: kazoo_read_only.py HOSTS
+"""
 
 import logging
 import sys
@@ -13,7 +16,7 @@ writable = threading.Event()
 
 
 @client.add_listener
-def heard(_):
+def on_state_change(_):
     if client.client_state == KeeperState.CONNECTED:
         writable.set()
 
@@ -21,7 +24,12 @@ def heard(_):
 client.start(timeout=20)
 assert client.client_state == KeeperState.CONNECTED_RO, client.client_state
 assert "zookeeper" in client.get_children("/")
-for write in (lambda: client.create("/b"), lambda: client.set("/zookeeper", b"2"), lambda: client.sync("/")):
+
+for write in (
+    lambda: client.create("/b"),
+    lambda: client.set("/zookeeper", b"2"),
+    lambda: client.sync("/"),
+):
     try:
         write()
     except NotReadOnlyCallError:
@@ -29,6 +37,7 @@ for write in (lambda: client.create("/b"), lambda: client.set("/zookeeper", b"2"
     raise AssertionError("a write was taken")
 assert client.exists("/b") is None
 print("ok read-only", flush=True)
+
 assert writable.wait(30), client.client_state
 client.create("/kazoo", ephemeral=True)
 print("ok writable", flush=True)

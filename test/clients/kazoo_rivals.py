@@ -10,7 +10,11 @@ LOCKS = {"lock": client.Lock, "read": client.ReadLock, "write": client.WriteLock
 
 
 class Announcing:
-    """kazoo watches `ready` only after it has created its node, and hangs if a round passes in between. So it arrives after that."""
+    """A client that announces its arrival only when the barrier lists the members.
+
+    kazoo watches `ready` only after it has created its node, and hangs if a round passes in
+    between. So the member counts as arrived only after that.
+    """
 
     def __init__(self, announce):
         self.announce = announce

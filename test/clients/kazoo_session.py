@@ -1,7 +1,8 @@
 """A full session with kazoo, unmodified: usage kazoo_session.py HOSTS.
 
-Every step prints "ok NAME"; the first wrong answer ends it with a traceback. When it prints "kill the server", whoever runs it
-kills the server that this client is connected to (and starts it again, or not) and then sends a line.
+Every step prints "ok NAME"; the first wrong answer ends the script with a traceback. When it prints
+"kill the server", the caller kills the server that this client is connected to (and may start it
+again), and then sends a line.
 """
 
 import logging
@@ -71,14 +72,17 @@ def create_and_read(zk):
     assert zk.create("/k", b"one") == "/k"
     raises(NodeExistsError, zk.create, "/k")
     data, stat = zk.get("/k")
-    assert data == b"one" and stat.version == 0 and stat.dataLength == 3 and stat.czxid == stat.mzxid
+    assert data == b"one" and stat.version == 0 and stat.dataLength == 3
+    assert stat.czxid == stat.mzxid
     assert zk.exists("/k") == stat
     assert zk.exists("/k/none") is None
+
     raises(NoNodeError, zk.get, "/k/none")
     raises(NoNodeError, zk.create, "/k/a/b")
     assert zk.create("/k/a/b", b"deep", makepath=True) == "/k/a/b"
     assert zk.create("/k/unicode-é-中", "é".encode()) == "/k/unicode-é-中"
     assert zk.get("/k/unicode-é-中")[0] == "é".encode()
+
     path, stat = zk.create("/k/c2", b"x", include_data=True)
     assert path == "/k/c2" and stat.numChildren == 0
     zk.create("/k/empty", b"")
@@ -109,9 +113,11 @@ def ephemeral_and_sequential(zk):
     zk.create("/k/e", b"", ephemeral=True)
     assert zk.exists("/k/e").ephemeralOwner == session_id
     raises(NoChildrenForEphemeralsError, zk.create, "/k/e/child")
+
     paths = [zk.create("/k/s-", sequence=True) for _ in range(3)]
     numbers = [int(path[-10:]) for path in paths]
     assert numbers == list(range(numbers[0], numbers[0] + 3)), paths
+
     other = connect()
     other.create("/k/other", ephemeral=True)
     gone = Events()
@@ -128,12 +134,15 @@ def watches(zk):
     zk.set("/k", b"w1")
     zk.set("/k", b"w2")
     events.wait((EventType.CHANGED, "/k"))
+
     zk.get_children("/k", watch=events)
     zk.create("/k/new")
     events.wait((EventType.CHILD, "/k"))
+
     assert zk.exists("/k/later", watch=events) is None
     zk.create("/k/later")
     events.wait((EventType.CREATED, "/k/later"))
+
     zk.get("/k/later", watch=events)
     zk.delete("/k/later")
     events.wait((EventType.DELETED, "/k/later"))
@@ -143,14 +152,17 @@ def data_and_children_watch(zk):
     values, lists = [], []
     zk.DataWatch("/k/new", lambda data, stat: values.append(data))
     zk.ChildrenWatch("/k/new", lambda names: lists.append(sorted(names)))
+
     zk.set("/k/new", b"1")
     eventually("the first value", lambda: values[-1:] == [b"1"])
     zk.set("/k/new", b"2")
     eventually("the second value", lambda: values[-1:] == [b"2"])
+
     zk.create("/k/new/x")
     eventually("one child", lambda: lists[-1:] == [["x"]])
     zk.create("/k/new/y")
     eventually("two children", lambda: lists[-1:] == [["x", "y"]])
+
     zk.delete("/k/new", recursive=True)
     eventually("the end", lambda: values[-1:] == [None])
 
@@ -163,8 +175,10 @@ def transactions(zk):
     t.create("/k/t/s-", sequence=True)
     t.delete("/k/empty")
     results = t.commit()
-    assert results[0] == "/k/t" and results[1].version == 1 and results[2] is True and results[4] is True, results
+    assert results[0] == "/k/t" and results[1].version == 1, results
+    assert results[2] is True and results[4] is True, results
     assert results[3].startswith("/k/t/s-") and zk.exists(results[3]), results
+
     t = zk.transaction()
     t.create("/k/u")
     t.check("/k/t", version=77)
@@ -180,10 +194,12 @@ def access_control(zk):
     acl = make_digest_acl("alice", "secret", all=True)
     zk.create("/k/private", b"p", acl=[acl])
     raises(NoAuthError, zk.get, "/k/private")
+
     zk.add_auth("digest", "alice:secret")
     assert zk.get("/k/private")[0] == b"p"
     acls, stat = zk.get_acls("/k/private")
     assert acls == [acl] and stat.aversion == 0
+
     zk.set_acls("/k/private", [acl, make_digest_acl("carol", "word", read=True)], version=0)
     carol = connect(auth_data=[("digest", "carol:word")])
     carol.sync("/k")
@@ -200,6 +216,7 @@ def recipes(zk):
     # The other client has deleted its node, perhaps through another server.
     zk.sync("/k/lock")
     assert mine.contenders() == ["mine"]
+
     got = threading.Event()
     waiter = threading.Thread(target=lambda: theirs.acquire(timeout=20) and got.set())
     waiter.start()
@@ -208,13 +225,16 @@ def recipes(zk):
     mine.release()
     assert got.wait(20)
     waiter.join()
+
     other.stop()
     assert mine.acquire(timeout=20), "a lock whose owner has left is free"
     mine.release()
+
     counter = zk.Counter("/k/counter")
     counter += 2
     counter -= 5
     assert counter.value == -3
+
     queue = zk.Queue("/k/queue")
     queue.put(b"first")
     queue.put(b"second")
@@ -237,9 +257,11 @@ def survives_its_server(zk):
     zk.create("/k/alive", ephemeral=True)
     values = []
     zk.DataWatch("/k", lambda data, stat: values.append(data))
+
     print("kill the server %s:%s" % zk._connection._socket.getpeername()[:2], flush=True)
     sys.stdin.readline()
     zk.retry(zk.get, "/k")
+
     eventually("a new connection", lambda: KazooState.CONNECTED in states)
     assert states[0] == KazooState.SUSPENDED and KazooState.LOST not in states, states
     assert zk.client_id[0] == session_id

@@ -18,7 +18,12 @@ zk = KazooClient(
 try:
     # start() reports a timeout if the refusal arrives before it has seen the connection.
     zk.start_async().wait(10)
-    acls = [make_acl("ip", "127.0.0.1", all=True), make_acl("x509", "CN=ann,O=Org\\, Inc,C=US", all=True), make_acl("sasl", "bob", all=True)]
+
+    acls = [
+        make_acl("ip", "127.0.0.1", all=True),
+        make_acl("x509", "CN=ann,O=Org\\, Inc,C=US", all=True),
+        make_acl("sasl", "bob", all=True),
+    ]
     for acl in acls:
         zk.create(f"/kazoo-{acl.id.scheme}", b"x" * 100_000, acl=[acl])
         assert len(zk.get(f"/kazoo-{acl.id.scheme}")[0]) == 100_000
