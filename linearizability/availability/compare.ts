@@ -12,7 +12,7 @@ import { straceLacks } from "../cluster/disk/strace.ts";
 import { apacheClassPath, apacheVersion } from "../cluster/installed.ts";
 import type { ServerKind } from "../cluster/launch.ts";
 import { systemOf } from "../cluster/system.ts";
-import { type Measurement, measure, needless, USUAL_LIMITS } from "./measure.ts";
+import { type Measurement, measure, needlessDisturbances, USUAL_LIMITS } from "./measure.ts";
 import type { Scenario } from "./scenarios.ts";
 
 export interface ComparisonPlan {
@@ -87,7 +87,7 @@ export async function compare(
       const cells = Object.values(COLUMNS).map((cell) => `${cell(ours)} : ${cell(theirs)}`);
       rows.push([name, ...cells]);
       found.push(
-        ...needless(scenario, ours, theirs).map(
+        ...needlessDisturbances(scenario, ours, theirs).map(
           (what) => `FOUND: ${name}: ${what}. To repeat it: ${repeat}`,
         ),
       );

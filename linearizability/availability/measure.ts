@@ -214,7 +214,7 @@ const FALSE_ALARMS = 1;
  * Compares `ours` with `theirs`, the measurement of an ensemble that detects failures by syncLimit
  * alone. Returns a sentence for each way in which ours is worse.
  */
-export function needless(
+export function needlessDisturbances(
   { silencesLeader }: Scenario,
   ours: Measurement,
   theirs: Measurement,

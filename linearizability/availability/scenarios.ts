@@ -45,7 +45,7 @@ export interface Scenario {
    * For the simulator: how long a read may wait, if that is less than the faults alone would
    * explain.
    */
-  readonly mostReadWaitMs?: number;
+  readonly maxReadWaitMs?: number;
 
   /** The clients' session timeout. Default 6000. */
   readonly sessionMs?: number;
@@ -159,7 +159,7 @@ export const SCENARIOS: readonly Scenario[] = [
     {
       name: "slow-disk",
       about: "syncs take 0.5 to 4 s",
-      mostReadWaitMs: 500,
+      maxReadWaitMs: 500,
       needsSlowDisks: true,
     },
     slowDisks([500, 4000], 8000),
@@ -260,7 +260,7 @@ export const SCENARIOS: readonly Scenario[] = [
   {
     name: "slow-move",
     about: "syncs take 1.5 s, and a follower is killed",
-    mostReadWaitMs: 3500,
+    maxReadWaitMs: 3500,
     needsSlowDisks: true,
     run: (stage) =>
       Promise.all([

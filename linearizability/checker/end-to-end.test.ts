@@ -41,7 +41,7 @@ const PLAN: RunPlan = {
     nemeses: ["kill-leader"],
   }),
   holdMs: 1000,
-  calmMs: 1500,
+  restMs: 1500,
   healMs: 1500,
   // Low enough for a busy machine.
   floors: { completed: 100, leaderChanges: 1 },

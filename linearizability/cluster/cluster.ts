@@ -81,7 +81,7 @@ export class Cluster extends Ensemble implements Testbed {
   readonly crashes: string[] = [];
 
   /** A clock that stops while a server, or this process with its clients, waits for a processor. */
-  readonly patienceMs = new CpuAdjustedClock(() => [
+  readonly timeoutClockMs = new CpuAdjustedClock(() => [
     process.pid,
     ...this.servers.filter(({ healthy }) => healthy).map(({ pid }) => pid),
   ]).nowMs;
@@ -164,7 +164,7 @@ export class Cluster extends Ensemble implements Testbed {
     await until(
       "every server to serve",
       async () => (await Promise.all(this.servers.map(serves))).every(Boolean),
-      { timeoutMs, everyMs: 100, nowMs: this.patienceMs },
+      { timeoutMs, everyMs: 100, nowMs: this.timeoutClockMs },
     );
   }
 

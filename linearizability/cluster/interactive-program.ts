@@ -56,7 +56,7 @@ export class InteractiveProgram implements AsyncDisposable {
   /** Sends a line and returns the first match in the output after it. */
   async say(line: string, answer: RegExp): Promise<RegExpExecArray> {
     this.tell(line);
-    return this.hears(answer, line);
+    return this.waitFor(answer, line);
   }
 
   /** Sends a line without waiting for an answer. */
@@ -67,7 +67,7 @@ export class InteractiveProgram implements AsyncDisposable {
   }
 
   /** Waits for output without sending anything. `after` is only for the message of a timeout. */
-  async hears(answer: RegExp, after = ""): Promise<RegExpExecArray> {
+  async waitFor(answer: RegExp, after = ""): Promise<RegExpExecArray> {
     const look = () => {
       const match = new RegExp(answer.source, answer.flags.replace("g", "")).exec(
         this.#output.slice(this.#read),

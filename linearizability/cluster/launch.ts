@@ -94,6 +94,7 @@ export function apacheLauncher(
 
 export interface CommandResult {
   readonly exitCode: number | undefined;
+
   /** Standard output and error, interleaved. */
   readonly output: string;
 }

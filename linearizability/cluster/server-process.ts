@@ -48,6 +48,7 @@ interface ServerProcessOptions {
 interface ServerEvents {
   started: [launch: Launch];
   line: [line: string];
+
   /** `expected`: whether the end was requested. */
   ended: [how: string, expected: boolean];
 }

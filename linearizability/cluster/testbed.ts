@@ -185,7 +185,7 @@ export interface Testbed {
   readonly repairsItself: boolean;
 
   /** A clock for time limits, which does not advance while the servers wait for a processor. */
-  patienceMs(): number;
+  timeoutClockMs(): number;
 
   readonly servers: readonly Machine[];
   readonly ids: readonly number[];

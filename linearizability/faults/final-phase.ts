@@ -91,7 +91,7 @@ async function readAll(client: RecordedClient): Promise<void> {
 /** Waits until all servers have applied the same txns. Returns a sentence if they do not. */
 async function sameZxid(cluster: Testbed): Promise<string[]> {
   const zxids = async () => Promise.all(cluster.servers.map((member) => cluster.lastZxid(member)));
-  const untilMs = cluster.patienceMs() + CAUGHT_UP_WITHIN_MS;
+  const untilMs = cluster.timeoutClockMs() + CAUGHT_UP_WITHIN_MS;
 
   // Until its first txn, a leader shows the beginning of its epoch.
   const differ = (all: (number | null)[]) =>
@@ -99,7 +99,7 @@ async function sameZxid(cluster: Testbed): Promise<string[]> {
 
   for (let last = await zxids(); differ(last); last = await zxids()) {
     await cluster.time.sleep(50);
-    if (cluster.patienceMs() <= untilMs) continue;
+    if (cluster.timeoutClockMs() <= untilMs) continue;
 
     const states = last.map(
       (zxid, index) => `server ${index + 1}: ${zxid === null ? "none" : `0x${zxid.toString(16)}`}`,

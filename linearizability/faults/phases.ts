@@ -27,7 +27,7 @@ const POLL_MS = 500;
 export interface Phases
   extends Pick<
     WorkloadContextOptions,
-    "seed" | "load" | "leastPerSecond" | "sessionMs" | "missingRequests"
+    "seed" | "load" | "minPerSecond" | "sessionMs" | "missingRequests"
   > {
   readonly cluster: Testbed;
   readonly recorder: Recorder;
@@ -91,8 +91,8 @@ export async function runPhases(phases: Phases): Promise<string[]> {
    */
   async function within<T>(promise: Promise<T>, what: string): Promise<T | null> {
     const late = Symbol("late");
-    const untilMs = cluster.patienceMs() + SETTLED_WITHIN_MS;
-    while (cluster.patienceMs() < untilMs) {
+    const untilMs = cluster.timeoutClockMs() + SETTLED_WITHIN_MS;
+    while (cluster.timeoutClockMs() < untilMs) {
       const outcome = await Promise.race([promise, cluster.time.sleep(POLL_MS).then(() => late)]);
       if (typeof outcome !== "symbol") return outcome;
     }

@@ -19,7 +19,7 @@ import { HISTORY_FILE, HISTORY_VERSION, MANIFEST_FILE, RunManifest } from "../hi
 import { recordLeftFiles } from "../history/run-folder.ts";
 import { EVERYTHING, NEMESES } from "../nemeses/index.ts";
 import { type Nemesis, NemesisContext } from "../nemeses/nemesis.ts";
-import { attemptStrike, everything, type Strike } from "../nemeses/strike.ts";
+import { attemptStrike, type Strike, strikeInParallel } from "../nemeses/strike.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import type { Workload, WorkloadContext } from "../workloads/workload-context.ts";
 import { runPhases, SERVING_WITHIN_MS } from "./phases.ts";
@@ -164,7 +164,7 @@ export async function run(options: RunOptions): Promise<RunResult> {
       signal,
       say,
       // A given ensemble gets no further clients when it is slow.
-      leastPerSecond: given ? 0 : MIN_PER_SECOND * plan.load,
+      minPerSecond: given ? 0 : MIN_PER_SECOND * plan.load,
       sessionMs: SESSION_MS,
       faults: (context) => injectFaults(options, { cluster, recorder, random, nemeses }, context),
     });
@@ -260,19 +260,19 @@ async function injectFaults(
   };
 
   await strike.rest(QUIET_MS);
-  const { holdMs, calmMs } = plan;
+  const { holdMs, restMs } = plan;
   if (plan.nemeses.includes(EVERYTHING)) {
-    await everything(nemeses, strike, {
+    await strikeInParallel(nemeses, strike, {
       forMs: untilMs - performance.now(),
       holdMs,
-      calmMs: calmMs / 3,
+      restMs: restMs / 3,
     });
   } else {
     const order = random.shuffled(nemeses);
     for (let turn = 0; order.length > 0 && !strike.over; turn++) {
-      if (performance.now() + holdMs + calmMs > untilMs) break;
+      if (performance.now() + holdMs + restMs > untilMs) break;
       await attemptStrike(strike, order[turn % order.length]!, holdMs);
-      await strike.rest(calmMs);
+      await strike.rest(restMs);
     }
   }
 

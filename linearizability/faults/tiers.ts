@@ -24,7 +24,7 @@ export interface RunPlan {
 
   /** Duration of a fault and of the pause after it. */
   readonly holdMs: number;
-  readonly calmMs: number;
+  readonly restMs: number;
 
   /** Duration of the load without faults before the end. */
   readonly healMs: number;
@@ -138,7 +138,7 @@ export const FAULT_SECONDS = 6.5;
 const holdMsOf = ({ faultSeconds = FAULT_SECONDS }: Asked): number => faultSeconds * 1000;
 
 /** The pause after each fault, and the time without faults at the end. */
-const CALM_MS = 7500;
+const REST_MS = 7500;
 const HEAL_MS = 8000;
 
 /** Duration in ms of the fault-free start, during which the normal throughput is measured. */
@@ -160,7 +160,7 @@ export function planRun(asked: Asked): RunPlan {
   return {
     ...asked,
     holdMs: holdMsOf(asked),
-    calmMs: CALM_MS,
+    restMs: REST_MS,
     healMs: HEAL_MS,
     floors: floorsOf(asked),
     command: `npm run faults -- ${quoted(...options, ...system.args)}`,
@@ -169,7 +169,7 @@ export function planRun(asked: Asked): RunPlan {
 
 /** Number of strikes, each followed by a pause, that fit into a run. */
 export function strikesIn(asked: Asked): number {
-  return Math.floor((asked.seconds * 1000 - QUIET_MS) / (holdMsOf(asked) + CALM_MS));
+  return Math.floor((asked.seconds * 1000 - QUIET_MS) / (holdMsOf(asked) + REST_MS));
 }
 
 /**

@@ -70,7 +70,7 @@ const reconfig: Nemesis = {
       [id],
       `server ${id} ${changesRole ? `made ${otherRole}` : "removed"} by reconfig, and back`,
       {
-        inject: () => reconfigured(context, member, change),
+        inject: () => sendReconfig(context, member, change),
         during: async () => {
           await context.hold(holdMs / 3);
           member.heldDown = true;
@@ -80,7 +80,7 @@ const reconfig: Nemesis = {
         },
         heal: async () => {
           startAll([member]);
-          await reconfigured(context, member, { joining: [line] });
+          await sendReconfig(context, member, { joining: [line] });
         },
       },
     );
@@ -91,7 +91,7 @@ const reconfig: Nemesis = {
  * Sends a reconfig to the servers other than `changed`, and repeats it until they accept it. They
  * refuse it, for example, until a new member has caught up.
  */
-async function reconfigured(
+async function sendReconfig(
   { cluster }: NemesisContext,
   changed: Machine,
   change: ReconfigOptions,

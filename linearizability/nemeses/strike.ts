@@ -63,12 +63,12 @@ export class FaultAdmission {
 
 /**
  * Injects faults of each kind in a sequence of its own, for the time `forMs`. A fault lasts about
- * `holdMs`, and is followed by a pause of about `calmMs`.
+ * `holdMs`, and is followed by a pause of about `restMs`.
  */
-export async function everything(
+export async function strikeInParallel(
   nemeses: readonly Nemesis[],
   strike: Strike,
-  { forMs, holdMs, calmMs }: { forMs: number; holdMs: number; calmMs: number },
+  { forMs, holdMs, restMs }: { forMs: number; holdMs: number; restMs: number },
 ): Promise<void> {
   const admission = new FaultAdmission();
   const untilMs = performance.now() + forMs;
@@ -85,7 +85,7 @@ export async function everything(
       } finally {
         leave();
       }
-      await strike.rest(calmMs * (0.3 + strike.random.next() * 1.4));
+      await strike.rest(restMs * (0.3 + strike.random.next() * 1.4));
     }
   });
   await Promise.all(sequences);

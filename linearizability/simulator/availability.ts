@@ -7,7 +7,12 @@
  * rule of their own: every client keeps trying, and no session may expire.
  */
 import assert from "node:assert/strict";
-import { type Measurement, measure, needless, USUAL_LIMITS } from "../availability/measure.ts";
+import {
+  type Measurement,
+  measure,
+  needlessDisturbances,
+  USUAL_LIMITS,
+} from "../availability/measure.ts";
 import { FROZEN_LEADER, SCENARIOS, type Scenario } from "../availability/scenarios.ts";
 import { Recorder } from "../faults/recorder.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
@@ -72,7 +77,7 @@ export async function disturbances(name: string, seed: number): Promise<string[]
 
   if (measured.elections !== 0) {
     const withoutHeartbeats = await measureSimulated(scenario, seed, "zoetrope.suspectAfter=0");
-    problems.push(...needless(scenario, measured, withoutHeartbeats));
+    problems.push(...needlessDisturbances(scenario, measured, withoutHeartbeats));
   }
 
   if (measured.expiredSessions > 0) {
@@ -81,7 +86,7 @@ export async function disturbances(name: string, seed: number): Promise<string[]
   if (scenario === FROZEN_LEADER && measured.writeWaitMs > MAX_FAILOVER_MS) {
     problems.push(`the leader was replaced after ${measured.writeWaitMs} ms`);
   }
-  if (measured.readWaitMs > (scenario.mostReadWaitMs ?? 2 * FAULT_MS)) {
+  if (measured.readWaitMs > (scenario.maxReadWaitMs ?? 2 * FAULT_MS)) {
     problems.push(`a read has waited for ${measured.readWaitMs} ms`);
   }
   return problems;

@@ -13,7 +13,7 @@ import { ACT_NAMES, type Schedule } from "./schedule.ts";
 import type { Outcome } from "./simulate.ts";
 
 /** Real time after which a run is given up. Most runs take 50 ms, and few more than 2 s. */
-const LONGEST_RUN_MS = 60_000;
+const MAX_RUN_MS = 60_000;
 
 export interface CampaignOptions {
   /** The first seed. */
@@ -24,7 +24,7 @@ export interface CampaignOptions {
   readonly focus: string | undefined;
 
   /** Whether to begin another run. `runs` is the number of runs that have begun. */
-  goesOn(runs: number): boolean;
+  shouldContinue(runs: number): boolean;
 
   /** Called for each run that violates a rule. */
   failed(schedule: Schedule, outcome: Outcome): void;
@@ -40,11 +40,11 @@ export class Campaign {
   /** The chart states that any run has reached. */
   readonly #states = new Set<string>();
 
-  async run({ from, threads, focus, goesOn, failed }: CampaignOptions): Promise<void> {
+  async run({ from, threads, focus, shouldContinue, failed }: CampaignOptions): Promise<void> {
     const work = async (): Promise<void> => {
       let worker: Worker | null = null;
 
-      while (goesOn(this.runs)) {
+      while (shouldContinue(this.runs)) {
         const schedule = scheduleOf(from + this.runs, { focus });
         this.runs++;
         worker ??= new Worker(new URL("./worker.js", import.meta.url), {
@@ -53,7 +53,7 @@ export class Campaign {
 
         worker.postMessage(schedule);
         const [outcome] = (await once(worker, "message", {
-          signal: AbortSignal.timeout(LONGEST_RUN_MS),
+          signal: AbortSignal.timeout(MAX_RUN_MS),
         }).catch((error: Error) => {
           // The thread hangs or has crashed, so the next run gets a new one.
           void worker!.terminate();
@@ -95,7 +95,7 @@ export const BROKEN_OFF = "RunEnds";
 function brokenOff(error: Error): Outcome {
   const detail =
     error.name === "AbortError"
-      ? `The run is in a loop, after ${LONGEST_RUN_MS / 1000} s.`
+      ? `The run is in a loop, after ${MAX_RUN_MS / 1000} s.`
       : String(error);
   return {
     failures: [{ name: BROKEN_OFF, detail }],

@@ -116,7 +116,7 @@ export class Endings {
 
   /** Cuts the power of all servers, because damage to a file may show only at the next start. */
   async outage(): Promise<void> {
-    this.#noteBriefFault();
+    this.#announceBriefFault();
     for (const server of this.#cluster.servers) server.cutPower();
     for (const server of this.#cluster.servers) server.start();
     await this.recovery();
@@ -150,7 +150,7 @@ export class Endings {
   }
 
   /** Tells the oracle that the time without faults has been interrupted. */
-  #noteBriefFault(): void {
+  #announceBriefFault(): void {
     const lift = this.#cluster.disturb();
     lift();
   }
@@ -172,9 +172,9 @@ export class Endings {
     });
     if (leftOut === undefined) return;
 
-    oracle.excuses.note(leftOut.id, "later epoch without heartbeats");
+    oracle.excuses.record(leftOut.id, "later epoch without heartbeats");
     if (oracle.excuses.covers(leftOut.id, "left out")) {
-      this.#noteBriefFault();
+      this.#announceBriefFault();
       void leader.kill();
       leader.start();
     }
@@ -193,13 +193,13 @@ export class Endings {
     cluster.oracle.verdict.require(
       "Progress",
       holds,
-      () => `${otherwise} within ${this.#withinMs} ms: ${whoWaits(cluster)}`,
+      () => `${otherwise} within ${this.#withinMs} ms: ${describeServers(cluster)}`,
     );
   }
 }
 
 /** For the message of a failure: one line for each server, with the state of its peer chart. */
-export function whoWaits({ servers }: SimulatedCluster): string {
+export function describeServers({ servers }: SimulatedCluster): string {
   const lines = servers.map(({ id, healthy, process: { server } }) => {
     if (server === null) return `server ${id} is down`;
 

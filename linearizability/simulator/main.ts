@@ -124,7 +124,7 @@ async function search(options: Options): Promise<number> {
     from,
     threads,
     focus,
-    goesOn: (begun) =>
+    shouldContinue: (begun) =>
       (keepGoing || failing.length === 0) &&
       (runs === undefined ? cpuSeconds() < seconds : begun < runs),
     failed: (schedule, outcome) => {

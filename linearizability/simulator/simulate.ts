@@ -28,7 +28,7 @@ import { type Workload, WorkloadContext } from "../workloads/workload-context.ts
 import { ACTS, ORDINARY_ACTS } from "./acts.ts";
 import { Coverage } from "./coverage.ts";
 import { Disaster } from "./disaster.ts";
-import { Endings, whoWaits } from "./endings.ts";
+import { describeServers, Endings } from "./endings.ts";
 import type { Failure } from "./oracle/rules.ts";
 import { RequestSource } from "./requests.ts";
 import {
@@ -49,7 +49,7 @@ import { WireClient } from "./wire-client.ts";
 const SMALL_SLICE_BYTES = 250;
 
 /** A run that takes more virtual time than this hangs. */
-const LONGEST_RUN_MS = 900_000;
+const MAX_RUN_MS = 900_000;
 
 /** Epochs shortly before one that has more digits, in decimal or in hexadecimal. */
 const OLD_EPOCHS = [8, 14, 18, 98, 254, 65_534];
@@ -186,8 +186,12 @@ class Simulation {
       });
 
     const isOver = () => hasEnded || verdict.failures.length > 0;
-    await this.#time.runUntilOrTimeout(isOver, LONGEST_RUN_MS).catch(this.#crashed);
-    verdict.require("Progress", isOver(), () => `the run does not end: ${whoWaits(this.#cluster)}`);
+    await this.#time.runUntilOrTimeout(isOver, MAX_RUN_MS).catch(this.#crashed);
+    verdict.require(
+      "Progress",
+      isOver(),
+      () => `the run does not end: ${describeServers(this.#cluster)}`,
+    );
 
     const { states } = this.#coverage;
     return { ...verdict, states, steps: this.#steps };
@@ -228,7 +232,7 @@ class Simulation {
       recorder: this.#recorder,
       sessionMs,
       load: 0.1,
-      leastPerSecond: 0,
+      minPerSecond: 0,
     };
     if (this.#workloads.length > 0) {
       await this.#runWorkloads(load, disaster);
@@ -330,7 +334,7 @@ class Simulation {
     if (endsAt === undefined) return endOfAll;
 
     const end = new AbortController();
-    void this.#time.sleep(LONGEST_RUN_MS, endOfAll).then(() => end.abort());
+    void this.#time.sleep(MAX_RUN_MS, endOfAll).then(() => end.abort());
     this.#cluster.oracle.ledger.watchers.add((txn) => {
       if (!end.signal.aborted && CUES[endsAt]!(txn)) end.abort(endsAt);
     });
@@ -474,7 +478,7 @@ class Simulation {
   async #runWorkloads(
     load: Pick<
       Parameters<typeof runPhases>[0],
-      "seed" | "cluster" | "recorder" | "sessionMs" | "load" | "leastPerSecond"
+      "seed" | "cluster" | "recorder" | "sessionMs" | "load" | "minPerSecond"
     >,
     disaster: Disaster | null,
   ): Promise<void> {
@@ -493,7 +497,8 @@ class Simulation {
       faults: (context) => this.#play(context, disaster),
     });
 
-    for (const finding of findings) verdict.fail("Progress", `${finding} ${whoWaits(cluster)}`);
+    for (const finding of findings)
+      verdict.fail("Progress", `${finding} ${describeServers(cluster)}`);
     lift();
     await this.#endings["clients vanish"]();
     this.#recorder.end();

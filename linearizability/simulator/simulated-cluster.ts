@@ -116,7 +116,7 @@ export class SimulatedCluster implements Testbed {
             this.oracle.ended(id);
             recorder.server({ server: id, state: expected ? "killed" : "exited", detail });
           },
-          reported: (_, { message, data }) =>
+          logged: (_, { message, data }) =>
             logged?.(`s${id}: ${message} ${data ? JSON.stringify(data) : ""}`),
         }),
     );
@@ -214,7 +214,7 @@ export class SimulatedCluster implements Testbed {
     return Math.floor(this.voters.length / 2) + 1;
   }
 
-  patienceMs(): number {
+  timeoutClockMs(): number {
     return this.time.nowMs();
   }
 
@@ -283,7 +283,7 @@ export class SimulatedCluster implements Testbed {
   }
 
   async probe({ id }: Machine, port: LinkKind, bytes: Buffer, forMs: number): Promise<void> {
-    if (port !== "client") this.oracle.excuses.note(id, "stranger", forMs);
+    if (port !== "client") this.oracle.excuses.record(id, "stranger", forMs);
     const stream = this.network.connect(`s${id}:${PORTS[port]}`, {
       host: "unknown",
       connected: () => stream.write(bytes),

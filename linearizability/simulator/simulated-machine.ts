@@ -53,7 +53,7 @@ export interface MachineOptions {
   ended(machine: SimulatedMachine, how: string, expected: boolean): void;
 
   /** The server has logged a message. */
-  reported(machine: SimulatedMachine, logMessage: LogMessage): void;
+  logged(machine: SimulatedMachine, logMessage: LogMessage): void;
   readonly traced: ((server: number, line: string) => void) | undefined;
 }
 
@@ -324,18 +324,18 @@ export class SimulatedMachine implements Machine {
 
     // An operation that a fault has delayed may end long after that fault.
     const slowForMs = this.#diskDelays.size > 0 ? 0 : this.#delayedUntilMs - time.nowMs();
-    oracle.excuses.note(this.id, "slow disk", slowForMs);
+    oracle.excuses.record(this.id, "slow disk", slowForMs);
     this.#isRepairing ||= logMessage.data?.["code"] === "DAMAGED";
 
-    oracle.reported(this.id, logMessage);
-    this.#options.reported(this, logMessage);
+    oracle.logged(this.id, logMessage);
+    this.#options.logged(this, logMessage);
   }
 
   /** The server has processed an input. Its effects have not been performed yet. */
   #stepped(server: Server, input: Input, effects: readonly Effect[]): void {
     const { oracle } = this.#options;
     if (input.type === "DISK_FAILED" && (input.code === "EIO" || input.code === "ENOSPC")) {
-      oracle.excuses.note(this.id, input.code);
+      oracle.excuses.record(this.id, input.code);
     }
 
     oracle.stepped(this.id);
@@ -353,7 +353,7 @@ export class SimulatedMachine implements Machine {
     if (hasRepaired) {
       this.isDamaged = false;
       this.#isRepairing = false;
-      oracle.excuses.note(this.id, "damage");
+      oracle.excuses.record(this.id, "damage");
     }
 
     for (const effect of effects) {
@@ -390,7 +390,7 @@ export class SimulatedMachine implements Machine {
     this.isDamaged = true;
     this.isTraceable = false;
     this.#isRepairing = false;
-    oracle.excuses.note(this.id, "damage", Number.POSITIVE_INFINITY);
+    oracle.excuses.record(this.id, "damage", Number.POSITIVE_INFINITY);
     if (this.excused === MAY_NOT_NOTICE) oracle.refinement.acceptFiles(this.id);
   }
 

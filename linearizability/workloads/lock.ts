@@ -34,7 +34,7 @@ export const lock: Workload = {
       const [[queue], [guarded]] = nodesOf(index);
       return several(ACTORS_PER_LOCK, (place) =>
         context.actor(`lock ${index} ${place}`, async (client, random) => {
-          const lease = await leased(context, client, queue);
+          const lease = await waitForLock(context, client, queue);
           if (lease === null) return;
 
           let writesLeft = random.int(1, 4);
@@ -68,7 +68,7 @@ function nodesOf(index: number): [queue: [string], guarded: [string]] {
 }
 
 /** Waits for the lock. Returns null if the load or the session ends first. */
-async function leased(
+async function waitForLock(
   context: WorkloadContext,
   client: RecordedClient,
   path: string,

@@ -19,7 +19,7 @@ const PER_SECOND = 18;
 const USES = 700;
 
 /** The paths of one set: flat `nodes` below `root`, and `branches` with children below `tree`. */
-class Ground {
+class NodeSet {
   readonly root: string;
   readonly tree: string;
   readonly nodes: readonly string[];
@@ -34,19 +34,19 @@ class Ground {
 }
 
 /** Hands out the current set of nodes, and replaces it after `USES` operations. */
-class Grounds {
+class NodeSets {
   #index = 0;
   #left = USES;
-  #current = new Ground(0);
+  #current = new NodeSet(0);
 
   /** Returns the current set of nodes, and counts this use. */
-  take(): Ground {
+  take(): NodeSet {
     if (this.#left > 0) {
       this.#left--;
     } else {
       this.#left = USES;
       this.#index++;
-      this.#current = new Ground(this.#index);
+      this.#current = new NodeSet(this.#index);
     }
     return this.#current;
   }
@@ -61,15 +61,15 @@ export const watch: Workload = {
   perSecond: 200,
   setUp: (_context, client) => prepare(client, [[ROOT]]),
   async run(context) {
-    const grounds = new Grounds();
+    const nodeSets = new NodeSets();
     const writers = context.crowd(WRITERS, (index) =>
       context.actor(`watch writer ${index}`, (client, random) =>
-        write(context, client, random, grounds),
+        write(context, client, random, nodeSets),
       ),
     );
     const watchers = context.crowd(WATCHERS, (index) =>
       context.actor(`watcher ${index}`, (client, random) =>
-        observe(context, client, random, grounds, index),
+        observe(context, client, random, nodeSets, index),
       ),
     );
     await Promise.all([writers, watchers]);
@@ -82,27 +82,27 @@ async function write(
   context: WorkloadContext,
   client: RecordedClient,
   random: Random,
-  grounds: Grounds,
+  nodeSets: NodeSets,
 ): Promise<void> {
   let value = 0;
-  let ground: Ground | null = null;
+  let nodeSet: NodeSet | null = null;
   await context.paced(PER_SECOND, random, client, async () => {
-    const current = grounds.take();
-    if (current !== ground) {
+    const current = nodeSets.take();
+    if (current !== nodeSet) {
       await layOut(client, current);
-      if (ground !== null) await clear(client, ground);
-      ground = current;
+      if (nodeSet !== null) await clear(client, nodeSet);
+      nodeSet = current;
     }
     await change(client, random, current, `${client.proc}.${++value}`);
   });
 }
 
 /** Creates the nodes. Only the first client succeeds; the others get an error that is ignored. */
-async function layOut({ zk }: RecordedClient, { root, tree, branches }: Ground): Promise<void> {
+async function layOut({ zk }: RecordedClient, { root, tree, branches }: NodeSet): Promise<void> {
   await Promise.all([root, tree, ...branches].map((path) => attempt(() => zk.create(path))));
 }
 
-async function clear({ zk }: RecordedClient, { nodes, branches }: Ground): Promise<void> {
+async function clear({ zk }: RecordedClient, { nodes, branches }: NodeSet): Promise<void> {
   const leaves = branches.flatMap((branch) => [0, 1, 2, 3].map((leaf) => `${branch}/n${leaf}`));
   await Promise.all(
     [...nodes, ...leaves, ...branches].map((path) => attempt(() => zk.delete(path))),
@@ -112,10 +112,10 @@ async function clear({ zk }: RecordedClient, { nodes, branches }: Ground): Promi
 async function change(
   { zk }: RecordedClient,
   random: Random,
-  ground: Ground,
+  nodeSet: NodeSet,
   data: string,
 ): Promise<void> {
-  const { nodes, branches } = ground;
+  const { nodes, branches } = nodeSet;
   const path = random.chance(0.7)
     ? random.pick(nodes)
     : `${random.pick(branches)}/n${random.int(0, 2)}`;
@@ -153,22 +153,22 @@ async function observe(
   context: WorkloadContext,
   client: RecordedClient,
   random: Random,
-  grounds: Grounds,
+  nodeSets: NodeSets,
   index: number,
 ): Promise<void> {
   const { zk } = client;
-  let ground: Ground | null = null;
+  let nodeSet: NodeSet | null = null;
 
   // The one-shot watches that must be set, as "kind path".
   let wanted = new Set<string>();
 
   await context.paced(PER_SECOND * 2, random, client, async () => {
-    const current = grounds.take();
-    if (current !== ground) {
+    const current = nodeSets.take();
+    if (current !== nodeSet) {
       if (index % 2 === 1 && context.has("addWatch")) {
-        await persist(client, random, current, ground, index);
+        await persist(client, random, current, nodeSet, index);
       }
-      ground = current;
+      nodeSet = current;
       wanted = wantedOf(current, random);
     }
 
@@ -191,7 +191,7 @@ async function observe(
   });
 }
 
-function wantedOf({ root, nodes, branches }: Ground, random: Random): Set<string> {
+function wantedOf({ root, nodes, branches }: NodeSet, random: Random): Set<string> {
   const own = nodes.map((path) => `${random.chance(0.5) ? "data" : "exists"} ${path}`);
   return new Set([...own, ...[root, ...branches].map((path) => `child ${path}`)]);
 }
@@ -202,8 +202,8 @@ function wantedOf({ root, nodes, branches }: Ground, random: Random): Set<string
 async function persist(
   { zk }: RecordedClient,
   random: Random,
-  ground: Ground,
-  before: Ground | null,
+  nodeSet: NodeSet,
+  before: NodeSet | null,
   index: number,
 ): Promise<void> {
   if (before !== null) {
@@ -211,9 +211,9 @@ async function persist(
     await Promise.all(left.map((path) => attempt(() => zk.removeWatches(path))));
   }
 
-  const branch = random.pick(ground.branches);
+  const branch = random.pick(nodeSet.branches);
   await attempt(() => zk.addWatch(branch, () => {}, { recursive: false }));
-  if (index === 1) await attempt(() => zk.addWatch(ground.tree, () => {}, { recursive: true }));
+  if (index === 1) await attempt(() => zk.addWatch(nodeSet.tree, () => {}, { recursive: true }));
 }
 
 /** Sets a one-shot watch, which is added to `wanted` again when it has fired. */

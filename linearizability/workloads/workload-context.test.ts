@@ -34,7 +34,7 @@ async function crowdOf(
     seed: 1,
     load: 1,
     perSecond,
-    leastPerSecond: 400,
+    minPerSecond: 400,
     ...nobody,
   });
 

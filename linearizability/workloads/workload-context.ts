@@ -38,7 +38,7 @@ export interface WorkloadContextOptions {
   readonly perSecond: number;
 
   /** Minimum rate that all clients together must reach. */
-  readonly leastPerSecond: number;
+  readonly minPerSecond: number;
 }
 
 /** One client's own links to every server, which can be blocked or moved separately. */
@@ -177,7 +177,7 @@ export class WorkloadContext {
     if (!this.running || size >= maxSize) return;
 
     const { isQuiet, throughput } = this.#options.recorder.tally;
-    const isTooSlow = isQuiet && throughput < this.#options.leastPerSecond;
+    const isTooSlow = isQuiet && throughput < this.#options.minPerSecond;
     const joining = isTooSlow ? Math.min(Math.ceil(size / 5), maxSize - size) : 0;
     const joined = several(joining, (index) => actor(size + index));
     await Promise.all([joined, this.#join(size + joining, maxSize, actor)]);
@@ -189,8 +189,8 @@ export class WorkloadContext {
   }
 
   #crowdOf(count: number): number {
-    const { leastPerSecond, perSecond, load } = this.#options;
-    return Math.ceil(count * Math.max(1, leastPerSecond / load / perSecond));
+    const { minPerSecond, perSecond, load } = this.#options;
+    return Math.ceil(count * Math.max(1, minPerSecond / load / perSecond));
   }
 
   /** Waits; ends early when the load ends. */
@@ -321,7 +321,6 @@ export interface Workload {
   readonly name: string;
 
   /** One sentence, for `npm run faults -- --list`. */
-
   readonly about: string;
 
   /** Approximate number of operations per second without delays. */

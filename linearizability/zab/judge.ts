@@ -231,7 +231,7 @@ export class Judge implements Observer {
   }
 
   /** The server has applied all that is committed, and reports this number of nodes. */
-  shows(nodes: number): void {
+  checkNodeCount(nodes: number): void {
     let expected = FIRST_NODES;
     for (let zxid = this.committed; zxid > 0; zxid = this.lastTxn(zxid - 1)) {
       if (typeOfEntry(this.#entries.get(zxid)!) === OpCode.create) expected++;
@@ -255,7 +255,7 @@ export class Judge implements Observer {
 
     if (link.learner !== SERVER) return;
     this.#tell("sends", link, packet);
-    if (type === PacketType.ACKEPOCH) this.#promises(exchange.epoch, "ACKEPOCH");
+    if (type === PacketType.ACKEPOCH) this.#requireAcceptedEpoch(exchange.epoch, "ACKEPOCH");
 
     if (type !== PacketType.ACK) return;
 
@@ -286,7 +286,7 @@ export class Judge implements Observer {
         exchange.hasNewLeader,
         "It acknowledges NEWLEADER before it has it",
       );
-      this.#begins(exchange.epoch, exchange.initial, "acknowledges NEWLEADER");
+      this.#requireEpochOnDisk(exchange.epoch, exchange.initial, "acknowledges NEWLEADER");
     } else {
       exchange.recentPackets = new Set(["UPTODATE"]);
     }
@@ -366,11 +366,11 @@ export class Judge implements Observer {
     const when = `after ${last}${txns.includes("COMMIT") ? " and a COMMIT" : ""}`;
     const otherEnd = link.leader === SERVER ? "learner" : "leader";
     const who = by === SERVER ? `It drops its ${otherEnd}` : "A peer gives up a link";
-    this.suffers("Progress", `${who} ${when}`, "No fault was injected.");
+    this.reportIfFirst("Progress", `${who} ${when}`, "No fault was injected.");
   }
 
   /** Records a finding only if it is the first. After another one, it would be a consequence. */
-  suffers(invariant: string, symptom: string, detail: string): void {
+  reportIfFirst(invariant: string, symptom: string, detail: string): void {
     if (this.findings.length === 0) this.require(invariant, false, symptom, detail);
   }
 
@@ -445,7 +445,7 @@ export class Judge implements Observer {
       case PacketType.NEWLEADER:
         needsQuorum(({ delivered }) => delivered >= 2);
         // From here on, the leader's own promise is part of the quorum.
-        this.#promises(epoch, "NEWLEADER");
+        this.#requireAcceptedEpoch(epoch, "NEWLEADER");
         if (needs(this.#contains(received, this.#leadersHistory), this.#leadersHistory)) {
           this.require(
             "PrefixConsistency",
@@ -458,12 +458,12 @@ export class Judge implements Observer {
 
       case PacketType.UPTODATE:
         needsQuorum(({ delivered }) => delivered >= HANDSHAKE_PACKETS);
-        this.#begins(epoch, this.#leadersHistory, "sends UPTODATE");
+        this.#requireEpochOnDisk(epoch, this.#leadersHistory, "sends UPTODATE");
     }
   }
 
   /** The packet promises to follow no earlier epoch. A crash must not undo that promise. */
-  #promises(epoch: number, packet: string): void {
+  #requireAcceptedEpoch(epoch: number, packet: string): void {
     this.require(
       "EpochDiscipline",
       this.files().acceptedEpoch === epoch,
@@ -474,7 +474,7 @@ export class Judge implements Observer {
   /**
    * The server claims to have begun the epoch, so the epoch and its history must be on its disk.
    */
-  #begins(epoch: number, history: number, does: string): void {
+  #requireEpochOnDisk(epoch: number, history: number, does: string): void {
     const { currentEpoch, last } = this.files();
     this.require(
       "EpochDiscipline",

@@ -21,9 +21,9 @@ import { serverPorts } from "../cluster/ports.ts";
 import { quoted } from "../cluster/shell.ts";
 import { SYSTEM_OPTIONS, type System, systemOf } from "../cluster/system.ts";
 import { type Finding, SENTENCES } from "./judge.ts";
-import { STEP_NAMES, STEPS, type Step, Tour, walked } from "./paths.ts";
+import { STEP_NAMES, STEPS, type Step, Tour, walk } from "./paths.ts";
 import { type Played, play } from "./play.ts";
-import { shortened } from "./shorten.ts";
+import { shorten } from "./shorten.ts";
 import { SERVER } from "./switchboard.ts";
 
 /** One path visits this many steps that the search has not taken yet. */
@@ -159,7 +159,7 @@ async function search(
       ({ symptom }) => !findings.some((known) => known.symptom === symptom),
     );
     for (const { symptom } of newFindings) {
-      const shortest = await shortened(played, symptom, run, shrinkSeconds * 1000);
+      const shortest = await shorten(played, symptom, run, shrinkSeconds * 1000);
       const finding = shortest.findings.find((candidate) => candidate.symptom === symptom)!;
       findings.push(finding);
 
@@ -205,7 +205,7 @@ function pathIn(text: string): Step[] {
     throw new InvalidArgumentError(`There is no step "${unknown}"; --help lists them.`);
   }
 
-  const { path } = walked(steps);
+  const { path } = walk(steps);
   const at = steps.findIndex((step, index) => step !== path[index]);
   if (at >= 0) {
     throw new InvalidArgumentError(

@@ -198,7 +198,7 @@ const SHORTEST = waysFrom(START, () => STEP_NAMES);
 /**
  * Takes these steps from the start, and skips impossible ones. Returns those taken, and the end.
  */
-export function walked(steps: readonly Step[]): { readonly end: Position; readonly path: Step[] } {
+export function walk(steps: readonly Step[]): { readonly end: Position; readonly path: Step[] } {
   let end = START;
   const path: Step[] = [];
   for (const step of steps) {
@@ -212,7 +212,7 @@ export function walked(steps: readonly Step[]): { readonly end: Position; readon
 
 /** A shortest path that ends at the same position as this one. */
 export const shortcutFor = (path: readonly Step[]): Step[] =>
-  SHORTEST.get(keyOf(walked(path).end))!.path;
+  SHORTEST.get(keyOf(walk(path).end))!.path;
 
 /** A transition tour: it goes on until every step has been taken at every position. */
 export class Tour {

@@ -101,7 +101,7 @@ class Player {
   readonly #clock = new VirtualClock();
   readonly #judge = new Judge(() => this.#frozen(() => readStored(this.#server.filesDir)));
   readonly #network: Switchboard;
-  readonly #patienceMs = new CpuAdjustedClock(() => [
+  readonly #timeoutClockMs = new CpuAdjustedClock(() => [
     process.pid,
     ...(this.#server.running ? [this.#server.pid] : []),
   ]).nowMs;
@@ -133,7 +133,7 @@ class Player {
           ).config,
           logger: ({ level, message, data }) => {
             if (level === "error" && data?.["code"] !== "DISK_STALLED") {
-              this.#judge.suffers(
+              this.#judge.reportIfFirst(
                 "NoUnexpectedMessage",
                 "A peer reports an error",
                 `${message} ${JSON.stringify(data)}`,
@@ -439,7 +439,7 @@ class Player {
       nodes = Number(count);
       return zxid !== undefined && this.#judge.lastTxn(Number(zxid)) === this.#judge.committed;
     });
-    this.#judge.shows(nodes);
+    this.#judge.checkNodeCount(nodes);
   }
 
   /** Waits until the server looks for a leader. Judges and returns its vote. */
@@ -514,11 +514,11 @@ class Player {
    * not" followed by `what`.
    */
   async #until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-    const untilMs = this.#patienceMs() + ANSWER_WITHIN_MS;
+    const untilMs = this.#timeoutClockMs() + ANSWER_WITHIN_MS;
 
     this.#settle();
     while (!(await holds())) {
-      if (this.#patienceMs() > untilMs) {
+      if (this.#timeoutClockMs() > untilMs) {
         this.#judge.require(
           "Progress",
           false,

@@ -3,11 +3,11 @@
  * that gives the same symptom. Each trial starts a real server, so the most promising paths are
  * tried first.
  */
-import { FAULTS, type Step, shortcutFor, walked } from "./paths.ts";
+import { FAULTS, type Step, shortcutFor, walk } from "./paths.ts";
 import type { Played } from "./play.ts";
 
 /** Returns the play of the shortest path with this symptom that it finds within the time. */
-export async function shortened(
+export async function shorten(
   found: Played,
   symptom: string,
   play: (path: readonly Step[]) => Promise<Played>,
@@ -21,7 +21,7 @@ export async function shortened(
   let before: Played | null = null;
   while (before !== best) {
     before = best;
-    for (const { path } of candidates(best.path).map(walked)) {
+    for (const { path } of candidates(best.path).map(walk)) {
       if (path.length > best.path.length || tried.has(path.join()) || performance.now() > untilMs) {
         continue;
       }

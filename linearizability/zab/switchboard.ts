@@ -126,8 +126,8 @@ export class Switchboard implements Sockets {
   /** A simulated peer connects to a quorum port or an election port. */
   connect(address: string, end: StreamEnd): Stream {
     const leader = this.#ports.find(({ quorum }) => address.endsWith(`:${quorum}`));
-    // The path decides the elections, so the peers' votes reach nobody.
 
+    // The path decides the elections, so the peers' votes reach nobody.
     if (leader === undefined) {
       return streamOf(
         () => {},

@@ -20,7 +20,7 @@ function shell(addresses: string, clientIdFile: string): InteractiveProgram {
 }
 
 async function basics(zk: InteractiveProgram): Promise<void> {
-  await zk.hears(CONNECTED);
+  await zk.waitFor(CONNECTED);
   await zk.say("create /c", /\[\/c\]: rc = 0\n\tname = \/c\n/);
   await zk.say("create /c", /\[\/c\]: rc = -110\n/);
   await zk.say("set /c hello", /\/c: rc = 0 Stat:\n[\s\S]*version=1\taversion=0\n/);
@@ -79,9 +79,9 @@ describe.skipIf(cShell === null)(`the C client's shell${unless(cShell !== null, 
       zk.tell("wexists /c");
       await zk.say("sync /c", /rc = 0/);
       await ensemble.servers[0]!.kill();
-      await zk.hears(/SESSION_EVENT state = CONNECTING_STATE/);
+      await zk.waitFor(/SESSION_EVENT state = CONNECTING_STATE/);
       ensemble.servers[0]!.start();
-      await zk.hears(CONNECTED);
+      await zk.waitFor(CONNECTED);
       await zk.say("get /c/eph", /\/c\/eph: rc = 0\n/);
       await zk.say("set /c again", /CHANGED_EVENT state = CONNECTED_STATE for path \/c\n/);
 
@@ -90,7 +90,7 @@ describe.skipIf(cShell === null)(`the C client's shell${unless(cShell !== null, 
       // Another process continues the session with its id and password, and owns its ephemeral
       // nodes.
       await using heir = shell(ensemble.addresses, file);
-      await heir.hears(CONNECTED);
+      await heir.waitFor(CONNECTED);
       await heir.say("get /c/eph", /\/c\/eph: rc = 0\n/);
       heir.tell("quit");
       expect(await heir.ended()).toBe(0);

@@ -115,7 +115,7 @@ for (const { name, command, casts } of LIBRARIES) {
       rivals = new InteractiveProgram(command![0]!, [...command!.slice(1), ensemble.addresses], {
         timeoutMs: 60_000,
       });
-      await rivals.hears(/^ready$/m);
+      await rivals.waitFor(/^ready$/m);
     }, 120_000);
     afterAll(async () => {
       await rivals[Symbol.asyncDispose]();
@@ -142,7 +142,7 @@ for (const { name, command, casts } of LIBRARIES) {
         }
       };
       await Promise.all([member(fast, first), member(slow, second), produce()]);
-      await rivals.hears(/finished.*finished/s);
+      await rivals.waitFor(/finished.*finished/s);
       judge(sortBySequence(await fast.getChildren(`${path}-log`)));
     });
   });

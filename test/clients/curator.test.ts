@@ -44,40 +44,40 @@ test.skipIf(!installed)(
       curator.tell("go on");
       return asked;
     };
-    await curator.hears(/^holds the lock$/m);
+    await curator.waitFor(/^holds the lock$/m);
     await (await waitsFor(acquireLock(zk, "/lock"))).release();
-    await curator.hears(/^holds the lock again$/m);
+    await curator.waitFor(/^holds the lock again$/m);
 
-    await curator.hears(/^reads$/m);
+    await curator.waitFor(/^reads$/m);
     await (await acquireReadLock(zk, "/rw")).release();
     await (await waitsFor(acquireWriteLock(zk, "/rw"))).release();
-    await curator.hears(/^writes$/m);
+    await curator.waitFor(/^writes$/m);
 
     await new Counter(zk, "/count").add(2);
-    await curator.hears(/^has the permit$/m);
+    await curator.waitFor(/^has the permit$/m);
     await (await waitsFor(acquirePermit(zk, "/permits", 1))).release();
-    await curator.hears(/^has the permit again$/m);
-    await curator.hears(/^counts 7$/m);
+    await curator.waitFor(/^has the permit again$/m);
+    await curator.waitFor(/^counts 7$/m);
 
-    await curator.hears(/^leads$/m);
+    await curator.waitFor(/^leads$/m);
     expect(String(await currentLeader(zk, "/latch"))).toBe("curator");
 
     const member = await enterBarrier(zk, "/barrier", 2);
-    await curator.hears(/^entered$/m);
+    await curator.waitFor(/^entered$/m);
     await member.leave();
-    await curator.hears(/^left$/m);
+    await curator.waitFor(/^left$/m);
 
     await registerService(zk, "/services", { name: "web", address: "10.0.0.1", port: 80 });
     await enqueue(zk, "/queue", "from here");
-    await curator.hears(/^took from here$/m);
+    await curator.waitFor(/^took from here$/m);
     expect(String(await dequeue(zk, "/queue"))).toBe("from Curator");
 
-    await curator.hears(/^found 10\.0\.0\.1:80$/m);
-    await curator.hears(/^registered$/m);
+    await curator.waitFor(/^found 10\.0\.0\.1:80$/m);
+    await curator.waitFor(/^registered$/m);
     expect(await findServices(zk, "/services", "api")).toMatchObject([
       { address: "10.0.0.9", port: 99 },
     ]);
     curator.tell("go on");
-    await curator.hears(/^end$/m);
+    await curator.waitFor(/^end$/m);
   },
 );

@@ -40,7 +40,7 @@ interface Answers {
 
 async function answersOf(server: ServerProcess): Promise<Answers> {
   await using holder = new InteractiveProgram(kazooPython!, [HOLDER, server.address]);
-  await holder.hears(/^ready$/m);
+  await holder.waitFor(/^ready$/m);
   const words = new Map<string, string>();
   for (const word of WORDS) words.set(word, await server.ask(word));
   const mntr = (await server.ask("mntr")).trimEnd().split("\n");

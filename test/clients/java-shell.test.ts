@@ -12,7 +12,7 @@ const shell = (addresses: string): InteractiveProgram =>
 const CONNECTED = /state:SyncConnected type:None path:null/;
 
 async function basics(zk: InteractiveProgram): Promise<void> {
-  await zk.hears(CONNECTED);
+  await zk.waitFor(CONNECTED);
   await zk.say('create /app "hello"', /Created \/app\n/);
   await zk.say("create /app again", /Node already exists: \/app/);
   await zk.say(
@@ -74,13 +74,13 @@ async function reconnect(zk: InteractiveProgram, ensemble: Ensemble): Promise<vo
   await zk.say("get -w /app", /^fired\n/m);
   if (ensemble.servers.length === 1) {
     await ensemble.servers[0]!.kill();
-    await zk.hears(/state:Disconnected type:None path:null/);
+    await zk.waitFor(/state:Disconnected type:None path:null/);
     ensemble.servers[0]!.start();
   } else {
     await (await ensemble.leader()).kill();
   }
   await ensemble.leader();
-  if (ensemble.servers.length === 1) await zk.hears(CONNECTED);
+  if (ensemble.servers.length === 1) await zk.waitFor(CONNECTED);
   // If the shell was connected to a server that was not killed, it receives no event, or
   // Disconnected while there is no leader.
   await sayUntil(zk, "get /app", /^fired\n/m);
@@ -120,7 +120,7 @@ describe.skipIf(apacheClassPath === null)(
         await wholeSession(zk, ensemble);
 
         await using other = shell(ensemble.addresses);
-        await other.hears(CONNECTED);
+        await other.waitFor(CONNECTED);
         await other.say("get /private", /Insufficient permission : \/private/);
         zk.tell("quit");
         expect(await zk.ended()).toBe(0);

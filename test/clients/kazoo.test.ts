@@ -15,12 +15,12 @@ async function session(ensemble: Ensemble): Promise<void> {
   await using kazoo = new InteractiveProgram(kazooPython!, [SCRIPT, ensemble.addresses], {
     timeoutMs: 40_000,
   });
-  const [, port] = await kazoo.hears(/^kill the server 127\.0\.0\.1:(\d+)$/m);
+  const [, port] = await kazoo.waitFor(/^kill the server 127\.0\.0\.1:(\d+)$/m);
   const server = ensemble.servers.find((candidate) => candidate.clientPort === Number(port))!;
   await server.kill();
   if (ensemble.servers.length === 1) server.start();
   kazoo.tell("killed");
-  await kazoo.hears(/^ok end$/m);
+  await kazoo.waitFor(/^ok end$/m);
   expect(await kazoo.ended()).toBe(0);
 }
 
@@ -39,12 +39,12 @@ async function readOnly(ensemble: Ensemble): Promise<void> {
   });
   await using java =
     apacheClassPath === null ? null : apacheShell(apacheClassPath, ["-r", "-server", addresses]);
-  await java?.hears(/state:ConnectedReadOnly type:None path:null/);
+  await java?.waitFor(/state:ConnectedReadOnly type:None path:null/);
   await java?.say("create /b", /Not a read-only call: \/b/);
-  await kazoo.hears(/^ok read-only$/m);
+  await kazoo.waitFor(/^ok read-only$/m);
   ensemble.startAll();
-  await kazoo.hears(/^ok writable$/m);
-  await java?.hears(/state:SyncConnected type:None path:null/);
+  await kazoo.waitFor(/^ok writable$/m);
+  await java?.waitFor(/state:SyncConnected type:None path:null/);
   await java?.say("create /shell", /Created \/shell/);
 }
 

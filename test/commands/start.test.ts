@@ -37,19 +37,19 @@ test("three servers run until Ctrl-C and keep their data", {
   const port = await clientPort();
   for (const run of ["first", "second"]) {
     await using start = zoetropeConversation("start", "--client-port", port, "--data", data);
-    const [summary] = await start.hears(READY);
+    const [summary] = await start.waitFor(READY);
     expect(summary.match(/ leads /g)).toHaveLength(1);
     expect(summary.match(/ follows /g)).toHaveLength(2);
-    const [, admin] = await start.hears(/of each server: (http:\S+)/);
+    const [, admin] = await start.waitFor(/of each server: (http:\S+)/);
     expect((await fetch(`${admin}/readyz`)).status).toBe(200);
-    const [, addresses] = await start.hears(/bin\/zoetrope cli -server (\S+)\n/);
+    const [, addresses] = await start.waitFor(/bin\/zoetrope cli -server (\S+)\n/);
     expect(addresses).toBe([0, 1, 2].map((i) => `127.0.0.1:${Number(port) + i}`).join(","));
     const zk = connect(addresses!);
     if (run === "first") await zk.create("/kept", "first");
     expect((await zk.getData("/kept")).data?.toString()).toBe("first");
     await zk.close();
     start.signal("SIGINT");
-    await start.hears(/Stopping\./);
+    await start.waitFor(/Stopping\./);
     expect(await start.ended()).toBe(0);
   }
 });
@@ -65,9 +65,9 @@ test("the printed command chooses the leader, with a private password", {
     "--data",
     data,
   );
-  const [summary] = await start.hears(READY);
+  const [summary] = await start.waitFor(READY);
   const [, id] = /server (\d) .* follows /.exec(summary)!;
-  const [, options] = await start.hears(/bin\/zoetrope lead 1 (.*)\n/);
+  const [, options] = await start.waitFor(/bin\/zoetrope lead 1 (.*)\n/);
   const { stdout } = await execa("sh", ["-c", `bin/zoetrope lead ${id} ${options}`]);
   expect(stdout).toBe(`Server ${id} leads.`);
   expect(statSync(join(data, "super-password")).mode & 0o077).toBe(0);
@@ -84,18 +84,18 @@ test("a killed server is reported and restarted, and the others continue", {
     "--data",
     data,
   );
-  const [summary] = await start.hears(READY);
+  const [summary] = await start.waitFor(READY);
   const [, id, pid] = /server (\d) .* leads .*\(pid (\d+)\)/.exec(summary)!;
   process.kill(Number(pid), "SIGKILL");
-  await start.hears(
+  await start.waitFor(
     new RegExp(`Server ${id} was killed \\(SIGKILL\\), 2 of 3 run. It is restarted in 5 s.\n`),
   );
-  await start.hears(/Zoetrope is running: 2 of 3 servers/);
-  const [again] = await start.hears(READY);
+  await start.waitFor(/Zoetrope is running: 2 of 3 servers/);
+  const [again] = await start.waitFor(READY);
   expect(again).toContain(`server ${id} `);
   start.signal("SIGTERM");
   // How to connect is printed only once.
-  const [rest] = await start.hears(/[\s\S]*Stopping\./);
+  const [rest] = await start.waitFor(/[\s\S]*Stopping\./);
   expect(rest).not.toContain("Connect with");
   expect(await start.ended()).toBe(0);
 });
@@ -111,10 +111,10 @@ test("a server that is stopped by itself does not blame the command", {
     "--data",
     data,
   );
-  const [summary] = await start.hears(READY);
+  const [summary] = await start.waitFor(READY);
   const [, pid] = / follows .*\(pid (\d+)\)/.exec(summary)!;
   process.kill(Number(pid), "SIGTERM");
-  const [log] = await start.hears(/[\s\S]*has ended \(exit code 0\), 2 of 3 run/);
+  const [log] = await start.waitFor(/[\s\S]*has ended \(exit code 0\), 2 of 3 run/);
   expect(log).toContain("the server stops reason=SIGTERM");
   expect(log).not.toContain("zoetrope start has ended");
 });
@@ -130,7 +130,7 @@ test("the servers end with the command, even after kill -9", { timeout: 60_000 }
     "--data",
     temporaryDirectory(),
   );
-  await start.hears(/Zoetrope is running: one server/);
+  await start.waitFor(/Zoetrope is running: one server/);
   start.signal("SIGKILL");
   await until(
     "the server to go",
@@ -165,7 +165,7 @@ test("a data directory that another ensemble uses is refused with one sentence; 
     data,
   ];
   await using start = zoetropeConversation(...(await options()));
-  await start.hears(/Zoetrope is running/);
+  await start.waitFor(/Zoetrope is running/);
 
   const { exitCode, output } = await zoetrope(...(await options()));
   expect(exitCode).toBe(2);
@@ -179,7 +179,7 @@ test("a data directory that another ensemble uses is refused with one sentence; 
   start.signal("SIGKILL");
   await start.ended();
   await using again = zoetropeConversation(...(await options()));
-  await again.hears(/Zoetrope is running/);
+  await again.waitFor(/Zoetrope is running/);
 });
 
 test("a data directory that cannot be created is refused with one sentence", async () => {
@@ -228,6 +228,6 @@ test("each server's configuration is stored in its data directory", {
     "--data",
     data,
   );
-  await start.hears(/Zoetrope is running/);
+  await start.waitFor(/Zoetrope is running/);
   expect(readFileSync(join(data, "1", "zoo.cfg"), "utf8")).toContain(`clientPort=${port}\n`);
 });

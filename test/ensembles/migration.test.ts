@@ -23,7 +23,7 @@ test.skipIf(!isInstalled)(
       settings: ["tickTime=1000"],
     });
     await using writer = new InteractiveProgram(kazooPython!, [WRITER, ensemble.addresses]);
-    await writer.hears(/ready/);
+    await writer.waitFor(/ready/);
 
     const move = async (kind: ServerKind, ...options: readonly string[]): Promise<void> => {
       const check = (...more: readonly string[]) =>

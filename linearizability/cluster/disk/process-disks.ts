@@ -11,7 +11,7 @@ import type { ServerProcess } from "../server-process.ts";
 import type { System } from "../system.ts";
 import type { DataFiles, Disks, Facility, Lift } from "../testbed.ts";
 import { fillDisk, freeDisk } from "./fill-disk.ts";
-import { injectIntoSyncs, killTraced, noteWrites, straceLacks } from "./strace.ts";
+import { injectIntoSyncs, killTraced, straceLacks, traceWrites } from "./strace.ts";
 import { type UnsyncedWrite, unsyncedWrites } from "./unsynced.ts";
 
 /** Size of the file system that contains one server's data. */
@@ -43,7 +43,7 @@ export class ProcessDisks implements Disks {
     this.#servers = servers;
     if (facilities.includes("power failures")) {
       for (const server of servers) {
-        server.wrap = (launch) => noteWrites(launch, writeTraceOf(server));
+        server.wrap = (launch) => traceWrites(launch, writeTraceOf(server));
       }
     }
 

@@ -55,7 +55,7 @@ const DURABLE_CALLS = "fsync,fdatasync,pwrite64,pwritev";
  * Delay in µs of each observed write, as on a hard disk, so that there is unsynced data at any
  * moment.
  */
-const NOTED_WRITE_US = 4000;
+const TRACED_WRITE_DELAY_US = 4000;
 
 /**
  * Attaches to a running server, and affects all its file writes and syncs until `lift`. `what` is
@@ -97,9 +97,9 @@ function attached(
  * `ProcessDisks.cutPower` reads. The tracer is a grandchild (-D), so that the process that was
  * started is the server itself.
  */
-export function noteWrites(launch: Launch, traceFile: string): Launch {
+export function traceWrites(launch: Launch, traceFile: string): Launch {
   const traced = ["-e", `trace=openat,${DURABLE_CALLS}`, "-e", "signal=none", "-y", "-s", "0"];
-  const delayed = ["-e", `inject=${DURABLE_CALLS}:delay_exit=${NOTED_WRITE_US}`];
+  const delayed = ["-e", `inject=${DURABLE_CALLS}:delay_exit=${TRACED_WRITE_DELAY_US}`];
   const options = ["-D", "-f", "-qq", "--seccomp-bpf", ...traced, ...delayed];
   return {
     ...launch,

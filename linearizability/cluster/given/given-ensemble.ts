@@ -119,7 +119,7 @@ function unavailable(): never {
 
 export class GivenEnsemble implements Testbed, AsyncDisposable {
   readonly time = REAL_TIME;
-  readonly patienceMs = REAL_TIME.nowMs;
+  readonly timeoutClockMs = REAL_TIME.nowMs;
   readonly repairsItself = false;
   readonly servers: readonly GivenServer[];
   readonly ids: readonly number[];
@@ -134,6 +134,7 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
   readonly mishaps: string[] = [];
 
   readonly #halt = new AbortController();
+
   /**
    * Aborted when an action has failed, or a server has not come back. Another fault could then take
    * the ensemble's quorum.
@@ -220,6 +221,7 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
   readonly drift = unavailable;
   readonly clientRuntime = () => systemRuntime;
   readonly digests = digestsOf;
+
   /** Other clients may write at any time, so the servers need not come to one zxid. */
   readonly lastZxid = async () => null;
 

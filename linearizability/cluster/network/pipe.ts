@@ -180,7 +180,6 @@ export class Pipe {
     if (!isCut) return true;
 
     // The reset comes in the next turn, when the bytes before the cut have been sent.
-
     setImmediate(this.#options.cut);
     return false;
   }

@@ -26,17 +26,17 @@ import {
   type Version,
 } from "./facts.ts";
 import { Frames } from "./frames.ts";
-import { Handshake, type Place } from "./handshake.ts";
+import { type ConnectionContext, Handshake } from "./handshake.ts";
 import { errorsOf, OUTPUT_DELAY_MS } from "./ledger.ts";
 import {
   type Answer,
   difference,
+  formatValue,
   isKnown,
   isWrite,
   type Request,
   readAnswer,
   readRequest,
-  shown,
 } from "./messages.ts";
 
 /** A watch event that the server owes to the client. */
@@ -54,7 +54,7 @@ interface DueEvent extends Change {
 }
 
 export class Conversation {
-  readonly place: Place;
+  readonly context: ConnectionContext;
 
   /** The watches that the server must have for this connection. */
   readonly watches = new Watches();
@@ -99,24 +99,24 @@ export class Conversation {
   #wasSilent = false;
   #isClosed = false;
 
-  constructor(place: Place) {
-    const { config, clock } = place.facts;
+  constructor(context: ConnectionContext) {
+    const { config, clock } = context.facts;
     const caller = {
       ids: [{ scheme: "ip", id: "127.0.0.1" }],
       skipAcl: config.skipAcl,
       enforceQuota: config.enforceQuota,
     };
 
-    this.place = place;
-    this.handshake = new Handshake(place);
+    this.context = context;
+    this.handshake = new Handshake(context);
     this.#callers = { received: caller, answered: caller, seen: caller };
     this.#receivedMs = clock.nowMs;
   }
 
   /** The server has received these bytes. */
   received(chunk: Buffer): void {
-    const { handshake, place } = this;
-    const { clock, config } = place.facts;
+    const { handshake, context } = this;
+    const { clock, config } = context.facts;
     this.#wasSilent ||= this.#isSilent;
     this.#receivedMs = clock.nowMs;
 
@@ -135,7 +135,7 @@ export class Conversation {
 
   /** The server sends these bytes. */
   sent(chunk: Buffer): void {
-    const { handshake, place } = this;
+    const { handshake, context } = this;
     // The answer to a four-letter word has no frames.
     if (!handshake.request) return;
 
@@ -150,7 +150,7 @@ export class Conversation {
       }
     }
 
-    place.facts.verdict.require(
+    context.facts.verdict.require(
       "RepliesInOrder",
       !this.#out.isBroken,
       () => `${this} gets bytes that are no frame`,
@@ -164,7 +164,7 @@ export class Conversation {
     // An answer with the end of the connection right behind it does not let a client believe in its
     // session.
     const hasJustAnswered =
-      Math.max(this.#confirmedMs, answeredMs) === this.place.facts.clock.nowMs;
+      Math.max(this.#confirmedMs, answeredMs) === this.context.facts.clock.nowMs;
     if (session !== null && hasJustAnswered) session.believedUntilMs = 0;
   }
 
@@ -190,7 +190,7 @@ export class Conversation {
    * waits for no answer, and is so active that the lease of its session can be renewed.
    */
   owedEvent(): DueEvent | undefined {
-    const { facts, ledger, process } = this.place;
+    const { facts, ledger, process } = this.context;
     const applied = ledger.at(process.database.lastProcessedZxid);
     const isActive = facts.clock.nowMs - this.#receivedMs < this.handshake.timeoutMs / 4;
     if (!isActive || !applied?.isCommitted || this.awaited !== null || this.mayBeClosed) {
@@ -202,7 +202,7 @@ export class Conversation {
   }
 
   toString(): string {
-    return `connection ${this.place.connection} to s${this.place.server}`;
+    return `connection ${this.context.connection} to s${this.context.server}`;
   }
 
   /** Fires the watches for all txns up to this version, and records the events that are due. */
@@ -217,7 +217,7 @@ export class Conversation {
           this.#due.push({
             ...change,
             zxid: version.zxid,
-            sinceMs: this.place.facts.clock.nowMs,
+            sinceMs: this.context.facts.clock.nowMs,
             isOptional: !may(seen, "read", change.acl!),
           });
         }
@@ -229,11 +229,11 @@ export class Conversation {
   }
 
   get #isSilent(): boolean {
-    return this.place.facts.clock.nowMs - this.#receivedMs > (this.handshake.timeoutMs * 2) / 3;
+    return this.context.facts.clock.nowMs - this.#receivedMs > (this.handshake.timeoutMs * 2) / 3;
   }
 
   #requested(frame: JuteReader): void {
-    const { facts, ledger, server, connection } = this.place;
+    const { facts, ledger, server, connection } = this.context;
     const bytes = frame.remaining;
     const xid = frame.int();
     const type = frame.int();
@@ -278,7 +278,7 @@ export class Conversation {
 
   /** Judges a frame after the handshake: a watch event, or an answer. */
   #message(frame: JuteReader, session: Session): void {
-    const { verdict, clock, tell } = this.place.facts;
+    const { verdict, clock, tell } = this.context.facts;
     const { xid, zxid, err } = ReplyHeader.read(frame);
     session.activeMs = clock.nowMs;
     if (xid === Xid.notification) {
@@ -301,7 +301,7 @@ export class Conversation {
     if (index === 0) this.#answeredMs = clock.nowMs;
 
     const answer = readAnswer(call.type, err, frame);
-    if (xid !== Xid.ping) tell?.(`← #${xid} on ${this} at ${hex(zxid)}: ${shown(answer)}`);
+    if (xid !== Xid.ping) tell?.(`← #${xid} on ${this} at ${hex(zxid)}: ${formatValue(answer)}`);
     const wrong = difference(answer, this.#expected(call, zxid, err, session));
     verdict.count(`${opName(call.type)} ${errorName(err)}`);
     verdict.require(
@@ -317,7 +317,7 @@ export class Conversation {
 
   /** An answer lets the client believe that its session is alive. That must be true. */
   #confirmsSession(call: Call, session: Session): void {
-    const { verdict, clock } = this.place.facts;
+    const { verdict, clock } = this.context.facts;
 
     // A client that has fallen silent is answered without a lease, unless it has ephemeral nodes to
     // lose.
@@ -335,7 +335,7 @@ export class Conversation {
 
   /** The right answer to a request at this zxid. It also checks the rules about order. */
   #expected(call: Call, zxid: number, err: number, session: Session): Answer {
-    const { verdict, config } = this.place.facts;
+    const { verdict, config } = this.context.facts;
     const { type, request } = call;
     if (!isKnown(type)) return ErrorCode.UNIMPLEMENTED;
     if (type === OpCode.auth) {
@@ -369,7 +369,7 @@ export class Conversation {
     }
 
     this.#checkOrder(call, zxid, session);
-    if (type === OpCode.sync) this.place.synced(call, zxid);
+    if (type === OpCode.sync) this.context.synced(call, zxid);
     if (!isWrite(type)) {
       return request === null
         ? ErrorCode.MARSHALLINGERROR
@@ -394,7 +394,7 @@ export class Conversation {
 
   /** The error with which a server may, or must, answer without asking its leader; 0 if none. */
   #refusal({ type, arrivedMs }: Call, err: number): number {
-    const { config, clock } = this.place.facts;
+    const { config, clock } = this.context.facts;
     const { response, session } = this.handshake;
 
     const maxWaitMs = config.throttledOpWaitTimeMs;
@@ -416,7 +416,7 @@ export class Conversation {
 
   /** Judges the zxid of an answer against the order of the session's committed writes. */
   #checkOrder(call: Call, zxid: number, { committedWrites, firstAnswers }: Session): void {
-    const { verdict } = this.place.facts;
+    const { verdict } = this.context.facts;
     const { connection, index } = call;
     const answered = () => `${describeCall(call)} is answered at ${hex(zxid)}`;
 
@@ -456,7 +456,7 @@ export class Conversation {
     });
 
     const wrong = difference({ events: this.#missedEvents.splice(0) }, { events });
-    this.place.facts.verdict.require(
+    this.context.facts.verdict.require(
       "EventsFollowModel",
       wrong === null,
       () => `for ${describeCall(call)}, the list of ${wrong}`,
@@ -466,7 +466,7 @@ export class Conversation {
 
   /** Judges a watch event: it must be due, and no earlier event may be missing. */
   #event({ type, state, path }: { type: number; state: number; path: string }, zxid: number): void {
-    const { verdict, tell } = this.place.facts;
+    const { verdict, tell } = this.context.facts;
     const kind = Object.entries(EventType).find(([, code]) => code === type)?.[0];
     const event = () => `the event ${kind} ${path} of ${hex(zxid)} on ${this}`;
     tell?.(`← ${event()}`);
@@ -504,7 +504,7 @@ export class Conversation {
    * showing it violates a rule.
    */
   #show(zxid: number, what: () => string): Version | null {
-    const { facts, ledger } = this.place;
+    const { facts, ledger } = this.context;
     const version = ledger.at(zxid);
     const seenZxid = this.#shownZxid ?? this.handshake.request!.lastZxidSeen;
     this.#shownZxid = zxid;

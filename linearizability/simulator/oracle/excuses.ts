@@ -77,7 +77,7 @@ export class Excuses {
   }
 
   /** Records that the cause lasts for `forMs` from now on. This replaces any earlier record. */
-  note(server: number, cause: Cause, forMs = 0): void {
+  record(server: number, cause: Cause, forMs = 0): void {
     this.#untilMs.set(`${server} ${cause}`, this.#nowMs() + forMs);
   }
 

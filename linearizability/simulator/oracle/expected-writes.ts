@@ -57,7 +57,7 @@ const MODES = [
   "ephemeralSequential",
   "container",
 ] as const;
-const LONGEST_TTL_MS = 2 ** 40 - 1;
+const MAX_TTL_MS = 2 ** 40 - 1;
 
 /** A write that fails with this error. It makes an error txn, and changes nothing. */
 export const refused = (tree: ZnodeTree, err: number): Expectation => ({
@@ -193,7 +193,7 @@ function modeOf(op: Create, { extendedTypesEnabled }: Circumstances): CreateMode
   const isSequential = op.flags === CreateFlags.persistentSequentialWithTTL;
   if (isSequential || op.flags === CreateFlags.persistentWithTTL) {
     if (!extendedTypesEnabled) return ErrorCode.UNIMPLEMENTED;
-    return "ttl" in op && op.ttl > 0 && op.ttl <= LONGEST_TTL_MS
+    return "ttl" in op && op.ttl > 0 && op.ttl <= MAX_TTL_MS
       ? { ttlMs: op.ttl, isSequential }
       : ErrorCode.BADARGUMENTS;
   }

@@ -16,7 +16,7 @@ import type { ServerConfig } from "../../../src/server/config/config.ts";
 import type { VirtualClock } from "../../../src/testing/host/clock.ts";
 import type { Excuses } from "./excuses.ts";
 import type { Expectation } from "./expected-writes.ts";
-import { type Request, shown } from "./messages.ts";
+import { formatValue, type Request } from "./messages.ts";
 import type { Verdict } from "./rules.ts";
 
 /** The state of the run as every part of the oracle sees it. `Oracle` implements it. */
@@ -173,13 +173,13 @@ export const hex = (zxid: number): string => (zxid < 0 ? String(zxid) : formatZx
 
 /** Describes a request for the message of a failure. */
 export function describeCall({ type, xid, request, connection, server }: Call): string {
-  const what = request === null ? `a malformed ${opName(type)}` : shown(request);
+  const what = request === null ? `a malformed ${opName(type)}` : formatValue(request);
   return `${what} (#${xid} on connection ${connection} to s${server})`;
 }
 
 /** Describes a version by its zxid, and by its request or else its txn. */
 export function describeVersion({ zxid, txn, calls: [call] }: Version): string {
   if (call !== undefined) return `${hex(zxid)}, the txn of ${describeCall(call)}`;
-  if (txn !== null) return `${hex(zxid)}, ${shown(txn.body)}`;
+  if (txn !== null) return `${hex(zxid)}, ${formatValue(txn.body)}`;
   return hex(zxid);
 }

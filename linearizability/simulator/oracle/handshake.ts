@@ -12,10 +12,10 @@ import {
 import type { Server } from "../../../src/server/server.ts";
 import type { Call, Facts, Session } from "./facts.ts";
 import type { Ledger } from "./ledger.ts";
-import { difference, shown, unlessMalformed } from "./messages.ts";
+import { difference, formatValue, unlessMalformed } from "./messages.ts";
 
 /** The context of one connection: its server, and the parts of the oracle that it needs. */
-export interface Place {
+export interface ConnectionContext {
   readonly facts: Facts;
   readonly ledger: Ledger;
 
@@ -49,7 +49,7 @@ interface StateAtArrival {
 }
 
 /** Without faults, the move of a session to a new connection takes no longer than this. */
-const LONGEST_MOVE_MS = 100;
+const MAX_MOVE_MS = 100;
 
 export class Handshake {
   /** undefined until it has arrived; null if it is malformed. */
@@ -64,7 +64,7 @@ export class Handshake {
   arrivedMs = 0;
   answeredMs = 0;
 
-  readonly #place: Place;
+  readonly #context: ConnectionContext;
   #atArrival: StateAtArrival = {
     mayBeDropped: true,
     hasEnded: false,
@@ -72,14 +72,14 @@ export class Handshake {
     isLocalAndAlive: false,
   };
 
-  constructor(place: Place) {
-    this.#place = place;
+  constructor(context: ConnectionContext) {
+    this.#context = context;
   }
 
   /** Whether the handshake or the fate of the session allows the server to close the connection. */
   get mayBeClosed(): boolean {
     const { session, response } = this;
-    const { ledger, connection } = this.#place;
+    const { ledger, connection } = this.#context;
     if (response === null ? this.#atArrival.mayBeDropped : response.timeOut === 0) return true;
     if (session === null) return false;
     return (
@@ -91,14 +91,14 @@ export class Handshake {
 
   /** The server has received the ConnectRequest. */
   received(frame: JuteReader): void {
-    const { facts, connection, server } = this.#place;
+    const { facts, connection, server } = this.#context;
     const { config, clock } = facts;
     const request = unlessMalformed(() => ConnectRequest.read(frame));
     this.request = request;
     if (request === null) return;
 
     facts.tell?.(
-      `→ connection ${connection} to s${server} asks for session ${shown(request.sessionId)}`,
+      `→ connection ${connection} to s${server} asks for session ${formatValue(request.sessionId)}`,
     );
     this.arrivedMs = clock.nowMs;
     this.timeoutMs = Math.max(
@@ -112,7 +112,7 @@ export class Handshake {
   }
 
   #stateOf(session: Session, lastZxidSeen: number): StateAtArrival {
-    const { facts, ledger, process, isOneTooMany } = this.#place;
+    const { facts, ledger, process, isOneTooMany } = this.#context;
     const { config, clock } = facts;
     const refusesClients = !config.leaderServes && process.view.mode() === "leader";
     const isBehindClient = lastZxidSeen > process.database.lastProcessedZxid;
@@ -138,14 +138,14 @@ export class Handshake {
 
   /** The server sends the ConnectResponse. */
   sent(frame: JuteReader): void {
-    const { facts, ledger, process, server, connection } = this.#place;
+    const { facts, ledger, process, server, connection } = this.#context;
     const { verdict, config } = facts;
     const request = this.request!;
     const response = ConnectResponse.read(frame);
     const { sessionId, timeOut, readOnly, passwd } = response;
     const describe = () =>
-      `s${server} answers ${shown({ ...request, passwd: "…" })} on connection ${connection} ` +
-      `with ${shown({ sessionId, timeOut, readOnly })}`;
+      `s${server} answers ${formatValue({ ...request, passwd: "…" })} ` +
+      `on connection ${connection} with ${formatValue({ sessionId, timeOut, readOnly })}`;
 
     facts.tell?.(`← ${describe()}`);
     this.response = response;
@@ -192,7 +192,7 @@ export class Handshake {
     response: RecordOf<typeof ConnectResponse>,
     openedWithMs: number | undefined,
   ): string | null {
-    const { facts, isOneTooMany } = this.#place;
+    const { facts, isOneTooMany } = this.#context;
     const { config } = facts;
     const { session } = this;
     const { timeOut, readOnly } = response;
@@ -219,7 +219,7 @@ export class Handshake {
 
   /** The client gets the answer to a request that arrived at this time, and trusts its session. */
   answered(arrivedMs: number): void {
-    const { facts, connection } = this.#place;
+    const { facts, connection } = this.#context;
     const session = this.session!;
 
     session.servedMs = Math.max(session.servedMs, arrivedMs);
@@ -230,7 +230,7 @@ export class Handshake {
 
   /** Whether the session is certainly alive, so that the server must not call it expired. */
   get #mustLive(): boolean {
-    const { facts, ledger } = this.#place;
+    const { facts, ledger } = this.#context;
     const { session } = this;
 
     if (session === null || session.isGivenUp) return false;
@@ -247,7 +247,7 @@ export class Handshake {
 
   /** Records that this connection has asked for the session, with the right password. */
   #attach(session: Session): void {
-    const { connection, facts, process } = this.#place;
+    const { connection, facts, process } = this.#context;
     this.session = session;
 
     // Only a server that does not know the session yet may pass on a longer timeout than it was
@@ -262,7 +262,7 @@ export class Handshake {
     const isContested =
       process.database.lastProcessedZxid < session.movedAt ||
       [...session.unansweredMs].some(
-        (ms) => facts.clock.nowMs - Math.max(ms, facts.quietSinceMs) < LONGEST_MOVE_MS,
+        (ms) => facts.clock.nowMs - Math.max(ms, facts.quietSinceMs) < MAX_MOVE_MS,
       );
 
     session.unansweredMs.add(this.arrivedMs);

@@ -25,7 +25,7 @@ import {
   type Session,
   type Version,
 } from "./facts.ts";
-import { difference, type Request, shown } from "./messages.ts";
+import { difference, formatValue, type Request } from "./messages.ts";
 
 /** The leader that proposes a txn. */
 export interface Proposer {
@@ -100,8 +100,8 @@ export class Ledger {
     const { zxid, sessionId, cxid, type } = txn;
     const hasNoRequest = cxid === 0 || cxid === MOVE_CXID || sessionId === 0n;
     const { calls, ...expectation } = hasNoRequest
-      ? { ...this.#ofLeader(txn, previous, proposer), calls: [] }
-      : this.#ofClient(txn, previous, proposer);
+      ? { ...this.#judgeLeaderTxn(txn, previous, proposer), calls: [] }
+      : this.#judgeClientTxn(txn, previous, proposer);
 
     const changedAt = expectation.changes.some(({ path }) => path.startsWith(QUOTAS))
       ? zxid
@@ -127,8 +127,8 @@ export class Ledger {
 
     for (const watcher of this.watchers) watcher(txn);
     this.#facts.tell?.(
-      `s${proposer.id} proposes ${hex(zxid)} for #${cxid} of ${shown(sessionId)}: ` +
-        `${shown(txn.body)}`,
+      `s${proposer.id} proposes ${hex(zxid)} for #${cxid} of ${formatValue(sessionId)}: ` +
+        `${formatValue(txn.body)}`,
     );
   }
 
@@ -238,11 +238,12 @@ export class Ledger {
    * Judges a txn that no write request stands behind: the start or expiry of a session, the removal
    * of a container, or an error txn.
    */
-  #ofLeader(txn: Txn, { tree, closedSessions }: Version, proposer: Proposer): Expectation {
+  #judgeLeaderTxn(txn: Txn, { tree, closedSessions }: Version, proposer: Proposer): Expectation {
     const { verdict, config } = this.#facts;
     const { body, sessionId, zxid, time } = txn;
     const session = this.#facts.session(sessionId);
-    const proposes = () => `s${proposer.id} proposes ${shown(body)} for ${session} at ${hex(zxid)}`;
+    const proposes = () =>
+      `s${proposer.id} proposes ${formatValue(body)} for ${session} at ${hex(zxid)}`;
 
     if (body.type === OpCode.error) return refused(tree, body.err);
     if (body.type === OpCode.createSession) {
@@ -299,13 +300,17 @@ export class Ledger {
     verdict.require(
       "TxnFollowsModel",
       isListed,
-      () => `${hex(zxid)} is ${shown(body)}, and the session owns ${shown(owned)}`,
+      () => `${hex(zxid)} is ${formatValue(body)}, and the session owns ${formatValue(owned)}`,
     );
     return applied(tree, { op: "closeSession" }, { session, zxid, time });
   }
 
   /** Judges the txn of a client's write, and finds the requests that it may stem from. */
-  #ofClient(txn: Txn, previous: Version, proposer: Proposer): Expectation & { calls: Call[] } {
+  #judgeClientTxn(
+    txn: Txn,
+    previous: Version,
+    proposer: Proposer,
+  ): Expectation & { calls: Call[] } {
     const { verdict, clock } = this.#facts;
     const { body, zxid, cxid, time } = txn;
     const session = this.#facts.session(txn.sessionId);
@@ -321,7 +326,7 @@ export class Ledger {
     verdict.require(
       "TxnHasRequest",
       best !== undefined,
-      () => `${hex(zxid)} is ${shown(body)}, and ${session} has no write #${cxid}`,
+      () => `${hex(zxid)} is ${formatValue(body)}, and ${session} has no write #${cxid}`,
     );
     if (best === undefined) return { ...refused(previous.tree, 0), calls: [] };
 
@@ -391,7 +396,7 @@ export class Ledger {
     const hasExactQuotas = proposer.appliedZxid >= previous.quota.uncountedAt;
     if (hasExactQuotas || difference(body, exact.body) === null) return exact;
 
-    excuses.note(proposer.id, "quota under way");
+    excuses.record(proposer.id, "quota under way");
     if (!config.enforceQuota || !excuses.covers(proposer.id, "QUOTAEXCEEDED")) return exact;
     return expectedWrite(tree, request, {
       ...circumstances,

@@ -125,7 +125,8 @@ export function unlessMalformed<T>(read: () => T): T | null {
 export function difference(actual: unknown, expected: unknown, field = ""): string | null {
   if (actual === expected || expected === ANYTHING) return null;
   const differs = () =>
-    `${field.slice(1) || "it"} is ${shown(actual, field)} instead of ${shown(expected, field)}`;
+    `${field.slice(1) || "it"} is ${formatValue(actual, field)} ` +
+    `instead of ${formatValue(expected, field)}`;
 
   if (typeof actual !== "object" || typeof expected !== "object" || !actual || !expected) {
     return differs();
@@ -150,7 +151,7 @@ export function difference(actual: unknown, expected: unknown, field = ""): stri
 }
 
 /** Formats a request, an answer or a txn in one short line. `field` is the value's own name. */
-export function shown(value: unknown, field = ""): string {
+export function formatValue(value: unknown, field = ""): string {
   if (typeof value === "number" && /^$|err$/.test(field)) return errorName(value);
   if (typeof value === "bigint" || (typeof value === "number" && /zxid$/i.test(field))) {
     return `0x${value.toString(16)}`;
@@ -160,13 +161,13 @@ export function shown(value: unknown, field = ""): string {
   }
 
   if (Array.isArray(value)) {
-    const items = value.slice(0, MAX_SHOWN_ITEMS).map((item) => shown(item, field));
+    const items = value.slice(0, MAX_SHOWN_ITEMS).map((item) => formatValue(item, field));
     if (value.length > MAX_SHOWN_ITEMS) items.push(`… ${value.length} in all`);
     return `[${items.join(", ")}]`;
   }
 
   if ("scheme" in value && "id" in value) return Object.values(value).join(":");
   const { type, ...rest } = value as { type?: number };
-  const fields = Object.entries(rest).map(([key, inner]) => `${key} ${shown(inner, key)}`);
+  const fields = Object.entries(rest).map(([key, inner]) => `${key} ${formatValue(inner, key)}`);
   return `${type === undefined ? "" : opName(type)}(${fields.join(", ")})`;
 }

@@ -244,7 +244,7 @@ export class Oracle implements Facts {
   }
 
   /** Judges a message that a server has logged. */
-  reported(id: number, { level, message, data }: LogMessage): void {
+  logged(id: number, { level, message, data }: LogMessage): void {
     const isUnreadable = UNREADABLE.test(`${message} ${data?.["reason"]}`);
     const code = String(
       isUnreadable
@@ -270,7 +270,7 @@ export class Oracle implements Facts {
       isNeedless ||
       message.startsWith("an event that its chart");
 
-    if (this.quietSinceMs > this.clock.nowMs) this.excuses.note(id, "fault in the ensemble");
+    if (this.quietSinceMs > this.clock.nowMs) this.excuses.record(id, "fault in the ensemble");
     this.verdict.require("NoComplaint", !isComplaint || this.excuses.covers(id, code), () => {
       const version = this.ledger.at(Number(data?.["zxid"]));
       return (

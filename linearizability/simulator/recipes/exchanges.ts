@@ -56,7 +56,7 @@ class WriteLog {
     const settle = (outcome: boolean | undefined): void => {
       this.#outcomes[id] = outcome;
       this.#open--;
-      this.#stage.note(outcome === undefined ? "an unknown outcome" : "a known outcome");
+      this.#stage.count(outcome === undefined ? "an unknown outcome" : "a known outcome");
     };
 
     this.#open++;
@@ -204,7 +204,7 @@ export function counterModel(stage: Stage): RecipeModel {
 }
 
 /** Nobody passes a barrier that is closed, and everybody passes one that is open. */
-export function gateModel(stage: Stage): RecipeModel {
+export function barrierModel(stage: Stage): RecipeModel {
   // Whether the barrier is closed for certain.
   let isClosed = false;
 
@@ -243,7 +243,7 @@ export function gateModel(stage: Stage): RecipeModel {
       } else {
         const done = (): void => {
           passing--;
-          stage.note("a pass");
+          stage.count("a pass");
           if (wasClosed && opens === opensBefore) {
             stage.fail("ClosedGateHolds", "A client has passed a closed barrier.");
           }
@@ -295,7 +295,7 @@ export function doubleBarrierModel(stage: Stage): RecipeModel {
           const isAlive = () => zk.sessionId === session && !zk.ended.aborted;
 
           entering--;
-          stage.note("an entry");
+          stage.count("an entry");
           if (arrivals < MEMBERS) {
             stage.fail("StartTogether", "The first member has entered alone.");
           }

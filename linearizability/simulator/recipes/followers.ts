@@ -54,7 +54,7 @@ function compareAll(
       const shown = JSON.stringify(pair[0]);
       const expected = JSON.stringify(pair[1]);
       if (shown !== expected) return `${shown} instead of ${expected}.`;
-      if (shown !== undefined) stage.note("a comparison");
+      if (shown !== undefined) stage.count("a comparison");
     }
     return null;
   });

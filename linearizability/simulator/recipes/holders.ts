@@ -97,8 +97,10 @@ class Holders {
     if (!shares) this.#fences.set(path, fence);
     this.#holders.add(holder);
     void this.#watchSession(zk.sessionId, holder);
-    stage.note("a grant");
-    lost.addEventListener("abort", () => stage.note(lost.reason.message.replace(/.*: /, "lost: ")));
+    stage.count("a grant");
+    lost.addEventListener("abort", () =>
+      stage.count(lost.reason.message.replace(/.*: /, "lost: ")),
+    );
     return () => {
       this.#holders.delete(holder);
     };

@@ -1,13 +1,14 @@
 /** Every recipe against its model, on the simulator. `npm run check:recipes` has more runs. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { counterModel, doubleBarrierModel, gateModel, queueModel } from "./exchanges.ts";
+import { barrierModel, counterModel, doubleBarrierModel, queueModel } from "./exchanges.ts";
 import { cacheModel, groupModel } from "./followers.ts";
 import { electionModel, lockModel, permitModel, readWriteLockModel } from "./holders.ts";
 import { recipeProperty } from "./run.ts";
 
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
 const RUNS = Number(process.env["RECIPE_RUNS"] ?? 25);
+
 /** With so many runs, each model must have come upon what it is there for. */
 const ENOUGH_RUNS = 20;
 const SHRINK_WITHIN_MS = 30_000;
@@ -22,7 +23,7 @@ const MODELS = [
   ["caches and loops", cacheModel, ["a comparison"]],
   ["queues", queueModel, ["a known outcome", "an unknown outcome"]],
   ["counters and update", counterModel, ["a known outcome", "an unknown outcome"]],
-  ["barriers", gateModel, ["a pass"]],
+  ["barriers", barrierModel, ["a pass"]],
   ["double barriers", doubleBarrierModel, ["an entry"]],
 ] as const;
 

@@ -55,8 +55,10 @@ export type CallOptions = WaitOptions & { readonly acl: readonly Acl[] };
 export interface RecipeModel {
   /** Calls the recipe through `stage.call`, or starts a loop through `stage.follow`. */
   use(actor: Actor, choice: number, timeoutMs: number | undefined): void;
+
   /** Somebody who is not a recipe changes the recipe's nodes. */
   intrude(zk: Operations, choice: number): Promise<unknown>;
+
   /** After the faults: brings the recipe to rest, and compares it with the servers. */
   finish(): Promise<void>;
 }
@@ -160,7 +162,7 @@ export class Stage {
   }
 
   /** Counts a situation in `seen`. */
-  note(what: string): void {
+  count(what: string): void {
     this.seen.set(what, (this.seen.get(what) ?? 0) + 1);
   }
 
@@ -223,7 +225,7 @@ export class Stage {
         const isLimit =
           this.nowMs >= untilMs - 1e-6 &&
           (error instanceof OperationTimeout || controller.signal.aborted);
-        if (isLimit) this.note("a call has given up");
+        if (isLimit) this.count("a call has given up");
         if (!isLimit && !zk.ended.aborted && !excused?.(error)) throw error;
         failed?.(error instanceof ZooKeeperError && error.outcomeUnknown);
       })
@@ -368,7 +370,7 @@ export class Stage {
       runtime: this.#cluster.clientRuntime(addresses),
     });
     zk.onState((state) => {
-      if (state === "Expired") this.note("a session has expired");
+      if (state === "Expired") this.count("a session has expired");
     });
     return zk;
   }
