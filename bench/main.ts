@@ -1,6 +1,9 @@
 /**
- * `npm run bench`: checks whether costs have changed since the recorded commit, or prints tables of
- * all speeds.
+ * `npm run bench`, which has four modes:
+ * - compare (the default): is the working tree slower than the recorded baseline?
+ * - record: makes a commit the new baseline.
+ * - measure: prints tables of throughput and latency, also beside Apache ZooKeeper.
+ * - connect: puts load on servers that are already running.
  */
 import { runTool } from "../src/cli/command-line.ts";
 import { compareRevisions, recordRevision } from "./comparison/command.ts";
@@ -15,8 +18,11 @@ for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
 
 await runTool(command, (given) => {
   const options = benchOptions(given);
+
+  // This mode handles an interruption itself, because it must first remove its znodes.
   if (options.kind === "connect") return measureRunning(options, interrupted.signal);
-  // Exits normally, so that servers are stopped and their files removed.
+
+  // A normal exit runs the exit handlers, which stop the servers and remove their files.
   interrupted.signal.addEventListener("abort", () => process.exit(1));
   switch (options.kind) {
     case "compare":

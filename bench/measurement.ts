@@ -1,11 +1,17 @@
-/** Results of one run of a scenario on one system. */
+/** Turns the load generator's raw outcome of one run into the measurement that the bench stores. */
 import { quantile } from "d3-array";
 import type { LoadOutcome } from "./load/jobs/job.ts";
 import type { LoadMeasurement, Stalls } from "./results.ts";
 
-export interface SeenByBench {
+/** What the bench knows about a run apart from the generator's outcome. */
+export interface Observations {
+  /** The stalls of the servers' event loops; null if they were not measured. */
   readonly stalls: Stalls | null;
+
+  /** The steps of the servers' statecharts during the run; null if they were not counted. */
   readonly chartSteps: number | null;
+
+  /** The fixed rate of the load; null if it ran as fast as the replies arrived. */
   readonly offeredPerSecond: number | null;
 }
 
@@ -13,11 +19,15 @@ export function measurementOf(
   scenario: string,
   system: string,
   outcome: LoadOutcome,
-  { stalls, chartSteps, offeredPerSecond }: SeenByBench,
+  { stalls, chartSteps, offeredPerSecond }: Observations,
 ): LoadMeasurement {
   const { seconds, operations, latency, reads, writes, serverCpu, serverMemory, generatorCpu } =
     outcome;
-  const cpu = serverCpu.length === 0 ? Number.NaN : serverCpu.reduce((sum, one) => sum + one, 0);
+
+  // The CPU time of servers that the bench has not started is unknown.
+  const totalCpu =
+    serverCpu.length === 0 ? Number.NaN : serverCpu.reduce((sum, cpu) => sum + cpu, 0);
+
   return {
     kind: "load",
     scenario,
@@ -27,9 +37,9 @@ export function measurementOf(
     readLatency: reads.count === 0 ? null : reads.percentiles,
     writeLatency: writes.count === 0 ? null : writes.percentiles,
     curve: latency.curve,
-    cpuMicrosPerOperation: (cpu / operations) * 1e6,
-    cpuMicrosByServer: serverCpu.map((one) => (one / operations) * 1e6),
-    serverCpuShare: serverCpu.map((one) => one / seconds),
+    cpuMicrosPerOperation: (totalCpu / operations) * 1e6,
+    cpuMicrosByServer: serverCpu.map((cpu) => (cpu / operations) * 1e6),
+    serverCpuShare: serverCpu.map((cpu) => cpu / seconds),
     serverMemory,
     generatorCpuShare: generatorCpu / seconds,
     generatorMicrosPerOperation: (generatorCpu / operations) * 1e6,

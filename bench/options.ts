@@ -1,4 +1,4 @@
-/** The command line of `npm run bench`. */
+/** The command line of `npm run bench`, and the options of each of its four modes. */
 
 import { Option } from "@commander-js/extra-typings";
 import {
@@ -14,8 +14,10 @@ import { SETS, type SetName } from "./scenarios.ts";
 /** Compares two revisions side by side. */
 export interface CompareOptions {
   readonly kind: "compare";
-  /** null: the recorded baseline. */
+
+  /** The revision to compare with; null for the recorded baseline. */
   readonly against: string | null;
+
   readonly minutes: number;
   readonly out: string | null;
   readonly dataDir: string | null;
@@ -27,8 +29,10 @@ export interface CompareOptions {
 export interface RecordOptions {
   readonly kind: "record";
   readonly revision: string;
-  /** Why it may cost more; "" if it must not. */
+
+  /** Why the commit may cost more than the baseline; "" if it must not. */
   readonly reason: string;
+
   readonly minutes: number;
   readonly dataDir: string | null;
 }
@@ -37,23 +41,34 @@ export interface RecordOptions {
 export interface MeasureOptions {
   readonly kind: "measure";
   readonly set: SetName;
+
   /** Parts of scenario names; empty: all scenarios of the set. */
   readonly only: readonly string[];
+
   /** "zookeeper", the directory of another checkout, or null for no comparison. */
   readonly peer: string | null;
+
   readonly rounds: number;
   readonly seconds: number;
-  /** Directory for results; default: below runs/bench. */
+
+  /** The file for the results; null for a new one in runs/bench. */
   readonly out: string | null;
+
   /** Directory for the servers' data. */
   readonly dataDir: string | null;
+
   readonly profile: boolean;
+
   /** Whether requests use TLS. Scenarios without a load are then omitted. */
   readonly tls: boolean;
-  /** The build that servers of ours run; null: that of this checkout. */
+
+  /** The build that our servers run; null for that of this checkout. */
   readonly serverBuild: string | null;
+
   /** Percentage of additional CPU time per request that our servers waste. */
   readonly plantedSlowdown: number;
+
+  /** Whether to measure only the limit of the load generator itself. */
   readonly generatorCheck: boolean;
 }
 
@@ -66,15 +81,20 @@ export interface ConnectOptions
 
 export type BenchOptions = CompareOptions | ConnectOptions | RecordOptions | MeasureOptions;
 
+/** The options that need servers which the bench starts itself. */
 const OWN_SERVERS = ["set", "goals", "peer", "profile", "tls", "generatorCheck"];
+
+/** The options that ask for a measurement of speed instead of a comparison of revisions. */
 const MEASURING = [...OWN_SERVERS, "only", "rounds", "seconds", "connect"];
-/** Less than five minutes including the time that npm and the compiler need. */
+
+/** With the time that npm and the compiler need, a comparison takes less than five minutes. */
 const MINUTES = 4.5;
 
 export const command = commandLine(
   "npm run bench --",
-  `Without options: shows whether requests have become slower since the recorded commit, which is built and run
-  alternately with the working tree. Detects a change of 10 % within five minutes, also on a busy machine.
+  `Without options: shows whether requests have become slower since the recorded commit, which is
+  built and run alternately with the working tree. Detects a change of 10 % within five minutes,
+  also on a busy machine.
 
   Exit code: 1 something is slower, 2 undecided.`,
 )
@@ -140,7 +160,7 @@ export const command = commandLine(
   )
   .option("--generator-check", "measure the load generator's maximum against a bare socket loop");
 
-/** Default numbers of rounds and seconds. */
+/** The default numbers of rounds and seconds: for each set, and for `--only` without a set. */
 const LENGTHS: Readonly<Record<SetName | "only", readonly [rounds: number, seconds: number]>> = {
   standard: [2, 1.6],
   wide: [2, 2],
@@ -154,6 +174,7 @@ const LENGTHS: Readonly<Record<SetName | "only", readonly [rounds: number, secon
 /** Decides what is asked for, and fills in the defaults that depend on other options. */
 export function benchOptions(given: OptionsOf<typeof command>): BenchOptions {
   const { out = null, data: dataDir = null, serverBuild = null, plantedSlowdown = 0 } = given;
+
   if (given.record !== undefined) {
     return {
       kind: "record",
@@ -164,16 +185,19 @@ export function benchOptions(given: OptionsOf<typeof command>): BenchOptions {
     };
   }
   if (given.reason !== undefined) throw new UsageError("--reason needs --record.");
+
   const common = { out, dataDir, serverBuild, plantedSlowdown };
   if (!MEASURING.some((name) => name in given)) {
     return { kind: "compare", against: given.against ?? null, minutes: given.minutes, ...common };
   }
+
   const { peer = null, profile = false, tls = false, generatorCheck = false } = given;
   const set = given.goals ? "goals" : (given.set ?? "standard");
   const only = generatorCheck ? ["bare-socket"] : (given.only ?? []);
   const [defaultRounds, defaultSeconds] =
     LENGTHS[only.length > 0 && given.set === undefined ? "only" : set];
   const { rounds = defaultRounds, seconds = defaultSeconds } = given;
+
   if (given.connect !== undefined) {
     return { kind: "connect", connectString: given.connect, only, rounds, seconds, out };
   }

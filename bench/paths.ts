@@ -1,18 +1,21 @@
-/** Files and folders of the bench. */
+/** Where `npm run bench` reads its baseline, and keeps its results and the revisions it builds. */
 import { mkdirSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { inCheckout } from "../src/testing/support/checkout.ts";
 
 export const CHECKOUT = inCheckout(".");
 export const RESULTS = join(CHECKOUT, "runs", "bench");
-/** Contains the revision that others are compared with. */
+
+/** The recorded commits, of which the last is the one that others are compared with. */
 export const BASELINE = join(CHECKOUT, "bench", "baseline.json");
+
 /** All comparisons made here, one line of JSON each. */
 export const HISTORY = join(RESULTS, "history.jsonl");
+
 /** Other revisions, each checked out and built in its own folder. */
 export const REVISIONS = join(RESULTS, "revisions");
 
-/** The file for the results of a run. Creates its directory. */
+/** The file for the results of a run: the given one, or one named by date. Creates its folder. */
 export function resultFile(given: string | null, date: string): string {
   const file = resolve(given ?? join(RESULTS, `${date.replaceAll(":", "-")}.json`));
   mkdirSync(dirname(file), { recursive: true });

@@ -1,4 +1,7 @@
-/** Lists the hottest functions in the CPU profiles of servers. */
+/**
+ * For `npm run bench -- --profile`: lists the hottest functions in the profiles that the servers
+ * have written with Node's `--cpu-prof`.
+ */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
@@ -13,15 +16,18 @@ interface ProfileNode {
 
 interface Profile {
   readonly nodes: readonly ProfileNode[];
+
+  /** The id of the node that was running at each sample. */
   readonly samples: readonly number[];
+
   /** Time in µs between consecutive samples. */
   readonly timeDeltas: readonly number[];
 }
 
-const SHOWN = 40;
+const SHOWN_FUNCTIONS = 40;
 
 /** One list per profile: share of the busy time, function, file and line. */
-export function hottest(directory: string): string {
+export function hottestFunctions(directory: string): string {
   const files = readdirSync(directory).filter((file) => file.endsWith(".cpuprofile"));
   return files
     .map((file) => `\n${join(directory, file)}\n${hottestOf(join(directory, file))}`)
@@ -31,18 +37,21 @@ export function hottest(directory: string): string {
 function hottestOf(file: string): string {
   const { nodes, samples, timeDeltas } = JSON.parse(readFileSync(file, "utf8")) as Profile;
   const names = new Map(nodes.map((node) => [node.id, nameOf(node)]));
+
   const spent = new Map<string, number>();
   let busy = 0;
   for (const [i, id] of samples.entries()) {
     const name = names.get(id) ?? "?";
     const micros = timeDeltas[i] ?? 0;
     if (name === "(idle)") continue;
+
     busy += micros;
     spent.set(name, (spent.get(name) ?? 0) + micros);
   }
+
   return [...spent]
     .sort(([, a], [, b]) => b - a)
-    .slice(0, SHOWN)
+    .slice(0, SHOWN_FUNCTIONS)
     .map(([name, micros]) => `${((micros / busy) * 100).toFixed(1).padStart(6)} %  ${name}`)
     .join("\n");
 }
@@ -50,5 +59,6 @@ function hottestOf(file: string): string {
 function nameOf({ callFrame: { functionName, url, lineNumber } }: ProfileNode): string {
   const name = functionName === "" ? "(anonymous)" : functionName;
   if (url === "") return name;
-  return `${name}  ${url.replace(/^.*\/build\//, "").replace(/^node:/, "node:")}:${lineNumber + 1}`;
+
+  return `${name}  ${url.replace(/^.*\/build\//, "")}:${lineNumber + 1}`;
 }

@@ -1,6 +1,9 @@
 /**
- * The formats of the files that `npm run bench` writes: results, comparisons, their history, and
+ * The schemas of the files that `npm run bench` writes: results, comparisons, their history, and
  * the baseline.
+ *
+ * A scenario is either a steady load or an event, such as a start or a failover. A system is a kind
+ * of servers, such as Zoetrope or Apache ZooKeeper. A figure is one named number.
  */
 import { cpus, release } from "node:os";
 import * as S from "effect/Schema";
@@ -37,7 +40,7 @@ const Stalls = S.Struct({
 });
 export type Stalls = typeof Stalls.Type;
 
-/** In microseconds. */
+/** Latencies in microseconds. */
 const Percentiles = S.Struct({
   p50: Quantity,
   p95: Quantity,
@@ -47,9 +50,10 @@ const Percentiles = S.Struct({
 });
 export type Percentiles = typeof Percentiles.Type;
 
-/** Percentage and microseconds. */
+/** A percentile, and the latency there in microseconds. */
 const CurvePoint = S.Tuple(S.Number, Quantity);
 
+/** One run of a steady load on one system. */
 const LoadMeasurement = S.Struct({
   kind: S.Literal("load"),
   scenario: S.String,
@@ -59,21 +63,31 @@ const LoadMeasurement = S.Struct({
   readLatency: S.NullOr(Percentiles),
   writeLatency: S.NullOr(Percentiles),
   curve: S.Array(CurvePoint),
+
   /** CPU time per operation in µs: of all servers together, and of each. */
   cpuMicrosPerOperation: Quantity,
   cpuMicrosByServer: S.Array(Quantity),
+
   /** By server: used share of one core, and resident memory in bytes. */
   serverCpuShare: S.Array(Quantity),
   serverMemory: S.Array(Quantity),
+
+  /** The CPU usage of the load generator: its share of one core, and µs per operation. */
   generatorCpuShare: Quantity,
   generatorMicrosPerOperation: Quantity,
+
   /** Longest delay in ms of the generator in sending requests of a fixed rate. */
   generatorLateMs: Quantity,
+
   /** Requests of a fixed rate that could not be sent because the system was too slow. */
   dropped: Quantity,
+
   /** Stalls of the servers' event loops; null if they cannot be measured. */
   stalls: S.NullOr(Stalls),
+
+  /** Steps of the servers' statecharts per 1,000 operations; null if they are not counted. */
   chartStepsPer1000: S.NullOr(S.Number),
+
   /** Fixed rate in requests per second; null: the next request is sent when one is answered. */
   offeredPerSecond: S.NullOr(S.Number),
 });
@@ -90,6 +104,7 @@ const Figure = S.Struct({
 });
 export type Figure = typeof Figure.Type;
 
+/** Counts in consecutive buckets of time, of which the first begins `fromMs` after the event. */
 const Timeline = S.Struct({
   bucketMs: Quantity,
   fromMs: Quantity,
@@ -97,11 +112,13 @@ const Timeline = S.Struct({
 });
 export type Timeline = typeof Timeline.Type;
 
+/** One run of an event on one system. */
 const EventMeasurement = S.Struct({
   kind: S.Literal("event"),
   scenario: S.String,
   system: S.String,
   figures: S.Array(Figure),
+
   /** Acknowledged writes per time bucket, starting some time before the event. */
   timeline: S.optionalWith(Timeline, { exact: true }),
 });
@@ -110,10 +127,12 @@ export type EventMeasurement = typeof EventMeasurement.Type;
 const Measurement = S.Union(LoadMeasurement, EventMeasurement);
 export type Measurement = typeof Measurement.Type;
 
+/** A performance goal: its subject, its bound and the measured value, all as text. */
 const GoalResult = S.Struct({
   what: S.String,
   goal: S.String,
   measured: S.String,
+
   /** null if not measured in this run. */
   met: S.NullOr(S.Boolean),
 });
@@ -132,14 +151,21 @@ export type BenchResult = typeof BenchResult.Type;
 /** One figure, measured on two revisions. */
 const Change = S.Struct({
   name: S.String,
-  /** Cost, such as µs per request: the median of the other revision, and that with the change. */
+
+  /**
+   * The cost, such as µs per request. `before` is the median of the other revision, and `now` is
+   * that value with the estimated change applied.
+   */
   now: Quantity,
   before: Quantity,
   unit: S.Literal("µs", "ms", "bytes"),
+
   /** 0.1 means a tenth more than before. */
   change: Quantity,
+
   /** Standard error of the logarithm of the change; not finite if there are too few blocks. */
   error: Quantity,
+
   verdict: S.Literal("slower", "faster", "same", "undecided"),
 });
 export type Change = typeof Change.Type;
@@ -147,7 +173,10 @@ export type Change = typeof Change.Type;
 /** One figure beside the recorded commit at which it was lowest (comparison/drift.ts). */
 const Drift = S.Struct({
   ...Change.pick("name", "change", "error").fields,
+
+  /** The hash of that commit. */
   best: S.String,
+
   /** Whether it has grown beyond what the recorded reasons cover. */
   isUnexplained: S.Boolean,
 });
@@ -170,8 +199,10 @@ export const Comparison = S.Struct({
   now: S.String,
   before: S.String,
   changes: S.Array(Change),
+
   /** Empty if the other revision is not the last recorded one. */
   drifts: S.Array(Drift),
+
   /** The other revision, then the working tree. */
   speeds: S.Array(Speed),
 });
@@ -180,21 +211,26 @@ export const Comparison = S.Struct({
 export const HistoryEntry = S.Struct({
   date: S.String,
   revision: S.String,
+
   /** The other revision. Changes against different revisions are not shown together. */
   against: S.String,
+
   /** By figure: 0.1 means a tenth more than the other revision. */
   changes: S.Record({ key: S.String, value: Quantity }),
 });
 export type HistoryEntry = typeof HistoryEntry.Type;
 
+/** A commit that was made the baseline with `--record`. */
 const RecordedCommit = S.Struct({
   ...Speed.fields,
   committed: S.String,
+
   /**
    * Its costs beside those of the recorded commit before it. A figure that is missing counts as
    * unchanged.
    */
   changes: S.Array(Change.pick("name", "change", "error")),
+
   /** The figures that have become worse with it, and why that was accepted. */
   worse: S.optionalWith(S.Struct({ names: S.Array(S.String), reason: S.NonEmptyTrimmedString }), {
     exact: true,

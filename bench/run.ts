@@ -1,10 +1,14 @@
-/** Runs scenarios on systems: load in rounds that take turns, events one after the other. */
+/**
+ * Runs the bench's scenarios on one or two systems, such as Zoetrope and Apache ZooKeeper. Steady
+ * loads run in rounds, in which the systems take turns. Events, which are all other scenarios, run
+ * one after the other.
+ */
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Ensemble } from "../linearizability/cluster/ensemble.ts";
-import { EVENTS, SeedFile } from "./events/events.ts";
+import { EVENTS, SeedSnapshots } from "./events/events.ts";
 import { runLoad } from "./load/run-load.ts";
 import { measurementOf, median } from "./measurement.ts";
 import { chartStepsOf, stallsOf, watchStalls } from "./probe/probe-client.ts";
@@ -14,24 +18,30 @@ import type { LoadMeasurement, Measurement, Stalls } from "./results.ts";
 import { type EventScenario, type LoadScenario, type Scenario, warmUpOf } from "./scenarios.ts";
 import { type System, startSystem, stopSystem, tlsSettings } from "./systems/system.ts";
 
+/** The warm-up before each run, which is not measured. */
 export const WARM_UP_MS = 600;
-/** Warm-up time in ms that is enough for Node. */
+
+/** The warm-up of newly started servers that is enough for Node. */
 const FIRST_WARM_UP_MS = 3000;
+
 /** A JVM needs longer, because it compiles code while running. */
 const FIRST_WARM_UP_BESIDE_JVM_MS = 8000;
-/** Time for starting and stopping processes and sessions around each run. */
+
+/** Estimated times for the progress display: what each run needs around it, and each start. */
 const AROUND_SECONDS = 0.4;
 const ENSEMBLE_SECONDS = 1.5;
 
 export interface RunOptions {
+  /** The number of runs of each load on each system, and the length of a run. */
   readonly rounds: number;
   readonly seconds: number;
+
   readonly dataDir: string | null;
   readonly tls: boolean;
 }
 
 /** Estimated duration in seconds. */
-export function estimate(
+export function estimateSeconds(
   scenarios: readonly Scenario[],
   systems: number,
   { rounds, seconds }: RunOptions,
@@ -40,6 +50,7 @@ export function estimate(
   const ensembles = new Set(loads.map(({ servers }) => servers)).size;
   const events = scenarios.filter((scenario) => scenario.kind === "event");
   const warmUp = warmUpMs(systems) / 1000;
+
   return (
     ensembles * systems * (ENSEMBLE_SECONDS + warmUp) +
     loads.length * rounds * roundSeconds(systems, seconds) +
@@ -55,6 +66,7 @@ function warmUpMs(systems: number): number {
   return systems > 1 ? FIRST_WARM_UP_BESIDE_JVM_MS : FIRST_WARM_UP_MS;
 }
 
+/** Runs all scenarios. One that fails is reported and sets the process's exit code to 1. */
 export async function runAll(
   scenarios: readonly Scenario[],
   systems: readonly System[],
@@ -67,6 +79,7 @@ export async function runAll(
     const own = loads.filter((scenario) => scenario.servers === servers);
     measurements.push(...(await new LoadGroup(systems, options, progress).run(servers, own)));
   }
+
   const events = scenarios.filter((scenario) => scenario.kind === "event");
   measurements.push(...(await runEvents(events, systems, options, progress)));
   return measurements;
@@ -88,32 +101,36 @@ class LoadGroup {
     this.#progress = progress;
   }
 
+  /** Starts an ensemble of each system, runs the scenarios on all of them, and stops them. */
   async run(servers: number, scenarios: readonly LoadScenario[]): Promise<LoadMeasurement[]> {
     const { dataDir, rounds, tls } = this.#options;
     const progress = this.#progress;
     const running: Running[] = [];
     const certificates = mkdtempSync(join(tmpdir(), "zoetrope-bench-tls-"));
+
     try {
       const settings = tls ? tlsSettings(certificates) : [];
       for (const system of this.#systems) {
-        progress.doing(`starting ${servers} × ${system.name}`);
+        progress.beginStep(`starting ${servers} × ${system.name}`);
         running.push({
           system,
           ensemble: await startSystem(system, { servers, settings, parentDir: dataDir }),
         });
       }
-      for (const one of running) await this.#warm(one, warmUpOf(servers));
-      let prepared = "";
+      for (const target of running) await this.#warm(target, warmUpOf(servers));
+
+      let preparedNodes = "";
       for (const scenario of scenarios) {
-        const wanted = JSON.stringify({ ...scenario.work, readPercent: 0 });
-        // Most scenarios use the same znodes as the warm-up.
-        for (const { ensemble } of wanted === prepared ? [] : running) {
-          await prepare(ensemble, scenario);
+        // Successive scenarios that differ only in their share of reads use the same znodes.
+        const neededNodes = JSON.stringify({ ...scenario.work, readPercent: 0 });
+        if (neededNodes !== preparedNodes) {
+          for (const { ensemble } of running) await prepare(ensemble, scenario);
+          preparedNodes = neededNodes;
         }
-        prepared = wanted;
+
         for (let round = 1; round <= rounds; round++) {
           await this.#round(running, scenario, round).catch((error: Error) => {
-            progress.failed(scenario.title, error);
+            progress.printFailure(scenario.title, error);
             process.exitCode = 1;
           });
         }
@@ -125,42 +142,47 @@ class LoadGroup {
     return this.#measured;
   }
 
-  async #warm(one: Running, scenario: LoadScenario): Promise<void> {
-    await prepare(one.ensemble, scenario);
-    this.#progress.doing(`warm-up · ${one.system.name}`);
+  async #warm(target: Running, scenario: LoadScenario): Promise<void> {
+    await prepare(target.ensemble, scenario);
+
+    this.#progress.beginStep(`warm-up · ${target.system.name}`);
     const windowMs = warmUpMs(this.#systems.length);
-    await this.#measure(one, scenario, { warmUpMs: 0, windowMs });
+    await this.#measure(target, scenario, { warmUpMs: 0, windowMs });
     this.#progress.advance(ENSEMBLE_SECONDS + windowMs / 1000);
   }
 
+  /** Runs the scenario once on each system. */
   async #round(running: readonly Running[], scenario: LoadScenario, round: number): Promise<void> {
     const { rounds, seconds } = this.#options;
-    for (const one of running) {
-      const what = `${scenario.title} · ${round}/${rounds} · ${one.system.name}`;
-      this.#progress.doing(what);
+    for (const target of running) {
+      const what = `${scenario.title} · ${round}/${rounds} · ${target.system.name}`;
+      this.#progress.beginStep(what);
+
       const lengths = { warmUpMs: WARM_UP_MS, windowMs: seconds * 1000 };
-      const measurement = await this.#measure(one, scenario, lengths);
+      const measurement = await this.#measure(target, scenario, lengths);
       this.#measured.push(measurement);
-      this.#progress.load(what, measurement);
+      this.#progress.printLoad(what, measurement);
     }
     this.#progress.advance(roundSeconds(running.length, seconds));
   }
 
+  /** @throws Error if the load fails, or a request is answered with an error */
   async #measure(
     { system, ensemble }: Running,
     scenario: LoadScenario,
-    run: { readonly warmUpMs: number; readonly windowMs: number },
+    lengths: { readonly warmUpMs: number; readonly windowMs: number },
   ): Promise<LoadMeasurement> {
     const { work, sessions, outstanding } = scenario;
     const { ports, pids } = ensemble;
-    const { warmUpMs: warmUp, windowMs } = run;
+    const { tls } = this.#options;
+    const ratePerSecond = scenario.followsPeer ? this.#rateOf(scenario) : scenario.ratePerSecond;
+
+    // Watching for stalls wakes each server 500 times a second, which would distort a light load.
+    const measuresStalls = ratePerSecond === null || scenario.followsPeer;
+
     let stalls: Stalls | null = null;
     let stepsBefore: number | null = null;
     let chartSteps: number | null = null;
-    const ratePerSecond = scenario.followsPeer ? this.#rateOf(scenario) : scenario.ratePerSecond;
-    // That wakes each server 500 times a second, which is more than a light load does.
-    const measuresStalls = ratePerSecond === null || scenario.followsPeer;
-    const { tls } = this.#options;
     const outcome = await runLoad(
       {
         kind: "load",
@@ -171,8 +193,7 @@ class LoadGroup {
         sessions,
         outstanding,
         ratePerSecond,
-        warmUpMs: warmUp,
-        windowMs,
+        ...lengths,
       },
       {
         opens: async () => {
@@ -186,13 +207,15 @@ class LoadGroup {
         },
       },
     );
+
     if (outcome.errors > 0) {
       const { errors, firstError } = outcome;
       throw new Error(
-        `${scenario.title}: ${system.name} answered ${errors} requests with an ` +
-          `error (${firstError})`,
+        `${scenario.title}: ${system.name} answered ${errors} requests ` +
+          `with an error (${firstError})`,
       );
     }
+
     const seen = { stalls, chartSteps, offeredPerSecond: ratePerSecond };
     return measurementOf(scenario.name, system.name, outcome, seen);
   }
@@ -201,23 +224,21 @@ class LoadGroup {
    * Half of the peer's throughput with the same percentage of reads; without a peer, the scenario's
    * own rate.
    */
-  #rateOf({
-    servers,
-    work: { readPercent },
-    ratePerSecond: otherwise,
-  }: LoadScenario): number | null {
+  #rateOf({ servers, work, ratePerSecond }: LoadScenario): number | null {
     const peer = this.#systems[1];
-    if (peer === undefined) return otherwise;
-    const most = this.#measured.filter(
-      ({ scenario, system }) =>
-        system === peer.name && new RegExp(`^${servers}-[56]0x50-r${readPercent}$`).test(scenario),
+    if (peer === undefined) return ratePerSecond;
+
+    const pipelined = new RegExp(`^${servers}-[56]0x50-r${work.readPercent}$`);
+    const peerRuns = this.#measured.filter(
+      ({ scenario, system }) => system === peer.name && pipelined.test(scenario),
     );
-    return most.length === 0
-      ? otherwise
-      : Math.round(median(most.map((m) => m.operationsPerSecond)) / 2);
+    if (peerRuns.length === 0) return ratePerSecond;
+
+    return Math.round(median(peerRuns.map((run) => run.operationsPerSecond)) / 2);
   }
 }
 
+/** A system with the ensemble that was started for it. */
 interface Running {
   readonly system: System;
   readonly ensemble: Ensemble;
@@ -234,13 +255,16 @@ async function runEvents(
   progress: Progress,
 ): Promise<Measurement[]> {
   const measurements: Measurement[] = [];
-  const seed = new SeedFile(dataDir);
+  const seed = new SeedSnapshots(dataDir);
+
   try {
     for (const scenario of events) {
-      // This one starts a server of its own.
-      for (const system of scenario.event === "bare-socket" ? systems.slice(0, 1) : systems) {
+      // The bare socket loop starts a server of its own, so it runs only once.
+      const measuredSystems = scenario.event === "bare-socket" ? systems.slice(0, 1) : systems;
+      for (const system of measuredSystems) {
         const what = `${scenario.title} · ${system.name}`;
-        progress.doing(what);
+        progress.beginStep(what);
+
         try {
           const measurement = await EVENTS[scenario.event]({
             system,
@@ -249,10 +273,10 @@ async function runEvents(
             seed: (nodes) => seed.get(nodes),
           });
           measurements.push(measurement);
-          progress.event(`${scenario.title} · ${measurement.system}`, measurement);
+          progress.printEvent(`${scenario.title} · ${measurement.system}`, measurement);
         } catch (error) {
-          // Continues with the other events.
-          progress.failed(what, error as Error);
+          // The other events still run.
+          progress.printFailure(what, error as Error);
           process.exitCode = 1;
         }
         progress.advance(scenario.seconds);
@@ -264,15 +288,19 @@ async function runEvents(
   return measurements;
 }
 
-/** Reports whether the generator had CPU time to spare in the relevant runs. */
+/** Says whether the load generator had CPU time to spare in all runs of the system `ours`. */
 export function generatorNote(measurements: readonly Measurement[], ours: string): string {
-  const loads = measurements.filter((m) => m.kind === "load").filter((m) => m.system === ours);
+  const loads = measurements
+    .filter((run) => run.kind === "load")
+    .filter((run) => run.system === ours);
   if (loads.length === 0) return "";
-  const busiest = loads.reduce((most, m) =>
-    m.generatorCpuShare > most.generatorCpuShare ? m : most,
+
+  const busiest = loads.reduce((max, run) =>
+    run.generatorCpuShare > max.generatorCpuShare ? run : max,
   );
   const own = loadsOf(measurements, busiest.scenario, ours);
-  const perOperation = median(own.map((m) => m.generatorMicrosPerOperation));
+  const perOperation = median(own.map((run) => run.generatorMicrosPerOperation));
+
   const share = `${(busiest.generatorCpuShare * 100).toFixed(0)} % of a core`;
   const figures =
     `The load generator used at most ${share} (${busiest.scenario}, ` +
@@ -285,14 +313,15 @@ export function generatorNote(measurements: readonly Measurement[], ours: string
 /** Reports the generator's throughput against a server that does nothing. */
 export function generatorCheck(measurements: readonly Measurement[]): string {
   const loop = eventsOf(measurements, "bare-socket");
-  const most = (load: string) => {
+  const describe = (load: string) => {
     const answers = figureOf(loop, "bare-socket", `${load}: answers`)?.value ?? Number.NaN;
     const cost =
       figureOf(loop, "bare-socket", `${load}: generator's CPU per request`)?.value ?? Number.NaN;
     return `${load}: ${thousands(answers)}/s at ${cost.toFixed(2)} µs of its own CPU per request`;
   };
+
   return (
-    `Against a loop that does nothing the generator reached ${most("50 × 1")}, ` +
-    `${most("50 × 50")}. A system that answers less is what was measured.`
+    `Against a loop that does nothing the generator reached ${describe("50 × 1")}, ` +
+    `${describe("50 × 50")}. A system that answers less is what was measured.`
   );
 }

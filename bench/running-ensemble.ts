@@ -1,4 +1,7 @@
-/** `npm run bench -- --connect`: the read-heavy loads on somebody's own servers. */
+/**
+ * `npm run bench -- --connect`: runs the read-heavy loads on an ensemble that the user runs. All
+ * requests stay below one new znode, which is removed afterwards.
+ */
 import { randomUUID } from "node:crypto";
 import { UsageError } from "../src/cli/command-line.ts";
 import { parseConnectString } from "../src/client/connection/connect-string.ts";
@@ -11,11 +14,12 @@ import { measurementOf } from "./measurement.ts";
 import type { ConnectOptions } from "./options.ts";
 import { resultFile } from "./paths.ts";
 import { Progress } from "./report/progress.ts";
-import { table } from "./report/table.ts";
+import { resultTables } from "./report/table.ts";
 import { type LoadMeasurement, thisMachine } from "./results.ts";
 import { generatorNote, WARM_UP_MS } from "./run.ts";
 import { type LoadScenario, readHeavy } from "./scenarios.ts";
 
+/** The name of the measured system in tables and results. */
 const NAME = "ensemble";
 
 /** @returns the exit code: 1 if it was interrupted, or a load has failed */
@@ -26,39 +30,41 @@ export async function measureRunning(
   const { connectString, only, rounds } = options;
   const date = new Date().toISOString();
   const out = resultFile(options.out, date);
+
   const root = `/zoetrope-bench-${randomUUID().slice(0, 8)}`;
-  await using tree = await plant(options, root).catch((error: unknown) => {
-    throw error instanceof UsageError
-      ? error
-      : new UsageError(
-          `Cannot load "${connectString}": ` +
-            `${error instanceof NoNode ? "its chroot does not exist" : messageOf(error)}`,
-        );
+  await using tree = await createTree(options, root).catch((error: unknown) => {
+    if (error instanceof UsageError) throw error;
+
+    const reason = error instanceof NoNode ? "its chroot does not exist" : messageOf(error);
+    throw new UsageError(`Cannot load "${connectString}": ${reason}`);
   });
+
   const { scenarios } = tree;
   const runs = scenarios.flatMap((scenario) => Array.from({ length: rounds }, () => scenario));
   const progress = new Progress(runs.length);
-  progress.say(
-    `Loading ${connectString} below ` +
-      `${root}${only.length === 0 ? ", up to the servers' limit" : ""}.`,
-  );
+  const extent = only.length === 0 ? ", up to the servers' limit" : "";
+  progress.say(`Loading ${connectString} below ${root}${extent}.`);
+
   const measurements: LoadMeasurement[] = [];
   for (const scenario of runs) {
     if (interrupted.aborted) break;
-    progress.doing(scenario.title);
+
+    progress.beginStep(scenario.title);
     try {
       measurements.push(await measureOnce(scenario, root, options));
     } catch (error) {
-      if (!interrupted.aborted) progress.failed(scenario.title, error as Error);
+      if (!interrupted.aborted) progress.printFailure(scenario.title, error as Error);
       break;
     }
     progress.advance(1);
-    progress.load(scenario.title, measurements.at(-1)!);
+    progress.printLoad(scenario.title, measurements.at(-1)!);
   }
+
   if (interrupted.aborted) progress.say("Interrupted.");
   if (measurements.length === 0) return 1;
+
   progress.say(
-    `\n${table(scenarios, [NAME], measurements)}\n\n${generatorNote(measurements, NAME)}`,
+    `\n${resultTables(scenarios, [NAME], measurements)}\n\n${generatorNote(measurements, NAME)}`,
   );
   const systems = [{ name: NAME, title: `${connectString}, loaded from the machine above` }];
   await writeResult(
@@ -70,10 +76,11 @@ export async function measureRunning(
 }
 
 /**
- * The znodes are ephemeral and their parent is a container, so the servers remove them even if this
- * process is killed.
+ * Selects the scenarios and creates their znodes below `root`. Disposing of the result removes the
+ * znodes. They are ephemeral and their parent is a container, so the servers remove them even if
+ * this process is killed.
  */
-async function plant({ connectString, only }: ConnectOptions, root: string) {
+async function createTree({ connectString, only }: ConnectOptions, root: string) {
   const all = readHeavy(parseConnectString(connectString).servers.length);
   const scenarios = all.filter(
     ({ name }) => only.length === 0 || only.some((part) => name.includes(part)),
@@ -81,24 +88,26 @@ async function plant({ connectString, only }: ConnectOptions, root: string) {
   if (scenarios.length === 0) {
     throw new UsageError(`--only can choose among ${all.map(({ name }) => name).join(", ")}.`);
   }
+
   const { nodes, valueBytes } = scenarios[0]!.work;
   const zk = connect(connectString);
-  const patiently = zk.with({ retry: true, timeoutMs: 30_000 });
+  const retrying = zk.with({ retry: true, timeoutMs: 30_000 });
   try {
     await zk.connected({ timeoutMs: 10_000 });
-    await patiently.create(root, null, { container: true });
+    await retrying.create(root, null, { container: true });
     const data = dataOf(valueBytes);
     await Promise.all(
       Array.from({ length: nodes }, (_, at) =>
-        patiently.create(nodePath(at, root), data, { ephemeral: true }),
+        retrying.create(nodePath(at, root), data, { ephemeral: true }),
       ),
     );
   } catch (error) {
     await zk.close();
     throw error;
   }
+
   const remove = async (): Promise<void> => {
-    await patiently.deleteAll(root).catch((error: unknown) => {
+    await retrying.deleteAll(root).catch((error: unknown) => {
       process.stderr.write(
         `${root} is left to the servers, which remove it after its session: ${messageOf(error)}\n`,
       );
@@ -115,6 +124,7 @@ async function measureOnce(
 ) {
   const { servers, chroot } = parseConnectString(connectString);
   const { name, work, sessions, outstanding, ratePerSecond } = scenario;
+
   const outcome = await runLoad({
     kind: "load",
     hosts: servers.map(({ host }) => host),
@@ -127,11 +137,14 @@ async function measureOnce(
     windowMs: seconds * 1000,
     work: { ...work, root: chroot + root },
   });
+
   if (outcome.errors > 0) {
     throw new Error(
       `${outcome.errors} requests were answered with an error (${outcome.firstError})`,
     );
   }
+
+  // The bench has no probe in these servers, so it knows neither their stalls nor their steps.
   return measurementOf(name, NAME, outcome, {
     stalls: null,
     chartSteps: null,

@@ -1,10 +1,19 @@
-/** The scenarios of the bench as data. */
+/**
+ * Everything that `npm run bench` can measure, as data.
+ *
+ * A load scenario is a steady load. Its name gives its shape: "3-60x50-r90" means 3 servers, 60
+ * sessions with 50 outstanding requests each, and 90 % reads. An event scenario is anything else,
+ * such as a start or a failover; its code is in events/.
+ */
 import type { Work, WorkKind } from "./load/requests.ts";
 
 /**
- * - standard: five minutes. wide: all scenarios. goals: those that the performance goals refer to.
- * - everyday: idle servers and clients that wait. read-heavy: by share of reads and by offered
- *   load.
+ * The sets of scenarios that `--set` selects:
+ * - standard: what fits into five minutes.
+ * - wide: all scenarios.
+ * - goals: those that the performance goals refer to.
+ * - everyday: idle servers and clients that wait.
+ * - read-heavy: by share of reads and by offered load.
  * - large: the sizes and shapes of large deployments.
  */
 export const SETS = ["standard", "wide", "goals", "everyday", "read-heavy", "large"] as const;
@@ -12,8 +21,10 @@ export type SetName = (typeof SETS)[number];
 
 interface Common {
   readonly name: string;
+
   /** Title for tables. */
   readonly title: string;
+
   readonly servers: number;
   readonly sets: readonly SetName[];
 }
@@ -23,9 +34,11 @@ export interface LoadScenario extends Common {
   readonly sessions: number;
   readonly outstanding: number;
   readonly work: Work;
+
   /** Fixed rate in requests per second; null: the next request is sent when one is answered. */
   readonly ratePerSecond: number | null;
-  /** Whether half of the peer's throughput replaces that rate. */
+
+  /** Whether half of the other system's throughput replaces that rate, if two are compared. */
   readonly followsPeer?: true;
 }
 
@@ -53,6 +66,7 @@ export type EventName =
 export interface EventScenario extends Common {
   readonly kind: "event";
   readonly event: EventName;
+
   /** Estimated duration per system, for the progress display. */
   readonly seconds: number;
 }
@@ -61,9 +75,11 @@ export type Scenario = LoadScenario | EventScenario;
 
 const NODES = 1000;
 const VALUE_BYTES = 1024;
+
 /** Rate if there is no result of a peer to derive it from. */
 const DEFAULT_RATE = 20_000;
 
+// The load scenarios of some sets, by name.
 const GOALS: readonly string[] = [
   "1-50x50-r100",
   "1-50x1-r100",
@@ -72,6 +88,7 @@ const GOALS: readonly string[] = [
   "3-60x50-r0",
   "3-1x1-r0",
 ];
+
 /** Scenarios of the standard set in addition to the read percentages. */
 const STANDARD: readonly string[] = [
   "1-50x1-r100",
@@ -80,6 +97,7 @@ const STANDARD: readonly string[] = [
   "3-open-r90",
   "1-multi",
 ];
+
 const LARGE: readonly string[] = [
   "1-50x50-r0",
   "3-60x50-r0",
@@ -87,6 +105,7 @@ const LARGE: readonly string[] = [
   "3-churn",
   "1-500x1-r100",
 ];
+
 const EVERYDAY: readonly string[] = [
   "3-at1000-r90",
   "1-50x1-r0",
@@ -95,9 +114,9 @@ const EVERYDAY: readonly string[] = [
   "3-churn",
 ];
 
-function setsOf(name: string, standard: boolean): SetName[] {
+function setsOf(name: string, { isStandard }: { readonly isStandard: boolean }): SetName[] {
   const sets: SetName[] = ["wide"];
-  if (standard || STANDARD.includes(name)) sets.push("standard");
+  if (isStandard || STANDARD.includes(name)) sets.push("standard");
   if (GOALS.includes(name) || EVERYDAY.includes(name) || name === "3-open-r90") sets.push("goals");
   if (LARGE.includes(name)) sets.push("large");
   if (EVERYDAY.includes(name)) sets.push("everyday");
@@ -113,22 +132,20 @@ interface LoadShape {
   readonly valueBytes?: number;
   readonly nodes?: number;
   readonly kind?: WorkKind;
+
+  /** Puts the scenario into the standard set, even if `STANDARD` does not list it. */
+  readonly isStandard?: boolean;
 }
 
-function loadScenario(
-  name: string,
-  what: string,
-  shape: LoadShape,
-  standard = false,
-): LoadScenario {
-  const { servers, sessions, outstanding } = shape;
+function loadScenario(name: string, what: string, shape: LoadShape): LoadScenario {
+  const { servers, sessions, outstanding, isStandard = false } = shape;
   const { readPercent = 100, valueBytes = VALUE_BYTES, nodes = NODES, kind = "mix" } = shape;
   return {
     kind: "load",
     name,
     title: `${serversText(servers)}, ${sessions} × ${outstanding}, ${what}`,
     servers,
-    sets: setsOf(name, standard),
+    sets: setsOf(name, { isStandard }),
     sessions,
     outstanding,
     work: { kind, readPercent, valueBytes, nodes },
@@ -140,42 +157,44 @@ export function serversText(servers: number): string {
   return `${servers} ${servers === 1 ? "server" : "servers"}`;
 }
 
-function reading(readPercent: number): string {
-  return readPercent === 100 ? "reads" : readPercent === 0 ? "writes" : `${readPercent}% reads`;
+function readsText(readPercent: number): string {
+  if (readPercent === 100) return "reads";
+  if (readPercent === 0) return "writes";
+  return `${readPercent}% reads`;
 }
 
+/** A mix of getData and setData, as fast as the replies arrive. */
 function mixed(
   servers: number,
   sessions: number,
   outstanding: number,
   readPercent: number,
-  standard = false,
+  { isStandard = false } = {},
 ) {
   const name = `${servers}-${sessions}x${outstanding}-r${readPercent}`;
-  return loadScenario(
-    name,
-    reading(readPercent),
-    { servers, sessions, outstanding, readPercent },
-    standard,
-  );
+  const shape = { servers, sessions, outstanding, readPercent, isStandard };
+  return loadScenario(name, readsText(readPercent), shape);
 }
 
-function sized(
+/** A mix on one server with values of another size, which `label` names. */
+function withValueSize(
   valueBytes: number,
   label: string,
   outstanding: number,
   readPercent: number,
 ): LoadScenario {
   const shape = { servers: 1, sessions: 50, outstanding, readPercent, valueBytes };
+
   // A thousand values of 100 KB would mainly test the heap.
   const nodes = valueBytes > 10_000 ? 100 : NODES;
-  return loadScenario(`1-${label}-r${readPercent}`, `${reading(readPercent)} of ${label}`, {
+  return loadScenario(`1-${label}-r${readPercent}`, `${readsText(readPercent)} of ${label}`, {
     ...shape,
     nodes,
   });
 }
 
-function special(
+/** A load of other requests than getData and setData. */
+function otherRequests(
   kind: WorkKind,
   what: string,
   sessions: number,
@@ -193,9 +212,10 @@ function special(
   });
 }
 
-function open(servers: number, readPercent: number): LoadScenario {
+/** An open loop whose rate is half of the other system's throughput, or else a default. */
+function openLoop(servers: number, readPercent: number): LoadScenario {
   const name = `${servers}-open-r${readPercent}`;
-  const what = `${reading(readPercent)} at a fixed load`;
+  const what = `${readsText(readPercent)} at a fixed load`;
   const scenario = loadScenario(name, what, { servers, sessions: 60, outstanding: 1, readPercent });
   return {
     ...scenario,
@@ -205,7 +225,8 @@ function open(servers: number, readPercent: number): LoadScenario {
   };
 }
 
-function offered(servers: number, ratePerSecond: number): LoadScenario {
+/** An open loop with 90 % reads at the given rate. */
+function atFixedRate(servers: number, ratePerSecond: number): LoadScenario {
   const scenario = loadScenario(`${servers}-at${ratePerSecond}-r90`, "", {
     servers,
     sessions: 50,
@@ -229,25 +250,30 @@ function event(
   return { kind: "event", name, event: name, servers, seconds, title, sets: ["wide", ...sets] };
 }
 
-const READ_FRACTIONS = [100, 99, 90, 50, 0];
+const READ_PERCENTS = [100, 99, 90, 50, 0];
+
+/** The load of a lightly used ensemble, in requests per second and as a scenario. */
 export const LIGHT_RATE = 1000;
-export const LIGHT_LOAD = offered(3, LIGHT_RATE);
+export const LIGHT_LOAD = atFixedRate(3, LIGHT_RATE);
+
 const OFFERED_RATES = [LIGHT_RATE, 2500, 5000, 10_000, 20_000, 40_000];
 
 /**
- * For servers that are not the bench's own. By default they accept 60 connections from one address.
+ * The scenarios of `--connect`, for servers that the bench has not started. They use only 50
+ * sessions, because by default a server accepts 60 connections from one address.
  */
 export function readHeavy(servers: number): LoadScenario[] {
   return [
-    ...OFFERED_RATES.map((rate) => offered(servers, rate)),
-    ...READ_FRACTIONS.map((percent) => mixed(servers, 50, 50, percent)),
+    ...OFFERED_RATES.map((rate) => atFixedRate(servers, rate)),
+    ...READ_PERCENTS.map((percent) => mixed(servers, 50, 50, percent)),
   ];
 }
 
+/** All scenarios. If the lists below produce a name twice, the first scenario counts. */
 export const SCENARIOS: readonly Scenario[] = [
-  ...READ_FRACTIONS.map((percent) => mixed(1, 50, 50, percent, true)),
-  ...READ_FRACTIONS.map((percent) => mixed(3, 60, 50, percent, true)),
-  ...READ_FRACTIONS.map((percent) => mixed(5, 60, 50, percent, true)),
+  ...READ_PERCENTS.map((percent) => mixed(1, 50, 50, percent, { isStandard: true })),
+  ...READ_PERCENTS.map((percent) => mixed(3, 60, 50, percent, { isStandard: true })),
+  ...READ_PERCENTS.map((percent) => mixed(5, 60, 50, percent, { isStandard: true })),
   ...[1, 10, 100].flatMap((outstanding) => [
     mixed(1, 50, outstanding, 100),
     mixed(1, 50, outstanding, 0),
@@ -261,22 +287,26 @@ export const SCENARIOS: readonly Scenario[] = [
   mixed(3, 60, 1, 0),
   mixed(3, 1, 1, 0),
   mixed(3, 1, 1, 100),
-  sized(100, "100B", 50, 100),
-  sized(100, "100B", 50, 0),
-  sized(100_000, "100KB", 2, 100),
-  sized(100_000, "100KB", 2, 0),
-  special("exists", "exists", 50, 50),
-  special("children", "getChildren of 10,000", 20, 1),
-  special("ephemerals", "create and delete ephemerals", 50, 10),
-  special("multi", "multi of a check and two setData", 50, 10),
-  special("multi7", "a multi of seven operations and three reads", 60, 20, 3),
-  special("churn", "connect, create an ephemeral, close", 60, 1, 3),
-  special("sync-read", "sync and read", 50, 10),
-  special("sync-read", "sync and read", 60, 10, 3),
-  special("sequential", "sequential creates", 50, 10),
-  open(1, 90),
-  open(3, 90),
-  ...OFFERED_RATES.map((rate) => offered(3, rate)),
+
+  withValueSize(100, "100B", 50, 100),
+  withValueSize(100, "100B", 50, 0),
+  withValueSize(100_000, "100KB", 2, 100),
+  withValueSize(100_000, "100KB", 2, 0),
+
+  otherRequests("exists", "exists", 50, 50),
+  otherRequests("children", "getChildren of 10,000", 20, 1),
+  otherRequests("ephemerals", "create and delete ephemerals", 50, 10),
+  otherRequests("multi", "multi of a check and two setData", 50, 10),
+  otherRequests("multi7", "a multi of seven operations and three reads", 60, 20, 3),
+  otherRequests("churn", "connect, create an ephemeral, close", 60, 1, 3),
+  otherRequests("sync-read", "sync and read", 50, 10),
+  otherRequests("sync-read", "sync and read", 60, 10, 3),
+  otherRequests("sequential", "sequential creates", 50, 10),
+
+  openLoop(1, 90),
+  openLoop(3, 90),
+  ...OFFERED_RATES.map((rate) => atFixedRate(3, rate)),
+
   event("idle-servers", 3, 55, "3 idle servers", ["everyday", "goals"]),
   event("bare-socket", 1, 6, "A bare socket loop in Node: what reads cost the platform", [
     "standard",
@@ -326,17 +356,18 @@ export const SCENARIOS: readonly Scenario[] = [
   event("many-watches", 1, 60, "Millions of watches", ["large"]),
 ].filter(({ name }, index, all) => all.findIndex((other) => other.name === name) === index);
 
-/** Runs before all measurements to warm up each system: all kinds of requests at once. */
+/** The load that warms up each system before the measurements, with both reads and writes. */
 export function warmUpOf(servers: number): LoadScenario {
   return { ...mixed(servers, 50, 20, 70), name: `${servers}-warm-up` };
 }
 
 /**
- * `only`: names, or parts of names, of scenarios from all sets. A full name selects only that
- * scenario.
+ * The scenarios of the set, unless `only` has entries. These are names, or parts of names, of
+ * scenarios from all sets. A full name selects only that scenario.
  */
-export function chosen(set: SetName, only: readonly string[]): Scenario[] {
+export function selectScenarios(set: SetName, only: readonly string[]): Scenario[] {
   if (only.length === 0) return SCENARIOS.filter(({ sets }) => sets.includes(set));
+
   const exact = new Set(SCENARIOS.map(({ name }) => name));
   return SCENARIOS.filter(({ name }) =>
     only.some((part) => (exact.has(part) ? name === part : name.includes(part))),

@@ -1,7 +1,7 @@
-/** Example measurements for the tests of reports. */
+/** Invented measurements, for the tests of the bench's tables, pages and result files. */
 import type { EventMeasurement, LoadMeasurement } from "./results.ts";
 
-/** `cost`: multiplies all costs; at 1, an operation costs ten times as much as in the bare loop. */
+/** One run of a load. `cost` multiplies its latencies and CPU time, and divides its throughput. */
 export function loadMeasurement(scenario: string, system: string, cost = 1): LoadMeasurement {
   const latency = {
     p50: 100 * cost,
@@ -10,6 +10,7 @@ export function loadMeasurement(scenario: string, system: string, cost = 1): Loa
     p999: 900 * cost,
     max: 1000 * cost,
   };
+
   return {
     kind: "load",
     scenario,

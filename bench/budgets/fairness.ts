@@ -1,6 +1,9 @@
 /**
- * Does a client with thousands of outstanding requests delay another one? The other client sends a
- * read and a write in turn, one at a time, while the busy one works every other second.
+ * The last part of `check:budgets`: does a busy client, which has thousands of requests
+ * outstanding, delay another client?
+ *
+ * The measured client sends a read and a write in turn, one at a time. The busy client works only
+ * every other second, so that the waits with and without its load come from the same period.
  */
 
 import { fileURLToPath } from "node:url";
@@ -16,69 +19,101 @@ import { TcpClient } from "../../src/testing/support/tcp-client.ts";
 import { mainThreadMs } from "../load/process-usage.ts";
 import { percentile } from "../measurement.ts";
 
-const BUSY = fileURLToPath(new URL("./busy-process.js", import.meta.url));
+const BUSY_PROCESS = fileURLToPath(new URL("./busy-process.js", import.meta.url));
 const ROUNDS = 10;
 const ROUND_MS = 1000;
+
 /** Time for the busy client's requests to be answered after it has stopped sending. */
 const SETTLE_MS = 200;
+
 const PATH = "/other";
 const KINDS: readonly (readonly [string, RawRequest])[] = [
   ["reads", getData(PATH)],
   ["writes", setData(PATH, "x")],
 ];
 
-/** 99th percentiles of the other client's waits. */
+/** The 99th percentiles of the measured client's waits for one kind of request. */
 export interface Fairness {
+  /** "reads" or "writes". */
   readonly kind: string;
+
+  /** While the busy client pauses. */
   readonly aloneMs: number;
-  readonly besideMs: number;
+
+  /** While the busy client works. */
+  readonly contendedMs: number;
+
   /**
-   * The part of `besideMs` during which the server's event loop worked; the rest is due to other
-   * processes.
+   * The part of the contended waits during which the server's event loop worked. The rest is due to
+   * other processes.
    */
   readonly workMs: number;
 }
 
-/** `busy`: what the busy client sends, "reads" or "writes", to `busyPort`. */
+/** The measurements of one kind of request, from which its `Fairness` is computed. */
+interface Samples {
+  readonly kind: string;
+  readonly request: RawRequest;
+  readonly aloneMs: number[];
+  readonly contendedMs: number[];
+  readonly workMs: number[];
+}
+
+/**
+ * Measures the waits for reads and for writes at the server with this port and process id.
+ * @param busyKind what the busy client sends: "reads" or "writes"
+ * @param busyPort where the busy client sends it; by default to the same server
+ */
 export async function measureFairness(
   port: number,
   pid: number,
-  busy: string,
+  busyKind: string,
   busyPort = port,
 ): Promise<readonly Fairness[]> {
   const session = await TcpClient.open({ port });
   await session.call([create(PATH)]);
-  const child = execaNode(BUSY, [String(busyPort), busy], {
+
+  const busyClient = execaNode(BUSY_PROCESS, [String(busyPort), busyKind], {
     ipc: true,
     stdio: "inherit",
     reject: false,
   });
-  await child.getOneMessage();
-  const alone = KINDS.map((): number[] => []);
-  const besides = KINDS.map((): number[] => []);
-  const work = KINDS.map((): number[] => []);
+  await busyClient.getOneMessage();
+
+  const allSamples = KINDS.map(
+    ([kind, request]): Samples => ({ kind, request, aloneMs: [], contendedMs: [], workMs: [] }),
+  );
   for (let round = 0; round < 2 * ROUNDS; round++) {
-    const beside = round % 2 === 1;
-    await child.sendMessage(beside);
+    const isContended = round % 2 === 1;
+    await busyClient.sendMessage(isContended);
     await sleep(SETTLE_MS);
+
     const endMs = performance.now() + ROUND_MS;
     while (performance.now() < endMs) {
-      for (const [at, [, request]] of KINDS.entries()) {
+      for (const samples of allSamples) {
         const workedMs = mainThreadMs(pid);
         const sentMs = performance.now();
-        await session.call([request]);
-        (beside ? besides : alone)[at]?.push(performance.now() - sentMs);
-        if (beside) work[at]?.push(mainThreadMs(pid) - workedMs);
+        await session.call([samples.request]);
+        const waitMs = performance.now() - sentMs;
+
+        if (isContended) {
+          samples.contendedMs.push(waitMs);
+          samples.workMs.push(mainThreadMs(pid) - workedMs);
+        } else {
+          samples.aloneMs.push(waitMs);
+        }
       }
     }
   }
-  child.kill("SIGKILL");
-  await child;
+
+  busyClient.kill("SIGKILL");
+  await busyClient;
   session.drop();
-  return KINDS.map(([kind], at) => ({
+
+  return allSamples.map(({ kind, aloneMs, contendedMs, workMs }) => ({
     kind,
-    aloneMs: percentile(alone[at]!, 99),
-    besideMs: percentile(besides[at]!, 99),
-    workMs: percentile(work[at]!, 99),
+    aloneMs: percentile(aloneMs, 99),
+    contendedMs: percentile(contendedMs, 99),
+    workMs: percentile(workMs, 99),
   }));
 }

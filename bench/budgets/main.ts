@@ -1,6 +1,9 @@
 /**
- * `npm run check:budgets`: clients and peers with expensive requests, next to a well-behaved
- * client. Is anybody affected by another's requests?
+ * `npm run check:budgets`: checks that no client is affected by the requests of another.
+ *
+ * Each case of costs/ is one kind of expensive request. A separate process sends it to real
+ * servers, while a well-behaved client in this process measures how long its own requests wait. A
+ * case's budget is the time for which the server may work during one such wait.
  */
 
 import { constants, setPriority } from "node:os";
@@ -20,10 +23,10 @@ import { type Waits, WellBehavedClient } from "./well-behaved-client.ts";
 
 const command = commandLine(
   "npm run check:budgets --",
-  `Starts real servers and lets one client, or one peer, send expensive requests. Meanwhile another client reads
-  and writes every 50 ms, and ten more sessions with a timeout of 4 s send pings. None of them may be delayed or
-  lose its session, and no server may run out of memory. Finally, one client has 10,000 outstanding requests,
-  which may at most double the waits of another.
+  `Starts real servers and lets one client, or one peer, send expensive requests. Meanwhile another
+  client reads and writes every 50 ms, and ten more sessions with a timeout of 4 s send pings. None
+  of them may be delayed or lose its session, and no server may run out of memory. Finally, one
+  client has 10,000 outstanding requests, which may at most double the waits of another.
 
   Exit code: 0 no client was affected by another, 1 some client was, 2 wrong usage.`,
 )
@@ -36,20 +39,28 @@ const command = commandLine(
   )
   .option("--logs", "print the servers' logs");
 
-const CULPRIT = fileURLToPath(new URL("./costly-process.js", import.meta.url));
+const COSTLY_PROCESS = fileURLToPath(new URL("./costly-process.js", import.meta.url));
+
+/** The budget of a case that does not state its own. */
 const MAX_WAIT_MS = 100;
+
 /**
  * A client with many outstanding requests may at most double the 99th percentile of another
  * client's waits.
  */
 const MAX_RATIO = 2;
+
+/** The cases in which a client sends cheap requests, but very many (fairness.ts). */
 const BUSY = [
   { name: "busy-reads", sends: "reads", what: "has 10,000 reads outstanding" },
   { name: "busy-writes", sends: "writes", what: "has 10,000 writes outstanding" },
 ] as const;
+
 const MIB = 2 ** 20;
+
 /** The sum of all memory limits, and the same amount for garbage that V8 has not collected yet. */
 const MAX_GROWTH_BYTES = 1024 * MIB;
+
 /** Neither the speed of the disk nor the memory of the machine must influence the result. */
 const SETTINGS = [
   "forceSync=no",
@@ -57,6 +68,7 @@ const SETTINGS = [
   `zoetrope.clientMemory=${512 * MIB}`,
   `zoetrope.watchMemory=${256 * MIB}`,
 ];
+
 const [adminPort, metricsPort] = (await freePorts(2)) as [number, number];
 const HTTP = [
   "admin.enableServer=true",
@@ -66,34 +78,39 @@ const HTTP = [
   "metricsProvider.httpHost=127.0.0.1",
   `metricsProvider.httpPort=${metricsPort}`,
 ];
-const SAMPLE_MS = 50;
-const SETTLE_MS = 5000;
-const PATIENCE_MS = 120_000;
 
+const MEMORY_SAMPLE_MS = 50;
+
+/** The time after a case in which its consequences, such as closing connections, still count. */
+const SETTLE_MS = 5000;
+
+const CASE_TIMEOUT_MS = 120_000;
+
+/** What the process of the expensive client reports at its end. */
 interface Answers {
+  /** Pairs of an error code and the number of replies with it. */
   readonly errors: readonly (readonly [number, number])[];
   readonly connections: number;
+
+  /** The number of connections that the server has closed. */
   readonly ended: number;
 }
 
 await runTool(command, async (names, { list, peer, logs }) => {
   if (list) {
-    const rows = [...COSTS, ...BUSY].flatMap(
-      ({ name, what, budget }: Pick<Cost, "name" | "what" | "budget">) => [
-        [name, what],
-        ...(budget === undefined ? [] : [["", `may take ${budget.ms} ms: ${budget.because}`]]),
-      ],
-    );
-    process.stdout.write(`${formatTable(rows).join("\n")}\n`);
+    printCases();
     return 0;
   }
+
   const unknown = names.find((name) => ![...COSTS, ...BUSY].some((cost) => cost.name === name));
   if (unknown !== undefined) throw new UsageError(`There is no cost ${unknown}.`);
+
   const kind = peer === "zookeeper" ? "apache" : "zoetrope";
-  let failed = false;
-  const chosen = ({ name }: { readonly name: string }): boolean =>
+  const isChosen = ({ name }: { readonly name: string }): boolean =>
     names.length === 0 || names.includes(name);
-  for (const cost of COSTS.filter(chosen)) {
+  let hasFailed = false;
+
+  for (const cost of COSTS.filter(isChosen)) {
     const { servers = 1, observer } = cost;
     const settings = [...(cost.http ? HTTP : []), ...(cost.settings ?? [])];
     const observers = observer === undefined ? [] : [observer];
@@ -103,154 +120,188 @@ await runTool(command, async (names, { list, peer, logs }) => {
       kind,
       settings: [...SETTINGS, ...settings],
     });
-    failed = !(await judge(cost, ensemble)) || failed;
+
+    const hasPassed = await checkCost(cost, ensemble);
+    if (!hasPassed) hasFailed = true;
     if (logs) process.stdout.write(`${ensemble.logs}\n`);
   }
-  for (const busy of BUSY.filter(chosen)) {
+
+  for (const busy of BUSY.filter(isChosen)) {
     await using ensemble = await startEnsemble({ servers: 1, kind, settings: SETTINGS });
     await using separate = await startEnsemble({ servers: 1, kind, settings: SETTINGS });
-    failed = !(await compare(busy, ensemble, separate)) || failed;
+
+    const hasPassed = await checkFairness(busy, ensemble, separate);
+    if (!hasPassed) hasFailed = true;
   }
-  return failed ? 1 : 0;
+
+  return hasFailed ? 1 : 0;
 });
 
-/**
- * The same load on a `separate` server shows how much of the delay comes from sharing the machine.
- */
-async function compare(
+function printCases(): void {
+  const cases: Pick<Cost, "name" | "what" | "budget">[] = [...COSTS, ...BUSY];
+  const rows: string[][] = [];
+  for (const { name, what, budget } of cases) {
+    rows.push([name, what]);
+    if (budget !== undefined) rows.push(["", `may take ${budget.ms} ms: ${budget.because}`]);
+  }
+  process.stdout.write(`${formatTable(rows).join("\n")}\n`);
+}
+
+/** Runs one case with a busy client, prints its result, and returns whether it has passed. */
+async function checkFairness(
   { name, sends }: (typeof BUSY)[number],
   ensemble: Ensemble,
   separate: Ensemble,
 ): Promise<boolean> {
-  prioritize(constants.priority.PRIORITY_HIGHEST);
+  trySetPriority(constants.priority.PRIORITY_HIGHEST);
   const { clientPort, pid } = await ensemble.leader();
   const measured = await measureFairness(clientPort, pid, sends);
-  const control = await measureFairness(
-    clientPort,
-    pid,
-    sends,
-    (await separate.leader()).clientPort,
+
+  // The same load on a separate server shows how much of the delay comes from sharing the machine.
+  const separatePort = (await separate.leader()).clientPort;
+  const control = await measureFairness(clientPort, pid, sends, separatePort);
+  trySetPriority(constants.priority.PRIORITY_NORMAL);
+
+  const hasPassed = measured.every(
+    ({ aloneMs, contendedMs }) => contendedMs <= MAX_RATIO * aloneMs,
   );
-  prioritize(constants.priority.PRIORITY_NORMAL);
-  const fair = measured.every(({ aloneMs, besideMs }) => besideMs <= MAX_RATIO * aloneMs);
-  const shown = measured.map(({ kind, aloneMs, besideMs, workMs }, at) => {
-    const ratio = (besideMs / aloneMs).toFixed(1);
-    const waits = `${besideMs.toFixed(1)} ms (server works ${workMs.toFixed(1)} ms)`;
+  const details = measured.map(({ kind, aloneMs, contendedMs, workMs }, index) => {
+    const ratio = (contendedMs / aloneMs).toFixed(1);
+    const waits = `${contendedMs.toFixed(1)} ms (server works ${workMs.toFixed(1)} ms)`;
     return (
       `${kind} wait ${waits}, alone ${aloneMs.toFixed(1)} ms: ` +
-      `${ratio} × (${control[at]?.besideMs.toFixed(1)} ms if another server has the load)`
+      `${ratio} × (${control[index]?.contendedMs.toFixed(1)} ms if another server has the load)`
     );
   });
-  printResult(fair, name, `p99: ${shown.join("; ")}`);
-  return fair;
+  printResult(name, { hasPassed, details: `p99: ${details.join("; ")}` });
+  return hasPassed;
 }
 
-async function judge(cost: Cost, ensemble: Ensemble): Promise<boolean> {
+/** Runs one case with expensive requests, prints its result, and returns whether it has passed. */
+async function checkCost(cost: Cost, ensemble: Ensemble): Promise<boolean> {
   // The well-behaved client needs little CPU, but must not be delayed by busy processes.
-  prioritize(constants.priority.PRIORITY_HIGHEST);
+  trySetPriority(constants.priority.PRIORITY_HIGHEST);
+
+  // The expensive requests go to a follower, if there is one. The well-behaved client has sessions
+  // on all voters, and measures at the first of its ports.
   const leader = await ensemble.leader();
-  const others = ensemble.servers.filter(
+  const followers = ensemble.servers.filter(
     (server) => server !== leader && server.id !== cost.observer,
   );
-  const asked = others[0] ?? leader;
-  const witnessed = cost.atFollower ? [...others, leader] : [leader, ...others];
+  const loadedServer = followers[0] ?? leader;
+  const voters = cost.atFollower ? [...followers, leader] : [leader, ...followers];
   const client = await WellBehavedClient.start(
-    witnessed.map(({ clientPort }) => clientPort),
-    (cost.atFollower ? asked : leader).pid,
+    voters.map(({ clientPort }) => clientPort),
+    (cost.atFollower ? loadedServer : leader).pid,
   );
+
+  // The waits on an idle ensemble are printed for comparison.
   await sleep(1000);
-  const calm = client.takeWaits();
+  const calmWaits = client.takeWaits();
+
   const pids = ensemble.servers.map(({ pid }) => pid);
-  const before = residentOf(pids);
-  let most = before;
+  const bytesBefore = totalResidentBytes(pids);
+  let maxBytes = bytesBefore;
   const sampling = setInterval(() => {
-    most = Math.max(most, residentOf(pids));
-  }, SAMPLE_MS);
-  const electionPort = asked.ports.election;
-  const quorumPort = leader.ports.quorum;
-  const observerPid = cost.observer === undefined ? null : ensemble.server(cost.observer).pid;
-  const startedMs = performance.now();
-  const place = {
-    clientPort: asked.clientPort,
-    electionPort,
-    quorumPort,
-    observerPid,
+    maxBytes = Math.max(maxBytes, totalResidentBytes(pids));
+  }, MEMORY_SAMPLE_MS);
+
+  const target = {
+    clientPort: loadedServer.clientPort,
+    electionPort: loadedServer.ports.election,
+    quorumPort: leader.ports.quorum,
+    observerPid: cost.observer === undefined ? null : ensemble.server(cost.observer).pid,
     adminPort,
     metricsPort,
   };
-  let prepared = false;
-  const answers = await ask(cost, place, () => {
-    prepared = true;
+  const startedMs = performance.now();
+  let hasPreparation = false;
+  const answers = await runCostlyProcess(cost, target, () => {
+    hasPreparation = true;
     client.takeWaits();
   });
-  const untilEnd = prepared ? client.takeWaits() : null;
+
+  // A case with a preparation is judged from then until its end. For the others, the waits while
+  // the server cleans up after the client count too.
+  const waitsUntilEnd = hasPreparation ? client.takeWaits() : null;
   const seconds = (performance.now() - startedMs) / 1000;
   await sleep(SETTLE_MS);
-  const waits = untilEnd ?? client.takeWaits();
+  const waits = waitsUntilEnd ?? client.takeWaits();
+
   clearInterval(sampling);
-  const after = residentOf(pids);
-  await client.leave();
-  prioritize(constants.priority.PRIORITY_NORMAL);
-  const running = ensemble.running.length === ensemble.servers.length;
-  const fair =
-    isFair(waits, cost.budget?.ms ?? MAX_WAIT_MS) &&
-    most - before < MAX_GROWTH_BYTES &&
-    running &&
+  const bytesAfter = totalResidentBytes(pids);
+  await client.stop();
+  trySetPriority(constants.priority.PRIORITY_NORMAL);
+
+  const areAllRunning = ensemble.running.length === ensemble.servers.length;
+  const hasPassed =
+    isWithinBudget(waits, cost.budget?.ms ?? MAX_WAIT_MS) &&
+    maxBytes - bytesBefore < MAX_GROWTH_BYTES &&
+    areAllRunning &&
     answers !== null;
-  const growth = [most - before, after - before].map((bytes) => `${Math.round(bytes / MIB)} MB`);
-  printResult(
-    fair,
-    cost.name,
-    `waits ${shown(waits)} (calm ${shown(calm)}), lost ${waits.lostConnections}, ` +
-      `unanswered ${waits.unanswered}, memory +${growth[0]}, afterwards +${growth[1]}, ` +
-      `${seconds.toFixed(1)} s, ` +
-      `${running ? "" : "A SERVER ENDED, "}${answers === null ? "gave up" : `errors ${JSON.stringify(answers.errors)}, ${answers.ended} of ${answers.connections} disconnected`}`,
-  );
-  return fair;
+
+  const growthTo = (bytes: number) => `+${Math.round((bytes - bytesBefore) / MIB)} MB`;
+  const details = [
+    `waits ${formatWaits(waits)} (calm ${formatWaits(calmWaits)})`,
+    `lost ${waits.lostConnections}`,
+    `unanswered ${waits.unanswered}`,
+    `memory ${growthTo(maxBytes)}`,
+    `afterwards ${growthTo(bytesAfter)}`,
+    `${seconds.toFixed(1)} s`,
+    ...(areAllRunning ? [] : ["A SERVER ENDED"]),
+    formatAnswers(answers),
+  ].join(", ");
+  printResult(cost.name, { hasPassed, details });
+  return hasPassed;
 }
 
-function printResult(fair: boolean, name: string, details: string): void {
-  process.stdout.write(`${formatRow([fair ? "ok" : "FAIL", name, details], [4, 20])}\n`);
+function printResult(
+  name: string,
+  { hasPassed, details }: { hasPassed: boolean; details: string },
+): void {
+  process.stdout.write(`${formatRow([hasPassed ? "ok" : "FAIL", name, details], [4, 20])}\n`);
 }
 
-function isFair({ workMs, unanswered, lostConnections }: Waits, mostMs: number): boolean {
-  return (
-    lostConnections === 0 &&
-    unanswered === 0 &&
-    (workMs.at(-1) ?? Number.POSITIVE_INFINITY) <= mostMs
-  );
+function isWithinBudget({ workMs, unanswered, lostConnections }: Waits, budgetMs: number): boolean {
+  const maxWorkMs = workMs.at(-1) ?? Number.POSITIVE_INFINITY;
+  return lostConnections === 0 && unanswered === 0 && maxWorkMs <= budgetMs;
 }
 
-/** The 99th percentile and the maximum. */
-function shown({ workMs, waitsMs }: Waits): string {
-  const [work, waits] = [workMs, waitsMs].map((values) => {
-    const p99 = percentile(values, 99) || 0;
-    return `${p99.toFixed(0)}/${(values.at(-1) ?? 0).toFixed(0)}`;
-  });
-  return `${work} ms of ${waits}`;
+/** "3/12 ms of 5/40": the 99th percentile and maximum of the server's work, then of the waits. */
+function formatWaits({ workMs, waitsMs }: Waits): string {
+  const summarize = (sortedMs: readonly number[]) => {
+    const p99 = percentile(sortedMs, 99) || 0;
+    const max = sortedMs.at(-1) ?? 0;
+    return `${p99.toFixed(0)}/${max.toFixed(0)}`;
+  };
+  return `${summarize(workMs)} ms of ${summarize(waitsMs)}`;
 }
 
-/** Returns null if it did not finish within two minutes. */
-async function ask(
+function formatAnswers(answers: Answers | null): string {
+  if (answers === null) return "gave up";
+
+  const { errors, ended, connections } = answers;
+  return `errors ${JSON.stringify(errors)}, ${ended} of ${connections} disconnected`;
+}
+
+/** Sends the requests of a case from a new process. Returns null if that process did not finish. */
+async function runCostlyProcess(
   cost: Cost,
-  place: Omit<Place, "prepared">,
-  prepared: () => void,
+  target: Omit<Place, "prepared">,
+  onPrepared: () => void,
 ): Promise<Answers | null> {
-  const options = {
+  const child = execaNode(COSTLY_PROCESS, [cost.name, JSON.stringify(target)], {
     ipc: true,
     stdio: "inherit",
-    timeout: PATIENCE_MS,
+    timeout: CASE_TIMEOUT_MS,
     killSignal: "SIGKILL",
     reject: false,
-  } as const;
+  });
+
   let answers: Answers | null = null;
-  for await (const message of execaNode(
-    CULPRIT,
-    [cost.name, JSON.stringify(place)],
-    options,
-  ).getEachMessage()) {
+  for await (const message of child.getEachMessage()) {
     if (message === "prepared") {
-      prepared();
+      onPrepared();
     } else {
       answers = message as Answers;
     }
@@ -258,21 +309,21 @@ async function ask(
   return answers;
 }
 
-function prioritize(priority: number): void {
+function trySetPriority(priority: number): void {
   try {
     setPriority(priority);
   } catch {
-    // Requires root.
+    // Only root may raise the priority. The check also works without it.
   }
 }
 
-function residentOf(pids: readonly number[]): number {
+function totalResidentBytes(pids: readonly number[]): number {
   let bytes = 0;
   for (const pid of pids) {
     try {
       bytes += residentBytes(pid);
     } catch {
-      // It has exited; this is reported with the ensemble.
+      // The server has exited, which `checkCost` reports.
     }
   }
   return bytes;

@@ -1,6 +1,7 @@
 /**
- * A well-behaved client: a read and a write every 50 ms, and sessions that only send pings.
- * Measures delays and lost sessions.
+ * The client that `check:budgets` runs beside an expensive one, to see whether it is affected. One
+ * session sends a read and a write every 50 ms, and ten more only send pings. The client measures
+ * how long its requests wait, and counts the connections that it loses.
  */
 import {
   create,
@@ -17,28 +18,39 @@ const SESSION_TIMEOUT_MS = 4000;
 const PINGING_SESSIONS = 10;
 const PATH = "/well-behaved";
 
+/** A request that has waited for longer than this counts as unanswered. */
+const UNANSWERED_AFTER_MS = 1000;
+
 export interface Waits {
   /** Milliseconds between a request and its answer, sorted. */
   readonly waitsMs: readonly number[];
+
   /**
-   * The part of each wait during which the server's event loop was busy. On a busy machine, much of
-   * a wait is not caused by the server.
+   * The part of each wait during which the server's event loop was busy, sorted. On a busy machine,
+   * much of a wait is not caused by the server.
    */
   readonly workMs: readonly number[];
-  /** Number of requests that were never answered. */
+
+  /** The number of requests that are still waiting after a second. */
   readonly unanswered: number;
+
   readonly lostConnections: number;
 }
 
 export class WellBehavedClient {
   readonly #sessions: TcpClient[] = [];
+
+  /** The pending requests by xid, with the time and the server's CPU time when they were sent. */
   readonly #sent = new Map<number, { readonly atMs: number; readonly workMs: number }>();
+
+  /** The process of the measured server. */
   readonly #pid: number;
+
   readonly #timers: NodeJS.Timeout[] = [];
   #waitsMs: number[] = [];
   #workMs: number[] = [];
   #xid = 0;
-  #lost = 0;
+  #lostConnections = 0;
 
   private constructor(pid: number) {
     this.#pid = pid;
@@ -55,16 +67,20 @@ export class WellBehavedClient {
         port: ports[i % ports.length] as number,
         timeOut: SESSION_TIMEOUT_MS,
       });
-      session.onLost = () => void client.#lost++;
+      session.onLost = () => {
+        client.#lostConnections++;
+      };
       client.#sessions.push(session);
     }
-    const [asking] = client.#sessions as [TcpClient];
-    asking.onReply = ({ xid }) => client.#answered(xid);
-    client.#ask(asking, create(PATH));
+
+    const [activeSession] = client.#sessions as [TcpClient];
+    activeSession.onReply = ({ xid }) => client.#recordReply(xid);
+    client.#send(activeSession, create(PATH));
+
     client.#timers.push(
       setInterval(() => {
-        client.#ask(asking, getData(PATH));
-        client.#ask(asking, setData(PATH, "still here"));
+        client.#send(activeSession, getData(PATH));
+        client.#send(activeSession, setData(PATH, "still here"));
       }, EVERY_MS),
       setInterval(() => {
         for (const session of client.#sessions) session.ping();
@@ -79,25 +95,28 @@ export class WellBehavedClient {
     const workMs = sorted(this.#workMs);
     this.#waitsMs = [];
     this.#workMs = [];
-    const longAgo = performance.now() - 1000;
-    const unanswered = [...this.#sent.values()].filter(({ atMs }) => atMs < longAgo).length;
-    return { waitsMs, workMs, unanswered, lostConnections: this.#lost };
+
+    const overdueMs = performance.now() - UNANSWERED_AFTER_MS;
+    const unanswered = [...this.#sent.values()].filter(({ atMs }) => atMs < overdueMs).length;
+    return { waitsMs, workMs, unanswered, lostConnections: this.#lostConnections };
   }
 
-  async leave(): Promise<void> {
+  /** Stops sending, and drops all connections. */
+  async stop(): Promise<void> {
     for (const timer of this.#timers) clearInterval(timer);
     for (const session of this.#sessions) session.drop();
   }
 
-  #ask(session: TcpClient, request: RawRequest): void {
+  #send(session: TcpClient, request: RawRequest): void {
     this.#xid++;
     this.#sent.set(this.#xid, { atMs: performance.now(), workMs: mainThreadMs(this.#pid) });
     session.pipeline([request], this.#xid);
   }
 
-  #answered(xid: number): void {
+  #recordReply(xid: number): void {
     const sent = this.#sent.get(xid);
     if (sent === undefined) return;
+
     this.#sent.delete(xid);
     this.#waitsMs.push(performance.now() - sent.atMs);
     this.#workMs.push(mainThreadMs(this.#pid) - sent.workMs);

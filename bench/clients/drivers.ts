@@ -1,5 +1,6 @@
 /**
- * ZooKeeper's clients for JavaScript behind one interface, so that all of them are measured alike.
+ * The ZooKeeper clients for JavaScript that `npm run bench:clients` compares. Each is wrapped in
+ * the same small interface, a driver, so that all of them are measured alike.
  */
 import { createRequire } from "node:module";
 import { join } from "node:path";
@@ -14,6 +15,7 @@ export interface Work {
 /** Result of one run of one client. */
 export interface Speed {
   readonly perSecond: number;
+
   /** CPU time of the client's process, in µs. */
   readonly cpuPerOperation: number;
 }
@@ -26,11 +28,13 @@ export const WORKS: readonly Work[] = [
 ];
 
 export const DATA_BYTES = 100;
+
+/** Each run has a warm-up, followed by the time that is measured. */
 export const WARM_MS = 1000;
 export const MEASURED_MS = 1500;
 
 /**
- * A connected client. Both requests concern the node /measured and resolve when the reply is there.
+ * A connected client. Both requests access the node `PATH`, and resolve when the reply arrives.
  */
 interface Driver {
   get(): Promise<unknown>;
@@ -60,6 +64,7 @@ interface NativeClient {
   set(path: string, data: Buffer, version: number): Promise<unknown>;
 }
 
+/** The clients by the names of their packages. Ours is the first. */
 export const DRIVERS: Readonly<Record<string, Connect>> = {
   zoetrope: async (address) => {
     const zk = connect(address);
@@ -70,6 +75,7 @@ export const DRIVERS: Readonly<Record<string, Connect>> = {
       close: () => zk.close(),
     };
   },
+
   "node-zookeeper-client": async (address, folder) => {
     const { createClient } = load(folder, "node-zookeeper-client") as {
       createClient(address: string): CallbackClient;
@@ -79,12 +85,14 @@ export const DRIVERS: Readonly<Record<string, Connect>> = {
       zk.once("connected", resolve);
       zk.connect();
     });
+
     return {
-      get: () => called((done) => zk.getData(PATH, done)),
-      set: (data) => called((done) => zk.setData(PATH, data, done)),
+      get: () => promised((done) => zk.getData(PATH, done)),
+      set: (data) => promised((done) => zk.setData(PATH, data, done)),
       close: async () => zk.close(),
     };
   },
+
   zookeeper: async (address, folder) => {
     const { Promise: Client } = load(folder, "zookeeper") as { Promise: new () => NativeClient };
     const zk = new Client();
@@ -94,6 +102,7 @@ export const DRIVERS: Readonly<Record<string, Connect>> = {
         resolve,
       );
     });
+
     return {
       get: () => zk.get(PATH, false),
       set: (data) => zk.set(PATH, data, -1),
@@ -102,11 +111,13 @@ export const DRIVERS: Readonly<Record<string, Connect>> = {
   },
 };
 
+/** Loads a CommonJS package that is installed in `folder`. */
 function load(folder: string, name: string): unknown {
   return createRequire(join(folder, "package.json"))(name);
 }
 
-function called(start: (done: (error: Error | null) => void) => void): Promise<void> {
+/** Turns a call with a Node-style callback into a promise. */
+function promised(start: (done: (error: Error | null) => void) => void): Promise<void> {
   return new Promise((resolve, reject) => {
     start((error) => (error === null || error === undefined ? resolve() : reject(error)));
   });

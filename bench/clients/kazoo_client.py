@@ -1,4 +1,4 @@
-"""Prints kazoo's speed as JSON, like javascript-client.
+"""Measures the Python client kazoo for `npm run bench:clients`, and prints its speed as JSON.
 
 Usage: kazoo_client.py ADDRESS KIND OUTSTANDING BYTES WARM_MS MEASURED_MS
 """
@@ -13,28 +13,35 @@ from kazoo.client import KazooClient
 PATH = "/measured"
 address, kind = sys.argv[1:3]
 outstanding, size, warm_ms, measured_ms = map(int, sys.argv[3:])
+
 zk = KazooClient(hosts=address)
 zk.start()
 data = b"x" * size
-free = threading.Semaphore(outstanding)
+
+# Limits the number of outstanding requests.
+free_slots = threading.Semaphore(outstanding)
 answered = 0
 
 
-def replied(result):
+def on_reply(result):
     global answered
     result.get()
     answered += 1
-    free.release()
+    free_slots.release()
 
 
 def run(ms):
-    """Sends for `ms` milliseconds. Returns the number of replies, seconds and CPU seconds."""
-    before, began, cpu = answered, time.monotonic(), time.process_time()
+    """Sends for `ms` milliseconds. Returns the number of replies, the seconds and CPU seconds."""
+    answered_before = answered
+    began = time.monotonic()
+    cpu_before = time.process_time()
+
     while time.monotonic() - began < ms / 1000:
-        free.acquire()
+        free_slots.acquire()
         result = zk.get_async(PATH) if kind == "get" else zk.set_async(PATH, data)
-        result.rawlink(replied)
-    return answered - before, time.monotonic() - began, time.process_time() - cpu
+        result.rawlink(on_reply)
+
+    return answered - answered_before, time.monotonic() - began, time.process_time() - cpu_before
 
 
 run(warm_ms)

@@ -1,6 +1,7 @@
 /**
- * `npm run bench:clients`: compares the TypeScript client with others, each in its own
- * process, in alternating runs.
+ * `npm run bench:clients`: compares the speed of our TypeScript client with that of other ZooKeeper
+ * clients on one server. Each client runs in its own process, and the clients take turns, so that
+ * other activity on the machine affects all alike.
  */
 import { existsSync, mkdirSync, realpathSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -29,8 +30,8 @@ import {
 const command = commandLine(
   "npm run bench:clients --",
   `Requests per second and CPU time per request of ZooKeeper's clients on one server: zoetrope,
-  node-zookeeper-client, zookeeper (which wraps the C client) and kazoo. The two npm packages are installed into
-  runs/bench/clients first. Clients that cannot be installed are left out.
+  node-zookeeper-client, zookeeper (which wraps the C client) and kazoo. The two npm packages are
+  installed into runs/bench/clients first. Clients that cannot be installed are left out.
 
   A line such as "get x100" means: reads of ${DATA_BYTES} bytes with 100 replies outstanding.`,
 )
@@ -39,7 +40,9 @@ const command = commandLine(
     new Option("--peer <system>", "use Apache ZooKeeper as the server").choices(["zookeeper"]),
   );
 
+/** Where the packages of the other clients are installed. */
 const FOLDER = join(RESULTS, "clients");
+
 const JAVASCRIPT = fileURLToPath(new URL("./javascript-client.js", import.meta.url));
 const PYTHON = inCheckout("bench/clients/kazoo_client.py");
 const KAZOO = "kazoo";
@@ -49,23 +52,29 @@ await runTool(command, async ({ rounds, peer }) => {
   if (peer !== undefined && apacheClassPath === null) {
     throw new UsageError("Apache ZooKeeper is not installed.");
   }
+
   const clients = await installedClients();
   await using ensemble = await startEnsemble({
     servers: 1,
     kind: peer === undefined ? "zoetrope" : "apache",
     settings: ["forceSync=no"],
   });
+
   const zk = connect(ensemble.addresses);
   await zk.create(PATH, "x".repeat(DATA_BYTES));
   await zk.close();
+
   for (const work of WORKS) {
-    process.stdout.write(`${await compared(work, clients, ensemble, rounds)}\n`);
+    process.stdout.write(`${await compareClients(work, clients, ensemble, rounds)}\n`);
   }
   return 0;
 });
 
-/** One line per client: medians of all rounds, and how many times as fast the first client is. */
-async function compared(
+/**
+ * Measures all clients, and returns a table with one line for each: the medians of all rounds, and
+ * how many times as fast our client is.
+ */
+async function compareClients(
   work: Work,
   clients: readonly string[],
   ensemble: Ensemble,
@@ -73,41 +82,39 @@ async function compared(
 ): Promise<string> {
   const speeds = new Map<string, Speed[]>(clients.map((client) => [client, []]));
   for (let round = 0; round < rounds; round++) {
-    for (const [client, all] of speeds) all.push(await measure(client, work, ensemble.addresses));
+    for (const [client, runs] of speeds) runs.push(await measure(client, work, ensemble.addresses));
   }
-  const [own = []] = speeds.values();
-  const rows = [...speeds].map(([client, all]) => {
-    const ratio = median(all.map(({ perSecond }, i) => (own[i] as Speed).perSecond / perSecond));
-    const perSecond = Math.round(median(all.map((speed) => speed.perSecond))).toLocaleString("en");
-    const cpu = median(all.map((speed) => speed.cpuPerOperation)).toFixed(1);
-    const times = all === own ? "" : `zoetrope is ${ratio.toFixed(1)} times as fast`;
+
+  const [ourRuns = []] = speeds.values();
+  const rows = [...speeds].map(([client, runs]) => {
+    const ratios = runs.map(
+      ({ perSecond }, round) => (ourRuns[round] as Speed).perSecond / perSecond,
+    );
+    const perSecond = Math.round(median(runs.map((speed) => speed.perSecond))).toLocaleString("en");
+    const cpu = median(runs.map((speed) => speed.cpuPerOperation)).toFixed(1);
+    const times = runs === ourRuns ? "" : `zoetrope is ${median(ratios).toFixed(1)} times as fast`;
     return [client, `${perSecond} /s`, `${cpu} µs CPU`, times];
   });
+
   return [
     `${work.kind} x${work.outstanding}`,
     ...formatTable(rows, { right: [1, 2], indent: 2 }),
   ].join("\n");
 }
 
+/** Runs one client in a new process, whose last line of output is the result. */
 async function measure(
   client: string,
   { kind, outstanding }: Work,
   address: string,
 ): Promise<Speed> {
-  const { stdout } =
-    client === KAZOO
-      ? await execa(
-          kazooPython as string,
-          [PYTHON, address, kind, ...[outstanding, DATA_BYTES, WARM_MS, MEASURED_MS].map(String)],
-          { timeout: RUN_LIMIT_MS },
-        )
-      : await execa(
-          process.execPath,
-          [JAVASCRIPT, client, address, kind, String(outstanding), FOLDER],
-          {
-            timeout: RUN_LIMIT_MS,
-          },
-        );
+  const isKazoo = client === KAZOO;
+  const interpreter = isKazoo ? (kazooPython as string) : process.execPath;
+  const args = isKazoo
+    ? [PYTHON, address, kind, outstanding, DATA_BYTES, WARM_MS, MEASURED_MS]
+    : [JAVASCRIPT, client, address, kind, outstanding, FOLDER];
+
+  const { stdout } = await execa(interpreter, args.map(String), { timeout: RUN_LIMIT_MS });
   return JSON.parse(stdout.split("\n").at(-1) as string) as Speed;
 }
 
@@ -118,6 +125,7 @@ async function measure(
 async function installedClients(): Promise<string[]> {
   mkdirSync(FOLDER, { recursive: true });
   writeFileSync(join(FOLDER, "package.json"), JSON.stringify({ private: true }));
+
   const clients: string[] = [];
   for (const name of Object.keys(DRIVERS)) {
     if (name === "zoetrope" || (await install(name))) {
@@ -126,6 +134,7 @@ async function installedClients(): Promise<string[]> {
       process.stderr.write(`${name} is left out: it cannot be installed here\n`);
     }
   }
+
   if (kazooPython !== null) {
     clients.push(KAZOO);
   } else {
@@ -134,13 +143,10 @@ async function installedClients(): Promise<string[]> {
   return clients;
 }
 
+/** Installs a package unless it is there already. Returns whether it can be loaded. */
 async function install(name: string): Promise<boolean> {
-  const loads = () =>
-    execa(process.execPath, ["-e", `require(${JSON.stringify(name)})`], {
-      cwd: FOLDER,
-      reject: false,
-    });
-  if ((await loads()).exitCode === 0) return true;
+  if (await canLoad(name)) return true;
+
   // The native client is compiled with the headers of this Node, if they are installed.
   const node = dirname(dirname(realpathSync(process.execPath)));
   const env = existsSync(join(node, "include", "node")) ? { npm_config_nodedir: node } : {};
@@ -149,5 +155,13 @@ async function install(name: string): Promise<boolean> {
     reject: false,
     env,
   });
-  return (await loads()).exitCode === 0;
+  return canLoad(name);
+}
+
+async function canLoad(name: string): Promise<boolean> {
+  const { exitCode } = await execa(process.execPath, ["-e", `require(${JSON.stringify(name)})`], {
+    cwd: FOLDER,
+    reject: false,
+  });
+  return exitCode === 0;
 }

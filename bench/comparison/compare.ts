@@ -1,78 +1,102 @@
 /**
- * Compares two revisions within a given time. Suspected and undecided changes are measured again on
- * newly started servers, and reported only if they are confirmed.
+ * Compares the costs of two revisions within a given time.
+ *
+ * A first pass measures every figure: the CPU time of each kind of request, of a light load and of
+ * a start, and the memory of a server. Two processes of the same code can differ by chance, so
+ * suspected and undecided changes are measured again on newly started servers, as long as time
+ * remains.
  */
 
 import type { Change } from "../results.ts";
 import { HEADLINES } from "./headlines.ts";
-import { type LookOptions, lookAt, type Measured, type Sides } from "./in-turns.ts";
-import { lookAtLightLoad } from "./light-load.ts";
-import { lookAtStarts } from "./starts.ts";
+import { type Measured, measureRequests, type PassOptions, type Sides } from "./in-turns.ts";
+import { measureLightLoad } from "./light-load.ts";
+import { measureStarts } from "./starts.ts";
 import { type Estimate, isSettled, judge, judgeBoth, pooled } from "./statistics.ts";
 
-export interface CompareOptions extends Pick<LookOptions, "dataDir" | "doing"> {
+export interface CompareOptions extends Pick<PassOptions, "dataDir" | "reportProgress"> {
   /** Total time in ms. */
   readonly withinMs: number;
 }
 
-/**
- * Share of the time for the first measurement if something is suspicious; the second one uses the
- * rest. Otherwise the first one continues.
- */
-const FIRST_LOOK_IF_SUSPICIOUS = 0.5;
-const FIRST_LOOK = 0.8;
-const LIGHT_LOAD = 0.2;
-const STARTS = 0.9;
-/** Share of the time after which no further measurement begins. */
-const LAST_LOOK = 0.92;
+// The schedule. Each constant is the share of the total time at which a measurement stops.
+const END_OF_LIGHT_LOAD = 0.2;
+const END_OF_REQUESTS = 0.8;
+const END_OF_STARTS = 0.9;
 
+/** If a change is suspected, the first pass ends early and leaves time for a second one. */
+const EARLY_END_OF_REQUESTS = 0.5;
+const EARLY_END_OF_STARTS = EARLY_END_OF_REQUESTS + (END_OF_STARTS - END_OF_REQUESTS);
+
+/** No further pass begins after this share of the time. */
+const LAST_PASS = 0.92;
+
+/** Returns the change of each figure from `sides.before` to `sides.now`, with its verdict. */
 export async function compare(
   sides: Sides,
-  { withinMs, dataDir, doing }: CompareOptions,
+  { withinMs, dataDir, reportProgress }: CompareOptions,
 ): Promise<Change[]> {
   const beganMs = performance.now();
   const isBefore = (share: number): boolean => performance.now() < beganMs + share * withinMs;
-  const first = {
+
+  const firstPass = {
     dataDir,
-    doing,
+    reportProgress,
     isDecided: (estimate: Estimate) => judge(estimate) !== "undecided",
   };
-  const light = await lookAtLightLoad(sides, { ...first, goesOn: () => isBefore(LIGHT_LOAD) });
-  const loads = await lookAt(HEADLINES, sides, {
-    ...first,
-    goesOn: (known) => isBefore(known.some(isSuspicious) ? FIRST_LOOK_IF_SUSPICIOUS : FIRST_LOOK),
+  const light = await measureLightLoad(sides, {
+    ...firstPass,
+    hasTimeLeft: () => isBefore(END_OF_LIGHT_LOAD),
   });
-  const isLate = loads.some(isSuspicious);
-  const starts = await lookAtStarts(sides, {
-    ...first,
-    goesOn: () => isBefore(isLate ? FIRST_LOOK_IF_SUSPICIOUS + (STARTS - FIRST_LOOK) : STARTS),
+  const requests = await measureRequests(HEADLINES, sides, {
+    ...firstPass,
+    hasTimeLeft: (estimates) =>
+      isBefore(estimates.some(isSuspicious) ? EARLY_END_OF_REQUESTS : END_OF_REQUESTS),
   });
-  let changes = [...loads, ...light, ...starts].map(
+  const endOfStarts = requests.some(isSuspicious) ? EARLY_END_OF_STARTS : END_OF_STARTS;
+  const starts = await measureStarts(sides, {
+    ...firstPass,
+    hasTimeLeft: () => isBefore(endOfStarts),
+  });
+
+  let changes = [...requests, ...light, ...starts].map(
     (measured): Change => ({ ...measured, verdict: judge(measured) }),
   );
-  const next = { dataDir, doing, isDecided: isSettled, goesOn: () => isBefore(1) };
-  for (
-    let open = changes.filter(({ verdict }) => verdict !== "same");
-    open.length > 0 && isBefore(LAST_LOOK);
-  ) {
-    const names = open.map(({ name }) => name);
-    doing(`another look, on fresh servers: ${names.join(", ")}`);
-    const wanted = HEADLINES.filter(({ name }) => names.includes(name));
-    const again = [
-      ...(wanted.length === 0 ? [] : await lookAt(wanted, sides, next)),
-      ...(light.some(({ name }) => names.includes(name)) ? await lookAtLightLoad(sides, next) : []),
-      ...(starts.some(({ name }) => names.includes(name)) ? await lookAtStarts(sides, next) : []),
-    ];
+
+  // The second pass repeats every figure that may have changed. Further passes repeat those that
+  // are still undecided.
+  const laterPass = {
+    dataDir,
+    reportProgress,
+    isDecided: isSettled,
+    hasTimeLeft: () => isBefore(1),
+  };
+  let unsettled = changes.filter(({ verdict }) => verdict !== "same");
+  while (unsettled.length > 0 && isBefore(LAST_PASS)) {
+    const names = unsettled.map(({ name }) => name);
+    const isUnsettled = ({ name }: { readonly name: string }) => names.includes(name);
+    reportProgress(`another look, on fresh servers: ${names.join(", ")}`);
+
+    const headlines = HEADLINES.filter(isUnsettled);
+    const repeated: Measured[] = [];
+    if (headlines.length > 0)
+      repeated.push(...(await measureRequests(headlines, sides, laterPass)));
+    if (light.some(isUnsettled)) repeated.push(...(await measureLightLoad(sides, laterPass)));
+    if (starts.some(isUnsettled)) repeated.push(...(await measureStarts(sides, laterPass)));
+
     changes = changes.map((change) => {
-      const other = again.find(({ name }) => name === change.name);
-      return other === undefined || !names.includes(change.name) ? change : both(change, other);
+      const second = repeated.find(({ name }) => name === change.name);
+      return second !== undefined && isUnsettled(change) ? combine(change, second) : change;
     });
-    open = changes.filter(({ verdict }) => verdict === "undecided");
+    unsettled = changes.filter(({ verdict }) => verdict === "undecided");
   }
-  // The medians of the two sides are from different turns, so their ratio would contradict the
-  // change.
-  return changes.map((it) =>
-    Number.isFinite(it.change) ? { ...it, now: it.before * (1 + it.change) } : it,
+
+  // The medians of the two sides are from different turns, so their ratio could contradict the
+  // estimated change. The cost that is shown for "now" is therefore derived from that change.
+  return changes.map((figure) =>
+    Number.isFinite(figure.change)
+      ? { ...figure, now: figure.before * (1 + figure.change) }
+      : figure,
   );
 }
 
@@ -81,6 +105,6 @@ function isSuspicious(estimate: Estimate): boolean {
   return verdict === "slower" || verdict === "faster";
 }
 
-function both(first: Change, second: Measured): Change {
+function combine(first: Change, second: Measured): Change {
   return { ...first, ...pooled([first, second]), verdict: judgeBoth(first, second) };
 }

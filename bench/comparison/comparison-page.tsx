@@ -1,3 +1,8 @@
+/**
+ * The HTML page that `npm run bench` writes for a comparison of two revisions. It shows the speed
+ * of the commits in bench/baseline.json, the change of each cost with its uncertainty, and the
+ * reasons for which earlier increases were accepted.
+ */
 import { barX, dot, gridX, line, ruleX, ruleY } from "@observablehq/plot";
 import { Figure, Legend, Section, Table } from "../../src/web/report/document.tsx";
 import { Plot } from "../../src/web/report/plot.ts";
@@ -7,8 +12,9 @@ import { percent } from "./history.ts";
 import { cells, conclusionOf, HEAD } from "./report.ts";
 import { SPEED_LOAD } from "./speed.ts";
 
-/** Larger changes are drawn like this one. */
-const LARGEST = 0.3;
+/** The plot ends at a change of 30 %. Larger changes are drawn at its edge. */
+const MAX_DRAWN_CHANGE = 0.3;
+
 const COLOURS = {
   slower: "var(--bad)",
   faster: "var(--good)",
@@ -16,17 +22,24 @@ const COLOURS = {
   undecided: "var(--blue)",
 };
 
+/** Returns a self-contained HTML document. */
 export function comparisonPage(comparison: typeof Comparison.Type, recorded: Recorded): string {
   const { now, before, changes, drifts, speeds } = comparison;
   const title = conclusionOf(changes, drifts).text.split("\n")[0]!;
   const known = changes.filter(({ error }) => Number.isFinite(error));
+
   return benchDocument(
     { ...comparison, title, about: [`now: ${now}`, `before: ${before}`] },
     <>
       <OverCommits recorded={recorded} speeds={speeds} />
       <Section
         title="CPU time per request, now and before"
-        note="Both ran side by side, in turns of a moment. The change is estimated from adjacent turns, and “now” is the cost before with that change. The bar is the change, the thin line what it is sure to: right of the middle is slower."
+        note={
+          "Both ran side by side, in turns of a moment. " +
+          "The change is estimated from adjacent turns, " +
+          "and “now” is the cost before with that change. " +
+          "The bar is the change, the thin line what it is sure to: right of the middle is slower."
+        }
       >
         <Table
           head={HEAD}
@@ -38,7 +51,7 @@ export function comparisonPage(comparison: typeof Comparison.Type, recorded: Rec
           marginLeft={330}
           marginBottom={44}
           x={{
-            domain: [-LARGEST, LARGEST],
+            domain: [-MAX_DRAWN_CHANGE, MAX_DRAWN_CHANGE],
             clamp: true,
             tickFormat: "+.0%",
             label: "change of the cost",
@@ -54,8 +67,8 @@ export function comparisonPage(comparison: typeof Comparison.Type, recorded: Rec
               fill: ({ verdict }: Change) => COLOURS[verdict],
             }),
             ruleY(known, {
-              x1: (it) => it.change - 2 * it.error,
-              x2: (it) => it.change + 2 * it.error,
+              x1: ({ change, error }) => change - 2 * error,
+              x2: ({ change, error }) => change + 2 * error,
               y: "name",
               stroke: "var(--ink)",
             }),
@@ -68,6 +81,7 @@ export function comparisonPage(comparison: typeof Comparison.Type, recorded: Rec
   );
 }
 
+/** Lists the recorded commits that increased a cost, each with the reason that was given. */
 function Reasons({ recorded }: { readonly recorded: Recorded }) {
   const rows = recorded.flatMap(({ revision, changes, worse }) => {
     const costs = changes
@@ -76,6 +90,7 @@ function Reasons({ recorded }: { readonly recorded: Recorded }) {
     return worse === undefined ? [] : { cells: [revision.slice(0, 7), costs, worse.reason] };
   });
   if (rows.length === 0) return null;
+
   return (
     <Section
       title="Why costs have grown"
@@ -86,12 +101,16 @@ function Reasons({ recorded }: { readonly recorded: Recorded }) {
   );
 }
 
-/** The names of more commits do not fit the axis. */
-const NAMED = 6;
+/** The axis has room for the names of this many commits. */
+const MAX_TICKS = 6;
+
 const THIS_RUN = "this run, on this machine";
 const SERIES_COLOURS = ["var(--orange)", "var(--blue)", "var(--good)", "var(--soft)", "var(--bad)"];
 
-/** Each machine has a line of its own, since their figures cannot be compared. */
+/**
+ * Plots throughput and latency of the recorded commits and of this run. Each machine has a line of
+ * its own, since figures of different machines cannot be compared.
+ */
 function OverCommits({
   recorded,
   speeds,
@@ -100,27 +119,31 @@ function OverCommits({
   readonly speeds: readonly Speed[];
 }) {
   const nameOf = (revision: string): string => {
-    const day = recorded.find((it) => it.revision === revision)?.committed.slice(0, 10);
+    const day = recorded.find((commit) => commit.revision === revision)?.committed.slice(0, 10);
     return revision.slice(0, 7) + (day === undefined ? "" : `\n${day}`);
   };
   const points = [
-    ...recorded.map((it) => ({
-      ...it,
-      series: `recorded on ${it.machine.cpu}, ${it.machine.cores} cores`,
+    ...recorded.map((commit) => ({
+      ...commit,
+      series: `recorded on ${commit.machine.cpu}, ${commit.machine.cores} cores`,
     })),
-    ...speeds.map((it) => ({ ...it, series: THIS_RUN })),
-  ].map((it) => ({
-    ...it,
-    commit: nameOf(it.revision),
-    p50: it.p50Micros / 1000,
-    p99: it.p99Micros / 1000,
+    ...speeds.map((speed) => ({ ...speed, series: THIS_RUN })),
+  ].map((speed) => ({
+    ...speed,
+    commit: nameOf(speed.revision),
+    p50: speed.p50Micros / 1000,
+    p99: speed.p99Micros / 1000,
   }));
-  const series = [...new Set([THIS_RUN, ...points.map((it) => it.series)])];
+
+  const series = [...new Set([THIS_RUN, ...points.map((point) => point.series)])];
   const colours = series.map((_, at) => SERIES_COLOURS[at % SERIES_COLOURS.length] as string);
+
+  // The ticks are counted from the right, so that the newest commit always has one.
   const commits = [...new Set(points.map(({ commit }) => commit))];
   const ticks = commits.filter(
-    (_, at) => (commits.length - 1 - at) % Math.ceil(commits.length / NAMED) === 0,
+    (_, at) => (commits.length - 1 - at) % Math.ceil(commits.length / MAX_TICKS) === 0,
   );
+
   const shared = {
     width: 590,
     height: 270,
@@ -130,8 +153,9 @@ function OverCommits({
     x: { type: "point", domain: commits, ticks, label: "commit" },
     color: { domain: series, range: colours },
   } as const;
+
   const curve = (y: "operationsPerSecond" | "p50" | "p99") => {
-    const known = points.filter((it) => Number.isFinite(it[y]));
+    const known = points.filter((point) => Number.isFinite(point[y]));
     return [
       line(known, {
         x: "commit",
@@ -146,10 +170,11 @@ function OverCommits({
         y,
         fill: "series",
         r: 4,
-        title: (it) => it[y].toLocaleString("en"),
+        title: (point) => point[y].toLocaleString("en"),
       }),
     ];
   };
+
   return (
     <Section
       title="Read-heavy load over the recorded commits"

@@ -1,47 +1,63 @@
 /**
- * Costs that creep: each step is too small to be reported, and the next baseline includes it. Every
- * recorded commit was measured beside the one before it, so the product of these ratios compares
- * any two, whatever their machines were.
+ * Detects drift: a cost that grows over several baselines, in steps that are each too small to be
+ * reported.
+ *
+ * Every commit in bench/baseline.json was measured beside the one before it. The product of these
+ * ratios therefore compares any two of them, even if they were recorded on different machines.
  */
 import type { Drift, Recorded } from "../results.ts";
 import { type Estimate, judge } from "./statistics.ts";
 
-type Named = Estimate & { readonly name: string };
+/** The estimated change of one figure, such as the CPU time of a getData. */
+type NamedEstimate = Estimate & { readonly name: string };
 
-/** @param changes since the last of the recorded commits */
-export function driftsOf(changes: readonly Named[], recorded: Recorded): Drift[] {
+/**
+ * Compares each figure with the recorded commit at which it was lowest.
+ * @param changes the changes since the last recorded commit
+ */
+export function driftsOf(changes: readonly NamedEstimate[], recorded: Recorded): Drift[] {
+  const baseline = recorded.at(-1);
+
   return changes.map(({ name, change, error }) => {
-    let since: Estimate = { change, error };
-    let largest = { ...since, best: recorded.at(-1)?.revision ?? "" };
+    // The loop goes back in time. `sinceCommit` is the change from the visited commit until now.
+    let sinceCommit: Estimate = { change, error };
+    let largest = { ...sinceCommit, best: baseline?.revision ?? "" };
     let isUnexplained = false;
     let isAccepted = false;
+
     for (const commit of recorded.toReversed()) {
-      if (since.change > largest.change) largest = { ...since, best: commit.revision };
-      isUnexplained ||= !isAccepted && commit !== recorded.at(-1) && hasCrept(since);
-      isAccepted ||= commit.worse?.names.includes(name) === true;
-      const step = commit.changes.find((it) => it.name === name);
-      if (step !== undefined) since = chained(step, since);
+      if (sinceCommit.change > largest.change) largest = { ...sinceCommit, best: commit.revision };
+
+      // A change since the baseline is an ordinary regression, and no drift. A commit that was
+      // recorded with a reason for this figure explains all growth up to that commit.
+      if (!isAccepted && commit !== baseline && hasDrifted(sinceCommit)) isUnexplained = true;
+      if (commit.worse?.names.includes(name)) isAccepted = true;
+
+      const step = commit.changes.find((figure) => figure.name === name);
+      if (step !== undefined) sinceCommit = chained(step, sinceCommit);
     }
+
     return { name, ...largest, isUnexplained };
   });
 }
 
 /** The figures for which a new baseline needs a reason. */
-export function worseFigures(changes: readonly Named[], recorded: Recorded): string[] {
+export function worseFigures(changes: readonly NamedEstimate[], recorded: Recorded): string[] {
   const drifts = driftsOf(changes, recorded);
   return changes
-    .filter((it, at) => judge(it) === "slower" || drifts[at]!.isUnexplained)
+    .filter((change, index) => judge(change) === "slower" || drifts[index]!.isUnexplained)
     .map(({ name }) => name);
 }
 
 /**
- * The error grows with each step, so a long chain would never be certain. A likely 10 % is worth a
- * direct comparison.
+ * The error grows with each step, so the change over a long chain would never be significant. An
+ * increase of 10 % that is merely likely also counts, because it is worth a direct comparison.
  */
-function hasCrept(since: Estimate): boolean {
-  return judge(since) === "slower" || since.change >= Math.max(0.1, 1.5 * since.error);
+function hasDrifted(estimate: Estimate): boolean {
+  return judge(estimate) === "slower" || estimate.change >= Math.max(0.1, 1.5 * estimate.error);
 }
 
+/** The effect of two successive changes, whose errors are independent. */
 function chained(first: Estimate, second: Estimate): Estimate {
   return {
     change: (1 + first.change) * (1 + second.change) - 1,

@@ -1,19 +1,25 @@
-/** The kinds of requests whose cost is compared between revisions. */
+/**
+ * The kinds of requests whose CPU time `npm run bench` compares between two revisions. The
+ * revisions get the same load in alternating turns, and each kind is one line of the report.
+ */
 import type { Work } from "../load/requests.ts";
 
 export interface Headline {
   readonly name: string;
+
   /**
    * Number of servers: with one, its own work is measured; with three, also the protocol between
    * them.
    */
   readonly servers: 1 | 3;
+
   readonly work: Work;
   readonly sessions: number;
+
   /**
-   * Number of requests that every session sends at once per turn: about 20 ms of a server's CPU
-   * time on the machine where this was written. They are sent at once because processes may wait
-   * long for a processor, and round trips would then take most of the turn.
+   * The number of requests that every session sends in one turn. They are chosen so that a turn
+   * takes about 20 ms of a server's CPU time on a typical machine. All are sent at once, because on
+   * a busy machine round trips would take most of the turn.
    */
   readonly requests: number;
 }

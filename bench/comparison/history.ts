@@ -1,6 +1,6 @@
 /**
- * `npm run bench:history`: how costs have changed over the comparisons made on this
- * machine, one line per figure.
+ * The history of comparisons on this machine. `npm run bench` appends one line of JSON for each
+ * comparison, and `npm run bench:history` draws a sparkline for each measured figure.
  */
 import { appendFileSync, existsSync, mkdirSync } from "node:fs";
 import { dirname } from "node:path";
@@ -9,11 +9,14 @@ import { formatTable } from "../../src/cli/table.ts";
 import { type Change, HistoryEntry } from "../results.ts";
 
 const BARS = "▁▂▃▄▅▆▇█";
-/** Number of comparisons per line. */
-const SHOWN = 24;
+
+/** A sparkline shows at most this many comparisons. */
+const MAX_SHOWN = 24;
+
 /** Smallest range of the bars' scale, so that noise looks flat. */
 const MIN_SPAN = 0.2;
 
+/** The history's entry for one comparison. Figures with too few measurements are left out. */
 export function entryOf(
   changes: readonly Change[],
   run: Omit<HistoryEntry, "changes">,
@@ -25,48 +28,52 @@ export function entryOf(
   };
 }
 
-export function remember(file: string, entry: HistoryEntry): void {
+export function appendHistory(file: string, entry: HistoryEntry): void {
   mkdirSync(dirname(file), { recursive: true });
   appendFileSync(file, `${JSON.stringify(entry)}\n`);
 }
 
-export function recall(file: string): HistoryEntry[] {
+/** Returns the entries, oldest first; none if the file does not exist. */
+export function readHistory(file: string): HistoryEntry[] {
   if (!existsSync(file)) return [];
+
   return [...readLines(file)].flatMap((text, at) =>
     text === "" ? [] : decodeJson(HistoryEntry, text, file, at + 1),
   );
 }
 
-/** Shows the comparisons with the same revision as the last one. */
-export function trend(entries: readonly HistoryEntry[]): string {
+/** Formats the latest comparisons that were made against the same revision as the last one. */
+export function formatTrend(entries: readonly HistoryEntry[]): string {
   const against = entries.at(-1)?.against;
-  const own = entries.filter((entry) => entry.against === against).slice(-SHOWN);
-  const first = own[0];
-  const last = own.at(-1);
+  const shown = entries.filter((entry) => entry.against === against).slice(-MAX_SHOWN);
+  const first = shown[0];
+  const last = shown.at(-1);
   if (first === undefined || last === undefined) {
     return "Nothing was compared here yet: npm run bench does.";
   }
-  const names = [...new Set(own.flatMap(({ changes }) => Object.keys(changes)))];
+
+  const names = [...new Set(shown.flatMap(({ changes }) => Object.keys(changes)))];
   const rows = names.map((name) => {
-    const changes = own.flatMap(({ changes: of }) => of[name] ?? []);
-    return [name, bars(changes), percent(changes.at(-1)!)];
+    const changes = shown.flatMap((entry) => entry.changes[name] ?? []);
+    return [name, sparkline(changes), percent(changes.at(-1)!)];
   });
+
   return [
-    `Costs compared with ${against}, ${own.length} times from ${first.date.slice(0, 16)} ` +
+    `Costs compared with ${against}, ${shown.length} times from ${first.date.slice(0, 16)} ` +
       `(${first.revision}) to ${last.date.slice(0, 16)} (${last.revision}); oldest left`,
     "",
     ...formatTable(rows, { right: [1, 2] }),
   ].join("\n");
 }
 
-function bars(values: readonly number[]): string {
-  const least = Math.min(...values);
-  const span = Math.max(Math.max(...values) - least, MIN_SPAN);
-  return values
-    .map((value) => BARS[Math.min(7, Math.floor(((value - least) / span) * 8))])
-    .join("");
+function sparkline(values: readonly number[]): string {
+  const min = Math.min(...values);
+  const span = Math.max(Math.max(...values) - min, MIN_SPAN);
+  const levelOf = (value: number) => Math.floor(((value - min) / span) * BARS.length);
+  return values.map((value) => BARS[Math.min(BARS.length - 1, levelOf(value))]).join("");
 }
 
+/** Formats a relative change with its sign: 0.05 is "+5.0 %". */
 export function percent(share: number): string {
   return `${share >= 0 ? "+" : ""}${(share * 100).toFixed(1)} %`;
 }

@@ -1,7 +1,10 @@
 /**
- * Measures two revisions side by side: ensembles of both run at the same time and receive the same
- * load in short turns, until every figure is decided or the time is over. The measure is CPU time
- * per request, which other processes on the machine influence little, and both revisions equally.
+ * Measures the cost of requests on two revisions side by side. Ensembles of both run at the same
+ * time and receive the same load in short turns, until every figure is decided or the time is over.
+ * The measure is CPU time per request, which other processes on the machine influence little, and
+ * for both revisions equally.
+ *
+ * A round is one turn of each revision. A headline is one kind of request (headlines.ts).
  */
 
 import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
@@ -13,34 +16,45 @@ import { type System, startSystem, stopSystem } from "../systems/system.ts";
 import type { Headline } from "./headlines.ts";
 import { type Estimate, estimateOf } from "./statistics.ts";
 
+/** The two revisions that are compared. */
 export interface Sides {
   readonly now: System;
   readonly before: System;
 }
 
-export interface LookOptions {
-  /** Called before each block with the present estimates. */
-  readonly goesOn: (known: readonly Estimate[]) => boolean;
+export interface PassOptions {
+  /** Whether there is time for more measurements, given the estimates so far. */
+  readonly hasTimeLeft: (estimates: readonly Estimate[]) => boolean;
+
+  /** The directory for the servers' data; null for the default. */
   readonly dataDir: string | null;
+
   /** Whether a figure needs no more turns. */
   readonly isDecided: (estimate: Estimate) => boolean;
+
   /** Reports progress. */
-  readonly doing: (what: string) => void;
+  readonly reportProgress: (what: string) => void;
 }
 
-/** Measurements of one figure. */
+/** The measured change of one figure, before it has a verdict. */
 export type Measured = Omit<Change, "verdict">;
 
 /** Disables snapshots, whose cost would otherwise fall into the turn of one of the revisions. */
 const SETTINGS = ["snapCount=1000000000"];
-/** Turns per ensemble in a block. It must be even, as every second round is in reverse order. */
-const ROUNDS = 6;
+
 /**
- * Number of turns before the first block that counts, since code is compiled during its first
- * executions.
+ * The number of rounds between two checks of the estimates. It must be even, as every second round
+ * is in reverse order.
  */
+const ROUNDS = 6;
+
+/** These turns are not counted, since code is compiled during its first executions. */
 const WARM_UP_TURNS = 12;
 
+/** The ensembles by their number of servers: that of "now" first, then that of "before". */
+type Pairs = ReadonlyMap<number, readonly Ensemble[]>;
+
+/** The costs of one kind of request on both revisions, in all rounds so far. */
 class Series {
   readonly headline: Headline;
   readonly #now: number[] = [];
@@ -54,9 +68,10 @@ class Series {
   add(now: readonly number[], before: readonly number[]): void {
     this.#now.push(...now);
     this.#before.push(...before);
-    const ratios = now.map((cost, round) => Math.log(cost / before[round]!));
-    // One round in order and one in reverse.
-    for (let at = 0; at < ratios.length; at += 2) this.#blocks.push(ratios.slice(at, at + 2));
+
+    // A block has one round in each order, so that an advantage of going first cancels out.
+    const logRatios = now.map((cost, round) => Math.log(cost / before[round]!));
+    for (let at = 0; at < logRatios.length; at += 2) this.#blocks.push(logRatios.slice(at, at + 2));
   }
 
   get measured(): Measured {
@@ -71,13 +86,17 @@ class Series {
   }
 }
 
-/** @throws Error if servers do not start or refuse requests */
-export async function lookAt(
+/**
+ * Starts servers of both revisions, measures each kind of request, and stops the servers.
+ * @throws Error if servers do not start or refuse requests
+ */
+export async function measureRequests(
   headlines: readonly Headline[],
   sides: Sides,
-  options: LookOptions,
+  options: PassOptions,
 ): Promise<Measured[]> {
-  const { goesOn, dataDir, isDecided, doing } = options;
+  const { hasTimeLeft, dataDir, isDecided, reportProgress } = options;
+
   const pairs = new Map<number, Ensemble[]>();
   const started = [...new Set(headlines.map(({ servers }) => servers))].flatMap((servers) =>
     [sides.now, sides.before].map(async (system, index) => {
@@ -92,22 +111,32 @@ export async function lookAt(
       await prepare(ensemble, headlines);
     }),
   );
-  doing("starting servers of both");
+  reportProgress("starting servers of both");
+
   try {
-    for (const one of await Promise.allSettled(started)) {
-      if (one.status === "rejected") throw one.reason;
+    // All starts must have ended before one throws, or a late ensemble would never be stopped.
+    for (const start of await Promise.allSettled(started)) {
+      if (start.status === "rejected") throw start.reason;
     }
-    doing("warm-up");
+
+    reportProgress("warm-up");
     await Promise.all([0, 1].map((side) => warmUp(pairs, headlines, side)));
-    const series = headlines.map((headline) => new Series(headline));
-    for (let open = series; open.length > 0 && goesOn(series.map(({ measured }) => measured)); ) {
-      doing(open.map(({ headline }) => headline.name).join(", "));
-      const wanted = open.map(({ headline }) => headline);
+
+    const allSeries = headlines.map((headline) => new Series(headline));
+    const estimates = () => allSeries.map(({ measured }) => measured);
+    let undecided = allSeries;
+    while (undecided.length > 0 && hasTimeLeft(estimates())) {
+      const wanted = undecided.map(({ headline }) => headline);
+      reportProgress(wanted.map(({ name }) => name).join(", "));
+
       const costs = await costsOf(pairs, wanted, ROUNDS);
-      for (const [index, one] of open.entries()) one.add(costs[index]![0]!, costs[index]![1]!);
-      open = open.filter(({ measured }) => !isDecided(measured));
+      for (const [index, series] of undecided.entries()) {
+        const [now, before] = costs[index]!;
+        series.add(now!, before!);
+      }
+      undecided = undecided.filter(({ measured }) => !isDecided(measured));
     }
-    return series.map(({ measured }) => measured);
+    return estimates();
   } finally {
     await Promise.all([...pairs.values()].flat().map((ensemble) => stopSystem(ensemble)));
   }
@@ -115,28 +144,26 @@ export async function lookAt(
 
 /** Creates the znodes that the loads need. */
 async function prepare({ ports }: Ensemble, headlines: readonly Headline[]): Promise<void> {
-  const own = headlines.filter(({ servers }) => servers === ports.length).map(({ work }) => work);
-  const [first] = own;
+  const works = headlines.filter(({ servers }) => servers === ports.length).map(({ work }) => work);
+  const [first] = works;
   if (first !== undefined) await runLoad({ kind: "prepare", ports, work: first });
-  const ephemerals = own.find(({ kind }) => kind === "ephemerals");
+
+  // All loads use the same znodes, except that ephemeral nodes need a parent of their own.
+  const ephemerals = works.find(({ kind }) => kind === "ephemerals");
   if (ephemerals !== undefined && ephemerals !== first) {
     await runLoad({ kind: "prepare", ports, work: ephemerals });
   }
 }
 
-/** Both revisions at the same time, since nothing is measured yet. */
-async function warmUp(
-  pairs: ReadonlyMap<number, readonly Ensemble[]>,
-  headlines: readonly Headline[],
-  side: number,
-): Promise<void> {
-  const own = new Map([...pairs].map(([servers, pair]) => [servers, [pair[side]!]]));
-  await costsOf(own, headlines, WARM_UP_TURNS);
+/** Warms up one side of each pair. Both sides may do so at once, since nothing is measured yet. */
+async function warmUp(pairs: Pairs, headlines: readonly Headline[], side: number): Promise<void> {
+  const oneSide = new Map([...pairs].map(([servers, pair]) => [servers, [pair[side]!]]));
+  await costsOf(oneSide, headlines, WARM_UP_TURNS);
 }
 
-/** Cost in each round, by headline, then by revision. */
+/** Runs the loads. Returns the µs per request by headline, then by revision, then by round. */
 async function costsOf(
-  pairs: ReadonlyMap<number, readonly Ensemble[]>,
+  pairs: Pairs,
   headlines: readonly Headline[],
   rounds: number,
 ): Promise<TurnsOutcome["micros"]> {

@@ -1,6 +1,7 @@
 /**
- * What three servers cost with a light load and with none. That leaves the machine room for both
- * revisions, so they are measured during the same moments.
+ * Compares the CPU time of two revisions with three servers each, under a light load and while
+ * idle. That leaves the machine room for both revisions, so they need no turns and are measured
+ * during the same intervals.
  */
 import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
 import { sleep } from "../../linearizability/cluster/until.ts";
@@ -9,23 +10,27 @@ import { runLoad } from "../load/run-load.ts";
 import { median } from "../measurement.ts";
 import { LIGHT_LOAD, LIGHT_RATE } from "../scenarios.ts";
 import { startSystem } from "../systems/system.ts";
-import type { LookOptions, Measured, Sides } from "./in-turns.ts";
+import type { Measured, PassOptions, Sides } from "./in-turns.ts";
 import { estimateOf } from "./statistics.ts";
 
 const WARM_UP_MS = 8000;
 const SAMPLE_MS = 500;
-const SAMPLES = { fewest: 12, most: 30 };
+const MIN_SAMPLES = 12;
+const MAX_SAMPLES = 30;
+
 /**
- * Ensembles of the same code differ by about this much for as long as they live, by how their
- * timers fall.
+ * Two ensembles of the same code differ by about this much for as long as they run, depending on
+ * how their timers coincide. More samples do not reduce this error.
  */
 const ERROR_OF_A_START = 0.025;
 
-export async function lookAtLightLoad(sides: Sides, options: LookOptions): Promise<Measured[]> {
-  options.doing("light load, and none");
+/** Returns two figures: µs per request under the light load, and ms per second while idle. */
+export async function measureLightLoad(sides: Sides, options: PassOptions): Promise<Measured[]> {
+  options.reportProgress("light load, and none");
   await using now = await startSystem(sides.now, { servers: 3, parentDir: options.dataDir });
   await using before = await startSystem(sides.before, { servers: 3, parentDir: options.dataDir });
   const pair = [now, before];
+
   const { work, sessions, outstanding, ratePerSecond } = LIGHT_LOAD;
   for (const { ports } of pair) await runLoad({ kind: "prepare", ports, work });
   const load = {
@@ -38,41 +43,46 @@ export async function lookAtLightLoad(sides: Sides, options: LookOptions): Promi
     warmUpMs: 0,
     windowMs: 0,
   } as const;
+
+  // The load has no window of its own. It lasts until the samples are taken.
   const light = sleep(WARM_UP_MS).then(() => sample(pair, 1e6 / LIGHT_RATE, options));
   const during = () => light.then(() => {});
   await Promise.all([light, ...pair.map(({ ports }) => runLoad({ ...load, ports }, { during }))]);
+
   return [
     { name: "light load, 3 servers", unit: "µs", ...(await light) },
     { name: "idle second, 3 servers", unit: "ms", ...(await sample(pair, 1000, options)) },
   ];
 }
 
-/** `scale`: turns a share of a core into the figure. */
+/**
+ * Samples the CPU usage of both ensembles until their difference is known well enough.
+ * @param scale turns CPU seconds per second into the unit of the figure
+ */
 async function sample(
   pair: readonly Ensemble[],
   scale: number,
-  { isDecided, goesOn }: LookOptions,
+  { isDecided, hasTimeLeft }: PassOptions,
 ) {
   const samples: (readonly [now: number, before: number])[] = [];
   for (;;) {
-    const from = pair.map(({ pids }) => totalCpuSeconds(pids));
+    const cpuBefore = pair.map(({ pids }) => totalCpuSeconds(pids));
     const fromMs = performance.now();
     await sleep(SAMPLE_MS);
     const seconds = (performance.now() - fromMs) / 1000;
     const cost = (side: number) =>
-      ((totalCpuSeconds(pair[side]!.pids) - from[side]!) / seconds) * scale;
+      ((totalCpuSeconds(pair[side]!.pids) - cpuBefore[side]!) / seconds) * scale;
     samples.push([cost(0), cost(1)]);
+
     const { change, error } = estimateOf(samples.map(([now, before]) => [Math.log(now / before)]));
     const estimate = { change, error: Math.hypot(error, ERROR_OF_A_START) };
-    if (
-      samples.length < (isDecided(estimate) || !goesOn([estimate]) ? SAMPLES.fewest : SAMPLES.most)
-    ) {
-      continue;
-    }
+    const mayStop = isDecided(estimate) || !hasTimeLeft([estimate]);
+    if (samples.length < (mayStop ? MIN_SAMPLES : MAX_SAMPLES)) continue;
+
     return {
       ...estimate,
       now: median(samples.map(([now]) => now)),
-      before: median(samples.map(([, it]) => it)),
+      before: median(samples.map(([, before]) => before)),
     };
   }
 }

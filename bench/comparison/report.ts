@@ -1,4 +1,7 @@
-/** Prints a comparison as a table with a conclusion. */
+/**
+ * Formats the comparison of two revisions: a table with one row for each measured cost, and a
+ * conclusion with the exit code of `npm run bench`. The terminal and the page show the same text.
+ */
 
 import { formatTable } from "../../src/cli/table.ts";
 import { inUnit } from "../report/table.ts";
@@ -9,26 +12,27 @@ import type { Measured } from "./in-turns.ts";
 export const HEAD = ["cost of", "now", "before", "change", "sure to", "", "since the best commit"];
 
 export function changesTable(changes: readonly Change[], drifts: readonly Drift[]): string {
-  return formatTable([HEAD, ...changes.map((it) => cells(it, drifts))], {
+  return formatTable([HEAD, ...changes.map((change) => cells(change, drifts))], {
     right: [1, 2, 3, 4],
   }).join("\n");
 }
 
+/** One row of the table, in the order of `HEAD`. */
 export function cells(change: Change, drifts: readonly Drift[]): string[] {
   const drift = drifts.find(({ name }) => name === change.name);
   const { name, now, before, verdict } = change;
   return [
     name,
-    value(now, change),
-    value(before, change),
+    costText(now, change),
+    costText(before, change),
     changeText(change),
-    `± ${sureTo(change)}`,
+    `± ${marginText(change)}`,
     verdict === "same" ? "unchanged" : verdict.toUpperCase(),
     drift === undefined ? "–" : `${changeText(drift)} (${drift.best.slice(0, 7)})`,
   ];
 }
 
-function value(cost: number, { unit }: Measured): string {
+function costText(cost: number, { unit }: Measured): string {
   return Number.isFinite(cost) ? inUnit(cost, unit) : "–";
 }
 
@@ -36,8 +40,8 @@ function changeText({ change }: Pick<Measured, "change">): string {
   return Number.isFinite(change) ? percent(change) : "–";
 }
 
-/** Two standard errors. */
-function sureTo({ error }: Measured): string {
+/** The margin of error, which is two standard errors, in percent. */
+function marginText({ error }: Measured): string {
   return Number.isFinite(error) ? `${(200 * error).toFixed(1)} %` : "?";
 }
 
@@ -49,26 +53,21 @@ export function conclusionOf(
   changes: readonly Change[],
   drifts: readonly Drift[],
 ): { readonly exitCode: 0 | 1 | 2; readonly text: string } {
-  const named = (wanted: Change["verdict"]): readonly Change[] =>
+  const withVerdict = (wanted: Change["verdict"]): readonly Change[] =>
     changes.filter(({ verdict }) => verdict === wanted);
-  const slower = named("slower");
-  const faster = named("faster");
-  const undecided = named("undecided");
-  const sentence =
-    (what: string) =>
-    (change: Change): string =>
-      `${what}: ${change.name} costs ${changeText(change)} (± ${sureTo(change)})`;
-  const crept = drifts
-    .filter(({ name, isUnexplained }) => isUnexplained && !slower.some((it) => it.name === name))
-    .map(
-      (it) =>
-        `DRIFT: ${it.name} costs ${changeText(it)} since ${it.best.slice(0, 7)}, ` +
-        "more than the recorded reasons cover. --against measures that directly.",
-    );
+  const slower = withVerdict("slower");
+  const faster = withVerdict("faster");
+  const undecided = withVerdict("undecided");
+
+  // A figure that is reported as a regression is not reported again for its drift.
+  const drifted = drifts.filter(
+    ({ name, isUnexplained }) => isUnexplained && !slower.some((change) => change.name === name),
+  );
+
   const lines = [
-    ...slower.map(sentence("REGRESSION")),
-    ...crept,
-    ...faster.map(sentence("IMPROVED")),
+    ...slower.map((change) => `REGRESSION: ${describeChange(change)}`),
+    ...drifted.map((drift) => `DRIFT: ${describeDrift(drift)}`),
+    ...faster.map((change) => `IMPROVED: ${describeChange(change)}`),
   ];
   if (undecided.length > 0) {
     const names = undecided.map(({ name }) => name).join(", ");
@@ -78,8 +77,19 @@ export function conclusionOf(
     );
   }
   if (lines.length === 0) lines.push("No cost has changed by 10 % or more.");
-  return {
-    exitCode: slower.length + crept.length > 0 ? 1 : undecided.length > 0 ? 2 : 0,
-    text: lines.join("\n"),
-  };
+
+  const text = lines.join("\n");
+  if (slower.length > 0 || drifted.length > 0) return { exitCode: 1, text };
+  return { exitCode: undecided.length > 0 ? 2 : 0, text };
+}
+
+function describeChange(change: Change): string {
+  return `${change.name} costs ${changeText(change)} (± ${marginText(change)})`;
+}
+
+function describeDrift(drift: Drift): string {
+  return (
+    `${drift.name} costs ${changeText(drift)} since ${drift.best.slice(0, 7)}, ` +
+    "more than the recorded reasons cover. --against measures that directly."
+  );
 }

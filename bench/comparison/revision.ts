@@ -1,6 +1,9 @@
 /**
- * Checks out another revision of this project into its own folder and builds it there. The result
- * is kept for later runs.
+ * Checks out another revision of this project into its own folder and builds it there, so that the
+ * bench can run its servers. The folder is kept for later runs.
+ *
+ * The bench uses these files of the other revision, so they must keep their names: bin/build.js,
+ * bin/zoetrope, and for a direct start build/src/cli/main.js.
  */
 
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, symlinkSync } from "node:fs";
@@ -11,14 +14,21 @@ import { CHECKOUT, REVISIONS } from "../paths.ts";
 
 export interface BuiltRevision {
   readonly directory: string;
+
+  /** The full hash. */
   readonly commit: string;
+
   /** When it was committed, in ISO 8601 and UTC. */
   readonly committed: string;
+
   /** Short hash and first line of the commit message. */
   readonly title: string;
 }
 
-/** @throws UsageError if there is no such revision, or it cannot be built */
+/**
+ * Returns the folder with the built revision, and builds it if no earlier run has done so.
+ * @throws UsageError if there is no such revision, or it cannot be built
+ */
 export function buildRevision(revision: string, say: (line: string) => void): BuiltRevision {
   const commit = commitOf(revision);
   if (commit === null) {
@@ -27,10 +37,14 @@ export function buildRevision(revision: string, say: (line: string) => void): Bu
         "git fetch --unshallow. Another one: --against REVISION.)",
     );
   }
+
   const title = git("log", "-1", "--format=%h %s", commit) ?? commit;
   const directory = join(REVISIONS, commit.slice(0, 12));
   const committed = new Date(git("log", "-1", "--format=%cI", commit) ?? 0).toISOString();
   if (existsSync(directory)) return { directory, commit, committed, title };
+
+  // The folder gets its final name only when the build is complete, so that an interrupted build is
+  // never taken for a finished one.
   say(`Checking out and building ${title}, once`);
   const unfinished = `${directory}.${process.pid}`;
   rmSync(unfinished, { recursive: true, force: true });
@@ -40,12 +54,14 @@ export function buildRevision(revision: string, say: (line: string) => void): Bu
     run("git", ["archive", "--output", archive, commit], CHECKOUT);
     run("tar", ["-xf", archive], unfinished);
     rmSync(archive);
-    packagesFor(unfinished);
+
+    providePackages(unfinished);
     run(process.execPath, [join("bin", "build.js")], unfinished);
     renameSync(unfinished, directory);
   } finally {
     rmSync(unfinished, { recursive: true, force: true });
   }
+
   return { directory, commit, committed, title };
 }
 
@@ -55,15 +71,13 @@ function commitOf(revision: string): string | null {
 }
 
 /** Links the packages of this checkout if they have the same versions, otherwise installs them. */
-function packagesFor(directory: string): void {
-  const locked = (of: string) =>
-    (JSON.parse(readFileSync(join(of, "package-lock.json"), "utf8")) as Lock).packages;
-  const ours = locked(CHECKOUT);
-  if (
-    Object.entries(locked(directory)).every(
-      ([path, { version }]) => ours[path]?.version === version,
-    )
-  ) {
+function providePackages(directory: string): void {
+  const ours = lockedPackages(CHECKOUT);
+  const hasSameVersions = Object.entries(lockedPackages(directory)).every(
+    ([path, { version }]) => ours[path]?.version === version,
+  );
+
+  if (hasSameVersions) {
     symlinkSync(join(CHECKOUT, "node_modules"), join(directory, "node_modules"));
   } else {
     run(
@@ -74,8 +88,9 @@ function packagesFor(directory: string): void {
   }
 }
 
-interface Lock {
-  readonly packages: Readonly<Record<string, { readonly version?: string }>>;
+/** The entries of a checkout's package-lock.json, by path. */
+function lockedPackages(checkout: string): Readonly<Record<string, { readonly version?: string }>> {
+  return JSON.parse(readFileSync(join(checkout, "package-lock.json"), "utf8")).packages;
 }
 
 function run(command: string, args: readonly string[], cwd: string): void {
@@ -83,7 +98,7 @@ function run(command: string, args: readonly string[], cwd: string): void {
   if (failed) throw new UsageError(`The other revision cannot be built. ${message}`);
 }
 
-/** Returns null if the command failed. */
+/** Runs git in this checkout. Returns its output, or null if it failed. */
 function git(...args: string[]): string | null {
   const { failed, stdout } = execaSync("git", ["-C", CHECKOUT, ...args], { reject: false });
   return failed ? null : stdout;

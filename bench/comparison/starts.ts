@@ -1,12 +1,12 @@
 /**
- * Cost of a start, and memory of a newly started server: single servers of both revisions, started
- * at the same time.
+ * Compares two revisions by the CPU time that a server needs to start, and by its memory just
+ * afterwards. Single servers are started in pairs, one of each revision at the same time.
  */
 
 import { cpuSeconds, residentBytes } from "../load/process-usage.ts";
 import { median } from "../measurement.ts";
 import { type System, startSystem, stopSystem } from "../systems/system.ts";
-import type { LookOptions, Measured, Sides } from "./in-turns.ts";
+import type { Measured, PassOptions, Sides } from "./in-turns.ts";
 import { estimateOf } from "./statistics.ts";
 
 const MAX_PAIRS = 60;
@@ -17,19 +17,20 @@ interface Start {
 }
 
 const FIGURES = [
-  { name: "start of a server", unit: "ms", of: ({ cpuMs }: Start) => cpuMs },
-  { name: "memory of a server", unit: "bytes", of: ({ bytes }: Start) => bytes },
+  { name: "start of a server", unit: "ms", costOf: ({ cpuMs }: Start) => cpuMs },
+  { name: "memory of a server", unit: "bytes", costOf: ({ bytes }: Start) => bytes },
 ] as const;
 
-export async function lookAtStarts(
+/** Starts pairs of servers until both figures are decided or the time is over. */
+export async function measureStarts(
   { now, before }: Sides,
-  options: LookOptions,
+  options: PassOptions,
 ): Promise<Measured[]> {
-  const { goesOn, dataDir, isDecided, doing } = options;
+  const { hasTimeLeft, dataDir, isDecided, reportProgress } = options;
   const pairs: (readonly [now: Start, before: Start])[] = [];
   const measured = (): Measured[] =>
-    FIGURES.map(({ name, unit, of }) => {
-      const values = pairs.map(([ours, theirs]) => [of(ours), of(theirs)] as const);
+    FIGURES.map(({ name, unit, costOf }) => {
+      const values = pairs.map(([ours, theirs]) => [costOf(ours), costOf(theirs)] as const);
       const estimate = estimateOf(values.map(([ours, theirs]) => [Math.log(ours / theirs)]));
       return {
         name,
@@ -39,10 +40,13 @@ export async function lookAtStarts(
         ...estimate,
       };
     });
-  doing("starting single servers");
-  // The first two starts fill the caches.
+
+  // The first pair is not counted, because it fills the caches.
+  reportProgress("starting single servers");
   await Promise.all([startOnce(now, dataDir), startOnce(before, dataDir)]);
-  while (pairs.length < MAX_PAIRS && goesOn(measured()) && !measured().every(isDecided)) {
+
+  while (pairs.length < MAX_PAIRS && hasTimeLeft(measured()) && !measured().every(isDecided)) {
+    // The order alternates, so that neither revision is always launched first.
     const order = pairs.length % 2 === 0 ? [now, before] : [before, now];
     const starts = await Promise.all(order.map((system) => startOnce(system, dataDir)));
     if (order[0] === before) starts.reverse();

@@ -1,4 +1,7 @@
-/** Millions of znodes and of watches, with default settings. */
+/**
+ * The bench's measurements at the size of large deployments, with millions of znodes or of watches.
+ * Each export is an event: a scenario that starts its own servers and returns named figures.
+ */
 import { execa } from "execa";
 import type { Ensemble, EnsembleOptions } from "../../linearizability/cluster/ensemble.ts";
 import { CURVES, type Curve, pointName, SIZES } from "../growth-curves.ts";
@@ -7,26 +10,33 @@ import { runLoad } from "../load/run-load.ts";
 import type { Figure } from "../results.ts";
 import { START_TIMEOUT_MS } from "../systems/system.ts";
 import {
-  burst,
   type Event,
   type EventContext,
   figure,
   result,
+  runBurst,
   smallWork,
   snapshotsIn,
-  warm,
+  warmUp,
   withEnsemble,
 } from "./event.ts";
 import { restartMs } from "./starting.ts";
 
 const NODES = 3_000_000;
+
 /** Requests per second, a tenth of them writes. */
 const RATE = 50_000;
+
 const WINDOW_MS = 40_000;
+
 /** Apache's default. A snapshot is then due every 10 to 20 seconds. */
 const FREQUENT_SNAPSHOTS = "snapCount=100000";
+
 const SESSIONS = { sessions: 60, outstanding: 1 };
 
+/**
+ * Latency and CPU time at a fixed rate: on a small tree, a big one, and with frequent snapshots.
+ */
 export const bigTree: Event = async (context) =>
   result(context, [
     ...(await openLoop(context, "1,000 znodes", 1000, [])),
@@ -42,9 +52,11 @@ async function withTree<T>(
   body: (ensemble: Ensemble) => Promise<T>,
 ): Promise<T> {
   const seed = await context.seed(nodes);
-  // The disk would otherwise write the seed, or free the gigabytes of the last ensemble, while the
-  // logs wait for it.
+
+  // Without a sync, the disk would write the seed snapshot, or free the gigabytes of the last
+  // ensemble, while the servers' logs wait for it.
   await execa("sync");
+
   const system = context.system.withLargeHeap ?? context.system;
   return withEnsemble(
     { ...context, system },
@@ -53,6 +65,7 @@ async function withTree<T>(
   );
 }
 
+/** Measures three servers with a tree of this size, at a rate that does not depend on replies. */
 function openLoop(
   context: EventContext,
   name: string,
@@ -60,55 +73,66 @@ function openLoop(
   settings: string[],
 ): Promise<Figure[]> {
   return withTree(context, nodes, { servers: 3, settings }, async (ensemble) => {
-    const snapshots = () => ensemble.servers.flatMap(({ dataDir }) => snapshotsIn(dataDir)).length;
-    const before = snapshots();
+    const countSnapshots = () =>
+      ensemble.servers.flatMap(({ dataDir }) => snapshotsIn(dataDir)).length;
+    const snapshotsBefore = countSnapshots();
+
+    // The first, slower load only warms the servers up.
     const shape = { ...SESSIONS, work: smallWork(90, nodes), ratePerSecond: RATE };
-    await burst(ensemble, { ...shape, windowMs: 4000, ratePerSecond: RATE / 5 });
-    const outcome = await burst(ensemble, { ...shape, warmUpMs: 4000, windowMs: WINDOW_MS });
+    await runBurst(ensemble, { ...shape, windowMs: 4000, ratePerSecond: RATE / 5 });
+    const outcome = await runBurst(ensemble, { ...shape, warmUpMs: 4000, windowMs: WINDOW_MS });
+
     const cpu = outcome.serverCpu.reduce((sum, seconds) => sum + seconds, 0);
     return [
       figure(`${name}: p99`, outcome.latency.percentiles.p99, "µs"),
       figure(`${name}: answers, of ${RATE} requests/s`, outcome.operations / outcome.seconds, "/s"),
       figure(`${name}: CPU per request`, (cpu / outcome.operations) * 1e6, "µs"),
-      figure(`${name}: snapshots completed`, snapshots() - before, ""),
+      figure(`${name}: snapshots completed`, countSnapshots() - snapshotsBefore, ""),
     ];
   });
 }
 
 /**
- * The other two servers have the same load each as in `bigTree`. Apache needs more than the usual
- * initLimit.
+ * How long a follower needs to rejoin an ensemble with a big tree, and how much that delays the
+ * clients of the other two servers. Each of those has the same load as in `bigTree`. Apache
+ * ZooKeeper needs more than the usual initLimit.
  */
 export const followerJoins: Event = (context) =>
   withTree(context, NODES, { servers: 3, settings: ["initLimit=100"] }, async (ensemble) => {
     const follower = (await ensemble.followers())[0]!;
-    const on = ensemble.servers.filter((server) => server !== follower);
+    const others = ensemble.servers.filter((server) => server !== follower);
     const load = {
       ...SESSIONS,
       work: smallWork(90, NODES),
       ratePerSecond: Math.round((RATE * 2) / 3),
-      on,
+      on: others,
       warmUpMs: 4000,
     };
+
     const figures: Figure[] = [];
-    const comesBack = async (name: string): Promise<void> => {
+    const measureStart = async (name: string): Promise<void> => {
       const startedMs = performance.now();
       follower.start();
       await follower.serves(START_TIMEOUT_MS);
       figures.push(figure(name, performance.now() - startedMs, "ms"));
     };
+
     await follower.kill();
-    await comesBack("restart without load");
-    const calm = await burst(ensemble, { ...load, windowMs: 4000 });
+    await measureStart("restart without load");
+    const calm = await runBurst(ensemble, { ...load, windowMs: 4000 });
+
     await follower.kill();
-    await burst(ensemble, { ...load, windowMs: 0, during: () => comesBack("restart") });
+    await runBurst(ensemble, { ...load, windowMs: 0, during: () => measureStart("restart") });
+
+    // Without its files, the follower needs the whole tree from the leader.
     await follower.kill();
     follower.wipe();
-    const joining = await burst(ensemble, {
+    const joining = await runBurst(ensemble, {
       ...load,
       windowMs: 0,
-      during: () => comesBack("start with an empty disk"),
+      during: () => measureStart("start with an empty disk"),
     });
+
     return result(context, [
       ...figures,
       figure("others' p99 before", calm.latency.percentiles.p99, "µs"),
@@ -117,8 +141,7 @@ export const followerJoins: Event = (context) =>
   });
 
 /**
- * One server for each size. Before its restart, every fifth znode is written, so that there is a
- * log to replay.
+ * How start time, latency and memory grow with the size of the tree, on one server for each size.
  */
 export const growth: Event = async (context) => {
   const figures: Figure[] = [];
@@ -127,6 +150,7 @@ export const growth: Event = async (context) => {
       const add = (curve: Curve, value: number) =>
         figures.push(figure(pointName(curve, nodes), value, CURVES[curve]));
       add("start from a snapshot", await restartMs(ensemble));
+
       const load = {
         ...SESSIONS,
         work: smallWork(90, nodes),
@@ -134,8 +158,10 @@ export const growth: Event = async (context) => {
         warmUpMs: 3000,
         windowMs: 6000,
       };
-      add("p99", (await burst(ensemble, load)).latency.percentiles.p99);
+      add("p99", (await runBurst(ensemble, load)).latency.percentiles.p99);
       add("resident memory", residentBytes(ensemble.server(1).pid));
+
+      // Every fifth znode is written, so that the restart has a log to replay.
       await runLoad({
         kind: "prepare",
         ports: ensemble.ports,
@@ -148,34 +174,37 @@ export const growth: Event = async (context) => {
   return result(context, figures);
 };
 
+/** Memory and CPU time per watch: with many sessions on the same paths, and with one on many. */
 export const manyWatches: Event = async (context) =>
   result(context, [
-    ...(await held(context, "100 sessions × 50,000 paths", {
+    ...(await measureHeldWatches(context, "100 sessions × 50,000 paths", {
       sessions: 100,
       paths: 50_000,
       pathLength: 30,
     })),
-    ...(await held(context, "1 session × 1 million paths", {
+    ...(await measureHeldWatches(context, "1 session × 1 million paths", {
       sessions: 1,
       paths: 1_000_000,
       pathLength: 100,
     })),
   ]);
 
-function held(
+function measureHeldWatches(
   context: EventContext,
   name: string,
   shape: { sessions: number; paths: number; pathLength: number },
 ) {
   return withEnsemble(context, { servers: 1 }, async (ensemble): Promise<Figure[]> => {
-    await warm(ensemble, smallWork(100), 2500);
+    await warmUp(ensemble, smallWork(100), 2500);
+
     const { pid } = ensemble.server(1);
     const bytesBefore = residentBytes(pid);
     const cpuBefore = cpuSeconds(pid);
+
     const watches = shape.sessions * shape.paths;
     const figures: Figure[] = [];
-    const closes = () =>
-      void figures.push(
+    const onAllSet = () => {
+      figures.push(
         figure(
           `${name}: resident memory per watch`,
           (residentBytes(pid) - bytesBefore) / watches,
@@ -183,7 +212,10 @@ function held(
         ),
         figure(`${name}: CPU per watch`, ((cpuSeconds(pid) - cpuBefore) / watches) * 1e6, "µs"),
       );
-    await runLoad({ kind: "held-watches", ports: ensemble.ports, ...shape }, { closes });
+    };
+
+    await runLoad({ kind: "held-watches", ports: ensemble.ports, ...shape }, { closes: onAllSet });
+
     return figures;
   });
 }

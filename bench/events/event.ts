@@ -1,4 +1,8 @@
-/** The context of events, and functions that several of them use. */
+/**
+ * What the bench's events share. An event is a scenario other than a steady load, such as a start,
+ * a failover or a storm of connections. It starts its own servers, and returns figures: named
+ * numbers with a unit.
+ */
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -13,17 +17,22 @@ import type { EventScenario } from "../scenarios.ts";
 import { type System, startSystem, stopSystem } from "../systems/system.ts";
 
 export interface EventContext {
+  /** The kind of servers to measure, such as Zoetrope or Apache ZooKeeper. */
   readonly system: System;
   readonly scenario: EventScenario;
+
   /** Directory for the servers' data. */
   readonly dataDir: string | null;
-  /** A snapshot with so many znodes, by default a million; created at first use. */
+
+  /** Returns a snapshot with this many znodes, by default a million. It is created at first use. */
   readonly seed: (nodes?: number) => Promise<Seed>;
 }
 
-/** Puts the snapshot into a server's dataDir. */
+/** A prepared snapshot from which servers can start. */
 export interface Seed {
   readonly nodes: number;
+
+  /** Puts the snapshot into a server's dataDir. */
   into(dataDir: string): void;
 }
 
@@ -33,6 +42,7 @@ export function figure(name: string, value: number, unit: Unit): Figure {
   return { name, value, unit };
 }
 
+/** Labels the figures with the scenario and the system that they were measured on. */
 export function result(
   { system, scenario }: EventContext,
   figures: readonly Figure[],
@@ -54,58 +64,80 @@ export async function withEnsemble<T>(
   }
 }
 
+/** One run of the load generator on a running ensemble. */
 export interface Burst {
   readonly work: Work;
   readonly sessions: number;
+
+  /** The number of requests that each session keeps in progress, unless the rate is fixed. */
   readonly outstanding: number;
+
+  /** The time that is measured, after the warm-up. */
   readonly windowMs: number;
   readonly warmUpMs?: number;
+
+  /** A fixed rate of all sessions together. Default: as fast as the replies arrive. */
   readonly ratePerSecond?: number;
+
   /** The servers that get the load and are measured; default: all. */
   readonly on?: readonly ServerProcess[];
-  /** The window lasts until this has ended. */
+
+  /** Runs when the window opens. The window stays open until this has ended. */
   readonly during?: () => Promise<void>;
 }
 
-export function burst(
+/** Runs the load, and has the servers' probes watch for stalls from the start of its window. */
+export function runBurst(
   ensemble: Ensemble,
-  { work, sessions, outstanding, ...rest }: Burst,
-): Promise<LoadOutcome> {
-  const {
+  {
+    work,
+    sessions,
+    outstanding,
     windowMs,
     warmUpMs = 0,
-    ratePerSecond = null,
+    ratePerSecond,
     on = ensemble.servers,
     during = async () => {},
-  } = rest;
+  }: Burst,
+): Promise<LoadOutcome> {
   const ports = on.map(({ clientPort }) => clientPort);
   const pids = on.map(({ pid }) => pid);
+
   return runLoad(
-    { kind: "load", ports, pids, work, sessions, outstanding, windowMs, warmUpMs, ratePerSecond },
+    {
+      kind: "load",
+      ports,
+      pids,
+      work,
+      sessions,
+      outstanding,
+      windowMs,
+      warmUpMs,
+      ratePerSecond: ratePerSecond ?? null,
+    },
     { opens: () => watchStalls(ensemble), during },
   );
 }
 
 /** Creates the znodes, and gives a JVM time to compile the code that will be measured. */
-export async function warm(ensemble: Ensemble, work: Work, windowMs: number): Promise<void> {
+export async function warmUp(ensemble: Ensemble, work: Work, windowMs: number): Promise<void> {
   await runLoad({ kind: "prepare", ports: ensemble.ports, work });
-  await burst(ensemble, { work, sessions: 30, outstanding: 10, windowMs });
+  await runBurst(ensemble, { work, sessions: 30, outstanding: 10, windowMs });
 }
 
+/** A mix of getData and setData with values of 100 bytes. */
 export function smallWork(readPercent: number, nodes = 1000): Work {
   return { kind: "mix", readPercent, valueBytes: 100, nodes };
 }
 
 /** Maximum number of open files and sockets of a process. */
 export function fileLimit(): number {
-  const line = /^Max open files\s+\d+\s+(\d+|unlimited)/m.exec(
-    readFileSync("/proc/self/limits", "latin1"),
-  );
-  return line?.[1] === undefined || line[1] === "unlimited"
-    ? Number.POSITIVE_INFINITY
-    : Number(line[1]);
+  const limits = readFileSync("/proc/self/limits", "latin1");
+  const hardLimit = /^Max open files\s+\d+\s+(\d+|unlimited)/m.exec(limits)?.[1] ?? "unlimited";
+  return hardLimit === "unlimited" ? Number.POSITIVE_INFINITY : Number(hardLimit);
 }
 
+/** The names of the snapshot files of a server. */
 export function snapshotsIn(dataDir: string): string[] {
   return readdirSync(join(dataDir, "version-2")).filter((name) =>
     /^snapshot\.[0-9a-f]+$/.test(name),

@@ -1,4 +1,7 @@
-/** The events by name. */
+/**
+ * The table of the bench's events, which are the scenarios other than a steady load. This file also
+ * has the two smallest events, and the prepared snapshots (seeds) from which others start.
+ */
 
 import { linkSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -38,6 +41,7 @@ const bareSocketLoop: Event = (context) =>
       };
       return runLoad({ kind: "load", ports, pids, work, ...shape });
     };
+
     const single = await measure(1);
     const pipelined = await measure(50);
     return {
@@ -54,10 +58,11 @@ function figuresOf(load: string, { operations, seconds, serverCpu, generatorCpu 
   ];
 }
 
-/** Until then, V8 collects the garbage of the start. */
+/** During this time after a start, V8 still collects the garbage of the start. */
 const SETTLING_MS = 35_000;
 const IDLE_SECONDS = 15;
 
+/** The CPU time of three servers without clients. They run without the probe, as in production. */
 const idleServers: Event = (context) =>
   withEnsemble(
     { ...context, system: context.system.unprobed ?? context.system },
@@ -99,12 +104,13 @@ const SEED_NODES = 1_000_000;
 const SEED_BYTES = 100;
 
 /**
- * Snapshots with many znodes, each created once per run and shared by all servers that start from
- * it.
+ * Creates snapshots with many znodes. Each size is created once per run, and shared by all servers
+ * that start from it.
  */
-export class SeedFile {
+export class SeedSnapshots {
   readonly #parent: string;
-  /** By the number of znodes. */
+
+  /** The directory of each snapshot, by its number of znodes. */
   readonly #directories = new Map<number, string>();
 
   constructor(dataDir: string | null) {
@@ -117,10 +123,12 @@ export class SeedFile {
       this.#directories.set(nodes, directory);
       execaSync(process.execPath, [SEEDER, directory, String(nodes), String(SEED_BYTES)]);
     }
+
     const from = this.#directories.get(nodes)!;
     return { nodes, into: (dataDir) => linkInto(from, join(dataDir, "version-2")) };
   }
 
+  /** Deletes all snapshots that were created. */
   remove(): void {
     for (const directory of this.#directories.values()) {
       rmSync(directory, { recursive: true, force: true });

@@ -1,6 +1,7 @@
 /**
- * kill -9 of the leader under load: how long no write is acknowledged, and when every session is
- * served again.
+ * The bench's scenario `failover`: the leader of three servers is killed with kill -9 while 60
+ * sessions write. It measures how long no write is acknowledged, and when every session is served
+ * again.
  */
 
 import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
@@ -15,25 +16,37 @@ import {
   figure,
   result,
   smallWork,
-  warm,
+  warmUp,
   withEnsemble,
 } from "./event.ts";
 
 const SESSIONS = 60;
 const KILLS = 3;
-const WATCH_MS = 4000;
 const WARM_MS = 2500;
+
+/** The time after a kill that is measured. */
+const WATCH_MS = 4000;
+
 /**
  * Time in ms between kills, so that the restarted server has caught up and votes like the others.
  */
 const BETWEEN_MS = 1000;
+
+/** The plotted timeline has buckets of this length, and begins this long before the kill. */
 const BUCKET_MS = 20;
 const BEFORE_MS = 1000;
 
-interface Fall {
-  readonly nextMs: number;
-  readonly allMs: number;
+/** The consequences of one kill. Times count from the kill, and are `WATCH_MS` at most. */
+interface Outage {
+  /** Until the first write that was sent after the kill is acknowledged. */
+  readonly firstWriteMs: number;
+
+  /** Until every session has had such a write acknowledged. */
+  readonly allServedMs: number;
+
+  /** The number of sessions that were not served in time. */
   readonly unserved: number;
+
   readonly timeline: Timeline;
 }
 
@@ -41,19 +54,24 @@ export const failover: Event = (context) =>
   withEnsemble(context, { servers: 3 }, (ensemble) => killLeaders(context, ensemble));
 
 async function killLeaders(context: EventContext, ensemble: Ensemble): Promise<EventMeasurement> {
-  await warm(ensemble, smallWork(50), WARM_MS);
-  const falls: Fall[] = [];
-  for (let i = 0; i < KILLS; i++) falls.push(await killLeader(ensemble));
-  const nextMs = median(falls.map((fall) => fall.nextMs));
-  const typical = falls.find((fall) => fall.nextMs === nextMs) ?? falls[0];
+  await warmUp(ensemble, smallWork(50), WARM_MS);
+
+  const outages: Outage[] = [];
+  for (let i = 0; i < KILLS; i++) outages.push(await killLeader(ensemble));
+
+  // The page plots the kill with the median outage.
+  const firstWritesMs = outages.map(({ firstWriteMs }) => firstWriteMs);
+  const medianMs = median(firstWritesMs);
+  const typical = outages.find(({ firstWriteMs }) => firstWriteMs === medianMs) ?? outages[0];
+
   return {
     ...result(context, [
-      figure("next acknowledged write", nextMs, "ms"),
-      figure("slowest of the kills", Math.max(...falls.map((fall) => fall.nextMs)), "ms"),
-      figure("all sessions served", median(falls.map((fall) => fall.allMs)), "ms"),
+      figure("next acknowledged write", medianMs, "ms"),
+      figure("slowest of the kills", Math.max(...firstWritesMs), "ms"),
+      figure("all sessions served", median(outages.map(({ allServedMs }) => allServedMs)), "ms"),
       figure(
         `sessions not served within ${WATCH_MS / 1000} s`,
-        Math.max(...falls.map((fall) => fall.unserved)),
+        Math.max(...outages.map(({ unserved }) => unserved)),
         "",
       ),
     ]),
@@ -61,26 +79,30 @@ async function killLeaders(context: EventContext, ensemble: Ensemble): Promise<E
   };
 }
 
-async function killLeader(ensemble: Ensemble): Promise<Fall> {
+/** Kills the leader under load, and restarts it afterwards. */
+async function killLeader(ensemble: Ensemble): Promise<Outage> {
   const { ports } = ensemble;
   const leader = await ensemble.leader(0);
   const outcome = await runLoad(
     { kind: "failover", ports, sessions: SESSIONS, watchMs: WATCH_MS },
     { opens: () => void leader.kill() },
   );
+
   await leader.ended;
   leader.start();
   await Promise.all(ensemble.servers.map((server) => server.serves(START_TIMEOUT_MS)));
   await sleep(BETWEEN_MS);
+
   const served = outcome.servedMs.filter((ms) => ms !== null);
   return {
-    nextMs: served.length === 0 ? WATCH_MS : Math.min(...served),
-    allMs: served.length < SESSIONS ? WATCH_MS : Math.max(...served),
+    firstWriteMs: served.length === 0 ? WATCH_MS : Math.min(...served),
+    allServedMs: served.length < SESSIONS ? WATCH_MS : Math.max(...served),
     unserved: SESSIONS - served.length,
     timeline: timelineOf(outcome.acknowledgedMs),
   };
 }
 
+/** Counts the acknowledged writes in each bucket of time. */
 function timelineOf(acknowledgedMs: readonly number[]): Timeline {
   const counts = new Array<number>((BEFORE_MS + WATCH_MS) / BUCKET_MS).fill(0);
   for (const ms of acknowledgedMs) {

@@ -1,4 +1,7 @@
-/** Events with many sessions and many watches. */
+/**
+ * The bench's scenarios with many sessions or many watches. Each starts one server, and returns
+ * named figures.
+ */
 
 import type { WatchOutcome } from "../load/jobs/job.ts";
 import { cpuSeconds, residentBytes } from "../load/process-usage.ts";
@@ -11,56 +14,68 @@ import {
   fileLimit,
   result,
   smallWork,
-  warm,
+  warmUp,
   withEnsemble,
 } from "./event.ts";
 
-const STORM = 5000;
+const STORM_SESSIONS = 5000;
+const IDLE_SESSIONS = 20_000;
+
+/** The number of sessions that are being opened at the same time. */
 const AT_ONCE = 500;
-const IDLE = 20_000;
-/** Files that the processes themselves need open. */
+
+/** The file descriptors that a process needs apart from the sessions' sockets. */
 const OTHER_FILES = 200;
+
 const IDLE_MS = 12_000;
 const WARM_MS = 2500;
 const WATCHERS = 10_000;
 const FAN_OUT_ROUNDS = 5;
 const WATCHES = 100_000;
 
+/** Thousands of clients connect: how many per second, how long each waits, and what each costs. */
 export const storm: Event = (context) =>
   withEnsemble(context, { servers: 1 }, async (ensemble) => {
     const { ports } = ensemble;
-    await warm(ensemble, smallWork(50), WARM_MS);
+    await warmUp(ensemble, smallWork(50), WARM_MS);
+
     const pid = ensemble.pids[0] as number;
     const cpuBefore = cpuSeconds(pid);
     let cpu = 0;
-    const opens = () => {
+    const onAllOpen = () => {
       cpu = cpuSeconds(pid) - cpuBefore;
     };
     const { latency, seconds } = await runLoad(
-      { kind: "sessions", ports, count: STORM, atOnce: AT_ONCE, holdMs: 0 },
-      { opens },
+      { kind: "sessions", ports, count: STORM_SESSIONS, atOnce: AT_ONCE, holdMs: 0 },
+      { opens: onAllOpen },
     );
+
     const { p50, p99, max } = latency.percentiles;
     return result(context, [
-      figure("sessions opened", STORM / seconds, "/s"),
+      figure("sessions opened", STORM_SESSIONS / seconds, "/s"),
       figure("until a session stands, p50", p50, "µs"),
       figure("until a session stands, p99", p99, "µs"),
       figure("until a session stands, slowest", max, "µs"),
-      figure("server CPU per session", (cpu / STORM) * 1e6, "µs"),
+      figure("server CPU per session", (cpu / STORM_SESSIONS) * 1e6, "µs"),
     ]);
   });
 
+/** The memory and the CPU time that sessions cost while they only send pings. */
 export const idle: Event = (context) =>
   withEnsemble(context, { servers: 1 }, async (ensemble) => {
     const { ports } = ensemble;
     const server = ensemble.server(1);
-    const count = Math.min(IDLE, fileLimit() - OTHER_FILES);
-    // Excludes one-time costs of the first sessions from the cost per session.
+    const count = Math.min(IDLE_SESSIONS, fileLimit() - OTHER_FILES);
+
+    // A first small run keeps one-time costs out of the cost per session.
     await runLoad({ kind: "sessions", ports, count: 500, atOnce: 100, holdMs: 500 });
-    const live = () => (isProbed(ensemble) ? liveMemory(server) : Promise.resolve(Number.NaN));
-    const liveBefore = await live();
-    const before = residentBytes(server.pid);
-    let after = 0;
+
+    // Live memory is what remains after a full garbage collection. Only our probe can tell it.
+    const liveBytes = () => (isProbed(ensemble) ? liveMemory(server) : Promise.resolve(Number.NaN));
+    const liveBefore = await liveBytes();
+    const residentBefore = residentBytes(server.pid);
+
+    let residentAfter = 0;
     let liveAfter = 0;
     let cpuBefore = 0;
     let cpu = 0;
@@ -72,22 +87,28 @@ export const idle: Event = (context) =>
         },
         closes: async () => {
           cpu = cpuSeconds(server.pid) - cpuBefore;
-          after = residentBytes(server.pid);
-          liveAfter = await live();
+          residentAfter = residentBytes(server.pid);
+          liveAfter = await liveBytes();
         },
       },
     );
-    const each = (bytes: number) => Math.max(0, bytes) / count;
+
+    const perSession = (bytes: number) => Math.max(0, bytes) / count;
     return result(context, [
       figure("idle sessions", count, ""),
-      figure("resident memory per idle session", each(after - before), "bytes"),
+      figure(
+        "resident memory per idle session",
+        perSession(residentAfter - residentBefore),
+        "bytes",
+      ),
       ...(isProbed(ensemble)
-        ? [figure("live memory per idle session", each(liveAfter - liveBefore), "bytes")]
+        ? [figure("live memory per idle session", perSession(liveAfter - liveBefore), "bytes")]
         : []),
       figure("server CPU while all are idle, of a core", cpu / (IDLE_MS / 1000), ""),
     ]);
   });
 
+/** Thousands of sessions watch one znode, which is then written. */
 export const fanOut: Event = (context) =>
   withEnsemble(context, { servers: 1 }, async (ensemble) => {
     const { ports } = ensemble;
@@ -96,6 +117,7 @@ export const fanOut: Event = (context) =>
     return watchResult(context, outcome, "write until a watcher is told");
   });
 
+/** Each of very many znodes has one watch, and is then written. */
 export const watches: Event = (context) =>
   withEnsemble(context, { servers: 1 }, async (ensemble) => {
     const { ports } = ensemble;

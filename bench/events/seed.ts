@@ -1,7 +1,8 @@
 /**
- * Writes a snapshot with `COUNT` znodes of `BYTES` bytes of data each, which both kinds of servers
- * can load: `node build/bench/events/seed.js DIRECTORY COUNT BYTES`. It runs in its own process
- * because the tree is large.
+ * Writes a snapshot from which the bench starts servers with a large tree: `node
+ * build/bench/events/seed.js DIRECTORY COUNT BYTES`. It has `COUNT` znodes with `BYTES` bytes of
+ * data each, and both Zoetrope and Apache ZooKeeper can load it. This runs in its own process
+ * because the tree needs much memory.
  */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -17,11 +18,13 @@ import { dataOf, nodePath, ROOT } from "../load/requests.ts";
 const [directory = "", count = "0", bytes = "0"] = process.argv.slice(2);
 const database = new Database();
 const data = dataOf(Number(bytes));
-const paths = (index: number) => (index === 0 ? ROOT : nodePath(index - 1));
+
+// The first txn creates the parent, and each further one a child.
+const pathOf = (index: number) => (index === 0 ? ROOT : nodePath(index - 1));
 for (let index = 0; index <= Number(count); index++) {
   const body = {
     type: OpCode.create,
-    path: paths(index),
+    path: pathOf(index),
     data,
     acl: OPEN,
     ephemeral: false,

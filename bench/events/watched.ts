@@ -1,30 +1,36 @@
-/** What it costs the servers that somebody watches them on the live page. */
+/**
+ * The bench's scenario `watched`: what it costs three servers that somebody has their live page
+ * open. That page polls the AdminServer of every server. The same load runs in short turns,
+ * alternately with and without these requests.
+ */
 
 import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
 import { median } from "../measurement.ts";
 import type { EventMeasurement } from "../results.ts";
 import {
-  burst,
   type Event,
   type EventContext,
   figure,
   result,
+  runBurst,
   smallWork,
-  warm,
+  warmUp,
   withEnsemble,
 } from "./event.ts";
 
 const WARM_MS = 2500;
-/** Pairs of a turn with the page and one without it. */
+
+/** The number of pairs of a turn with the page and a turn without it. */
 const PAIRS = 8;
+
 const WARM_REQUESTS = 150;
 const TURN_MS = 1000;
 const TURN_WARM_UP_MS = 200;
 
-/** The page's requests and their intervals in ms, with the messages in view. */
+/** The commands that the page polls while it shows messages, and their intervals in ms. */
 const REQUESTS = [
   ["charts", 1000],
-  // The page's interval is longer than a turn.
+  // The page polls this less often. Its real interval is longer than a turn.
   ["connections", 1000],
   ["messages", 1000],
 ] as const;
@@ -40,11 +46,13 @@ export const watched: Event = (context) =>
   );
 
 async function measure(context: EventContext, ensemble: Ensemble): Promise<EventMeasurement> {
-  await warm(ensemble, smallWork(50), WARM_MS);
+  await warmUp(ensemble, smallWork(50), WARM_MS);
   const page = new Page(ensemble.servers.map(({ ports }) => ports.admin));
   await page.warm();
+
   const reads = await compare(ensemble, page, 100);
   const writes = await compare(ensemble, page, 0);
+
   return result(context, [
     figure("reads: CPU per request, with the page / without", reads.cpu, "×"),
     figure("reads: throughput, with / without", reads.throughput, "×"),
@@ -53,32 +61,43 @@ async function measure(context: EventContext, ensemble: Ensemble): Promise<Event
   ]);
 }
 
-interface Ratios {
+/** CPU time per request and requests per second, or the ratios of these between two turns. */
+interface Performance {
   readonly cpu: number;
   readonly throughput: number;
 }
 
-/** @returns medians of the ratios of adjacent turns */
-async function compare(ensemble: Ensemble, page: Page, readPercent: number): Promise<Ratios> {
-  const pairs: Ratios[] = [];
+/** Returns the medians of the ratios between adjacent turns, with the page to without it. */
+async function compare(ensemble: Ensemble, page: Page, readPercent: number): Promise<Performance> {
+  const pairs: Performance[] = [];
   for (let pair = 0; pair < PAIRS; pair++) {
     // Every second pair is in reverse order, so that the page does not always come first.
-    const isFirst = pair % 2 === 0;
-    const first = await turn(ensemble, isFirst ? page : null, readPercent);
-    const second = await turn(ensemble, isFirst ? null : page, readPercent);
-    const [seen, alone] = isFirst ? [first, second] : [second, first];
-    pairs.push({ cpu: seen.cpu / alone.cpu, throughput: seen.throughput / alone.throughput });
+    const isPageFirst = pair % 2 === 0;
+    const first = await runTurn(ensemble, isPageFirst ? page : null, readPercent);
+    const second = await runTurn(ensemble, isPageFirst ? null : page, readPercent);
+
+    const withPage = isPageFirst ? first : second;
+    const without = isPageFirst ? second : first;
+    pairs.push({
+      cpu: withPage.cpu / without.cpu,
+      throughput: withPage.throughput / without.throughput,
+    });
   }
+
   return {
     cpu: median(pairs.map(({ cpu }) => cpu)),
     throughput: median(pairs.map(({ throughput }) => throughput)),
   };
 }
 
-async function turn(ensemble: Ensemble, page: Page | null, readPercent: number): Promise<Ratios> {
+async function runTurn(
+  ensemble: Ensemble,
+  page: Page | null,
+  readPercent: number,
+): Promise<Performance> {
   page?.open();
   try {
-    const { serverCpu, operations, seconds } = await burst(ensemble, {
+    const { serverCpu, operations, seconds } = await runBurst(ensemble, {
       work: smallWork(readPercent),
       sessions: 60,
       outstanding: 20,
@@ -97,8 +116,10 @@ async function turn(ensemble: Ensemble, page: Page | null, readPercent: number):
 /** Sends the requests of one open page. */
 class Page {
   readonly #ports: readonly number[];
+
   /** By URL: how many steps or messages the page has received. */
   readonly #received = new Map<string, string>();
+
   #timers: readonly NodeJS.Timeout[] = [];
 
   constructor(ports: readonly number[]) {
@@ -106,8 +127,8 @@ class Page {
   }
 
   /**
-   * Requests in quick succession, so that the servers' code for them is compiled as after some
-   * minutes of watching.
+   * Sends many requests in quick succession, so that V8 compiles the servers' code for them as it
+   * would after some minutes of watching.
    */
   async warm(): Promise<void> {
     const urls = this.#ports.flatMap((port) => REQUESTS.map(([command]) => urlOf(port, command)));
@@ -128,6 +149,7 @@ class Page {
     for (const timer of this.#timers) clearInterval(timer);
   }
 
+  /** Asks for what is new since the last answer from this URL. */
   async #ask(url: string): Promise<void> {
     const answer = await fetch(`${url}?after=${this.#received.get(url) ?? 0}`);
     const [, received] = /_written" : (\d+)/.exec(await answer.text()) ?? [];

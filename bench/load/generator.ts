@@ -1,7 +1,10 @@
 /**
- * The load generator. It runs in its own process, so that its CPU time can be distinguished from
- * the servers'. `runLoad` starts it, sends its job as a message and receives the result as a
- * message.
+ * The bench's load generator. It runs in its own process, so that its CPU time can be distinguished
+ * from the servers'. `runLoad` starts it, sends it one job as a message, and receives the outcome
+ * as a message.
+ *
+ * At certain moments, such as the start of the measured window, the job sends a message and waits
+ * until the parent answers "go on".
  */
 import { failover } from "./jobs/failover.ts";
 import type { FromGenerator, Job, JobContext, OutcomeOf } from "./jobs/job.ts";
@@ -10,19 +13,20 @@ import { load, prepare } from "./jobs/steady.ts";
 import { turns } from "./jobs/turns.ts";
 import { distinctWatches, fanOut, heldWatches } from "./jobs/watching.ts";
 
-let goOn: () => void = () => {};
+/** Resumes the job that waits for the parent. */
+let resume: () => void = () => {};
 
-function tell(message: FromGenerator): void {
+function sendAndExit(message: FromGenerator): void {
   process.send?.(message, () => process.exit(0));
 }
 
 const context: JobContext = {
   moment: (moment) =>
     new Promise((resolve) => {
-      goOn = resolve;
+      resume = resolve;
       process.send?.({ moment } satisfies FromGenerator);
     }),
-  fail: (error) => tell({ failure: error.message }),
+  fail: (error) => sendAndExit({ failure: error.message }),
 };
 
 function run(job: Job): Promise<OutcomeOf[Job["kind"]]> {
@@ -47,11 +51,16 @@ function run(job: Job): Promise<OutcomeOf[Job["kind"]]> {
 }
 
 process.on("message", (message: Job | "go on") => {
-  if (message === "go on") return goOn();
+  if (message === "go on") {
+    resume();
+    return;
+  }
+
   run(message).then(
-    (outcome) => tell({ outcome }),
+    (outcome) => sendAndExit({ outcome }),
     (error: Error) => context.fail(error),
   );
 });
+
 // The parent process has ended.
 process.once("disconnect", () => process.exit(1));

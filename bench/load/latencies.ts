@@ -5,12 +5,15 @@
 import { createHistogram, type RecordableHistogram } from "node:perf_hooks";
 import type { Percentiles } from "../results.ts";
 
+/** The percentiles of which the page plots a curve. */
 const CURVE = [0, 10, 25, 50, 75, 90, 95, 97.5, 99, 99.5, 99.75, 99.9, 99.95, 99.99, 99.999];
 
 export interface Latencies {
   readonly count: number;
+
   /** All are 0 if nothing was recorded. */
   readonly percentiles: Percentiles;
+
   /** Percentage and microseconds, as far into the tail as there are enough values. */
   readonly curve: readonly (readonly [number, number])[];
 }
@@ -25,8 +28,13 @@ export function latenciesOf(...histograms: readonly RecordableHistogram[]): Late
   const all = createHistogram();
   for (const histogram of histograms) all.add(histogram);
   const { count, max } = all;
-  const at = (percent: number): number =>
-    count === 0 ? 0 : percent === 0 ? all.min : all.percentile(percent);
+
+  const at = (percent: number): number => {
+    if (count === 0) return 0;
+    return percent === 0 ? all.min : all.percentile(percent);
+  };
+
+  // A percentile is known if at least one value lies beyond it.
   const known = CURVE.filter((percent) => (100 - percent) * count >= 100 || percent === 0);
   return {
     count,

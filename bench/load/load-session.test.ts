@@ -49,7 +49,11 @@ function connectResponse(): Buffer {
 
 function inPieces(socket: Socket, bytes: Buffer, cut: number): void {
   // The first answer is sent in one piece, as LoadSession requires.
-  if (bytes.length === 4 + CONNECT_RESPONSE_BYTES) return void socket.write(bytes);
+  if (bytes.length === 4 + CONNECT_RESPONSE_BYTES) {
+    socket.write(bytes);
+    return;
+  }
+
   for (let at = 0; at < bytes.length; at += cut) socket.write(bytes.subarray(at, at + cut));
 }
 

@@ -1,6 +1,9 @@
 /**
- * One ZooKeeper session of the load generator. It sends prepared frames from a ring, and reads only
- * xid and error code of each reply. All code here runs for each of millions of requests.
+ * One ZooKeeper session of the bench's load generator.
+ *
+ * The generator must need less CPU time than the servers that it measures, so a session does as
+ * little as possible. It sends its requests from a ring, which is a buffer of encoded requests that
+ * is repeated. Of each reply it reads only the header.
  */
 import { connect, type Socket } from "node:net";
 import type { RecordableHistogram } from "node:perf_hooks";
@@ -14,14 +17,27 @@ import type { RequestRing } from "./requests.ts";
 export interface Tally {
   readonly reads: RecordableHistogram;
   readonly writes: RecordableHistogram;
+
   /** Number of replies with an error code. */
   errors: number;
   firstError: number;
+
   /** False during warm-up and at the end, when replies are not counted. */
   open: boolean;
 }
 
+/** The start of a reply: its length (4 bytes), xid (4), zxid (8) and error code (4). */
 const HEADER_BYTES = 20;
+const LENGTH_BYTES = 4;
+const XID_OFFSET = 4;
+const ERROR_OFFSET = 16;
+
+/**
+ * A ConnectResponse begins with its length, the version, the session timeout and the session id.
+ */
+const MIN_CONNECT_RESPONSE_BYTES = 20;
+const TIMEOUT_OFFSET = 8;
+
 const RECEIVE_BYTES = 256 * 1024;
 const SESSION_TIMEOUT_MS = 30_000;
 const MICROS_PER_MS = 1000;
@@ -34,9 +50,13 @@ export interface LoadSessionOptions {
   readonly port: number;
   readonly tls?: boolean;
   readonly ring: RequestRing;
-  /** Where in the ring this session begins. */
+
+  /** The index of the request in the ring with which this session begins. */
   readonly first: number;
+
+  /** The maximum number of requests in progress. */
   readonly outstanding: number;
+
   readonly tally: Tally;
 }
 
@@ -45,24 +65,33 @@ export class LoadSession {
   readonly #ring: RequestRing;
   readonly #tally: Tally;
   readonly #outstanding: number;
+  readonly #first: number;
+
   /** Ring buffer with the times in ms at which pending requests were sent. */
   readonly #sentAt: Float64Array;
+
+  /** Collects a header that arrives in several pieces, of which `#headerFill` bytes are here. */
   readonly #header = Buffer.alloc(HEADER_BYTES);
   #headerFill = 0;
+
   /** Remaining bytes of the current reply. */
   #toSkip = 0;
-  #connected = false;
+
+  #isConnected = false;
+
   /** Total numbers of requests sent and answered. */
   #sent = 0;
   #answered = 0;
-  /** So many of the sent requests have been given to the socket. */
+
+  /** How many of the sent requests have been written to the socket. */
   #flushed = 0;
-  readonly #first: number;
-  #limit = 0;
-  /** Whether each answer triggers the next request. */
+
+  /** Whether each reply triggers the next request, until `#sent` reaches `#limit`. */
   #refills = false;
-  #idle: (() => void) | null = null;
-  #failed: (error: Error) => void = () => {};
+  #limit = 0;
+
+  #onIdle: (() => void) | null = null;
+  #fail: (error: Error) => void = () => {};
 
   private constructor({
     host = "127.0.0.1",
@@ -78,11 +107,13 @@ export class LoadSession {
     this.#tally = tally;
     this.#outstanding = outstanding;
     this.#sentAt = new Float64Array(outstanding);
+
     const callback = (bytes: number): boolean => {
       this.#receive(bytes);
       return true;
     };
     const options = { host, port, noDelay: true, onread: { buffer: received, callback } };
+
     // The server's certificate is not checked, because this does not influence the measured speed.
     this.#socket = tls
       ? connectTls({ ...options, rejectUnauthorized: false }).setNoDelay(true)
@@ -92,13 +123,13 @@ export class LoadSession {
   /** Resolves when the session is established. */
   static async open(options: LoadSessionOptions): Promise<LoadSession> {
     const session = new LoadSession(options);
-    await session.#stands();
+    await session.#establish();
     return session;
   }
 
-  /** Calls `failed` for every later failure, which ends the run. */
-  onFailure(failed: (error: Error) => void): void {
-    this.#failed = failed;
+  /** Calls `listener` for every later failure, which ends the run. */
+  onFailure(listener: (error: Error) => void): void {
+    this.#fail = listener;
   }
 
   /**
@@ -117,7 +148,9 @@ export class LoadSession {
    */
   offer(dueMs: number): boolean {
     if (this.#sent - this.#answered >= this.#outstanding) return false;
-    this.#sentAt[this.#sent++ % this.#outstanding] = dueMs;
+
+    this.#sentAt[this.#sent % this.#outstanding] = dueMs;
+    this.#sent++;
     return true;
   }
 
@@ -131,95 +164,111 @@ export class LoadSession {
   idle(): Promise<void> {
     if (this.#answered === this.#sent) return Promise.resolve();
     return new Promise((resolve) => {
-      this.#idle = resolve;
+      this.#onIdle = resolve;
     });
   }
 
   /** Ends the session and its connection. */
   async close(): Promise<void> {
     const closed = new Promise<void>((resolve) => this.#socket.once("close", () => resolve()));
-    this.#failed = () => {};
+    this.#fail = () => {};
     this.#socket.end(request(this.#ring.length, OpCode.closeSession));
     await closed;
   }
 
-  #stands(): Promise<void> {
+  #establish(): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#failed = reject;
-      this.#idle = resolve;
-      this.#socket.on("error", (error) => this.#failed(error));
-      this.#socket.on("close", () => this.#failed(new Error("The server closed the connection")));
+      this.#fail = reject;
+      this.#onIdle = resolve;
+      this.#socket.on("error", (error) => this.#fail(error));
+      this.#socket.on("close", () => this.#fail(new Error("The server closed the connection")));
       this.#socket.write(connectFrame({ timeOut: SESSION_TIMEOUT_MS }));
     });
   }
 
+  /** Processes the first `bytes` of the shared buffer, which may begin and end within replies. */
   #receive(bytes: number): void {
-    if (!this.#connected) return this.#greeted(bytes);
-    const before = this.#answered;
+    if (!this.#isConnected) {
+      this.#receiveConnectResponse(bytes);
+      return;
+    }
+
+    const answeredBefore = this.#answered;
     const nowMs = performance.now();
     let at = 0;
     while (at < bytes) {
       if (this.#toSkip > 0) {
+        // The body of a reply is skipped.
         const step = Math.min(this.#toSkip, bytes - at);
         this.#toSkip -= step;
         at += step;
-        if (this.#toSkip === 0) this.#completed(nowMs);
+        if (this.#toSkip === 0) this.#completeReply(nowMs);
       } else if (this.#headerFill === 0 && bytes - at >= HEADER_BYTES) {
-        this.#replyBegins(received, at, nowMs);
+        // A whole header is read where it is.
+        this.#beginReply(received, at, nowMs);
         at += HEADER_BYTES;
       } else {
+        // A header that is divided between two reads is copied together.
         const step = Math.min(HEADER_BYTES - this.#headerFill, bytes - at);
         received.copy(this.#header, this.#headerFill, at, at + step);
         this.#headerFill += step;
         at += step;
         if (this.#headerFill < HEADER_BYTES) break;
+
         this.#headerFill = 0;
-        this.#replyBegins(this.#header, 0, nowMs);
+        this.#beginReply(this.#header, 0, nowMs);
       }
     }
-    const done = this.#answered - before;
-    if (done > 0 && this.#refills) this.#send(Math.min(done, this.#limit - this.#sent), nowMs);
-    if (this.#answered === this.#sent && this.#idle !== null) this.#tellIdle();
+
+    const replies = this.#answered - answeredBefore;
+    if (replies > 0 && this.#refills) {
+      this.#send(Math.min(replies, this.#limit - this.#sent), nowMs);
+    }
+    if (this.#answered === this.#sent && this.#onIdle !== null) this.#notifyIdle();
   }
 
   /** The answer to the ConnectRequest arrives alone and in one piece on all known systems. */
-  #greeted(bytes: number): void {
-    if (bytes < 20 || received.readInt32BE(0) + 4 !== bytes) {
-      this.#failed(new Error(`An answer of ${bytes} bytes to the ConnectRequest`));
+  #receiveConnectResponse(bytes: number): void {
+    if (bytes < MIN_CONNECT_RESPONSE_BYTES || received.readInt32BE(0) + LENGTH_BYTES !== bytes) {
+      this.#fail(new Error(`An answer of ${bytes} bytes to the ConnectRequest`));
       return;
     }
-    if (received.readInt32BE(8) <= 0) {
-      this.#failed(new Error("The server refused the session"));
+    if (received.readInt32BE(TIMEOUT_OFFSET) <= 0) {
+      this.#fail(new Error("The server refused the session"));
       return;
     }
-    this.#connected = true;
-    this.#tellIdle();
+
+    this.#isConnected = true;
+    this.#notifyIdle();
   }
 
-  #replyBegins(bytes: Buffer, at: number, nowMs: number): void {
+  #beginReply(bytes: Buffer, at: number, nowMs: number): void {
     const length = bytes.readInt32BE(at);
-    const xid = bytes.readInt32BE(at + 4);
-    const err = bytes.readInt32BE(at + 16);
+    const xid = bytes.readInt32BE(at + XID_OFFSET);
+    const err = bytes.readInt32BE(at + ERROR_OFFSET);
+
+    // The xid of a request is its index in the ring, and replies must arrive in order.
     const expected = (this.#first + this.#answered) % this.#ring.length;
     if (xid !== expected) {
-      this.#failed(new Error(`The reply to request ${xid} where that to ${expected} is next`));
+      this.#fail(new Error(`The reply to request ${xid} where that to ${expected} is next`));
       return;
     }
+
     if (err !== 0) {
       this.#tally.errors++;
       this.#tally.firstError ||= err;
     }
-    this.#toSkip = length + 4 - HEADER_BYTES;
-    if (this.#toSkip === 0) this.#completed(nowMs);
+
+    this.#toSkip = length + LENGTH_BYTES - HEADER_BYTES;
+    if (this.#toSkip === 0) this.#completeReply(nowMs);
   }
 
-  #completed(nowMs: number): void {
+  #completeReply(nowMs: number): void {
     const { open, reads, writes } = this.#tally;
     if (open) {
-      const micros =
-        (nowMs - (this.#sentAt[this.#answered % this.#outstanding] as number)) * MICROS_PER_MS;
-      const wrote = this.#ring.writes[(this.#first + this.#answered) % this.#ring.length] === 1;
-      recordLatency(wrote ? writes : reads, micros);
+      const sentMs = this.#sentAt[this.#answered % this.#outstanding] as number;
+      const isWrite = this.#ring.writes[(this.#first + this.#answered) % this.#ring.length] === 1;
+      recordLatency(isWrite ? writes : reads, (nowMs - sentMs) * MICROS_PER_MS);
     }
     this.#answered++;
   }
@@ -235,11 +284,14 @@ export class LoadSession {
     const from = (this.#first + this.#flushed) % length;
     let to = from + this.#sent - this.#flushed;
     if (to === from) return;
+
     this.#flushed = this.#sent;
     if (to <= length) {
       this.#socket.write(bytes.subarray(offsets[from], offsets[to]));
       return;
     }
+
+    // The requests wrap around the end of the ring, perhaps more than once.
     this.#socket.cork();
     this.#socket.write(bytes.subarray(offsets[from]));
     for (to -= length; to > 0; to -= length) {
@@ -248,9 +300,9 @@ export class LoadSession {
     this.#socket.uncork();
   }
 
-  #tellIdle(): void {
-    const idle = this.#idle;
-    this.#idle = null;
-    idle?.();
+  #notifyIdle(): void {
+    const onIdle = this.#onIdle;
+    this.#onIdle = null;
+    onIdle?.();
   }
 }

@@ -1,4 +1,4 @@
-/** Reads the CPU time and memory of a process from /proc. */
+/** Reads the CPU time and memory of the measured processes from Linux's /proc. */
 import { readdirSync, readFileSync } from "node:fs";
 
 /** USER_HZ, which is 100 on every Linux that Node runs on. */
@@ -6,15 +6,21 @@ const TICKS_PER_SECOND = 100;
 const KIB = 1024;
 const NANOSECONDS = 1e9;
 const NANOSECONDS_PER_MS = 1e6;
-/** Ticks are rounded down, user and system each. */
-const TICKS_DOUBT_SECONDS = 0.03;
+
+/** The CPU time in ticks can be this far off, since user and system time are each rounded down. */
+const TICKS_TOLERANCE_SECONDS = 0.03;
+
+/** The indexes of utime and stime among the fields of /proc/PID/stat that follow the name. */
+const USER_TICKS_FIELD = 11;
+const SYSTEM_TICKS_FIELD = 12;
 
 /** CPU time of all threads since the process started, in seconds. */
 export function cpuSeconds(pid: number): number {
   const coarse = cpuSecondsInTicks(pid);
   const exact = cpuSecondsOfThreads(pid);
-  // Only the coarse value includes threads that have ended.
-  return exact !== null && Math.abs(exact - coarse) <= TICKS_DOUBT_SECONDS ? exact : coarse;
+
+  // Only the coarse value includes threads that have ended, so it counts if the two disagree.
+  return exact !== null && Math.abs(exact - coarse) <= TICKS_TOLERANCE_SECONDS ? exact : coarse;
 }
 
 export function totalCpuSeconds(pids: readonly number[]): number {
@@ -26,7 +32,7 @@ function cpuSecondsOfThreads(pid: number): number | null {
   try {
     let sum = 0;
     for (const thread of readdirSync(`/proc/${pid}/task`)) {
-      sum += Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "latin1").split(" ")[0]);
+      sum += threadNanoseconds(pid, thread);
     }
     return sum / NANOSECONDS;
   } catch {
@@ -40,20 +46,22 @@ function cpuSecondsOfThreads(pid: number): number | null {
  */
 export function mainThreadMs(pid: number): number {
   try {
-    return (
-      Number(readFileSync(`/proc/${pid}/task/${pid}/schedstat`, "latin1").split(" ")[0]) /
-      NANOSECONDS_PER_MS
-    );
+    return threadNanoseconds(pid, pid) / NANOSECONDS_PER_MS;
   } catch {
     return 0;
   }
+}
+
+/** The first field of schedstat is the time that the thread has spent on a CPU. */
+function threadNanoseconds(pid: number, thread: number | string): number {
+  return Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "latin1").split(" ")[0]);
 }
 
 function cpuSecondsInTicks(pid: number): number {
   // The name in brackets can contain any character, including spaces.
   const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
+  return (Number(fields[USER_TICKS_FIELD]) + Number(fields[SYSTEM_TICKS_FIELD])) / TICKS_PER_SECOND;
 }
 
 /** Resident memory in bytes. */

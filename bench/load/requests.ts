@@ -1,7 +1,8 @@
 /**
- * The requests of the sessions under load, and the znodes that they need. They are encoded before
- * the load starts: sessions send parts of a ring of frames, so that sending costs the load
- * generator very little.
+ * The requests that the bench's load generator sends, and those that create the znodes for them.
+ *
+ * All requests are encoded before the load starts, into a ring: one buffer of consecutive frames
+ * that a session sends again and again. Sending a request thus costs the generator very little.
  */
 
 import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
@@ -9,13 +10,19 @@ import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import { Random } from "../../src/testing/random.ts";
 import * as op from "../../src/testing/support/raw-requests.ts";
 
+/** The parent of the znodes that are read and written. */
 export const ROOT = "/bench";
+
+/** The number of children of `PARENT_OF_MANY`. */
 const CHILDREN = 10_000;
 const PARENT_OF_MANY = "/bench-children";
 const PARENT_OF_EPHEMERALS = "/bench-ephemerals";
 const PARENT_OF_SEQUENCE = "/bench-sequence";
+
+// The flags of a create request.
 const EPHEMERAL = 1;
 const PERSISTENT_SEQUENTIAL = 2;
+
 const READS: readonly number[] = [OpCode.getData, OpCode.exists, OpCode.getChildren];
 
 /**
@@ -28,19 +35,24 @@ const MIN_IN_RING = 128;
 const MAX_IN_RING = 500_000;
 const BYTES_IN_RING = 16 * 2 ** 20;
 
-/** The requests of a load. */
+/** The proportions of a load. */
 export interface Mix {
   /** Percentage of getData, 0 to 100; the rest are setData. */
   readonly readPercent: number;
   readonly valueBytes: number;
+
   /** Number of znodes that are read and written: `ROOT`/000000 … */
   readonly nodes: number;
 }
 
 /**
+ * What the sessions send:
  * - mix: getData and setData.
- * - children: getChildren of a node with 10,000 children. list: of the parent of all other nodes.
- * - ephemerals: alternating create and delete. sequential: only create.
+ * - exists: only exists.
+ * - children: getChildren of a node with 10,000 children.
+ * - list: getChildren of `ROOT`.
+ * - ephemerals: alternating create and delete.
+ * - sequential: only creates of sequential nodes.
  * - multi: a check and two setData in one request.
  * - multi7: a multi of a check, three creates or deletes and three setData, then three getData.
  * - sync-read: alternating sync and getData.
@@ -59,8 +71,10 @@ export type WorkKind =
   | "sync-read"
   | "churn";
 
+/** The requests of a load. */
 export interface Work extends Mix {
   readonly kind: WorkKind;
+
   /** The parent of znodes that somebody else has prepared, in place of `ROOT`. */
   readonly root?: string;
 }
@@ -70,6 +84,7 @@ export interface RequestRing {
   readonly bytes: Buffer;
   readonly offsets: Uint32Array;
   readonly length: number;
+
   /** 1 for each frame that is a write or a sync. */
   readonly writes: Uint8Array;
 }
@@ -79,7 +94,7 @@ export function nodePath(index: number, root = ROOT): string {
 }
 
 /** Whether each session has its own ring, because it uses its own znodes. */
-export function isPrivate(kind: WorkKind): boolean {
+export function hasRingPerSession(kind: WorkKind): boolean {
   return kind === "ephemerals" || kind === "multi7" || kind === "churn";
 }
 
@@ -91,40 +106,51 @@ export function ringOf(
   const random = new Random(session + 1);
   const data = dataOf(valueBytes);
   const anyPath = () => nodePath(random.below(nodes), root);
+
   switch (kind) {
     case "mix": {
-      const least = readPercent === 100 ? READS_IN_RING : writesInRing(valueBytes);
-      // The requests for a large tree touch so many znodes that these are in no cache.
-      const length = Math.max(least, Math.min(Math.ceil(nodes / 4), MAX_IN_RING));
-      // Evenly distributed, so that short runs have the right percentage too.
-      const reads = (xid: number) =>
+      // The requests for a large tree touch so many znodes that these are in no CPU cache.
+      const minLength = readPercent === 100 ? READS_IN_RING : writesInRing(valueBytes);
+      const length = Math.max(minLength, Math.min(Math.ceil(nodes / 4), MAX_IN_RING));
+
+      // The reads are evenly distributed, so that short runs have the right percentage too.
+      const isRead = (xid: number) =>
         Math.floor(((xid + 1) * readPercent) / 100) > Math.floor((xid * readPercent) / 100);
       return ring(length, (xid) =>
-        reads(xid) ? op.getData(anyPath()) : op.setData(anyPath(), data),
+        isRead(xid) ? op.getData(anyPath()) : op.setData(anyPath(), data),
       );
     }
+
     case "exists":
       return ring(READS_IN_RING, () => op.exists(anyPath()));
+
     case "children":
       return ring(MIN_IN_RING, () => op.getChildren(PARENT_OF_MANY));
+
     case "list":
       return ring(MIN_IN_RING, () => op.getChildren(ROOT));
+
     case "ephemerals":
       return ring(2 * MIN_IN_RING, (xid) => {
         const path = `${PARENT_OF_EPHEMERALS}/${session}-${xid >> 1}`;
         return xid % 2 === 0 ? op.create(path, { data, flags: EPHEMERAL }) : op.remove(path);
       });
+
     case "sequential":
       return ring(writesInRing(valueBytes), () =>
         op.create(`${PARENT_OF_SEQUENCE}/n-`, { data, flags: PERSISTENT_SEQUENTIAL }),
       );
+
     case "multi":
       return ring(writesInRing(2 * valueBytes), () =>
         op.multi([op.check(anyPath()), op.setData(anyPath(), data), op.setData(anyPath(), data)]),
       );
+
     case "multi7":
       return ring(2 * MIN_IN_RING, (xid) => {
         if (xid % 4 !== 0) return op.getData(anyPath());
+
+        // One multi creates three nodes, and the next one deletes them.
         const changes = ["a", "b", "c"].flatMap((name) => {
           const path = `${PARENT_OF_EPHEMERALS}/${session}-${xid >> 3}${name}`;
           return [
@@ -134,10 +160,12 @@ export function ringOf(
         });
         return op.multi([op.check(anyPath()), ...changes]);
       });
+
     case "churn":
       return ring(1, () =>
         op.create(`${PARENT_OF_EPHEMERALS}/visitor-${session}`, { data, flags: EPHEMERAL }),
       );
+
     case "sync-read":
       return ring(READS_IN_RING, (xid) =>
         xid % 2 === 0 ? op.sync(anyPath()) : op.getData(anyPath()),
@@ -152,7 +180,7 @@ export function ringOf(
 export function preparationOf(work: Work): RequestRing[] {
   const rings = [preparingRing(work), valuesRing(work)];
   if (work.kind === "children") rings.push(parentRing(PARENT_OF_MANY, CHILDREN));
-  if (isPrivate(work.kind)) rings.push(parentRing(PARENT_OF_EPHEMERALS));
+  if (hasRingPerSession(work.kind)) rings.push(parentRing(PARENT_OF_EPHEMERALS));
   if (work.kind === "sequential") rings.push(parentRing(PARENT_OF_SEQUENCE));
   return rings;
 }
@@ -169,6 +197,7 @@ export function valuesRing({ valueBytes, nodes }: Mix): RequestRing {
   return ring(nodes, (xid) => op.setData(nodePath(xid), data));
 }
 
+/** Creates a znode and this many children of it. */
 function parentRing(path: string, children = 0): RequestRing {
   return ring(children + 1, (xid) =>
     op.create(xid === 0 ? path : `${path}/child-${xid}`, { data: null }),
@@ -180,20 +209,27 @@ function writesInRing(valueBytes: number): number {
   return Math.max(MIN_IN_RING, Math.min(MIXED_IN_RING, Math.floor(BYTES_IN_RING / valueBytes)));
 }
 
-/** All frames share one writer, because a ring may have a million. */
+/** Encodes `length` requests. They share one writer, because a ring may have a million. */
 function ring(length: number, requestOf: (xid: number) => op.RawRequest): RequestRing {
   const writer = new JuteWriter();
   const offsets = new Uint32Array(length + 1);
   const writes = new Uint8Array(length);
+
   for (let xid = 0; xid < length; xid++) {
-    const at = writer.offset;
-    const [type, write] = requestOf(xid);
-    for (const int of [0, xid, type]) writer.int(int);
-    write(writer);
-    writer.patchInt(at, writer.offset - at - 4);
+    const start = writer.offset;
+    const [type, writeBody] = requestOf(xid);
+
+    // The frame begins with its length, which is filled in when the body has been written.
+    writer.int(0);
+    writer.int(xid);
+    writer.int(type);
+    writeBody(writer);
+    writer.patchInt(start, writer.offset - start - 4);
+
     offsets[xid + 1] = writer.offset;
     if (!READS.includes(type)) writes[xid] = 1;
   }
+
   return { bytes: writer.take(), offsets, length, writes };
 }
 

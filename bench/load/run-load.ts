@@ -1,42 +1,50 @@
-/** Starts the load generator's process, sends its job and waits for the result. */
+/** Runs one job of the bench in the load generator, which is a process of its own. */
 
 import { fileURLToPath } from "node:url";
 import { execaNode } from "execa";
 import type { FromGenerator, Job, Moment, OutcomeOf } from "./jobs/job.ts";
 
 const GENERATOR = fileURLToPath(new URL("./generator.js", import.meta.url));
+
 /** Time limit in ms for everything of unknown duration: creating znodes, opening sessions. */
-const PATIENCE_MS = 120_000;
+const BASE_TIMEOUT_MS = 120_000;
+
 /** Additional time per session: a busy machine opens and closes them this slowly. */
 const PER_SESSION_MS = 20;
+
 /** Additional time per znode that is written before a load. */
 const PER_NODE_MS = 0.5;
 
-type Acts = { readonly [M in Moment]?: () => Promise<void> | void };
+/** What to do at each moment of a job, such as the opening of its measured window. */
+type Hooks = { readonly [M in Moment]?: () => Promise<void> | void };
 
 /**
- * @param acts actions at certain moments of the job, which waits for them
+ * Starts the generator, sends it the job, and returns the job's outcome.
+ * @param hooks are called at certain moments of the job, which waits for them
  * @throws Error if a session failed, or the load did not end in time
  */
 export async function runLoad<M extends Job>(
   job: M,
-  acts: Acts = {},
+  hooks: Hooks = {},
 ): Promise<OutcomeOf[M["kind"]]> {
   const child = execaNode(GENERATOR, {
     stdio: "inherit",
     ipc: true,
     ipcInput: job as object,
-    timeout: Math.ceil(givenMs(job)),
+    timeout: Math.ceil(timeoutMsOf(job)),
     reject: false,
   });
+
   // Leaving the loop closes the channel, which ends the generator.
   for await (const message of child.getEachMessage() as AsyncIterable<FromGenerator>) {
     if ("outcome" in message) return message.outcome as OutcomeOf[M["kind"]];
     if ("failure" in message) throw new Error(message.failure);
-    await acts[message.moment]?.();
+
+    await hooks[message.moment]?.();
     // If the generator has ended meanwhile, its next message or its exit code gives the reason.
     await child.sendMessage("go on").catch(() => {});
   }
+
   const { timedOut, exitCode } = await child;
   throw new Error(
     timedOut
@@ -45,14 +53,14 @@ export async function runLoad<M extends Job>(
   );
 }
 
-function givenMs(job: Job): number {
-  if (job.kind === "load") return job.warmUpMs + job.windowMs + PATIENCE_MS;
-  if (job.kind === "turns") return job.loads.length * PATIENCE_MS;
-  if (job.kind === "sessions") return job.holdMs + job.count * PER_SESSION_MS + PATIENCE_MS;
-  if (job.kind === "fan-out") return job.watchers * PER_SESSION_MS + PATIENCE_MS;
+function timeoutMsOf(job: Job): number {
+  if (job.kind === "load") return job.warmUpMs + job.windowMs + BASE_TIMEOUT_MS;
+  if (job.kind === "turns") return job.loads.length * BASE_TIMEOUT_MS;
+  if (job.kind === "sessions") return job.holdMs + job.count * PER_SESSION_MS + BASE_TIMEOUT_MS;
+  if (job.kind === "fan-out") return job.watchers * PER_SESSION_MS + BASE_TIMEOUT_MS;
   if (job.kind === "prepare" && job.work.kind === "mix") {
-    return job.work.nodes * PER_NODE_MS + PATIENCE_MS;
+    return job.work.nodes * PER_NODE_MS + BASE_TIMEOUT_MS;
   }
-  if (job.kind === "held-watches") return 3 * PATIENCE_MS;
-  return PATIENCE_MS;
+  if (job.kind === "held-watches") return 3 * BASE_TIMEOUT_MS;
+  return BASE_TIMEOUT_MS;
 }

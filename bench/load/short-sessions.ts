@@ -1,4 +1,7 @@
-/** A client that opens a session, sends one request and closes the session, again and again. */
+/**
+ * The load generator's client for the load "churn". It opens a session, sends one request and
+ * closes the session, again and again. Each such connection counts as one write.
+ */
 import { connect } from "node:net";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import { connectFrame, request } from "../../src/testing/support/raw-client.ts";
@@ -7,16 +10,21 @@ import type { Tally } from "./load-session.ts";
 
 const CONNECT = connectFrame({ timeOut: 30_000 });
 const CLOSE = request(1, OpCode.closeSession);
+
 /** Offset of the error code in a reply. */
 const ERROR_AT = 16;
+
+/** Only one read happens at a time, so all clients share this buffer. */
 const received = Buffer.allocUnsafe(4096);
 
 export class ShortSessions {
   readonly #port: number;
   readonly #frames: readonly Buffer[];
   readonly #tally: Tally;
-  #failed: (error: Error) => void = () => {};
-  #stopped: (() => void) | null = null;
+  #fail: (error: Error) => void = () => {};
+
+  /** Set by `stop`, and called when the current session has ended. */
+  #onStopped: (() => void) | null = null;
 
   constructor(port: number, frame: Buffer, tally: Tally) {
     this.#port = port;
@@ -24,57 +32,64 @@ export class ShortSessions {
     this.#tally = tally;
   }
 
-  onFailure(failed: (error: Error) => void): void {
-    this.#failed = failed;
+  onFailure(listener: (error: Error) => void): void {
+    this.#fail = listener;
   }
 
   /**
-   * Each frame is sent when the one before is answered. The answers are short, so each arrives in
-   * one piece.
+   * Begins a session, and the next one when it has ended. Each frame is sent when the one before is
+   * answered. The answers are short, so each arrives in one piece.
    */
   start(): void {
     const tally = this.#tally;
     const startedMs = performance.now();
     let answers = 0;
-    const callback = (): boolean => {
+
+    const onAnswer = (): boolean => {
+      // The first answer is the ConnectResponse, which has no error code.
       const error = answers === 0 ? 0 : received.readInt32BE(ERROR_AT);
       if (error !== 0) tally.errors++;
       tally.firstError ||= error;
-      const next = this.#frames[++answers];
+
+      answers++;
+      const next = this.#frames[answers];
       if (next !== undefined) {
         socket.write(next);
-      }
-      // A reset leaves no port waiting in TIME_WAIT, of which the machine would run out.
-      else {
+      } else {
+        // A reset leaves no port waiting in TIME_WAIT, of which the machine would run out.
         socket.resetAndDestroy();
       }
       return true;
     };
+
     const socket = connect({
       host: "127.0.0.1",
       port: this.#port,
       noDelay: true,
-      onread: { buffer: received, callback },
+      onread: { buffer: received, callback: onAnswer },
     });
     socket.on("error", () => {});
     socket.on("close", () => {
       if (answers < this.#frames.length) {
-        return this.#failed(new Error(`A connection ended after ${answers} answers`));
+        this.#fail(new Error(`A connection ended after ${answers} answers`));
+        return;
       }
+
       if (tally.open) recordLatency(tally.writes, (performance.now() - startedMs) * 1000);
-      if (this.#stopped === null) {
+      if (this.#onStopped === null) {
         this.start();
       } else {
-        this.#stopped();
+        this.#onStopped();
       }
     });
+
     socket.write(CONNECT);
   }
 
-  /** Resolves when the present session has ended. */
+  /** Begins no further session, and resolves when the current one has ended. */
   stop(): Promise<void> {
     return new Promise((resolve) => {
-      this.#stopped = resolve;
+      this.#onStopped = resolve;
     });
   }
 }

@@ -1,4 +1,8 @@
-/** Asks the probe in a server (server-probe.ts). */
+/**
+ * The bench's side of the probe, a module that it loads into Zoetrope's servers (server-probe.ts).
+ * Over an IPC channel, the probe reports stalls of the event loop and the size of live memory.
+ * Other systems have no probe.
+ */
 import { once } from "node:events";
 import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
@@ -12,15 +16,17 @@ export function isProbed({ running }: Ensemble): boolean {
   return running.every(({ child }) => child.connected);
 }
 
+/** Makes every probe begin a new measurement of stalls. */
 export function watchStalls(ensemble: Ensemble): void {
   if (isProbed(ensemble)) {
     for (const { child } of ensemble.running) child.send("watch" satisfies ProbeRequest);
   }
 }
 
-/** The longest stall of any server since `watchStalls`; null without a probe. */
+/** The worst stalls of any server since `watchStalls`; null without a probe. */
 export async function stallsOf(ensemble: Ensemble): Promise<Stalls | null> {
   if (!isProbed(ensemble)) return null;
+
   const all = await Promise.all(ensemble.servers.map((server) => ask<Stalls>(server, "stalls")));
   return {
     p999Ms: Math.max(...all.map(({ p999Ms }) => p999Ms)),
@@ -28,14 +34,15 @@ export async function stallsOf(ensemble: Ensemble): Promise<Stalls | null> {
   };
 }
 
-/** Size of live heap and buffers after a full garbage collection. */
+/** The bytes of heap and buffers that are in use after a full garbage collection. */
 export async function liveMemory(server: ServerProcess): Promise<number> {
   return (await ask<{ liveBytes: number }>(server, "live-memory")).liveBytes;
 }
 
-/** Sum over the servers; null if the system does not count them. */
+/** The steps that the statecharts of all servers have taken; null if they are not counted. */
 export async function chartStepsOf(ensemble: Ensemble): Promise<number | null> {
   if (!isProbed(ensemble)) return null;
+
   const answers = await Promise.all(
     ensemble.servers.map((server) => server.ask("mntr").catch(() => "")),
   );

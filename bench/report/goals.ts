@@ -1,6 +1,9 @@
 /**
- * The project's performance goals, most of them as ratios to Apache ZooKeeper in the same run, and
- * the measured values.
+ * The project's performance goals, and the check of a bench run against them. Most goals bound the
+ * ratio of our result to that of Apache ZooKeeper in the same run.
+ *
+ * A load scenario is named like "3-60x50-r90": 3 servers, 60 sessions with 50 outstanding requests
+ * each, 90 % reads. The other scenarios report figures, which are found by their names.
  */
 
 import { formatTable } from "../../src/cli/table.ts";
@@ -9,31 +12,38 @@ import { median } from "../measurement.ts";
 import type { Figure, GoalResult, LoadMeasurement, Measurement } from "../results.ts";
 import { eventsOf, figureOf, inUnit, loadsOf, ratiosOf } from "./table.ts";
 
+/** The value that is compared with a goal's bound, and its text for the table. */
 interface Measured {
   readonly value: number;
   readonly text: string;
-  /** The two figures of a ratio to the other system. */
+
+  /** For a ratio to the other system: our figure and theirs, as text. */
   readonly sides?: readonly string[];
 }
 
-type Ask = (all: readonly Measurement[], ours: string, theirs: string) => Measured | null;
+/** Finds a goal's value in a run, given the names of both systems; null if it was not measured. */
+type Metric = (all: readonly Measurement[], ours: string, theirs: string) => Measured | null;
 
 interface Goal {
   readonly what: string;
-  readonly least?: number;
-  readonly most?: number;
-  /** Text of the bound. */
+  readonly min?: number;
+  readonly max?: number;
+
+  /** The bound as text. */
   readonly goal: string;
-  readonly ask: Ask;
+
+  readonly metric: Metric;
 }
 
 const STALL_MS = 20;
 const SESSION_BYTES = 4096;
 
-function ratio(scenario: string, value: (m: LoadMeasurement) => number): Ask {
+/** The median ratio of our runs of a load scenario to theirs. */
+function ratio(scenario: string, value: (run: LoadMeasurement) => number): Metric {
   return (all, ours, theirs) => {
     const ratios = ratiosOf(loadsOf(all, scenario, ours), loadsOf(all, scenario, theirs), value);
     if (ratios.length === 0) return null;
+
     const middle = median(ratios);
     const spread = `${Math.min(...ratios).toFixed(2)}–${Math.max(...ratios).toFixed(2)}`;
     const side = (system: string) =>
@@ -46,28 +56,30 @@ function ratio(scenario: string, value: (m: LoadMeasurement) => number): Ask {
   };
 }
 
-function figureRatio(scenario: string, figure: string): Ask {
+/** The ratio of our figure to the same figure of the other system. */
+function figureRatio(scenario: string, figure: string): Metric {
   return (all, ours, theirs) => {
     const measured = eventsOf(all, scenario);
     const own = figureOf(measured, ours, figure);
     const other = figureOf(measured, theirs, figure);
-    const both = figures(own, other);
+    const both = divide(own, other);
     return both && { ...both, sides: [own!, other!].map(({ value, unit }) => inUnit(value, unit)) };
   };
 }
 
 /** The ratio of two figures of our own system. */
-function ownRatio(scenario: string, name: string, base: string): Ask {
+function ownRatio(scenario: string, name: string, base: string): Metric {
   return (all, ours) => {
     const measured = eventsOf(all, scenario);
-    return figures(figureOf(measured, ours, name), figureOf(measured, ours, base));
+    return divide(figureOf(measured, ours, name), figureOf(measured, ours, base));
   };
 }
 
 type Value = Omit<Figure, "name">;
 
-function figures(own: Value | null, other: Value | null): Measured | null {
+function divide(own: Value | null, other: Value | null): Measured | null {
   if (own === null || other === null) return null;
+
   const value = own.value / other.value;
   return {
     value,
@@ -77,22 +89,23 @@ function figures(own: Value | null, other: Value | null): Measured | null {
   };
 }
 
-function figure(scenario: string, name: string): Ask {
+/** One figure of our own system, as it is. */
+function figure(scenario: string, name: string): Metric {
   return (all, ours) => {
     const own = figureOf(eventsOf(all, scenario), ours, name);
     return own === null ? null : { value: own.value, text: inUnit(own.value, own.unit) };
   };
 }
 
-function atLeast(what: string, least: number, ask: Ask): Goal {
-  return { what, least, goal: `≥ ${least} ×`, ask };
+function atLeast(what: string, min: number, metric: Metric): Goal {
+  return { what, min, goal: `≥ ${min} ×`, metric };
 }
 
-function atMost(what: string, most: number, ask: Ask, goal = `≤ ${most} ×`): Goal {
-  return { what, most, goal, ask };
+function atMost(what: string, max: number, metric: Metric, goal = `≤ ${max} ×`): Goal {
+  return { what, max, goal, metric };
 }
 
-const perSecond = (m: LoadMeasurement) => m.operationsPerSecond;
+const perSecond = (run: LoadMeasurement) => run.operationsPerSecond;
 
 const GOALS: readonly Goal[] = [
   atLeast("reads, pipelined, 1 server", 8, ratio("1-50x50-r100", perSecond)),
@@ -101,22 +114,22 @@ const GOALS: readonly Goal[] = [
   atMost(
     "reads, 50 sessions, one at a time each: CPU per operation",
     0.7,
-    ratio("1-50x1-r100", (m) => m.cpuMicrosPerOperation),
+    ratio("1-50x1-r100", (run) => run.cpuMicrosPerOperation),
   ),
   atMost(
     "write latency, one at a time, 3 servers: p50",
     0.7,
-    ratio("3-1x1-r0", (m) => m.latency.p50),
+    ratio("3-1x1-r0", (run) => run.latency.p50),
   ),
   atMost(
     "write latency, one at a time, 3 servers: p99",
     0.5,
-    ratio("3-1x1-r0", (m) => m.latency.p99),
+    ratio("3-1x1-r0", (run) => run.latency.p99),
   ),
   atMost(
     "p99 of reads at half of the peer's most, 10 % writes",
     0.3,
-    ratio("3-open-r90", (m) => m.readLatency?.p99 ?? Number.NaN),
+    ratio("3-open-r90", (run) => run.readLatency?.p99 ?? Number.NaN),
   ),
   atMost(
     "resident memory, empty, after a load",
@@ -159,7 +172,7 @@ const GOALS: readonly Goal[] = [
   ),
 ];
 
-/** Of the set `large`. */
+/** The goals for millions of znodes and watches: `--set large`. */
 const LARGE_GOALS: readonly Goal[] = [
   atMost(
     "p99 with 3 million znodes, to 1,000",
@@ -200,12 +213,13 @@ const LARGE_GOALS: readonly Goal[] = [
   atLeast("a multi of seven operations and three reads", 5, ratio("3-multi7", perSecond)),
 ];
 
+/** The goals for idle servers, light loads and writes: `--set everyday`. */
 const EVERYDAY_GOALS: readonly Goal[] = [
   atMost("3 idle servers: CPU per second", 2, figureRatio("idle-servers", "CPU per second")),
   atMost(
     "100 writes and 900 reads a second: CPU per request",
     0.5,
-    ratio("3-at1000-r90", (m) => m.cpuMicrosPerOperation),
+    ratio("3-at1000-r90", (run) => run.cpuMicrosPerOperation),
   ),
   atLeast("writes, 50 sessions, one at a time each, 1 server", 1.5, ratio("1-50x1-r0", perSecond)),
   atLeast("writes, pipelined, 1 server", 2, ratio("1-50x50-r0", perSecond)),
@@ -213,7 +227,7 @@ const EVERYDAY_GOALS: readonly Goal[] = [
   atLeast("connect, create an ephemeral, close", 2.5, ratio("3-churn", perSecond)),
 ];
 
-/** Of runs over TLS. */
+/** The goals for runs with `--tls`. */
 const TLS_GOALS: readonly Goal[] = [
   atLeast("reads over TLS, pipelined, 1 server", 5, ratio("1-50x50-r100", perSecond)),
 ];
@@ -225,40 +239,51 @@ const GOAL_SETS = {
   everyday: EVERYDAY_GOALS,
 };
 
+export type GoalSet = keyof typeof GOAL_SETS;
+
 export interface JudgedGoal extends GoalResult {
-  /** Of a comparison with the other system. `lead` is above 1 if ours is better. */
+  /**
+   * For a comparison with the other system: both figures as text, and the factor by which ours is
+   * better, which is below 1 if it is worse.
+   */
   readonly compared?: { readonly sides: readonly string[]; readonly lead: number };
 }
 
+/** Judges each goal of the set. `ours` and `theirs` are the names of the systems in the run. */
 export function goalsOf(
   all: readonly Measurement[],
   ours: string,
   theirs: string,
-  set: keyof typeof GOAL_SETS = "usual",
+  set: GoalSet = "usual",
 ): JudgedGoal[] {
-  return GOAL_SETS[set].map(({ what, goal, least, most, ask }) => {
-    const measured = ask(all, ours, theirs);
+  return GOAL_SETS[set].map(({ what, goal, min, max, metric }) => {
+    const measured = metric(all, ours, theirs);
     if (measured === null) return { what, goal, measured: "not measured", met: null };
-    const met =
-      (least === undefined || measured.value >= least) &&
-      (most === undefined || measured.value <= most);
+
     const { value, text, sides } = measured;
+    const met = (min === undefined || value >= min) && (max === undefined || value <= max);
     return {
       what,
       goal,
       measured: text,
       met,
-      ...(sides && { compared: { sides, lead: least === undefined ? 1 / value : value } }),
+      ...(sides && { compared: { sides, lead: min === undefined ? 1 / value : value } }),
     };
   });
 }
 
+function verdictText({ met }: GoalResult): string {
+  if (met === null) return "–";
+  return met ? "met" : "MISSED";
+}
+
+/** Formats the goals for a terminal. */
 export function goalsTable(results: readonly GoalResult[]): string {
-  const rows = results.map(({ what, goal, measured, met }) => [
-    what,
-    goal,
-    measured,
-    met === null ? "–" : met ? "met" : "MISSED",
+  const rows = results.map((result) => [
+    result.what,
+    result.goal,
+    result.measured,
+    verdictText(result),
   ]);
   const count = (wanted: boolean) => results.filter(({ met }) => met === wanted).length;
   return [

@@ -1,4 +1,7 @@
-/** A self-contained HTML page for one run: plots first, then all numbers. */
+/**
+ * The self-contained HTML page that `npm run bench` writes for a measurement of speed: the goals
+ * and plots first, then all numbers.
+ */
 import type { ComponentChildren } from "preact";
 import {
   htmlDocument,
@@ -23,17 +26,20 @@ import { COLUMNS, cell, eventsOf, figureOf, inUnit, loadsOf } from "./table.ts";
 const STYLE = `${REPORT_STYLE}
 :root { color-scheme: light dark; }
 tr.continued td { border: 0; padding-top: 0; }
-tr.slower td { color: var(--bad); font-weight: 600; } tr.faster td { color: var(--good); font-weight: 600; }
+tr.slower td { color: var(--bad); font-weight: 600; }
+tr.faster td { color: var(--good); font-weight: 600; }
 `;
 
 interface Head {
   readonly title: string;
   readonly date: string;
   readonly machine: Machine;
+
   /** One line about each system. */
   readonly about: readonly string[];
 }
 
+/** The frame of the bench's pages, with a header that says when and where the run was made. */
 export function benchDocument(
   { title, date, machine, about }: Head,
   body: ComponentChildren,
@@ -41,6 +47,7 @@ export function benchDocument(
   const where =
     `${date.slice(0, 16).replace("T", " ")} UTC · ${machine.cpu}, ${machine.cores} cores, ` +
     `Linux ${machine.kernel}`;
+
   return htmlDocument(
     { title: `Zoetrope bench, ${date.slice(0, 10)}`, style: STYLE },
     <main>
@@ -55,7 +62,8 @@ export function benchDocument(
   );
 }
 
-export function page(result: BenchResult & Pick<Run, "scenarios">): string {
+/** Returns the HTML of the page. Sections for which the run has no data are left out. */
+export function resultPage(result: BenchResult & Pick<Run, "scenarios">): string {
   const run = { ...result, systems: result.systems.map(({ name }) => name) };
   return benchDocument(
     {
@@ -79,6 +87,7 @@ export function page(result: BenchResult & Pick<Run, "scenarios">): string {
 
 function Goals({ goals }: Pick<BenchResult, "goals">) {
   if (goals.every(({ met }) => met === null)) return null;
+
   const rows = goals.map(({ what, goal, measured, met }) => ({
     cells: [
       what,
@@ -87,6 +96,7 @@ function Goals({ goals }: Pick<BenchResult, "goals">) {
       met !== null && <b class={met ? "good" : "bad"}>{met ? "met" : "missed"}</b>,
     ],
   }));
+
   return (
     <Section title="Goals">
       <Table head={["what", "goal", "measured", ""]} rows={rows} />
@@ -101,6 +111,7 @@ function titled(title: string, rows: readonly (readonly ComponentChildren[])[]) 
   );
 }
 
+/** The table of the steady loads, with a row for each scenario and system. */
 function Loads({ scenarios, systems, measurements }: Run) {
   const rows = scenarios.flatMap(({ name, title }) => {
     const measured = systems.filter((system) => loadsOf(measurements, name, system).length > 0);
@@ -111,30 +122,40 @@ function Loads({ scenarios, systems, measurements }: Run) {
     return titled(title, measured.map(cellsOf));
   });
   if (rows.length === 0) return null;
+
   return (
     <Section
       title="Load"
-      note="Medians over the rounds. CPU/op is of all servers together, stall the longest of any event loop, steps/k the steps of charts per 1,000 requests, load CPU the generator's share of a core."
+      note={
+        "Medians over the rounds. CPU/op is of all servers together, " +
+        "stall the longest of any event loop, steps/k the steps of charts per 1,000 requests, " +
+        "load CPU the generator's share of a core."
+      }
     >
       <Table head={["", "", ...COLUMNS.map(({ head }) => head)]} rows={rows} numbersFrom={2} />
     </Section>
   );
 }
 
+/** The table of the other scenarios, with a row for each figure and a column for each system. */
 function Events({ scenarios, systems, measurements }: Run) {
   const rows = scenarios.flatMap(({ name, title }) => {
     const measured = eventsOf(measurements, name);
-    const figures = [...new Set(measured.flatMap((m) => m.figures.map((figure) => figure.name)))];
+    const figures = [
+      ...new Set(measured.flatMap((event) => event.figures.map((figure) => figure.name))),
+    ];
     const valuesOf = (figure: string) =>
       systems
         .map((system) => figureOf(measured, system, figure))
-        .map((it) => it && inUnit(it.value, it.unit));
+        .map((result) => result && inUnit(result.value, result.unit));
+
     return titled(
       title,
       figures.map((figure) => [figure, ...valuesOf(figure)]),
     );
   });
   if (rows.length === 0) return null;
+
   return (
     <Section title="Events">
       <Table head={["", "", ...systems]} rows={rows} numbersFrom={2} />

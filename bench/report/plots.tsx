@@ -1,4 +1,8 @@
-/** The plots of a run. Each is a section of the page, or nothing if the run has no data for it. */
+/**
+ * The plots on the page of a bench run, drawn with Observable Plot. Each component is a section of
+ * the page, or nothing if the run has no data for it. A system is one of the compared kinds of
+ * servers, such as Zoetrope or Apache ZooKeeper.
+ */
 import { areaY, axisFx, barX, dot, line, rectX, ruleX, ruleY, text } from "@observablehq/plot";
 import type { ComponentProps } from "preact";
 import { Figure, Legend, Section } from "../../src/web/report/document.tsx";
@@ -17,15 +21,17 @@ export interface Run {
 
 const COLOURS = ["var(--blue)", "var(--orange)"];
 const WIDE = { width: 1200, marginLeft: 64, marginTop: 36, marginBottom: 44 };
-/** Scenarios with a plot of their percentiles, in this order. */
+
+/** The scenarios that get a plot of their percentiles, in this order. */
 const LATENCY = [/^3-open/, /^3-1x1-r0$/, /^1-open/, /^1-50x1-r100$/, /^1-50x1-r0$/];
+
 const PERCENTILES = [50, 90, 99, 99.9, 99.99, 99.999];
 
 export function colourOf(systems: readonly string[], system: string): string {
   return COLOURS[systems.indexOf(system)]!;
 }
 
-/** A section with the colours of the systems. */
+/** A section with a legend that shows the colour of each system. */
 function Compared({
   systems,
   children,
@@ -44,10 +50,11 @@ function Compared({
  */
 export function ThroughputByReads({ scenarios, systems, measurements }: Run) {
   const points = scenarios.flatMap((scenario) => {
+    // Only the pipelined mixes of reads and writes, such as "3-60x50-r90".
     if (scenario.kind !== "load" || !/^\d-[56]0x50-r\d+$/.test(scenario.name)) return [];
     return systems.flatMap((system) => {
       const rate = median(
-        loadsOf(measurements, scenario.name, system).map((m) => m.operationsPerSecond),
+        loadsOf(measurements, scenario.name, system).map((run) => run.operationsPerSecond),
       );
       return Number.isFinite(rate)
         ? { system, servers: scenario.servers, reads: scenario.work.readPercent, rate }
@@ -55,6 +62,7 @@ export function ThroughputByReads({ scenarios, systems, measurements }: Run) {
     });
   });
   if (points.length === 0) return null;
+
   const place = { fx: "servers", x: "reads", y: "rate" };
   return (
     <Compared
@@ -77,7 +85,7 @@ export function ThroughputByReads({ scenarios, systems, measurements }: Run) {
             ...place,
             fill: "system",
             r: 4,
-            title: (it) => `${it.system}: ${thousands(it.rate)} per second`,
+            title: (point) => `${point.system}: ${thousands(point.rate)} per second`,
           }),
         ]}
       />
@@ -88,21 +96,25 @@ export function ThroughputByReads({ scenarios, systems, measurements }: Run) {
 /** A system that answers less than this share of the offered load is overloaded. */
 const KEEPS_UP = 0.95;
 
+/** The median and the 99th percentile of the latency, over the scenarios with a fixed rate. */
 export function LatencyByLoad({ scenarios, systems, measurements }: Run) {
   const points = scenarios.flatMap((scenario) => {
     if (scenario.kind !== "load" || scenario.ratePerSecond === null || scenario.followsPeer) {
       return [];
     }
+
     const rate = scenario.ratePerSecond;
     return systems.flatMap((system) => {
       const runs = loadsOf(measurements, scenario.name, system);
       const ms = (rank: "p50" | "p99") => median(runs.map(({ latency }) => latency[rank])) / 1000;
-      const keepsUp = median(runs.map((m) => m.operationsPerSecond)) >= KEEPS_UP * rate;
+      const keepsUp = median(runs.map((run) => run.operationsPerSecond)) >= KEEPS_UP * rate;
       return runs.length === 0 ? [] : { system, rate, keepsUp, p50: ms("p50"), p99: ms("p99") };
     });
   });
+
   const rates = [...new Set(points.map(({ rate }) => rate))];
   if (rates.length < 2) return null;
+
   const figures = (["p50", "p99"] as const).map((y) => (
     <Figure caption={y === "p50" ? "Median" : "99th percentile"}>
       <Plot
@@ -131,9 +143,9 @@ export function LatencyByLoad({ scenarios, systems, measurements }: Run) {
             x: "rate",
             y,
             fill: "system",
-            title: (it) => `${it.system}: ${duration(it[y] * 1000)}`,
+            title: (point) => `${point.system}: ${duration(point[y] * 1000)}`,
           }),
-          dot(points, { x: "rate", y, stroke: "system", r: 7, filter: (it) => !it.keepsUp }),
+          dot(points, { x: "rate", y, stroke: "system", r: 7, filter: ({ keepsUp }) => !keepsUp }),
         ]}
       />
     </Figure>
@@ -142,17 +154,24 @@ export function LatencyByLoad({ scenarios, systems, measurements }: Run) {
     <Compared
       systems={systems}
       title="Latency by offered load"
-      note="An open loop with 90 % reads of 1 KB: latency counts from when a request was due. A ring marks overload, where latency grows for as long as the load lasts."
+      note={
+        "An open loop with 90 % reads of 1 KB: latency counts from when a request was due. " +
+        "A ring marks overload, where latency grows for as long as the load lasts."
+      }
     >
       <div class="columns">{figures}</div>
     </Compared>
   );
 }
 
-/** The scale gives the tail as much space as the middle, as in HdrHistogram's plots. */
+/**
+ * The latency by percentile. The scale counts the nines (p90, p99, p99.9), which gives the tail as
+ * much space as the middle, as in HdrHistogram's plots.
+ */
 export function Latencies({ scenarios, systems, measurements }: Run) {
   const nines = (percent: number): number => -Math.log10(1 - Math.min(percent, 99.9999) / 100);
   const ticks = new Map(PERCENTILES.map((percent) => [nines(percent), `p${percent}`]));
+
   const wanted = LATENCY.flatMap((pattern) => scenarios.filter(({ name }) => pattern.test(name)));
   const figures = wanted.flatMap(({ name, title }) => {
     const points = systems.flatMap((system) => {
@@ -160,6 +179,7 @@ export function Latencies({ scenarios, systems, measurements }: Run) {
       return curve.map((point) => ({ system, x: nines(point.percent), ...point }));
     });
     if (points.length === 0) return [];
+
     const place = { x: "x", y: ({ micros }: { micros: number }) => Math.max(1, micros) / 1000 };
     return (
       <Figure caption={title}>
@@ -187,7 +207,7 @@ export function Latencies({ scenarios, systems, measurements }: Run) {
             dot(points, {
               ...place,
               fill: "system",
-              title: (it) => `${it.system}: ${duration(it.micros)}`,
+              title: (point) => `${point.system}: ${duration(point.micros)}`,
             }),
           ]}
         />
@@ -195,11 +215,16 @@ export function Latencies({ scenarios, systems, measurements }: Run) {
     );
   });
   if (figures.length === 0) return null;
+
   return (
     <Compared
       systems={systems}
       title="Latency percentiles"
-      note="Each nine takes the same space. A fixed load is sent on schedule whatever the server does, and latency counts from when a request was due."
+      note={
+        "Each nine takes the same space. " +
+        "A fixed load is sent on schedule whatever the server does, " +
+        "and latency counts from when a request was due."
+      }
     >
       <div class="columns">{figures.slice(0, 4)}</div>
     </Compared>
@@ -214,12 +239,14 @@ function medianCurve(runs: readonly LoadMeasurement[]): { percent: number; micro
   });
 }
 
-/** Divisor and label of the axis. */
+/** By the unit of a figure: the divisor that gives the unit of its axis, and that unit. */
 const AXES = { bytes: [2 ** 20, "MB"], µs: [1000, "ms"], ms: [1000, "s"] } as const;
 
+/** Memory, latency and start times by the number of znodes. */
 export function Growth({ systems, measurements }: Run) {
   const measured = eventsOf(measurements, "growth");
   if (measured.length === 0) return null;
+
   const figures = (Object.keys(CURVES) as Curve[]).map((curve) => {
     const [divisor, label] = AXES[CURVES[curve]];
     const points = systems.flatMap((system) =>
@@ -230,6 +257,7 @@ export function Growth({ systems, measurements }: Run) {
           : { system, nodes, y: point.value / divisor, text: inUnit(point.value, point.unit) };
       }),
     );
+
     const place = { x: "nodes", y: "y" };
     return (
       <Figure caption={curve}>
@@ -242,26 +270,37 @@ export function Growth({ systems, measurements }: Run) {
           color={{ domain: systems, range: COLOURS }}
           marks={[
             line(points, { ...place, z: "system", stroke: "system", strokeWidth: 2 }),
-            dot(points, { ...place, fill: "system", title: (it) => `${it.system}: ${it.text}` }),
+            dot(points, {
+              ...place,
+              fill: "system",
+              title: (point) => `${point.system}: ${point.text}`,
+            }),
           ]}
         />
       </Figure>
     );
   });
+
   return (
     <Compared
       systems={systems}
       title="By the size of the tree"
-      note="One server, znodes of 100 bytes. The p99 is that of 10,000 requests a second, a tenth of them writes. Before the restart, every fifth znode is written."
+      note={
+        "One server, znodes of 100 bytes. " +
+        "The p99 is that of 10,000 requests a second, a tenth of them writes. " +
+        "Before the restart, every fifth znode is written."
+      }
     >
       <div class="columns">{figures}</div>
     </Compared>
   );
 }
 
+/** For each system, the rate of acknowledged writes around the kill of its leader. */
 export function Failovers({ systems, measurements }: Run) {
   const plots = eventsOf(measurements, "failover").flatMap(({ system, timeline, figures }) => {
     if (timeline === undefined) return [];
+
     const { counts, bucketMs, fromMs } = timeline;
     const rates = counts.map((count) => (count * 1000) / bucketMs);
     const steps = {
@@ -269,15 +308,17 @@ export function Failovers({ systems, measurements }: Run) {
       y: rates,
       curve: "step-after",
     } as const;
+
     const gaps = figures
       .filter(({ name }) => name === "next acknowledged write")
       .map(({ value }) => value / 1000);
-    const note = {
+    const annotation = {
       frameAnchor: "top",
       fill: "var(--bad)",
       stroke: "var(--card)",
       fontWeight: 600,
     } as const;
+
     return (
       <Plot
         {...WIDE}
@@ -295,42 +336,49 @@ export function Failovers({ systems, measurements }: Run) {
           areaY(rates, { ...steps, fill: colourOf(systems, system), fillOpacity: 0.18 }),
           line(rates, { ...steps, stroke: colourOf(systems, system), strokeWidth: 1.2 }),
           ruleX([0], { stroke: "var(--bad)", strokeDasharray: "4 3" }),
-          text(["kill -9"], { ...note, x: 0, dx: -6, textAnchor: "end" }),
+          text(["kill -9"], { ...annotation, x: 0, dx: -6, textAnchor: "end" }),
           text(gaps, {
-            ...note,
+            ...annotation,
             x: gaps,
             dx: 6,
             textAnchor: "start",
-            text: (s) => `next write after ${duration(s * 1e6)}`,
+            text: (seconds) => `next write after ${duration(seconds * 1e6)}`,
           }),
         ]}
       />
     );
   });
   if (plots.length === 0) return null;
+
   return (
     <Section
       title="Through a failover"
-      note="60 sessions write all the time; the leader is killed with kill -9 at 0. Shaded: nothing is acknowledged."
+      note={
+        "60 sessions write all the time; the leader is killed with kill -9 at 0. " +
+        "Shaded: nothing is acknowledged."
+      }
     >
       {plots}
     </Section>
   );
 }
 
+/** A bar for each load and system. */
 export function CpuPerOperation({ scenarios, systems, measurements }: Run) {
   const bars = scenarios.flatMap((scenario) => {
     // With one request at a time, other activities of a server would dominate.
     if (scenario.kind !== "load" || scenario.sessions * scenario.outstanding <= 1) return [];
+
     const runs = systems.map((system) => loadsOf(measurements, scenario.name, system));
     if (runs.some(([first]) => !Number.isFinite(first?.cpuMicrosPerOperation))) return [];
     return runs.map((own, i) => ({
       title: scenario.title,
       system: systems[i],
-      micros: median(own.map((m) => m.cpuMicrosPerOperation)),
+      micros: median(own.map((run) => run.cpuMicrosPerOperation)),
     }));
   });
   if (bars.length === 0) return null;
+
   const place = { fy: "title", y: "system", x: "micros" };
   return (
     <Compared

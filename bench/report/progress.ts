@@ -5,12 +5,15 @@
 import type { EventMeasurement, LoadMeasurement } from "../results.ts";
 import { duration, inUnit, thousands } from "./table.ts";
 
-const BAR = 20;
+const BAR_WIDTH = 20;
+
+/** Returns to the start of the terminal's line, and erases it. */
 const CLEAR = "\r\u001b[2K";
 
 export class Progress {
-  readonly #terminal = process.stdout.isTTY === true;
+  readonly #isTerminal = process.stdout.isTTY === true;
   readonly #startedMs = performance.now();
+
   /** Estimated seconds of work: in total, and done so far. */
   readonly #total: number;
   #done = 0;
@@ -20,8 +23,8 @@ export class Progress {
   }
 
   /** Called when a step begins. */
-  doing(what: string): void {
-    if (this.#terminal) process.stdout.write(`${CLEAR}${this.#bar()} ${what}`);
+  beginStep(what: string): void {
+    if (this.#isTerminal) process.stdout.write(`${CLEAR}${this.#bar()} ${what}`);
   }
 
   /** Adds to the estimated seconds that are done. */
@@ -29,11 +32,13 @@ export class Progress {
     this.#done = Math.min(this.#total, this.#done + seconds);
   }
 
+  /** Prints a line that stays. */
   say(line: string): void {
-    process.stdout.write(this.#terminal ? `${CLEAR}${line}\n` : `${line}\n`);
+    process.stdout.write(this.#isTerminal ? `${CLEAR}${line}\n` : `${line}\n`);
   }
 
-  load(what: string, measurement: LoadMeasurement): void {
+  /** Prints the result of one run of a steady load. */
+  printLoad(what: string, measurement: LoadMeasurement): void {
     const { operationsPerSecond, latency, cpuMicrosPerOperation, generatorCpuShare } = measurement;
     const figures = [
       `${thousands(operationsPerSecond)}/s`,
@@ -45,38 +50,43 @@ export class Progress {
     if (measurement.dropped > 0) {
       figures.push(`OVERLOADED: ${thousands(measurement.dropped)} requests not sent`);
     }
-    this.#result(what, figures);
+    this.#printResult(what, figures);
   }
 
-  failed(what: string, error: Error): void {
+  printFailure(what: string, error: Error): void {
     this.say(`FAILED ${what}: ${error.message}`);
   }
 
-  event(what: string, { figures }: EventMeasurement): void {
-    this.#result(
+  /** Prints the first figures of a scenario that is no steady load. */
+  printEvent(what: string, { figures }: EventMeasurement): void {
+    this.#printResult(
       what,
       figures.slice(0, 3).map(({ name, value, unit }) => `${name} ${inUnit(value, unit)}`),
     );
   }
 
-  #result(what: string, figures: readonly string[]): void {
+  #printResult(what: string, figures: readonly string[]): void {
     const percent = `${Math.round((100 * this.#done) / this.#total)} %`.padStart(5);
     this.say(`${percent}  ${what}: ${figures.join(", ")}`);
   }
 
+  /** Removes the progress bar. */
   end(): void {
-    if (this.#terminal) process.stdout.write(CLEAR);
+    if (this.#isTerminal) process.stdout.write(CLEAR);
   }
 
   #bar(): string {
     const share = this.#done / this.#total;
-    const full = Math.round(share * BAR);
+    const full = Math.round(share * BAR_WIDTH);
+
+    // At first the estimate is used as it is. Later, the pace so far is extrapolated.
     const elapsed = (performance.now() - this.#startedMs) / 1000;
     const left = share < 0.05 ? this.#total - this.#done : (elapsed / share) * (1 - share);
-    return `${"█".repeat(full)}${"░".repeat(BAR - full)} ${clock(left)} left ·`;
+    return `${"█".repeat(full)}${"░".repeat(BAR_WIDTH - full)} ${clock(left)} left ·`;
   }
 }
 
+/** Formats a time as minutes and seconds, such as "4:05". */
 export function clock(seconds: number): string {
   const whole = Math.max(0, Math.round(seconds));
   return `${Math.floor(whole / 60)}:${String(whole % 60).padStart(2, "0")}`;

@@ -1,3 +1,7 @@
+/**
+ * `npm run bench:publish`: replaces the generated tables of the documentation by those of a run
+ * beside Apache ZooKeeper.
+ */
 import { readFileSync, writeFileSync } from "node:fs";
 import { commandLine, runTool } from "../../src/cli/command-line.ts";
 import { readJsonFile } from "../../src/cli/json-files.ts";

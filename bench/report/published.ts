@@ -1,26 +1,37 @@
-/** The tables of one run beside Apache ZooKeeper, as Markdown. */
+/**
+ * The Markdown tables that `npm run bench:publish` writes into the documentation, from one run
+ * beside Apache ZooKeeper. The README gets a short table, and the page of evidence gets all goals.
+ */
 import { UsageError } from "../../src/cli/command-line.ts";
 import { markdownTable } from "../../src/testing/support/doc-tables.ts";
 import type { BenchResult } from "../results.ts";
 import type { JudgedGoal } from "./goals.ts";
 
+/** The goals that the README always shows. */
 const HEADLINES = /pipelined, 3 servers|memory, 1 million|kill -9/;
 
-/** @throws UsageError unless every goal was measured, so that no weak row can be left out */
+/**
+ * Returns the generated text by the path of its page.
+ * @throws UsageError unless every goal was measured, so that no weak row can be left out
+ */
 export function publishedTables(
   { date, machine, systems }: Pick<BenchResult, "date" | "machine" | "systems">,
   goals: readonly JudgedGoal[],
 ) {
   const missing = goals.find(({ met }) => met === null);
   if (missing !== undefined) throw new UsageError(`This run has not measured: ${missing.what}.`);
+
   const titles = systems.map(({ title }) => title).join(", beside ");
   const run =
     `One run on ${date.slice(0, 10)}: ${titles}. ` +
     `All servers and the load shared ${machine.cores} cores.\n\n`;
+
+  // The lead is the factor by which Zoetrope is better.
   const compared = goals
     .flatMap(({ what, compared }) => (compared ? { what, ...compared } : []))
     .sort((a, b) => b.lead - a.lead);
-  // The two smallest leads, and every row in which Apache is better.
+
+  // The README also shows the two smallest leads, and every row in which Apache is better.
   const weakest = compared.findLastIndex(({ lead }) => lead >= 1) - 1;
   const short = compared
     .filter(({ what }, at) => HEADLINES.test(what) || at >= weakest)
@@ -29,11 +40,13 @@ export function publishedTables(
       ...sides,
       lead >= 1 ? `${lead.toPrecision(3)} × better` : `**${(1 / lead).toPrecision(3)} × worse**`,
     ]);
+
   const all = goals.map(({ what, goal, measured, met, compared }) => [
     what,
     ...(compared ? [...compared.sides, measured.replace(/ \(.* to .*/, "")] : [measured, "", ""]),
     met ? goal : `${goal}, **missed**`,
   ]);
+
   return {
     "README.md": run + markdownTable([["what", "Zoetrope", "Apache", "Zoetrope is"], ...short]),
     "docs/evidence/benchmarks.md":

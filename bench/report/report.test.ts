@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
 import { comparisonPage } from "../comparison/comparison-page.tsx";
-import { chosen, SCENARIOS } from "../scenarios.ts";
+import { SCENARIOS, selectScenarios } from "../scenarios.ts";
 import { eventMeasurement, loadMeasurement } from "../test-measurements.ts";
 import { goalsOf } from "./goals.ts";
-import { page } from "./page.tsx";
+import { resultPage } from "./page.tsx";
 import { publishedTables } from "./published.ts";
-import { table } from "./table.ts";
+import { resultTables } from "./table.ts";
 
-const scenarios = chosen("standard", []);
+const scenarios = selectScenarios("standard", []);
 const loads = scenarios.filter(({ kind }) => kind === "load").map(({ name }) => name);
 const measurements = [
   ...loads.flatMap((name) => [
@@ -23,7 +23,7 @@ const measurements = [
 ];
 
 test("a table has one line per system and the ratio to the other system", () => {
-  const text = table(scenarios, ["zoetrope", "zookeeper"], measurements);
+  const text = resultTables(scenarios, ["zoetrope", "zookeeper"], measurements);
   const lines = text.split("\n");
   const at = lines.indexOf("1 server, 50 × 50, reads");
   expect(lines[at + 1]).toMatch(/^ {2}zoetrope +5,000 .* 3 ms +0\.02 +40 %$/);
@@ -55,7 +55,14 @@ test("the page contains its plots, and no number is missing", () => {
   }));
   const machine = { cpu: "a & b", cores: 2, kernel: "6", node: "v20" };
   const goals = goalsOf(measurements, "zoetrope", "zookeeper");
-  const html = page({ date: "2026-01-02T03:04", machine, systems, scenarios, measurements, goals });
+  const html = resultPage({
+    date: "2026-01-02T03:04",
+    machine,
+    systems,
+    scenarios,
+    measurements,
+    goals,
+  });
   for (const title of [
     "Throughput by share of reads",
     "Latency percentiles",
@@ -88,6 +95,7 @@ test("the page of a comparison shows every figure, also one that could not be me
     error: Number.NaN,
     verdict: "undecided",
   } as const;
+
   const machine = { cpu: "a", cores: 2, kernel: "6", node: "v20" };
   const speed = {
     revision: "abcdef0123",
@@ -107,6 +115,7 @@ test("the page of a comparison shows every figure, also one that could not be me
     },
   ];
   const drifts = [{ ...slower, change: 1.25, best: "0123456789", isUnexplained: true }];
+
   const html = comparisonPage(
     {
       date: "2026-01-02T03:04",
@@ -140,8 +149,10 @@ test("the page of a comparison shows every figure, also one that could not be me
 test("scenario names are unique, and a full name selects only that scenario", () => {
   const names = SCENARIOS.map(({ name }) => name);
   expect(new Set(names).size).toBe(names.length);
-  expect(chosen("standard", ["1-50x1-r100"]).map(({ name }) => name)).toEqual(["1-50x1-r100"]);
-  expect(chosen("standard", ["open"]).map(({ name }) => name)).toEqual([
+  expect(selectScenarios("standard", ["1-50x1-r100"]).map(({ name }) => name)).toEqual([
+    "1-50x1-r100",
+  ]);
+  expect(selectScenarios("standard", ["open"]).map(({ name }) => name)).toEqual([
     "1-open-r90",
     "3-open-r90",
   ]);

@@ -1,6 +1,7 @@
 /**
- * Results as tables for a terminal: one line per scenario and system, with the ratio below the
- * second system.
+ * Formats the bench's results as tables for a terminal: one line for each scenario and system, with
+ * the ratio below the second system. The page and the goals use the same functions to select
+ * measurements and to format numbers.
  */
 
 import { formatTable } from "../../src/cli/table.ts";
@@ -10,41 +11,49 @@ import type { Scenario } from "../scenarios.ts";
 
 export interface Column {
   readonly head: string;
-  /** null if it cannot be measured. */
+
+  /** Returns null if the value cannot be measured. */
   readonly value: (measurement: LoadMeasurement) => number | null;
+
   readonly show: (value: number) => string;
 }
 
 const MIB = 2 ** 20;
 
 export const COLUMNS: readonly Column[] = [
-  { head: "ops/s", value: (m) => m.operationsPerSecond, show: thousands },
-  { head: "p50", value: (m) => m.latency.p50, show: duration },
-  { head: "p95", value: (m) => m.latency.p95, show: duration },
-  { head: "p99", value: (m) => m.latency.p99, show: duration },
-  { head: "p99.9", value: (m) => m.latency.p999, show: duration },
+  { head: "ops/s", value: (run) => run.operationsPerSecond, show: thousands },
+  { head: "p50", value: (run) => run.latency.p50, show: duration },
+  { head: "p95", value: (run) => run.latency.p95, show: duration },
+  { head: "p99", value: (run) => run.latency.p99, show: duration },
+  { head: "p99.9", value: (run) => run.latency.p999, show: duration },
   {
     head: "CPU/op",
-    value: (m) => m.cpuMicrosPerOperation,
+    value: (run) => run.cpuMicrosPerOperation,
     show: (micros) => `${micros.toFixed(1)} µs`,
   },
   {
     head: "RSS",
-    value: (m) => Math.max(...m.serverMemory) / MIB,
+    value: (run) => Math.max(...run.serverMemory) / MIB,
     show: (mib) => `${mib.toFixed(0)} MB`,
   },
-  { head: "stall", value: (m) => m.stalls?.longestMs ?? null, show: (ms) => `${ms.toFixed(0)} ms` },
-  { head: "steps/k", value: (m) => m.chartStepsPer1000, show: (steps) => steps.toFixed(2) },
+  {
+    head: "stall",
+    value: (run) => run.stalls?.longestMs ?? null,
+    show: (ms) => `${ms.toFixed(0)} ms`,
+  },
+  { head: "steps/k", value: (run) => run.chartStepsPer1000, show: (steps) => steps.toFixed(2) },
   {
     head: "load CPU",
-    value: (m) => m.generatorCpuShare,
+    value: (run) => run.generatorCpuShare,
     show: (share) => `${(share * 100).toFixed(0)} %`,
   },
 ];
+
 /** Columns without a ratio, since they do not measure the system itself. */
 const WITHOUT_RATIO = ["stall", "steps/k", "load CPU"];
 
-export function table(
+/** The table of the steady loads, followed by that of the other scenarios (events). */
+export function resultTables(
   scenarios: readonly Scenario[],
   systems: readonly string[],
   all: readonly Measurement[],
@@ -64,6 +73,7 @@ function loadTable(
     systems.every((system) => loadsOf(all, name, system).length > 0),
   );
   if (measured.length === 0) return "";
+
   const rows = [["", ...COLUMNS.map(({ head }) => head)]];
   for (const { name, title } of measured) {
     const runs = systems.map((system) => loadsOf(all, name, system));
@@ -71,35 +81,40 @@ function loadTable(
       [title],
       ...runs.map((own, i) => [`  ${systems[i]}`, ...COLUMNS.map((column) => cell(column, own))]),
     );
+
     const [ours, theirs] = runs;
     if (ours !== undefined && theirs !== undefined) rows.push(["  ratio", ...ratios(ours, theirs)]);
   }
+
   return formatTable(rows, { right: COLUMNS.map((_, i) => i + 1) }).join("\n");
 }
 
+/** The runs of one load scenario on one system. */
 export function loadsOf(
   all: readonly Measurement[],
   scenario: string,
   system: string,
 ): LoadMeasurement[] {
   return all
-    .filter((m) => m.kind === "load")
-    .filter((m) => m.scenario === scenario && m.system === system);
+    .filter((run) => run.kind === "load")
+    .filter((run) => run.scenario === scenario && run.system === system);
 }
 
+/** The measurements of one event scenario, on all systems. */
 export function eventsOf(all: readonly Measurement[], scenario: string): EventMeasurement[] {
-  return all.filter((m) => m.kind === "event").filter((m) => m.scenario === scenario);
+  return all.filter((run) => run.kind === "event").filter((run) => run.scenario === scenario);
 }
 
+/** The median of a column's values over the runs, as text. */
 export function cell({ value, show }: Column, runs: readonly LoadMeasurement[]): string {
-  const values = runs.map(value).filter((it): it is number => Number.isFinite(it));
+  const values = runs.map(value).filter((number): number is number => Number.isFinite(number));
   return values.length === 0 ? "–" : show(median(values));
 }
 
 function ratios(ours: readonly LoadMeasurement[], theirs: readonly LoadMeasurement[]): string[] {
   return COLUMNS.map(({ head, value }) => {
     if (WITHOUT_RATIO.includes(head)) return "";
-    const ratio = median(ratiosOf(ours, theirs, (m) => value(m) ?? Number.NaN));
+    const ratio = median(ratiosOf(ours, theirs, (run) => value(run) ?? Number.NaN));
     return `${ratio.toFixed(2)} ×`;
   });
 }
@@ -121,31 +136,36 @@ function eventTable(scenarios: readonly Scenario[], all: readonly Measurement[])
     const measured = eventsOf(all, name);
     if (measured.length === 0) continue;
     lines.push(title);
-    const figures = [...new Set(measured.flatMap((m) => m.figures.map((figure) => figure.name)))];
-    const systems = [...new Set(measured.map((m) => m.system))];
+
+    const figures = [
+      ...new Set(measured.flatMap((event) => event.figures.map((figure) => figure.name))),
+    ];
+    const systems = [...new Set(measured.map((event) => event.system))];
     const rows = figures.map((figure) => {
       const values = systems.map((system) => figureOf(measured, system, figure));
-      const shown = values.map((it, i) =>
-        it === null ? "" : `${systems[i]} ${inUnit(it.value, it.unit)}`,
+      const shown = values.map((result, i) =>
+        result === null ? "" : `${systems[i]} ${inUnit(result.value, result.unit)}`,
       );
+
       const [ours, theirs] = values;
       const comparable = ours != null && theirs != null && theirs.value > 0;
       const ratio = comparable ? `${(ours.value / theirs.value).toFixed(2)} ×` : "";
       return [figure, ...shown, ratio];
     });
+
     lines.push(...formatTable(rows, { indent: 2 }));
   }
   return lines.join("\n");
 }
 
-/** Median over all measurements of the event. */
+/** The median of the figure with this name over a system's measurements; null if it has none. */
 export function figureOf(
   measured: readonly EventMeasurement[],
   system: string,
   name: string,
 ): { value: number; unit: Unit } | null {
   const found = measured
-    .filter((m) => m.system === system)
+    .filter((event) => event.system === system)
     .flatMap(({ figures }) => figures.filter((figure) => figure.name === name));
   const [first] = found;
   return first === undefined
@@ -153,6 +173,7 @@ export function figureOf(
     : { value: median(found.map(({ value }) => value)), unit: first.unit };
 }
 
+/** Formats a value that is given in `unit`, in a unit that suits its size. */
 export function inUnit(value: number, unit: Unit): string {
   if (unit === "µs") return duration(value);
   if (unit === "ms") return duration(value * 1000);
@@ -160,10 +181,12 @@ export function inUnit(value: number, unit: Unit): string {
     return value < MIB ? `${thousands(value)} B` : `${(value / MIB).toFixed(0)} MB`;
   }
   if (unit === "/s") return `${thousands(value)}/s`;
+
   const number = Number.isInteger(value) ? thousands(value) : value.toFixed(3);
   return unit === "" ? number : `${number} ${unit}`;
 }
 
+/** Rounds to an integer with separators, such as "12,500". */
 export function thousands(value: number): string {
   return Math.round(value).toLocaleString("en-US");
 }
@@ -171,6 +194,7 @@ export function thousands(value: number): string {
 export function duration(micros: number): string {
   if (micros < 10) return `${micros.toFixed(1)} µs`;
   if (micros < 1000) return `${micros.toFixed(0)} µs`;
+
   const ms = micros / 1000;
   if (ms >= 1000) return `${(ms / 1000).toFixed(2)} s`;
   return `${ms < 10 ? ms.toFixed(2) : ms.toFixed(1)} ms`;

@@ -1,6 +1,7 @@
 /**
- * A minimal socket loop: answers each frame with the same bytes and its xid, with one write per
- * read. It has no session, no tree and no parsing beyond the frame, so no server on Node can be
+ * A fake server that shows the bench what sockets alone cost in Node: `node bare-socket-server.js
+ * ZOO_CFG`. It answers each frame with the same getData reply and the frame's xid, with one write
+ * per read. It has no session, no tree and no parsing beyond the frame, so no server on Node can be
  * faster.
  */
 import { readFileSync } from "node:fs";
@@ -13,25 +14,29 @@ const SESSION_TIMEOUT_MS = 30_000;
 
 /** Length, header (xid, zxid, err), the value with its length, and the stat. */
 const REPLY_BYTES = 4 + 16 + 4 + VALUE_BYTES + STAT_BYTES;
+
 /** Offset of the xid in a reply. */
 const XID_OFFSET = 4;
+
+/** The answer to the four-letter word with which the bench waits for a server to start. */
 const SRVR = "Mode: standalone\n";
 
 /** The answer to every request: a getData reply of 1 KB. */
 function replyTemplate(): Buffer {
   const reply = Buffer.alloc(REPLY_BYTES, 1);
-  reply.writeInt32BE(REPLY_BYTES - 4, 0);
-  reply.writeInt32BE(0, 16);
+  reply.writeInt32BE(REPLY_BYTES - 4, 0); // the length of the frame
+  reply.writeInt32BE(0, 16); // no error
   reply.writeInt32BE(VALUE_BYTES, 20);
   return reply;
 }
 
+/** A ConnectResponse that grants a session. */
 function greeting(): Buffer {
   const bytes = Buffer.alloc(GREETING_BYTES);
-  bytes.writeInt32BE(GREETING_BYTES - 4, 0);
+  bytes.writeInt32BE(GREETING_BYTES - 4, 0); // the length of the frame
   bytes.writeInt32BE(SESSION_TIMEOUT_MS, 8);
-  bytes.writeInt32BE(1, 16);
-  bytes.writeInt32BE(16, 20);
+  bytes.writeInt32BE(1, 16); // the lower half of the session id
+  bytes.writeInt32BE(16, 20); // the length of the password
   return bytes;
 }
 
@@ -51,25 +56,35 @@ const port = Number(/^clientPort=(\d+)$/m.exec(config)?.[1]);
 const template = replyTemplate();
 
 function serve(socket: Socket): void {
-  let greeted = false;
+  let isConnected = false;
+
+  /** The start of a frame whose end has not arrived yet. */
   let rest: Buffer | null = null;
+
   socket.setNoDelay(true);
   socket.on("error", () => socket.destroy());
   socket.on("data", (chunk) => {
-    if (!greeted) {
-      if (chunk.length === 4 && chunk.toString("latin1") === "srvr") return void socket.end(SRVR);
-      greeted = true;
-      socket.write(greeting());
+    if (!isConnected) {
+      if (chunk.length === 4 && chunk.toString("latin1") === "srvr") {
+        socket.end(SRVR);
+      } else {
+        isConnected = true;
+        socket.write(greeting());
+      }
       return;
     }
+
     const bytes: Buffer = rest === null ? chunk : Buffer.concat([rest, chunk]);
     const { count, end } = framesIn(bytes);
     rest = end === bytes.length ? null : Buffer.from(bytes.subarray(end));
     if (count === 0) return;
+
     const replies = Buffer.allocUnsafe(count * REPLY_BYTES);
-    for (let i = 0, at = 0; i < count; i++, at += 4 + bytes.readInt32BE(at)) {
+    let frameStart = 0;
+    for (let i = 0; i < count; i++) {
       template.copy(replies, i * REPLY_BYTES);
-      bytes.copy(replies, i * REPLY_BYTES + XID_OFFSET, at + 4, at + 8);
+      bytes.copy(replies, i * REPLY_BYTES + XID_OFFSET, frameStart + 4, frameStart + 8);
+      frameStart += 4 + bytes.readInt32BE(frameStart);
     }
     socket.write(replies);
   });

@@ -1,4 +1,9 @@
-/** The systems to measure: servers of one kind, as processes on this machine. */
+/**
+ * The systems that the bench can measure: Zoetrope from any checkout, Apache ZooKeeper, and a bare
+ * socket loop. A system says how to launch one kind of server as processes on this machine.
+ *
+ * The probe is a module that is loaded into Zoetrope's servers to measure them from inside.
+ */
 import { existsSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -24,20 +29,26 @@ import {
 export interface System {
   /** Short name for tables. */
   readonly name: string;
+
   /** Name with version, for the results. */
   readonly title: string;
+
   /** For a system with the probe: the same without it, as users start it. */
   readonly unprobed?: System;
+
   /** For a system whose default heap does not hold millions of znodes. */
   readonly withLargeHeap?: System;
+
   readonly launcher: Launcher;
 }
 
 export const START_TIMEOUT_MS = 240_000;
 export const STOP_GRACE_MS = 10_000;
+
 /** Settings that are the same for all systems; all others have each system's defaults. */
 const SETTINGS = ["tickTime=2000", "initLimit=10", "syncLimit=5", "maxClientCnxns=0"];
 
+/** Starts an ensemble of the system's servers, with the settings that all systems share. */
 export function startSystem(
   { launcher }: System,
   { settings = [], ...options }: EnsembleOptions,
@@ -75,48 +86,53 @@ const PLANTED = new URL("../probe/planted-slowdown.js", import.meta.url).href;
 
 export interface ZoetropeOptions {
   readonly name?: string;
+
   /** Directory in which each server writes a CPU profile when it stops. */
   readonly profileDir?: string | null;
+
   /** The folder that contains src/cli/main.js; default: this checkout's build. */
   readonly build?: string | null;
+
   /** Percentage of additional CPU time per request, to prove that it is noticed. */
   readonly plantedPercent?: number;
-  /** Whether to load the probe. */
+
+  /** Whether to load the probe; default: true. */
   readonly probe?: boolean;
 }
 
 /** Zoetrope from a checkout or a build: this one, or another one for comparison. */
 export function zoetrope(checkout: string, options: ZoetropeOptions = {}): System {
+  const { profileDir = null, plantedPercent = 0, probe = true } = options;
   const directory = resolve(checkout);
-  const planted = options.plantedPercent ?? 0;
   const build = resolve(options.build ?? join(directory, "build"));
-  // Users run the launcher, which in older revisions starts a bundle; a slowdown cannot be injected
-  // there.
-  const launched = !options.build && planted === 0;
-  const main = launched ? join(directory, "bin", "zoetrope") : entryOf(build);
+  const isSlowedDown = plantedPercent > 0;
+
+  // Users run the launcher. In older revisions it starts a bundle, into which no slowdown can be
+  // injected, so a slowed server is started from its compiled entry point.
+  const usesLauncher = !options.build && !isSlowedDown;
+  const main = usesLauncher ? join(directory, "bin", "zoetrope") : entryOf(build);
   if (!existsSync(main)) throw new Error(`${main} does not exist: there is no Zoetrope`);
-  const { profileDir = null } = options;
+
+  const nodeOptions = [process.env["NODE_OPTIONS"] ?? ""];
+  if (probe) nodeOptions.push("--import", PROBE);
+  if (isSlowedDown) nodeOptions.push("--import", PLANTED);
   const profiling = profileDir === null ? [] : ["--cpu-prof", `--cpu-prof-dir=${profileDir}`];
-  const probed = options.probe ?? true;
-  const loaded = [...(probed ? [PROBE] : []), ...(planted > 0 ? [PLANTED] : [])].flatMap((url) => [
-    "--import",
-    url,
-  ]);
-  const what =
+
+  const version =
     options.build === undefined || options.build === null ? revision(directory) : `build ${build}`;
+  const slowdown = isSlowedDown ? ` slowed down by ${plantedPercent} %` : "";
+
   return {
     name: options.name ?? basename(directory),
-    title:
-      `Zoetrope ${what}${planted > 0 ? ` slowed down by ${planted} %` : ""}, ` +
-      `Node ${process.version}`,
-    ...(probed ? { unprobed: zoetrope(checkout, { ...options, probe: false }) } : {}),
+    title: `Zoetrope ${version}${slowdown}, Node ${process.version}`,
+    ...(probe ? { unprobed: zoetrope(checkout, { ...options, probe: false }) } : {}),
     launcher: zoetropeLauncher({
       main,
       nodeArgs: profiling,
-      ipc: probed,
+      ipc: probe,
       env: {
-        NODE_OPTIONS: [process.env["NODE_OPTIONS"] ?? "", ...loaded].join(" "),
-        ...(planted > 0 ? { PLANTED_PERCENT: String(planted), PLANTED_BUILD: build } : {}),
+        NODE_OPTIONS: nodeOptions.join(" "),
+        ...(isSlowedDown ? { PLANTED_PERCENT: String(plantedPercent), PLANTED_BUILD: build } : {}),
       },
     }),
   };
@@ -129,6 +145,7 @@ export function zoetrope(checkout: string, options: ZoetropeOptions = {}): Syste
 export function zookeeper(tls = false): System | null {
   const classPath = tls ? apacheTlsClassPath : apacheClassPath;
   if (classPath === null) return null;
+
   const withHeap = (heap: string): System => ({
     name: "zookeeper",
     title: `Apache ZooKeeper ${apacheVersion ?? "of unknown version"}`,
@@ -153,7 +170,7 @@ export function bareSocket(): System {
   };
 }
 
-/** The present commit, with a + if files were changed; "unknown" outside of git. */
+/** The checked-out commit, with a + if the server's sources were changed; "unknown" outside git. */
 export function revision(directory: string): string {
   try {
     const run = (...args: string[]) => execaSync("git", ["-C", directory, ...args]).stdout;

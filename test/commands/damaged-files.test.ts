@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { execa } from "execa";
 import { expect, onTestFinished, test } from "vitest";
-import { recall } from "../../bench/comparison/history.ts";
+import { readHistory } from "../../bench/comparison/history.ts";
 import { BenchResult, thisMachine } from "../../bench/results.ts";
 import { eventMeasurement, loadMeasurement } from "../../bench/test-measurements.ts";
 import { drawnFiles } from "../../scripts/diagrams/files.ts";
@@ -105,7 +105,7 @@ test("a damaged history of comparisons and damaged chart coverage are rejected",
     history: lines(entry, { ...entry, changes: { get: "x" } }),
     "coverage.json": indented({ charts: { peer: { X: ["ran"] } } }),
   });
-  expect(() => recall(join(folder, "history"))).toThrow(
+  expect(() => readHistory(join(folder, "history"))).toThrow(
     "history:2: field changes.get: expected number",
   );
   await expect(drawnFiles(join(folder, "coverage.json"))).rejects.toThrow(

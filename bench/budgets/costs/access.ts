@@ -1,4 +1,7 @@
-/** Many or long identities and ACL entries. */
+/**
+ * Cases of `check:budgets`, which tests that one client's expensive requests do not delay others.
+ * These cases make access control expensive, with many or long identities and ACL entries.
+ */
 
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { similarText } from "../../../src/testing/support/colliding-names.ts";
@@ -16,6 +19,7 @@ import {
 import type { TcpClient } from "../../../src/testing/support/tcp-client.ts";
 import { ALMOST_MIB, type Cost, range } from "./cost.ts";
 
+/** Adds `count` different digest identities to the client's connection. */
 async function authenticate(client: TcpClient, count: number): Promise<void> {
   await client.call(range(count).map((i) => auth("digest", `user${i}:secret`)));
 }
@@ -24,7 +28,7 @@ export const ACCESS: readonly Cost[] = [
   {
     name: "identities",
     what: "adds 60,000 identities to one connection",
-    async ask(_, open) {
+    async sendRequests(_, open) {
       await authenticate(await open(), 60_000);
     },
   },
@@ -32,7 +36,7 @@ export const ACCESS: readonly Cost[] = [
     name: "long-identities",
     what: "has 250 identities of 1 MB and writes through a follower",
     servers: 3,
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const client = await open();
       for (const i of range(250)) {
         await client.call([auth("digest", `${i}${"x".repeat(ALMOST_MIB)}:secret`)]);
@@ -44,7 +48,7 @@ export const ACCESS: readonly Cost[] = [
     name: "identity-writes",
     what: "has 250 identities of 250 bytes and pipelines 5,000 writes and syncs through a follower",
     servers: 3,
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const client = await open();
       await client.call([
         create("/a"),
@@ -60,7 +64,7 @@ export const ACCESS: readonly Cost[] = [
     what: "has 5,000 identities, which the operator allows, and writes through a follower",
     servers: 3,
     settings: ["zoetrope.maxIdentities=10000"],
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const client = await open();
       await authenticate(client, 5000);
       client.repeat(20, create("/a", { acl: OPEN }));
@@ -70,7 +74,7 @@ export const ACCESS: readonly Cost[] = [
   {
     name: "auth-entries",
     what: "has 250 identities and puts 60,000 entries `auth` into one ACL",
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const client = await open();
       await authenticate(client, 250);
       const acl = Array(60_000).fill({ perms: 31, scheme: "auth", id: "" });
@@ -82,7 +86,7 @@ export const ACCESS: readonly Cost[] = [
   {
     name: "auth-expansion",
     what: "has 250 identities and pipelines short ACLs with 32 different entries `auth`",
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const client = await open();
       await authenticate(client, 250);
       await client.call([create("/a")]);
@@ -99,7 +103,7 @@ export const ACCESS: readonly Cost[] = [
   {
     name: "acl-entries",
     what: "makes nodes with 20,000 ACL entries each, and reads them with 250 identities",
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const client = await open();
       const acl = (node: number) =>
         range(20_000).map((i) => ({
@@ -117,7 +121,7 @@ export const ACCESS: readonly Cost[] = [
   {
     name: "acl-checks",
     what: "has 250 identities and reads nodes with 16 ACL entries 20,000 times in one request",
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const client = await open();
       await authenticate(client, 250);
       const ids = { digest: (i: number) => `user${i}:x`, ip: (i: number) => `2001:db8::${i}/64` };
@@ -132,7 +136,7 @@ export const ACCESS: readonly Cost[] = [
   {
     name: "equal-acls",
     what: "makes 4,000 nodes whose ACLs of 17 KB differ only at the end",
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const client = await open();
       for (const group of range(80)) {
         const acl = (i: number) => [

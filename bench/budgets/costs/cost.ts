@@ -1,54 +1,79 @@
-/** One kind of costly requests, and what several kinds need. */
+/**
+ * The shape of a case of `check:budgets`, and helpers that several cases use. A case, called a
+ * cost, is one way in which a client or a peer can make a server work hard with valid requests.
+ */
 import { create, multi } from "../../../src/testing/support/raw-requests.ts";
 import type { TcpClient } from "../../../src/testing/support/tcp-client.ts";
 
-export interface Place {
+/** The servers that a case sends its requests to. */
+export interface Target {
   readonly clientPort: number;
   readonly electionPort: number;
-  /** The leader's. */
+
+  /** The quorum port of the leader. */
   readonly quorumPort: number;
+
+  /** The process of the observer; null unless the case asks for an observer. */
   readonly observerPid: number | null;
-  /** Open only for a cost with `http`. */
+
+  /** The two HTTP ports are open only for a case with `http`. */
   readonly adminPort: number;
   readonly metricsPort: number;
-  /** Ends the preparation: only the waits from now until `ask` resolves are judged. */
+
+  /** Ends the preparation: only the waits from now until `sendRequests` resolves are judged. */
   prepared(): Promise<void>;
 }
 
 export interface Cost {
+  /** Selects the case on the command line. */
   readonly name: string;
+
+  /** What the expensive client does, for `--list`. */
   readonly what: string;
+
   /**
-   * The longest that the server may work while another client waits, if it cannot keep to the usual
-   * 100 ms.
+   * How long the server may work while another client waits, and why, if the usual limit of 100 ms
+   * is too short.
    */
   readonly budget?: { readonly ms: number; readonly because: string };
-  /** Default: one standalone server with its own settings. */
+
+  /** The size of the ensemble. Default: one standalone server. */
   readonly servers?: number;
-  /** Id of a server that is an observer. The well-behaved client does not use it. */
+
+  /** The id of a server that is an observer. The well-behaved client does not use that server. */
   readonly observer?: number;
+
+  /** Additional lines for zoo.cfg. */
   readonly settings?: readonly string[];
-  /** Whether waits are measured at the follower that is asked, instead of the leader. */
+
+  /** Whether waits are measured at the follower that gets the requests, instead of the leader. */
   readonly atFollower?: true;
+
   /** Whether the server opens its AdminServer and `/metrics`. */
   readonly http?: true;
+
   /**
-   * Sends the requests; resolves when all have been answered or rejected. Opened connections are
-   * closed afterwards.
+   * Sends the requests, and resolves when all have been answered or rejected. `open` creates a
+   * session; its connection is closed after the case.
    */
-  ask(place: Place, open: () => Promise<TcpClient>): Promise<void>;
+  sendRequests(target: Target, open: () => Promise<TcpClient>): Promise<void>;
 }
 
 const MIB = 2 ** 20;
+
+/** The flag of a create request for an ephemeral node. */
 export const EPHEMERAL = 1;
-/** The largest data that fits into a request. */
+
+/** A length of data or of a path that just fits into a request. */
 export const ALMOST_MIB = MIB - 1024;
+
 /**
- * Few enough that the preparation does not hide what a kind is about. The kind `multis` has larger
- * ones.
+ * The multis of `createMany` are small enough that they do not themselves delay other clients. The
+ * case `multis` tests larger ones.
  */
 const CREATES_OF_MULTI = 1000;
 
+/** The numbers from 0 to `count - 1`. */
 export const range = (count: number): number[] =>
   Array.from({ length: count }, (_, index) => index);
 
@@ -60,6 +85,7 @@ export async function createMany(
   flags = 0,
 ): Promise<void> {
   await client.call([create(parent)]);
+
   for (let from = 0; from < count; from += CREATES_OF_MULTI) {
     const names = range(Math.min(CREATES_OF_MULTI, count - from)).map(
       (at) => `${parent}/${from + at}`,

@@ -1,6 +1,6 @@
 /**
- * Valid requests that cost far more than their size suggests. Each is sent by one client, or by a
- * peer, and must not affect other clients.
+ * All cases of `check:budgets`: valid requests that cost far more than their size suggests. Each
+ * case is sent by one client, or by a peer, and must not affect other clients.
  */
 
 import { ACCESS } from "./access.ts";
@@ -10,6 +10,6 @@ import { READS } from "./reads.ts";
 import { WATCHES } from "./watches.ts";
 import { WRITES } from "./writes.ts";
 
-export type { Cost, Place } from "./cost.ts";
+export type { Cost, Target as Place } from "./cost.ts";
 
 export const COSTS = [...READS, ...WRITES, ...ACCESS, ...WATCHES, ...CONNECTIONS, ...MONITORING];

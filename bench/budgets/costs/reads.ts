@@ -1,4 +1,7 @@
-/** Reads with long answers, or long searches. */
+/**
+ * Cases of `check:budgets`, which tests that one client's expensive requests do not delay others.
+ * These cases are reads that have long answers or need long searches.
+ */
 
 import { sleep } from "../../../linearizability/cluster/until.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
@@ -18,7 +21,7 @@ export const READS: readonly Cost[] = [
   {
     name: "ephemerals",
     what: "owns 20,000 ephemeral nodes and pipelines 1,000 getEphemerals of a path without any",
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const client = await open();
       await createMany(client, "/mine", 20_000, EPHEMERAL);
       client.repeat(1000, plain(OpCode.getEphemerals, "/none"));
@@ -27,8 +30,10 @@ export const READS: readonly Cost[] = [
   },
   {
     name: "multi-read",
-    what: "reads one node of 1 MB 50,000 times in one request, then 15 times in each of 100 requests",
-    async ask(_, open) {
+    what:
+      "reads one node of 1 MB 50,000 times in one request, " +
+      "then 15 times in each of 100 requests",
+    async sendRequests(_, open) {
       const client = await open();
       await client.call([create("/big", { data: Buffer.alloc(ALMOST_MIB) })]);
       const reads = (count: number): RawRequest =>
@@ -41,7 +46,7 @@ export const READS: readonly Cost[] = [
   {
     name: "multi-list",
     what: "lists a child with a name of 1 MB 50,000 times in one request",
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const client = await open();
       await client.call([create("/a"), create(`/a/${"x".repeat(ALMOST_MIB)}`)]);
       await client.call([multi(Array(50_000).fill(getChildren("/a")), OpCode.multiRead)]);
@@ -50,7 +55,7 @@ export const READS: readonly Cost[] = [
   {
     name: "multi-readers",
     what: "60 clients each read 15 MB with one short request, at the same time",
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const clients = await Promise.all(range(60).map(open));
       await clients[0]?.call([create("/big", { data: Buffer.alloc(ALMOST_MIB) })]);
       const reads = multi(Array(15).fill(getData("/big")), OpCode.multiRead);
@@ -60,7 +65,7 @@ export const READS: readonly Cost[] = [
   {
     name: "listing",
     what: "50 clients list 500,000 children",
-    async ask(_, open) {
+    async sendRequests(_, open) {
       await createMany(await open(), "/many", 500_000);
       const clients = await Promise.all(range(50).map(open));
       await Promise.all(clients.map((client) => client.call([getChildren("/many")])));
@@ -73,7 +78,7 @@ export const READS: readonly Cost[] = [
       ms: 250,
       because: "one answer of 30 MB is written in one step, so that it shows one state of the tree",
     },
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const clients = await Promise.all(range(50).map(open));
       for (const i of range(30)) await clients[0]?.call([create(`/${i}${"x".repeat(ALMOST_MIB)}`)]);
       await Promise.all(clients.map((client) => client.call([getChildren("/")])));
@@ -82,7 +87,7 @@ export const READS: readonly Cost[] = [
   {
     name: "long-ephemerals",
     what: "lists its 1,000 ephemeral nodes below a name of 1 MB, then ends its session",
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const client = await open();
       const parent = `/${"x".repeat(ALMOST_MIB)}`;
       await client.call([create(parent), exists("/none", true)]);
@@ -96,7 +101,7 @@ export const READS: readonly Cost[] = [
   {
     name: "unread-answers",
     what: "50 clients each ask for 1,000 answers of 1 MB and never read",
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const clients = await Promise.all(range(50).map(open));
       await clients[0]?.call([create("/big", { data: Buffer.alloc(ALMOST_MIB) })]);
       for (const client of clients) {
@@ -109,7 +114,7 @@ export const READS: readonly Cost[] = [
   {
     name: "counting",
     what: "pipelines 10,000 getAllChildrenNumber on a tree of 100,000 nodes",
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const client = await open();
       await createMany(client, "/many", 100_000);
       client.repeat(10_000, plain(OpCode.getAllChildrenNumber, "/"));
@@ -119,7 +124,7 @@ export const READS: readonly Cost[] = [
   {
     name: "pipeline",
     what: "keeps 10,000 reads outstanding for 10 s",
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const client = await open();
       await client.call([create("/a", { data: Buffer.alloc(100) })]);
       const endMs = performance.now() + 10_000;

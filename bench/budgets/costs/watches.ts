@@ -1,4 +1,7 @@
-/** Many or long watches, and their events. */
+/**
+ * Cases of `check:budgets`, which tests that one client's expensive requests do not delay others.
+ * These cases set many watches or watches on long paths, or cause many watch events.
+ */
 
 import { AddWatchMode } from "../../../src/common/protocol/opcodes.ts";
 import { similarText } from "../../../src/testing/support/colliding-names.ts";
@@ -16,7 +19,7 @@ export const WATCHES: readonly Cost[] = [
   {
     name: "long-names",
     what: "watches 3,000 names of 1 MB",
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const client = await open();
       for (const i of range(3000)) {
         if (client.closed) return;
@@ -27,24 +30,18 @@ export const WATCHES: readonly Cost[] = [
   {
     name: "equal-names",
     what: "watches 3,500 names of 17 KB that differ only at the end",
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const client = await open();
       for (const group of range(70)) {
-        await client.call([
-          setWatches(
-            0,
-            [],
-            range(50).map((i) => `/${similarText(group * 50 + i)}`),
-            [],
-          ),
-        ]);
+        const paths = range(50).map((i) => `/${similarText(group * 50 + i)}`);
+        await client.call([setWatches(0, [], paths, [])]);
       }
     },
   },
   {
     name: "set-watches",
     what: "pipelines 50 setWatches with 60,000 paths each",
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const client = await open();
       const paths = range(60_000).map((i) => `/w/${i}`);
       client.repeat(50, setWatches(0, paths, [], []));
@@ -54,17 +51,12 @@ export const WATCHES: readonly Cost[] = [
   {
     name: "watchers-leave",
     what: "5 clients with 400,000 watches each leave at the same time",
-    async ask(_, open) {
-      for (const [at, client] of (await Promise.all(range(5).map(open))).entries()) {
+    async sendRequests(_, open) {
+      const clients = await Promise.all(range(5).map(open));
+      for (const [at, client] of clients.entries()) {
         for (const group of range(40)) {
-          await client.call([
-            setWatches(
-              0,
-              [],
-              range(10_000).map((i) => `/${at}/${group}/${i}`),
-              [],
-            ),
-          ]);
+          const paths = range(10_000).map((i) => `/${at}/${group}/${i}`);
+          await client.call([setWatches(0, [], paths, [])]);
         }
       }
     },
@@ -72,7 +64,7 @@ export const WATCHES: readonly Cost[] = [
   {
     name: "recursive-lengths",
     what: "has recursive watches on paths of 10,000 different lengths, and pipelines 20,000 writes",
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const client = await open();
       await client.call(
         range(10_000).map((i) => addWatch(`/x${"x".repeat(i)}`, AddWatchMode.persistentRecursive)),
@@ -89,7 +81,7 @@ export const WATCHES: readonly Cost[] = [
       ms: 200,
       because: "one multi looks up 300,000 watched paths, and its events precede any later answer",
     },
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const client = await open();
       const paths = range(3000).map((i) => "/d".repeat(i + 1));
       await client.call(paths.map((path) => create(path)));
@@ -101,15 +93,17 @@ export const WATCHES: readonly Cost[] = [
   {
     name: "unread-events",
     what: "50 clients watch 10,000 nodes with names of 1 KB and never read; all of these change",
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const writer = await open();
       const paths = range(500).map((i) => `/${i}${"x".repeat(1000)}`);
       for (const path of paths) await writer.call([create(path)]);
+
       const clients = await Promise.all(range(50).map(open));
       for (const client of clients) {
         await client.call(paths.map((path) => addWatch(path, AddWatchMode.persistent)));
         client.socket.pause();
       }
+
       for (const _ of range(100)) await writer.call(paths.map((path) => setData(path, "")));
     },
   },
@@ -117,7 +111,7 @@ export const WATCHES: readonly Cost[] = [
     name: "multi-events",
     what: "60 clients watch a node that one multi changes 10,000 times",
     budget: { ms: 400, because: "all events of a txn are queued before any later answer" },
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const writer = await open();
       await writer.call([create("/a")]);
       for (const _ of range(60)) {

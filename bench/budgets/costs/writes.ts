@@ -1,4 +1,7 @@
-/** Writes that change or search very much. */
+/**
+ * Cases of `check:budgets`, which tests that one client's expensive requests do not delay others.
+ * These cases are writes that change or search a large part of the tree.
+ */
 
 import { sleep } from "../../../linearizability/cluster/until.ts";
 import { AddWatchMode, OpCode } from "../../../src/common/protocol/opcodes.ts";
@@ -24,11 +27,12 @@ export const WRITES: readonly Cost[] = [
       because:
         "a multi is prepared in one step and applied in another, so that nobody sees a part of it",
     },
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const client = await open();
       await client.call([create("/a")]);
       client.repeat(100, multi(Array(40_000).fill(check("/a"))));
       await client.answered();
+
       const names = range(10_000).map((i) => `/a/${i}`);
       const make = multi(names.map((name) => create(name)));
       const clear = multi(names.map((name) => remove(name)));
@@ -39,7 +43,7 @@ export const WRITES: readonly Cost[] = [
   {
     name: "equal-crc",
     what: "creates and deletes 40,000 paths with the same CRC-32",
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const client = await open();
       const paths = collidingNames(40_000).map((name) => `/${name}`);
       for (const change of [create, remove]) {
@@ -54,7 +58,7 @@ export const WRITES: readonly Cost[] = [
     what:
       "makes a path of 3,000 levels, watches its top recursively, " +
       "and writes at its bottom 20,000 times",
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const client = await open();
       let path = "";
       for (const _ of range(3000)) {
@@ -62,6 +66,7 @@ export const WRITES: readonly Cost[] = [
         client.pipeline([create(path)]);
       }
       await client.answered();
+
       await client.call([addWatch("/d", AddWatchMode.persistentRecursive)]);
       client.repeat(20_000, setData(path, ""));
       await client.answered();
@@ -71,7 +76,7 @@ export const WRITES: readonly Cost[] = [
     name: "session-end",
     what: "closes a session that owns 200,000 ephemeral nodes",
     budget: { ms: 300, because: "one txn deletes all nodes of a session" },
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const client = await open();
       await createMany(client, "/mine", 200_000, EPHEMERAL);
       await client.call([[OpCode.closeSession, () => {}]]);
@@ -85,20 +90,25 @@ export const WRITES: readonly Cost[] = [
       because: "all sessions that are due in a tick expire in it, at some 30 µs each",
     },
     settings: ["tickTime=2000"],
-    async ask(_, open) {
+    async sendRequests(_, open) {
       for (const group of range(100)) {
         const opened = await Promise.all(range(100).map(open));
-        const own = (path: string) => [create(path), create(`${path}/e`, { flags: EPHEMERAL })];
-        await Promise.all(opened.map((client, i) => client.call(own(`/${group}-${i}`))));
+        const createNodes = (path: string) => [
+          create(path),
+          create(`${path}/e`, { flags: EPHEMERAL }),
+        ];
+        await Promise.all(opened.map((client, i) => client.call(createNodes(`/${group}-${i}`))));
         for (const client of opened) client.drop();
       }
+
+      // The sessions expire after 10 s.
       await sleep(11_000);
     },
   },
   {
     name: "quota-recount",
     what: "sets and removes the quota of 100,000 nodes 2,000 times in one multi",
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const client = await open();
       await client.call([create("/many"), ...range(100_000).map((i) => create(`/many/${i}`))]);
       const stats = "/zookeeper/quota/many/zookeeper_stats";
@@ -111,7 +121,7 @@ export const WRITES: readonly Cost[] = [
     name: "quota-text",
     what: "writes below a quota whose limits are a text of 1 MB",
     settings: ["enforceQuota=true"],
-    async ask(_, open) {
+    async sendRequests(_, open) {
       const client = await open();
       const quota = "/zookeeper/quota/a";
       await client.call([create("/a"), create(quota), create(`${quota}/zookeeper_stats`)]);

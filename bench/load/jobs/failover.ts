@@ -1,3 +1,7 @@
+/**
+ * The load generator's job for a failover. Sessions write without a pause while the parent process
+ * kills the leader, and record when their writes are acknowledged.
+ */
 import { sleep } from "../../../linearizability/cluster/until.ts";
 import { request } from "../../../src/testing/support/raw-client.ts";
 import { setData } from "../../../src/testing/support/raw-requests.ts";
@@ -5,115 +9,137 @@ import { TcpClient } from "../../../src/testing/support/tcp-client.ts";
 import { nodePath } from "../requests.ts";
 import type { FailoverJob, FailoverOutcome, JobContext } from "./job.ts";
 
-const TIMEOUT_MS = 30_000;
+const SESSION_TIMEOUT_MS = 30_000;
+
 /**
  * Delay in ms between reconnection attempts. Apache's clients wait up to a second, which would hide
  * the servers' own times.
  */
 const RETRY_MS = 5;
+
 /**
  * A server without a leader may accept a connection and not answer; clients then try the next
  * server after this time.
  */
-const PATIENCE_MS = 1000;
-/** Time before the kill that is included in the plot. */
+const CONNECT_TIMEOUT_MS = 1000;
+
+/** The time for which the sessions write before the kill. */
 const BEFORE_MS = 1500;
-const STABLE_XID = 1;
+
+/** A session has only one request outstanding, so all its requests can have the same xid. */
+const XID = 1;
 
 /**
  * One client: writes, and reconnects with its session to the next server when the connection is
  * lost.
  */
 class Survivor {
+  /** The times of all acknowledged writes. Like the other times, they are `performance.now()`. */
   readonly acknowledged: number[] = [];
-  /** Time of the first answer to a request sent after the kill. */
+
+  /** The time of the kill, which the job sets. */
+  killedAt: number | null = null;
+
+  /** The time of the first acknowledgement of a write that was sent after the kill. */
   servedAt: number | null = null;
+
   readonly #ports: readonly number[];
   readonly #request: Buffer;
-  #port: number;
+  #portIndex: number;
   #session: TcpClient | null = null;
   #sentAt = 0;
-  #stopped = false;
-  killedAt: number | null = null;
+  #isStopped = false;
+
+  /** Ends the wait in `#writeUntilLost`. */
+  #onLost: () => void = () => {};
 
   constructor(ports: readonly number[], index: number) {
     this.#ports = ports;
-    this.#port = index;
-    this.#request = request(STABLE_XID, ...setData(nodePath(index), Buffer.alloc(100, "f")));
+    this.#portIndex = index;
+    this.#request = request(XID, ...setData(nodePath(index), Buffer.alloc(100, "f")));
   }
 
   async run(): Promise<void> {
-    while (!this.#stopped) {
+    while (!this.#isStopped) {
       try {
-        await this.#live();
+        await this.#writeUntilLost();
       } catch {
         // This server is not available yet; try the next one.
       }
-      this.#port++;
+      this.#portIndex++;
       await sleep(RETRY_MS);
     }
   }
 
   stop(): void {
-    this.#stopped = true;
+    this.#isStopped = true;
     this.#session?.drop();
-    this.#gone();
+    this.#onLost();
   }
 
-  #gone: () => void = () => {};
-
-  /** Uses one connection until it is lost. */
-  async #live(): Promise<void> {
-    const port = this.#ports[this.#port % this.#ports.length] as number;
-    const known =
+  /** Connects to the next server, with the existing session if there is one, and writes there. */
+  async #writeUntilLost(): Promise<void> {
+    const port = this.#ports[this.#portIndex % this.#ports.length] as number;
+    const credentials =
       this.#session === null
         ? {}
         : { sessionId: this.#session.sessionId, passwd: this.#session.passwd };
     const session = await TcpClient.open({
       port,
-      timeOut: TIMEOUT_MS,
-      timeoutMs: PATIENCE_MS,
-      ...known,
+      timeOut: SESSION_TIMEOUT_MS,
+      timeoutMs: CONNECT_TIMEOUT_MS,
+      ...credentials,
     });
     this.#session = session;
-    await new Promise<void>((gone) => {
-      this.#gone = gone;
-      session.onLost = gone;
+
+    await new Promise<void>((resolve) => {
+      this.#onLost = resolve;
+      session.onLost = resolve;
       session.onReply = ({ err }) => {
-        const now = performance.now();
-        if (err === 0) {
-          this.acknowledged.push(now);
-          if (this.killedAt !== null && this.#sentAt > this.killedAt) this.servedAt ??= now;
-        }
-        this.#next();
+        if (err === 0) this.#recordAck();
+        this.#sendNext();
       };
-      this.#next();
+      this.#sendNext();
     });
   }
 
-  #next(): void {
-    if (this.#stopped) return;
+  #recordAck(): void {
+    const now = performance.now();
+    this.acknowledged.push(now);
+
+    // A write that was sent before the kill may have been committed by the old leader.
+    const wasSentAfterKill = this.killedAt !== null && this.#sentAt > this.killedAt;
+    if (wasSentAfterKill) this.servedAt ??= now;
+  }
+
+  #sendNext(): void {
+    if (this.#isStopped) return;
+
     this.#sentAt = performance.now();
     this.#session?.send(this.#request);
   }
 }
 
+/** Runs the writers. The parent must kill the leader at the moment "opens". */
 export async function failover(
   { ports, sessions, watchMs }: FailoverJob,
   context: JobContext,
 ): Promise<FailoverOutcome> {
   const survivors = Array.from({ length: sessions }, (_, i) => new Survivor(ports, i));
-  const lives = survivors.map((survivor) => survivor.run());
+  const running = survivors.map((survivor) => survivor.run());
   await sleep(BEFORE_MS);
-  // The leader is killed during this wait.
+
+  // The parent kills the leader between this message and its answer, which take a fraction of a
+  // millisecond.
   const before = performance.now();
   await context.moment("opens");
-  // The kill happens between the two messages, which take a fraction of a millisecond.
   const killedAt = (before + performance.now()) / 2;
   for (const survivor of survivors) survivor.killedAt = killedAt;
+
   await sleep(watchMs);
   for (const survivor of survivors) survivor.stop();
-  await Promise.all(lives);
+  await Promise.all(running);
+
   const acknowledgedMs = survivors.flatMap(({ acknowledged }) =>
     acknowledged.map((at) => at - killedAt),
   );

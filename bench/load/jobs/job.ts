@@ -1,4 +1,7 @@
-/** The jobs of the load generator's process and their results. All of them are sent as JSON. */
+/**
+ * The messages between the bench and the process of its load generator: the jobs that the generator
+ * can run, and their outcomes. All of them are sent as JSON.
+ */
 import type { Latencies } from "../latencies.ts";
 import type { Work } from "../requests.ts";
 
@@ -21,25 +24,34 @@ interface OnPorts {
 export interface PrepareJob extends OnPorts {
   readonly kind: "prepare";
   readonly work: Work;
-  /** The znodes exist: only write each of them once. */
+
+  /** "values": the znodes exist already, and each of them is only written once. */
   readonly only?: "values";
 }
 
+/** A constant load: a warm-up, followed by the window of time that is measured. */
 export interface LoadJob extends OnPorts {
   readonly kind: "load";
+
   /** Server processes whose CPU time and memory are measured at both ends of the window. */
   readonly pids: readonly number[];
+
   /** The host of each port; default: this machine. */
   readonly hosts?: readonly string[];
+
   readonly tls?: boolean;
   readonly work: Work;
   readonly sessions: number;
+
+  /** The number of requests that each session keeps in progress, unless the rate is fixed. */
   readonly outstanding: number;
+
   /**
    * Requests per second of all sessions together, independent of the answers; null: the next
    * request is sent when one is answered.
    */
   readonly ratePerSecond: number | null;
+
   readonly warmUpMs: number;
   readonly windowMs: number;
 }
@@ -50,6 +62,7 @@ export interface TurnsJob {
   readonly loads: readonly TurnsLoad[];
 }
 
+/** One of the ensembles that take turns. */
 export interface Target extends OnPorts {
   readonly pids: readonly number[];
 }
@@ -57,10 +70,13 @@ export interface Target extends OnPorts {
 export interface TurnsLoad {
   /** Name for error messages. */
   readonly name: string;
+
   readonly targets: readonly Target[];
   readonly work: Work;
+
   /** Number of sessions per target. */
   readonly sessions: number;
+
   /** Number of turns per target. In each turn, every session sends `requests` requests at once. */
   readonly rounds: number;
   readonly requests: number;
@@ -77,17 +93,24 @@ export interface TurnsOutcome {
 export interface LoadOutcome {
   readonly seconds: number;
   readonly operations: number;
+
+  /** The number of replies with an error code, and the first of these codes or 0. */
   readonly errors: number;
   readonly firstError: number;
-  /** Of reads and writes together. */
+
+  /** The latencies of reads and writes together. */
   readonly latency: Latencies;
+
   readonly reads: Latencies;
   readonly writes: Latencies;
+
   readonly serverCpu: readonly number[];
   readonly serverMemory: readonly number[];
   readonly generatorCpu: number;
+
   /** Longest delay of the generator itself in sending requests that were due, in ms. */
   readonly lateMs: number;
+
   /**
    * Number of requests that were due but could not be sent because too many were unanswered, which
    * indicates overload.
@@ -112,8 +135,8 @@ export interface DistinctWatchesJob extends OnPorts {
 }
 
 /**
- * Each of the `sessions` watches the same `paths` absent znodes. They are all set at the moment
- * "closes".
+ * Each of the `sessions` watches the same `paths` absent znodes. At the moment "closes", all
+ * watches are set.
  */
 export interface HeldWatchesJob extends OnPorts {
   readonly kind: "held-watches";
@@ -122,11 +145,18 @@ export interface HeldWatchesJob extends OnPorts {
   readonly pathLength: number;
 }
 
-/** Time in µs from sending the write until each watcher has received its event. */
 export interface WatchOutcome {
+  /**
+   * The time in µs from sending a write until each watcher has its event ("fan-out"), or until the
+   * write is answered ("distinct-watches").
+   */
   readonly latency: Latencies;
+
+  /** The total times for setting the watches and for firing them. */
   readonly setSeconds: number;
   readonly firedSeconds: number;
+
+  /** The number of watch events. */
   readonly fired: number;
 }
 
@@ -140,25 +170,28 @@ export interface SessionsJob extends OnPorts {
   readonly holdMs: number;
 }
 
+/** The time that each session took to open, and that all took together. */
 export interface SessionsOutcome {
   readonly latency: Latencies;
   readonly seconds: number;
 }
 
 /**
- * Sessions that write continuously and reconnect when they lose their server. The message "kill"
- * announces the kill.
+ * Sessions that write continuously and reconnect when they lose their server. The parent process
+ * kills the leader at the moment "opens".
  */
 export interface FailoverJob extends OnPorts {
   readonly kind: "failover";
   readonly sessions: number;
-  /** Time to measure after the message "killed", in ms. */
+
+  /** The time to measure after the kill. */
   readonly watchMs: number;
 }
 
 export interface FailoverOutcome {
   /** Times of acknowledged writes in ms relative to the kill; negative before it. */
   readonly acknowledgedMs: readonly number[];
+
   /**
    * Time from the kill to the first answer to a request sent after it, by session; null if there
    * was none in time.
@@ -166,6 +199,7 @@ export interface FailoverOutcome {
   readonly servedMs: readonly (number | null)[];
 }
 
+/** The outcome by the kind of job. */
 export interface OutcomeOf {
   readonly prepare: { readonly requests: number };
   readonly load: LoadOutcome;
@@ -177,18 +211,23 @@ export interface OutcomeOf {
   readonly failover: FailoverOutcome;
 }
 
-/** `moment`: an event on which the parent process can act, such as the start of the window. */
+/** A message of the generator to its parent. An outcome or a failure is the last one. */
 export type FromGenerator =
   | { readonly moment: Moment }
   | { readonly outcome: OutcomeOf[Job["kind"]] }
   | { readonly failure: string };
-/** The window of a load stays open until the parent has acted on "during". */
+
+/**
+ * A point in a job at which the generator waits for its parent to act. The measured window "opens"
+ * and "closes". The window of a load stays open until the parent has acted on "during".
+ */
 export type Moment = "opens" | "during" | "closes";
 
 /** Functions that a job can use. */
 export interface JobContext {
   /** Reports a moment to the parent process and waits until it has acted on it. */
   moment(moment: Moment): Promise<void>;
-  /** Ends the job. */
+
+  /** Ends the job with this error. */
   fail(error: Error): void;
 }

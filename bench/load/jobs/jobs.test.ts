@@ -60,6 +60,7 @@ test.for([0, 1])(
     await using zk = connect(ensemble.addresses);
     await zk.create(chroot);
     const outside = await zk.exists("/");
+
     const out = join(ensemble.server(1).dataDir, "bench.json");
     const options = [
       "--connect",
@@ -70,14 +71,17 @@ test.for([0, 1])(
       `--out=${out}`,
     ];
     const bench = execaNode(inCheckout("build/bench/main.js"), options, { reject: false });
+
     await expect.poll(() => zk.getAllChildrenNumber(chroot)).toBe(1001);
     if (exitCode === 1) bench.kill("SIGINT");
+
     expect(await bench).toMatchObject({
       exitCode,
       stderr: "",
       stdout: expect.not.stringMatching(/NaN|Infinity/),
     });
     expect([await zk.getChildren(chroot), await zk.exists("/")]).toEqual([[], outside]);
+
     if (exitCode === 0) {
       expect(readFileSync(out.replace(/json$/, "html"), "utf8")).toContain(
         "Latency by offered load",

@@ -1,4 +1,7 @@
-/** Many sessions: how fast they can be opened, and what they cost while idle. */
+/**
+ * The load generator's job that opens many sessions and keeps them idle. It measures how fast they
+ * are opened; the parent process measures what they cost.
+ */
 import { createHistogram } from "node:perf_hooks";
 import { sleep } from "../../../linearizability/cluster/until.ts";
 import { type SessionOptions, TcpClient } from "../../../src/testing/support/tcp-client.ts";
@@ -10,45 +13,62 @@ const PING_EVERY_MS = 10_000;
 const ATTEMPTS = 10;
 const RETRY_MS = 100;
 const SESSIONS_PER_ADDRESS = 2000;
+const CLOSED_AT_ONCE = 200;
 
-interface Opening {
+interface OpenOptions {
   readonly ports: readonly number[];
   readonly count: number;
+
+  /** The number of sessions that are being opened at the same time. */
   readonly atOnce: number;
+
+  /** The session timeout. */
   readonly timeoutMs: number;
-  opened(micros: number): void;
+
+  /** Called for each session with the time that it took to open. */
+  onOpened?(micros: number): void;
 }
 
-/** Sends pings from the start, because opening many sessions can take longer than their timeout. */
+/** Opens sessions, spread over the ports, and keeps them alive with pings. */
 export async function openSessions({
   ports,
   count,
   atOnce,
   timeoutMs,
-  opened,
-}: Opening): Promise<TcpClient[]> {
+  onOpened,
+}: OpenOptions): Promise<TcpClient[]> {
+  // The pings begin at once, because opening many sessions can take longer than their timeout.
   const sessions: TcpClient[] = [];
   setInterval(() => {
     for (const session of sessions) session.ping();
   }, PING_EVERY_MS).unref();
+
   let next = 0;
-  const lane = async () => {
+  const openRemaining = async () => {
     while (next < count) {
       const index = next++;
       const startedMs = performance.now();
       const port = ports[index % ports.length] as number;
-      // Linux finds a free port slowly if an address already has thousands in use.
-      const localAddress = `127.0.${1 + (process.pid % 200)}.${1 + Math.floor(index / SESSIONS_PER_ADDRESS)}`;
-      sessions.push(await openPatiently({ port, timeOut: timeoutMs, localAddress }));
-      opened((performance.now() - startedMs) * 1000);
+      const localAddress = localAddressOf(index);
+      sessions.push(await openWithRetries({ port, timeOut: timeoutMs, localAddress }));
+      onOpened?.((performance.now() - startedMs) * 1000);
     }
   };
-  await Promise.all(Array.from({ length: Math.min(atOnce, count) }, lane));
+
+  await Promise.all(Array.from({ length: Math.min(atOnce, count) }, openRemaining));
   return sessions;
 }
 
+/**
+ * Spreads the sessions over several loopback addresses, because Linux finds a free port slowly if
+ * an address already has thousands in use.
+ */
+function localAddressOf(index: number): string {
+  return `127.0.${1 + (process.pid % 200)}.${1 + Math.floor(index / SESSIONS_PER_ADDRESS)}`;
+}
+
 /** Retries failed attempts, as clients do; the measured time includes them. */
-async function openPatiently(options: SessionOptions): Promise<TcpClient> {
+async function openWithRetries(options: SessionOptions): Promise<TcpClient> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await TcpClient.open(options);
@@ -59,6 +79,7 @@ async function openPatiently(options: SessionOptions): Promise<TcpClient> {
   }
 }
 
+/** The sessions are idle between the moments "opens" and "closes". */
 export async function manySessions(
   job: SessionsJob,
   { moment, fail }: JobContext,
@@ -66,27 +87,30 @@ export async function manySessions(
   const { ports, count, atOnce, holdMs } = job;
   const latency = createHistogram();
   const startedMs = performance.now();
-  const opened = (micros: number) => recordLatency(latency, micros);
-  const sessions = await openSessions({ ports, count, atOnce, timeoutMs: TIMEOUT_MS, opened });
+  const onOpened = (micros: number) => recordLatency(latency, micros);
+  const sessions = await openSessions({ ports, count, atOnce, timeoutMs: TIMEOUT_MS, onOpened });
   const seconds = (performance.now() - startedMs) / 1000;
+
   for (const session of sessions) {
     session.onLost = () => fail(new Error("The server closed an idle connection"));
   }
   await moment("opens");
   await sleep(holdMs);
   await moment("closes");
+
   await closeAll(sessions);
   return { latency: latenciesOf(latency), seconds };
 }
 
-/** Not all at once, because each close is a write. */
+/** Closes a limited number of sessions at a time, because each close is a write. */
 async function closeAll(sessions: TcpClient[]): Promise<void> {
-  const lane = async () => {
+  const closeRemaining = async () => {
     // Sessions that were removed here receive no more pings.
     for (let session = sessions.pop(); session !== undefined; session = sessions.pop()) {
       await session.close();
     }
   };
+
   for (const session of sessions) session.onLost = () => {};
-  await Promise.all(Array.from({ length: 200 }, lane));
+  await Promise.all(Array.from({ length: CLOSED_AT_ONCE }, closeRemaining));
 }

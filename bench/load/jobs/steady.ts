@@ -1,27 +1,35 @@
-/** A constant load: as fast as answers arrive, or at a given rate. */
+/**
+ * The load generator's two basic jobs. `prepare` creates the znodes. `load` runs a constant load,
+ * either as fast as the replies arrive (a closed loop) or at a fixed rate (an open loop).
+ *
+ * Sessions send their requests from a ring: a list of encoded requests that is repeated.
+ */
 import { createHistogram } from "node:perf_hooks";
 import { sleep } from "../../../linearizability/cluster/until.ts";
 import { latenciesOf } from "../latencies.ts";
 import { LoadSession, type Tally } from "../load-session.ts";
 import { cpuSeconds, residentBytes } from "../process-usage.ts";
 import type { RequestRing } from "../requests.ts";
-import { isPrivate, preparationOf, ringOf, valuesRing } from "../requests.ts";
+import { hasRingPerSession, preparationOf, ringOf, valuesRing } from "../requests.ts";
 import { ShortSessions } from "../short-sessions.ts";
 import type { JobContext, LoadJob, LoadOutcome, OutcomeOf, PrepareJob } from "./job.ts";
 
 const PREPARING_OUTSTANDING = 500;
 const NODEEXISTS = -110;
+
 /**
  * Maximum number of unanswered requests per session. A server that keeps up with the rate never
  * reaches it.
  */
 const MAX_UNANSWERED = 100_000;
+
 /**
  * Precision of the platform's timers. A request that is late by less counts from the time when it
  * was sent.
  */
 const TIMER_MS = 2;
 
+/** Returns empty counters, which ignore latencies until the window is opened. */
 export function newTally(): Tally {
   return {
     reads: createHistogram(),
@@ -32,12 +40,14 @@ export function newTally(): Tally {
   };
 }
 
+/** Creates the znodes of a load and writes their values. Some of them may exist already. */
 export async function prepare(
   { ports, work, only }: PrepareJob,
   { fail }: JobContext,
 ): Promise<OutcomeOf["prepare"]> {
   const port = ports[0] as number;
   let requests = 0;
+
   for (const ring of only === "values" ? [valuesRing(work)] : preparationOf(work)) {
     const tally = newTally();
     const session = await LoadSession.open({
@@ -51,6 +61,7 @@ export async function prepare(
     session.start(ring.length);
     await session.idle();
     await session.close();
+
     if (tally.firstError !== 0 && tally.firstError !== NODEEXISTS) {
       throw new Error(`A znode for the load could not be made (${tally.firstError})`);
     }
@@ -59,35 +70,43 @@ export async function prepare(
   return { requests };
 }
 
+/** Runs the load through its warm-up and its window, and returns what the window has measured. */
 export async function load(job: LoadJob, context: JobContext): Promise<LoadOutcome> {
   const { pids, ratePerSecond, warmUpMs, windowMs } = job;
   const tally = newTally();
+
+  // With "churn", clients open a new session for each operation instead of keeping one.
   const sessions = job.work.kind === "churn" ? [] : await openAll(job, tally);
   const clients = job.work.kind === "churn" ? shortSessions(job, tally) : sessions;
   for (const client of clients) client.onFailure(context.fail);
-  const pace = ratePerSecond === null ? null : new Pace(sessions, ratePerSecond);
-  if (pace === null) {
+
+  const pacer = ratePerSecond === null ? null : new Pacer(sessions, ratePerSecond);
+  if (pacer === null) {
     for (const client of clients) client.start();
   } else {
-    pace.start();
+    pacer.start();
   }
   await sleep(warmUpMs);
+
   await context.moment("opens");
   const cpuBefore = pids.map(cpuSeconds);
-  const ownBefore = process.cpuUsage();
-  if (pace !== null) pace.lateMs = 0;
+  const generatorCpuBefore = process.cpuUsage();
+  if (pacer !== null) pacer.lateMs = 0;
   const startedMs = performance.now();
   tally.open = true;
   await Promise.all([sleep(windowMs), context.moment("during")]);
   tally.open = false;
+
   const seconds = (performance.now() - startedMs) / 1000;
-  const own = process.cpuUsage(ownBefore);
+  const generatorCpu = process.cpuUsage(generatorCpuBefore);
   const serverCpu = pids.map((pid, i) => cpuSeconds(pid) - (cpuBefore[i] as number));
   const serverMemory = pids.map(residentBytes);
   await context.moment("closes");
-  pace?.stop();
+
+  pacer?.stop();
   await Promise.all(clients.map((client) => client.stop()));
   await Promise.all(sessions.map((session) => session.close()));
+
   const { reads, writes, errors, firstError } = tally;
   return {
     seconds,
@@ -99,9 +118,9 @@ export async function load(job: LoadJob, context: JobContext): Promise<LoadOutco
     writes: latenciesOf(writes),
     serverCpu,
     serverMemory,
-    generatorCpu: (own.user + own.system) / 1e6,
-    lateMs: pace?.lateMs ?? 0,
-    dropped: pace?.dropped ?? 0,
+    generatorCpu: (generatorCpu.user + generatorCpu.system) / 1e6,
+    lateMs: pacer?.lateMs ?? 0,
+    dropped: pacer?.dropped ?? 0,
   };
 }
 
@@ -112,11 +131,13 @@ function shortSessions({ ports, work, sessions }: LoadJob, tally: Tally): ShortS
   );
 }
 
+/** Opens the sessions. If they share a ring, each begins at a different place in it. */
 function openAll(
   { hosts, ports, tls = false, work, sessions, outstanding, ratePerSecond }: LoadJob,
   tally: Tally,
 ) {
-  const shared: RequestRing | null = isPrivate(work.kind) ? null : ringOf(work, 0);
+  const shared: RequestRing | null = hasRingPerSession(work.kind) ? null : ringOf(work, 0);
+
   return Promise.all(
     Array.from({ length: sessions }, (_, i) => {
       const port = ports[i % ports.length] as number;
@@ -141,12 +162,15 @@ function openAll(
  * latency counts from the scheduled time. A stall of the server thus affects all requests that fall
  * into it (no coordinated omission).
  */
-class Pace {
+class Pacer {
+  /** The longest time between two ticks, if it was more than the precision of timers. */
   lateMs = 0;
-  readonly #sessions: readonly LoadSession[];
-  readonly #perMs: number;
+
   /** Number of requests that could not be sent because too many were unanswered. */
   dropped = 0;
+
+  readonly #sessions: readonly LoadSession[];
+  readonly #perMs: number;
   #next = 0;
   #sent = 0;
   #startMs = 0;
@@ -169,17 +193,22 @@ class Pace {
     this.#timer = null;
   }
 
+  /** Sends all requests that have become due, to one session after the other. */
   #tick(): void {
     const nowMs = performance.now();
-    const late = nowMs - this.#lastMs;
-    if (late > TIMER_MS && late > this.lateMs) this.lateMs = late;
+    const gapMs = nowMs - this.#lastMs;
+    if (gapMs > TIMER_MS && gapMs > this.lateMs) this.lateMs = gapMs;
+
     const due = Math.floor((nowMs - this.#startMs) * this.#perMs);
     for (; this.#sent < due; this.#sent++) {
       const plannedMs = this.#startMs + (this.#sent + 1) / this.#perMs;
       const session = this.#sessions[this.#next] as LoadSession;
       this.#next = (this.#next + 1) % this.#sessions.length;
-      if (!session.offer(nowMs - plannedMs > TIMER_MS ? plannedMs : nowMs)) this.dropped++;
+
+      const dueMs = nowMs - plannedMs > TIMER_MS ? plannedMs : nowMs;
+      if (!session.offer(dueMs)) this.dropped++;
     }
+
     // With a system call for each request, a generator that is late would fall further behind.
     for (const session of this.#sessions) session.flush();
     this.#lastMs = nowMs;

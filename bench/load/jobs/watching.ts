@@ -1,4 +1,7 @@
-/** Many watches on one znode, and one watch on each of many znodes. */
+/**
+ * The load generator's jobs about watches: many watches on one znode, one watch on each of many
+ * znodes, and millions of watches that never fire.
+ */
 import { createHistogram, type RecordableHistogram } from "node:perf_hooks";
 import { request } from "../../../src/testing/support/raw-client.ts";
 import { create, exists, getData, setData } from "../../../src/testing/support/raw-requests.ts";
@@ -16,25 +19,30 @@ import { openSessions } from "./sessions.ts";
 const FAN_OUT_PATH = "/bench-fan-out";
 const DISTINCT_PATH = "/bench-watched";
 const TIMEOUT_MS = 40_000;
+
 /** Maximum number of pending requests while znodes are created and watches are set. */
 const SETTING_OUTSTANDING = 200;
+
 /** Maximum number of pending writes while watches fire. */
 const FIRING_OUTSTANDING = 50;
-const PATIENCE_MS = 60_000;
 
+/** The job fails if the expected watch events have not arrived within this time. */
+const EVENTS_TIMEOUT_MS = 60_000;
+
+/** In each round, all sessions watch one znode, and one write notifies them all. */
 export async function fanOut(
   { ports, watchers, rounds }: FanOutJob,
   { fail }: JobContext,
 ): Promise<WatchOutcome> {
   const writer = await openWriter(ports, fail);
-  await writer.all([createFrame(FAN_OUT_PATH)], 1, true);
+  await writer.sendAll([createFrame(FAN_OUT_PATH)], { outstanding: 1, ignoreErrors: true });
   const sessions = await openSessions({
     ports,
     count: watchers,
     atOnce: 200,
     timeoutMs: TIMEOUT_MS,
-    opened: () => {},
   });
+
   const latency = createHistogram();
   let setSeconds = 0;
   let firedSeconds = 0;
@@ -43,20 +51,23 @@ export async function fanOut(
     const watch = watchFrame(FAN_OUT_PATH);
     await Promise.all(sessions.map((session) => replyTo(session, watch)));
     setSeconds += (performance.now() - setMs) / 1000;
+
     const sentMs = performance.now();
-    const told = countdown(watchers, () =>
+    const events = countdown(watchers, () =>
       recordLatency(latency, (performance.now() - sentMs) * 1000),
     );
-    for (const session of sessions) session.onNotification = told.one;
-    await writer.all([setFrame(FAN_OUT_PATH)], 1);
-    await told.done;
+    for (const session of sessions) session.onNotification = events.count;
+    await writer.sendAll([setFrame(FAN_OUT_PATH)], { outstanding: 1 });
+    await events.done;
     firedSeconds += (performance.now() - sentMs) / 1000;
   }
+
   for (const session of sessions) session.drop();
   writer.session.drop();
   return { latency: latenciesOf(latency), setSeconds, firedSeconds, fired: watchers * rounds };
 }
 
+/** The sessions share the watches of many znodes, and each znode is then written once. */
 export async function distinctWatches(
   job: DistinctWatchesJob,
   { fail }: JobContext,
@@ -64,42 +75,46 @@ export async function distinctWatches(
   const { ports, sessions: count, watches } = job;
   const writer = await openWriter(ports, fail);
   const paths = Array.from({ length: watches }, (_, i) => `${DISTINCT_PATH}/${i}`);
-  await writer.all([DISTINCT_PATH, ...paths].map(createFrame), SETTING_OUTSTANDING, true);
+  await writer.sendAll([DISTINCT_PATH, ...paths].map(createFrame), {
+    outstanding: SETTING_OUTSTANDING,
+    ignoreErrors: true,
+  });
   const sessions = await openSessions({
     ports,
     count,
     atOnce: 50,
     timeoutMs: TIMEOUT_MS,
-    opened: () => {},
   });
+
   const setMs = performance.now();
-  const own = sessions.map((session, i) => ({
+  const watchers = sessions.map((session, i) => ({
     session,
-    paths: paths.filter((_, at) => at % count === i),
+    watched: paths.filter((_, at) => at % count === i),
   }));
   await Promise.all(
-    own.map(({ session, paths: watched }) =>
-      new Requests(session, fail).all(
-        watched.map((path) => watchFrame(path)),
-        SETTING_OUTSTANDING,
-      ),
+    watchers.map(({ session, watched }) =>
+      new Requests(session, fail).sendAll(watched.map(watchFrame), {
+        outstanding: SETTING_OUTSTANDING,
+      }),
     ),
   );
   const setSeconds = (performance.now() - setMs) / 1000;
+
+  // The latencies are those of the writes. The watch events are only counted.
   const latency = createHistogram();
-  // Matched by order: writes are answered, and watches fire, in the order in which the writes were
-  // sent.
-  const told = countdown(watches, () => {});
-  for (const { session } of own) session.onNotification = told.one;
+  const events = countdown(watches, () => {});
+  for (const session of sessions) session.onNotification = events.count;
   const firedMs = performance.now();
-  await writer.all(paths.map(setFrame), FIRING_OUTSTANDING, false, latency);
-  await told.done;
+  await writer.sendAll(paths.map(setFrame), { outstanding: FIRING_OUTSTANDING, latency });
+  await events.done;
   const firedSeconds = (performance.now() - firedMs) / 1000;
+
   for (const session of sessions) session.drop();
   writer.session.drop();
   return { latency: latenciesOf(latency), setSeconds, firedSeconds, fired: watches };
 }
 
+/** Sets watches on absent znodes, and holds them while the parent measures the server. */
 export async function heldWatches(
   job: HeldWatchesJob,
   { fail, moment }: JobContext,
@@ -113,11 +128,14 @@ export async function heldWatches(
     count: job.sessions,
     atOnce: 50,
     timeoutMs: TIMEOUT_MS,
-    opened: () => {},
   });
+
+  // Each `exists` is answered with NONODE, and sets its watch all the same.
+  const options = { outstanding: SETTING_OUTSTANDING, ignoreErrors: true };
   await Promise.all(
-    sessions.map((session) => new Requests(session, fail).all(frames, SETTING_OUTSTANDING, true)),
+    sessions.map((session) => new Requests(session, fail).sendAll(frames, options)),
   );
+
   await moment("closes");
   for (const session of sessions) session.drop();
   return null;
@@ -132,9 +150,19 @@ async function openWriter(
     count: 1,
     atOnce: 1,
     timeoutMs: TIMEOUT_MS,
-    opened: () => {},
   });
   return new Requests(session as TcpClient, fail);
+}
+
+interface SendOptions {
+  /** The maximum number of requests in progress. */
+  readonly outstanding: number;
+
+  /** Whether replies may have error codes. Otherwise such a reply fails the job. */
+  readonly ignoreErrors?: boolean;
+
+  /** Receives the latency of each request. */
+  readonly latency?: RecordableHistogram;
 }
 
 /** Sends the requests of one session, with a limited number in progress. */
@@ -148,43 +176,44 @@ class Requests {
     session.onLost = () => fail(new Error("The server closed a connection"));
   }
 
-  /**
-   * Resolves when all requests are answered. `tolerant`: ignore errors. `latency`: receives the
-   * time of each answer.
-   */
-  all(
+  /** Resolves when all requests are answered. */
+  sendAll(
     frames: readonly Buffer[],
-    outstanding: number,
-    tolerant = false,
-    latency?: RecordableHistogram,
+    { outstanding, ignoreErrors = false, latency }: SendOptions,
   ): Promise<void> {
     return new Promise((resolve) => {
       let sent = 0;
       let answered = 0;
       const sentMs: number[] = [];
-      const next = () => {
+      const sendNext = () => {
         sentMs.push(performance.now());
-        this.session.send(frames[sent++] as Buffer);
+        this.session.send(frames[sent] as Buffer);
+        sent++;
       };
+
+      // Replies arrive in the order of their requests.
       this.session.onReply = ({ err }) => {
-        if (err !== 0 && !tolerant) {
+        if (err !== 0 && !ignoreErrors) {
           this.#fail(new Error(`A request was answered with error ${err}`));
         }
         if (latency !== undefined) {
           recordLatency(latency, (performance.now() - (sentMs[answered] as number)) * 1000);
         }
+
         answered++;
         if (answered === frames.length) {
           resolve();
         } else if (sent < frames.length) {
-          next();
+          sendNext();
         }
       };
-      while (sent < Math.min(outstanding, frames.length)) next();
+
+      while (sent < Math.min(outstanding, frames.length)) sendNext();
     });
   }
 }
 
+/** Sends one request, and resolves when it is answered. */
 function replyTo(session: TcpClient, bytes: Buffer): Promise<void> {
   return new Promise((resolve) => {
     session.onReply = () => resolve();
@@ -192,28 +221,33 @@ function replyTo(session: TcpClient, bytes: Buffer): Promise<void> {
   });
 }
 
+/**
+ * Waits for `expected` watch events. Call `count` for each event. `done` resolves after the last
+ * one, and rejects if they take too long.
+ */
 function countdown(
-  count: number,
-  each: () => void,
-): { readonly one: () => void; readonly done: Promise<void> } {
-  let left = count;
+  expected: number,
+  onEvent: () => void,
+): { readonly count: () => void; readonly done: Promise<void> } {
+  let left = expected;
   let finish: () => void = () => {};
   const done = new Promise<void>((resolve, reject) => {
     const timer = setTimeout(
       () => reject(new Error(`${left} watch events are missing`)),
-      PATIENCE_MS,
+      EVENTS_TIMEOUT_MS,
     );
     finish = () => {
       clearTimeout(timer);
       resolve();
     };
   });
-  const one = () => {
-    each();
+
+  const count = () => {
+    onEvent();
     left--;
     if (left === 0) finish();
   };
-  return { one, done };
+  return { count, done };
 }
 
 const createFrame = (path: string) => request(0, ...create(path, { data: Buffer.alloc(100, "x") }));
