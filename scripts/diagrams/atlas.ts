@@ -1,5 +1,6 @@
 /**
- * Turns the running charts and their layouts into the data of the viewer (src/web/viewer/atlas.ts).
+ * Turns the xstate charts of spec/ and their layouts into the atlas: the plain data from which the
+ * web viewer draws all charts. The atlas's types are in src/web/viewer/atlas.ts.
  */
 import type { AnyStateNode } from "xstate";
 import { actionsIn } from "../../spec/abstract-actions.ts";
@@ -19,14 +20,19 @@ import {
   type Transition,
 } from "../../src/web/viewer/atlas.ts";
 import { tenths } from "../../src/web/viewer/picture.tsx";
-import { drawnTransitions } from "./chart-model.ts";
+import { type DrawnState, drawnTransitions } from "./chart-model.ts";
 import type { Content } from "./content.ts";
 import { type CoverageData, coverageOf } from "./coverage.ts";
 import { effectNames } from "./effect-names.ts";
 import type { Placed, PlacedEdge, PlacedState, Rect } from "./layout.ts";
 import type { SpecPlaces } from "./spec-places.ts";
-import { rounded } from "./svg.tsx";
+import { roundedPath } from "./svg.tsx";
 
+/**
+ * Describes all states, transitions and guards of a chart.
+ * @param places finds the lines of spec/ where each of them is written
+ * @param data says which checks take each transition
+ */
 export function atlasChart(
   { machine, sources, origin }: SpecChart,
   places: SpecPlaces,
@@ -38,6 +44,7 @@ export function atlasChart(
     ...Object.values(node.states).flatMap(nodesIn),
   ];
   const nodes = nodesIn(machine.root);
+
   const states = nodes.map((node) =>
     withoutBlanks<State>({
       path: pathOf(node),
@@ -51,9 +58,10 @@ export function atlasChart(
       place: places.state(id, pathOf(node)),
     }),
   );
+
   const transitions = nodes.flatMap((node) =>
     drawnTransitions(node, sources).map(
-      ({ key, target, trigger, guard, written, index, ...drawn }) =>
+      ({ key, target, trigger, guard, configKeys, index, ...drawn }) =>
         withoutBlanks<Transition>({
           key,
           from: pathOf(node),
@@ -67,12 +75,13 @@ export function atlasChart(
           handler: drawn.handler,
           implements: listed(drawn.implemented),
           description: drawn.description || undefined,
-          place: places.transition(id, pathOf(node), written, index),
+          place: places.transition(id, pathOf(node), configKeys, index),
           takenBy: coverageOf(data, id).taken(key),
           untaken: data.unfired[id]?.[key],
         }),
     ),
   );
+
   const guards = Object.keys(machine.implementations.guards).map((name) => [
     name,
     places.guard(id, name),
@@ -80,6 +89,7 @@ export function atlasChart(
   return { id, states, transitions, guards: Object.fromEntries(guards) };
 }
 
+/** Describes the actions of the proved protocol (spec/proof), which transitions can implement. */
 export function atlasActions(places: SpecPlaces): Atlas["actions"] {
   return Object.fromEntries(
     Object.entries(PROTOCOL.actions).map(([name, { about, guards }]) => [
@@ -89,6 +99,7 @@ export function atlasActions(places: SpecPlaces): Atlas["actions"] {
   );
 }
 
+/** Converts one layout of a chart. Its arrows refer to the chart's transitions by index. */
 export function atlasLayout(
   { width, height, states, edges, dots, anywhere }: Placed,
   chart: Chart,
@@ -104,14 +115,18 @@ export function atlasLayout(
   };
 }
 
-function boxOf({ state: { path, kind, children, isClosed }, content, ...rect }: PlacedState): Box {
-  const open = kind === "parallel" ? kind : "open";
-  const plain = kind === "final" ? kind : "leaf";
-  const shape = isClosed ? "closed" : children.length > 0 ? open : plain;
+function shapeOf({ kind, children, isClosed }: DrawnState): Box["shape"] {
+  if (isClosed) return "closed";
+  if (children.length > 0) return kind === "parallel" ? "parallel" : "open";
+  return kind === "final" ? "final" : "leaf";
+}
+
+function boxOf({ state, content, ...rect }: PlacedState): Box {
+  // The first line is the state's name, and a line begins with its width.
   const [name, ...rows] = linesOf(content);
   return {
-    path,
-    shape,
+    path: state.path,
+    shape: shapeOf(state),
     area: areaOf(rect),
     nameWidth: name?.[0] ?? 0,
     ...(rows.length > 0 && { rows }),
@@ -120,11 +135,12 @@ function boxOf({ state: { path, kind, children, isClosed }, content, ...rect }: 
 
 function arrowOf({ edge, points, label }: PlacedEdge, chart: Chart): Arrow {
   const transitions = (edge?.transitions ?? []).map(({ key }) =>
-    chart.transitions.findIndex((it) => it.key === key),
+    chart.transitions.findIndex((transition) => transition.key === key),
   );
-  if (label === undefined) return { line: rounded(points), transitions };
+  if (label === undefined) return { line: roundedPath(points), transitions };
+
   const lines = linesOf(label.content);
-  return { line: rounded(points), transitions, label: { area: areaOf(label), lines } };
+  return { line: roundedPath(points), transitions, label: { area: areaOf(label), lines } };
 }
 
 function linesOf({ blocks }: Content): LabelLine[] {
@@ -132,7 +148,7 @@ function linesOf({ blocks }: Content): LabelLine[] {
     .flatMap(({ rows }) => rows)
     .map(({ line: { width, spans } }) => [
       tenths(width),
-      ...spans.map((it) => [it.text, it.source ?? it.style] as const),
+      ...spans.map(({ text, source, style }) => [text, source ?? style] as const),
     ]);
 }
 
@@ -144,6 +160,7 @@ function listed(names: readonly string[]): readonly string[] | undefined {
   return names.length === 0 ? undefined : names;
 }
 
+/** Leaves out the fields that are undefined. */
 function withoutBlanks<T>(fields: { readonly [Name in keyof T]: T[Name] | undefined }): T {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as T;
 }

@@ -1,5 +1,9 @@
 /**
- * The content of a chart's diagram as plain data: nested boxes with text, and edges with labels.
+ * The first step of drawing a chart: reads an xstate machine into plain data, a tree of states and
+ * a list of edges, with all their texts. Layouts and exports work on this data.
+ *
+ * A hot event is a frequent one that changes no state. The chart only names the function that
+ * handles it.
  */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { actionsIn } from "../../spec/abstract-actions.ts";
@@ -13,20 +17,29 @@ type StateKind = "atomic" | "compound" | "parallel" | "final" | "history";
 export interface DrawnState {
   /** Dotted path; "" is the chart itself. */
   readonly path: string;
+
   readonly title: string;
   readonly kind: StateKind;
   readonly description: string;
+
   /** Effects on entry and exit. */
   readonly entry: readonly string[];
   readonly exit: readonly string[];
+
   /** Transitions that do not leave the state, including those that re-enter it. */
   readonly internal: readonly DrawnTransition[];
+
   /** Events that are listed but have no effect. */
   readonly ignored: readonly string[];
+
+  /** The hot events of the state. */
   readonly hot: readonly DrawnTransition[];
+
   /** Paths of the children that are entered by default. */
   readonly initial: readonly string[];
+
   readonly children: readonly DrawnState[];
+
   /** Whether it has children that are not shown. */
   readonly isClosed?: true;
 }
@@ -34,38 +47,52 @@ export interface DrawnState {
 export interface DrawnTransition {
   /** Key of the transition in coverage data: "path EVENT#index". */
   readonly key: string;
+
   /**
-   * The keys that lead to it in its state's configuration, and its place among the alternatives
-   * there.
+   * Where the transition is written in its state's configuration: the keys that lead to it, such as
+   * "on" and the event, and its index among the alternatives there.
    */
-  readonly written: readonly string[];
+  readonly configKeys: readonly string[];
   readonly index: number;
+
   /** "LEADERINFO", "after initLimit", "done", or "" for an eventless transition. */
   readonly trigger: string;
+
   /**
    * Source of the event; undefined for an eventless transition and if the chart does not specify
    * it.
    */
   readonly source: EventSource | undefined;
+
   /** Position among several guarded transitions, from 1; 0 if the order does not matter. */
-  readonly turn: number;
+  readonly guardOrder: number;
+
   /** "mayReconnect"; "else" after guarded alternatives; "" without a guard. */
   readonly guard: string;
+
   readonly effects: readonly string[];
+
   /** Changed fields of the context: "newEpoch ← event.epoch". */
   readonly assigns: readonly string[];
+
   readonly description: string;
+
   /** Path of the target, if there is one. */
   readonly target: string | undefined;
+
   /** Whether the target is another state; the transition is then drawn as an edge. */
   readonly leaves: boolean;
+
   /** Whether the target is the state itself. */
-  readonly reenters: boolean;
+  readonly targetsItself: boolean;
+
   /** Whether the state is left and entered again, even if the target is within it. */
   readonly reenter: boolean;
-  /** Actions of spec/proof. */
+
+  /** The actions of the proved protocol (spec/proof) that the transition implements. */
   readonly implemented: readonly string[];
-  /** The core's function that takes a hot event. */
+
+  /** For a hot event: the name of the function that handles it. */
   readonly handler: string | undefined;
 }
 
@@ -84,7 +111,7 @@ export interface DrawnChart {
 
 type Transition = NonNullable<AnyStateNode["always"]>[number];
 
-/** Source by event type. */
+/** Where each type of event comes from, such as the network or the disk. */
 export type Sources = Readonly<Record<string, EventSource>>;
 
 export function drawnChart(machine: AnyStateMachine, sources: Sources): DrawnChart {
@@ -100,11 +127,13 @@ export function drawnChart(machine: AnyStateMachine, sources: Sources): DrawnCha
 
 type OnEdge = (from: string, to: string, transition: DrawnTransition) => void;
 
+/** Reads a state and its descendants. Transitions to other states are passed to `onEdge`. */
 function drawnState(node: AnyStateNode, sources: Sources, onEdge: OnEdge): DrawnState {
   const path = pathOf(node);
   const internal: DrawnTransition[] = [];
   const ignored: string[] = [];
   const hot: DrawnTransition[] = [];
+
   for (const drawn of drawnTransitions(node, sources)) {
     const isIdle = drawn.target === undefined && drawn.effects.length + drawn.assigns.length === 0;
     if (drawn.handler !== undefined) {
@@ -117,6 +146,7 @@ function drawnState(node: AnyStateNode, sources: Sources, onEdge: OnEdge): Drawn
       internal.push(drawn);
     }
   }
+
   const children = Object.values(node.states).map((child) => drawnState(child, sources, onEdge));
   return {
     path,
@@ -152,37 +182,43 @@ function drawnTransition(
   const hot = actions.find((action) => actionType(action) === "hot") as
     | { params: HotParams }
     | undefined;
-  const after = node.after.find((it) => it.eventType === eventType);
-  const guarded = transitions.filter((it) => it.guard !== undefined).length;
+  const guardedCount = transitions.filter((other) => other.guard !== undefined).length;
   const otherwise = transitions.length > 1 ? "else" : "";
+
   return {
     key: `${pathOf(node)} ${eventType || "always"}#${index}`,
-    written: after
-      ? ["after", String(after.delay)]
-      : eventType === ""
-        ? ["always"]
-        : ["on", eventType],
+    configKeys: configKeysOf(node, eventType),
     index,
     trigger: triggerOf(node, eventType),
     source: eventType.startsWith("xstate.after.") ? "clock" : sources[eventType],
-    turn: guarded > 1 ? index + 1 : 0,
+    guardOrder: guardedCount > 1 ? index + 1 : 0,
     guard: guard === undefined ? otherwise : guardName(guard),
     effects: actions.flatMap(effectNames),
     assigns: assignments(actions),
     description: description ?? "",
     target: target?.map(pathOf)[0],
     leaves: target !== undefined && target[0] !== node,
-    reenters: target?.[0] === node,
+    targetsItself: target?.[0] === node,
     reenter,
     handler: hot?.params.handler,
     implemented: actionsIn(meta),
   };
 }
 
+/** The keys under which the transitions for an event stand in the state's configuration. */
+function configKeysOf(node: AnyStateNode, eventType: string): string[] {
+  const after = node.after.find((delayed) => delayed.eventType === eventType);
+  if (after !== undefined) return ["after", String(after.delay)];
+  return eventType === "" ? ["always"] : ["on", eventType];
+}
+
+/** Replaces xstate's internal names of events by words. */
 function triggerOf(node: AnyStateNode, eventType: string): string {
   if (eventType.startsWith("xstate.done.state.")) return "done";
-  const after = node.after.find((it) => it.eventType === eventType);
+
+  const after = node.after.find((delayed) => delayed.eventType === eventType);
   if (after === undefined) return eventType;
+
   const named = String(after.delay);
   const delayMs: unknown = node.machine.implementations.delays[named];
   return typeof delayMs === "number" ? `after ${named} (${delayMs} ms)` : `after ${named}`;
@@ -190,12 +226,14 @@ function triggerOf(node: AnyStateNode, eventType: string): string {
 
 function guardName(guard: unknown): string {
   if (typeof guard === "string") return guard;
+
   const { type, name, guards } = guard as {
     type?: string;
     name?: string;
     guards?: readonly unknown[];
   };
   if (guards === undefined) return type ?? "a guard without a name";
+
   const names = guards.map(guardName);
   // xstate's own combinators are functions with their operands as properties.
   return name === "not" ? `not ${names.join("")}` : names.join(` ${name} `);

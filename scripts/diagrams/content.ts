@@ -1,15 +1,24 @@
-/** The text in a state's box and at an edge: rows of measured text, in blocks. */
+/**
+ * The text of a detailed diagram: what stands in the box of a state, and in the label of an edge.
+ * The text is wrapped and measured here, so that the layout knows the size of each box. All sizes
+ * are in px.
+ */
 
 import type { CoverageSource } from "../../src/web/viewer/atlas.ts";
 import type { DrawnEdge, DrawnState, DrawnTransition } from "./chart-model.ts";
 import type { Coverage } from "./coverage.ts";
 import { LINE_HEIGHT, type Line, NBSP, type Span, type Style, widthOf, wrap } from "./text.ts";
 
+/**
+ * The parts of a box from top to bottom. "behaviour" has entry, exit and the transitions that stay
+ * in the state. "hot" has the frequent events that the chart only passes to a handler.
+ */
 type BlockKind = "title" | "description" | "behaviour" | "hot";
 
 export interface Row {
   readonly line: Line;
-  /** Set on the first row of a transition with known coverage: what has taken it. */
+
+  /** Set on the first row of a transition with known coverage: the checks that have taken it. */
   readonly taken: readonly CoverageSource[] | undefined;
 }
 
@@ -18,6 +27,7 @@ export interface Block {
   readonly rows: readonly Row[];
 }
 
+/** Text with the size that it needs, including padding. */
 export interface Content {
   readonly blocks: readonly Block[];
   readonly width: number;
@@ -25,26 +35,34 @@ export interface Content {
 }
 
 export const BOX_PADDING = 10;
+
 /** Space above and below the rows of a block in px. */
 export const BLOCK_PADDING = 5;
+
 export const TITLE_HEIGHT = 28;
 export const LABEL_PADDING = 5;
+
 /** Label at the right end of the block with hot events. */
 export const HOT_MARK = "hot";
+
 const INDENT = 12;
 const NO_ROWS: readonly Row[] = [];
 
 export function stateContent(state: DrawnState, maxWidth: number, coverage: Coverage): Content {
   const blocks = blocksOf(state, maxWidth, coverage).filter(({ rows }) => rows.length > 0);
-  const beside = {
+
+  // The room that is needed to the right of each kind of block.
+  const extraWidth = {
     title: state.kind === "final" ? END_WIDTH : 0,
     description: 0,
     behaviour: 0,
     hot: HOT_WIDTH,
   };
+
   const widths = blocks.flatMap(({ kind, rows }) =>
-    rows.map(({ line }) => lineWidth(line) + beside[kind]),
+    rows.map(({ line }) => lineWidth(line) + extraWidth[kind]),
   );
+
   return {
     blocks,
     width: Math.ceil(Math.max(...widths)) + 2 * BOX_PADDING,
@@ -67,8 +85,10 @@ export function blockHeight({ kind, rows }: Block): number {
 }
 
 const HOT_WIDTH = Math.ceil(widthOf(HOT_MARK, "hot")) + 12;
+
 /** Width for the bull's eye at the right end of a final state's title. */
 const END_WIDTH = 26;
+
 const lineWidth = ({ indent, width }: Line): number => indent + width;
 
 function blocksOf(state: DrawnState, maxWidth: number, coverage: Coverage): Block[] {
@@ -78,16 +98,18 @@ function blocksOf(state: DrawnState, maxWidth: number, coverage: Coverage): Bloc
     ...transitionRows(state.internal, maxWidth, coverage),
     ...wordRows("ignores", state.ignored, maxWidth),
   ];
-  const hot = state.hot.flatMap((it) =>
+
+  const hot = state.hot.flatMap((transition) =>
     rowsOf(
       [
-        { ...span("trigger", it.trigger), source: it.source },
-        span("handler", `→${NBSP}${it.handler}`),
+        { ...span("trigger", transition.trigger), source: transition.source },
+        span("handler", `→${NBSP}${transition.handler}`),
       ],
       maxWidth - HOT_WIDTH,
-      takenByAll([it], coverage),
+      takenByAll([transition], coverage),
     ),
   );
+
   const title = state.kind === "history" ? `${state.title} (history)` : state.title;
   return [
     { kind: "title", rows: rowsOf([span("title", title)], Number.POSITIVE_INFINITY) },
@@ -100,32 +122,35 @@ function blocksOf(state: DrawnState, maxWidth: number, coverage: Coverage): Bloc
   ];
 }
 
+/** Writes transitions as `EVENT [guard] / effects`, each followed by its description. */
 function transitionRows(
   transitions: readonly DrawnTransition[],
   maxWidth: number,
   coverage: Coverage,
 ): readonly Row[] {
-  return alike(transitions).flatMap((group) => {
+  return groupByBehaviour(transitions).flatMap((group) => {
     const [first] = group;
-    const { guard, effects, assigns, description, leaves, reenters } = first;
+    const { guard, effects, assigns, description, leaves, targetsItself } = first;
+
     const spans: Span[] = group.map((transition, index) =>
       triggerSpan(transition, index < group.length - 1 ? "," : ""),
     );
     if (guard !== "") spans.push(guardSpan(first));
     if (effects.length > 0) spans.push(span("effect", listed("/", effects)));
-    if (assigns.length > 0) spans.push(span("assignment", assigns.map(whole).join(", ")));
-    if (effects.length + assigns.length === 0 && !leaves && !reenters) {
+    if (assigns.length > 0) spans.push(span("assignment", assigns.map(unbroken).join(", ")));
+    if (effects.length + assigns.length === 0 && !leaves && !targetsItself) {
       spans.push(span("keyword", "ignored"));
     }
-    if (reenters) spans.push(span("keyword", "and enters again"));
+    if (targetsItself) spans.push(span("keyword", "and enters again"));
+
     return [
       ...rowsOf(spans, maxWidth, takenByAll(group, coverage)),
-      ...noteRows(description, maxWidth),
+      ...descriptionRows(description, maxWidth),
     ];
   });
 }
 
-/** Transitions shown together get the coverage of the one that was taken least. */
+/** Transitions that are shown together count as taken only by the checks that took them all. */
 function takenByAll(
   group: readonly DrawnTransition[],
   coverage: Coverage,
@@ -135,11 +160,21 @@ function takenByAll(
 }
 
 /** Groups transitions that differ only in their event. */
-function alike(transitions: readonly DrawnTransition[]): [DrawnTransition, ...DrawnTransition[]][] {
+function groupByBehaviour(
+  transitions: readonly DrawnTransition[],
+): [DrawnTransition, ...DrawnTransition[]][] {
   const groups = new Map<string, [DrawnTransition, ...DrawnTransition[]]>();
   for (const transition of transitions) {
-    const { guard, turn, effects, assigns, description, reenters } = transition;
-    const meaning = JSON.stringify([guard, turn, effects, assigns, description, reenters]);
+    const { guard, guardOrder, effects, assigns, description, targetsItself } = transition;
+    const meaning = JSON.stringify([
+      guard,
+      guardOrder,
+      effects,
+      assigns,
+      description,
+      targetsItself,
+    ]);
+
     const group = groups.get(meaning);
     if (group === undefined) {
       groups.set(meaning, [transition]);
@@ -153,22 +188,22 @@ function alike(transitions: readonly DrawnTransition[]): [DrawnTransition, ...Dr
 function triggerSpan({ trigger, source }: DrawnTransition, comma: string): Span {
   return trigger === ""
     ? span("keyword", `at${NBSP}once${comma}`)
-    : { ...span("trigger", whole(trigger) + comma), source };
+    : { ...span("trigger", unbroken(trigger) + comma), source };
 }
 
 /** "[2: mayReconnect]": the second guard to be evaluated. */
-function guardSpan({ guard, turn }: DrawnTransition): Span {
-  return span("guard", whole(turn === 0 ? `[${guard}]` : `[${turn}: ${guard}]`));
+function guardSpan({ guard, guardOrder }: DrawnTransition): Span {
+  return span("guard", unbroken(guardOrder === 0 ? `[${guard}]` : `[${guardOrder}: ${guard}]`));
 }
 
 /** Prevents line breaks. */
-function whole(text: string): string {
+function unbroken(text: string): string {
   return text.replaceAll(" ", NBSP);
 }
 
-function noteRows(note: string, maxWidth: number): readonly Row[] {
-  if (note === "") return NO_ROWS;
-  const rows = rowsOf([span("note", note)], maxWidth - INDENT, undefined, 0);
+function descriptionRows(description: string, maxWidth: number): readonly Row[] {
+  if (description === "") return NO_ROWS;
+  const rows = rowsOf([span("note", description)], maxWidth - INDENT, undefined, 0);
   return rows.map(({ line, taken }) => ({ line: { ...line, indent: INDENT }, taken }));
 }
 
@@ -185,7 +220,7 @@ function wordRows(word: string, events: readonly string[], maxWidth: number): re
 
 /** "/ a, b c": prevents line breaks after the slash and before an effect's constant. */
 function listed(mark: string, effects: readonly string[]): string {
-  return `${mark}${NBSP}${effects.map(whole).join(", ")}`;
+  return `${mark}${NBSP}${effects.map(unbroken).join(", ")}`;
 }
 
 function rowsOf(

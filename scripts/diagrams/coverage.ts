@@ -1,21 +1,25 @@
 /**
- * Marks for transitions that checks have or have not taken (`npm run chart-coverage`).
- * Without the data file, diagrams have no marks. Keys are "path EVENT#index", as in chart-model.ts.
+ * Reads the data of `npm run chart-coverage`, which says for each transition of a chart which kinds
+ * of checks have taken it. The diagrams show this as marks. A transition's key is "path
+ * EVENT#index": its state, its event, and its index among the alternatives.
  */
 import * as S from "effect/Schema";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { COVERAGE_SOURCES, type CoverageSource } from "../../src/web/viewer/atlas.ts";
 
+/** The coverage of one chart. */
 export interface Coverage {
-  /** What has taken the transition; undefined if there is no data. */
+  /** The kinds of checks that have taken the transition; undefined if there is no data. */
   taken(key: string): readonly CoverageSource[] | undefined;
 }
 
 const byChartAndTransition = <A>(value: S.Schema<A>) =>
   S.Record({ key: S.String, value: S.Record({ key: S.String, value }) });
 
+/** The schema of `COVERAGE_FILE`. */
 export const CoverageData = S.Struct({
   charts: byChartAndTransition(S.Array(S.Literal(...COVERAGE_SOURCES))),
+
   /** The reasons why nothing takes a transition. */
   unfired: byChartAndTransition(S.String),
 });

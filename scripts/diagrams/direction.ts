@@ -1,7 +1,7 @@
 /**
- * Determines which edges point down. Charts list their states in the order of a normal run, so
- * edges in that order point down; so do other edges, unless they would close a cycle. The remaining
- * edges point up.
+ * Decides which edges of a diagram point down. Charts list their states in the order of a normal
+ * run, so edges in that order point down; so do other edges, unless they would close a cycle. The
+ * remaining edges point up.
  */
 
 import { isWithin } from "../../src/web/viewer/atlas.ts";
@@ -19,6 +19,8 @@ export function backEdges(
   const initial = new Set(states.flatMap((state) => state.initial));
   const isForward = ({ from, to }: DrawnEdge): boolean =>
     (rank.get(from) ?? 0) < (rank.get(to) ?? 0);
+
+  // The edges that point down so far, which never form a cycle.
   const below = new Map<string, Set<string>>();
   const back = new Set<DrawnEdge>();
   const accept = (from: string, to: string): void => {
@@ -32,6 +34,7 @@ export function backEdges(
     // Nested boxes are laid out level by level, so only the siblings that the edge connects matter.
     const [from, to] = siblings(edge);
     if (from === to) continue;
+
     // Initial states are at the top.
     if (initial.has(to) || reaches(to, from)) {
       back.add(edge);
@@ -45,6 +48,7 @@ export function backEdges(
 /** The outermost ancestors of each end that do not contain the other end. */
 function siblings({ from, to }: DrawnEdge): readonly [string, string] {
   if (isWithin(from, to) || isWithin(to, from)) return ["", ""];
+
   const a = from.split(".");
   const b = to.split(".");
   let depth = 0;

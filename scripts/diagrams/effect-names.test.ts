@@ -40,6 +40,7 @@ test("assignments show the source of the new value if it is simple", () => {
     "voters ← …",
     "joined ← true",
   ]);
+
   const computed = ({ context }: Args) => ({
     from: context.epoch,
     voters: context.voters.slice(1, 2),
@@ -48,10 +49,12 @@ test("assignments show the source of the new value if it is simple", () => {
     "from ← context.epoch",
     "voters ← …",
   ]);
+
   const returned = ({ context }: Args) => {
     const [epoch, ...voters] = context.voters;
     return { epoch, voters };
   };
   expect(assignments([{ ...assigned, assignment: returned }])).toEqual(["epoch ← …", "voters ← …"]);
+
   expect(assignments(["log.keep"])).toEqual([]);
 });

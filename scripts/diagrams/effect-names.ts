@@ -1,4 +1,7 @@
-/** Short texts for what the actions of a chart do. */
+/**
+ * Short texts for what the actions of a chart do, for the labels of its diagram. An action either
+ * emits an effect, such as sending a packet, or assigns to the chart's context.
+ */
 
 import { isEffect } from "../../spec/chart-actions.ts";
 import { actionType } from "../../src/common/charts/hot-table.ts";
@@ -10,9 +13,12 @@ import { actionType } from "../../src/common/charts/hot-table.ts";
 export function effectNames(action: unknown): string[] {
   const type = actionType(action);
   if (!isEffect(type)) return [];
+
+  // Computed params need a context and an event, for which placeholders stand in.
   const { params = {} } = action as { params?: object | Computed };
   const values =
     typeof params === "function" ? params({ context: anything(), event: anything() }) : params;
+
   // A constant, such as a packet's name, distinguishes several effects of the same type.
   const constants = Object.values(values).filter(
     (value) => value === -1 || (typeof value === "string" && /^[A-Z][A-Z_]+$/.test(value)),
@@ -35,19 +41,22 @@ export function assignments(actions: readonly unknown[]): string[] {
   return [...new Set(assigned)];
 }
 
+/** The text for one field. The source is named only if a function merely copies a property. */
 function fieldText([field, value]: [string, unknown]): string {
   if (typeof value !== "function") return `${field} ← ${JSON.stringify(value)}`;
+
   const source = /=> *((?:event|context)\.\w+)$/.exec(String(value));
   return `${field} ← ${source?.[1] ?? "…"}`;
 }
 
 /**
- * For an assignment of several fields by one function: those of the object that its source text
- * returns last.
+ * The texts for a function that assigns several fields. They are read from the last object literal
+ * that its source code returns.
  */
 function computedFields(assignment: Computed): string[] {
   const returned =
     [...String(assignment).matchAll(/(?:return|=> *\() *\{([^{}]*)\}/g)].at(-1)?.[1] ?? "";
+
   return returned
     .replaceAll(/\/\/.*/g, "")
     .replace(/,?\s*$/, "")
@@ -64,14 +73,14 @@ type Computed = (args: { context: unknown; event: unknown }) => unknown;
  * number.
  */
 function anything(): unknown {
-  const stand: unknown = new Proxy(() => undefined, {
+  const placeholder: unknown = new Proxy(() => undefined, {
     get: (_, key) => {
       if (key === Symbol.toPrimitive) return () => 0;
       if (key === Symbol.iterator) return [][Symbol.iterator];
-      return stand;
+      return placeholder;
     },
-    apply: () => stand,
+    apply: () => placeholder,
     has: () => true,
   });
-  return stand;
+  return placeholder;
 }

@@ -1,6 +1,6 @@
 /**
- * ELK's layouts, cached on disk: all charts take it a quarter of a minute, and the build needs them
- * after each change.
+ * Runs ELK, the Eclipse Layout Kernel, for the detailed diagrams. Its layouts are cached on disk,
+ * because they are slow to compute and most charts are unchanged from one run to the next.
  */
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
@@ -9,16 +9,21 @@ import ELK from "elkjs/lib/elk.bundled.js";
 import type { ElkNode, LayoutOptions } from "elkjs/lib/elk-api.js";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 
-/** npm removes it with this version of ELK. */
+/** The cache is inside ELK's package, so that npm removes it together with this version of ELK. */
 const CACHE = inCheckout("node_modules/elkjs/.layouts");
 
+// elkjs is a CommonJS module with a default export, which Node wraps in a module object.
 const elk = new ELK.default();
 
+/** Returns the graph with positions for its nodes, edges and labels. */
 export async function layOut(graph: ElkNode, layoutOptions: LayoutOptions): Promise<ElkNode> {
-  const question = JSON.stringify([graph, layoutOptions]);
-  const file = join(CACHE, createHash("sha256").update(question).digest("hex"));
+  const input = JSON.stringify([graph, layoutOptions]);
+  const file = join(CACHE, createHash("sha256").update(input).digest("hex"));
   if (existsSync(file)) return JSON.parse(readFileSync(file, "utf8")) as ElkNode;
+
   const placed = await elk.layout(graph, { layoutOptions });
+
+  // The file appears atomically, because another process may be drawing the same chart.
   mkdirSync(CACHE, { recursive: true });
   writeFileSync(`${file}.${process.pid}`, JSON.stringify(placed), { flush: true });
   renameSync(`${file}.${process.pid}`, file);

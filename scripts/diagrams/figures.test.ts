@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { drawnChart } from "./chart-model.ts";
 import { backEdges } from "./direction.ts";
-import { closing, stateAt, waysToClose } from "./figures.ts";
+import { stateAt, waysToClose, withClosedStates } from "./figures.ts";
 import { legendMachine } from "./legend.ts";
 
 const chart = drawnChart(legendMachine, {});
@@ -9,7 +9,7 @@ const arrows = ({ edges }: { edges: readonly { from: string; to: string }[] }) =
   edges.map(({ from, to }) => `${from || "*"} → ${to}`).sort();
 
 test("a figure of the whole chart shows every edge", () => {
-  expect(arrows(closing(chart, []))).toEqual([
+  expect(arrows(withClosedStates(chart, []))).toEqual([
     "* → end",
     "beginning → end",
     "beginning → nested",
@@ -19,7 +19,7 @@ test("a figure of the whole chart shows every edge", () => {
 });
 
 test("a closed state has the outgoing transitions of its inner states", () => {
-  const figure = closing(chart, ["nested"]);
+  const figure = withClosedStates(chart, ["nested"]);
   expect(arrows(figure)).toEqual([
     "* → end",
     "beginning → end",

@@ -1,4 +1,7 @@
-/** What a picture shows of a chart: some states are closed, so that their inside is not seen. */
+/**
+ * Operations on a figure, which is the part of a chart that one picture shows. A figure may have
+ * closed states, whose children are hidden. A state's path is dotted, as in "leading.broadcast".
+ */
 import { isWithin } from "../../src/web/viewer/atlas.ts";
 import type { DrawnChart, DrawnEdge, DrawnState } from "./chart-model.ts";
 
@@ -6,11 +9,12 @@ import type { DrawnChart, DrawnEdge, DrawnState } from "./chart-model.ts";
  * The chart without the children of `closed` states. Their arrows begin and end at the closed state
  * instead.
  */
-export function closing(chart: DrawnChart, closed: readonly string[]): DrawnChart {
+export function withClosedStates(chart: DrawnChart, closed: readonly string[]): DrawnChart {
   const shown = (state: DrawnState): DrawnState =>
     closed.includes(state.path)
       ? { ...state, children: [], initial: [], isClosed: true }
       : { ...state, children: state.children.map(shown) };
+
   const outermostFirst = [...closed].sort((a, b) => a.length - b.length);
   const visible = (path: string): string =>
     outermostFirst.find((around) => isWithin(path, around)) ?? path;
@@ -19,11 +23,12 @@ export function closing(chart: DrawnChart, closed: readonly string[]): DrawnChar
     from: visible(edge.from),
     to: visible(edge.to),
   }));
-  return { ...chart, root: shown(chart.root), edges: merged(edges) };
+
+  return { ...chart, root: shown(chart.root), edges: mergeEdges(edges) };
 }
 
-/** One arrow for each pair of different states. */
-export function merged(edges: readonly DrawnEdge[]): DrawnEdge[] {
+/** Merges the edges into one for each pair of different states. */
+export function mergeEdges(edges: readonly DrawnEdge[]): DrawnEdge[] {
   const byEnds = new Map<string, DrawnEdge>();
   for (const edge of edges.filter(({ from, to }) => from !== to)) {
     const key = `${edge.from} ${edge.to}`;
@@ -36,19 +41,22 @@ export function merged(edges: readonly DrawnEdge[]): DrawnEdge[] {
 }
 
 /**
- * Each way to close states below `state`, as the paths of the closed ones that are seen. The first
- * closes none.
+ * Lists every combination of open and closed states below a state. A combination has the paths of
+ * the outermost closed states. The first combination closes none.
  */
 export function waysToClose({ children }: DrawnState): string[][] {
-  return children
-    .filter((child) => child.children.length > 0)
-    .map((child) => [...waysToClose(child), [child.path]])
-    .reduce<string[][]>(
-      (ways, own) => ways.flatMap((way) => own.map((more) => [...way, ...more])),
-      [[]],
-    );
+  let combinations: string[][] = [[]];
+  for (const child of children) {
+    if (child.children.length === 0) continue;
+
+    // The child is either open, with any combination inside it, or closed.
+    const choices = [...waysToClose(child), [child.path]];
+    combinations = combinations.flatMap((paths) => choices.map((choice) => [...paths, ...choice]));
+  }
+  return combinations;
 }
 
+/** The state and all its descendants, parents before their children. */
 export function statesIn(state: DrawnState): DrawnState[] {
   return [state, ...state.children.flatMap(statesIn)];
 }

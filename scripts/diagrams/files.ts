@@ -1,6 +1,9 @@
 /**
- * The generated files: an overview and a detailed picture of each view, the data of the viewer, and
- * a page with it. The output depends only on the sources and the coverage data.
+ * Generates all files of `npm run diagrams`. A view is a chart, or one role of the peer chart; each
+ * gets an overview and a detailed picture. Each chart is also exported for other tools, and one
+ * page has the interactive viewer, whose data is called the atlas.
+ *
+ * The output depends only on the sources and the coverage data.
  */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -35,12 +38,12 @@ import { figureOfView, VIEWS } from "./views.ts";
 export const COMMITTED = { directory: inCheckout("docs/charts"), files: /\.(svg|md)$/ };
 
 export interface DrawnFiles {
-  /**
-   * By the name of the view: the layouts of the viewer, which begin with the overview, and the one
-   * with everything.
-   */
+  /** By the name of the view: the layouts of the viewer, of which the first is the overview. */
   readonly layouts: ReadonlyMap<string, readonly Placed[]>;
+
+  /** By the name of the view: the layout of the detailed picture. */
   readonly details: ReadonlyMap<string, Placed>;
+
   /** Content by file name. */
   readonly files: ReadonlyMap<string, string>;
 }
@@ -49,21 +52,23 @@ export interface DrawnFiles {
 export async function drawnAtlas(data = readJsonFile(CoverageData, COVERAGE_FILE)) {
   const places = new SpecPlaces();
   const described = charts.map((chart) => atlasChart(chart, places, data));
+
   const layouts = new Map<string, readonly Placed[]>();
   const views: View[] = [];
   for (const view of VIEWS) {
     const { name, title, chart, role } = view;
-    const placed = await placeView(
-      figureOfView(view, true),
+    const standsBeside = MESSAGES.some(([from]) => from === name);
+    const placed = await placeView(figureOfView(view, { isOverview: true }), {
       role,
-      MESSAGES.some(([from]) => from === name),
-    );
-    const drawn = placed.map((each) =>
-      atlasLayout(each, described[charts.indexOf(chart)] as Chart),
+      standsBeside,
+    });
+    const drawn = placed.map((layout) =>
+      atlasLayout(layout, described[charts.indexOf(chart)] as Chart),
     );
     views.push({ name, title, group: chart.role, chart: chart.machine.id, role, layouts: drawn });
     layouts.set(name, placed);
   }
+
   const atlas: StoredAtlas = {
     charts: described,
     views,
@@ -73,29 +78,36 @@ export async function drawnAtlas(data = readJsonFile(CoverageData, COVERAGE_FILE
   return { atlas, layouts };
 }
 
+/** Draws everything in memory. */
 export async function drawnFiles(coverageFile = COVERAGE_FILE): Promise<DrawnFiles> {
   const data = readJsonFile(CoverageData, coverageFile);
   const { atlas, layouts } = await drawnAtlas(data);
   const files = new Map<string, string>();
+
   for (const { name, layouts } of atlas.views) {
     files.set(`${name}.svg`, overviewSvg(layouts[0]!, name));
   }
+
   for (const { machine, sources } of charts) {
     const drawn = drawnChart(machine, sources);
     files.set(`${machine.id}.machine.js`, statelySource(drawn));
     files.set(`${machine.id}.mmd`, mermaidSource(drawn));
     files.set(`${machine.id}.scxml`, scxmlSource(drawn));
   }
+
   const details = new Map<string, Placed>();
   for (const view of VIEWS) {
     const { name, chart } = view;
-    const detail = await place(figureOfView(view, false), coverageOf(data, chart.machine.id));
+    const figure = figureOfView(view, { isOverview: false });
+    const detail = await place(figure, coverageOf(data, chart.machine.id));
     details.set(name, detail);
     files.set(`${name}.detail.svg`, detailSvg(detail, name, name));
   }
+
   const legend = await place(drawnChart(legendMachine, legendSources), NO_COVERAGE);
   details.set(legendMachine.id, legend);
   files.set(`${legendMachine.id}.svg`, detailSvg(legend, "How to read the details"));
+
   files.set("README.md", gallery());
   const script = await bundle(inCheckout("src/web/charts/main.tsx"));
   const style = stylesOf("player/style.css", "charts/style.css");
@@ -103,6 +115,7 @@ export async function drawnFiles(coverageFile = COVERAGE_FILE): Promise<DrawnFil
     "index.html",
     viewerDocument({ title: "Zoetrope: the charts", style, ...script }, atlas),
   );
+
   return { layouts, details, files };
 }
 

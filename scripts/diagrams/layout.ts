@@ -1,3 +1,8 @@
+/**
+ * Lays out the detailed picture of a chart with ELK, the Eclipse Layout Kernel. It turns states
+ * into nested nodes with the size of their text, and reads back where ELK has placed the boxes,
+ * lines and labels. All coordinates are in px, from the top left corner of the picture.
+ */
 import type { ElkExtendedEdge, ElkNode, ElkPoint } from "elkjs/lib/elk-api.js";
 import { isWithin } from "../../src/web/viewer/atlas.ts";
 import { ANYWHERE } from "../../src/web/viewer/picture.tsx";
@@ -28,26 +33,29 @@ export interface PlacedEdge {
   readonly label: (Rect & { readonly content: Content }) | undefined;
 }
 
+/** A finished layout. The overviews (overview.ts) have the same shape. */
 export interface Placed {
   readonly width: number;
   readonly height: number;
   readonly states: readonly PlacedState[];
+
   /** The dots that point to initial states. */
   readonly dots: readonly Rect[];
+
   /**
    * Start points of transitions from a state to its own descendants, which apply in any of its
    * states.
    */
   readonly anywhere: readonly Rect[];
+
   readonly edges: readonly PlacedEdge[];
 }
 
 /** Maximum widths of text in px. */
 const WIDTHS = { box: 240, label: 200 };
 
-const DOT = 14;
+const DOT_SIZE = 14;
 const MARGIN = 16;
-// elkjs is a CommonJS module with a default export, which Node wraps in a module object.
 
 const OPTIONS: Readonly<Record<string, string>> = {
   "elk.algorithm": "layered",
@@ -80,6 +88,7 @@ export async function place(figure: DrawnChart, coverage: Coverage): Promise<Pla
   return arrange(figure, coverage, (path) => Math.max(WIDTHS.box, room.get(path) ?? 0));
 }
 
+/** @param headerWidth gives the width to which the heading of a box with children is wrapped */
 async function arrange(
   figure: DrawnChart,
   coverage: Coverage,
@@ -104,6 +113,7 @@ async function arrange(
       edges.push(initialEdge(state.path, target));
     }
     children.push(...state.children.map((child) => nodeOf(child, depth + 1)));
+
     return {
       id,
       children,
@@ -125,12 +135,13 @@ async function arrange(
     const content = labelContent(edge, WIDTHS.label, coverage);
     const source = isInward(edge) ? `anywhere ${edge.from}` : `state ${edge.from}`;
     const target = `state ${edge.to}`;
+
     // ELK decides about directions only if there are cycles. Edges that point up are passed in
     // reverse, so that there are none.
-    const turned = back.has(edge);
-    labels.set(`edge ${index}`, { edge, content, turned });
+    const isReversed = back.has(edge);
+    labels.set(`edge ${index}`, { edge, content, isReversed });
     edges.push(
-      turned
+      isReversed
         ? labelledEdge(index, target, source, content)
         : labelledEdge(index, source, target, content),
     );
@@ -145,6 +156,7 @@ function isInward({ from, to }: DrawnEdge): boolean {
   return from !== to && isWithin(to, from);
 }
 
+/** Puts a node into the top layer of its box. */
 const FIRST = { "elk.layered.layering.layerConstraint": "FIRST" };
 
 function anywhereNode(path: string): ElkNode {
@@ -157,7 +169,7 @@ function anywhereNode(path: string): ElkNode {
 }
 
 function dotNode(path: string): ElkNode {
-  return { id: `dot ${path}`, width: DOT, height: DOT, layoutOptions: FIRST };
+  return { id: `dot ${path}`, width: DOT_SIZE, height: DOT_SIZE, layoutOptions: FIRST };
 }
 
 function initialEdge(path: string, target: string): ElkExtendedEdge {
@@ -188,17 +200,20 @@ function labelledEdge(
 interface DrawnLabel {
   readonly edge: DrawnEdge;
   readonly content: Content;
+
   /** Whether the edge was passed to ELK from target to source. */
-  readonly turned: boolean;
+  readonly isReversed: boolean;
 }
 
 type States = ReadonlyMap<string, { state: DrawnState; depth: number; content: Content }>;
 type Labels = ReadonlyMap<string, DrawnLabel>;
 
+/** Reads ELK's result. The ids of its nodes and edges say what each of them stands for. */
 function collect(graph: ElkNode, states: States, labels: Labels): Placed {
   const placed: PlacedState[] = [];
   const dots: Rect[] = [];
   const anywhere: Rect[] = [];
+
   const visit = (node: ElkNode): void => {
     const rect = rectOf(node);
     const known = states.get(node.id);
@@ -212,6 +227,7 @@ function collect(graph: ElkNode, states: States, labels: Labels): Placed {
     for (const child of node.children ?? []) visit(child);
   };
   for (const child of graph.children ?? []) visit(child);
+
   return {
     width: Math.ceil(graph.width ?? 0),
     height: Math.ceil(graph.height ?? 0),
@@ -228,11 +244,12 @@ function placedEdge(edge: ElkExtendedEdge, labels: Labels): PlacedEdge {
     ...(bendPoints ?? []),
     endPoint,
   ]);
+
   const drawn = labels.get(edge.id);
   const [label] = edge.labels ?? [];
   return {
     edge: drawn?.edge,
-    points: drawn?.turned ? points.reverse() : points,
+    points: drawn?.isReversed ? points.reverse() : points,
     label:
       drawn === undefined || label === undefined
         ? undefined

@@ -1,4 +1,8 @@
-/** A chart that explains the notation, drawn like the others. */
+/**
+ * The legend of the detailed diagrams (how-to-read.svg). It is a small chart that never runs, whose
+ * names and descriptions explain the notation. It is drawn by the same code as the real charts, so
+ * it always looks like them.
+ */
 import { assign, setup } from "xstate";
 import { chartActions, hot } from "../../spec/chart-actions.ts";
 import type { Sources } from "./chart-model.ts";
@@ -12,6 +16,7 @@ type Effect = {
     | "effect.onTheWay";
 };
 
+/** Where each event comes from, which decides its colour. */
 export const legendSources: Sources = {
   EVENT: "wire",
   OTHER: "disk",

@@ -1,13 +1,16 @@
-/** Finds what would make a figure hard to read: overlaps, truncated text, lines through words. */
+/**
+ * Finds what would make the layout of a chart hard to read: overlaps, truncated text, lines through
+ * words. The overviews use it to choose among layouts, and a test to check all pictures.
+ */
 import type { ElkPoint } from "elkjs/lib/elk-api.js";
 import type { Placed, PlacedEdge, PlacedState, Rect } from "./layout.ts";
 
-/** One sentence per problem. */
-export function flaws(placed: Placed): string[] {
+/** Differences of sizes below this many px are due to rounding. */
+const TOLERANCE = 0.01;
+
+/** Returns one sentence for each problem. */
+export function findFlaws(placed: Placed): string[] {
   const found: string[] = [];
-  const note = (flawed: boolean, sentence: string) => {
-    if (flawed) found.push(sentence);
-  };
   const boxes = placed.states.filter(({ state }) => state.children.length === 0);
   const labels = placed.edges.flatMap((edge) =>
     edge.label === undefined ? [] : [{ ...edge.label, edge }],
@@ -20,39 +23,41 @@ export function flaws(placed: Placed): string[] {
 
   for (const [i, a] of solid.entries()) {
     for (const b of solid.slice(i + 1)) {
-      note(overlap(a.rect, b.rect), `${a.name} overlaps ${b.name}`);
+      if (overlap(a.rect, b.rect)) found.push(`${a.name} overlaps ${b.name}`);
     }
   }
-  for (const state of placed.states) {
-    note(
-      state.content.width > state.width + 0.01,
-      `the text of ${state.state.path} is wider than its box`,
-    );
-    note(
-      state.content.height > state.height + 0.01,
-      `the text of ${state.state.path} is higher than its box`,
-    );
-    for (const inner of placed.states.filter((it) => isChild(state, it))) {
-      note(
-        !holds(state, inner),
-        `${inner.state.path} leaves the box around it, or covers its heading`,
-      );
+
+  for (const box of placed.states) {
+    const { state, content, width, height } = box;
+    if (content.width > width + TOLERANCE) {
+      found.push(`the text of ${state.path} is wider than its box`);
+    }
+    if (content.height > height + TOLERANCE) {
+      found.push(`the text of ${state.path} is higher than its box`);
+    }
+
+    for (const inner of placed.states.filter((other) => isChild(box, other))) {
+      if (!holds(box, inner)) {
+        found.push(`${inner.state.path} leaves the box around it, or covers its heading`);
+      }
     }
   }
+
   for (const { content, edge, width, height } of labels) {
-    note(
-      content.width > width + 0.01 || content.height > height + 0.01,
-      `the label of ${nameOf(edge)} is cut`,
-    );
+    const isCut = content.width > width + TOLERANCE || content.height > height + TOLERANCE;
+    if (isCut) found.push(`the label of ${nameOf(edge)} is cut`);
   }
+
   for (const edge of placed.edges) {
-    note(edge.points.length < 2, `${nameOf(edge)} has no line`);
+    if (edge.points.length < 2) found.push(`${nameOf(edge)} has no line`);
+
     const others = [...boxes, ...labels.filter((label) => label.edge !== edge)];
     for (const other of others) {
       const name = "state" in other ? other.state.path : `the label of ${nameOf(other.edge)}`;
-      note(crosses(edge.points, other), `${nameOf(edge)} runs through ${name}`);
+      if (crosses(edge.points, other)) found.push(`${nameOf(edge)} runs through ${name}`);
     }
   }
+
   return found;
 }
 
@@ -64,6 +69,7 @@ function isChild({ state }: PlacedState, inner: PlacedState): boolean {
   return state.children.some(({ path }) => path === inner.state.path);
 }
 
+/** Whether the rectangle lies within the box, below its heading. */
 function holds(outer: PlacedState, inner: Rect): boolean {
   return (
     inner.x >= outer.x &&

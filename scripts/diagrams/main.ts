@@ -1,4 +1,7 @@
-/** `npm run diagrams`: draws every chart of spec/charts.ts. */
+/**
+ * `npm run diagrams`: draws every chart of spec/charts.ts. All files go to build/charts, and the
+ * pictures, which are committed, also to docs/charts.
+ */
 import { pathToFileURL } from "node:url";
 import { commandLine, runTool } from "../../src/cli/command-line.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
@@ -17,6 +20,7 @@ await runTool(command, async () => {
     COMMITTED.directory,
     [...files].filter(([name]) => COMMITTED.files.test(name)),
   );
+
   console.log(`open ${pathToFileURL(inCheckout("build/charts/index.html"))}`);
   return 0;
 });

@@ -1,19 +1,24 @@
 /**
- * Which effects and handlers of a leader, its learner handler and a follower cause events in one of
- * the others. The viewer marks them when the three stand side by side. Cores in
- * src/server/replication make these connections.
+ * What the diagrams show about Zab but cannot read from the charts, because it happens in the code
+ * of src/server/replication. These tables are kept by hand.
  */
 import type { Message } from "../../src/web/viewer/atlas.ts";
 
+/** `caused` maps an effect or handler of the view `from` to the events that it causes in `to`. */
 const between = (
   from: string,
   to: string,
   caused: Readonly<Record<string, readonly string[]>>,
 ): Message[] => Object.entries(caused).map(([effect, events]) => [from, effect, to, events]);
 
+/** Packets that arrive as the event of the same name. */
 const packets = (...names: readonly string[]) =>
   Object.fromEntries(names.map((name) => [`packet.send ${name}`, [name]]));
 
+/**
+ * Which effects and handlers of a leader, its learner handler and a follower cause events in one of
+ * the others. The viewer marks them when the three stand side by side.
+ */
 export const MESSAGES: readonly Message[] = [
   ...between("follower", "learner-handler", {
     ...packets("FOLLOWERINFO", "ACKEPOCH", "ACK"),

@@ -1,4 +1,7 @@
-/** An overview as a self-contained SVG file, light or dark as the reader's system prefers. */
+/**
+ * Renders the overview of a chart as a self-contained SVG file, with the component that the web
+ * viewer uses. The picture is light or dark, as the reader's system prefers.
+ */
 import { renderToString } from "preact-render-to-string";
 import type { Layout } from "../../src/web/viewer/atlas.ts";
 import { PICTURE_STYLE, Picture } from "../../src/web/viewer/picture.tsx";
@@ -20,5 +23,6 @@ export function overviewSvg(layout: Layout, title: string): string {
       <Picture layout={layout} />
     </svg>
   );
+
   return `${inLines(renderToString(picture))}\n`;
 }

@@ -1,6 +1,9 @@
 /**
- * Lays a chart out, so that every arrow begins and ends at its own states. It tries several
- * arrangements.
+ * Lays out the overview of a chart, its simplified picture, with ELK (the Eclipse Layout Kernel).
+ * It tries several arrangements, and takes the first that fits a page and is legible.
+ *
+ * The web viewer can close a box to hide the states inside, and it cannot run ELK. So there is also
+ * a layout for each combination of closed boxes.
  */
 import ELK from "elkjs/lib/elk.bundled.js";
 import type { ElkExtendedEdge, ElkNode } from "elkjs/lib/elk-api.js";
@@ -9,21 +12,24 @@ import { ANYWHERE, BOX_HEIGHT } from "../../src/web/viewer/picture.tsx";
 import type { DrawnChart, DrawnEdge, DrawnState } from "./chart-model.ts";
 import type { Content } from "./content.ts";
 import { backEdges } from "./direction.ts";
-import { closing, merged, stateAt, statesIn, waysToClose } from "./figures.ts";
+import { mergeEdges, stateAt, statesIn, waysToClose, withClosedStates } from "./figures.ts";
 import { labelOf, textOf, type Wording } from "./labels.ts";
 import type { Placed, PlacedEdge, PlacedState, Rect } from "./layout.ts";
-import { flaws } from "./legible.ts";
+import { findFlaws } from "./legible.ts";
 import { widthOf } from "./text.ts";
 
 const PAGE_WIDTH = 1100;
 
 interface Arrangement {
   readonly direction: "DOWN" | "RIGHT";
+
   /** Widest label in px. Longer names of events are broken after an underscore. */
   readonly label: number;
+
   readonly wording: Wording;
 }
 
+/** The arrangements with guards and actions, in the order in which they are tried. */
 const FULL: readonly Arrangement[] = [
   { direction: "RIGHT", label: 190, wording: "actions" },
   { direction: "DOWN", label: 200, wording: "actions" },
@@ -53,33 +59,42 @@ const SPACING = {
   "elk.layered.nodePlacement.strategy": "NETWORK_SIMPLEX",
 };
 
+interface ViewOptions {
+  /** The path of the state that always stays open; "" if there is none. */
+  readonly role: string;
+
+  /** Whether the viewer also shows the chart beside others. */
+  readonly standsBeside: boolean;
+}
+
 /**
- * The overview, which has all states and may be longer than a screen. Then, for the viewer, each
- * way to close boxes.
- * @param role path of the state that stays open; "" if there is none
- * @param standsBeside whether the viewer also shows it beside other charts
+ * Returns the overview, which has all states and may be longer than a screen. It is followed by the
+ * viewer's layouts for each way to close boxes.
  */
 export async function placeView(
   whole: DrawnChart,
-  role: string,
-  standsBeside: boolean,
+  { role, standsBeside }: ViewOptions,
 ): Promise<Placed[]> {
   const overview = await placeLegibly(whole, whole, FULL);
   const layouts = [overview];
   const isWide = standsBeside || role !== "" || overview.width > 4 * overview.height;
-  // States stay near their places when a box is closed.
-  const alike = overview.height > overview.width / 2 ? FULL.slice(1) : FULL;
+
+  // A tall overview is not first tried from left to right, so that states stay near their places
+  // when a box is closed.
+  const similar = overview.height > overview.width / 2 ? FULL.slice(1) : FULL;
+
   for (const closed of waysToClose(stateAt(whole.root, role))) {
-    const figure = closing(whole, closed);
-    if (closed.length > 0) layouts.push(await placeLegibly(figure, whole, alike));
+    const figure = withClosedStates(whole, closed);
+    if (closed.length > 0) layouts.push(await placeLegibly(figure, whole, similar));
     if (isWide) layouts.push(await placeLegibly(figure, whole, NARROW));
   }
   return layouts;
 }
 
 /**
- * The first that fits a page, or the narrowest. The build must not fail for the sake of a picture:
- * a test reports flaws.
+ * Returns the first layout that fits a page and has no flaws. Otherwise it returns the narrowest of
+ * those with the fewest flaws: the build must not fail for the sake of a picture, and a test
+ * reports flaws.
  */
 async function placeLegibly(
   figure: DrawnChart,
@@ -89,28 +104,31 @@ async function placeLegibly(
   const tried: Placed[] = [];
   for (const arrangement of arrangements) {
     const placed = await arrange(figure, whole, arrangement);
-    if (placed.width <= PAGE_WIDTH && flaws(placed).length === 0) return placed;
+    if (placed.width <= PAGE_WIDTH && findFlaws(placed).length === 0) return placed;
     tried.push(placed);
   }
-  return tried.sort((a, b) => flaws(a).length - flaws(b).length || a.width - b.width)[0]!;
+  return tried.sort((a, b) => findFlaws(a).length - findFlaws(b).length || a.width - b.width)[0]!;
 }
 
+/** @param whole the chart of which `figure` may hide some states */
 async function arrange(
   figure: DrawnChart,
   whole: DrawnChart,
   { direction, label, wording }: Arrangement,
 ): Promise<Placed> {
   const all = statesIn(figure.root);
-  const shown = merged(figure.edges.map((edge) => toInitial(figure, edge)));
+  const shown = mergeEdges(figure.edges.map((edge) => toInitial(figure, edge)));
   const back = backEdges(shown, all);
   const nodes = new Map<string, ElkNode & { children: ElkNode[]; edges: ElkExtendedEdge[] }>();
   const drawn = new Map<string, { readonly edge: DrawnEdge; readonly content: Content }>();
-  const marker = (id: string, width: number, height: number): ElkNode => ({ id, width, height });
+  const leafNode = (id: string, width: number, height: number): ElkNode => ({ id, width, height });
 
   const nodeOf = (state: DrawnState, depth: number): ElkNode => {
     const { width, height } = textOf(state, wording);
-    if (state.children.length === 0) return marker(`state ${state.path}`, width, height);
-    const [top, side] = depth === 0 ? [4, 4] : [BOX_HEIGHT + 2, 7];
+    if (state.children.length === 0) return leafNode(`state ${state.path}`, width, height);
+
+    const top = depth === 0 ? 4 : BOX_HEIGHT + 2;
+    const side = depth === 0 ? 4 : 7;
     const node = {
       id: `state ${state.path}`,
       children: [] as ElkNode[],
@@ -125,8 +143,11 @@ async function arrange(
       },
     };
     nodes.set(state.path, node);
+
+    // Beside its children, a box has a dot that points to the initial state, and a marker at which
+    // the transitions begin that apply anywhere in the box.
     for (const target of state.initial) {
-      node.children.push(marker(`dot ${state.path}`, 8, 8));
+      node.children.push(leafNode(`dot ${state.path}`, 8, 8));
       node.edges.push({
         id: `initial ${state.path}`,
         sources: [`dot ${state.path}`],
@@ -135,9 +156,10 @@ async function arrange(
     }
     if (shown.some((edge) => isInward(edge) && edge.from === state.path)) {
       node.children.push(
-        marker(`anywhere ${state.path}`, Math.ceil(widthOf(ANYWHERE, "note")) + 14, 20),
+        leafNode(`anywhere ${state.path}`, Math.ceil(widthOf(ANYWHERE, "note")) + 14, 20),
       );
     }
+
     node.children.push(...state.children.map((child) => nodeOf(child, depth + 1)));
     return node;
   };
@@ -145,8 +167,11 @@ async function arrange(
 
   for (const [index, edge] of shown.entries()) {
     const content = labelOf(whole, edge, label, wording);
+
+    // Edges that point up are passed to ELK in reverse, so that its graph has no cycles.
     const ends = [`${isInward(edge) ? "anywhere" : "state"} ${edge.from}`, `state ${edge.to}`];
     const [source, target] = back.has(edge) ? ends.reverse() : ends;
+
     const layoutOptions = { "elk.edgeLabels.inline": "true", "elk.edgeLabels.placement": "CENTER" };
     const labels = [
       {
@@ -157,6 +182,7 @@ async function arrange(
         layoutOptions,
       },
     ];
+
     drawn.set(`edge ${index}`, { edge, content });
     nodes
       .get(commonParent(edge))
@@ -170,6 +196,7 @@ async function arrange(
   };
   const graph: ElkNode = await elk.layout(root, { layoutOptions });
 
+  // The ids of ELK's nodes and edges say what each of them stands for.
   const states: PlacedState[] = [];
   const edges: PlacedEdge[] = [];
   const dots: Rect[] = [];
@@ -177,16 +204,18 @@ async function arrange(
   const visit = (node: ElkNode, depth: number): void => {
     const state = all.find(({ path }) => node.id === `state ${path}`);
     if (state === undefined) {
-      (node.id.startsWith("dot") ? dots : anywhere).push(rectOf(node));
+      const markers = node.id.startsWith("dot") ? dots : anywhere;
+      markers.push(rectOf(node));
     } else if (depth > 0) {
       states.push({ ...rectOf(node), state, depth, content: textOf(state, wording) });
     }
+
     for (const { id, sections = [], labels: [label] = [] } of node.edges ?? []) {
       const known = drawn.get(id);
-      const points = sections.flatMap((it) => [
-        it.startPoint,
-        ...(it.bendPoints ?? []),
-        it.endPoint,
+      const points = sections.flatMap(({ startPoint, bendPoints = [], endPoint }) => [
+        startPoint,
+        ...bendPoints,
+        endPoint,
       ]);
       edges.push({
         edge: known?.edge,
@@ -194,9 +223,11 @@ async function arrange(
         label: known && label && { ...rectOf(label), content: known.content },
       });
     }
+
     for (const child of node.children ?? []) visit(child, depth + 1);
   };
   visit(graph, 0);
+
   return {
     width: Math.ceil(graph.width ?? 0),
     height: Math.ceil(graph.height ?? 0),
@@ -211,6 +242,7 @@ function rectOf({ x = 0, y = 0, width = 0, height = 0 }: Partial<Rect>): Rect {
   return { x, y, width, height };
 }
 
+/** Whether the edge leads from a state to one of its own descendants. */
 function isInward({ from, to }: DrawnEdge): boolean {
   return isWithin(to, from);
 }
@@ -218,17 +250,14 @@ function isInward({ from, to }: DrawnEdge): boolean {
 /** The innermost state that contains both ends. */
 function commonParent(edge: DrawnEdge): string {
   if (isInward(edge)) return edge.from;
+
   const from = edge.from.split(".");
   const to = edge.to.split(".");
-  return from
-    .slice(
-      0,
-      from.findIndex((name, depth) => name !== to[depth]),
-    )
-    .join(".");
+  const firstDifference = from.findIndex((name, depth) => name !== to[depth]);
+  return from.slice(0, firstDifference).join(".");
 }
 
-/** An arrow to a state around its source leads to where that state begins. */
+/** An arrow to an ancestor of its source is drawn to that ancestor's initial state. */
 function toInitial(figure: DrawnChart, edge: DrawnEdge): DrawnEdge {
   const [initial] = stateAt(figure.root, edge.to).initial;
   return isWithin(edge.from, edge.to) && initial !== undefined

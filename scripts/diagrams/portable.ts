@@ -9,33 +9,40 @@ import type { DrawnChart, DrawnState, DrawnTransition } from "./chart-model.ts";
 /** A module that imports `createMachine` and contains the whole chart as plain data. */
 export function statelySource({ id, root, edges }: DrawnChart): string {
   const leaving = transitionsFrom(edges);
-  const nodeOf = (state: DrawnState): object => ({
-    ...(state.path === "" ? { id } : { id: idOf(id, state.path) }),
-    ...(state.description === "" ? {} : { description: state.description }),
-    ...(state.kind === "parallel" || state.kind === "final" ? { type: state.kind } : {}),
-    ...(state.initial[0] === undefined
-      ? {}
-      : { initial: keyOf(state.initial[0].slice(prefixOf(state).length)) }),
-    ...(state.entry.length === 0 ? {} : { entry: state.entry }),
-    ...(state.exit.length === 0 ? {} : { exit: state.exit }),
-    ...transitionsOf(state, leaving.get(state.path) ?? [], id),
-    ...(state.children.length === 0
-      ? {}
-      : {
-          states: Object.fromEntries(state.children.map((child) => [child.title, nodeOf(child)])),
-        }),
-  });
+  const configOf = (state: DrawnState): object => {
+    const { path, description, kind, initial, entry, exit, children } = state;
+
+    const config: Record<string, unknown> = { id: idOf(id, path) };
+    if (description !== "") config["description"] = description;
+    if (kind === "parallel" || kind === "final") config["type"] = kind;
+    if (initial[0] !== undefined) {
+      config["initial"] = keyOf(initial[0].slice(prefixOf(state).length));
+    }
+    if (entry.length > 0) config["entry"] = entry;
+    if (exit.length > 0) config["exit"] = exit;
+
+    Object.assign(config, transitionsOf(state, leaving.get(path) ?? [], id));
+    if (children.length > 0) {
+      config["states"] = Object.fromEntries(
+        children.map((child) => [child.title, configOf(child)]),
+      );
+    }
+    return config;
+  };
+
   return (
     `import { createMachine } from "xstate";\n\n` +
-    `export default createMachine(${JSON.stringify(nodeOf(root), null, 2)});\n`
+    `export default createMachine(${JSON.stringify(configOf(root), null, 2)});\n`
   );
 }
 
+/** A transition that leaves its state, with the path of its target. */
 interface Leaving {
   readonly to: string;
   readonly transition: DrawnTransition;
 }
 
+/** Groups the transitions of all edges by the path of their source. */
 function transitionsFrom(edges: DrawnChart["edges"]): ReadonlyMap<string, readonly Leaving[]> {
   const found = new Map<string, Leaving[]>();
   for (const { from, to, transitions } of edges) {
@@ -46,16 +53,19 @@ function transitionsFrom(edges: DrawnChart["edges"]): ReadonlyMap<string, readon
   return found;
 }
 
+/** The keys `on`, `after` and `always` of a state's configuration. */
 function transitionsOf(state: DrawnState, leaving: readonly Leaving[], id: string): object {
   const on: Record<string, object[]> = {};
   const after: Record<string, object[]> = {};
   const always: object[] = [];
+
   const add = ({ trigger, guard, effects }: DrawnTransition, target: string | null): void => {
     const drawn = {
       ...(target === null ? {} : { target: `#${idOf(id, target)}` }),
       ...(guard === "" || guard === "else" ? {} : { guard }),
       ...(effects.length === 0 ? {} : { actions: effects }),
     };
+
     const [, delay] = /^after (\w+)/.exec(trigger) ?? [];
     if (trigger === "") {
       always.push(drawn);
@@ -65,15 +75,16 @@ function transitionsOf(state: DrawnState, leaving: readonly Leaving[], id: strin
       append(after, delay, drawn);
     }
   };
-  // In the order in which their guards are evaluated.
-  for (const { to, transition } of [...leaving].sort(
-    (a, b) => a.transition.turn - b.transition.turn,
-  )) {
-    add(transition, to);
-  }
-  for (const transition of state.internal) add(transition, transition.reenters ? state.path : null);
+
+  // The transitions are added in the order in which their guards are evaluated.
+  const ordered = leaving.toSorted((a, b) => a.transition.guardOrder - b.transition.guardOrder);
+  for (const { to, transition } of ordered) add(transition, to);
+
+  for (const transition of state.internal)
+    add(transition, transition.targetsItself ? state.path : null);
   for (const { trigger, handler } of state.hot) append(on, trigger, { actions: [handler] });
   for (const event of state.ignored) on[event] ??= [{}];
+
   return {
     ...(Object.keys(on).length === 0 ? {} : { on }),
     ...(Object.keys(after).length === 0 ? {} : { after }),
@@ -85,66 +96,81 @@ function append(lists: Record<string, object[]>, key: string, transition: object
   lists[key] = [...(lists[key] ?? []), transition];
 }
 
+/** A Mermaid state diagram with the states and the transitions between them. */
 export function mermaidSource({ root, edges }: DrawnChart): string {
   const lines = ["stateDiagram-v2"];
+
   const write = (state: DrawnState, indent: string): void => {
-    for (const initial of state.initial) lines.push(`${indent}[*] --> ${plain(initial)}`);
+    for (const initial of state.initial) lines.push(`${indent}[*] --> ${withoutDots(initial)}`);
     for (const child of state.children) {
-      lines.push(`${indent}state "${child.title}" as ${plain(child.path)}`);
+      lines.push(`${indent}state "${child.title}" as ${withoutDots(child.path)}`);
       if (child.children.length === 0) {
-        if (child.kind === "final") lines.push(`${indent}${plain(child.path)} --> [*]`);
+        if (child.kind === "final") lines.push(`${indent}${withoutDots(child.path)} --> [*]`);
         continue;
       }
-      lines.push(`${indent}state ${plain(child.path)} {`);
+      lines.push(`${indent}state ${withoutDots(child.path)} {`);
       write(child, `${indent}  `);
       lines.push(`${indent}}`);
     }
   };
   write(root, "  ");
+
   for (const { from, to, transitions } of edges) {
     // Mermaid has no notation for transitions that apply in all states of the chart.
     if (from === "") continue;
-    lines.push(`  ${plain(from)} --> ${plain(to)}: ${transitions.map(label).join(", ")}`);
+    lines.push(
+      `  ${withoutDots(from)} --> ${withoutDots(to)}: ${transitions.map(label).join(", ")}`,
+    );
   }
   return `${lines.join("\n")}\n`;
 }
 
-/** https://www.w3.org/TR/scxml/ */
+/** A document in State Chart XML (https://www.w3.org/TR/scxml/). */
 export function scxmlSource({ id, root, edges }: DrawnChart): string {
   const leaving = transitionsFrom(edges);
+
   const element = (
     { path, kind, initial, children }: DrawnState,
     indent: string,
   ): ComponentChild => {
     const isRoot = path === "";
-    const name = isRoot ? "scxml" : kind === "parallel" || kind === "final" ? kind : "state";
-    const own = isRoot
+    const stateTag = kind === "parallel" || kind === "final" ? kind : "state";
+    const name = isRoot ? "scxml" : stateTag;
+    const attributes = isRoot
       ? { xmlns: "http://www.w3.org/2005/07/scxml", version: "1.0", name: id }
-      : { id: plain(path) };
+      : { id: withoutDots(path) };
+
     // The root of an SCXML document cannot have transitions.
     const transitions = (isRoot ? [] : (leaving.get(path) ?? [])).map(
       ({ to, transition: { trigger, guard } }) =>
         h("transition", {
           event: trigger || null,
           cond: guard === "else" ? null : guard || null,
-          target: plain(to),
+          target: withoutDots(to),
         }),
     );
+
     const inner = [...transitions, ...children.map((child) => element(child, `${indent}  `))];
     const lines = inner.map((child) => [`\n${indent}  `, child]);
-    return h(name, { ...own, initial: initial.map(plain).join(" ") || null }, lines, `\n${indent}`);
+    return h(
+      name,
+      { ...attributes, initial: initial.map(withoutDots).join(" ") || null },
+      lines,
+      `\n${indent}`,
+    );
   };
+
   return (
     `<?xml version="1.0" encoding="UTF-8"?>\n` +
     `${renderToString(h(Fragment, null, element(root, "")))}\n`
   );
 }
 
+/** The text of a transition in Mermaid, without colons. */
 function label({ trigger, guard }: DrawnTransition): string {
-  return `${trigger === "" ? "at once" : trigger}${guard === "" ? "" : ` [${guard}]`}`.replaceAll(
-    ":",
-    "",
-  );
+  const event = trigger === "" ? "at once" : trigger;
+  const text = guard === "" ? event : `${event} [${guard}]`;
+  return text.replaceAll(":", "");
 }
 
 function idOf(id: string, path: string): string {
@@ -160,6 +186,6 @@ function keyOf(path: string): string {
 }
 
 /** Names in Mermaid and SCXML cannot contain dots. */
-function plain(path: string): string {
+function withoutDots(path: string): string {
   return path.replaceAll(".", "_");
 }

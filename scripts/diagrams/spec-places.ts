@@ -1,15 +1,21 @@
 /**
- * Finds the lines of spec/ where a chart's states, transitions and guards are written. It follows
- * the configuration's syntax through constants, spreads and the functions that build states.
+ * Finds the lines of spec/ where a chart's states, transitions and guards are written, so that the
+ * web viewer can show their source. It parses the files with TypeScript, and follows a chart's
+ * configuration through constants, spreads and the functions that build states.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import ts from "typescript";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import type { Place } from "../../src/web/viewer/atlas.ts";
 
-/** @throws Error from each method if spec/ is written in a way that this cannot follow */
+/**
+ * Each method returns a place: a file with a first and a last line. `chart` is a chart's id, and
+ * `path` the dotted path of a state. The methods throw if spec/ is written in a way that they
+ * cannot follow.
+ */
 export class SpecPlaces {
   readonly #declarations: (ts.VariableDeclaration | ts.FunctionDeclaration)[] = [];
+
   /** The calls of `createMachine`. */
   readonly #machines: ts.CallExpression[] = [];
 
@@ -23,26 +29,21 @@ export class SpecPlaces {
       }
       ts.forEachChild(node, visit);
     };
-    for (const name of readdirSync(inCheckout("spec"), {
-      recursive: true,
-      encoding: "utf8",
-    }).sort()) {
+
+    const names = readdirSync(inCheckout("spec"), { recursive: true, encoding: "utf8" }).sort();
+    for (const name of names) {
       if (!/(?<!\.test)\.ts$/.test(name)) continue;
+
       const file = `spec/${name}`;
-      visit(
-        ts.createSourceFile(
-          file,
-          readFileSync(inCheckout(file), "utf8"),
-          ts.ScriptTarget.Latest,
-          true,
-        ),
-      );
+      const text = readFileSync(inCheckout(file), "utf8");
+      const setParentNodes = true;
+      visit(ts.createSourceFile(file, text, ts.ScriptTarget.Latest, setParentNodes));
     }
   }
 
   state(chart: string, path: string): Place {
     const written = this.#state(chart, path);
-    // A state that is only named here has its lines elsewhere.
+    // If the state is a constant or is built by a function, its lines are those of that definition.
     const literal = this.#literals(written)[0] as ts.Node;
     return placeOf(literal);
   }
@@ -59,17 +60,19 @@ export class SpecPlaces {
     return placeOf(element ?? written);
   }
 
+  /** The definition of a guard in the chart's `setup`, with its comment. */
   guard(chart: string, name: string): Place {
     const { expression: setup } = this.#machine(chart).expression as ts.PropertyAccessExpression;
-    return placeOf(this.#at(setup, ["guards", name]), true);
+    return placeOf(this.#at(setup, ["guards", name]), { withComment: true });
   }
 
   /** An action of spec/proof, where it is first defined. */
   action(name: string): Place {
     const tables = ["ZAB_ACTIONS", "ELECTION_ACTIONS", "LEASE_ACTIONS"].map(
-      (table) => this.#declarations.find((it) => it.name?.getText() === table)!,
+      (table) => this.#declarations.find((declaration) => declaration.name?.getText() === table)!,
     );
-    return placeOf(this.#at(tables.find((it) => this.#property(it, name)) ?? tables[0]!, [name]));
+    const table = tables.find((candidate) => this.#property(candidate, name)) ?? tables[0]!;
+    return placeOf(this.#at(table, [name]));
   }
 
   #machine(chart: string): ts.CallExpression {
@@ -85,6 +88,7 @@ export class SpecPlaces {
     return this.#at(this.#machine(chart), keys);
   }
 
+  /** Follows the keys through nested objects. */
   #at(start: ts.Node, keys: readonly string[]): ts.Node {
     return keys.reduce((node, key) => {
       const found = this.#property(node, key);
@@ -99,66 +103,76 @@ export class SpecPlaces {
 
   /** As in JavaScript, the last property with this name counts. */
   #property(node: ts.Node, name: string): ts.Node | undefined {
-    const properties = this.#literals(node).flatMap((it) =>
-      ts.isObjectLiteralExpression(it) ? [...it.properties] : [],
+    const properties = this.#literals(node).flatMap((literal) =>
+      ts.isObjectLiteralExpression(literal) ? [...literal.properties] : [],
     );
-    return properties
-      .map((it) =>
-        ts.isSpreadAssignment(it)
-          ? this.#property(it.expression, name)
-          : it.name.getText() === name && it,
-      )
-      .findLast((found) => found) as ts.Node | undefined;
+    const matches = properties.map((property) => {
+      if (ts.isSpreadAssignment(property)) return this.#property(property.expression, name);
+      return property.name.getText() === name ? property : undefined;
+    });
+    return matches.findLast((match) => match !== undefined);
   }
 
   /** The objects and arrays that a piece of syntax may stand for. */
   #literals(node: ts.Node | undefined): ts.Node[] {
     if (node === undefined) return [];
     if (ts.isObjectLiteralExpression(node) || ts.isArrayLiteralExpression(node)) return [node];
+
+    // A name stands for its value.
     if (ts.isPropertyAssignment(node) || ts.isVariableDeclaration(node)) {
       return this.#literals(node.initializer);
     }
     if (ts.isShorthandPropertyAssignment(node)) return this.#literals(node.name);
     if (ts.isIdentifier(node)) return this.#literals(this.#declarationOf(node));
+
+    // A condition may stand for either branch.
     if (ts.isConditionalExpression(node)) {
-      return [node.whenFalse, node.whenTrue].flatMap((it) => this.#literals(it));
+      return [node.whenFalse, node.whenTrue].flatMap((branch) => this.#literals(branch));
     }
+
+    // A function stands for what it returns.
     if (ts.isArrowFunction(node) || ts.isFunctionDeclaration(node)) {
       return this.#literals(node.body);
     }
     if (ts.isBlock(node)) {
       return this.#literals(node.statements.find(ts.isReturnStatement)?.expression);
     }
+
+    // A call of a function from spec/ is followed. Any other call, such as one of xstate's, stands
+    // for its first argument.
     if (ts.isCallExpression(node)) {
-      // xstate's functions return their argument, for this purpose.
-      const own = ts.isIdentifier(node.expression)
+      const callee = ts.isIdentifier(node.expression)
         ? this.#declarationOf(node.expression)
         : undefined;
-      return this.#literals(own ?? node.arguments[0]);
+      return this.#literals(callee ?? node.arguments[0]);
     }
-    const wraps =
+
+    const isWrapper =
       ts.isAsExpression(node) ||
       ts.isSatisfiesExpression(node) ||
       ts.isParenthesizedExpression(node);
-    return wraps ? this.#literals(node.expression) : [];
+    return isWrapper ? this.#literals(node.expression) : [];
   }
 
   /** The declaration in the innermost scope around the name, or else an exported one. */
   #declarationOf(name: ts.Identifier): ts.Node | undefined {
-    const named = this.#declarations.filter((it) => it.name?.getText() === name.text);
+    const candidates = this.#declarations.filter((node) => node.name?.getText() === name.text);
     const scopeOf = ({ parent }: ts.Node) =>
-      ts.findAncestor(parent, (it) => ts.isBlock(it) || ts.isSourceFile(it));
-    const scope = ts.findAncestor(name, (around) => named.some((it) => scopeOf(it) === around));
-    if (scope !== undefined) return named.find((it) => scopeOf(it) === scope);
+      ts.findAncestor(parent, (node) => ts.isBlock(node) || ts.isSourceFile(node));
+    const scope = ts.findAncestor(name, (around) =>
+      candidates.some((node) => scopeOf(node) === around),
+    );
+    if (scope !== undefined) return candidates.find((node) => scopeOf(node) === scope);
+
     // Charts import nothing from the proof, which has some of the same names.
     const isOfProof = (node: ts.Node) => node.getSourceFile().fileName.startsWith("spec/proof/");
-    return named.find(
-      (it) => ts.getCombinedModifierFlags(it) & ts.ModifierFlags.Export && !isOfProof(it),
+    return candidates.find(
+      (node) => ts.getCombinedModifierFlags(node) & ts.ModifierFlags.Export && !isOfProof(node),
     );
   }
 }
 
-function placeOf(node: ts.Node, withComment = false): Place {
+function placeOf(node: ts.Node, { withComment = false } = {}): Place {
   const file = node.getSourceFile();
   const comment = withComment ? ts.getLeadingCommentRanges(file.text, node.pos)?.[0] : undefined;
   const lineAt = (position: number): number =>

@@ -7,7 +7,7 @@ import { drawnChart } from "./chart-model.ts";
 import { NO_COVERAGE } from "./coverage.ts";
 import { COMMITTED, type DrawnFiles, drawnFiles } from "./files.ts";
 import { place } from "./layout.ts";
-import { flaws } from "./legible.ts";
+import { findFlaws } from "./legible.ts";
 import { FONT_SIZE } from "./text.ts";
 import { VIEWS } from "./views.ts";
 
@@ -43,16 +43,16 @@ test("every attribute in an XML file has a value", () => {
 describe("figures are legible: text fits, nothing overlaps, no line runs through words", () => {
   test.for(VIEWS)("$name", ({ name }) => {
     for (const placed of [...drawn.layouts.get(name)!, drawn.details.get(name)!]) {
-      expect(flaws(placed)).toEqual([]);
+      expect(findFlaws(placed)).toEqual([]);
     }
   });
 
   test("the legend", () => {
-    expect(flaws(drawn.details.get("how-to-read")!)).toEqual([]);
+    expect(findFlaws(drawn.details.get("how-to-read")!)).toEqual([]);
   });
 
   test.for(fixtures)("$machine.id", async ({ machine }) => {
-    expect(flaws(await place(drawnChart(machine, {}), NO_COVERAGE))).toEqual([]);
+    expect(findFlaws(await place(drawnChart(machine, {}), NO_COVERAGE))).toEqual([]);
   });
 
   test("no text is smaller than 12 px", () => {
@@ -129,14 +129,16 @@ test("an illegible figure is detected", () => {
     states: placed.states.map((it) => (it.state.path === path ? { ...it, ...by } : it)),
   });
   const end = placed.states.find(({ state }) => state.path === "end");
-  expect(flaws(moved("beginning", { x: end?.x, y: end?.y }))).toContain("beginning overlaps end");
-  expect(flaws(moved("beginning", { width: 50 }))).toContain(
+  expect(findFlaws(moved("beginning", { x: end?.x, y: end?.y }))).toContain(
+    "beginning overlaps end",
+  );
+  expect(findFlaws(moved("beginning", { width: 50 }))).toContain(
     "the text of beginning is wider than its box",
   );
-  expect(flaws(moved("nested.serving", { x: 0 }))).toContain(
+  expect(findFlaws(moved("nested.serving", { x: 0 }))).toContain(
     "nested.serving leaves the box around it, or covers its heading",
   );
-  expect(flaws(moved("end", { y: 0, height: 600 })).join()).toContain(
+  expect(findFlaws(moved("end", { y: 0, height: 600 })).join()).toContain(
     "beginning → nested runs through end",
   );
 });

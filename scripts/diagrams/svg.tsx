@@ -1,11 +1,15 @@
-/** Draws a laid-out chart with all its details as a self-contained SVG file. */
+/**
+ * Draws the detailed picture of a chart as a self-contained SVG file. The positions of all boxes,
+ * lines and labels come from the layout, and the text is already wrapped. Each small function below
+ * returns the SVG elements for one part of the picture.
+ */
 
 import type { ElkPoint } from "elkjs/lib/elk-api.js";
 import type { ComponentChild } from "preact";
 import { renderToString } from "preact-render-to-string";
 import type { EventSource } from "../../spec/event-sources.ts";
 import { type CoverageSource, SOURCE_WORDS } from "../../src/web/viewer/atlas.ts";
-import { ANYWHERE, FONT_FAMILY, tenths as n } from "../../src/web/viewer/picture.tsx";
+import { ANYWHERE, FONT_FAMILY, tenths } from "../../src/web/viewer/picture.tsx";
 import {
   BLOCK_PADDING,
   type Block,
@@ -20,7 +24,8 @@ import {
 import type { Placed, PlacedEdge, PlacedState, Rect } from "./layout.ts";
 import { BOLD, FONT_SIZE, LINE_HEIGHT, type Line, type Span, type Style, widthOf } from "./text.ts";
 
-const INK: Readonly<Record<Style, string>> = {
+/** Colours of text by its style. */
+const TEXT_COLOURS: Readonly<Record<Style, string>> = {
   title: "#16202c",
   text: "#3d4a58",
   note: "#5b6875",
@@ -36,21 +41,23 @@ const INK: Readonly<Record<Style, string>> = {
 };
 
 /** Colours of events by their source. */
-const SOURCE_INK: Readonly<Record<EventSource, string>> = {
+const SOURCE_COLOURS: Readonly<Record<EventSource, string>> = {
   wire: "#1455a0",
   disk: "#6a35a8",
   clock: "#b42318",
   inside: "#16202c",
 };
 
+function textRule(style: Style): string {
+  const weight = BOLD.has(style) ? ";font-weight:bold" : "";
+  return `.${style}{font-size:${FONT_SIZE[style]}px;fill:${TEXT_COLOURS[style]}${weight}}`;
+}
+
 const STYLE = [
   `text{font-family:${FONT_FAMILY};white-space:pre}`,
-  ...Object.entries(INK).map(
-    ([style, ink]) =>
-      `.${style}{font-size:${FONT_SIZE[style as Style]}px;fill:${ink}${BOLD.has(style as Style) ? ";font-weight:bold" : ""}}`,
-  ),
+  ...(Object.keys(TEXT_COLOURS) as Style[]).map(textRule),
   ".note{font-style:italic}",
-  ...Object.entries(SOURCE_INK).map(([source, ink]) => `.${source}{fill:${ink}}`),
+  ...Object.entries(SOURCE_COLOURS).map(([source, colour]) => `.${source}{fill:${colour}}`),
   ".state{fill:#fff;stroke:#33475b;stroke-width:1.3}",
   ".chart{fill:#fbfcfd;stroke:#33475b;stroke-width:1.3}",
   ".even{fill:#f1f5f9;stroke:#33475b;stroke-width:1.3}",
@@ -76,9 +83,10 @@ export function inLines(markup: string): string {
   return markup.replace(/(?=<(rect|path|text)[ >])/g, "\n");
 }
 
-/** `view`: the view of index.html that the names of states lead to, if there is one. */
+/** @param view the view of index.html that the names of states link to, if there is one */
 export function detailSvg(placed: Placed, title: string, view?: string): string {
   const { width, height } = placed;
+
   // Boxes first, parents before children; then lines; then text, so that no line crosses a word.
   const picture = (
     <svg
@@ -102,17 +110,21 @@ export function detailSvg(placed: Placed, title: string, view?: string): string 
         <path d="M0 0.8 L9.5 5 L0 9.2 z" fill="#4a6178" />
       </marker>
       <rect width={width} height={height} fill="#fff" />
-      {placed.states.map((it) => it.state.children.length > 0 && box(it))}
+      {placed.states.map((each) => each.state.children.length > 0 && box(each))}
       {placed.edges.map(line)}
       {placed.dots.map(dot)}
       {placed.anywhere.map(pill)}
-      {placed.states.map((it) => stateText(it, view && `index.html#${view}/${it.state.path}`))}
+      {placed.states.map((each) =>
+        stateText(each, view && `index.html#${view}/${each.state.path}`),
+      )}
       {placed.edges.map(label)}
     </svg>
   );
+
   return `${inLines(renderToString(picture))}\n`;
 }
 
+/** The background of a state with children. */
 function box({ state, depth, ...area }: PlacedState) {
   const region = state.kind === "parallel" ? " region" : "";
   return [rect(area, `${shadeOf(depth)}${region}`, 10), titleBar(area)];
@@ -123,12 +135,14 @@ function shadeOf(depth: number): string {
   return depth % 2 === 0 ? "even" : "odd";
 }
 
+/** The text of a state. A state without children also gets its box here, above the lines. */
 function stateText({ state, depth, content, ...area }: PlacedState, link: string | undefined) {
   const text = blocks(content.blocks, area, link);
   if (state.children.length > 0) {
     // Transitions to inner states may cross the heading, behind its text.
     return [backing(content, shadeOf(depth), area), text];
   }
+
   if (state.kind !== "final") return [rect(area, "state", 10), text];
   return [rect(area, "state", 10), rect(inset(area, 3), "inner", 7.5), bullsEye(area), text];
 }
@@ -153,28 +167,37 @@ function backing(content: Content, shade: string, { x, y }: Rect) {
   return parts;
 }
 
+/** The symbol of a final state. */
 function bullsEye({ x, y, width }: Rect) {
-  const at = { cx: n(x + width - 17), cy: n(y + 14) };
+  const at = { cx: tenths(x + width - 17), cy: tenths(y + 14) };
   return [<circle class="inner" {...at} r="6.5" />, <circle class="dot" {...at} r="3.8" />];
+}
+
+/** The arguments of a command in an SVG path. */
+function coordinates(...values: readonly number[]): string {
+  return values.map((value) => tenths(value)).join(" ");
 }
 
 /** A bar behind the title, with the rounded upper corners of the box. */
 function titleBar({ x, y, width }: Rect) {
-  const r = 9.3;
+  const radius = 9.3;
   const left = x + 0.7;
   const right = x + width - 0.7;
   const bottom = y + TITLE_HEIGHT - 1;
   const top = y + 0.7;
+
   const path =
-    `M${n(left)} ${n(bottom)}V${n(top + r)}Q${n(left)} ${n(top)} ${n(left + r)} ` +
-    `${n(top)}H${n(right - r)}Q${n(right)} ${n(top)} ${n(right)} ${n(top + r)}V${n(bottom)}z`;
+    `M${coordinates(left, bottom)}V${tenths(top + radius)}` +
+    `Q${coordinates(left, top, left + radius, top)}H${tenths(right - radius)}` +
+    `Q${coordinates(right, top, right, top + radius)}V${tenths(bottom)}z`;
   return <path class="bar" d={path} />;
 }
 
-/** `source`: link target of the title. */
-function blocks(all: readonly Block[], { x, y, width }: Rect, source: string | undefined) {
+/** Draws the blocks of text in a box from top to bottom. `link` is the target of the title. */
+function blocks(all: readonly Block[], { x, y, width }: Rect, link: string | undefined) {
   const parts: ComponentChild[] = [];
   let top = y;
+
   for (const [index, block] of all.entries()) {
     const height = blockHeight(block);
     if (block.kind === "hot") {
@@ -184,11 +207,12 @@ function blocks(all: readonly Block[], { x, y, width }: Rect, source: string | u
       const right = x + width - BOX_PADDING;
       parts.push(word(HOT_MARK, "hot", "end", right, top + BLOCK_PADDING + 12));
     } else if (index > 1) {
-      parts.push(<path class="rule" d={`M${n(x + 6)} ${n(top)}H${n(x + width - 6)}`} />);
+      parts.push(<path class="rule" d={`M${coordinates(x + 6, top)}H${tenths(x + width - 6)}`} />);
     }
+
     const first = block.kind === "title" ? top + 19 : top + BLOCK_PADDING + 12;
     const text = rows(block.rows, x + BOX_PADDING, first);
-    parts.push(block.kind === "title" && source !== undefined ? <a href={source}>{text}</a> : text);
+    parts.push(block.kind === "title" && link !== undefined ? <a href={link}>{text}</a> : text);
     top += height;
   }
   return parts;
@@ -202,32 +226,35 @@ function rows(all: readonly Row[], x: number, firstBaseline: number) {
 }
 
 /**
- * Green: taken in runs. Blue: in generated tests of real objects or by the model checker. Amber:
- * only in walks. Red: never. No mark without data.
+ * The CSS class for a transition's coverage. Green: taken in simulated runs. Blue: in generated
+ * tests of real objects or by the model checker. Amber: only in random walks. Red: never.
  */
+function coverageClass(taken: readonly CoverageSource[]): string {
+  if (taken.includes("run")) return "taken";
+  if (taken.includes("path") || taken.includes("model")) return "tested";
+  return taken.length > 0 ? "walked" : "missed";
+}
+
+/** The dot before a transition that shows its coverage; nothing if there is no data. */
 function mark(taken: readonly CoverageSource[] | undefined, x: number, y: number) {
   if (taken === undefined) return null;
-  const tested = taken.includes("path") || taken.includes("model");
-  const kind = taken.includes("run")
-    ? "taken"
-    : tested
-      ? "tested"
-      : taken.length > 0
-        ? "walked"
-        : "missed";
+
   const words =
     taken.length === 0
       ? "never taken"
-      : `taken in ${taken.map((it) => SOURCE_WORDS[it]).join(", ")}`;
+      : `taken in ${taken.map((source) => SOURCE_WORDS[source]).join(", ")}`;
+
   return (
-    <circle class={kind} cx={n(x)} cy={n(y)} r="3">
+    <circle class={coverageClass(taken)} cx={tenths(x)} cy={tenths(y)} r="3">
       <title>{words}</title>
     </circle>
   );
 }
 
 function line({ points }: PlacedEdge) {
-  return points.length > 0 && <path class="edge" marker-end="url(#arrow)" d={rounded(points)} />;
+  return (
+    points.length > 0 && <path class="edge" marker-end="url(#arrow)" d={roundedPath(points)} />
+  );
 }
 
 function label({ label: placed }: PlacedEdge) {
@@ -238,12 +265,24 @@ function label({ label: placed }: PlacedEdge) {
 }
 
 function dot({ x, y, width, height }: Rect) {
-  return <circle class="dot" cx={n(x + width / 2)} cy={n(y + height / 2)} r={n(width / 2)} />;
+  return (
+    <circle
+      class="dot"
+      cx={tenths(x + width / 2)}
+      cy={tenths(y + height / 2)}
+      r={tenths(width / 2)}
+    />
+  );
 }
 
 /** Sets the width of a text to its measured one, so that it fits its box in any font. */
 function fitted(x: number, y: number, width: number) {
-  return { x: n(x), y: n(y), textLength: n(width), lengthAdjust: "spacingAndGlyphs" };
+  return {
+    x: tenths(x),
+    y: tenths(y),
+    textLength: tenths(width),
+    lengthAdjust: "spacingAndGlyphs",
+  };
 }
 
 function word(text: string, style: Style, anchor: "middle" | "end", x: number, y: number) {
@@ -267,6 +306,7 @@ function classOf({ style, source }: Span): string {
   return source === undefined ? style : `${style} ${source}`;
 }
 
+/** The marker at which the transitions begin that apply anywhere in a box. */
 function pill(area: Rect) {
   return [
     rect(area, "anywhere", 12),
@@ -275,26 +315,35 @@ function pill(area: Rect) {
 }
 
 function rect({ x, y, width, height }: Rect, style: string, radius?: number) {
-  return <rect class={style} x={n(x)} y={n(y)} width={n(width)} height={n(height)} rx={radius} />;
+  return (
+    <rect
+      class={style}
+      x={tenths(x)}
+      y={tenths(y)}
+      width={tenths(width)}
+      height={tenths(height)}
+      rx={radius}
+    />
+  );
 }
 
 function inset({ x, y, width, height }: Rect, by: number): Rect {
   return { x: x + by, y: y + by, width: width - 2 * by, height: height - 2 * by };
 }
 
-/** An orthogonal line with rounded corners. */
-export function rounded(points: readonly ElkPoint[]): string {
+/** The SVG path of an orthogonal line with rounded corners. */
+export function roundedPath(points: readonly ElkPoint[]): string {
   const [first, ...rest] = points as readonly [ElkPoint, ...ElkPoint[]];
-  let path = `M${n(first.x)} ${n(first.y)}`;
+  let path = `M${coordinates(first.x, first.y)}`;
   let before = first;
   for (const [index, point] of rest.entries()) {
     const after = rest[index + 1];
     if (after === undefined) {
-      path += `L${n(point.x)} ${n(point.y)}`;
+      path += `L${coordinates(point.x, point.y)}`;
     } else {
       const from = towards(point, before);
       const to = towards(point, after);
-      path += `L${n(from.x)} ${n(from.y)}Q${n(point.x)} ${n(point.y)} ${n(to.x)} ${n(to.y)}`;
+      path += `L${coordinates(from.x, from.y)}Q${coordinates(point.x, point.y, to.x, to.y)}`;
     }
     before = point;
   }

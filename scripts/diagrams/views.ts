@@ -1,14 +1,18 @@
-/** What has a picture of its own: each role of the peer chart, and each chart as a whole. */
+/**
+ * The views, which are the subjects of the pictures. Every chart is a view. The peer chart is too
+ * large to read at once, so each of its roles (leader, follower, observer) is a view too.
+ */
 import { type Chart, charts } from "../../spec/charts.ts";
 import type { PeerStateName } from "../../spec/peer/peer.machine.ts";
 import { type DrawnChart, type DrawnEdge, type DrawnState, drawnChart } from "./chart-model.ts";
-import { closing, merged, statesIn } from "./figures.ts";
+import { mergeEdges, statesIn, withClosedStates } from "./figures.ts";
 
 export interface View {
   /** File name without its ending. */
   readonly name: string;
   readonly title: string;
   readonly chart: Chart;
+
   /** The state that it shows with its neighbours; "" for the whole chart. */
   readonly role: string;
 }
@@ -26,65 +30,81 @@ export const VIEWS: readonly View[] = [
   ...charts.map((chart) => ({ name: chart.machine.id, title: chart.title, chart, role: "" })),
 ];
 
-/** @param isOverview whether to leave out the inside of the roles, which have views of their own */
-export function figureOfView({ chart, role }: View, isOverview: boolean): DrawnChart {
+/**
+ * The part of the chart that a picture of the view shows. The overview of the peer chart hides the
+ * inside of the roles, which have views of their own.
+ */
+export function figureOfView(
+  { chart, role }: View,
+  { isOverview }: { readonly isOverview: boolean },
+): DrawnChart {
   const whole = drawnChart(chart.machine, chart.sources);
-  if (role !== "") return around(whole, role);
+
+  if (role !== "") return figureOfRole(whole, role);
   if (!isOverview) return whole;
-  return closing(
+
+  return withClosedStates(
     { ...whole, edges: [...whole.edges, ...restarts(whole)] },
     chart === peer ? ROLES.map(([, path]) => path) : [],
   );
 }
 
-/** A transition that enters its own state again leads from any state in it to the first. */
+/** A transition that re-enters its own state is drawn as an edge to that state's initial child. */
 function restarts({ root }: DrawnChart): DrawnEdge[] {
   return statesIn(root).flatMap(({ path, initial, internal }) => {
-    const transitions = internal.filter(({ reenters }) => reenters);
+    const transitions = internal.filter(({ targetsItself }) => targetsItself);
     return transitions.length === 0 ? [] : initial.map((to) => ({ from: path, to, transitions }));
   });
 }
 
 /**
- * The role, and the states that lead to it or that it leads to, without their children; and the way
- * back to the election.
+ * The figure of one role: its states, its neighbours without their children, and the way back to
+ * the election.
  */
-function around(chart: DrawnChart, role: string): DrawnChart {
+function figureOfRole(chart: DrawnChart, role: string): DrawnChart {
   const topOf = (path: string): string => path.split(".")[0] as string;
-  const own = merged(
-    // What can happen in any state can happen in this role.
+
+  // A transition of the chart's root can happen in any state, so it can happen in this role.
+  const roleEdges = mergeEdges(
     chart.edges
       .map((edge) => ({ ...edge, from: edge.from || role }))
       .filter(({ from, to }) => [from, to].map(topOf).includes(role)),
   );
-  const shown = new Set(own.flatMap(({ from, to }) => [topOf(from), topOf(to)]));
+
+  const shown = new Set(roleEdges.flatMap(({ from, to }) => [topOf(from), topOf(to)]));
   const waysBack = chart.edges.filter(({ from, to }) => from === "settling" && shown.has(to));
   const closed = (state: DrawnState): DrawnState => ({ ...state, children: [], initial: [] });
   const children = chart.root.children.filter(({ path }) => shown.has(path));
+
   return {
     ...chart,
     root: {
       ...chart.root,
       initial: [],
-      children: children.map((it) => (it.path === role ? it : closed(it))),
+      children: children.map((child) => (child.path === role ? child : closed(child))),
     },
-    edges: [...own, ...waysBack].map((edge) =>
+    edges: [...roleEdges, ...waysBack].map((edge) =>
       topOf(edge.from) === role ? edge : withoutElse(edge, chart),
     ),
   };
 }
 
-/** For an arrow whose alternatives are not in the picture. */
+/**
+ * Replaces "else" by the negated guards, for an arrow whose alternatives are not in the picture.
+ */
 function withoutElse(edge: DrawnEdge, { edges }: DrawnChart): DrawnEdge {
   const guarded = edges
     .flatMap(({ from, transitions }) => (from === edge.from ? transitions : []))
     .filter(({ guard }) => guard !== "else");
   const negated = (event: string) =>
     guarded.flatMap(({ trigger, guard }) => (trigger === event ? `not ${guard}` : [])).join(", ");
+
   return {
     ...edge,
-    transitions: edge.transitions.map((it) =>
-      it.guard === "else" ? { ...it, guard: negated(it.trigger) } : it,
+    transitions: edge.transitions.map((transition) =>
+      transition.guard === "else"
+        ? { ...transition, guard: negated(transition.trigger) }
+        : transition,
     ),
   };
 }

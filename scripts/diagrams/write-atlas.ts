@@ -1,4 +1,7 @@
-/** A step of bin/build.js: stores the data of the viewer. */
+/**
+ * A step of bin/build.js: stores the atlas, which has the charts and their layouts as plain data.
+ * The web pages that show charts embed it.
+ */
 import { writeFileSync } from "node:fs";
 import { ATLAS_FILE } from "../../src/web/report/viewer-document.tsx";
 import { drawnAtlas } from "./files.ts";

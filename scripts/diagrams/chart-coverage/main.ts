@@ -1,6 +1,7 @@
 /**
- * `npm run chart-coverage`: measures which transitions are taken and writes
- * scripts/diagrams/chart-coverage/coverage.json for the diagrams.
+ * `npm run chart-coverage`: measures which transitions of the charts our checks take, prints a
+ * summary, and writes scripts/diagrams/chart-coverage/coverage.json. The diagrams mark each
+ * transition by that data.
  */
 
 import { commandLine, runTool } from "../../../src/cli/command-line.ts";
@@ -10,13 +11,18 @@ import { COVERAGE_SOURCES } from "../../../src/web/viewer/atlas.ts";
 import { COVERAGE_FILE, CoverageData } from "../coverage.ts";
 import { measure, UNCOVERED_TRANSITIONS } from "./measure.ts";
 
+/** The number of simulated runs. */
 const SEEDS = 400;
-const say = (line: string): void => void process.stdout.write(`${line}\n`);
+
+function say(line: string): void {
+  process.stdout.write(`${line}\n`);
+}
 
 const command = commandLine(
   "npm run chart-coverage --",
-  `Measures which transitions of the charts are taken by searches, simulated runs and random walks (some minutes
-  of CPU), and writes scripts/diagrams/chart-coverage/coverage.json for npm run diagrams.`,
+  `Measures which transitions of the charts are taken by searches, simulated runs and random walks
+  (some minutes of CPU), and writes scripts/diagrams/chart-coverage/coverage.json for npm run
+  diagrams.`,
 );
 
 await runTool(command, async () => {
@@ -35,24 +41,29 @@ await runTool(command, async () => {
       ["login/impostor", 20_000],
     ],
     walkRounds: 40,
-    told: say,
+    reportProgress: say,
   });
+
   const file = COVERAGE_FILE;
   writeJsonFile(CoverageData, file, { charts, unfired: UNCOVERED_TRANSITIONS }, 1);
 
   for (const [chart, transitions] of Object.entries(charts)) {
     const sources = Object.values(transitions);
-    const by = COVERAGE_SOURCES.map(
-      (source) => `${source} ${sources.filter((it) => it.includes(source)).length}`,
+    const counts = COVERAGE_SOURCES.map(
+      (source) => `${source} ${sources.filter((takenBy) => takenBy.includes(source)).length}`,
     );
-    const any = sources.filter((it) => it.length > 0).length;
-    say(formatRow([chart, `${sources.length} transitions: ${by.join(", ")}, any ${any}`], [19]));
+    const any = sources.filter((takenBy) => takenBy.length > 0).length;
+    say(
+      formatRow([chart, `${sources.length} transitions: ${counts.join(", ")}, any ${any}`], [19]),
+    );
+
     for (const [key, taken] of Object.entries(transitions)) {
       if (taken.length === 0) {
         say(`  never: ${key} (${UNCOVERED_TRANSITIONS[chart]?.[key] ?? "NO REASON GIVEN"})`);
       }
     }
   }
+
   say(`${file}: now run \`npm run diagrams\``);
   return 0;
 });

@@ -1,5 +1,6 @@
 /**
- * Measures which transitions of the charts are taken, and by what:
+ * Measures which transitions of the charts are taken, for `npm run chart-coverage`. There are four
+ * sources of coverage:
  * - run: simulated ensembles of production servers and clients with crashes, partitions and torn
  *   disks, from their traces;
  * - path: generated tests, replayed on real objects (model-tests/conformance/paths);
@@ -32,13 +33,18 @@ import { COVERAGE_SOURCES, type CoverageSource } from "../../../src/web/viewer/a
 export interface MeasureOptions {
   /** Seeds of simulated runs. */
   readonly seeds: readonly number[];
+
   /** Searches of the model checker, each with the maximum number of states. */
   readonly searches: readonly (readonly [name: string, maxStates: number])[];
+
   /** Rounds of a hundred walks per chart. */
   readonly walkRounds: number;
-  told(line: string): void;
+
+  /** Reports progress. */
+  reportProgress(line: string): void;
 }
 
+/** The keys of the transitions that were taken, by the id of their chart. */
 type Fired = ReadonlyMap<string, ReadonlySet<string>>;
 
 /** Chart → transition ("path EVENT#index") → the sources that have taken it. */
@@ -46,11 +52,12 @@ export async function measure(
   options: MeasureOptions,
 ): Promise<Record<string, Record<string, CoverageSource[]>>> {
   const fired: Readonly<Record<CoverageSource, Fired>> = {
-    run: await ran(options),
-    path: tested(options),
-    model: await modelled(options),
-    walk: walked(options),
+    run: await firedInRuns(options),
+    path: firedInPaths(options),
+    model: await firedInSearches(options),
+    walk: firedInWalks(options),
   };
+
   const measured: Record<string, Record<string, CoverageSource[]>> = {};
   for (const { machine } of charts) {
     const transitions: Record<string, CoverageSource[]> = {};
@@ -64,55 +71,63 @@ export async function measure(
   return measured;
 }
 
-async function ran({ seeds, told }: MeasureOptions): Promise<Fired> {
+/** Counts both the transitions that are seen during the runs and those in their traces. */
+async function firedInRuns({ seeds, reportProgress }: MeasureOptions): Promise<Fired> {
   const replayed = new ReplayCoverage();
   const live = new LiveCoverage(charts.map(({ machine }) => machine));
   let lines = 0;
   for (const seed of seeds) {
     const recorder = new TraceRecorder();
+
     const schedule = {
       ...scheduleOf(seed, { withWorkload: seed % 20 === 0 }),
       endings: [],
       checksTraces: false,
     };
+
     const { failures } = await live.during(() => simulate(schedule, { traces: recorder }));
     if (failures.length > 0) throw new Error(`seed ${seed}: ${failures[0]!.detail}`);
-    const { violation, lines: more } = checkTraces(recorder.sources(), replayed);
+
+    const { violation, lines: checkedLines } = checkTraces(recorder.sources(), replayed);
     if (violation !== null) throw new Error(`seed ${seed}: ${formatViolation(violation)}`);
-    lines += more;
+    lines += checkedLines;
   }
-  told(`${seeds.length} simulated runs, ${lines} lines of traces`);
+
+  reportProgress(`${seeds.length} simulated runs, ${lines} lines of traces`);
   const traced = [...replayed.taken].map(([chart, counts]) => [chart, Object.fromEntries(counts)]);
   return firedOf([live.counts, Object.fromEntries(traced)]);
 }
 
-function tested({ told }: MeasureOptions): Fired {
+function firedInPaths({ reportProgress }: MeasureOptions): Fired {
   let paths = 0;
   const counts = CHARTS_UNDER_TEST.map((chart) => {
     const covered = cover(chart);
     paths += covered.paths;
     return covered.coverage.coverage.counts;
   });
-  told(`${formatCount(paths)} generated tests of ${counts.length} charts`);
+  reportProgress(`${formatCount(paths)} generated tests of ${counts.length} charts`);
   return firedOf(counts);
 }
 
-async function modelled({ searches, told }: MeasureOptions): Promise<Fired> {
+async function firedInSearches({ searches, reportProgress }: MeasureOptions): Promise<Fired> {
   const counts: FiredCounts[] = [];
   for (const [name, maxStates] of searches) {
     const { load, symmetry = false } = searchNamed(name);
     const model = await load();
+
     const live = new LiveCoverage(charts.map(({ machine }) => machine));
     const { distinct, coverage, violations } = await live.during(() =>
       explore(model, { symmetry, maxStates }),
     );
     if (violations.length > 0) throw new Error(`${name}: ${violations[0]?.property} fails`);
-    told(`${name}: ${formatCount(distinct)} states`);
+
+    reportProgress(`${name}: ${formatCount(distinct)} states`);
     counts.push(live.counts, coverage?.counts ?? {});
   }
   return firedOf(counts);
 }
 
+/** Merges several tables of counts. */
 function firedOf(all: readonly FiredCounts[]): Fired {
   const fired = new Map<string, Set<string>>();
   for (const counts of all) {
@@ -125,23 +140,25 @@ function firedOf(all: readonly FiredCounts[]): Fired {
   return fired;
 }
 
-function walked({ walkRounds, told }: MeasureOptions): Fired {
+function firedInWalks({ walkRounds, reportProgress }: MeasureOptions): Fired {
   const fired = new Map<string, ReadonlySet<string>>();
   for (const { machine } of charts) {
     const samples = chartSamples[machine.id];
     if (samples === undefined) continue;
+
     const coverage = new ChartCoverage(machine);
     for (let round = 0; round < walkRounds; round++) {
-      watched(coverage, () => {
+      recordTransitions(coverage, () => {
         walks(machine, samples, ({ input, next }) => walkOnce(machine, input, next), round);
       });
     }
+
     fired.set(
       machine.id,
       new Set([...coverage.taken].filter(([, count]) => count > 0).map(([key]) => key)),
     );
   }
-  told(`${walkRounds * RUNS} walks through each of ${fired.size} charts`);
+  reportProgress(`${walkRounds * RUNS} walks through each of ${fired.size} charts`);
   return fired;
 }
 
@@ -157,7 +174,8 @@ function walkOnce(
   }
 }
 
-function watched(coverage: ChartCoverage, run: () => void): void {
+/** Adds all transitions that are taken during `run` to the coverage. */
+function recordTransitions(coverage: ChartCoverage, run: () => void): void {
   const watch = watchTransitions((transitions) => coverage.record(transitions));
   try {
     run();
