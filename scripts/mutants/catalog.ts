@@ -1,4 +1,8 @@
-/** Bugs that can be planted in the source, one per line of the files in `catalog/`. */
+/**
+ * The catalog of `npm run check:mutants`. A mutant is a bug that is planted in the source by
+ * replacing one piece of text. A check kills the mutant if it notices the bug. Each file in
+ * `catalog/` is a group of mutants, one per line.
+ */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import * as S from "effect/Schema";
 import { NEMESES, NONE } from "../../linearizability/nemeses/index.ts";
@@ -7,21 +11,27 @@ import { UsageError } from "../../src/cli/command-line.ts";
 import { decodeJson, readJsonFile, readLines } from "../../src/cli/json-files.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 
+/** The schema of a string that is the name of one of these. */
 const nameIn = (all: readonly { readonly name: string }[]) =>
   S.Literal(...all.map(({ name }) => name));
 
 const SourceMutant = S.Struct({
   name: S.String,
+
   /** The check that must kill it (checks.ts); default: simulator. */
   check: S.optional(S.String),
+
   /** A seed of the simulator that once killed it. It is tried first, and only saves time. */
   seed: S.optional(S.Int),
+
+  /** In `file`, the text `before` is replaced by `after`. It must occur exactly once. */
   file: S.String,
-  /** It occurs exactly once in the file. */
   before: S.String,
   after: S.String,
+
   /** What goes wrong. */
   how: S.optional(S.String),
+
   /**
    * For the check `faults`: the run, and the ids of the properties of which one must be reported.
    */
@@ -39,26 +49,29 @@ const SourceMutant = S.Struct({
 export type SourceMutant = typeof SourceMutant.Type;
 
 const FOLDER = inCheckout("scripts/mutants/catalog");
+
 export const GROUPS = readdirSync(FOLDER).map((name) => name.replace(".jsonl", ""));
 
-/** `source`: the name of a group, or a file with a JSON array or JSON lines. */
+/** Reads mutants. `source` is the name of a group, or a file with a JSON array or JSON lines. */
 export function mutantsOf(source: string): readonly SourceMutant[] {
   const file = GROUPS.includes(source) ? `${FOLDER}/${source}.jsonl` : source;
   if (!existsSync(file)) {
     throw new UsageError(`${source} is no file, and none of ${GROUPS.join(", ")}.`);
   }
+
   if (!file.endsWith(".jsonl")) return readJsonFile(S.Array(SourceMutant), file);
   return [...readLines(file)].map((line, at) => decodeJson(SourceMutant, line, file, at + 1));
 }
 
 /**
- * The file with the bug.
+ * Returns the text of the mutant's file with the bug in it.
  * @throws UsageError if the code has changed, so that the mutant no longer fits
  */
 export function mutatedSource({ name, file, before, after }: SourceMutant): string {
   if (!existsSync(inCheckout(file))) {
     throw new UsageError(`The mutant "${name}" is in ${file}, which does not exist.`);
   }
+
   const parts = readFileSync(inCheckout(file), "utf8").split(before);
   if (parts.length !== 2) {
     throw new UsageError(`The mutant "${name}" needs this exactly once in ${file}: ${before}`);

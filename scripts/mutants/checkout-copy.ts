@@ -1,4 +1,7 @@
-/** A temporary copy of the sources and the build, in which one mutant at a time is planted. */
+/**
+ * A temporary copy of the sources and the build, in which `npm run check:mutants` plants one bug (a
+ * mutant) at a time. The real checkout is never changed.
+ */
 import { cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -23,7 +26,10 @@ const COPIED = [
   "vitest.config.ts",
 ];
 
-/** Without a check of the types. @throws UsageError if the syntax is wrong */
+/**
+ * Compiles one file to JavaScript, without checking its types.
+ * @throws UsageError if the syntax is wrong
+ */
 export function compiled(file: string, source: string): string {
   const { code, errors } = transformSync(file, source, {
     tsconfig: false,
@@ -46,18 +52,23 @@ export class CheckoutCopy {
     for (const path of COPIED) this.#restore(path);
   }
 
+  /** Plants the mutant in both its source and its compiled file for as long as `use` runs. */
   async with<T>(mutant: SourceMutant, use: () => Promise<T>): Promise<T> {
     const source = mutatedSource(mutant);
     const built = `build/${mutant.file.replace(/ts$/, "js")}`;
     writeFileSync(join(this.directory, mutant.file), source);
     writeFileSync(join(this.directory, built), compiled(mutant.file, source));
-    return use().finally(() => [mutant.file, built].map((path) => this.#restore(path)));
+
+    return use().finally(() => {
+      this.#restore(mutant.file);
+      this.#restore(built);
+    });
   }
 
   #restore(path: string): void {
     cpSync(inCheckout(path), join(this.directory, path), {
       recursive: true,
-      filter: (it) => !it.endsWith(".map"),
+      filter: (file) => !file.endsWith(".map"),
     });
   }
 }

@@ -1,6 +1,7 @@
 /**
- * The checks that can be run on a mutant. A mutant counts as killed only if the check names a
- * violation.
+ * Runs one of the project's checks on a copy of the checkout that has a planted bug (a mutant), and
+ * reads the verdict from its output. The mutant counts as killed only if the check names a
+ * violation, not if the check merely crashes.
  */
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -12,14 +13,18 @@ export interface Trial {
   /** A checkout with the mutant. */
   readonly directory: string;
   readonly mutant: SourceMutant;
-  /** For `npm run check:simulator`. */
+
+  /** The options for `npm run check:simulator`. */
   readonly options: readonly string[];
 }
 
 const SIMULATE = "build/linearizability/simulator/main.js";
 
-/** @throws Error if the program could not run its check */
-async function output(
+/**
+ * Runs a program, and returns all its output.
+ * @throws Error if the program could not run its check
+ */
+async function outputOf(
   cwd: string,
   main: string,
   options: readonly string[],
@@ -31,6 +36,7 @@ async function output(
     reject: false,
     env: { ...env, ZOETROPE_SKIP_BUILD: "1", NO_COLOR: "1" },
   });
+
   // Node ends its report of an uncaught error with its version.
   if ((exitCode !== 0 && exitCode !== 1) || /^Node\.js v\d/m.test(all)) throw new Error(all);
   return all;
@@ -42,42 +48,48 @@ async function output(
  * `npm run check:models`
  */
 export async function killedBy(check: string, trial: Trial): Promise<string | null> {
-  const { directory } = trial;
-  if (check === "simulator") return simulated(trial);
-  if (check === "faults") return onProcesses(trial);
+  if (check === "simulator") return runSimulator(trial);
+  if (check === "faults") return runFaults(trial);
+
   const [, file, name = ""] = /^test (\S+) ?(.*)/.exec(check) ?? [];
-  if (file === undefined) {
-    const text = await output(directory, "build/model-tests/models/main.js", [check]);
-    return / violated$/m.test(text) ? (/(\w+) FAILS/.exec(text)?.[1] ?? "violated") : null;
-  }
-  const text = await output(
-    directory,
-    "node_modules/vitest/vitest.mjs",
-    ["run", "--bail=1", file, "-t", name],
-    {
-      AVAILABILITY_SEEDS: "6",
-    },
-  );
-  return / Tests .*failed/.test(text)
-    ? (/^\w*Error: (.{0,60})/m.exec(text)?.[1] ?? "failed")
-    : null;
+  return file === undefined ? runSearch(trial, check) : runTest(trial, file, name);
 }
 
-async function simulated({ directory, options }: Trial): Promise<string | null> {
-  const text = await output(directory, SIMULATE, ["--threads=1", "--no-explain", ...options]);
+/** Returns the property that the model checker finds violated. */
+async function runSearch({ directory }: Trial, search: string): Promise<string | null> {
+  const text = await outputOf(directory, "build/model-tests/models/main.js", [search]);
+  if (!/ violated$/m.test(text)) return null;
+
+  return /(\w+) FAILS/.exec(text)?.[1] ?? "violated";
+}
+
+/** Returns the start of the message with which a test fails. */
+async function runTest({ directory }: Trial, file: string, name: string): Promise<string | null> {
+  const args = ["run", "--bail=1", file, "-t", name];
+  const env = { AVAILABILITY_SEEDS: "6" };
+  const text = await outputOf(directory, "node_modules/vitest/vitest.mjs", args, env);
+  if (!/ Tests .*failed/.test(text)) return null;
+
+  return /^\w*Error: (.{0,60})/m.exec(text)?.[1] ?? "failed";
+}
+
+/** Returns the rule that a simulated run violates, with the cost of finding it and its seed. */
+async function runSimulator({ directory, options }: Trial): Promise<string | null> {
+  const text = await outputOf(directory, SIMULATE, ["--threads=1", "--no-explain", ...options]);
   const [, rule, seed] = /^VIOLATION of (.*?)$.*replay: .* --seed (\d+)/ms.exec(text) ?? [];
   if (rule === undefined) return null;
-  if (
-    (await output(inCheckout("."), SIMULATE, [`--seed=${seed}`, "--no-explain"])).includes(
-      "VIOLATION",
-    )
-  ) {
+
+  // The violation is due to the mutant only if the same run passes on the unchanged code.
+  const control = await outputOf(inCheckout("."), SIMULATE, [`--seed=${seed}`, "--no-explain"]);
+  if (control.includes("VIOLATION")) {
     throw new Error(`This run fails without the mutant too:\n${text}`);
   }
+
   return `${rule}; ${/^(.* CPU seconds).* failed$/m.exec(text)![1]}; seed ${seed}`;
 }
 
-async function onProcesses({ directory, mutant }: Trial): Promise<string | null> {
+/** Injects faults into real processes. Returns an expected property that their history violates. */
+async function runFaults({ directory, mutant }: Trial): Promise<string | null> {
   const {
     workloads = ["register"],
     nemesis = "kill-leader",
@@ -91,14 +103,17 @@ async function onProcesses({ directory, mutant }: Trial): Promise<string | null>
     `--seconds=${nemesis === "none" ? 14 : 34}`,
     "--servers=3",
   ];
+
   // The run's own exit code does not say what the history shows.
-  await output(directory, "build/linearizability/faults/main.js", run).catch(String);
+  await outputOf(directory, "build/linearizability/faults/main.js", run).catch(String);
+
   // The checker uses parts of the server, so it must not have the mutant.
-  const text = await output(inCheckout("."), "build/linearizability/checker/main.js", [
+  const text = await outputOf(inCheckout("."), "build/linearizability/checker/main.js", [
     `--under=${directory}/runs`,
   ]);
   const [, page] = /^report: (.*)\nverdict: violation/m.exec(text) ?? [];
   if (page === undefined) return null;
+
   const report = readFileSync(join(dirname(page), "report.json"), "utf8");
   return new RegExp(`"property": "((?:${breaks.join("|")}) .*)"`).exec(report)?.[1] ?? null;
 }

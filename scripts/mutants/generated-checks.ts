@@ -1,4 +1,8 @@
-/** The checks that nobody has written case by case, in pieces of a few seconds. */
+/**
+ * The checks of `npm run mutation-score` that nobody has written case by case: simulated runs,
+ * paths through the charts, and searches of the model checker. Each takes a few seconds,
+ * and only says whether it has passed.
+ */
 import { scheduleOf } from "../../linearizability/simulator/generate.ts";
 import { simulate } from "../../linearizability/simulator/simulate.ts";
 import { explore } from "../../model-tests/checker/explorer.ts";
@@ -8,37 +12,46 @@ import { cover } from "../../model-tests/conformance/paths/cover.ts";
 import { SEARCHES } from "../../model-tests/suite/searches.ts";
 
 const SEARCH_SECONDS = 4;
-/** So many simulated runs come first, because they kill most mutants at the lowest cost. */
+
+/** This many simulated runs come first, because they kill most mutants at the lowest cost. */
 const EARLY_RUNS = 40;
 
-type Named = [name: string, passes: () => Promise<boolean>];
+type Check = () => Promise<boolean>;
+type NamedCheck = [name: string, passes: Check];
 
-/** In the order in which they are tried. The first word of a name is the kind of the check. */
-export function generatedChecks(simulatedRuns: number): Map<string, Named[1]> {
+/**
+ * Returns the checks by name, in the order in which they are tried. The first word of a name is the
+ * kind of the check.
+ */
+export function generatedChecks(simulatedRuns: number): Map<string, Check> {
   const runs = Array.from(
     { length: simulatedRuns },
-    (_, at): Named => [
+    (_, at): NamedCheck => [
       `simulator ${at + 1}`,
       async () => (await simulate(scheduleOf(at + 1))).failures.length === 0,
     ],
   );
+
   const paths = CHARTS_UNDER_TEST.flatMap((chart) =>
     chart.settings.map(
-      (setting): Named => [
+      (setting): NamedCheck => [
         `paths ${chart.machine.id}, ${setting.name}`,
         async () => cover(chart, [setting], { first: true, single: true }).mismatches.length === 0,
       ],
     ),
   );
+
   const searches = SEARCHES.filter(({ length }) => length === "quick").map(
-    ({ name, load, symmetry = false, expected }): Named => [
+    ({ name, load, symmetry = false, expected }): NamedCheck => [
       `search ${name}`,
       async () => {
         const verdict = verdictOf(explore(await load(), { symmetry, maxSeconds: SEARCH_SECONDS }));
-        // Where the number of states is pinned, some goals are beyond the bounds.
+        // A search is vacuous if it misses one of its goals. That is no failure if its number of
+        // states is pinned, because some goals are then beyond its bounds.
         return verdict !== "violated" && (verdict !== "vacuous" || expected !== undefined);
       },
     ],
   );
+
   return new Map([...runs.slice(0, EARLY_RUNS), ...paths, ...searches, ...runs.slice(EARLY_RUNS)]);
 }

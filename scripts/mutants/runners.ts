@@ -1,4 +1,8 @@
-/** Runs a check in the instrumented copy of the checkout, with some mutants on. */
+/**
+ * Runs checks for `npm run mutation-score` in the instrumented copy of the checkout, where each
+ * mutant has a switch. Generated checks (simulator, paths, searches) run in reused processes, and
+ * each test file runs in a new vitest.
+ */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
@@ -8,21 +12,27 @@ import { ACTIVE_MUTANTS, REACHED_FILE } from "./switches.ts";
 const VITEST = "node_modules/vitest/vitest.mjs";
 const WARM_PROCESSES = 3;
 
-export interface Order {
-  /** null only loads the modules. */
+/** The message that asks a worker process to run a check. */
+export interface CheckRequest {
+  /** The name of the check; null only loads the modules. */
   readonly check: string | null;
+
+  /** The ids of the mutants to switch on. */
   readonly active: readonly string[];
 }
 
-export interface Trial {
+/** The result of one run of a check. */
+export interface CheckResult {
   readonly passed: boolean;
+
   /** The ids of the mutants whose places were reached. */
   readonly reached: readonly string[];
+
   readonly ms: number;
 }
 
-/** A check that takes longer than `withinMs` fails. */
-export type Run = (active: readonly string[], withinMs: number) => Promise<Trial>;
+/** Runs one check with these mutants on. It fails if it takes longer than `withinMs`. */
+export type Run = (active: readonly string[], withinMs: number) => Promise<CheckResult>;
 
 /** Keeps processes for the generated checks warm. Only one check may run at a time. */
 export class GeneratedRunner {
@@ -31,25 +41,34 @@ export class GeneratedRunner {
    * process.
    */
   atLoad: readonly string[] = [];
-  /** By the mutants that were on while it loaded; the last was used last. */
+
+  /**
+   * The idle processes, by the mutants that were on while they loaded; least recently used first.
+   */
   readonly #processes = new Map<string, ReturnType<typeof startRunner>>();
+
   readonly #start: (active: string) => ReturnType<typeof startRunner>;
 
   constructor(copy: string, simulatedRuns: number) {
     this.#start = (active) => startRunner(copy, simulatedRuns, active);
   }
 
-  async run(order: Order, withinMs: number): Promise<Trial> {
-    const key = order.active.filter((id) => this.atLoad.includes(id)).join();
+  async run(request: CheckRequest, withinMs: number): Promise<CheckResult> {
+    const key = request.active.filter((id) => this.atLoad.includes(id)).join();
     const child = this.#processes.get(key) ?? this.#start(key);
     this.#processes.delete(key);
+
     const timeout = setTimeout(() => child.kill("SIGKILL"), withinMs);
     try {
-      const [trial] = await Promise.all([child.getOneMessage(), child.sendMessage({ ...order })]);
+      const [result] = await Promise.all([
+        child.getOneMessage(),
+        child.sendMessage({ ...request }),
+      ]);
       this.#processes.set(key, child);
       this.keep(WARM_PROCESSES);
-      return trial as unknown as Trial;
+      return result as unknown as CheckResult;
     } catch {
+      // The process has crashed, or was killed at the timeout.
       child.kill("SIGKILL");
       return { passed: false, reached: [], ms: withinMs };
     } finally {
@@ -57,7 +76,7 @@ export class GeneratedRunner {
     }
   }
 
-  /** Ends all processes but those that were used last. */
+  /** Ends all processes but the `count` that were used last. */
   keep(count: number): void {
     for (const [key, child] of this.#processes) {
       if (this.#processes.size <= count) return;
@@ -89,15 +108,17 @@ export async function testFiles(copy: string, projects: readonly string[]): Prom
   );
 }
 
+/** Runs one test file with these mutants on. */
 export async function runTest(
   copy: string,
   file: string,
   active: readonly string[],
   withinMs: number,
-): Promise<Trial> {
+): Promise<CheckResult> {
   const folder = mkdtempSync(join(tmpdir(), "zoetrope-mutation-"));
   const reachedFile = join(folder, "reached");
   writeFileSync(reachedFile, "");
+
   const test = execaNode(
     VITEST,
     ["run", "--bail=1", "--experimental.fsModuleCache", join(copy, file)],
@@ -116,8 +137,10 @@ export async function runTest(
     },
   );
   const { failed, durationMs } = await test;
+
   // A mutant can keep the test's workers and servers in a loop. They are in its process group.
   await execa("kill", ["-KILL", "--", `-${test.pid}`], { reject: false });
+
   const reached = readFileSync(reachedFile, "utf8").split("\n");
   rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
   return { passed: !failed, reached, ms: durationMs };

@@ -1,6 +1,7 @@
 /**
- * Draws mutants with Stryker's instrumenter, and builds a copy of the checkout in which each has a
- * switch.
+ * Prepares `npm run mutation-score`. Stryker's instrumenter lists all small mechanical changes
+ * (mutants) of the protocol's code. This file draws a random sample of those that compile, and
+ * builds a copy of the checkout in which each of them can be switched on at run time.
  */
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
@@ -13,9 +14,11 @@ import { compiled } from "./checkout-copy.ts";
 
 const MUTATED =
   /^(spec|src\/server\/(replication|requests|sessions|persistence))\/.*(?<!\.test)\.ts$/;
+
 /** These parts of `spec` belong to the checks, and no server runs them. */
 const OF_THE_CHECKS = /^spec\/(invariants\/|models\/|proof\/|charts\.ts|event-sources\.ts)/;
 
+/** A mutant of the sample, as it is saved between calls. */
 export const Mutant = S.Struct({
   id: S.String,
   file: S.String,
@@ -25,9 +28,13 @@ export const Mutant = S.Struct({
 });
 export type Mutant = typeof Mutant.Type;
 
-type Drawn = Awaited<ReturnType<typeof instrument>>["mutants"][number];
+/** A mutant as Stryker describes it. Its lines and columns count from 0. */
+type StrykerMutant = Awaited<ReturnType<typeof instrument>>["mutants"][number];
 
-/** Returns a sample of the mutants that compile, and the number of all mutants. */
+/**
+ * Builds the instrumented checkout in the directory `copy`. Returns a sample of `size` mutants that
+ * compile, and the number of all mutants.
+ */
 export async function buildSample(seed: number, size: number, copy: string) {
   const tracked = (await execa("git", ["ls-files"], { cwd: inCheckout("."), lines: true })).stdout;
   const sources = tracked
@@ -38,27 +45,35 @@ export async function buildSample(seed: number, size: number, copy: string) {
       mutate: true as const,
     }));
   const all = (await instrument(sources)).mutants;
+
   for (const name of tracked) cpSync(inCheckout(name), join(copy, name));
   symlinkSync(inCheckout("node_modules"), join(copy, "node_modules"));
   if ((await filesWithErrors([], copy)).length > 0) throw new Error("The sources do not compile.");
-  // More than half of all mutants compile.
+
+  // More than half of all mutants compile, so twice the size is enough.
   const candidates = new Random(seed).shuffled(all).slice(0, 2 * size + 10);
-  const accepted: Drawn[] = [];
-  for (let rest = candidates; rest.length > 0; ) {
-    const batch = [...new Map(rest.map((it) => [it.fileName, it])).values()];
+  const accepted: StrykerMutant[] = [];
+  let untried = candidates;
+  while (untried.length > 0) {
+    // One run of the compiler tries one mutant in each file.
+    const batch = [...new Map(untried.map((mutant) => [mutant.fileName, mutant])).values()];
     accepted.push(...(await compiling(batch, copy)));
-    rest = rest.filter((it) => !batch.includes(it));
+    untried = untried.filter((mutant) => !batch.includes(mutant));
   }
-  const drawn = candidates.filter((it) => accepted.includes(it)).slice(0, size);
+  const drawn = candidates.filter((mutant) => accepted.includes(mutant)).slice(0, size);
+
   // Only the places of the sample are instrumented, so that the checks keep their speed.
   const { files, mutants } = await instrument(
     sources
       .map((file) => ({
         ...file,
-        mutate: drawn.filter((it) => it.fileName === file.name).map((it) => it.location),
+        mutate: drawn
+          .filter(({ fileName }) => fileName === file.name)
+          .map(({ location }) => location),
       }))
       .filter(({ mutate }) => mutate.length > 0),
   );
+
   cpSync(inCheckout("build"), join(copy, "build"), { recursive: true });
   for (const { name, content } of files) {
     const source = withSwitches(name, content);
@@ -66,7 +81,8 @@ export async function buildSample(seed: number, size: number, copy: string) {
     writeFileSync(join(copy, "build", name.replace(/ts$/, "js")), compiled(name, source));
   }
 
-  const keyOf = ({ fileName, location, replacement }: Drawn) =>
+  // The second instrumentation has given the mutants new ids, which the switches use.
+  const keyOf = ({ fileName, location, replacement }: StrykerMutant) =>
     JSON.stringify([fileName, location, replacement]);
   const ids = new Map(mutants.map((mutant) => [keyOf(mutant), mutant.id]));
   const sample = drawn.map((mutant): Mutant => {
@@ -83,13 +99,18 @@ export async function buildSample(seed: number, size: number, copy: string) {
 }
 
 /**
- * The mutants that the compiler accepts. Each is in another file, and is blamed for the errors
- * there.
+ * Returns the mutants that the compiler accepts. Each mutant of the batch is in a different file,
+ * and is blamed for the errors in that file.
  */
-async function compiling(batch: readonly Drawn[], copy: string): Promise<readonly Drawn[]> {
+async function compiling(
+  batch: readonly StrykerMutant[],
+  copy: string,
+): Promise<readonly StrykerMutant[]> {
   const wrong = batch.length === 0 ? [] : await filesWithErrors(batch, copy);
   const rest = batch.filter(({ fileName }) => !wrong.includes(fileName));
   if (wrong.every((file) => batch.some(({ fileName }) => fileName === file))) return rest;
+
+  // There are errors in files without a mutant. Smaller batches show which mutant causes them.
   if (rest.length < batch.length) return compiling(rest, copy);
   if (batch.length === 1) return [];
   const half = batch.length >> 1;
@@ -99,16 +120,20 @@ async function compiling(batch: readonly Drawn[], copy: string): Promise<readonl
   ];
 }
 
-async function filesWithErrors(batch: readonly Drawn[], copy: string): Promise<string[]> {
+/**
+ * Plants the batch in the copy, runs the compiler, restores the files, and lists those it blames.
+ */
+async function filesWithErrors(batch: readonly StrykerMutant[], copy: string): Promise<string[]> {
   for (const { fileName, location, replacement } of batch) {
     const code = readFileSync(inCheckout(fileName), "utf8");
-    const [from, to] = [location.start, location.end].map(
-      ({ line, column }) => [...code.split("\n", line), ""].join("\n").length + column,
-    );
+    const from = offsetOf(code, location.start);
+    const to = offsetOf(code, location.end);
+
     // Stryker replaces nodes of the syntax tree, so an expression may need parentheses.
     const text = /^(\{\}$|case |default:)/.test(replacement) ? replacement : `(${replacement})`;
     writeFileSync(join(copy, fileName), code.slice(0, from) + text + code.slice(to));
   }
+
   // Only types count: that a name has become unused says nothing about the behaviour.
   const options = ["--noUnusedLocals", "false", "--noUnusedParameters", "false"];
   const { stdout } = await execa("tsc", ["-p", "src", ...options], {
@@ -117,28 +142,37 @@ async function filesWithErrors(batch: readonly Drawn[], copy: string): Promise<s
     reject: false,
   });
   for (const { fileName } of batch) cpSync(inCheckout(fileName), join(copy, fileName));
+
   const files = stdout.match(/^\S+(?=\(\d+,\d+\): error)/gm) ?? [];
-  // An error of the syntax hides all errors of types.
+  // A syntax error hides all type errors, so the other mutants must be compiled again.
   const rest = batch.filter(({ fileName }) => !files.some((file) => file === fileName));
   return /error TS1\d{3}:/.test(stdout) && rest.length < batch.length
     ? [...files, ...(await filesWithErrors(rest, copy))]
     : files;
 }
 
-/** Stryker's own switch holds one mutant at a time. */
+/** The index of a position in the text. */
+function offsetOf(code: string, { line, column }: StrykerMutant["location"]["start"]): number {
+  const linesBefore = code.split("\n", line);
+  return [...linesBefore, ""].join("\n").length + column;
+}
+
+/**
+ * Replaces Stryker's switch, which holds one mutant at a time, by ours, and removes its counters.
+ */
 function withSwitches(file: string, code: string): string {
   const switches = relative(dirname(file), "scripts/mutants/switches.ts");
-  return (
-    `import { isActive as isActive$ } from "${switches}";\n` +
-    `${code.replaceAll(/stryMutAct_\w+\("/g, 'isActive$$("').replaceAll(/stryCov_\w+\("[^)]*\)/g, "void 0")}`
-  );
+  const switched = code
+    .replaceAll(/stryMutAct_\w+\("/g, 'isActive$$("')
+    .replaceAll(/stryCov_\w+\("[^)]*\)/g, "void 0");
+  return `import { isActive as isActive$ } from "${switches}";\n${switched}`;
 }
 
 function instrument(files: Parameters<Instrumenter["instrument"]>[0]) {
-  const silent = new Proxy({}, { get: () => () => false }) as ConstructorParameters<
-    typeof Instrumenter
-  >[0];
-  return new Instrumenter(silent).instrument(files, {
+  type StrykerLogger = ConstructorParameters<typeof Instrumenter>[0];
+  const silentLogger = new Proxy({}, { get: () => () => false }) as StrykerLogger;
+
+  return new Instrumenter(silentLogger).instrument(files, {
     plugins: null,
     excludedMutations: [],
     ignorers: [],
