@@ -17,21 +17,31 @@ const { dirname, join } = require("node:path");
 
 const ROOT = dirname(__dirname);
 const BUILD = join(ROOT, "build");
+
+/** Marks a complete build. Its modification time is that of the newest source in the build. */
 const STAMP = join(BUILD, ".complete");
+
 const LOCK = join(ROOT, "node_modules", ".zoetrope-build.lock");
 const COMPILER = join(ROOT, "node_modules", "@typescript", "native", "bin", "tsc");
-const PAGES = join(BUILD, "scripts", "web", "main.js");
+
+/** The folders that the compiler reads, and all folders whose changes make the build stale. */
 const COMPILED = require("../tsconfig.build.json").include;
 const SOURCES = [...COMPILED, "bin"];
-/** The pages contain the layouts of the charts, which depend only on these folders. */
+const CONFIGURATION = ["tsconfig.json", "tsconfig.build.json", "package.json"];
+
+/** The script that bundles the web pages. */
+const PAGES = join(BUILD, "scripts", "web", "main.js");
+
+/** The script that lays out the charts for the pages, and the only folders that it depends on. */
 const ATLAS = join(BUILD, "scripts", "diagrams", "write-atlas.js");
 const ATLAS_SOURCES = ["spec", "scripts", "src/web", "src/common/charts"];
-const CONFIGURATION = ["tsconfig.json", "tsconfig.build.json", "package.json"];
+
 const USAGE =
   "npm run build\n\nBrings build/ up to date with the sources, if it is not. " +
   "The commands do so by themselves.";
+
 const LOCK_POLL_MS = 100;
-const LOCK_PATIENCE_MS = 120_000;
+const LOCK_TIMEOUT_MS = 120_000;
 
 /**
  * Latest modification below a folder, including the folder itself, whose time changes when files
@@ -52,6 +62,7 @@ function sourcesChangedMs(folders = SOURCES) {
   return Math.max(...times, ...CONFIGURATION.map((file) => statSync(join(ROOT, file)).mtimeMs));
 }
 
+/** Whether there is a build, and nothing in these folders has changed since. */
 function isFresh(folders = SOURCES) {
   // The stamp has the modification time of the sources at the build; file systems may round it.
   return existsSync(STAMP) && statSync(STAMP).mtimeMs + 2 >= sourcesChangedMs(folders);
@@ -62,7 +73,7 @@ function isFresh(folders = SOURCES) {
  * taken over.
  */
 function takeLock() {
-  const deadline = performance.now() + LOCK_PATIENCE_MS;
+  const deadline = performance.now() + LOCK_TIMEOUT_MS;
   while (performance.now() < deadline) {
     try {
       writeFileSync(LOCK, String(process.pid), { flag: "wx" });
@@ -70,16 +81,19 @@ function takeLock() {
     } catch (error) {
       if (error.code !== "EEXIST") throw error;
     }
-    if (!isHeld()) {
+
+    if (!isLockHeld()) {
       rmSync(LOCK, { force: true });
     } else {
+      // This is a synchronous sleep.
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, LOCK_POLL_MS);
     }
   }
   throw new Error(`Another build seems to hang; remove ${LOCK} if none runs.`);
 }
 
-function isHeld() {
+/** Whether the process that wrote the lock still exists. Signal 0 only tests for that. */
+function isLockHeld() {
   try {
     const pid = Number(readFileSync(LOCK, "utf8"));
     // The file is empty while its owner is between creating and writing it.
@@ -90,6 +104,7 @@ function isHeld() {
   }
 }
 
+/** Runs a script with this Node. Its output is shown only if it fails. */
 function run(...script) {
   const result = spawnSync(process.execPath, script, { cwd: ROOT, encoding: "utf8" });
   if (result.status !== 0) throw new Error(`The build failed.\n${result.stdout}${result.stderr}`);
@@ -104,6 +119,7 @@ function removeStaleOutput() {
     for (const file of readdirSync(join(BUILD, folder), { recursive: true })) {
       const stem = /^(.*)\.(c?js|js\.map|d\.c?ts)$/.exec(file)?.[1];
       if (stem === undefined) continue;
+
       const source = join(ROOT, folder, stem);
       if (!existsSync(`${source}.ts`) && !existsSync(`${source}.tsx`)) {
         rmSync(join(BUILD, folder, file));
@@ -120,29 +136,36 @@ function removeStaleOutput() {
  */
 function bindImports() {
   const IMPORT = /^import \{ (.+?),? \} from ("\..+");$/gm;
-  const bound = (_, list, from) => {
+  const withConstants = (_, list, from) => {
     const names = list.split(", ").map((name) => name.split(" as "));
     const imports = names.map(([name, local = name]) => `${name} as ${local}$`);
     const constants = names.map(([name, local = name]) => `${local} = ${local}$`);
     return `import { ${imports.join(", ")} } from ${from}; const ${constants.join(", ")};`;
   };
+
   for (const folder of ["src/common", "src/server"].map((name) => join(BUILD, name))) {
-    for (const file of readdirSync(folder, { recursive: true }).filter((name) =>
-      name.endsWith(".js"),
-    )) {
+    for (const file of readdirSync(folder, { recursive: true })) {
+      if (!file.endsWith(".js")) continue;
+
       const code = readFileSync(join(folder, file), "utf8");
-      if (code.search(IMPORT) >= 0) writeFileSync(join(folder, file), code.replace(IMPORT, bound));
+      if (code.search(IMPORT) >= 0) {
+        writeFileSync(join(folder, file), code.replace(IMPORT, withConstants));
+      }
     }
   }
 }
 
 function compile() {
+  // The time is read first, so that a source that changes during the build makes it stale.
   const changedMs = sourcesChangedMs();
+
   run(COMPILER, "-p", join(ROOT, "tsconfig.build.json"));
   removeStaleOutput();
   bindImports();
+
   if (!isFresh(ATLAS_SOURCES)) run(ATLAS);
   run(PAGES);
+
   writeFileSync(STAMP, "");
   utimesSync(STAMP, changedMs / 1000, changedMs / 1000);
 }
@@ -158,7 +181,10 @@ function ensureBuilt() {
     if (existsSync(STAMP)) return;
     throw new Error("There is no build/ and no TypeScript to make it: run npm ci first.");
   }
+
   if (isFresh()) return;
+
+  // Another process may finish the build while this one waits for the lock.
   takeLock();
   try {
     if (!isFresh()) compile();

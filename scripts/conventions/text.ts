@@ -1,6 +1,6 @@
 /**
- * Rules for the text of the repository: the files and commands that it names exist, and nothing is
- * left unfinished.
+ * Rules for the text of the repository, which `npm run check:conventions` enforces: the files and
+ * commands that comments and documentation name must exist, and nothing is left unfinished.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { posix } from "node:path";
@@ -10,10 +10,14 @@ import { inCheckout } from "../../src/testing/support/checkout.ts";
 type Files = ReadonlyMap<string, string>;
 
 interface Rule {
+  /** Each match in a line is a violation. */
   readonly pattern: RegExp;
   readonly problem: string;
+
   /** Whether only documentation and comments are searched. */
   readonly proseOnly?: true;
+
+  /** Excuses a match, for example because the file that it names exists. */
   readonly unless?: (found: string, file: string) => boolean;
 }
 
@@ -21,21 +25,23 @@ const IGNORED = /(^|\/)(node_modules|build|dist|data|runs|coverage|\.git|package
 const TEXT =
   /\.(tsx?|css|js|mjs|jsonc?|md|yml|yaml|sh|html|svg|cfg|service|txt|py|java|grit)$|(^|\/)[^.]+$/;
 const COMMENT = /(^\s*(\*|\/\*|# )|(^|\s)\/\/ ).*/;
+
 /** This file and its test contain what the rules forbid. */
 const SELF = "scripts/conventions/text.";
+
+const TOP_FOLDERS = "spec|src|model-tests|linearizability|bench|test|scripts|docs|deploy|bin";
 
 /** Every file of the repository, committed or not. */
 export function readRepository(folder = ".", files = new Map<string, string>()): Files {
   for (const entry of readdirSync(inCheckout(folder), { withFileTypes: true })) {
     const path = posix.join(folder, entry.name);
     if (IGNORED.test(path)) continue;
+
     if (entry.isDirectory()) {
       readRepository(path, files);
     } else {
-      files.set(
-        path,
-        entry.isFile() && TEXT.test(path) ? readFileSync(inCheckout(path), "utf8") : "",
-      );
+      const isText = entry.isFile() && TEXT.test(path);
+      files.set(path, isText ? readFileSync(inCheckout(path), "utf8") : "");
     }
   }
   return files;
@@ -47,6 +53,7 @@ export function violations(files: Files): string[] {
   const found: string[] = [];
   for (const [file, text] of files) {
     if (file.startsWith(SELF)) continue;
+
     for (const [index, line] of text.split("\n").entries()) {
       const prose = file.endsWith(".md") ? line : (COMMENT.exec(line)?.[0] ?? "");
       for (const { pattern, problem, proseOnly, unless } of rules) {
@@ -62,12 +69,16 @@ export function violations(files: Files): string[] {
 function rulesFor(files: Files): Rule[] {
   const { scripts = {} } = JSON.parse(files.get("package.json") ?? "{}");
   const paths = [...files.keys()];
+
   /** A file may be named without its extension. */
   const exists = (path: string) =>
-    files.has(path) || paths.some((it) => it.startsWith(`${path}/`) || it.startsWith(`${path}.`));
+    files.has(path) ||
+    paths.some((other) => other.startsWith(`${path}/`) || other.startsWith(`${path}.`));
   const existsBeside = (path: string, file: string) =>
     exists(posix.join(posix.dirname(file), path));
+
   const missingFile = { problem: "no such file", proseOnly: true } as const;
+
   return [
     {
       pattern: /(?<![\w.~$}])\/(work|root|home|Users|mnt)\/[\w.-]+/g,
@@ -81,6 +92,7 @@ function rulesFor(files: Files): Rule[] {
       pattern: /\b(chart|peer|runner)\.state\.(startsWith|endsWith|includes|split)\b/g,
       problem: "the compiler cannot check a part of a state's name; use hasTag or matches",
     },
+
     // See `bindImports` in bin/build.js.
     {
       pattern: /^export (let|var)\b/g,
@@ -96,20 +108,25 @@ function rulesFor(files: Files): Rule[] {
       pattern: /\bnpm run check -- [a-z][\w-]*/g,
       problem: "a check is run by its own script, check:NAME",
     },
+
     // A path from the root, to a source or to its compiled form; not a glob.
     {
       ...missingFile,
-      pattern:
-        /(?<![\w./-])(build\/)?(spec|src|model-tests|linearizability|bench|test|scripts|docs|deploy|bin)\/[\w./-]*\w(?![\w./-]*[*{])/g,
+      pattern: new RegExp(
+        String.raw`(?<![\w./-])(build/)?(${TOP_FOLDERS})/[\w./-]*\w(?![\w./-]*[*{])`,
+        "g",
+      ),
       unless: (path) => exists(path.replace(/^build\/|\.js$/g, "")),
     },
+
     // The name of a file, alone or with some of its folders.
     {
       ...missingFile,
       pattern: /(?<![\w./*-])(\.\.?\/)*\w[\w./-]*\.(tsx?|md)\b/g,
       unless: (name, file) =>
-        paths.some((it) => `/${it}`.endsWith(`/${name}`)) || existsBeside(name, file),
+        paths.some((path) => `/${path}`.endsWith(`/${name}`)) || existsBeside(name, file),
     },
+
     // The target of a Markdown link.
     { ...missingFile, pattern: /(?<=\]\()[\w./-]*\w(?=\/?[#)])/g, unless: existsBeside },
   ];

@@ -1,3 +1,4 @@
+/** `npm run package:aliases`: writes the packages that stand in for two other ZooKeeper clients. */
 import { commandLine, runTool } from "../../src/cli/command-line.ts";
 import { writeAliases } from "./aliases.ts";
 

@@ -6,6 +6,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 
+/** What node-zookeeper-client exports. */
 const NAMES = [
   "createClient",
   "ACL",
@@ -18,8 +19,8 @@ const NAMES = [
 ];
 
 /**
- * CommonJS, like the originals. Node finds the names that a module may import from them only in
- * assignments.
+ * The lines of index.js and index.d.ts of each package. They are CommonJS, like the originals. Each
+ * export is assigned by name, because only then can an ES module import it by name.
  */
 const ALIASES = {
   "node-zookeeper-client": {
@@ -29,10 +30,11 @@ const ALIASES = {
     ],
     types: [
       `export { ${NAMES.join(", ")} } from "zoetrope/compat/node-zookeeper-client";`,
-      "export type { Client, Option, Stat, " +
-        'Transaction } from "zoetrope/compat/node-zookeeper-client";',
+      "export type { Client, Option, Stat, Transaction } " +
+        'from "zoetrope/compat/node-zookeeper-client";',
     ],
   },
+
   // The original module exports the class itself.
   zookeeper: {
     code: [
@@ -46,14 +48,19 @@ const ALIASES = {
   },
 };
 
-/** @param dependency version or location of the main package */
+/**
+ * Writes each package into a folder of its own below `output`.
+ * @param dependency version or location of the main package; default: this checkout's version
+ */
 export function writeAliases(output: string, dependency?: string): void {
   const { version, license, engines } = JSON.parse(
     readFileSync(inCheckout("package.json"), "utf8"),
   );
+
   for (const [name, { code, types }] of Object.entries(ALIASES)) {
     const directory = join(output, name);
     mkdirSync(directory, { recursive: true });
+
     const manifest = {
       name: `zoetrope-${name}`,
       version,
@@ -65,6 +72,7 @@ export function writeAliases(output: string, dependency?: string): void {
       types: "index.d.ts",
       dependencies: { zoetrope: dependency ?? version },
     };
+
     writeFileSync(join(directory, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
     writeFileSync(join(directory, "index.js"), `${code.join("\n")}\n`);
     writeFileSync(join(directory, "index.d.ts"), `${types.join("\n")}\n`);

@@ -1,3 +1,4 @@
+/** `npm run package:client`: writes the npm package that has only the client and its recipes. */
 import { commandLine, runTool } from "../../src/cli/command-line.ts";
 import { writeClientPackage } from "./client.ts";
 

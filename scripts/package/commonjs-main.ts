@@ -1,3 +1,4 @@
+/** The step of `npm pack` that adds CommonJS modules and their types to `build/`. */
 import { commandLine, runTool } from "../../src/cli/command-line.ts";
 import { writeCommonJs } from "./commonjs.ts";
 

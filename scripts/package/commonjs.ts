@@ -13,7 +13,7 @@ export function entries(): Record<string, string> {
   const { exports } = JSON.parse(readFileSync(inCheckout("package.json"), "utf8"));
   const modules = Object.entries<{ import?: { default: string } }>(exports);
   return Object.fromEntries(
-    modules.flatMap(([name, it]) => (it.import ? [[name, it.import.default]] : [])),
+    modules.flatMap(([name, target]) => (target.import ? [[name, target.import.default]] : [])),
   );
 }
 
@@ -21,15 +21,16 @@ export function entries(): Record<string, string> {
 const ONLY_ESM = "hysnappy";
 
 /**
- * By this export an ES module says what `require` returns. Only modules with a default export alone
- * use it.
+ * With an export of this name, an ES module tells Node what `require` returns. Our modules use it
+ * if they have only a default export.
  */
-const WHOLE = "module.exports";
+const REQUIRE_EXPORT = "module.exports";
 
-/** npm packs no folder of that name. */
+/** Names the output files. npm packs no folder `node_modules`, so that becomes `_virtual`. */
 const entryFileNames = ({ name }: { readonly name: string }) =>
   `${name.replace(/^.*node_modules/, "_virtual")}.cjs`;
 
+/** Writes the `.cjs` and `.d.cts` files. The ES modules and their `.d.ts` files must exist. */
 export async function writeCommonJs(): Promise<void> {
   const root = inCheckout("build");
   await build({
@@ -48,15 +49,20 @@ export async function writeCommonJs(): Promise<void> {
       preserveModulesRoot: root,
       entryFileNames,
       footer: ({ exports }) =>
-        exports.includes(WHOLE) ? `module.exports = exports["${WHOLE}"];` : "",
+        exports.includes(REQUIRE_EXPORT) ? `module.exports = exports["${REQUIRE_EXPORT}"];` : "",
     },
   });
+
+  // The included code must come with its licence.
   copyFileSync(
     inCheckout(`node_modules/${ONLY_ESM}/LICENSE`),
     join(root, "_virtual", ONLY_ESM, "LICENSE"),
   );
+
+  // Each declaration file must import files of its own module system.
   for (const file of readdirSync(root, { recursive: true, encoding: "utf8" })) {
     if (!file.endsWith(".d.ts")) continue;
+
     const types = readFileSync(join(root, file), "utf8");
     const importing = (extension: string) =>
       types.replace(/("\.[^"]*)\.[jt]s"/g, `$1${extension}"`);

@@ -66,14 +66,16 @@ class ApiInspection {
     // The set grows during this loop, which also visits what is added.
     for (const symbol of this.#reachable) {
       const declarations = this.#ownDeclarations(symbol);
-      if (declarations[0] !== undefined)
+      if (declarations[0] !== undefined) {
         this.#requireDocstring(symbol, declarations[0], symbol.name);
+      }
 
       for (const declaration of declarations) {
         this.#checkMembers(declaration, symbol.name);
         this.#checkReferences(declaration, symbol.name);
       }
     }
+
     return [...this.#problems].sort();
   }
 
@@ -96,8 +98,9 @@ class ApiInspection {
       if (name === undefined || ts.isPrivateIdentifier(name)) continue;
 
       const symbol = this.#checker.getSymbolAtLocation(name);
-      if (symbol !== undefined)
+      if (symbol !== undefined) {
         this.#requireDocstring(symbol, member, `${owner}.${name.getText()}`);
+      }
     }
   }
 

@@ -1,3 +1,4 @@
+/** `npm run package:reference`: generates the API reference with TypeDoc, which npm downloads. */
 import { execa } from "execa";
 import { commandLine, runTool } from "../../src/cli/command-line.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
@@ -18,6 +19,7 @@ await runTool(command, async () => {
     "--options",
     "scripts/package/typedoc.json",
   ];
+
   const { exitCode } = await execa("npm", args, {
     cwd: inCheckout("."),
     stdio: "inherit",

@@ -1,4 +1,7 @@
-/** Bundles a page of src/web into one self-contained HTML file. */
+/**
+ * Bundles each page of src/web into one self-contained HTML file: the lab, in which an ensemble
+ * runs in the browser, and the live page, which shows running servers.
+ */
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -25,6 +28,7 @@ const SHIMS: Readonly<Record<string, string>> = {
   snappyjs: "snappy.ts",
 };
 
+/** Resolves Node's modules for a browser. The prefix \0 marks a module that is no file. */
 function browserPlugin(): Plugin {
   return {
     name: "browser",
@@ -33,6 +37,7 @@ function browserPlugin(): Plugin {
       if (shim !== undefined) return join(WEB, "shims", shim);
       return id.startsWith("node:") ? `\0${id}` : null;
     },
+
     load(id) {
       return id.startsWith("\0node:")
         ? "module.exports = { performance: globalThis.performance };"
@@ -48,6 +53,7 @@ export interface Page {
 }
 
 export const LAB: Page = { name: "lab", title: "Zoetrope: an ensemble in this tab" };
+
 /** Shown by the AdminServer (src/host/http). */
 const LIVE: Page = { name: "live", title: "Zoetrope: live" };
 

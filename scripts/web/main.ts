@@ -1,4 +1,7 @@
-/** `npm run lab`: builds the pages and prints the location of the one with the ensemble. */
+/**
+ * `npm run lab`: builds the web pages, and prints the location of the lab, in which an ensemble
+ * runs in the browser. Every build runs this too.
+ */
 import { pathToFileURL } from "node:url";
 import { commandLine, runTool } from "../../src/cli/command-line.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
