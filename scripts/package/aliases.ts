@@ -19,7 +19,7 @@ const NAMES = [
 ];
 
 /**
- * The lines of index.js and index.d.ts of each package. They are CommonJS, like the originals. Each
+ * The lines of each package's module and of its types. They are CommonJS, like the originals. Each
  * export is assigned by name, because only then can an ES module import it by name.
  */
 const ALIASES = {
