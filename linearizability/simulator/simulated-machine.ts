@@ -407,7 +407,7 @@ export class SimulatedMachine implements Machine {
     if (!this.running) return;
 
     if (!losesPower) this.process.disk.interrupt();
-    this.process.crash(losesPower);
+    this.process.crash({ losesPower });
     this.#options.ended(this, "SIGKILL", true);
   }
 

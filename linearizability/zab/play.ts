@@ -413,7 +413,7 @@ class Player {
     const killed = step === "server-crashes" ? this.#server.kill() : null;
     this.#network.links.get(this.#learner)?.close();
     if (endsEpoch) {
-      for (const peer of this.#peers) peer.crash(false);
+      for (const peer of this.#peers) peer.crash({ losesPower: false });
       this.#setDisksStalled(false);
       for (const peer of this.#peers) peer.start();
     }

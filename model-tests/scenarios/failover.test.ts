@@ -63,7 +63,7 @@ async function killLeader(
 
   await ensemble.run(afterMs);
   const diedMs = leader.server!.trace.steps().at(-1)!.atMs;
-  leader.crash(false);
+  leader.crash({ losesPower: false });
   dead = true;
   await ensemble.run(300);
   working = false;

@@ -128,7 +128,7 @@ test.each(SEEDS)("no server throws (repeat with TEST_SEED=%i GARBLED_SEEDS=1)", 
     if (server.server === null) {
       server.start();
     } else if (random.chance(0.05)) {
-      server.crash(false);
+      server.crash({ losesPower: false });
     }
 
     await ensemble.run(random.pick([1, 5, 100]));

@@ -106,7 +106,7 @@ test.for([
   async ([config, limitMs]) => {
     const { ensemble, leader } = await serving(3, { config });
     ensemble.network.forget(3888);
-    leader.crash(false);
+    leader.crash({ losesPower: false });
     expect(await untilReplaced(ensemble)).toBeLessThanOrEqual(limitMs);
   },
 );
@@ -136,7 +136,7 @@ test("a server that has lost its history does not help to give up a leader", asy
   const { ensemble, leader, followers } = await serving(3, { config: "preAllocSize=64" });
   const [wiped, other] = followers as [SimServer, SimServer];
   writeAt(ensemble, other);
-  wiped.crash(false);
+  wiped.crash({ losesPower: false });
   leader.isDiskStalled = true;
   await ensemble.run(22_000);
   for (const area of ["log", "snap"] as const) {
@@ -151,7 +151,7 @@ test("a server that has lost its history does not help to give up a leader", asy
 
 test("a vote for a server that cannot lead does not block the election if Apache's servers have adopted it", async () => {
   const { ensemble } = await serving(5);
-  for (const server of ensemble.servers) server.crash(false);
+  for (const server of ensemble.servers) server.crash({ losesPower: false });
   ensemble.server(1).configure(
     configOf(1, [1, 2, 3, 4, 5], {
       servers: 5,
@@ -163,7 +163,7 @@ test("a vote for a server that cannot lead does not block the election if Apache
   ensemble.start();
   await ensemble.run(2000);
 
-  ensemble.server(4).crash(false);
+  ensemble.server(4).crash({ losesPower: false });
   for (const id of [1, 2]) cutBothWays(ensemble, ensemble.server(3), ensemble.server(id));
   for (const id of [1, 2, 3]) ensemble.network.cut(`s${id}`, "s5");
   const { election } = ensemble.server(1).server!.member;
@@ -181,7 +181,7 @@ test("if the server with the best vote reaches no quorum, another one leads", as
   const { ensemble, leader } = await serving(5);
   for (const id of [2, 3, 5]) cutBothWays(ensemble, ensemble.server(4), ensemble.server(id));
   await ensemble.run(12_000);
-  leader.crash(false);
+  leader.crash({ losesPower: false });
   await ensemble.run(3000);
   expect(ensemble.leader()?.id).toBe(3);
 });
@@ -189,14 +189,14 @@ test("if the server with the best vote reaches no quorum, another one leads", as
 test("if the server that was elected ends before it leads, the others do not wait for its silence", async () => {
   const { ensemble, leader } = await serving(5);
   const others = [1, 2, 3].map((id) => ensemble.server(id));
-  leader.crash(false);
+  leader.crash({ losesPower: false });
   await ensemble.until(
     () =>
       others.some(({ server }) => server!.member.peer.matches("following")) &&
       others.some(({ server }) => server!.member.peer.context.leader === 4),
     1000,
   );
-  ensemble.server(4).crash(false);
+  ensemble.server(4).crash({ losesPower: false });
   await ensemble.until(() => ensemble.leader()?.id === 3, 400);
 });
 
@@ -216,7 +216,7 @@ test("with zoetrope.suspectAfter=0, a frozen leader is replaced after syncLimit"
 
 test("a leader without heartbeats, as Apache's, is judged by syncLimit", async () => {
   const { ensemble } = await serving(3);
-  for (const server of ensemble.servers) server.crash(false);
+  for (const server of ensemble.servers) server.crash({ losesPower: false });
   ensemble.server(3).configure(
     configOf(3, [1, 2, 3], {
       servers: 3,

@@ -36,7 +36,7 @@ test("new servers and restarted old ones with the larger configuration join the 
   await ensemble.until(() => ensemble.serving().length === 5, 5000);
   expect(leaders(ensemble)).toEqual(leader);
 
-  ensemble.server(1).crash(false);
+  ensemble.server(1).crash({ losesPower: false });
   ensemble.relist(1, NEW);
   ensemble.server(1).start();
   await ensemble.until(() => ensemble.serving().length === 5, 5000);
@@ -44,7 +44,7 @@ test("new servers and restarted old ones with the larger configuration join the 
   await ensemble.get(zk.create("/meanwhile", "2"));
 
   for (const id of [2, 3]) {
-    ensemble.server(id).crash(false);
+    ensemble.server(id).crash({ losesPower: false });
     ensemble.relist(id, NEW);
     ensemble.server(id).start();
     await ensemble.until(() => ensemble.serving().length === 5, 20_000);
@@ -70,11 +70,11 @@ test("a quorum of the new configuration cannot lead without a quorum of the old 
   const ensemble = new ScenarioEnsemble({ seed: 5, servers: 5, listed: 3, ...QUICK });
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
-  ensemble.server(1).crash(false);
+  ensemble.server(1).crash({ losesPower: false });
   await ensemble.run(3000);
   const zk = ensemble.client({ servers: "s2:2181", timeoutMs: 4000 });
   await ensemble.get(zk.create("/without-1", "1"));
-  for (const id of [2, 3]) ensemble.server(id).crash(false);
+  for (const id of [2, 3]) ensemble.server(id).crash({ losesPower: false });
   for (const id of [1, 4, 5]) {
     ensemble.relist(id, NEW);
     ensemble.server(id).start();
@@ -92,7 +92,7 @@ test("a standalone server becomes part of an ensemble and keeps its acknowledged
   const ensemble = new ScenarioEnsemble({ seed: 2, servers: 3, listed: 1, ...QUICK });
   ensemble.start();
   await written(ensemble, "/alone");
-  ensemble.server(1).crash(false);
+  ensemble.server(1).crash({ losesPower: false });
   for (const id of [2, 1, 3]) {
     ensemble.relist(id, [1, 2, 3]);
     ensemble.server(id).start();
@@ -112,7 +112,7 @@ test("a standalone server does not replace its history by that of an ensemble fo
   }
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   const s1 = ensemble.server(1);
-  s1.crash(false);
+  s1.crash({ losesPower: false });
   ensemble.relist(1, [1, 2, 3]);
   s1.start();
   await ensemble.until(() => s1.exit !== null, 10_000);
@@ -127,7 +127,7 @@ test("a former member of three does not start as a standalone server, because it
   const ensemble = new ScenarioEnsemble({ seed: 4, servers: 3, listed: 3, ...QUICK });
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
-  for (const server of ensemble.servers) server.crash(false);
+  for (const server of ensemble.servers) server.crash({ losesPower: false });
   const s1 = ensemble.server(1);
   ensemble.relist(1, [1]);
   s1.start();

@@ -109,7 +109,7 @@ test("if the successor is killed at any moment, the others continue with a leade
     } else {
       leaders.add(ensemble.leader() === successor ? "new" : "none");
     }
-    successor.crash(seed % 2 === 0);
+    successor.crash({ losesPower: seed % 2 === 0 });
     const before = load.answered;
     await ensemble.run(600);
     await load.stop();
@@ -145,7 +145,7 @@ test.each([
     ({ server }: SimServer) => server?.member.leaderRole?.broadcast?.outstandingCount === 0,
   ],
 ] as const)(
-  "a successor that stops %s all requests are committed is refused in time, and the epoch continues",
+  "a successor that stops %s all requests are committed is refused in time; the epoch continues",
   async (_, due) => {
     for (let seed = 1; seed <= 3; seed++) {
       const load = await loaded({ seed });
@@ -210,7 +210,7 @@ test.each([3, 5])(
   },
 );
 
-test("a successor that does not begin the election is refused in time, and the epoch continues", async () => {
+test("a successor that does not begin the election is refused in time; the epoch continues", async () => {
   const recorder = new TraceRecorder();
   // With the default, the leader would miss the successor's heartbeats just before that.
   const load = await loaded({
@@ -381,7 +381,7 @@ test("a request that cannot be executed is refused with a reason, and nothing ch
   order(follower, follower.id);
   refusals.push(refusalOf(follower));
 
-  follower.crash(false);
+  follower.crash({ losesPower: false });
   await ensemble.run(10);
   order(leader, follower.id);
   refusals.push(refusalOf(leader));

@@ -48,7 +48,7 @@ async function twoEnsembles(seed: number, settings: string) {
     connect(detours.get(`${end.host} ${address}`) ?? address, end);
 
   const restart = (servers: readonly SimServer[]): void => {
-    for (const server of servers) server.crash(false);
+    for (const server of servers) server.crash({ losesPower: false });
     for (const server of servers) server.start();
   };
   const allServe = () => ensemble.serving().length === 6;
@@ -99,7 +99,7 @@ async function confused(seed: number): Promise<string> {
   const { random, servers } = ensemble;
   for (let round = 0; round < 12; round++) {
     const server = random.pick(servers);
-    server.crash(false);
+    server.crash({ losesPower: false });
     for (const [at, meant] of servers.entries()) {
       const found = random.pick([
         meant,
@@ -145,7 +145,7 @@ test.for([true, false])(
   async (differ) => {
     if (!differ) withoutIdentities();
     const { ensemble, mislead, outcome } = await twoEnsembles(1, "");
-    for (const id of [1, 2, 3, 6]) ensemble.server(id).crash(false);
+    for (const id of [1, 2, 3, 6]) ensemble.server(id).crash({ losesPower: false });
     await ensemble.run(1000);
     expect(ensemble.leader()?.name).toBe("s5");
     mislead(ensemble.server(3), ensemble.server(2), ensemble.server(5));
@@ -164,7 +164,7 @@ test.for(["missing", "damaged"])(
   async (how) => {
     const { ensemble, leader } = await serving(3);
     const id = idOf(leader);
-    for (const server of ensemble.servers) server.crash(false);
+    for (const server of ensemble.servers) server.crash({ losesPower: false });
     const bytes = Buffer.from(leader.disk.files("snap").get("ensembleId")!);
     bytes[0] = bytes[0] === 0x30 ? 0x31 : 0x30;
     if (how === "missing") {
@@ -257,7 +257,7 @@ test("a server that is in no configuration changes nothing, even if it knows the
   await ensemble.run(5000);
   expect(epochOf(ensemble.leader())).toBe(epoch);
 
-  for (const id of [2, 3]) ensemble.server(id).crash(false);
+  for (const id of [2, 3]) ensemble.server(id).crash({ losesPower: false });
   expect(
     await ensemble.untilOrTimeout(
       () => ensemble.server(1).server!.member.peer.context.leader === 99,
@@ -279,7 +279,7 @@ test("servers that list themselves as 0.0.0.0 keep each other's addresses, throu
   );
   for (let round = 0; round < 4; round++) {
     const leader = ensemble.leader()!;
-    leader.crash(false);
+    leader.crash({ losesPower: false });
     expect(await untilReplaced(ensemble)).toBeLessThan(1000);
     leader.start();
     await ensemble.until(() => ensemble.serving().length === 3, 2000);

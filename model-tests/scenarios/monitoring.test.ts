@@ -46,7 +46,7 @@ test("the metrics of synchronization, log and start count what each server has d
     expect(metric(id, "sync_processor_batch_size")).toMatchObject({ series: { sum: 2 } });
     expect(metric(id, "revalidate_count")).toMatchObject({ value: 0 });
   }
-  ensemble.server(follower).crash(false);
+  ensemble.server(follower).crash({ losesPower: false });
   ensemble.server(follower).start();
   await ensemble.run(1000);
   expect(metric(follower, "startup_txns_loaded")).toMatchObject({ series: { sum: 2 } });

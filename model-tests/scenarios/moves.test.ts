@@ -73,7 +73,7 @@ const MEANWHILE = {
   },
   "syncLimit passes": (ensemble: ScenarioEnsemble) => ensemble.run(6000),
   "the leader dies": async (ensemble: ScenarioEnsemble) => {
-    ensemble.leader()!.crash(false);
+    ensemble.leader()!.crash({ losesPower: false });
     await ensemble.run(500);
   },
 } as const;
@@ -181,7 +181,7 @@ test.for([true, false])(
     await client(greeting(0n));
     const next = vi.spyOn(ObserverMaster.prototype, "recordsMoves", "get").mockReturnValue(records);
     onTestFinished(() => next.mockRestore());
-    ensemble.leader()!.crash(false);
+    ensemble.leader()!.crash({ losesPower: false });
     await ensemble.run(3000);
     expect(await client(SET_OLD)).toHaveLength(records ? 1 : 0);
   },
@@ -230,7 +230,7 @@ test.for([true, false])(
     const client = await dial(ensemble, follower);
     await client(greeting(0n));
     follower.server!.member.roles.learner!.connection.recordsMoves = recorded;
-    ensemble.leader()!.crash(false);
+    ensemble.leader()!.crash({ losesPower: false });
     await ensemble.run(500);
     expect(await client(SET_OLD)).toHaveLength(recorded ? 1 : 0);
   },

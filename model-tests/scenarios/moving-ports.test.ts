@@ -45,8 +45,8 @@ test("a follower that has moved is found by the others when it leads", async () 
   const zk = clientOf(ensemble, "s1:2181");
   await ensemble.get(zk.reconfig({ joining: ["server.2=s2:2999:3999;2181"] }));
   await ensemble.run(500);
-  ensemble.server(1).crash(false);
-  ensemble.server(3).crash(false);
+  ensemble.server(1).crash({ losesPower: false });
+  ensemble.server(3).crash({ losesPower: false });
   ensemble.server(1).start();
   await ensemble.until(
     () => ensemble.leader()?.id === 2 && ensemble.serving().length === 2,
@@ -64,7 +64,7 @@ test("a leader that has moved keeps its followers, and others find it", async ()
   await ensemble.get(zk.reconfig({ joining: ["server.3=s3:2999:3999;2181"] }));
   await ensemble.run(2000);
   expect(ensemble.leader()).toBe(leader);
-  ensemble.server(2).crash(false);
+  ensemble.server(2).crash({ losesPower: false });
   ensemble.server(2).start();
   ensemble.server(4).start();
   await ensemble.until(() => ensemble.serving().length === 4, 10_000);

@@ -112,7 +112,7 @@ test("when its master dies, an observer continues with another one, and idle cli
       });
     }
     await ensemble.run(30 + seed * 0.7);
-    ensemble.server(first).crash(false);
+    ensemble.server(first).crash({ losesPower: false });
     await ensemble.run(200);
     const before = answered;
     await ensemble.run(100);
@@ -153,7 +153,7 @@ test("when the leader dies, observers find the followers of the next one, and th
       answered: () => void answered++,
     });
     await ensemble.run(30 + seed * 0.7);
-    ensemble.leader()!.crash(false);
+    ensemble.leader()!.crash({ losesPower: false });
     await ensemble.run(300);
     const before = answered;
     await ensemble.run(200);
@@ -180,11 +180,11 @@ test("an observer returns from the leader to a follower, and its clients notice 
   // With one follower left, the ensemble goes on, but that one does not serve observers.
   const [stopped, other] = followers as [SimServer, SimServer];
   const { config } = other.server!;
-  other.crash(false);
+  other.crash({ losesPower: false });
   other.configure({ ...config, observerMasterPort: null });
   other.start();
   await ensemble.until(() => ensemble.serving().length === 4, 5000);
-  stopped.crash(false);
+  stopped.crash({ losesPower: false });
   await ensemble.until(() => masterOf(observer) === ensemble.leader()?.id, 5000);
   await ensemble.until(() => ensemble.serving().includes(observer), 5000);
 
@@ -233,7 +233,7 @@ test("observers wait for a random time before they look for a leader again", asy
   const observers = ensemble.servers.slice(3);
   const isServing = (server: SimServer): boolean => ensemble.serving().includes(server);
 
-  ensemble.leader()!.crash(false);
+  ensemble.leader()!.crash({ losesPower: false });
   await ensemble.until(() => !observers.some(isServing), 1000);
   await ensemble.until(() => ensemble.leader() !== undefined && ensemble.leader() !== null, 1000);
 
@@ -254,7 +254,7 @@ test("an observer whose followers do not serve observers learns from the leader"
   const ensemble = await startScenario({ seed: 1, observers: 1, config: "" });
   const observer = ensemble.server(4);
   const { config } = observer.server!;
-  observer.crash(false);
+  observer.crash({ losesPower: false });
   observer.configure({ ...config, observerMasterPort: 2191 });
   observer.start();
   await ensemble.until(() => ensemble.serving().length === 4, 3000);
@@ -273,7 +273,7 @@ test("an observer that was away gets the history from a follower, also as a snap
   for (let i = 0; i < 3; i++) await ensemble.get(zk.create(`/a${i}`, "1"));
 
   for (const many of [3, 20]) {
-    observer.crash(false);
+    observer.crash({ losesPower: false });
     if (many === 20) {
       for (const area of ["log", "snap"] as const) {
         for (const file of [...observer.disk.files(area).keys()]) observer.disk.remove(area, file);
@@ -335,7 +335,7 @@ test("an observer is not damaged when a master that lags truncates the snapshot 
   await ensemble.until(() => ensemble.serving().includes(observer), 5000);
 
   ensemble.network.join("s4", "s1");
-  ensemble.server(2).crash(false);
+  ensemble.server(2).crash({ losesPower: false });
   await ensemble.run(15_000);
 
   expect(observer.logMessages.map(({ data }) => data?.["code"])).toContain("TRUNC_BEYOND_LOG");

@@ -31,7 +31,7 @@ async function cutOff(
   const alone = ensemble.servers.find((server) => server !== ensemble.leader()) as SimServer;
   await before(ensemble, alone);
   const others = ensemble.servers.filter((server) => server !== alone);
-  for (const server of others) server.crash(false);
+  for (const server of others) server.crash({ losesPower: false });
   return { ensemble, alone, others } satisfies Cut;
 }
 
@@ -78,7 +78,7 @@ test("txns that are logged but not committed are not visible, also after a resta
 
   for (const restarts of [false, true]) {
     if (restarts) {
-      alone.crash(false);
+      alone.crash({ losesPower: false });
       alone.start();
     }
     await ensemble.until(() => modeOf(alone) === "read-only", 5000);
@@ -101,7 +101,7 @@ test("txns that are logged but not committed are not visible, also after a resta
 
 test("after a restart no client is served until it is known what is committed", async () => {
   const { ensemble, alone } = await cutOff();
-  alone.crash(false);
+  alone.crash({ losesPower: false });
   for (const name of alone.disk.files("snap").keys()) {
     if (name === "lastCommitted") alone.disk.remove("snap", name);
   }
@@ -124,7 +124,7 @@ test("the txns of a standalone server count as committed, also after it has join
   const zk = ensemble.client({ servers: "s1:2181" });
   await ensemble.get(zk.create("/a"));
   await ensemble.get(zk.close());
-  server.crash(false);
+  server.crash({ losesPower: false });
   ensemble.relist(1, [1, 2, 3]);
   server.start();
   await ensemble.until(() => modeOf(server) === "read-only", 5000);

@@ -53,7 +53,7 @@ test("a server joins, the leader leaves, and after a restart all servers have th
   await ensemble.until(() => ensemble.serving().length === 4, 10_000);
   await ensemble.get(clientOf(ensemble, 2).create("/b", "2"));
 
-  for (const server of ensemble.servers) server.crash(true);
+  for (const server of ensemble.servers) server.crash({ losesPower: true });
   for (const id of [1, 4]) ensemble.server(id).start();
   await ensemble.until(() => ensemble.serving().length === 2, 10_000);
   for (const id of [1, 4]) expect(votersOf(ensemble, id)).toEqual([1, 2, 4]);
@@ -183,11 +183,11 @@ test("a leader whose change was not committed still needs a quorum of the old co
   const before = broadcast.lastProposed;
   zk.reconfig({ leaving: ["1", "2", "3"] }).catch(() => {});
   await ensemble.until(() => broadcast.lastProposed > before, 1000);
-  for (const id of [1, 2, 3, 4]) ensemble.server(id).crash(false);
+  for (const id of [1, 2, 3, 4]) ensemble.server(id).crash({ losesPower: false });
   await ensemble.until(() => !member.peer.matches("leading"), 10_000);
   for (const id of [3, 4]) ensemble.server(id).start();
   await ensemble.until(() => member.peer.matches("leading"), 10_000);
-  ensemble.server(3).crash(false);
+  ensemble.server(3).crash({ losesPower: false });
   expect(member.membership.text).not.toContain("server.3");
   expect(await ensemble.untilOrTimeout(() => ensemble.leader() !== undefined, 5000)).toBe(false);
   ensemble.server(1).start();
@@ -204,7 +204,7 @@ test("if the leader dies before a change is committed, the next leader either co
     const zk = clientOf(ensemble, 1);
     const asked = zk.reconfig({ joining: [member(4)], leaving: ["2"] }).catch(() => null);
     await ensemble.run(0.3 * (seed - 9));
-    ensemble.server(3).crash(false);
+    ensemble.server(3).crash({ losesPower: false });
     await ensemble.get(asked);
     await ensemble.until(() => ensemble.leader() !== undefined, 20_000);
     ensemble.server(3).start();
@@ -242,7 +242,7 @@ test("a server that hears of a change from a leader that never served does not l
   for (const other of ["s1", "s2", "s4"]) ensemble.network.cut("s3", other);
   zk.reconfig({ members: [member(4)] }).catch(() => {});
   await ensemble.run(100);
-  for (const server of [s1, s3]) server.crash(false);
+  for (const server of [s1, s3]) server.crash({ losesPower: false });
   ensemble.network.heal();
 
   // It is elected again, but dies when only server 4 has its history.
@@ -253,7 +253,7 @@ test("a server that hears of a change from a leader that never served does not l
     () => s4.server!.member.peer.matches("following.synchronization.awaitingUpToDate"),
     5000,
   );
-  s3.crash(false);
+  s3.crash({ losesPower: false });
 
   // Servers 1 and 2 are a quorum of the old configuration, and have never heard of the change.
   s1.start();
@@ -326,7 +326,7 @@ test("if a leader removes itself and the last server crashes just then, that one
     })();
     await ensemble.get(removed);
     await ensemble.run(seed * 4);
-    last.crash(false);
+    last.crash({ losesPower: false });
     last.start();
     await ensemble.until(() => ensemble.leader() === last, 10_000);
     await ensemble.get(writing);
@@ -353,7 +353,7 @@ test.each([1, 2])(
       await ensemble.get(zk.create("/a"));
       zk.reconfig({ joining: [member(demoted, "observer")] }).catch(() => null);
       await ensemble.run(ms);
-      for (const server of ensemble.servers) server.crash(true);
+      for (const server of ensemble.servers) server.crash({ losesPower: true });
       ensemble.start();
       const serves = () =>
         ensemble.serving().length === 2 &&
@@ -368,10 +368,10 @@ test("an observer that has missed its promotion votes for a leader that needs it
   const ensemble = new ScenarioEnsemble({ seed: 1, servers: 2, observers: 1, ...IN_STEPS });
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
-  ensemble.server(3).crash(true);
+  ensemble.server(3).crash({ losesPower: true });
   await ensemble.get(clientOf(ensemble, 2).reconfig({ joining: [member(3)] }));
   await ensemble.run(100);
-  ensemble.server(2).crash(true);
+  ensemble.server(2).crash({ losesPower: true });
   ensemble.server(3).start();
   await ensemble.until(
     () => ensemble.leader()?.id === 1 && ensemble.serving().length === 2,
@@ -405,7 +405,7 @@ test("a voter that has missed a reconfig votes for the joiner that the others pr
   // Servers 1 and 4 log the change, and hear no commit. Server 2 does not even know the address of
   // server 4.
   await ensemble.run(2.5);
-  ensemble.server(3).crash(true);
+  ensemble.server(3).crash({ losesPower: true });
   await ensemble.until(
     () => ensemble.leader()?.name === "s4" && ensemble.serving().length === 3,
     10_000,
@@ -425,7 +425,7 @@ test("a learner needs no quorum of the old configuration after a reconfig that c
     ensemble.start();
     await ensemble.until(() => ensemble.serving().length === 5, 10_000);
     const zk = clientOf(ensemble, 5);
-    ensemble.server(1).crash(true);
+    ensemble.server(1).crash({ losesPower: true });
     for (const path of ["/a", "/b", "/c"]) await ensemble.get(zk.create(path));
     Object.defineProperty(ensemble.server(5).server!.replica, "maxLogBytes", { value: 1 });
     ensemble.server(1).start();

@@ -116,7 +116,7 @@ describe.for(Object.entries(DAMAGES))("%s", ([, damage]) => {
   test("is repaired within a second, under the same leader, and no file is deleted", async () => {
     const { ensemble, leader, followers, paths } = await written({ observers: 1 });
     for (const victim of [followers[0]!, followers[2]!]) {
-      victim.crash(false);
+      victim.crash({ losesPower: false });
       damage(victim);
       victim.disk.put("snap", "snapshot-5.tmp", Buffer.alloc(9));
       const before = historyOf(victim);
@@ -137,8 +137,8 @@ describe.for(Object.entries(DAMAGES))("%s", ([, damage]) => {
     }
     expect(leader.server?.member.peer.context.currentEpoch).toBe(1);
 
-    leader.crash(false);
-    followers[0]!.crash(true);
+    leader.crash({ losesPower: false });
+    followers[0]!.crash({ losesPower: true });
     followers[0]!.start();
     await ensemble.until(() => ensemble.serving().length === 3, 5000);
 
@@ -150,9 +150,9 @@ describe.for(Object.entries(DAMAGES))("%s", ([, damage]) => {
   test("does not let a server that lags behind win, while the only intact copy is away", async () => {
     const { ensemble, leader, followers } = await written();
     const [victim, lagging] = followers as [SimServer, SimServer];
-    lagging.crash(false);
+    lagging.crash({ losesPower: false });
     const paths = await write(ensemble, 30, `${leader.name}:2181`);
-    for (const server of [leader, victim]) server.crash(false);
+    for (const server of [leader, victim]) server.crash({ losesPower: false });
     damage(victim);
     const before = filesOf(victim);
     for (const server of [victim, lagging]) server.start();
@@ -171,7 +171,7 @@ describe.for(Object.entries(DAMAGES))("%s", ([, damage]) => {
 
   test("on a majority gives no service, and changes no file", async () => {
     const { ensemble, leader, followers } = await written();
-    for (const server of ensemble.servers) server.crash(false);
+    for (const server of ensemble.servers) server.crash({ losesPower: false });
     followers.forEach(damage);
     const before = followers.map(filesOf);
     ensemble.start();
@@ -190,7 +190,7 @@ test("a power failure at any moment of a repair gives the server no vote before 
   for (let ms = 0; ms < 60; ms += 0.5) {
     const { ensemble, leader, followers } = await written({ seed: 1 + 2 * ms }, 2);
     const [victim, lagging] = followers as [SimServer, SimServer];
-    victim.crash(false);
+    victim.crash({ losesPower: false });
     flip("log.")(victim);
     victim.start();
     await ensemble.run(ms);
@@ -198,7 +198,7 @@ test("a power failure at any moment of a repair gives the server no vote before 
       if (victim.server!.member.peer.matches(phase)) unreached.delete(phase);
     }
     const last = leader.server!.database.lastProcessedZxid;
-    victim.crash(true);
+    victim.crash({ losesPower: true });
     for (const other of [leader, lagging]) other.pause();
     victim.start();
     await ensemble.run(100);
@@ -217,7 +217,7 @@ test.for(["acceptedEpoch", "acceptedEpoch.copy"])(
     const { ensemble, followers } = await written();
     const victim = followers[0]!;
     for (const damage of [put(file, "x"), put(file, "0"), () => victim.disk.remove("snap", file)]) {
-      victim.crash(false);
+      victim.crash({ losesPower: false });
       damage(victim);
       victim.start();
       await allServe(ensemble);
@@ -237,7 +237,7 @@ test.for([1, 4])(
   async (id) => {
     const recorder = new TraceRecorder();
     const { ensemble, paths } = await written({ observers: 1, traced: recorder.traced });
-    ensemble.server(id).crash(false);
+    ensemble.server(id).crash({ losesPower: false });
     put("acceptedEpoch", "57")(ensemble.server(id));
     ensemble.server(id).start();
     await allServe(ensemble, 4000);
@@ -254,7 +254,7 @@ test.for([
 ] as const)("a damaged server that %s stops, and names the file", async ([, servers, removed]) => {
   const { ensemble } = await written({ servers });
   const victim = ensemble.server(1);
-  victim.crash(false);
+  victim.crash({ losesPower: false });
   flip("log.")(victim);
   for (const file of removed) victim.disk.remove("snap", file);
   const before = filesOf(victim);
@@ -282,9 +282,9 @@ test("a leader does not send a learner a log whose damage hides the end of an ep
     config: "preAllocSize=4\ncommitLogCount=1",
   });
   const [lagging, other] = followers as [SimServer, SimServer];
-  lagging.crash(false);
+  lagging.crash({ losesPower: false });
   const paths = await write(ensemble, 40, `${leader.name}:2181`);
-  for (const server of [leader, other]) server.crash(false);
+  for (const server of [leader, other]) server.crash({ losesPower: false });
   for (const server of [leader, other]) server.start();
   await ensemble.until(() => ensemble.serving().length === 2, 5000);
   await write(ensemble, 3, `${leader.name}:2181`);
@@ -308,7 +308,7 @@ test.for([
   async ([, damage]) => {
     const { ensemble, paths } = await written({}, 30);
     const restart = async (between = (): void => {}) => {
-      for (const server of ensemble.servers) server.crash(false);
+      for (const server of ensemble.servers) server.crash({ losesPower: false });
       between();
       ensemble.start();
       await allServe(ensemble);
@@ -326,7 +326,7 @@ test.for([
 
 test("a server that alone has the history of a later epoch does not make the leader step down", async () => {
   const { ensemble, leader, followers } = await written();
-  followers[0]!.crash(false);
+  followers[0]!.crash({ losesPower: false });
   for (const file of ["acceptedEpoch", "currentEpoch"]) put(file, "1001")(followers[0]!);
   followers[0]!.start();
   await ensemble.run(2500);
@@ -372,7 +372,7 @@ describe("a tree that differs", () => {
     corrupt(victim, paths[3]!);
     await ensemble.get(ensemble.client({ servers: `${leader.name}:2181` }).exists("/"));
     await ensemble.until(() => codes(victim).includes("DAMAGED"), 400);
-    for (const server of ensemble.servers) server.crash(true);
+    for (const server of ensemble.servers) server.crash({ losesPower: true });
     for (const server of [victim, other]) server.start();
     expect(await ensemble.untilOrTimeout(() => ensemble.serving().length > 0, 10_000)).toBe(false);
     leader.start();
@@ -383,7 +383,7 @@ describe("a tree that differs", () => {
   test("is not outvoted by a server that has copied the leader's", async () => {
     const { ensemble, leader, followers, paths } = await written();
     const [right, copying] = followers as [SimServer, SimServer];
-    copying.crash(false);
+    copying.crash({ losesPower: false });
     flip("log.")(copying);
     corrupt(leader, paths[3]!);
     await write(ensemble, 1, `${leader.name}:2181`);
@@ -438,7 +438,7 @@ describe("under a lasting fault of the disk", () => {
         config: "preAllocSize=4\ncommitLogCount=1",
       });
       const victim = followers[0]!;
-      victim.crash(false);
+      victim.crash({ losesPower: false });
       const zk = ensemble.client({ servers: `${leader.name}:2181` });
       for (let i = 0; i < megabytes; i++) await ensemble.get(zk.create(`/large${i}`, megabyte));
       victim.disk.fault = (effect) => {
@@ -490,7 +490,7 @@ describe.for([1, 3])("among %i servers, the scrubber", (servers) => {
         elections: servers === 1 ? 0 : 1,
       });
       expect(victim.server?.counters.scrubRounds).toBeGreaterThan(1);
-      for (const server of ensemble.servers) server.crash(true);
+      for (const server of ensemble.servers) server.crash({ losesPower: true });
       ensemble.start();
       await allServe(ensemble);
       await expectKept(ensemble, paths);
@@ -526,13 +526,13 @@ test.for([1, 2, 3, 4, 5])(
   "a server that has found its log too short still knows after a power failure (%i)",
   async (seed) => {
     const { ensemble, leader } = await written({ seed });
-    for (const server of ensemble.servers) server.crash(false);
+    for (const server of ensemble.servers) server.crash({ losesPower: false });
     change(leader, "log.", (bytes, end) => bytes.subarray(0, end - 5));
     for (const start of ["first", "second"]) {
       leader.start();
       await ensemble.run(200);
       expect(leader.server!.storage.health.damage, start).toContain("lastCommitted says");
-      leader.crash(true);
+      leader.crash({ losesPower: true });
     }
   },
 );

@@ -8,7 +8,7 @@ test("three servers elect a leader, and a client is served before and after its 
   const zk = ensemble.client();
   await ensemble.get(zk.create("/a", Buffer.from("1")));
   const first = ensemble.leader();
-  first?.crash(true);
+  first?.crash({ losesPower: true });
   // Without a leader, connections are lost and refused, so the application retries.
   for (let done = false; !done; ) {
     await ensemble.get(zk.setData("/a", Buffer.from("2"))).then(

@@ -32,7 +32,7 @@ test.each([
   const server = ensemble.server(1);
   const states = new Set<string>();
   for (let steps = 0; steps < 400 && !states.has(last); steps++) {
-    server.crash(true);
+    server.crash({ losesPower: true });
     states.add(stoppedAfter(ensemble, server, steps));
   }
   expect([...states]).toContain("recovering");
@@ -53,7 +53,7 @@ test("a disk error during a start is reported with the file, and the next start 
   const server = ensemble.server(1);
   const failed = new Set<string>();
   for (let at = 0; ; at++) {
-    server.crash(true);
+    server.crash({ losesPower: true });
     let asked = 0;
     let isOnlyMark = false;
     server.disk.fault = (effect) => {

@@ -32,10 +32,10 @@ test("a leader whose log has a gap sends a snapshot to a learner that is far beh
 
   const zk = ensemble.client({ servers: "s1:2181" });
   for (let i = 0; i < 3; i++) await ensemble.get(zk.create(`/a${i}`, Buffer.from("1")));
-  s4.crash(true);
+  s4.crash({ losesPower: true });
   for (let i = 0; i < 3; i++) await ensemble.get(zk.create(`/b${i}`, Buffer.from("1")));
 
-  s3.crash(true);
+  s3.crash({ losesPower: true });
   await ensemble.until(() => ensemble.leader() === s2, 30_000);
   await serving(ensemble, [s1, s2]);
   const writer = ensemble.client({ servers: "s1:2181" });
@@ -45,7 +45,7 @@ test("a leader whose log has a gap sends a snapshot to a learner that is far beh
   s3.start();
   await serving(ensemble, [s3]);
 
-  s2.crash(true);
+  s2.crash({ losesPower: true });
   await ensemble.until(() => ensemble.leader() === s3, 30_000);
   const last = ensemble.client({ servers: "s1:2181" });
   for (let i = 0; i < 10; i++) await ensemble.get(last.create(`/d${i}`, Buffer.from("1")));
@@ -73,8 +73,8 @@ test("a leader that received a snapshot itself does not send txns across the gap
   const zk = ensemble.client({ servers: "s1:2181" });
   for (let i = 0; i < 3; i++) await ensemble.get(zk.create(`/a${i}`, Buffer.from("1")));
 
-  s4.crash(true);
-  s3.crash(true);
+  s4.crash({ losesPower: true });
+  s3.crash({ losesPower: true });
   await ensemble.until(() => ensemble.leader() === s2, 30_000);
   await serving(ensemble, [s1, s2]);
   const writer = ensemble.client({ servers: "s1:2181" });
@@ -85,7 +85,7 @@ test("a leader that received a snapshot itself does not send txns across the gap
   await serving(ensemble, [s3]);
   expect(s2.server?.counters.snapsSent).toBe(1);
 
-  s2.crash(true);
+  s2.crash({ losesPower: true });
   await ensemble.until(() => ensemble.leader() === s3, 30_000);
   const last = ensemble.client({ servers: "s1:2181" });
   await ensemble.get(last.create("/c", Buffer.from("1")));
@@ -141,7 +141,7 @@ test("a snapshot taken while the tree changes causes no digest mismatch", async 
   }
 
   const follower = ensemble.server(1);
-  follower.crash(true);
+  follower.crash({ losesPower: true });
   wipe(follower);
   let working = true;
   const work = async (): Promise<void> => {
@@ -197,7 +197,7 @@ test("syncEnabled=false: an observer does not change its disk, and is synchroniz
   await ensemble.run(100);
 
   observer.configure({ ...observer.server!.config, syncEnabled: false });
-  observer.crash(true);
+  observer.crash({ losesPower: true });
   const before = content();
   for (let start = 1; start <= 2; start++) {
     observer.start();
@@ -206,7 +206,7 @@ test("syncEnabled=false: an observer does not change its disk, and is synchroniz
 
     // The history in the observer's memory is sufficient for the next leader to send only the
     // missing txns.
-    ensemble.leader()!.crash(true);
+    ensemble.leader()!.crash({ losesPower: true });
     await ensemble.until(() => ensemble.leader() !== undefined, 30_000);
     await serving(ensemble, [observer]);
     expect(ensemble.leader()?.server?.counters.snapsSent).toBe(0);
@@ -214,7 +214,7 @@ test("syncEnabled=false: an observer does not change its disk, and is synchroniz
 
     for (const server of ensemble.servers) if (!server.running) server.start();
     await serving(ensemble, ensemble.servers);
-    observer.crash(true);
+    observer.crash({ losesPower: true });
     expect(content()).toEqual(before);
   }
 
@@ -255,7 +255,7 @@ test("if a server does not answer at one address, the next one is tried", async 
   ensemble.start();
   await serving(ensemble, ensemble.servers, 5000);
 
-  ensemble.leader()!.crash(true);
+  ensemble.leader()!.crash({ losesPower: true });
   await ensemble.until(
     () => ensemble.leader() !== undefined && ensemble.serving().length === 2,
     5000,
@@ -293,7 +293,7 @@ test("a server that lost its disk gets no vote by receiving a snapshot", async (
   const zk = ensemble.client({ servers: "s1:2181" });
   for (let i = 0; i < 3; i++) await ensemble.get(zk.create(`/a${i}`, Buffer.from("1")));
 
-  s2.crash(true);
+  s2.crash({ losesPower: true });
   wipe(s2);
   s2.start();
   const snapshotThere = () =>
@@ -301,7 +301,7 @@ test("a server that lost its disk gets no vote by receiving a snapshot", async (
   await ensemble.until(snapshotThere, 30_000);
   expect(String(s2.disk.files("snap").get("currentEpoch"))).toBe("-1");
 
-  for (const server of ensemble.servers) server.crash(true);
+  for (const server of ensemble.servers) server.crash({ losesPower: true });
   // With its vote, these two would be a quorum.
   s1.start();
   s2.start();
@@ -311,7 +311,7 @@ test("a server that lost its disk gets no vote by receiving a snapshot", async (
   s3.start();
   await serving(ensemble, ensemble.servers);
 
-  for (const server of ensemble.servers) server.crash(true);
+  for (const server of ensemble.servers) server.crash({ losesPower: true });
   s1.start();
   s2.start();
   await serving(ensemble, [s1, s2]);
@@ -435,7 +435,8 @@ test.for([
       SimServer,
     ];
     const start = (...servers: SimServer[]) => servers.map((server) => server.start());
-    const crash = (...servers: SimServer[]) => servers.map((server) => server.crash(true));
+    const crash = (...servers: SimServer[]) =>
+      servers.map((server) => server.crash({ losesPower: true }));
     const reaches = async ({ server }: SimServer, ...states: PeerStateName[]) =>
       await ensemble.until(() => states.some((state) => server!.member.peer.matches(state)), 5000);
     start(s2, s3, s4, s5);

@@ -53,7 +53,7 @@ test("a sync that waits for a quorum is answered as soon as a follower joins", a
   const [silent, late] = ensemble.servers.filter((server) => server !== ensemble.leader());
   const zk = ensemble.client({ servers: `${ensemble.leader()!.name}:2181` });
   await ensemble.get(zk.connected());
-  late!.crash(false);
+  late!.crash({ losesPower: false });
   await ensemble.run(10);
   const synced = zk.sync("/");
   // It answers no ping, but still tells who leads.

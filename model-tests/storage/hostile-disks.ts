@@ -81,7 +81,7 @@ class Run {
       }
       for (const server of ensemble.servers) {
         if (server.running && (server === absent || random.chance(restartChances.get(server)!))) {
-          server.crash(false);
+          server.crash({ losesPower: false });
         }
       }
 
@@ -214,7 +214,7 @@ export async function oldVolumes(seed: number): Promise<void> {
 
     // In some rounds the victim's disk goes back to an earlier state.
     if (random.chance(0.7)) return;
-    if (victim.running) victim.crash(false);
+    if (victim.running) victim.crash({ losesPower: false });
     victim.disk.restore(random.pick(volumes));
   });
 
@@ -233,7 +233,7 @@ export async function powerFailures(seed: number): Promise<void> {
     await ensemble.until(() => ensemble.serving().length === 3, 5000);
     run.write();
     await ensemble.run(round === 0 ? 100 : random.next() * 16);
-    if (round < 5) for (const server of ensemble.servers) server.crash(true);
+    if (round < 5) for (const server of ensemble.servers) server.crash({ losesPower: true });
   }
 
   await ensemble.run(500);

@@ -88,7 +88,7 @@ class Player {
         return this.#one(args).start();
       case "crash":
       case "power-loss":
-        return this.#one(args).crash(name === "power-loss");
+        return this.#one(args).crash({ losesPower: name === "power-loss" });
       case "lead":
         return this.ensemble
           .leader()

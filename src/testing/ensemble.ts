@@ -334,7 +334,7 @@ export class TestEnsemble implements AsyncDisposable {
    * other servers.
    */
   kill(server: number, { power = false } = {}): void {
-    this.#sim.server(server).crash(power);
+    this.#sim.server(server).crash({ losesPower: power });
     this.#paused.delete(server);
     this.#clock.disturb();
   }
@@ -342,7 +342,7 @@ export class TestEnsemble implements AsyncDisposable {
   /** Starts a server that was killed or has stopped, with the content of its disk. */
   restart(server: number): void {
     const member = this.#sim.server(server);
-    if (member.running) member.crash(false);
+    if (member.running) member.crash({ losesPower: false });
     member.start();
     this.#paused.delete(server);
     this.#clock.disturb();
@@ -435,7 +435,7 @@ export class TestEnsemble implements AsyncDisposable {
     // The new epoch must be later than any that clients have seen, since a client refuses a server
     // that is behind it.
     const newestEpoch = Math.max(...this.#sim.servers.map(({ disk }) => epochOn(disk)));
-    for (const server of this.#sim.servers) server.crash(false);
+    for (const server of this.#sim.servers) server.crash({ losesPower: false });
     for (const [index, server] of this.#sim.servers.entries()) {
       server.disk.restore(snapshot.disks[index] as FakeDisk);
       for (const file of EPOCH_FILES) setEpoch(server.disk, file, newestEpoch);
@@ -461,7 +461,7 @@ export class TestEnsemble implements AsyncDisposable {
     this.#stopClock();
     this.#clock.abandonWaits();
     this.#unregisterRuntime();
-    for (const server of this.#sim.servers) server.crash(false);
+    for (const server of this.#sim.servers) server.crash({ losesPower: false });
     await Promise.all(this.#gateways.map((gateway) => gateway.close()));
   }
 

@@ -57,7 +57,7 @@ export const crash = (id: number, forMs: number): Fault => ({
   detail: `s${id}, back after ${forMs} ms`,
   forMs,
   silences: (_, server) => server === `s${id}`,
-  inject: ({ ensemble }) => ensemble.server(id).crash(true),
+  inject: ({ ensemble }) => ensemble.server(id).crash({ losesPower: true }),
   heal: restart(id),
 });
 

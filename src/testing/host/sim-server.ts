@@ -114,7 +114,7 @@ export class SimServer {
         this.#options.logger(logMessage);
       },
       exit: (code, reason) => {
-        this.crash(false);
+        this.crash({ losesPower: false });
         this.exit = { code, reason };
       },
       observed: observed && ((input, effects) => observed(this, input, effects)),
@@ -139,13 +139,13 @@ export class SimServer {
   }
 
   /**
-   * Like kill -9. With `power`, the machine fails too, and unsynced data is lost from a random
+   * Like kill -9. With `losesPower`, the machine fails too, and unsynced data is lost from a random
    * position on.
    */
-  crash(power: boolean): void {
+  crash({ losesPower }: { readonly losesPower: boolean }): void {
     if (this.#host === null) return;
 
-    if (power) {
+    if (losesPower) {
       this.disk.crash();
     } else {
       this.disk.kill();

@@ -122,7 +122,7 @@ export class LabEnsemble extends SimEnsemble {
         return;
 
       case "kill":
-        this.server(action.server).crash(false);
+        this.server(action.server).crash({ losesPower: false });
         this.paused.delete(action.server);
         this.chartHistory.ended(action.server, this.clock.nowMs);
         return;
@@ -212,7 +212,7 @@ export class LabEnsemble extends SimEnsemble {
   stop(): void {
     this.#unregisterRuntime();
     for (const server of this.servers) {
-      if (server.running) server.crash(false);
+      if (server.running) server.crash({ losesPower: false });
     }
   }
 

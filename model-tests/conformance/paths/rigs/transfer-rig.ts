@@ -97,7 +97,7 @@ export class TransferRig extends RecordingRig {
 
     ensemble.start();
     this.#run([], () => ensemble.serving().length === 3, 1000);
-    if (!dispensable) ensemble.server(2).crash(false);
+    if (!dispensable) ensemble.server(2).crash({ losesPower: false });
     this.#run([1, 2], () => false);
 
     // A client is connected, so that a leader that stops has a connection to wait for.
@@ -201,14 +201,14 @@ export class TransferRig extends RecordingRig {
 
       case "SUCCESSOR_LOST":
       case "SUCCESSOR_UNREACHABLE":
-        this.#ensemble.server(1).crash(false);
+        this.#ensemble.server(1).crash({ losesPower: false });
         return null;
 
       case "QUORUM_UNREACHABLE":
         if (chart.matches("running.transfer.paused")) {
           return "the loss of the successor comes first";
         }
-        for (const id of [1, 2]) this.#ensemble.server(id).crash(false);
+        for (const id of [1, 2]) this.#ensemble.server(id).crash({ losesPower: false });
         return null;
 
       case "CLIENTS_DISCONNECTED":
