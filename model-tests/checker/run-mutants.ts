@@ -25,10 +25,16 @@ export interface MutantResult {
   readonly counterexample: Counterexample | null;
 }
 
+/**
+ * Searches one mutant. It counts as killed only if its assigned property fails at the recorded
+ * depth: any other outcome means that the mutant or the model has changed.
+ */
 export async function runMutant(mutant: Mutant): Promise<MutantResult> {
   const model = await mutant.load();
   const report = explore(model, { symmetry: mutant.symmetry ?? false });
   const { violations, distinct, seconds, sometimes } = report;
+
+  // A mutant that is assigned a goal is killed if a complete search never reaches that goal.
   if (sometimes.some(({ name }) => name === mutant.killer)) {
     const missed = report.complete
       ? sometimes.filter(({ reached }) => !reached).map(({ name }) => name)
@@ -45,11 +51,13 @@ export async function runMutant(mutant: Mutant): Promise<MutantResult> {
       counterexample: null,
     };
   }
+
   const failed = violations.map(({ property }) => property);
   const counterexample =
     violations.find(({ property }) => property === mutant.killer) ?? violations[0] ?? null;
   const depth = counterexample?.trace.length ?? 0;
   const killed = counterexample?.property === mutant.killer && depth === mutant.depth;
+
   return { mutant, failed, depth, distinct, seconds, killed, model, counterexample };
 }
 
@@ -63,10 +71,12 @@ export async function runMutants(
   tell: (result: MutantResult) => void = () => {},
 ): Promise<ReadonlySet<Mutant>> {
   const killed = new Set<Mutant>();
+
   for (const mutant of mutants) {
     const result = await runMutant(mutant);
     if (result.killed) killed.add(mutant);
     tell(result);
+
     const noticed =
       result.failed.length === 0
         ? "nothing"

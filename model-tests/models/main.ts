@@ -177,8 +177,8 @@ async function walkThrough(
   const reached = sometimes.filter((goal) => goal.reached).length;
   if (violation !== null) show(search.name, model, violation);
   print(
-    `${search.name}: ${formatCount(walks)} walks, ${formatCount(steps)} steps, ${seconds.toFixed(1)} s, ` +
-      `seed ${walk.seed}; ${reached} of ${sometimes.length} goals reached; ` +
+    `${search.name}: ${formatCount(walks)} walks, ${formatCount(steps)} steps, ` +
+      `${seconds.toFixed(1)} s, seed ${walk.seed}; ${reached} of ${sometimes.length} goals reached; ` +
       `${violation === null ? "nothing failed" : "violated"}`,
   );
   return violation === null;
@@ -207,8 +207,8 @@ function showProgress(progress: Progress): void {
 
   const { depth, distinct, generated, queue, seconds } = progress;
   print(
-    `  depth ${depth}  distinct ${formatCount(distinct)}  generated ${formatCount(generated)}  queue ` +
-      `${formatCount(queue)}  ${seconds.toFixed(0)} s`,
+    `  depth ${depth}  distinct ${formatCount(distinct)}  ` +
+      `generated ${formatCount(generated)}  queue ${formatCount(queue)}  ${seconds.toFixed(0)} s`,
   );
 }
 
