@@ -337,7 +337,7 @@ const quorumPorts: Nemesis = {
 
 const electionPorts: Nemesis = {
   name: "partition-election-ports",
-  about: "the election ports are unreachable while the leader is replaced",
+  about: "one follower's election connections are cut, and its quorum port is not",
   kind: "network",
   strike: async (context, holdMs) => {
     const server = await context.follower();

@@ -92,7 +92,7 @@ export const WATCHES: readonly Cost[] = [
   },
   {
     name: "unread-events",
-    what: "50 clients watch 10,000 nodes with names of 1 KB and never read; all of these change",
+    what: "50 clients watch 500 nodes with names of 1 KB and never read; each changes 100 times",
     async sendRequests(_, open) {
       const writer = await open();
       const paths = range(500).map((i) => `/${i}${"x".repeat(1000)}`);
