@@ -178,7 +178,8 @@ async function walkThrough(
   if (violation !== null) show(search.name, model, violation);
   print(
     `${search.name}: ${formatCount(walks)} walks, ${formatCount(steps)} steps, ` +
-      `${seconds.toFixed(1)} s, seed ${walk.seed}; ${reached} of ${sometimes.length} goals reached; ` +
+      `${seconds.toFixed(1)} s, seed ${walk.seed}; ` +
+      `${reached} of ${sometimes.length} goals reached; ` +
       `${violation === null ? "nothing failed" : "violated"}`,
   );
   return violation === null;
