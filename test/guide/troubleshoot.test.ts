@@ -275,7 +275,7 @@ test("the page has every code with which storage stops a server", () => {
       .map((name) => readFileSync(inCheckout(join(folder, name)), "utf8")),
   );
   const raised =
-    /(?:because\(|damageIn\([^"\n]*|(?:DamageError\(\{|"STORAGE_FAILED",)\s*code:)\s*"([A-Z_]+)"/g;
+    /(?:\bfailure\(|damageIn\([^"\n]*|(?:DamageError\(\{|"STORAGE_FAILED",)\s*code:)\s*"([A-Z_]+)"/g;
   const codes = [...sources.join("").matchAll(raised)].map(([, code]) => code);
   expect(codes.length).toBeGreaterThan(15);
   expect(codes.filter((code) => !PAGE.includes(`\`${code}\``))).toEqual([]);
