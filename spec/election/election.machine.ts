@@ -316,7 +316,7 @@ export const electionMachine = setup({
           // Newer round: what this server has counted is out of date.
           {
             guard: "newerRound",
-            description: "Join that round, with the better of that vote and the server's own.",
+            description: "Enter that round. Propose its own vote, or that one if it is better.",
             meta: implementing("vote"),
             target: ".weighing",
             actions: [
