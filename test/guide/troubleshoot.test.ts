@@ -274,8 +274,8 @@ test("the page has every code with which storage stops a server", () => {
       .filter((name) => /(?<!\.test)\.ts$/.test(name))
       .map((name) => readFileSync(inCheckout(join(folder, name)), "utf8")),
   );
-  const raised =
-    /(?:\bfailure\(|damageIn\([^"\n]*|(?:DamageError\(\{|"STORAGE_FAILED",)\s*code:)\s*"([A-Z_]+)"/g;
+  const beforeCode = /\bfailure\(|damageIn\([^"\n]*|(?:DamageError\(\{|"STORAGE_FAILED",)\s*code:/;
+  const raised = new RegExp(`(?:${beforeCode.source})\\s*"([A-Z_]+)"`, "g");
   const codes = [...sources.join("").matchAll(raised)].map(([, code]) => code);
   expect(codes.length).toBeGreaterThan(15);
   expect(codes.filter((code) => !PAGE.includes(`\`${code}\``))).toEqual([]);
