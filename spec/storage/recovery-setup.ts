@@ -10,6 +10,7 @@
  */
 import { setup } from "xstate";
 import { chartActions } from "../chart-actions.ts";
+import { epochInVotes, type Origin } from "../ensemble/histories.ts";
 import {
   type Epoch,
   epochOf,
@@ -25,8 +26,10 @@ export interface StorageFailure {
   /** The name of an errno, or a code of our own: CORRUPT_RECORD, LOG_GAP, NO_VALID_SNAPSHOT, … */
   readonly code: string;
   readonly message: string;
-  /** What the operator can do if the server cannot repair itself. */
+  /** What the operator can do, if that does not follow from the code. */
   readonly advice?: string;
+  /** After damage to a history: the last txn up to which it is whole, if there is one. */
+  readonly wholeUpTo?: Zxid;
   /**
    * `log/log.100000001` or `snap/currentEpoch`; only the area if the problem is not in a single
    * file.
@@ -94,11 +97,8 @@ interface StoredEpochs {
   readonly acceptedCopy: Epoch | null;
   /** The content of currentEpoch.tmp, if a rename was interrupted. */
   readonly unfinishedEpoch: Epoch | null;
-  /**
-   * What the second line of currentEpoch says about the history. "standalone": no other server has
-   * it. "repair": it is damaged, and its repair has begun. "ensemble": neither.
-   */
-  readonly origin: "ensemble" | "standalone" | "repair";
+  /** Who has written the history; "repair" if it is damaged, and its repair has begun. */
+  readonly origin: Origin | "repair";
 }
 
 export interface RecoveryContext extends RecoveryInput, StoredEpochs {
@@ -152,6 +152,8 @@ export type RecoveryEvent =
       readonly type: "EPOCHS_READ";
       readonly epochs: StoredEpochs;
       readonly unreadable: StorageFailure | null;
+      /** Set if the server has run alone and never had a node (`hasNothingToKeep`). */
+      readonly hasNothingToKeep?: true;
     }
   | { readonly type: "EPOCH_WRITTEN" }
   /** The disk works, but what it holds cannot be right. */
@@ -181,6 +183,8 @@ export type RecoveryEffect =
   | { readonly type: "recovery.revokeVote" }
   /** Rename all snapshots and logs. */
   | { readonly type: "recovery.setAside" }
+  /** The same for a history that is whole, but has only sessions. */
+  | { readonly type: "recovery.discard" }
   | {
       readonly type: "recovery.recovered";
       /** If this is not null, the database is empty and the files are as they were. */
@@ -262,35 +266,24 @@ export function requiredCurrentEpoch(context: RecoveryContext): Epoch {
   return caughtUpEpoch(context) ?? logEpoch(context);
 }
 
+/** The currentEpoch with which the server takes part in elections. */
+export function votingEpoch(context: RecoveryContext): Epoch {
+  const { origin, epochFiles } = context;
+  const currentEpoch = requiredCurrentEpoch(context);
+  return origin === "repair" || !epochFiles ? currentEpoch : epochInVotes(origin, currentEpoch);
+}
+
 // ---- what the operator is told
 
 function failure(code: string, file: string, message: string): StorageFailure {
   return { code, file, offset: 0, message };
 }
 
-/**
- * Advice for a server whose files cannot be read completely. It never suggests deleting what may be
- * the only copy of an acknowledged write.
- * @param lastReadable names the last txn that can be read
- */
-export function adviceForLostFile(lastReadable: string): string {
-  return (
-    "Restore the file from a backup if there is one. Otherwise, if the other servers of the " +
-    "ensemble have a quorum without this one, move this server's version-2 directories aside and " +
-    "start it without them: it synchronizes from the leader and nothing is lost. A standalone " +
-    `server, or the last one left, loses every write after ${lastReadable} that way: ` +
-    "keep the moved files."
-  );
-}
-
 /** There are snapshots, but none can be loaded; or a TRUNC finds none that is old enough. */
 export function noSnapshot({ truncateTo, skipped }: RecoveryContext): StorageFailure {
   const upTo = truncateTo === null ? "" : ` up to ${formatZxid(truncateTo)}`;
   const message = `No snapshot${upTo} can be loaded (${skipped} tried).`;
-  return {
-    ...failure("NO_VALID_SNAPSHOT", "snap", message),
-    advice: adviceForLostFile("the newest snapshot that can be restored"),
-  };
+  return failure("NO_VALID_SNAPSHOT", "snap", message);
 }
 
 export function logWithoutSnapshot(file: string): StorageFailure {
@@ -309,8 +302,8 @@ export function logTooShort({
 }: Extract<RecoveryEvent, { type: "REPLAYED" }>): StorageFailure {
   const message =
     `The log ends at ${formatZxid(lastZxid)}, ` +
-    `but snap/lastCommitted says that it had the committed txn ${formatZxid(committed)}. ` +
-    "If you have put older files here on purpose, remove that file.";
+    `but log/lastCommitted says that it had the committed txn ${formatZxid(committed)}. ` +
+    "If you have copied a backup over existing files, copy it into empty directories instead.";
   return failure("LOG_TOO_SHORT", "log", message);
 }
 
@@ -333,7 +326,7 @@ export function treeDiffers(zxid: Zxid): StorageFailure {
 export const UNFINISHED_REPAIR = failure(
   "UNFINISHED_REPAIR",
   "snap/currentEpoch",
-  "A repair has begun here, and was interrupted before the server had its leader's history.",
+  "This server waits for its leader's history, after `zoetrope rejoin` or an interrupted repair.",
 );
 
 /** The log is ahead of currentEpoch, and no crash explains that. */
@@ -404,6 +397,9 @@ export const recoverySetup = setup({
     // ---- the epochs
 
     keepsEpochs: ({ context }) => context.epochFiles,
+
+    hasNothingToKeep: ({ event }) =>
+      event.type === "EPOCHS_READ" && event.hasNothingToKeep === true,
 
     /** acceptedEpoch, its copy and the log all agree that currentEpoch was never accepted. */
     isCurrentEpochImpossible: ({ context }) =>

@@ -34,6 +34,7 @@ import {
   requiredCurrentEpoch,
   snapshotNotCut,
   UNFINISHED_REPAIR,
+  votingEpoch,
 } from "./recovery-setup.ts";
 
 /**
@@ -273,17 +274,44 @@ export const recoveryMachine = recoverySetup.createMachine({
             "Reading both files, and the temporary file of an interrupted write of currentEpoch.",
           entry: "recovery.readEpochs",
           on: {
-            EPOCHS_READ: {
-              target: "judging",
-              actions: assign(({ context, event }) => ({
-                ...event.epochs,
-                damage: context.damage ?? event.unreadable,
-              })),
-            },
+            EPOCHS_READ: [
+              {
+                guard: "hasNothingToKeep",
+                target: "discarding",
+                actions: assign(({ event }) => event.epochs),
+              },
+              {
+                target: "judging",
+                actions: assign(({ context, event }) => ({
+                  ...event.epochs,
+                  damage: context.damage ?? event.unreadable,
+                })),
+              },
+            ],
             DATA_REFUSED: {
               description: "Neither acceptedEpoch nor its copy holds a number.",
               target: "#recovery.failed.epochs",
               actions: assign({ failure: ({ event }) => event.failure }),
+            },
+          },
+        },
+
+        discarding: {
+          description:
+            "The server has run alone and never had a node. Its files are renamed, " +
+            "so that its sessions cannot win an election against data.",
+          entry: "recovery.discard",
+          on: {
+            FILES_SET_ASIDE: {
+              target: "judging",
+              actions: [
+                assign({
+                  lastZxid: ZERO_ZXID,
+                  hasSnapshot: false,
+                  cuts: ({ context }) => context.cuts.filter(({ kind }) => !kind.endsWith("Log")),
+                }),
+                startWithEmptyTree,
+              ],
             },
           },
         },
@@ -499,7 +527,7 @@ export const recoveryMachine = recoverySetup.createMachine({
         type: "recovery.recovered",
         params: ({ context }) => ({
           lastZxid: context.lastZxid,
-          currentEpoch: requiredCurrentEpoch(context),
+          currentEpoch: votingEpoch(context),
           acceptedEpoch: requiredAcceptedEpoch(context),
           damage: context.damage,
         }),

@@ -310,7 +310,9 @@ function epochVerdict({ self, own, peers, lastPlausibleEpoch }: ClusterView): Ve
     return { type: "OTHER_HISTORY", server, epoch: currentEpoch };
   }
 
-  if (!sharesIdentity) return { type: "LEADER_WORKS" };
+  // A server that was restored or has given up its history gets the id only when it joins.
+  const hasNoLeadersHistory = currentEpoch <= 0;
+  if (!sharesIdentity && !hasNoLeadersHistory) return { type: "LEADER_WORKS" };
   return { type: "EPOCH_OVERTAKEN", server, epoch: acceptedEpoch };
 }
 

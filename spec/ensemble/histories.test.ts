@@ -1,0 +1,39 @@
+import { expect, test } from "vitest";
+import type { Epoch, Zxid } from "../vocabulary.ts";
+import { lastSharedBy, lossBy, type Origin, type Relation } from "./histories.ts";
+
+test.for<[who: string, epoch: number, zxid: number, isObserver: boolean, obeys: boolean]>([
+  ["a leader of a later epoch", 3, 0x2_0000_0004, false, false],
+  ["a second leader of the same epoch", 2, 0x1_0000_0009, false, false],
+  ["a leader that has not applied it yet", 2, 0x2_0000_0004, false, true],
+  ["an observer master that lags", 2, 0x1_0000_0009, true, true],
+])("Apache takes back a committed txn as %s", ([, epoch, zxid, isObserver, obeys]) => {
+  const committed = 0x2_0000_0005 as Zxid;
+  const lastShared = lastSharedBy(
+    { zxid: zxid as Zxid, epoch: epoch as Epoch, isObserver },
+    committed,
+  );
+  const own = { origin: "ensemble", lastZxid: committed, changedUpTo: committed } as const;
+
+  expect(lossBy({ own, committed, relation: null, lastShared }) === null).toBe(obeys);
+});
+
+/** The learner has a committed change at 5, and then sessions. The leader's zxids reach `upTo`. */
+test.for<[Origin, Relation | null, upTo: number, "obeys" | "loses" | "may lose"]>([
+  ["ensemble", "shared", 4, "loses"],
+  ["ensemble", "shared", 5, "obeys"],
+  ["ensemble", "diverged", 9, "loses"],
+  ["standalone", "sameChanges", 5, "obeys"],
+  ["standalone", "unproven", 9, "may lose"],
+  ["standalone", null, 9, "may lose"],
+  ["restored", "unproven", 9, "obeys"],
+  ["restored", "unproven", 4, "loses"],
+  ["restored", "diverged", 9, "loses"],
+])("a learner of the origin %s, %s up to %i, %s", ([origin, relation, upTo, expected]) => {
+  const lastZxid = (origin === "restored" ? 1000 * 2 ** 32 : 9) as Zxid;
+  const own = { origin, lastZxid, changedUpTo: 5 as Zxid };
+  const loss = lossBy({ own, committed: 9 as Zxid, relation, lastShared: upTo as Zxid });
+
+  const verdict = loss?.isCertain ? "loses" : "may lose";
+  expect(loss === null ? "obeys" : verdict).toBe(expected);
+});
