@@ -10,6 +10,7 @@
 
 import { performance } from "node:perf_hooks";
 import type { Zxid } from "../../spec/vocabulary.ts";
+import { messageOf } from "../common/errors.ts";
 import type { Cryptography } from "../common/io/cryptography.ts";
 import type { Environment, Logger } from "../common/io/environment.ts";
 import type { Effect, Effects, Input } from "../common/io/inputs-and-effects.ts";
@@ -23,7 +24,7 @@ import { watchKeytab } from "./config/keytab-watch.ts";
 import { prepareDirectories, recordServerId } from "./config/load-config.ts";
 import { MembershipFiles } from "./config/membership-files.ts";
 import { lockDirectories } from "./disk/directory-lock.ts";
-import { claimDirectories } from "./disk/directory-marks.ts";
+import { claimDirectories, writeMarks } from "./disk/directory-marks.ts";
 import { diskDirs, NodeDisk } from "./disk/disk.ts";
 import { LineFile } from "./disk/line-file.ts";
 import { replaceTree } from "./disk/replace-tree.ts";
@@ -107,7 +108,9 @@ export async function runServer(
 
   try {
     const dirs = diskDirs(config.dataDir, config.dataLogDir);
-    const lostLog = await claimDirectories(dirs, logger, { isMember: !config.standalone });
+    const lostLog = await claimDirectories(dirs, logger, {
+      member: config.standalone ? null : config,
+    });
     await recordServerId(config);
     logStart(config, logger);
 
@@ -119,6 +122,14 @@ export async function runServer(
     release();
     throw error;
   }
+}
+
+/** After the directories were removed under the server: writes what the host keeps in them. */
+function rewriteSmallFiles(config: ServerConfig, logger: Logger): void {
+  const dirs = diskDirs(config.dataDir, config.dataLogDir);
+  Promise.all([writeMarks(dirs, logger), recordServerId(config)]).catch((error: unknown) =>
+    logger({ level: "warn", message: messageOf(error) }),
+  );
 }
 
 function logStart(config: ServerConfig, logger: Logger): void {
@@ -270,6 +281,7 @@ class ServerHost {
       cryptography,
       host: hostFacts(config),
       lostLog,
+      filesRewritten: () => rewriteSmallFiles(config, logger),
       ...(audit === null ? {} : { audited: (event) => audit.add(event) }),
       configurationHistory: files.history,
       membershipChanged: (configuration) => files.store(configuration),

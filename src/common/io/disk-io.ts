@@ -13,9 +13,32 @@
  */
 export type DiskArea = "log" | "snap" | "data";
 
+/** An entry of a directory listing. */
+export interface ListedFile {
+  readonly name: string;
+  /** In bytes. */
+  readonly size: number;
+  /**
+   * When the file was created, in ms since 1970. A copy has the time at which it was made. Missing
+   * or 0 if the file system does not tell.
+   */
+  readonly createdMs?: number;
+}
+
+/**
+ * What a write requires of its file.
+ * - new: there is no such file yet. Otherwise the write fails with EEXIST.
+ * - unshared: the file exists, and has no second name (hard link), whose content would change too.
+ *   Otherwise the write fails with ESTALE.
+ */
+export type FileRequirement = "new" | "unshared";
+
 /** A file operation that the server requests from its host. */
 export type DiskEffect =
-  /** Lists regular files with their sizes. Creates the directory if it does not exist. */
+  /**
+   * Lists the files, including those behind symbolic links. Fails if something has the name of one
+   * of the server's files and is no file. Creates the directory if it does not exist.
+   */
   | { readonly type: "disk.list"; readonly id: number; readonly area: DiskArea }
   /** Returns fewer bytes than requested only at the end of the file. */
   | {
@@ -57,6 +80,7 @@ export type DiskEffect =
       readonly sync: boolean;
       /** Before writing, extends the file with zeros to this size if it is smaller. */
       readonly size?: number;
+      readonly requires?: FileRequirement;
     }
   /**
    * Renames atomically. The directory is synced before the answer, but the content of the file is
@@ -93,7 +117,7 @@ export type DiskInput =
       /** Result of disk.read and disk.deflate. The receiver owns this memory. */
       readonly bytes?: Buffer;
       /** Result of disk.list. */
-      readonly files?: readonly { readonly name: string; readonly size: number }[];
+      readonly files?: readonly ListedFile[];
     }
   /**
    * `code` is the name of errno: ENOSPC, EIO, ENOENT. After a failed write, any part of it may be

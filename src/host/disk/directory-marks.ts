@@ -13,6 +13,8 @@ import { join } from "node:path";
 import { counterOf } from "../../../spec/vocabulary.ts";
 import { messageOf } from "../../common/errors.ts";
 import type { Logger } from "../../common/io/environment.ts";
+import { commandFor, type ServerPaths, shellWord } from "../../server/config/operator-advice.ts";
+import { COMMIT_MARK_FILE } from "../../server/persistence/commit-mark.ts";
 import { logsOf, type StoredFile, snapshotsOf } from "../../server/persistence/file-names.ts";
 import type { LostLog } from "../../server/persistence/storage-facts.ts";
 import { StartError } from "../start-error.ts";
@@ -39,32 +41,48 @@ interface Mark {
 
 /**
  * Checks the locked directories before a server reads them, and marks them as belonging together.
- * @param isMember whether the server belongs to an ensemble, which can replace a lost log
  * @returns the damage, if a member has lost its log
  * @throws StartError if the server would start with an earlier or foreign history
  */
 export async function claimDirectories(
   dirs: DiskDirs,
   logger: Logger,
-  { isMember = false } = {},
+  role: ServerRole = { member: null },
 ): Promise<LostLog | undefined> {
+  const hasNoLog = checkDirectories(dirs, role) === "log lost";
+  if (hasNoLog) return lostLog(dirs, logger);
+
+  await writeMarks(dirs, logger);
+  return undefined;
+}
+
+interface ServerRole {
+  /** Set if the server belongs to an ensemble, which can replace its files. */
+  readonly member: ServerPaths | null;
+}
+
+/**
+ * The checks of `claimDirectories`, without any change.
+ * @throws StartError
+ */
+export function checkDirectories(dirs: DiskDirs, { member }: ServerRole): "log lost" | "usable" {
   const backupMark = join(dirs.snap, BACKUP_MARK);
   if (existsSync(backupMark)) {
+    const restored = shellWord(join(dirs.data, "restored"));
     const message =
       `${dirs.data} is a backup (${backupMark}): ` +
       "a server would continue its sessions and use zxids again. " +
-      `Make a data directory from it: zoetrope restore ${dirs.data} --to DIRECTORY`;
+      `Make a data directory from it, and then set dataDir to ${restored}. For that, run: ` +
+      `zoetrope restore ${shellWord(dirs.data)} --to ${restored}`;
     throw new StartError("BACKUP", message);
   }
 
-  if (isMember && hasLostLog(dirs)) return lostLog(dirs, logger);
+  if (member !== null && hasLostLog(dirs)) return "log lost";
 
-  checkLogDirectory(
-    dirs,
-    "Correct dataLogDir or mount its volume; a restored or emptied dataDir needs an empty one.",
-  );
-  await writeMarks(dirs, logger);
-  return undefined;
+  const advice =
+    "Correct dataLogDir or mount its volume; a restored or emptied dataDir needs an empty one.";
+  checkLogDirectory(dirs, advice, { member });
+  return "usable";
 }
 
 /** Whether the marks say that there was a log, and it is in neither directory. */
@@ -76,23 +94,33 @@ export function hasLostLog(dirs: DiskDirs): boolean {
  * @param advice a sentence for the operator
  * @throws StartError if the log directory does not belong to the snapshots
  */
-export function checkLogDirectory(dirs: DiskDirs, advice: string): void {
+export function checkLogDirectory(
+  dirs: DiskDirs,
+  advice: string,
+  { member }: ServerRole = { member: null },
+): void {
   const mismatch = findMismatch(dirs);
   if (mismatch === null) return;
 
   if (mismatch === NO_LOG && areLogsLeftBehind(dirs)) {
     throw new StartError(
       "MISPLACED_FILE",
-      `The logs are in the wrong directory. To move them, run: mv ${dirs.snap}/log.* ${dirs.log}`,
+      `The logs are in the wrong directory. To move them, run: ` +
+        `mv -n ${shellWord(dirs.snap)}/log.* ${shellWord(dirs.log)}`,
     );
   }
 
+  // A member must not vote with files that may lack what it has acknowledged.
   const { dataFile, logFile } = markFilesOf(dirs);
+  const lastResort =
+    member === null
+      ? "To use these files although acknowledged writes may be missing, run: " +
+        `rm -f ${shellWord(dataFile)} ${shellWord(logFile)}`
+      : "If the right directory is lost, take the data of the other servers. For that, run: " +
+        commandFor(member, "rejoin");
   const message =
     `${dirs.log} is not the log directory that belongs to the snapshots in ${dirs.snap}: ` +
-    `${mismatch}. ${advice} ` +
-    "To use these files although acknowledged writes may be missing, run: " +
-    `rm -f ${dataFile} ${logFile}`;
+    `${mismatch}. ${advice} ${lastResort}`;
   throw new StartError("OTHER_LOG_DIRECTORY", message);
 }
 
@@ -106,6 +134,13 @@ export async function removeMarks({ snap }: DiskDirs): Promise<void> {
   for (const name of [BACKUP_MARK, DATA_MARK, LOG_MARK]) {
     await rm(join(snap, name), { force: true });
   }
+}
+
+/**
+ * For two directories whose files will all be set aside, so that it is no matter whose they are.
+ */
+export async function forgetPairing(dirs: DiskDirs): Promise<void> {
+  for (const file of Object.values(markFilesOf(dirs))) await rm(file, { force: true });
 }
 
 function lostLog(dirs: DiskDirs, logger: Logger): LostLog {
@@ -152,7 +187,7 @@ function areLogsLeftBehind({ snap, log }: DiskDirs): boolean {
 }
 
 /** Counts this start in both marks, and creates them if they are missing. */
-async function writeMarks(dirs: DiskDirs, logger: Logger): Promise<void> {
+export async function writeMarks(dirs: DiskDirs, logger: Logger): Promise<void> {
   const { dataFile, logFile } = markFilesOf(dirs);
   const known = readMark(dataFile);
 
@@ -168,6 +203,7 @@ async function writeMarks(dirs: DiskDirs, logger: Logger): Promise<void> {
     // In this order, the check passes after a crash or a failure at any point.
     if (known === null) {
       await rm(logFile, { force: true });
+      await removeOrphanedCommitMark(dirs);
       await replaceFile(dataFile, `${id} 0\n`);
     }
     await replaceFile(logFile, `${id} ${starts + 1}\n`);
@@ -178,6 +214,13 @@ async function writeMarks(dirs: DiskDirs, logger: Logger): Promise<void> {
       level: "warn",
       message: `Cannot record that ${dirs.log} holds the log: ${messageOf(error)}.`,
     });
+  }
+}
+
+/** An operator has emptied dataDir and removed the logs, but left a file that speaks of them. */
+async function removeOrphanedCommitMark({ snap, log }: DiskDirs): Promise<void> {
+  if (snap !== log && logsOf(filesIn(log)).length === 0) {
+    await rm(join(log, COMMIT_MARK_FILE), { force: true });
   }
 }
 
@@ -214,5 +257,6 @@ function readMark(file: string): Mark | null {
 
 /** The sizes are not needed here. */
 function filesIn(directory: string): StoredFile[] {
-  return readdirSync(directory).map((name) => ({ name, size: 0 }));
+  const names = existsSync(directory) ? readdirSync(directory) : [];
+  return names.map((name) => ({ name, size: 0 }));
 }

@@ -75,8 +75,8 @@ test("`list` creates the directory, and returns regular files with their sizes",
   expect(
     listed?.type === "DISK_DONE" && [...(listed.files ?? [])].sort((a, b) => a.size - b.size),
   ).toEqual([
-    { name: "log.1", size: 3 },
-    { name: "other", size: 5 },
+    { name: "log.1", size: 3, createdMs: expect.any(Number) },
+    { name: "other", size: 5, createdMs: expect.any(Number) },
   ]);
 });
 
@@ -111,6 +111,7 @@ test("effects on one file are performed in order", async () => {
 
 test("several buffers are written one after the other", async () => {
   await perform(list("log"));
+  await perform(write("f", 0, ""));
   await perform({
     type: "disk.write",
     area: "log",

@@ -6,11 +6,18 @@
  * Effects on one file run in order. Effects on different files run concurrently, so a snapshot does
  * not delay the log. A file that turns out to be a log gets a `LogAppender`, which writes and syncs
  * a group of txns with a single system call.
+ *
+ * Operators remove and replace files while a server runs. A file that is removed keeps its space
+ * for as long as it is open, so only the log that is being written stays open for more than a
+ * second.
  */
 import { constants } from "node:fs";
-import { type FileHandle, mkdir, open, readdir, rename, stat, unlink } from "node:fs/promises";
-import { join } from "node:path";
+import { type FileHandle, open, rename, stat, unlink } from "node:fs/promises";
+import { dirname, join, resolve } from "node:path";
 import type { DiskArea, DiskEffect, DiskInput } from "../../common/io/disk-io.ts";
+import { COMMIT_MARK_FILE } from "../../server/persistence/commit-mark.ts";
+import { isTemporary } from "../../server/persistence/file-names.ts";
+import { createDirectory, isErrno, listFiles } from "./directory-listing.ts";
 import { deflate, GunzipReader } from "./gzip.ts";
 import { type LogAppender, openAppender } from "./log-appender.ts";
 
@@ -38,6 +45,9 @@ export const OWNER_ONLY: Modes = { file: 0o600, directory: 0o700 };
 
 /** If more files than this are open, those that no effect is using are closed. */
 const MAX_IDLE_FILES = 16;
+
+/** How often the files that need not stay open are closed. */
+const SWEEP_MS = 1000;
 
 /** Shorter reads are not taken as a sign that a snapshot is being loaded. */
 const MIN_READ_AHEAD_BYTES = 256 * 1024;
@@ -88,9 +98,16 @@ export class NodeDisk {
 
   readonly #whenIdle: (() => void)[] = [];
 
+  /** The path of the log that was begun last. */
+  #activeLog: string | null = null;
+
+  /** Set while a sweep is due. */
+  #sweepTimer: NodeJS.Timeout | null = null;
+
   /** @param deliver receives the result of each effect */
   constructor(dirs: DiskDirs, deliver: (input: DiskInput) => void, modes: Modes = SERVER_MODES) {
-    this.#dirs = dirs;
+    // A relative path leads nowhere once the working directory has been removed.
+    this.#dirs = { data: resolve(dirs.data), snap: resolve(dirs.snap), log: resolve(dirs.log) };
     this.#modes = modes;
     this.#deliver = deliver;
   }
@@ -113,7 +130,9 @@ export class NodeDisk {
    * Waits for all effects and closes the files. Only then may somebody else use the directories.
    */
   async close(): Promise<void> {
-    if (this.#queues.size > 0) await new Promise<void>((resolve) => this.#whenIdle.push(resolve));
+    if (this.#queues.size > 0) await new Promise<void>((idle) => this.#whenIdle.push(idle));
+    if (this.#sweepTimer !== null) clearTimeout(this.#sweepTimer);
+    this.#sweepTimer = null;
 
     for (const path of [...this.#files.keys(), ...this.#gunzipReaders.keys()]) {
       await this.#closeFile(path);
@@ -137,8 +156,9 @@ export class NodeDisk {
     const file = this.#files.get(path);
     if (file === undefined || file.appender === null || !file.synced) return false;
 
-    const { id, offset, sync, size } = effect;
-    if (!sync || size !== undefined || effect.bytes.length !== 1) return false;
+    const { id, offset, sync, size, requires } = effect;
+    const isPlainWrite = size === undefined && requires === undefined && effect.bytes.length === 1;
+    if (!sync || !isPlainWrite) return false;
 
     const bytes = effect.bytes[0]!;
     if (!file.appender.canAppend(offset, bytes.length)) return false;
@@ -153,6 +173,7 @@ export class NodeDisk {
   async #run(path: string, queue: DiskEffect[], effect: DiskEffect): Promise<void> {
     const input = await this.#resultOf(path, effect);
     await this.#closeIdleFiles();
+    this.#scheduleSweep();
     this.#finish(path, queue, input);
   }
 
@@ -169,7 +190,7 @@ export class NodeDisk {
     if (next !== undefined) {
       this.#start(path, queue, next);
     } else if (this.#whenIdle.length > 0 && this.#queues.size === 0) {
-      for (const resolve of this.#whenIdle.splice(0)) resolve();
+      for (const idle of this.#whenIdle.splice(0)) idle();
     }
   }
 
@@ -193,7 +214,7 @@ export class NodeDisk {
   async #execute(path: string, effect: DiskEffect): Promise<Answer> {
     switch (effect.type) {
       case "disk.list":
-        await mkdir(path, { recursive: true, mode: this.#modes.directory });
+        await createDirectory(path, this.#modes.directory);
         return { files: await listFiles(path) };
       case "disk.read":
         return effect.gunzip ? this.#gunzip(path, effect) : this.#read(path, effect);
@@ -214,6 +235,9 @@ export class NodeDisk {
     const file = await this.#open(path, { writable: false });
     const { handle, ahead } = file;
     file.ahead = undefined;
+
+    // The open file could still be read, but the next start would not find it.
+    if (path === this.#activeLog && !(await isFileAt(handle, path))) throw REMOVED;
 
     const wasReadAhead = ahead?.offset === offset && ahead.length === length;
     const bytes = await (wasReadAhead ? ahead.bytes : readAll(handle, offset, length));
@@ -244,9 +268,7 @@ export class NodeDisk {
     }
 
     const reader = this.#gunzipReaders.get(path);
-    if (reader?.offset !== offset) {
-      throw Object.assign(new Error("the file was removed meanwhile"), { code: "ENOENT" });
-    }
+    if (reader?.offset !== offset) throw REMOVED;
 
     const bytes = await reader.read(length);
     if (bytes.length < length) await this.#closeFile(path);
@@ -254,11 +276,9 @@ export class NodeDisk {
     return { bytes };
   }
 
-  async #write(
-    path: string,
-    { offset, bytes, size, sync, area }: EffectOf<"disk.write">,
-  ): Promise<Answer> {
-    const file = await this.#open(path, { writable: true });
+  async #write(path: string, effect: EffectOf<"disk.write">): Promise<Answer> {
+    const { offset, bytes, size, sync, area } = effect;
+    const file = await this.#openForEffect(path, effect);
     const { handle } = file;
     const wasSynced = file.synced;
     const overwrites = offset < file.end;
@@ -285,16 +305,49 @@ export class NodeDisk {
     // replaced if the log has grown beyond it or was overwritten.
     const { appender } = file;
     const hasValidAppender = appender !== null && !overwrites && appender.canAppend(file.end, 1);
-    if (wasSynced && !hasValidAppender) {
+    if (wasSynced && !hasValidAppender && effect.requires === undefined) {
       file.appender = null;
       await appender?.close();
 
       // Opening costs a sync, which is wasted if the next such write extends the file again.
       const nextWriteFits = size === undefined || file.end + sizeOf(bytes) <= size;
-      if (nextWriteFits) file.appender = await openAppender({ path, ...file });
+
+      // The appender opens the file by its name, which an operator may have removed.
+      const mayOpen = nextWriteFits && (await isFileAt(handle, path).catch(() => false));
+      if (mayOpen) file.appender = await openAppender({ path, ...file });
     }
 
     return NOTHING;
+  }
+
+  /** Opens the file of a write, and checks what the write requires of it. */
+  async #openForEffect(
+    path: string,
+    { offset, requires, file: name, bytes }: EffectOf<"disk.write">,
+  ): Promise<OpenFile> {
+    if (requires === "new") {
+      await this.#closeFile(path);
+      const created = await this.#create(path);
+      this.#files.set(path, created);
+      this.#activeLog = path;
+      return created;
+    }
+
+    if (requires === "unshared") {
+      const file = await this.#open(path, { writable: true }).catch((error: unknown) => {
+        throw isErrno(error, "ENOENT") ? NOT_OUR_FILE : error;
+      });
+      if ((await file.handle.stat()).nlink !== 1) throw NOT_OUR_FILE;
+      return file;
+    }
+
+    // A backup by hard links (`cp -al`) must keep the mark of its time, since it gets no later
+    // logs.
+    const replacesMark = name === COMMIT_MARK_FILE && bytes.length > 0 && !this.#files.has(path);
+    if (replacesMark && (await hasSecondName(path))) await unlinkIfThere(path);
+
+    // If the file has been removed since its first write, a new one would begin with a hole.
+    return this.#open(path, { writable: true, mayCreate: offset === 0 });
   }
 
   async #rename(path: string, { area, to }: EffectOf<"disk.rename">): Promise<Answer> {
@@ -319,15 +372,14 @@ export class NodeDisk {
   }
 
   async #truncate(path: string, { area, length }: EffectOf<"disk.truncate">): Promise<Answer> {
-    // What is known about the end of the file will no longer be true.
-    const file = await this.#open(path, { writable: true });
-    await file.appender?.close();
-    file.appender = null;
-    file.end = Number.POSITIVE_INFINITY;
-    file.size = 0;
-
-    await file.handle.truncate(length);
-    await file.handle.sync();
+    // What is known about the end of the file will no longer be true, so it does not stay open.
+    const { handle } = await this.#open(path, { writable: true });
+    try {
+      await handle.truncate(length);
+      await handle.sync();
+    } finally {
+      await this.#closeFile(path);
+    }
 
     // A process that was killed may have left the name of its last log unsynced.
     await syncDirectory(this.#dirs[area]);
@@ -336,7 +388,10 @@ export class NodeDisk {
 
   // ---- the open files
 
-  async #open(path: string, { writable }: { writable: boolean }): Promise<OpenFile> {
+  async #open(
+    path: string,
+    { writable, mayCreate = false }: { writable: boolean; mayCreate?: boolean },
+  ): Promise<OpenFile> {
     const known = this.#files.get(path);
     if (known !== undefined && (known.writable || !writable)) {
       // This makes it the most recently used file.
@@ -346,25 +401,29 @@ export class NodeDisk {
     }
 
     if (known !== undefined) await this.#closeFile(path);
-    const file = writable
-      ? await this.#openForWriting(path)
-      : openFile(await open(path, constants.O_RDONLY), { writable: false, isNew: false });
+    const created = mayCreate ? await this.#create(path).catch(nullIfItExists) : null;
+    const flags = writable ? constants.O_RDWR : constants.O_RDONLY;
+    const file = created ?? openFile(await open(path, flags), { writable, isNew: false });
     this.#files.set(path, file);
 
     return file;
   }
 
-  async #openForWriting(path: string): Promise<OpenFile> {
-    try {
-      // O_EXCL reveals whether the file is new.
-      const flags = constants.O_RDWR | constants.O_CREAT | constants.O_EXCL;
-      const handle = await open(path, flags, this.#modes.file);
-      this.#unsyncedNames.add(path);
-      return openFile(handle, { writable: true, isNew: true });
-    } catch (error) {
-      if (!isErrno(error, "EEXIST")) throw error;
-      return openFile(await open(path, constants.O_RDWR), { writable: true, isNew: false });
-    }
+  /** @throws EEXIST if there is a file or a link with this path */
+  async #create(path: string): Promise<OpenFile> {
+    const flags = constants.O_RDWR | constants.O_CREAT | constants.O_EXCL;
+    const create = () => open(path, flags, this.#modes.file);
+
+    // If the directory has been removed, the server has the last copy of its data in memory. It
+    // must live on until the scrubber has written that to a snapshot.
+    const handle = await create().catch(async (error: unknown) => {
+      if (!isErrno(error, "ENOENT")) throw error;
+      await createDirectory(dirname(path), this.#modes.directory);
+      return create();
+    });
+    this.#unsyncedNames.add(path);
+
+    return openFile(handle, { writable: true, isNew: true });
   }
 
   async #closeFile(path: string): Promise<void> {
@@ -384,26 +443,56 @@ export class NodeDisk {
 
     for (const path of [...this.#files.keys()]) {
       if (this.#files.size <= MAX_IDLE_FILES) return;
-      if (!this.#queues.has(path)) await this.#closeFile(path);
+      if (this.#mayClose(path)) await this.#closeFile(path);
     }
+  }
+
+  /**
+   * A temporary file stays open until it is renamed, because only the descriptor that has written
+   * to it is sure to report a failed write with the sync.
+   */
+  #mayClose(path: string): boolean {
+    return !this.#queues.has(path) && path !== this.#activeLog && !isTemporary(path);
+  }
+
+  #scheduleSweep(): void {
+    this.#sweepTimer ??= setTimeout(() => {
+      this.#sweepTimer = null;
+      this.#sweep().catch(() => {});
+    }, SWEEP_MS).unref();
+  }
+
+  /** Closes the files that need not stay open. The next effect opens its file again by name. */
+  async #sweep(): Promise<void> {
+    for (const path of [...this.#files.keys()]) {
+      if (this.#mayClose(path)) await this.#closeFile(path);
+    }
+
+    // A gzip file cannot be opened again in its middle, so it is closed only if it is gone.
+    for (const path of [...this.#gunzipReaders.keys()]) {
+      const isGone = (await stat(path).catch(() => null)) === null;
+      if (isGone && this.#mayClose(path)) await this.#closeFile(path);
+    }
+
+    const isWorkLeft = [...this.#files.keys()].some((path) => path !== this.#activeLog);
+    if (isWorkLeft || this.#gunzipReaders.size > 0) this.#scheduleSweep();
   }
 }
 
-async function listFiles(dir: string): Promise<{ name: string; size: number }[]> {
-  const files: { name: string; size: number }[] = [];
+/** Whether the path still leads to the file that is open. */
+async function isFileAt(handle: FileHandle, path: string): Promise<boolean> {
+  const [opened, named] = await Promise.all([handle.stat(), stat(path)]);
+  return opened.ino === named.ino && opened.dev === named.dev;
+}
 
-  for (const entry of await readdir(dir, { withFileTypes: true })) {
-    if (!entry.isFile()) continue;
+async function hasSecondName(path: string): Promise<boolean> {
+  const stats = await stat(path).catch(() => null);
+  return stats !== null && stats.nlink > 1;
+}
 
-    try {
-      files.push({ name: entry.name, size: (await stat(join(dir, entry.name))).size });
-    } catch (error) {
-      // The file was removed in the meantime.
-      if (!isErrno(error, "ENOENT")) throw error;
-    }
-  }
-
-  return files;
+function nullIfItExists(error: unknown): null {
+  if (!isErrno(error, "EEXIST")) throw error;
+  return null;
 }
 
 function openFile(
@@ -421,6 +510,10 @@ function sizeOf(bytes: readonly Buffer[]): number {
 }
 
 const NOTHING_WRITTEN = Object.assign(new Error("nothing was written"), { code: "EIO" });
+const REMOVED = Object.assign(new Error("the file was removed meanwhile"), { code: "ENOENT" });
+const NOT_OUR_FILE = Object.assign(new Error("the file was removed, or has a second name"), {
+  code: "ESTALE",
+});
 
 function failed(id: number, { code, message }: NodeJS.ErrnoException): DiskInput {
   return { type: "DISK_FAILED", id, code: code ?? "EIO", message };
@@ -496,8 +589,4 @@ export async function syncDirectory(dir: string): Promise<void> {
  */
 function unlessUnsupported(error: unknown): undefined {
   if (!UNSUPPORTED_CODES.some((code) => isErrno(error, code))) throw error;
-}
-
-function isErrno(error: unknown, code: string): boolean {
-  return (error as NodeJS.ErrnoException).code === code;
 }

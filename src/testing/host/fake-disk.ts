@@ -18,7 +18,7 @@
  */
 
 import { deflateRawSync, gunzipSync } from "node:zlib";
-import type { DiskArea, DiskEffect, DiskInput } from "../../common/io/disk-io.ts";
+import type { DiskArea, DiskEffect, DiskInput, ListedFile } from "../../common/io/disk-io.ts";
 import type { Random } from "../random.ts";
 import { PagedBytes } from "./paged-bytes.ts";
 
@@ -55,6 +55,8 @@ interface FakeFile {
   content: PagedBytes;
   /** Whether the directory entry is durable. */
   isNameDurable: boolean;
+  /** This disk has no clock, so only a file from `put` can have a time. */
+  readonly createdMs?: number;
 }
 
 /**
@@ -190,14 +192,23 @@ export class FakeDisk {
     return file?.isNameDurable ? file.durable : null;
   }
 
-  /** Creates or replaces a file with durable content, without the server's knowledge. */
-  put(area: DiskArea, name: string, content: Buffer): void {
+  /**
+   * Creates or replaces a file with durable content, without the server's knowledge.
+   * @param createdMs given for a copy; by default, an existing file is changed in place
+   */
+  put(
+    area: DiskArea,
+    name: string,
+    content: Buffer,
+    createdMs = this.#areas[area].get(name)?.createdMs ?? 0,
+  ): void {
     const bytes = PagedBytes.of(content);
     this.#areas[area].set(name, {
       durable: bytes,
       changes: [],
       content: bytes,
       isNameDurable: true,
+      createdMs,
     });
   }
 
@@ -246,6 +257,14 @@ export class FakeDisk {
 
     if (this.#lacksFileFor(effect)) {
       return { type: "DISK_FAILED", id, code: "ENOENT", message: "no such file" };
+    }
+
+    if (effect.type === "disk.write" && effect.requires !== undefined) {
+      const exists = this.#areas[effect.area].has(effect.file);
+      if (exists === (effect.requires === "new")) {
+        const code = exists ? "EEXIST" : "ESTALE";
+        return { type: "DISK_FAILED", id, code, message: `the file is not ${effect.requires}` };
+      }
     }
 
     if (effect.type === "disk.read" && effect.gunzip) return this.#gunzip(effect);
@@ -303,11 +322,11 @@ export class FakeDisk {
   }
 
   /** Performs an effect that succeeds, and returns what its result contains. */
-  #execute(effect: DiskEffect): { bytes?: Buffer; files?: { name: string; size: number }[] } {
+  #execute(effect: DiskEffect): { bytes?: Buffer; files?: ListedFile[] } {
     const files = this.#areas[effect.area];
     switch (effect.type) {
       case "disk.list":
-        return { files: [...files].map(([name, { content }]) => ({ name, size: content.length })) };
+        return { files: [...files].map(([name, file]) => listed(name, file)) };
 
       case "disk.read": {
         const content = files.get(effect.file)?.content ?? PagedBytes.EMPTY;
@@ -419,6 +438,10 @@ export class FakeDisk {
     }
     return content;
   }
+}
+
+function listed(name: string, { content, createdMs }: FakeFile): ListedFile {
+  return { name, size: content.length, ...(createdMs ? { createdMs } : {}) };
 }
 
 /** Effects with the same key are performed in order. */

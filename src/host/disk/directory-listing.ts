@@ -1,0 +1,68 @@
+/**
+ * Lists and creates the directories of a server. A file that a listing overlooks looks like a file
+ * that never existed, so whatever the listing does not understand is an error.
+ */
+import { mkdir, readdir, readlink, stat } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import type { ListedFile } from "../../common/io/disk-io.ts";
+import { isEssential } from "../../server/persistence/file-names.ts";
+
+/**
+ * The files in a directory. A symbolic link counts as the file that it leads to.
+ * @throws an error with the code EINVAL if a log, a snapshot or an epoch file is something else
+ */
+export async function listFiles(directory: string): Promise<ListedFile[]> {
+  const files: ListedFile[] = [];
+
+  for (const name of await readdir(directory)) {
+    const path = join(directory, name);
+    const stats = await stat(path).catch((error: unknown) => {
+      if (isEssential(name) && !isErrno(error, "ENOENT")) throw error;
+      return null;
+    });
+
+    if (stats?.isFile()) {
+      files.push({ name, size: stats.size, createdMs: Math.floor(stats.birthtimeMs) });
+    } else if (isEssential(name)) {
+      await refuseUnlessRemoved(path, { exists: stats !== null });
+    }
+  }
+
+  return files;
+}
+
+/** A name without a file is harmless only if a purge has just removed it. */
+async function refuseUnlessRemoved(path: string, { exists }: { exists: boolean }): Promise<void> {
+  const target = await readlink(path).catch(() => null);
+  if (!exists && target === null) return;
+
+  const message = exists
+    ? `${path} is not a regular file. Put the file there`
+    : `${path} is a link to ${target}, which does not exist. Mount its volume, or put it back`;
+  throw Object.assign(new Error(message), { code: "EINVAL" });
+}
+
+/**
+ * Creates a directory and those above it, unless it exists. Node's own recursive `mkdir` is not
+ * used, because it never ends if a parent exists and can hold nothing, like a removed directory.
+ */
+export async function createDirectory(path: string, mode: number): Promise<void> {
+  const create = () =>
+    mkdir(path, { mode }).catch((error: unknown) => {
+      if (!isErrno(error, "EEXIST")) throw error;
+    });
+
+  try {
+    await create();
+  } catch (error) {
+    if (!isErrno(error, "ENOENT") || dirname(path) === path) throw error;
+
+    await createDirectory(dirname(path), mode);
+    await create();
+  }
+}
+
+/** Whether a call of node:fs has failed with this code, such as ENOENT. */
+export function isErrno(error: unknown, code: string): boolean {
+  return (error as NodeJS.ErrnoException).code === code;
+}
