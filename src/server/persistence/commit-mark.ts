@@ -2,22 +2,35 @@
  * The commit mark is the file `lastCommitted`. It names the last txn that is known to be both
  * committed and durable in this server's log (decision 14). It has two uses after a restart:
  *
- * - No leader truncates that txn, so a log that ends earlier is damaged, even if its end looks like
- *   an interrupted write.
+ * - A committed txn is never removed from a log. So a log that ends before this one is damaged,
+ *   even if its end looks like an interrupted write.
  * - A server without a quorum shows no later txns to read-only clients.
  *
  * Nothing waits for the mark to be written. If it is old, lost or damaged, the server only knows
  * less.
+ *
+ * A backup of a running server copies the mark at another moment than the log, so the mark may be
+ * ahead of a log that is not damaged. Two things keep such a backup usable. The mark lies beside
+ * the logs, so a snapshot of their volume has both of one moment. And it says when it was written,
+ * so it does not vouch for a file that was created later, which must be a copy. A copy that
+ * overwrites an existing file is not recognized, and counts as damaged if it is shorter.
  */
 import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Environment } from "../../common/io/environment.ts";
 import type { DiskClient } from "./disk-client.ts";
+import { logsOf, type StoredFile, snapshotsOf } from "./file-names.ts";
 import { type Job, readOrEmpty, remove, write } from "./job.ts";
 
 export const COMMIT_MARK_FILE = "lastCommitted";
 
-/** The zxid twice, with 16 hexadecimal digits each, a blank between them, and a newline. */
-const FILE_BYTES = 34;
+/**
+ * The file has two lines. The first has the zxid, the second the time of the write in ms since 1970
+ * and whether the server was stopping. Each number is written twice, with 16 hexadecimal digits, so
+ * that an incomplete write can be detected. Earlier versions wrote only the first line.
+ */
+const ZXID_LINE = /^([0-9a-f]{16}) \1\n/;
+const TIME_LINE = /\n([0-9a-f]{16}) \1 (running|stopped)\n$/;
+const FILE_BYTES = 76;
 
 /**
  * A token bucket that limits the writes of the mark. A write for every group of txns would cost a
@@ -32,6 +45,8 @@ interface RateLimit {
   readonly minIntervalMs: number;
 }
 
+type Clock = Pick<Environment, "monotonicMs" | "wallMs">;
+
 const ENSEMBLE_RATE: RateLimit = { refillMs: 100, burst: 500, minIntervalMs: 10 };
 
 /** A standalone server needs the mark only to tell damage from a torn write. */
@@ -39,8 +54,42 @@ const STANDALONE_RATE: RateLimit = { refillMs: 200, burst: 25, minIntervalMs: 20
 
 /** The zxid in the content of the file; NO_ZXID if the file is incomplete or damaged. */
 export function parseCommitMark(bytes: Buffer): Zxid {
-  const [, text] = /^([0-9a-f]{16}) \1\n$/.exec(bytes.toString("latin1")) ?? [];
+  const [, text] = ZXID_LINE.exec(bytes.toString("latin1")) ?? [];
   return text === undefined ? NO_ZXID : (Number.parseInt(text, 16) as Zxid);
+}
+
+function encode(zxid: Zxid, wallMs: number, state: "running" | "stopped"): Buffer {
+  const twice = (value: number): string => {
+    const digits = value.toString(16).padStart(16, "0");
+    return `${digits} ${digits}`;
+  };
+  return Buffer.from(`${twice(zxid)}\n${twice(Math.ceil(wallMs))} ${state}\n`);
+}
+
+/** The listings of a server's two directories. */
+export interface HistoryFiles {
+  readonly logFiles: readonly StoredFile[];
+  readonly snapFiles: readonly StoredFile[];
+}
+
+/** Whether the mark with this content has been written for these files, and not for others. */
+function vouchesFor(content: Buffer, { logFiles, snapFiles }: HistoryFiles): boolean {
+  const [, time, state] = TIME_LINE.exec(content.toString("latin1")) ?? [];
+  if (time === undefined) return true;
+
+  const writtenMs = Number.parseInt(time, 16);
+  const isCopy = (file: StoredFile | undefined): boolean => (file?.createdMs ?? 0) > writtenMs;
+
+  // The files of a stopped server do not change. If the mark has been copied with them, the copied
+  // log must be as long as the original.
+  const mark = logFiles.find(({ name }) => name === COMMIT_MARK_FILE);
+  if (state === "stopped" && isCopy(mark)) return true;
+
+  // The holder is the log that should have the marked txn, or else the newest snapshot. Its
+  // original existed when the mark was written, so a later file is a copy, which may be shorter.
+  const zxid = parseCommitMark(content);
+  const holder = logsOf(logFiles).findLast((log) => log.zxid <= zxid) ?? snapshotsOf(snapFiles)[0];
+  return !isCopy(holder);
 }
 
 export class CommitMark {
@@ -49,6 +98,7 @@ export class CommitMark {
   #readZxid: Zxid = NO_ZXID;
   #writtenZxid: Zxid = NO_ZXID;
   #isWriting = false;
+  #isMissing = false;
   #lastWriteMs = Number.NEGATIVE_INFINITY;
 
   /** The state of the token bucket: it is empty until this time. */
@@ -64,20 +114,32 @@ export class CommitMark {
     return Math.max(this.#readZxid, this.#writtenZxid) as Zxid;
   }
 
-  /** Reads the file. If that fails, the mark stays unknown. */
-  *load(): Job<Zxid> {
-    const bytes = yield* readOrEmpty(this.#disk, "snap", COMMIT_MARK_FILE, FILE_BYTES);
-    this.#readZxid = parseCommitMark(bytes);
-
-    return this.zxid;
+  /** Whether the last recovery has found no such file, and none has been written since. */
+  get isMissing(): boolean {
+    return this.#isMissing;
   }
 
   /**
-   * Writes the mark without a sync. It does nothing if the rate limit forbids the write or another
-   * one is under way, so it must be called again later.
+   * Reads the file. If that fails, the mark stays unknown.
+   * @returns the txn that these files must reach. If the file does not vouch for them, that is only
+   * what this process has marked itself, and so NO_ZXID at a start.
+   */
+  *load(files: HistoryFiles): Job<Zxid> {
+    this.#isMissing = !files.logFiles.some(({ name }) => name === COMMIT_MARK_FILE);
+    if (this.#isMissing) return this.zxid;
+
+    const content = yield* readOrEmpty(this.#disk, "log", COMMIT_MARK_FILE, FILE_BYTES);
+    this.#readZxid = parseCommitMark(content);
+
+    return vouchesFor(content, files) ? this.zxid : this.#writtenZxid;
+  }
+
+  /**
+   * Writes the mark. It does nothing if the rate limit forbids the write or another one is under
+   * way, so it must be called again later.
    * @param isLastTxn whether no later txn is under way
    */
-  write(zxid: Zxid, isLastTxn: boolean, clock: Pick<Environment, "monotonicMs">): void {
+  write(zxid: Zxid, isLastTxn: boolean, clock: Clock): void {
     if (this.#isWriting || zxid <= this.#writtenZxid) return;
 
     const { refillMs, burst, minIntervalMs } = this.#rate;
@@ -90,12 +152,22 @@ export class CommitMark {
     this.#isWriting = true;
     this.#writtenZxid = zxid;
 
-    // The zxid is written twice, so that an incomplete write can be detected.
-    const text = zxid.toString(16).padStart(16, "0");
-    const bytes = [Buffer.from(`${text} ${text}\n`)];
-    this.#disk.write("snap", COMMIT_MARK_FILE, 0, bytes, { sync: false }, () => {
+    // Only a new file is synced, so that a power failure does not make the logs look like a copy.
+    const sync = this.#isMissing;
+    this.#isMissing = false;
+
+    const bytes = [encode(zxid, clock.wallMs(), "running")];
+    this.#disk.write("log", COMMIT_MARK_FILE, 0, bytes, { sync }, () => {
       this.#isWriting = false;
     });
+  }
+
+  /** Writes the last mark of a server that stops, whatever the rate limit says. */
+  writeLast(zxid: Zxid, clock: Clock): void {
+    this.#writtenZxid = zxid;
+
+    const bytes = [encode(zxid, clock.wallMs(), "stopped")];
+    this.#disk.write("log", COMMIT_MARK_FILE, 0, bytes, { sync: false }, () => {});
   }
 
   /** Lets the next write pass the rate limit, so that the mark does not lag for long. */
@@ -108,7 +180,7 @@ export class CommitMark {
     if (this.zxid === NO_ZXID) return;
 
     const options = { sync: true, retryOnFullDisk: true };
-    yield* write(this.#disk, "snap", COMMIT_MARK_FILE, 0, [], options);
+    yield* write(this.#disk, "log", COMMIT_MARK_FILE, 0, [], options);
   }
 
   /** To be called when the file is set aside or removed. */
@@ -125,6 +197,6 @@ export class CommitMark {
     if (this.zxid <= zxid) return;
 
     this.forget();
-    yield* remove(this.#disk, "snap", COMMIT_MARK_FILE);
+    yield* remove(this.#disk, "log", COMMIT_MARK_FILE);
   }
 }

@@ -8,7 +8,7 @@
  * until it succeeds, so the server survives and goes on serving reads.
  */
 import { assert } from "../../common/assert.ts";
-import type { DiskArea, DiskEffect, DiskInput } from "../../common/io/disk-io.ts";
+import type { DiskArea, DiskEffect, DiskInput, FileRequirement } from "../../common/io/disk-io.ts";
 import type { Environment, Logger } from "../../common/io/environment.ts";
 import type { StoredFile } from "./file-names.ts";
 import type { StorageFailure } from "./storage-facts.ts";
@@ -47,6 +47,7 @@ export interface WriteOptions {
   readonly sync: boolean;
   /** Minimum size of the file in bytes afterwards. */
   readonly size?: number;
+  readonly requires?: FileRequirement;
   /** Whether to wait for free space on a full disk instead of failing. */
   readonly retryOnFullDisk?: boolean;
 }
@@ -269,7 +270,7 @@ export class DiskClient {
     }
 
     this.#withoutRoom.add(write);
-    this.#toRetry.push(write);
+    this.#toRetry.push(asSecondAttempt(write));
   }
 
   #logRoomAgain(): void {
@@ -282,6 +283,14 @@ export class DiskClient {
       data: { tookMs },
     });
   }
+}
+
+/** The first attempt may have created the file, so a second one must not insist on a new file. */
+function asSecondAttempt(write: DiskEffect): DiskEffect {
+  if (write.type !== "disk.write" || write.requires !== "new") return write;
+
+  const { requires: _, ...rest } = write;
+  return rest;
 }
 
 /** The disk has no space left, or the user's quota is exhausted. */

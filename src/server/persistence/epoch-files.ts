@@ -18,6 +18,7 @@ import { type Epoch, MAX_EPOCH, NO_EPOCH } from "../../../spec/vocabulary.ts";
 import type { DiskClient } from "./disk-client.ts";
 import { decodeIdentity, encodeIdentity, IDENTITY_FILE } from "./identity-file.ts";
 import {
+  failureOf,
   type Job,
   read,
   readOrEmpty,
@@ -38,10 +39,6 @@ const MAX_FILE_BYTES = 16_384;
 const MAX_QUOTED_BYTES = 64;
 
 const DURABLY = { sync: true, retryOnFullDisk: true } as const;
-
-const ADVICE =
-  "If the other servers have a leader, move this server's version-2 directories aside and " +
-  "start it. Otherwise see `zoetrope salvage`.";
 
 /** What was found in an epoch file. */
 export interface EpochRead {
@@ -161,11 +158,8 @@ export class EpochFiles {
   /** After a crash at any point, the file has either its old or its new content. */
   *#overwrite(file: string, bytes: Buffer): Job {
     const disk = this.#disk;
-    const at = onlyDifference(this.#contents.get(file), bytes);
 
-    if (at !== null) {
-      yield* write(disk, "snap", file, at, [bytes.subarray(at, at + 1)], DURABLY);
-    } else {
+    if (!(yield* this.#overwriteInPlace(file, bytes))) {
       // An interrupted write may have left a longer number, whose last digits would remain.
       const temporary = `${file}.tmp`;
       if (!this.#withoutTemporary.has(file)) yield* remove(disk, "snap", temporary);
@@ -176,6 +170,20 @@ export class EpochFiles {
     }
 
     this.#contents.set(file, bytes);
+  }
+
+  /** @returns false if the file must be replaced instead */
+  *#overwriteInPlace(file: string, bytes: Buffer): Job<boolean> {
+    const at = onlyDifference(this.#contents.get(file), bytes);
+    if (at === null) return false;
+
+    // A backup that was made with hard links must keep the epoch that belongs to its txns.
+    const options = { ...DURABLY, requires: "unshared" } as const;
+    const digit = bytes.subarray(at, at + 1);
+    const failure = yield* failureOf(write(this.#disk, "snap", file, at, [digit], options));
+    if (failure !== null && failure.code !== "ESTALE") throw new StorageError(failure);
+
+    return failure === null;
   }
 
   #finishWrite(): void {
@@ -305,7 +313,7 @@ function badContent(name: string, bytes: Buffer): StorageFailure {
       ? `${file} names epoch ${number}, which no ensemble can have reached.`
       : `${file} does not hold a number: ${quoted}.`;
 
-  return { code: "BAD_EPOCH_FILE", message, advice: ADVICE, file, offset: 0 };
+  return { code: "BAD_EPOCH_FILE", message, file, offset: 0 };
 }
 
 /**

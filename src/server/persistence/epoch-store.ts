@@ -3,8 +3,7 @@
  *
  * - `acceptedEpoch`, the newest epoch that it has promised to follow;
  * - `currentEpoch`, the newest epoch whose leader it has synchronized with;
- * - the epoch metadata, a second line in the file currentEpoch. It holds the configurations that
- *   decided the epoch, or says that a repair has begun, or that the history is a standalone one;
+ * - the epoch metadata, a second line in the file currentEpoch (epoch-metadata.ts);
  * - the identity, which is the id of its ensemble.
  *
  * Each write is answered by a fact once it is durable. `EpochFiles` does the work on the files.
@@ -12,8 +11,9 @@
 import type { Identity } from "../../../spec/ensemble/identity.ts";
 import { type Epoch, NO_EPOCH } from "../../../spec/vocabulary.ts";
 import type { EpochFiles } from "./epoch-files.ts";
+import { originIn, REPAIR_METADATA } from "./epoch-metadata.ts";
 import type { LogWriter } from "./log/log-writer.ts";
-import { type EpochKind, REPAIR_METADATA } from "./storage-facts.ts";
+import type { EpochKind } from "./storage-facts.ts";
 import type { StorageServices } from "./storage-services.ts";
 
 export class EpochStore {
@@ -57,9 +57,11 @@ export class EpochStore {
     // beside metadata that does not know of this one.
     this.#log.hold();
 
-    // The disk must go on saying that a repair has begun until the server has an epoch again.
+    // Until the server has acknowledged a leader's history, the disk must go on saying that a
+    // repair has begun, or that no ensemble has accepted this history.
+    const stored = this.#files.epochMetadata;
     const staysUnderRepair = currentEpoch === NO_EPOCH && this.isUnderRepair;
-    const written = staysUnderRepair ? REPAIR_METADATA : epochMetadata;
+    const written = staysUnderRepair || originIn(stored) !== "ensemble" ? stored : epochMetadata;
 
     this.#files.write("currentEpoch", currentEpoch, written, () => {
       this.#log.release();

@@ -4,15 +4,11 @@
  * ordered by that zxid, never by their names as text or by their times.
  */
 import { ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import type { ListedFile } from "../../common/io/disk-io.ts";
 
 export type SnapshotCompression = "none" | "gzip" | "snappy";
 
-/** An entry of a directory listing. */
-export interface StoredFile {
-  readonly name: string;
-  /** In bytes. */
-  readonly size: number;
-}
+export type StoredFile = ListedFile;
 
 /** `log.N`: N is the zxid of its first txn. */
 export interface LogFile extends StoredFile {
@@ -27,6 +23,7 @@ export interface SnapshotFile extends StoredFile {
 
 const LOG_NAME = /^log\.([0-9a-f]{1,16})$/i;
 const SNAPSHOT_NAME = /^snapshot\.([0-9a-f]{1,16})(?:\.(gz|snappy))?$/i;
+const EPOCH_NAME = /^(?:acceptedEpoch|currentEpoch)$/;
 const TEMPORARY_NAME = /\.tmp$/;
 
 const SUFFIXES = { none: "", gzip: ".gz", snappy: ".snappy" };
@@ -53,6 +50,11 @@ export function unfinishedSnapshotName(zxid: Zxid): string {
  */
 export function isTemporary(name: string): boolean {
   return TEMPORARY_NAME.test(name);
+}
+
+/** Whether a server loses txns or a promise if it overlooks the file with this name. */
+export function isEssential(name: string): boolean {
+  return LOG_NAME.test(name) || SNAPSHOT_NAME.test(name) || EPOCH_NAME.test(name);
 }
 
 /** @returns null if the file is not a log */

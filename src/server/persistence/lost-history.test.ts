@@ -84,7 +84,7 @@ test("lastCommitted follows every commit at first, and a long burst with fewer w
     server.logDurably(zxid, zxid);
     server.storage.log.flush();
     server.settle();
-    return Number.parseInt(String(server.disk.files("snap").get("lastCommitted")), 16);
+    return Number.parseInt(String(server.disk.files("log").get("lastCommitted")), 16);
   };
   for (let zxid = 1; zxid <= 500; zxid++) expect(commit(zxid)).toBe(zxid);
   for (let zxid = 501; zxid < 600; zxid++) expect(commit(zxid)).toBeLessThan(505);

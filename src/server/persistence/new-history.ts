@@ -4,13 +4,17 @@
  * The tree counts as the initial history of an epoch of its own. That epoch must be later than
  * every epoch that this server or its clients have seen, so that no zxid is used twice. The files
  * of the earlier history may remain, because they end before the new one.
+ *
+ * The history is marked as restored. With that origin it cannot replace the data of intact servers,
+ * however late its epoch is (spec/ensemble/histories.ts).
  */
 import { epochOf, MAX_EPOCH, makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Environment } from "../../common/io/environment.ts";
 import type { Database } from "../tree/database.ts";
 import type { DiskClient } from "./disk-client.ts";
 import { EpochFiles } from "./epoch-files.ts";
-import type { Job } from "./job.ts";
+import { IDENTITY_FILE } from "./identity-file.ts";
+import { type Job, remove } from "./job.ts";
 import { writeSnapshot } from "./snapshot/snapshot-writer.ts";
 
 /**
@@ -78,9 +82,12 @@ export function* beginHistory({ disk, database, zxid, environment }: NewHistoryO
   database.setConfigText("", 0 as Zxid, 0);
   database.lastProcessedZxid = zxid;
 
-  // acceptedEpoch goes first. If the process dies after the snapshot, it explains to the next start
-  // why the snapshot is ahead of currentEpoch. If the process dies before, it does no harm.
+  // The epoch files go first. If the process dies before the snapshot, the old history only counts
+  // as a restored one, and cannot win an election with the new epoch.
   yield* epochs.store("acceptedEpoch", epochOf(zxid));
+  yield* epochs.store("currentEpoch", epochOf(zxid), "restored");
   yield* writeSnapshot({ disk, database, environment, digestEnabled: true });
-  yield* epochs.store("currentEpoch", epochOf(zxid));
+
+  // The servers of the new history choose an id of their own.
+  yield* remove(disk, "snap", IDENTITY_FILE);
 }

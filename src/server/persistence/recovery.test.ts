@@ -250,7 +250,7 @@ describe("the start is refused without changing the disk if", () => {
   test.each([1, 3, 20])("%i MB of zeros precede committed records", (megabytes) => {
     expect(
       refused((log, disk) => {
-        disk.put("snap", "lastCommitted", Buffer.from("0000000000000003 0000000000000003\n"));
+        disk.put("log", "lastCommitted", Buffer.from("0000000000000003 0000000000000003\n"));
         const zeros = Buffer.alloc(megabytes * 2 ** 20);
         disk.put(
           "log",

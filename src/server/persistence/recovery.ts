@@ -9,6 +9,8 @@
  * - The "commit mark" is a file with a zxid that the log is known to have reached.
  * - Damaged files are "set aside": they are renamed, so that only an operator deletes them.
  */
+import { type HistoryEnd, hasNothingToKeep } from "../../../spec/ensemble/histories.ts";
+import { decidedId } from "../../../spec/ensemble/identity.ts";
 import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
 import type {
   Cut,
@@ -33,14 +35,17 @@ import { COMMIT_MARK_FILE, type CommitMark } from "./commit-mark.ts";
 import type { DiskClient } from "./disk-client.ts";
 import { EPOCH_ENDS_FILE, readEpochEnds } from "./epoch-ends.ts";
 import { ACCEPTED_COPY, type EpochFiles, type EpochRead, filesOf } from "./epoch-files.ts";
+import { originIn, REPAIR_METADATA } from "./epoch-metadata.ts";
 import {
   isTemporary,
   type LogFile,
   logsOf,
   type SnapshotFile,
   type StoredFile,
+  snapshotName,
   snapshotsOf,
 } from "./file-names.ts";
+import { readHistoryEnd } from "./history-end.ts";
 import { IDENTITY_FILE } from "./identity-file.ts";
 import {
   DamageError,
@@ -51,6 +56,7 @@ import {
   run,
   StorageError,
   truncate,
+  until,
   write,
 } from "./job.ts";
 import { LogCursor } from "./log/log-cursor.ts";
@@ -59,14 +65,12 @@ import { asidePrefix, type PlacedFile, placed, setAside } from "./set-aside.ts";
 import type { SnapshotDigest } from "./snapshot/snapshot-format.ts";
 import { inspectSnapshot, loadSnapshot } from "./snapshot/snapshot-reader.ts";
 import { writeSnapshot } from "./snapshot/snapshot-writer.ts";
-import {
-  type EpochKind,
-  type KnownCommits,
-  REPAIR_METADATA,
-  type ReplayedTxn,
-  STANDALONE_METADATA,
-  type StorageConfig,
-  type StorageFailure,
+import type {
+  EpochKind,
+  KnownCommits,
+  ReplayedTxn,
+  StorageConfig,
+  StorageFailure,
 } from "./storage-facts.ts";
 
 /** The same limit as in FileSnap. Older snapshots can hardly be completed from the logs. */
@@ -97,6 +101,23 @@ export type RecoveryTask = Pick<
 
 type RecoveryResult = Extract<RecoveryEffect, { type: "recovery.recovered" }>;
 
+/** What a recovery has found that its chart does not need. */
+interface RecoveryFindings {
+  /** The second line of currentEpoch. */
+  readonly epochMetadata: string | null;
+
+  /** null unless only committed txns were to be applied. */
+  readonly commits: KnownCommits | null;
+
+  /** null unless a member has a standalone or a restored history, or `examinesHistory` is set. */
+  readonly ownHistory: HistoryEnd | null;
+
+  /** The snapshot that the history begins with, and the id of the ensemble in it. */
+  readonly snapshot: { readonly name: string | null; readonly ensembleId: string | null };
+}
+
+const NO_SNAPSHOT = { name: null, ensembleId: null };
+
 export interface RecoveryOptions {
   readonly disk: DiskClient;
   readonly database: Database;
@@ -109,18 +130,14 @@ export interface RecoveryOptions {
   /** Called for each txn of the log that is applied to the database. */
   readonly replayed: ReplayedTxn;
 
+  /** Whether to find out how the history ends even if it is an ensemble's. */
+  readonly examinesHistory: boolean;
+
   /** Waits until no write is under way. */
   readonly settle: () => Job;
 
-  /**
-   * Called at the end, unless the recovery fails. `epochMetadata` is the second line of
-   * currentEpoch. `commits` is null unless only committed txns were to be applied.
-   */
-  readonly recovered: (
-    result: RecoveryResult,
-    epochMetadata: string | null,
-    commits: KnownCommits | null,
-  ) => void;
+  /** Called at the end, unless the recovery fails. */
+  readonly recovered: (result: RecoveryResult, found: RecoveryFindings) => void;
 
   readonly failed: (failure: StorageFailure) => void;
 
@@ -145,11 +162,21 @@ export class Recovery {
   /** All names in the snapshot directory, including epoch files and temporary files. */
   #snapFileNames: ReadonlySet<string> = new Set();
 
-  /** The files that a repair sets aside: all logs, all snapshots, and the commit mark. */
+  /**
+   * The files that a repair sets aside: the commit mark, the logs and the snapshots. They are in an
+   * order in which an interruption leaves an earlier state of the history.
+   */
   #historyFiles: readonly PlacedFile[] = [];
 
   /** The files to remove before the logs are cut. */
   #removals: readonly Cut[] = [];
+
+  #snapshot: RecoveryFindings["snapshot"] = NO_SNAPSHOT;
+
+  /** The txn that the commit mark says these files must reach; NO_ZXID if it says nothing. */
+  #mustReach = NO_ZXID;
+
+  #ownHistory: HistoryEnd | null = null;
 
   /** The digest section of the loaded snapshot. */
   #digest: SnapshotDigest | null = null;
@@ -208,7 +235,7 @@ export class Recovery {
 
   /** @returns the chart's next event; null if the chart does not wait for one */
   *#jobOf(effect: RecoveryEffect): Job<RecoveryEvent | null> {
-    const { disk, database, environment, config, settle, failed } = this.#options;
+    const { database, settle, failed } = this.#options;
 
     switch (effect.type) {
       case "recovery.settle":
@@ -230,6 +257,7 @@ export class Recovery {
       case "recovery.startEmpty":
         database.clear();
         database.lastProcessedZxid = effect.zxid;
+        this.#snapshot = NO_SNAPSHOT;
         return null;
 
       case "recovery.replay":
@@ -243,8 +271,7 @@ export class Recovery {
         return { type: "CUT_MADE" };
 
       case "recovery.createSnapshot":
-        yield* writeSnapshot({ ...config, disk, database, environment });
-        return { type: "SNAPSHOT_CREATED" };
+        return yield* this.#createSnapshot();
 
       case "recovery.writeEpoch":
         return yield* this.#writeEpoch(effect.kind, effect.epoch);
@@ -255,12 +282,15 @@ export class Recovery {
       case "recovery.setAside":
         return yield* this.#setHistoryAside();
 
+      case "recovery.discard":
+        return yield* this.#discardHistory();
+
       case "recovery.recovered":
         yield* this.#finish(effect);
         return null;
 
       case "recovery.failed":
-        failed(effect.failure);
+        failed(this.#withExtent(effect.failure));
         return null;
     }
   }
@@ -286,22 +316,23 @@ export class Recovery {
     const limit = this.#truncateTo ?? Number.POSITIVE_INFINITY;
     this.#snapshots = snapshots.filter((file) => file.zxid <= limit).slice(0, MAX_SNAPSHOTS);
 
-    // `initialize` counts only once. If it stayed, a later loss of the data would look intended.
+    // `initialize` counts only once. If it stayed, a later loss of the data would look intended. A
+    // commit mark among the snapshots is from an earlier version, and is not written any more.
     const initialize = dataFiles.some((file) => file.name === INITIALIZE_FILE);
     this.#removals = [
       ...snapshots.filter((file) => file.zxid > limit).map(removeSnapshot),
       ...snapFiles.filter((file) => isLeftover(file.name)).map(removeLeftover),
+      ...(config.separateLogDir ? snapFiles.filter(isCommitMark).map(removeLeftover) : []),
       ...(initialize ? [{ kind: "removeMarker", file: INITIALIZE_FILE } as const] : []),
     ];
 
-    const markFiles = snapFiles.filter(({ name }) => name === COMMIT_MARK_FILE);
     this.#historyFiles = [
-      ...placed("log", this.#logs),
-      ...placed("snap", [...snapshots, ...markFiles]),
+      ...placed("log", [...logFiles.filter(isCommitMark), ...this.#logs.toReversed()]),
+      ...placed("snap", snapshots),
     ];
 
     // The replay needs the mark to tell a log that has lost its end from an interrupted write.
-    if (markFiles.length > 0) yield* mark.load();
+    this.#mustReach = yield* mark.load({ logFiles, snapFiles });
 
     return {
       type: "LISTED",
@@ -338,7 +369,8 @@ export class Recovery {
       return this.#skipSnapshot(file, `it contains changes up to ${last}, which must be discarded`);
     }
 
-    database.lastProcessedZxid = file.zxid;
+    database.loadedAt(file.zxid);
+    this.#snapshot = { name: file.name, ensembleId: verdict.ensembleId ?? null };
     this.#digest = digest;
 
     // The replay shows only where the epochs after the snapshot have ended. As a leader, this
@@ -390,7 +422,7 @@ export class Recovery {
       logger,
       limit,
       logs: this.#logs,
-      mark: mark.zxid,
+      mark: this.#mustReach,
       unusable: this.#snapshots.filter(({ zxid }) => zxid > database.lastProcessedZxid),
       digest: this.#digest,
       // Only the digest section says up to which txn a snapshot is fuzzy.
@@ -402,7 +434,9 @@ export class Recovery {
     });
     const { lastZxid, cuts, unapplied, tornWrite } = yield* replay.run();
 
-    if (committedUpTo !== null) this.#commits = { upTo: committedUpTo, beyond: unapplied };
+    if (committedUpTo !== null) {
+      this.#commits = { upTo: Math.min(committedUpTo, lastZxid) as Zxid, beyond: unapplied };
+    }
     this.#tornWrite = tornWrite;
 
     if (lastZxid !== NO_ZXID) {
@@ -421,9 +455,25 @@ export class Recovery {
     return {
       type: "REPLAYED",
       lastZxid,
-      committed: mustReachMark ? mark.zxid : NO_ZXID,
-      cuts: [...this.#removals, ...cuts],
+      committed: mustReachMark ? this.#mustReach : NO_ZXID,
+      cuts: [...this.#removals, ...this.#cutOfForeignMark(lastZxid), ...cuts],
     };
+  }
+
+  /** Removes a mark that is ahead of these files because it was written for others. */
+  #cutOfForeignMark(lastZxid: Zxid): Cut[] {
+    const { mark, logger } = this.#options;
+    if (this.#mustReach !== NO_ZXID || mark.zxid <= lastZxid) return [];
+
+    if (lastZxid > 0) {
+      const message =
+        `These files are a copy that ends at ${formatZxid(lastZxid)}. The original went on to at ` +
+        `least ${formatZxid(mark.zxid)}, so later writes are missing here, as in any backup.`;
+      logger({ level: "warn", message, data: { code: "EARLIER_COPY" } });
+    }
+
+    mark.forget();
+    return [{ kind: "removeLog", file: COMMIT_MARK_FILE }];
   }
 
   // ---- reading the epoch files
@@ -444,7 +494,12 @@ export class Recovery {
 
     // The mark is written without a sync, and may be the only sign of the damage. If a power
     // failure erased it now, the next start would take the shortened log for a whole one.
-    if (this.#chart.context.damage !== null) yield* mark.sync();
+    const isDamaged = this.#chart.context.damage !== null;
+    if (isDamaged) yield* mark.sync();
+
+    const isReadable = !isDamaged && current.unreadable === null;
+    if (isReadable) yield* this.#readOwnHistory();
+    const isEmpty = this.#ownHistory !== null && hasNothingToKeep(this.#ownHistory);
 
     return {
       type: "EPOCHS_READ",
@@ -452,10 +507,28 @@ export class Recovery {
         currentEpoch: current.epoch,
         ...accepted,
         unfinishedEpoch: unfinished.epoch,
-        origin: originOf(current.epochMetadata),
+        origin: this.#epochMetadata === REPAIR_METADATA ? "repair" : originIn(this.#epochMetadata),
       },
       unreadable: current.unreadable,
+      ...(isEmpty && this.#truncateTo === null && { hasNothingToKeep: true }),
     };
+  }
+
+  /** Finds out how the history ends, if no ensemble has accepted it yet. */
+  *#readOwnHistory(): Job {
+    const { disk, database, examinesHistory } = this.#options;
+    const { lastZxid } = this.#chart.context;
+
+    // A server that has only ever run alone has no epoch files, and all its txns are of epoch 0.
+    // The metadata will remember that, because the file will no longer be missing.
+    const hasOnlyRunAlone =
+      !this.#snapFileNames.has("currentEpoch") && lastZxid > 0 && epochOf(lastZxid) === 0;
+    if (hasOnlyRunAlone) this.#epochMetadata = "standalone";
+
+    const origin = originIn(this.#epochMetadata);
+    if ((origin === "ensemble" && !examinesHistory) || lastZxid <= 0) return;
+
+    this.#ownHistory = yield* readHistoryEnd(disk, this.#logs, database, { origin, lastZxid });
   }
 
   /** Reads acceptedEpoch and its copy. One of them is enough. */
@@ -540,25 +613,38 @@ export class Recovery {
       yield* write(disk, "snap", this.#asidePrefix + file, 0, [content], options);
     }
 
-    // No other server has acknowledged a standalone history, so the ensemble cannot replace it. The
-    // metadata remembers that, because the missing epoch file will no longer show it.
-    if (kind === "currentEpoch" && this.#epochMetadata === null && this.#hasStandaloneHistory) {
-      this.#epochMetadata = STANDALONE_METADATA;
-    }
-
     yield* epochs.store(kind, epoch, kind === "currentEpoch" ? this.#epochMetadata : null);
     return { type: "EPOCH_WRITTEN" };
   }
 
-  /** A standalone server writes no epoch files, and its txns are all of epoch 0. */
-  get #hasStandaloneHistory(): boolean {
-    const { lastProcessedZxid } = this.#options.database;
+  *#createSnapshot(): Job<RecoveryEvent> {
+    const { config, disk, database, environment } = this.#options;
+    yield* writeSnapshot({ ...config, disk, database, environment });
 
-    return (
-      !this.#snapFileNames.has("currentEpoch") &&
-      lastProcessedZxid > 0 &&
-      epochOf(lastProcessedZxid) === 0
-    );
+    const name = snapshotName(database.lastProcessedZxid, config.compression);
+    this.#snapshot = { name, ensembleId: null };
+    return { type: "SNAPSHOT_CREATED" };
+  }
+
+  /** Sets aside a history that has only sessions, so that the server joins as a new one. */
+  *#discardHistory(): Job<RecoveryEvent> {
+    const { disk, mark, environment, logger } = this.#options;
+    const prefix = asidePrefix(environment.wallMs(), "replaced");
+
+    mark.forget();
+    yield* setAside(disk, this.#historyFiles, prefix);
+    this.#ownHistory = null;
+    this.#commits = null;
+    this.#epochMetadata = null;
+
+    logger({
+      level: "info",
+      message:
+        "This server has run alone and never had a node, so it joins its ensemble as a new one. " +
+        `Its former snapshots and logs are kept as ${prefix}*.`,
+      data: { code: "HISTORY_REPLACED", files: this.#historyFiles.length },
+    });
+    return { type: "FILES_SET_ASIDE" };
   }
 
   // ---- repairing
@@ -605,17 +691,35 @@ export class Recovery {
     const { epochs, config, recovered } = this.#options;
     if (result.damage !== null) this.#logDamage(result.damage);
 
-    if (config.epochFiles) {
-      const hasHistory = result.lastZxid !== NO_ZXID;
-      recovered(result, this.#epochMetadata, hasHistory ? this.#commits : null);
-      return;
-    }
-
     // A standalone server ignores the epochs of an earlier ensemble, but it needs their metadata:
     // it refuses to run on an unfinished repair, or on a history that it shares with other voters.
-    const exists = this.#snapFileNames.has("currentEpoch");
-    yield* failureOf(epochs.read("currentEpoch", { exists }));
-    recovered(result, epochs.epochMetadata, null);
+    if (!config.epochFiles) {
+      const exists = this.#snapFileNames.has("currentEpoch");
+      yield* failureOf(epochs.read("currentEpoch", { exists }));
+      this.#epochMetadata = epochs.epochMetadata;
+    }
+
+    // The id in the data counts, because an operator may have copied the data without the file.
+    const { ensembleId } = this.#snapshot;
+    if (config.epochFiles && ensembleId !== null && ensembleId !== decidedId(epochs.identity)) {
+      yield* until((done) => epochs.writeIdentity({ id: ensembleId, proposedIn: null }, done));
+    }
+
+    const hasHistory = result.lastZxid !== NO_ZXID;
+    recovered(result, {
+      epochMetadata: this.#epochMetadata,
+      commits: hasHistory && config.epochFiles ? this.#commits : null,
+      ownHistory: hasHistory ? this.#ownHistory : null,
+      snapshot: this.#snapshot,
+    });
+  }
+
+  /** Adds how far the history is whole, if that is why the recovery has failed. */
+  #withExtent(failure: StorageFailure): StorageFailure {
+    const { damage, hasSnapshot } = this.#chart.context;
+    if (failure !== damage || !hasSnapshot) return failure;
+
+    return { ...failure, wholeUpTo: this.#options.database.lastProcessedZxid };
   }
 
   #logDamage({ code, message, file, offset }: StorageFailure): void {
@@ -624,7 +728,7 @@ export class Recovery {
     const remedy =
       "This server has no vote and serves nobody until it has been repaired. " +
       "That needs a quorum of other servers that are intact; until then its snapshots and logs " +
-      "stay as they are. If there is no such quorum, see `zoetrope salvage`.";
+      "stay as they are.";
 
     this.#options.logger({
       level: "error",
@@ -650,11 +754,8 @@ function isLeftover(name: string): boolean {
   return isTemporary(name) && name !== UNFINISHED_EPOCH_FILE;
 }
 
-/** Where the history comes from, as the second line of currentEpoch says. */
-function originOf(epochMetadata: string | null): "ensemble" | "standalone" | "repair" {
-  if (epochMetadata === STANDALONE_METADATA) return "standalone";
-  if (epochMetadata === REPAIR_METADATA) return "repair";
-  return "ensemble";
+function isCommitMark({ name }: StoredFile): boolean {
+  return name === COMMIT_MARK_FILE;
 }
 
 /** @throws DamageError if there is a log among the snapshots, or a snapshot among the logs */

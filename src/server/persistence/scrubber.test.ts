@@ -110,8 +110,12 @@ test("whole files give no finding, also with a leader's snapshots among them", (
 });
 
 test("a gap between two logs is found", () => {
-  const server = StorageHarness.fresh(CONFIG);
-  for (let zxid = 1; zxid <= 10; zxid++) server.logDurably(zxid, zxid);
+  // Each start begins a new log.
+  let server = StorageHarness.fresh(CONFIG);
+  for (const first of [1, 5, 9]) {
+    server = server.restarted(CONFIG);
+    server.logDurably(first, first + 3);
+  }
   server.disk.remove("log", "log.5");
   for (let step = 0; step < 40; step++) {
     server.storage.scrubber.step();

@@ -6,13 +6,23 @@
  * 1. Verify: read all snapshots and logs slowly, and check their checksums.
  * 2. Cover: after damage, take a snapshot, so that no recovery needs the damaged file any more.
  * 3. Set aside: rename the damaged file and all older ones.
+ *
+ * A round can take hours. So the scrubber also checks regularly that the current log and the newest
+ * snapshot still exist, and begins a new round at once if somebody has removed them.
  */
 import { MAX_REPAIRS, type StorageEvent } from "../../../spec/storage/storage.machine.ts";
 import { counterOf, formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { EpochFiles } from "./epoch-files.ts";
-import { type LogFile, logsOf, type SnapshotFile, snapshotsOf } from "./file-names.ts";
+import {
+  type LogFile,
+  logsOf,
+  parseLogName,
+  type SnapshotFile,
+  snapshotsOf,
+} from "./file-names.ts";
 import { failureOf, type Job, list, type Reader, run, StorageError, until } from "./job.ts";
 import { LogCursor } from "./log/log-cursor.ts";
+import { isLogHeader, LOG_HEADER_BYTES } from "./log/log-format.ts";
 import type { LogWriter } from "./log/log-writer.ts";
 import { asidePrefix, placed, setAside } from "./set-aside.ts";
 import type { Snapshots } from "./snapshot/snapshots.ts";
@@ -32,12 +42,18 @@ const DAMAGE_CODES: ReadonlySet<string> = new Set([
 ]);
 
 export interface ScrubbedParts {
-  readonly log: Pick<LogWriter, "durable" | "lastAppended" | "roll">;
+  readonly log: Pick<LogWriter, "durable" | "lastAppended" | "roll" | "active">;
   readonly epochFiles: Pick<EpochFiles, "verify">;
-  readonly snapshots: Pick<Snapshots, "request">;
+  readonly snapshots: Pick<Snapshots, "request" | "newestName">;
+
+  /** Called when a new snapshot has replaced files that were missing. */
+  readonly filesRewritten: () => void;
 }
 
 export class Scrubber {
+  /** Whether files are missing, without which the next start would lose txns. */
+  lacksFiles = false;
+
   readonly #services: StorageServices;
   readonly #parts: ScrubbedParts;
   #cancelJob = (): void => {};
@@ -46,6 +62,9 @@ export class Scrubber {
   #continuation: (() => void) | null = null;
 
   #restedSteps = 0;
+
+  /** The files whose existence is being checked, or that were found missing by that check. */
+  readonly #watched = new Set<string>();
 
   /** The zxid in the name of the file that is being verified, or that was found damaged. */
   #fileZxid = NO_ZXID;
@@ -77,9 +96,47 @@ export class Scrubber {
     }
   }
 
+  /** Begins a new round if the current log or the newest snapshot is gone. Called with `step`. */
+  watchFiles(): void {
+    const { config, chart } = this.#services;
+    if (!config.logsTxns || !chart.matches("open.ready")) return;
+
+    const { log, snapshots } = this.#parts;
+    const { active, durable } = log;
+
+    // A log that has been emptied, as `: > log.1` does, has lost its header.
+    const file = active && parseLogName({ name: active.name, size: active.end });
+    const hasHeader = file !== null && file.zxid <= durable;
+    this.#watchFile("log", active?.name ?? null, (bytes) => !hasHeader || isLogHeader(bytes));
+    this.#watchFile("snap", snapshots.newestName, (bytes) => bytes.length > 0);
+  }
+
+  /** @param isThere judges the first bytes of the file */
+  #watchFile(area: "log" | "snap", name: string | null, isThere: (bytes: Buffer) => boolean): void {
+    const { disk, chart } = this.#services;
+    if (name === null || this.#watched.has(name)) return;
+
+    this.#watched.add(name);
+    disk.read(area, name, 0, LOG_HEADER_BYTES, (failure, bytes) => {
+      // A missing file stays in the set, so that it causes only one round.
+      const isMissing = failure === null ? !isThere(bytes) : failure.code === "ENOENT";
+      if (!isMissing) {
+        this.#watched.delete(name);
+        return;
+      }
+
+      this.lacksFiles ||= name === this.#parts.log.active?.name;
+      if (chart.matches("open.ready.scrub.verifying")) chart.send({ type: "SCRUB_ENDED" });
+      if (chart.matches("open.ready.scrub.resting")) chart.send({ type: "RESTED" });
+    });
+  }
+
   /** To be called for every new snapshot, whoever has asked for it. */
   snapshotTaken(zxid: Zxid): void {
     this.#takenZxid = Math.max(this.#takenZxid, zxid) as Zxid;
+
+    // The new file may have the name of one that was missing.
+    this.#watched.clear();
   }
 
   // ---- the effects of the storage chart
@@ -128,7 +185,7 @@ export class Scrubber {
   /** Checks each file, newest first, and that the files together make a history without a gap. */
   *#verify(): Job<StorageEvent> {
     const { disk, counters } = this.#services;
-    const { durable } = this.#parts.log;
+    const { durable, active } = this.#parts.log;
     this.#takenZxid = NO_ZXID;
 
     // A purge removes logs before snapshots, so in this order no log seems to be missing.
@@ -138,6 +195,16 @@ export class Scrubber {
 
     const listed = new Set(snapFiles.map(({ name }) => name));
     this.#parts.epochFiles.verify(listed, (file) => this.#epochFileRestored(file));
+
+    // These two cannot wait until all other files have been read.
+    const [newest] = snapshots;
+    if (newest === undefined) return this.#foundMissing("snap", "Every snapshot is missing.");
+    if (this.lacksFiles && active !== null && this.#watched.has(active.name)) {
+      return this.#foundMissing(
+        "log",
+        `log/${active.name}, the current log, was removed or emptied.`,
+      );
+    }
 
     const slowDisk: Reader = { read: (...args) => this.#atNextStep(() => disk.read(...args)) };
     const newestFirst = [...snapshots, ...logs].sort((a, b) => b.zxid - a.zxid);
@@ -175,20 +242,29 @@ export class Scrubber {
       }
     }
 
-    const [newest] = snapshots;
-    if (newest === undefined || needed > newest.zxid) {
-      // No single file is to blame, so the new snapshot replaces them all.
-      this.#fileZxid = durable;
-      const damage =
-        newest === undefined
-          ? missingFile("snap", "Every snapshot is missing.")
-          : missingFile("log", `The log with the txn ${formatZxid(needed)} is missing.`);
-
-      return { type: "DAMAGE_FOUND", damage };
+    if (needed > newest.zxid) {
+      return this.#foundMissing("log", `The log with the txn ${formatZxid(needed)} is missing.`);
     }
 
     if (counters !== undefined) counters.scrubRounds++;
+    this.#filesAreComplete();
     return { type: "FILES_WHOLE" };
+  }
+
+  #foundMissing(area: "log" | "snap", message: string): StorageEvent {
+    // No single file is to blame, so the new snapshot replaces them all.
+    this.#fileZxid = this.#parts.log.durable;
+    this.lacksFiles = true;
+
+    return {
+      type: "DAMAGE_FOUND",
+      damage: { code: "FILE_MISSING", message, file: area, offset: 0 },
+    };
+  }
+
+  #filesAreComplete(): void {
+    if (this.lacksFiles) this.#parts.filesRewritten();
+    this.lacksFiles = false;
   }
 
   /** Takes a snapshot that has every txn which is in the files now. */
@@ -197,7 +273,13 @@ export class Scrubber {
     const { log, snapshots } = this.#parts;
     const isWritingSnapshot = () => chart.matches("open.ready.snapshot.requested");
     const nextStep = () => until((resume) => this.#atNextStep(resume));
-    this.#logDamage(damage, "A new snapshot replaces it. Check the disk.");
+    this.#logDamage(
+      damage,
+      damage.code === "FILE_MISSING"
+        ? "Do not stop this server: it writes a new snapshot from its memory. " +
+            "Find out what has removed the files."
+        : "A new snapshot replaces it. Check the disk.",
+    );
 
     // The damaged file may be the log that is being written, so later txns go to a new one.
     log.roll();
@@ -213,7 +295,10 @@ export class Scrubber {
     snapshots.request();
     while (isWritingSnapshot() && this.#takenZxid < needed) yield* nextStep();
 
-    return { type: this.#takenZxid >= needed ? "SNAPSHOT_COVERS" : "SCRUB_ENDED" };
+    if (this.#takenZxid < needed) return { type: "SCRUB_ENDED" };
+
+    this.#filesAreComplete();
+    return { type: "SNAPSHOT_COVERS" };
   }
 
   /** Renames the damaged file and all older ones, so that the remaining files have no gap. */
@@ -240,7 +325,9 @@ export class Scrubber {
     logger({
       level: "warn",
       message:
-        "A new snapshot has replaced the damaged file, which is set aside with the older ones.",
+        files.length === 0
+          ? "A new snapshot has replaced the missing files."
+          : "A new snapshot has replaced the damaged file, which is set aside with the older ones.",
       data: { code: "SCRUB_REPAIRED", files: files.length, as: `${prefix}*` },
     });
     return { type: "SCRUB_ENDED" };
@@ -274,8 +361,4 @@ export class Scrubber {
     });
     report({ type: "EPOCH_FILE_RESTORED" });
   }
-}
-
-function missingFile(area: "log" | "snap", message: string): StorageFailure {
-  return { code: "FILE_MISSING", message, file: area, offset: 0 };
 }

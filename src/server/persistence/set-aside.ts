@@ -18,10 +18,13 @@ export function placed(area: DiskArea, files: readonly { readonly name: string }
   return files.map(({ name }) => ({ area, name }));
 }
 
-/** The prefix for files that are set aside at this time, as in "damaged-20261226T154523.120Z-". */
-export function asidePrefix(wallMs: number): string {
+/**
+ * The prefix for files that are set aside at this time, as in "damaged-20261226T154523.120Z-".
+ * @param why "replaced" if the files are whole, but belong to a history that has been given up
+ */
+export function asidePrefix(wallMs: number, why: "damaged" | "replaced" = "damaged"): string {
   const time = new Date(wallMs).toISOString().replace(/[-:]/g, "");
-  return `damaged-${time}-`;
+  return `${why}-${time}-`;
 }
 
 /** Renames one file at a time, so that a crash cannot change their order. */

@@ -5,6 +5,7 @@
  * A fact says that something has become durable, or has failed. The server must not acknowledge a
  * txn or an epoch before the storage has reported the fact for it.
  */
+import type { HistoryEnd } from "../../../spec/ensemble/histories.ts";
 import type { StorageFailure } from "../../../spec/storage/recovery-setup.ts";
 import type { Epoch, Zxid } from "../../../spec/vocabulary.ts";
 import type { Effects } from "../../common/io/inputs-and-effects.ts";
@@ -51,6 +52,8 @@ export type StorageFact =
       readonly epochMetadata?: string;
       /** Only with `appliesOnlyCommitted`: which txns of the log are not in the database. */
       readonly commits?: KnownCommits;
+      /** For a member with a standalone or a restored history, and after `examineHistory`. */
+      readonly ownHistory?: HistoryEnd;
     }
   /** Everything appended up to this zxid is durable. Sent once per group, in order. */
   | { readonly type: "LOG_APPENDED"; readonly upTo: Zxid }
@@ -72,20 +75,10 @@ export type StorageFact =
    */
   | ({ readonly type: "STORAGE_FAILED" } & StorageFailure);
 
+export type RecoveredFact = Extract<StorageFact, { type: "RECOVERED" }>;
+
 /** All facts except LOG_APPENDED, which is so frequent that listeners get it without an object. */
 export type RareFact = Exclude<StorageFact, { type: "LOG_APPENDED" }>;
-
-/**
- * As the second line of currentEpoch: this server wrote its history alone, before it joined an
- * ensemble, so no other server has that history.
- */
-export const STANDALONE_METADATA = "standalone";
-
-/**
- * As the second line of currentEpoch: this server has given up its vote because its files are
- * damaged, and has not acknowledged a leader's history since.
- */
-export const REPAIR_METADATA = "repair";
 
 /**
  * The host has found the log directory empty, although there was a log. Recovery could not notice

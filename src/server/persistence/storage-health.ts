@@ -7,6 +7,7 @@ import { MAX_REPAIRS } from "../../../spec/storage/storage.machine.ts";
 import type { EpochFiles } from "./epoch-files.ts";
 import type { EpochStore } from "./epoch-store.ts";
 import type { TxnLog } from "./log/txn-log.ts";
+import type { Scrubber } from "./scrubber.ts";
 import type { Snapshots } from "./snapshot/snapshots.ts";
 import type { StorageServices } from "./storage-services.ts";
 
@@ -16,6 +17,7 @@ export interface WatchedParts {
   readonly epochs: Pick<EpochStore, "isUnderRepair">;
   readonly epochFiles: Pick<EpochFiles, "pendingWrites" | "finishedWrites">;
   readonly snapshots: Pick<Snapshots, "lastFailure">;
+  readonly scrubber: Pick<Scrubber, "lacksFiles">;
 }
 
 export class StorageHealth {
@@ -51,6 +53,11 @@ export class StorageHealth {
     }
 
     return troubles;
+  }
+
+  /** Whether somebody has removed files that the next start needs, and none replace them yet. */
+  get lacksFiles(): boolean {
+    return this.#parts.scrubber.lacksFiles;
   }
 
   /** Whether writes are waiting because the disk is full. */

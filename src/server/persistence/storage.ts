@@ -15,6 +15,7 @@
  * the content of the disk is unknown, and a gap in the log is worse than a stopped server
  * (ZOOKEEPER-4882).
  */
+import { decidedId } from "../../../spec/ensemble/identity.ts";
 import { treeDiffers } from "../../../spec/storage/recovery-setup.ts";
 import {
   MAX_REPAIRS,
@@ -32,6 +33,7 @@ import type { Database } from "../tree/database.ts";
 import { CommitMark } from "./commit-mark.ts";
 import { DiskClient } from "./disk-client.ts";
 import { EpochFiles } from "./epoch-files.ts";
+import { REPAIR_METADATA } from "./epoch-metadata.ts";
 import { EpochStore } from "./epoch-store.ts";
 import { type Job, run, until } from "./job.ts";
 import { RECORD_OVERHEAD_BYTES } from "./log/log-format.ts";
@@ -43,10 +45,8 @@ import { Scrubber } from "./scrubber.ts";
 import { type SnapshotPacing, Snapshots } from "./snapshot/snapshots.ts";
 import { StorageChart } from "./storage-chart.ts";
 import {
-  DEFAULT_SNAP_COUNT,
   type LostLog,
   type RareFact,
-  REPAIR_METADATA,
   type ReplayedTxn,
   type StorageConfig,
   type StorageCounters,
@@ -86,6 +86,9 @@ export interface StorageOptions {
 
   /** Set if the host has found that the log directory has lost its files. */
   readonly lostLog?: LostLog | undefined;
+
+  /** Called when a new snapshot has replaced files that were removed under the running server. */
+  readonly filesRewritten?: (() => void) | undefined;
 
   /** Receives every transition of the storage chart and the recovery chart. */
   readonly stepped?: ChartStepListener;
@@ -127,6 +130,9 @@ export class Storage {
   /** Cleared when a repair has set the remaining files aside. */
   #lostLog: LostLog | undefined;
 
+  /** Whether the next recovery is to find out exactly how the history ends. */
+  #examinesHistory = false;
+
   #cancelPurge = (): void => {};
 
   constructor(options: StorageOptions) {
@@ -166,13 +172,16 @@ export class Storage {
     this.epochs = new EpochStore(services, epochFiles, writer);
     this.snapshots = new Snapshots(services, {
       log: writer,
+      ensembleId: () => decidedId(epochFiles.identity),
       pacing: options.pacing,
       taken: (zxid) => this.scrubber.snapshotTaken(zxid),
     });
 
     const { log, epochs, snapshots } = this;
-    this.scrubber = new Scrubber(services, { log: writer, epochFiles, snapshots });
-    this.health = new StorageHealth(services, { log, epochs, epochFiles, snapshots });
+    const { filesRewritten = () => {} } = options;
+    const scrubber = new Scrubber(services, { log: writer, epochFiles, snapshots, filesRewritten });
+    this.scrubber = scrubber;
+    this.health = new StorageHealth(services, { log, epochs, epochFiles, snapshots, scrubber });
   }
 
   /**
@@ -181,6 +190,14 @@ export class Storage {
    */
   recover(): void {
     this.#chart.send({ type: "RECOVER", truncateTo: null, setsAside: false });
+  }
+
+  /**
+   * Makes the next recovery look for the last change of a node in older logs too, and report it as
+   * `ownHistory`. That takes time, so it is otherwise done only if no ensemble has the history.
+   */
+  examineHistory(): void {
+    this.#examinesHistory = true;
   }
 
   /**
@@ -259,7 +276,6 @@ export class Storage {
     return new LogWriter({
       disk: this.disk,
       config,
-      txnsPerFile: config.snapCount ?? DEFAULT_SNAP_COUNT,
       environment,
       earliestMs: earliestMs ?? (() => environment.monotonicMs()),
       logger,
@@ -324,8 +340,9 @@ export class Storage {
       replayed?.(txn, entry);
     };
 
-    const recovered: RecoveryOptions["recovered"] = (result, epochMetadata, commits) => {
+    const recovered: RecoveryOptions["recovered"] = (result, found) => {
       const { lastZxid, currentEpoch, acceptedEpoch, damage } = result;
+      const { epochMetadata, commits, ownHistory, snapshot } = found;
       counters?.recoveryMs.add(Math.floor(environment.monotonicMs() - sinceMs));
       counters?.recoveredTxns.add(replayedTxns);
       if (setsAside) this.#filesSetAside();
@@ -333,6 +350,7 @@ export class Storage {
       // Replayed txns count towards the next snapshot. Otherwise a server that restarts often would
       // never take one, and each start would take longer than the last.
       this.#logWriter.start(lastZxid, replayedTxns, replayedBytes);
+      this.snapshots.recovered({ ...snapshot, isOutdated: replayedTxns > 0 && lastZxid > 0 });
 
       // The chart moves on first, because the listener may append or truncate at once.
       this.#chart.send({ type: "RECOVERY_ENDED", damage });
@@ -345,6 +363,7 @@ export class Storage {
         ...(damage === null ? {} : { damaged: true }),
         ...(epochMetadata === null ? {} : { epochMetadata }),
         ...(commits === null ? {} : { commits }),
+        ...(ownHistory === null ? {} : { ownHistory }),
       });
     };
 
@@ -359,6 +378,7 @@ export class Storage {
         epochs: this.#epochFiles,
         mark: this.#mark,
         replayed: countReplayed,
+        examinesHistory: this.#examinesHistory,
         settle: () => this.#settle(),
         recovered,
         failed: (failure) => this.#fail(failure),
@@ -371,6 +391,7 @@ export class Storage {
         damage: this.#chart.damage ?? this.#lostLog?.damage ?? null,
       },
     );
+    this.#examinesHistory = false;
     recovery.start();
   }
 

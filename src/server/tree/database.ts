@@ -142,7 +142,10 @@ export class Database {
 
     // Updated only after the whole txn, so that a snapshot that starts here contains all of a multi
     // or nothing of it.
-    if (txn.zxid > this.lastProcessedZxid) this.lastProcessedZxid = txn.zxid;
+    if (txn.zxid > this.lastProcessedZxid) {
+      this.lastProcessedZxid = txn.zxid;
+      this.lineage.recordTxn(txn);
+    }
 
     // A txn carries the digest that the leader's tree has after it. Comparing the two reveals a
     // tree that has diverged.
@@ -330,6 +333,12 @@ export class Database {
   finishLoading(): void {
     this.#createSystemNodes();
     this.#quotas.recountAll();
+  }
+
+  /** Says that the tree, which was just loaded, is that of the snapshot with this zxid. */
+  loadedAt(zxid: Zxid): void {
+    this.lastProcessedZxid = zxid;
+    this.lineage.recordSnapshot(zxid);
   }
 
   /** Applies the body of a txn, or one sub-txn of a multi, and overwrites `result`. */

@@ -1,15 +1,20 @@
 /**
  * What a server knows about the history that led to its tree, beyond the tree itself. The Database
- * updates it with each txn. It has two parts (see docs/decisions/0014-repair-from-peers.md):
+ * updates it with each txn. It has three parts (see docs/decisions/0014-repair-from-peers.md):
  *
  * - Where each epoch ended. With this, a leader can tell whether a learner's last txn belongs to
  *   the ensemble's history, even when the log of that time is gone.
+ * - Its last txn, and its last change of a node. With these, two servers can tell whether they have
+ *   the same history, and not only the same zxids (spec/ensemble/histories.ts).
  * - How the tree's digest compared with the leader's, which each txn carries. Servers exchange this
  *   in heartbeats, so that a quorum can tell whose tree is wrong. A "dissent" is the first txn at
  *   which the two digests differed.
  */
+import type { Stamp } from "../../../spec/ensemble/histories.ts";
 import type { OwnComparison } from "../../../spec/suspicion/divergence.ts";
-import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import { NO_ZXID, type SessionId, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import { OpCode } from "../../common/protocol/opcodes.ts";
+import type { Txn, TxnBody } from "../../common/protocol/txn.ts";
 
 /** Older epochs are forgotten. */
 const MAX_EPOCHS = 1000;
@@ -20,6 +25,43 @@ const EPOCH_BYTES = 2 * ZXID_BYTES;
 
 /** The maximum size of `Lineage.epochEnds`. */
 export const MAX_EPOCH_ENDS_BYTES = MAX_EPOCHS * EPOCH_BYTES;
+
+/**
+ * Whether a client has changed a node with this txn. The removal of an ephemeral node or of an
+ * empty container does not count, because any history removes these in time.
+ */
+export function changesNodes(body: TxnBody): boolean {
+  switch (body.type) {
+    case OpCode.createSession:
+    case OpCode.closeSession:
+    case OpCode.deleteContainer:
+    case OpCode.check:
+    case OpCode.error:
+      return false;
+    case OpCode.multi:
+      return body.txns.some(changesNodes) && !body.txns.some(({ type }) => type === OpCode.error);
+    default:
+      return true;
+  }
+}
+
+/** A stamp that is overwritten for each txn, so that applying a txn allocates nothing. */
+class LatestStamp {
+  zxid = NO_ZXID;
+  timeMs = 0;
+  sessionId: SessionId | null = null;
+
+  set(zxid: Zxid, timeMs: number, sessionId: SessionId | null): void {
+    this.zxid = zxid;
+    this.timeMs = timeMs;
+    this.sessionId = sessionId;
+  }
+
+  get value(): Stamp | null {
+    const { zxid, timeMs, sessionId } = this;
+    return zxid === NO_ZXID ? null : { zxid, timeMs, sessionId };
+  }
+}
 
 /** The lineage of one tree. A tree that is loaded from a snapshot starts a new one. */
 export class Lineage {
@@ -37,6 +79,43 @@ export class Lineage {
 
   /** The first txn after `#agreed` at which the digests differed, with this tree's digest. */
   #dissent: OwnComparison["dissent"] = null;
+
+  readonly #lastTxn = new LatestStamp();
+  readonly #lastChange = new LatestStamp();
+
+  /** The zxid of the snapshot from which the tree was loaded. */
+  #loadedAt = ZERO_ZXID;
+
+  /** Records that the tree comes from a snapshot, whose txns are not known one by one. */
+  recordSnapshot(zxid: Zxid): void {
+    this.#loadedAt = zxid;
+  }
+
+  /** Records the txn after which that snapshot is named, if the log still has it. */
+  recordLastOfSnapshot({ zxid, timeMs, sessionId }: Stamp): void {
+    this.#lastTxn.set(zxid, timeMs, sessionId);
+  }
+
+  /** Records the newest txn of the history. */
+  recordTxn({ zxid, time, sessionId, body }: Txn): void {
+    this.#lastTxn.set(zxid, time, sessionId);
+    if (changesNodes(body)) this.#lastChange.set(zxid, time, sessionId);
+  }
+
+  /** null if no txn is known since the snapshot. */
+  get lastTxn(): Stamp | null {
+    return this.#lastTxn.value;
+  }
+
+  /** The last txn that `changesNodes`; null if there was none since the snapshot. */
+  get lastChange(): Stamp | null {
+    return this.#lastChange.value;
+  }
+
+  /** No client has changed a node after this zxid. */
+  get changedUpTo(): Zxid {
+    return Math.max(this.#loadedAt, this.#lastChange.zxid) as Zxid;
+  }
 
   /** Records that the txn `first` followed directly after the txn `after` of an earlier epoch. */
   recordEpochStart(after: Zxid, first: Zxid): void {

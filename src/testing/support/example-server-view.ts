@@ -116,6 +116,7 @@ export function exampleServer(
     mode: () => mode,
     authentication: { prove: () => null, admits: () => true, enforcedSchemes: [] },
     troubles: () => [],
+    lacksFiles: () => false,
     damage: () => null,
     suspicion: () => ({
       isDiskStalled: false,

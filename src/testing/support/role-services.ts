@@ -45,6 +45,7 @@ export class TestRoleServices {
       configText: "",
       membership: FIXED_MEMBERSHIP,
       identity: null,
+      history: null,
       limits: {
         tickTimeMs: 2000,
         initLimitMs: 20_000,
@@ -60,7 +61,7 @@ export class TestRoleServices {
         environment: { wallMs: () => 0 },
         logger,
         tracer: null,
-        storage: null as never,
+        storage: { snapshots: { takeIfOwed: nothing } } as never,
         service: null as never,
         reconfigured: nothing,
       }),

@@ -69,6 +69,11 @@ export function setDataTxn(zxid: number, created: number, bytes = 8): TestTxn {
   });
 }
 
+/** A txn that opens a session, and so changes no node. */
+export function sessionTxn(zxid: number): TestTxn {
+  return testTxn(zxid, { type: OpCode.createSession, timeOut: 4000 });
+}
+
 function testTxn(zxid: number, body: TxnBody): TestTxn {
   const cxid = zxid % 1000;
   const timeMs = BEGINNING_MS + (zxid % 2 ** 20);

@@ -38,6 +38,16 @@ export interface LogReaderOptions {
   take(txn: LoggedTxn): Job | null;
 }
 
+/** The part of the files that is read. */
+interface Range {
+  /** Oldest first. */
+  readonly logs: readonly LogFile[];
+  /** Where the reading begins in the first log. */
+  readonly firstOffset: number;
+  /** The zxids of all snapshots, which reveal gaps in the logs. */
+  readonly snapshots: readonly Zxid[];
+}
+
 /** Everything that was appended up to `to` must have been written before this is called. */
 export function* readLog(options: LogReaderOptions): Job<LogReadingEnd> {
   const { disk, from } = options;
@@ -45,17 +55,25 @@ export function* readLog(options: LogReaderOptions): Job<LogReadingEnd> {
   const logs = logsFrom(logsOf(yield* list(disk, "log")), from);
 
   if (logs.length === 0 || logs[0]!.zxid > from) return "missing";
-  if (areTooLarge(logs, options)) return "tooLarge";
 
-  const firstPass = yield* readRange({ ...options, take: () => null }, logs, snapshots);
+  const range = { logs, snapshots, firstOffset: offsetOf(from, logs[0]!, options.active()) };
+  if (isTooLarge(range, options)) return "tooLarge";
+
+  const firstPass = yield* readRange({ ...options, take: () => null }, range);
   if (firstPass !== "complete") return firstPass;
 
   // Only "failed" tells the caller that it may have received a part of the entries.
-  const secondPass = yield* readRange(options, logs, snapshots);
+  const secondPass = yield* readRange(options, range);
   return secondPass === "complete" ? "complete" : "failed";
 }
 
-function areTooLarge(logs: readonly LogFile[], options: LogReaderOptions): boolean {
+/** The last place in a log that is known not to lie behind the txn `zxid`. */
+function offsetOf(zxid: Zxid, log: LogFile, active: ActiveLog | null): number {
+  if (active?.name !== log.name) return 0;
+  return active.bookmarks.findLast((bookmark) => bookmark.zxid <= zxid)?.offset ?? 0;
+}
+
+function isTooLarge({ logs, firstOffset }: Range, options: LogReaderOptions): boolean {
   const { maxBytes } = options;
   if (maxBytes <= 0) return false;
 
@@ -63,7 +81,7 @@ function areTooLarge(logs: readonly LogFile[], options: LogReaderOptions): boole
   const active = options.active();
   const bytes = logs.reduce(
     (sum, log) => sum + (log.name === active?.name ? active.end : log.size),
-    0,
+    -firstOffset,
   );
 
   return bytes > maxBytes || logs.length > Math.max(FEW_FILES, maxBytes / MIN_BYTES_PER_FILE);
@@ -71,13 +89,12 @@ function areTooLarge(logs: readonly LogFile[], options: LogReaderOptions): boole
 
 function* readRange(
   { disk, from, to, take }: LogReaderOptions,
-  logs: readonly LogFile[],
-  snapshots: readonly Zxid[],
+  { logs, firstOffset, snapshots }: Range,
 ): Job<LogReadingEnd> {
   let last: LoggedTxn | null = null;
 
   for (const file of logs) {
-    const log = new LogCursor(disk, file);
+    const log = new LogCursor(disk, file, file === logs[0] ? firstOffset : 0);
     while (yield* log.read()) {
       while (log.next()) {
         const txn = { zxid: log.zxid, entry: log.entry };

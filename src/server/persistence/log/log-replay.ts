@@ -8,7 +8,7 @@
  * valid ones, an unreadable txn) is damage and ends the replay with an error, because continuing
  * might silently lose acknowledged txns.
  */
-import { adviceForLostFile, type Cut } from "../../../../spec/storage/recovery-setup.ts";
+import type { Cut } from "../../../../spec/storage/recovery-setup.ts";
 import { formatZxid, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { messageOf } from "../../../common/errors.ts";
 import type { Logger } from "../../../common/io/environment.ts";
@@ -17,6 +17,7 @@ import { decodeTxn, type Txn } from "../../../common/protocol/txn.ts";
 import type { Database } from "../../tree/database.ts";
 import type { DiskClient } from "../disk-client.ts";
 import { type LogFile, logsFrom, type SnapshotFile } from "../file-names.ts";
+import { stampOf } from "../history-end.ts";
 import { DamageError, type Job } from "../job.ts";
 import type { SnapshotDigest } from "../snapshot/snapshot-format.ts";
 import type { LoggedTxn, ReplayedTxn } from "../storage-facts.ts";
@@ -177,7 +178,10 @@ export class LogReplay {
     const { database } = this.#options;
 
     // The first log may begin with txns that the snapshot already contains.
-    if (!this.#hasPassedSnapshot && zxid <= this.#lastZxid) return;
+    if (!this.#hasPassedSnapshot && zxid <= this.#lastZxid) {
+      if (zxid === this.#lastZxid) database.lineage.recordLastOfSnapshot(stampOf(zxid, log.entry));
+      return;
+    }
 
     this.#checkNoGapBefore(log);
     const { entry } = log;
@@ -311,7 +315,6 @@ export class LogReplay {
       message:
         `log/${file.name} is damaged at offset ${length}, after ${last}, ` +
         "where a complete record is expected: what follows may have been acknowledged.",
-      advice: adviceForLostFile(last),
       file: `log/${file.name}`,
       offset: length,
     });
@@ -416,7 +419,6 @@ function lostSnapshot({ name }: SnapshotFile, last: string): DamageError {
   return new DamageError({
     code: "SNAPSHOT_LOST",
     message: `snap/${name} cannot be used, and the log ends before it, at ${last}.`,
-    advice: adviceForLostFile(last),
     file: `snap/${name}`,
     offset: 0,
   });

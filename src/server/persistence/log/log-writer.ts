@@ -9,7 +9,7 @@ import { NO_ZXID, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../common/assert.ts";
 import type { Environment, Logger } from "../../../common/io/environment.ts";
 import { threshold } from "../../../common/threshold.ts";
-import type { DiskClient } from "../disk-client.ts";
+import type { DiskClient, WriteOptions } from "../disk-client.ts";
 import { logName } from "../file-names.ts";
 import { type Job, until } from "../job.ts";
 import type { StorageConfig, StorageCounters, StorageFailure } from "../storage-facts.ts";
@@ -20,6 +20,9 @@ const INITIAL_GROUP_BYTES = threshold("first group", 64 * 1024, 64);
 
 /** No group is larger, unless it has a single entry. This limits how long a torn write can be. */
 export const MAX_GROUP_BYTES = threshold("largest group", 4 * 2 ** 20, 400);
+
+/** About this many txns lie between two places at which a reader of the current file can begin. */
+const TXNS_PER_BOOKMARK = threshold("log bookmark", 10_000, 5);
 
 /** The file is extended when fewer bytes than this are left (FilePadding). */
 const MIN_PADDING_BYTES = 4096;
@@ -33,9 +36,6 @@ export interface LogWriterOptions {
   readonly counters: StorageCounters | null;
   readonly environment: Environment;
   readonly logger: Logger;
-
-  /** The next group begins a new file once the current file has this many txns. */
-  readonly txnsPerFile: number;
 
   /** The earliest monotonic time at which the disk result that is being processed was ready. */
   readonly earliestMs: () => number;
@@ -52,6 +52,13 @@ export interface ActiveLog {
   readonly name: string;
   /** Bytes written, including those under way. */
   readonly end: number;
+  /** Where some of its records begin, oldest first, so that a reader can skip what lies before. */
+  readonly bookmarks: readonly Bookmark[];
+}
+
+interface Bookmark {
+  readonly zxid: Zxid;
+  readonly offset: number;
 }
 
 /** Records that are written and synced together. */
@@ -104,7 +111,8 @@ export class LogWriter {
   #end = 0;
   #size = 0;
 
-  #txnsInFile = 0;
+  #bookmarks: Bookmark[] = [];
+  #txnsSinceBookmark = 0;
 
   // A txn is first appended to a group, then written with its group, and then durable.
   #lastAppended: Zxid = NO_ZXID;
@@ -200,7 +208,10 @@ export class LogWriter {
     this.roll();
   }
 
-  /** Makes the next group begin a new file, which is named after its first zxid. */
+  /**
+   * Makes the next group begin a new file, which is named after its first zxid. A snapshot must
+   * follow: scripts that keep the newest three logs and snapshots rely on one log per snapshot.
+   */
   roll(): void {
     const file = this.#file;
     if (file === null) return;
@@ -214,7 +225,7 @@ export class LogWriter {
     // log is valid with the padding too, so a failure is only logged.
     this.whenDurable(this.#lastWritten, () =>
       disk.truncate("log", file, length, (failure) => {
-        if (failure !== null) {
+        if (failure !== null && failure.code !== "ENOENT") {
           logger({ level: "warn", message: failure.message, data: { code: failure.code } });
         }
       }),
@@ -256,7 +267,8 @@ export class LogWriter {
   }
 
   get active(): ActiveLog | null {
-    return this.#file === null ? null : { name: this.#file, end: this.#end };
+    if (this.#file === null) return null;
+    return { name: this.#file, end: this.#end, bookmarks: this.#bookmarks };
   }
 
   /** Discards what has not been written yet, and acknowledges nothing from now on. */
@@ -286,8 +298,6 @@ export class LogWriter {
 
   #writeNextGroup(): void {
     const { disk, config, environment } = this.#options;
-    if (this.#txnsInFile >= this.#options.txnsPerFile) this.roll();
-
     const group = this.#takeGroup();
     const name = this.#file ?? logName(group.firstZxid);
     const bytes = [group.bytes.subarray(0, group.used)];
@@ -297,7 +307,8 @@ export class LogWriter {
       this.#file = name;
       this.#end = 0;
       this.#size = 0;
-      this.#txnsInFile = 0;
+      this.#bookmarks = [];
+      this.#txnsSinceBookmark = 0;
 
       // If the zxids leap to a new epoch, the header names the txn before this file. Otherwise a
       // reader could not tell whether the end of the last epoch is missing.
@@ -306,13 +317,24 @@ export class LogWriter {
     }
 
     const offset = this.#end;
+    if (this.#txnsSinceBookmark >= TXNS_PER_BOOKMARK.value) {
+      this.#bookmarks.push({ zxid: group.firstZxid, offset });
+      this.#txnsSinceBookmark = 0;
+    }
+
     this.#end += group.used + (beginsFile ? LOG_HEADER_BYTES : 0);
     this.#lastWritten = group.lastZxid;
-    this.#txnsInFile += group.txns;
+    this.#txnsSinceBookmark += group.txns;
     this.#underWay = true;
 
     const sinceMs = environment.monotonicMs();
-    const options = { sync: config.forceSync, retryOnFullDisk: true, ...this.#preallocate() };
+    const options: WriteOptions = {
+      sync: config.forceSync,
+      retryOnFullDisk: true,
+      ...this.#preallocate(),
+      // A log that has this name already holds txns that this server does not know of.
+      ...(beginsFile && { requires: "new" }),
+    };
     disk.write("log", name, offset, bytes, options, (failure) => {
       if (failure === null) {
         this.#groupWritten(group, sinceMs, name);

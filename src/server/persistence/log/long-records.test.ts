@@ -33,14 +33,12 @@ describe("settings do not influence what counts as damage:", () => {
     }
   });
 
-  test("a damaged record prevents the start; the message says what would be lost and how to keep it", () => {
+  test("a damaged record prevents the start; the failure says how far the history is whole", () => {
     const server = withLongRecord((log, at) => {
       log[at + MIB]! ^= 1;
       return log;
     });
     expect(server.failure).toBe(`CORRUPT_RECORD log/log.1 ${recordAt(4)}`);
-    const { advice } = server.last("STORAGE_FAILED")!;
-    expect(advice).toContain("loses every write after 0x3");
-    expect(advice).toContain("keep the moved files");
+    expect(server.last("STORAGE_FAILED")?.wholeUpTo).toBe(3);
   });
 });

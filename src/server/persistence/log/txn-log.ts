@@ -117,6 +117,15 @@ export class TxnLog {
     this.#mark.allowWrite(this.#services.environment.monotonicMs());
   }
 
+  /** Writes the mark for the last time, when the server stops. */
+  markStop(): void {
+    const committed = Math.min(this.#committed, this.#writer.durable);
+    const zxid = Math.max(committed, this.#mark.zxid) as Zxid;
+    if (zxid > 0 && this.#chart.matches("open.ready")) {
+      this.#mark.writeLast(zxid, this.#services.environment);
+    }
+  }
+
   /**
    * The last txn in the log that is known to be committed, also from before a restart; NO_ZXID if
    * there is none.
@@ -128,6 +137,11 @@ export class TxnLog {
 
     const known = Math.max(this.#committed, this.#mark.zxid);
     return Math.min(known, this.#writer.lastAppended) as Zxid;
+  }
+
+  /** Whether the log has come without a commit mark, so that any of its txns may be committed. */
+  get lacksMark(): boolean {
+    return this.#services.config.forceSync && this.#mark.isMissing && this.committed === NO_ZXID;
   }
 
   /** About how many bytes of committed txns still wait in memory for this server's disk. */

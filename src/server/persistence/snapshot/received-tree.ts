@@ -32,12 +32,15 @@ export class ReceivedTree extends TreeLoader implements SnapshotContent {
   /** Resumes `next` if it waits for bytes. */
   #wake = (): void => {};
 
-  /** Empties the database. */
-  constructor(database: Database, zxid: Zxid, chart: StorageChart) {
+  /**
+   * Empties the database.
+   * @param ensembleId for the header of the file
+   */
+  constructor(database: Database, zxid: Zxid, chart: StorageChart, ensembleId: string | null) {
     super(database);
     this.zxid = zxid;
     this.#chart = chart;
-    this.#addToBacklog(snapshotHeader());
+    this.#addToBacklog(snapshotHeader(ensembleId));
   }
 
   /** Loads the next bytes from the leader. The chunk must not change afterwards. */

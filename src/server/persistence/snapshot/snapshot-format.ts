@@ -9,6 +9,9 @@
  * digest:   long zxid, int version, long digest
  * ```
  *
+ * Apache ZooKeeper sets the dbid to -1 and never reads it. We store the id of the ensemble there,
+ * so that the id is wherever an operator copies the data (decision 16).
+ *
  * Apache ZooKeeper writes the last zxid since 3.9; we only read it. The optional sections have no
  * type field, and are distinguished by their lengths.
  */
@@ -30,8 +33,10 @@ export const SNAPSHOT_HEADER_BYTES = 16;
 const MAGIC = 0x5a4b534e;
 const VERSION = 2;
 
-/** Each half of the dbid, which is -1. */
-const DBID_HALF = 0xffffffff;
+const DBID_AT = 8;
+
+/** The dbid -1, in hexadecimal. */
+const NO_ENSEMBLE = "f".repeat(16);
 
 /** The string "/" with its length: the last bytes of each seal, and so of every complete file. */
 export const SNAPSHOT_END = Buffer.from([0, 0, 0, 1, 0x2f]);
@@ -64,13 +69,19 @@ export interface SnapshotDigest {
 /** Larger than any trailer. */
 export const MAX_TRAILER_BYTES = 4096;
 
-export function snapshotHeader(): Buffer {
+/** @param ensembleId 16 hexadecimal digits; null unless the ensemble has decided on its id */
+export function snapshotHeader(ensembleId: string | null = null): Buffer {
   const header = Buffer.alloc(SNAPSHOT_HEADER_BYTES);
   header.writeUInt32BE(MAGIC, 0);
   header.writeUInt32BE(VERSION, 4);
-  header.writeUInt32BE(DBID_HALF, 8);
-  header.writeUInt32BE(DBID_HALF, 12);
+  header.write(ensembleId ?? NO_ENSEMBLE, DBID_AT, "hex");
   return header;
+}
+
+/** The `ensembleId` of `snapshotHeader`. A dbid of 0 is no id either. */
+export function ensembleIdIn(header: Buffer): string | null {
+  const dbid = header.toString("hex", DBID_AT, SNAPSHOT_HEADER_BYTES);
+  return dbid === NO_ENSEMBLE || /^0+$/.test(dbid) ? null : dbid;
 }
 
 export function isSnapshotHeader(bytes: Buffer): boolean {

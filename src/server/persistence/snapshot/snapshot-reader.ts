@@ -12,6 +12,7 @@ import type { SnapshotFile } from "../file-names.ts";
 import { type Job, type Reader, read, StorageError, wait } from "../job.ts";
 import { type ByteStream, decompressor, MAGIC } from "./compression.ts";
 import {
+  ensembleIdIn,
   isSnapshotHeader,
   MAX_TRAILER_BYTES,
   MIN_SNAPSHOT_BYTES,
@@ -26,6 +27,9 @@ const CHUNK_BYTES = threshold("snapshot chunk", 2 ** 19, 333);
 
 /** Parses a snapshot, plain or with Snappy, from a stream of chunks directly into a database. */
 export class SnapshotParser {
+  /** The id of the ensemble in the header, if it has one. */
+  ensembleId: string | null = null;
+
   readonly #input = decompressor((bytes) => this.#pushPlain(bytes));
   readonly #loader: TreeLoader;
   #hasHeader = false;
@@ -70,6 +74,7 @@ export class SnapshotParser {
       this.#hasHeader = true;
       if (!isSnapshotHeader(chunk)) throw new SnapshotError("it does not start with ZKSN");
 
+      this.ensembleId = ensembleIdIn(chunk);
       this.#checksum = adler32(this.#checksum, chunk, 0, SNAPSHOT_HEADER_BYTES);
       this.#pushBody(chunk.subarray(SNAPSHOT_HEADER_BYTES));
     } else if (this.#loader.done) {
@@ -104,7 +109,12 @@ export class SnapshotParser {
 
 /** Whether a file can be used as a snapshot. `reason` is a clause for the operator's log. */
 export type SnapshotVerdict =
-  | { readonly type: "whole"; readonly digest: SnapshotDigest | null }
+  | {
+      readonly type: "whole";
+      readonly digest: SnapshotDigest | null;
+      /** Set if the header names an ensemble. */
+      readonly ensembleId?: string;
+    }
   | { readonly type: "unusable"; readonly reason: string };
 
 const UNFINISHED_REASON =
@@ -113,7 +123,7 @@ const UNFINISHED_REASON =
 
 /**
  * Checks only the last bytes of a plain file, or the first bytes of a compressed one, as
- * SnapStream.isValidSnapshot does. The verdict has no digest.
+ * SnapStream.isValidSnapshot does. The verdict has no digest and no id.
  */
 export function* inspectSnapshot(disk: Reader, file: SnapshotFile): Job<SnapshotVerdict> {
   if (file.size < MIN_SNAPSHOT_BYTES) {
@@ -144,7 +154,9 @@ export function* loadSnapshot(
 
   try {
     yield* readChunks(disk, file, CHUNK_BYTES.value, parser);
-    return { type: "whole", digest: parser.end() };
+    const digest = parser.end();
+    const { ensembleId } = parser;
+    return { type: "whole", digest, ...(ensembleId !== null && { ensembleId }) };
   } catch (error) {
     if (!(error instanceof OperatingError)) throw error;
     return { type: "unusable", reason: error.message };

@@ -59,6 +59,9 @@ export interface SnapshotWriterOptions {
   /** Whether the file gets a digest section. */
   readonly digestEnabled: boolean;
 
+  /** The id of the ensemble, for the header. By default, none. */
+  readonly ensembleId?: string | null;
+
   /** By default, none. */
   readonly compression?: SnapshotCompression;
 
@@ -144,14 +147,16 @@ class SerialisedTree implements SnapshotContent {
   #hasBegun = false;
 
   /** The bytes that are serialised and have not been returned yet. */
-  #rest = snapshotHeader();
+  #rest: Buffer;
 
-  #checksum = adler32(ADLER_START, this.#rest, 0, this.#rest.length);
+  #checksum: number;
 
   constructor(options: SnapshotWriterOptions) {
     this.#options = options;
     this.zxid = options.database.lastProcessedZxid;
     this.#source = new TreeSnapshotter(options.database);
+    this.#rest = snapshotHeader(options.ensembleId);
+    this.#checksum = adler32(ADLER_START, this.#rest, 0, this.#rest.length);
   }
 
   get ended(): boolean {

@@ -107,8 +107,17 @@ describe("a snapshot", () => {
     };
     // The limits are 75,000 txns and three eighths of 24 MB; a record has 60 bytes.
     expect(write(first, 120_000)).toBe(false);
-    // A learner that lacks a few txns gets them from the log only if the files are small.
-    expect(first.names("log")).toHaveLength(3);
+
+    // Scripts keep as many logs as snapshots, so no log begins without one.
+    expect(first.names("log")).toHaveLength(2);
+
+    // A learner that lacks a few txns gets them all the same, however long the log has become.
+    const ends: string[] = [];
+    const visitor = { entry: () => true, end: (end: string) => void ends.push(end) };
+    first.storage.log.readLog(115_000 as Zxid, 120_000 as Zxid, visitor, 2 ** 20);
+    first.settle();
+    expect(ends).toEqual(["complete"]);
+
     expect(first.restarted({ snapCount: 100_000 }).storage.snapshots.isDue).toBe(true);
     const again = first.restarted({ snapCount: null });
     expect([again.storage.snapshots.isDue, write(again, 40_000)]).toEqual([false, true]);

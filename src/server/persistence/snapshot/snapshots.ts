@@ -1,7 +1,8 @@
 /**
  * Takes the snapshots of a running server (`storage.snapshots`). There are three reasons for one:
  *
- * - It is due, because enough has been logged. Nobody waits for it, so it is throttled.
+ * - It is due: enough has been logged, or the server has started with txns in its logs, or the
+ *   newest snapshot lacks the id of the ensemble. Nobody waits for it, so it is throttled.
  * - An operator or the scrubber has requested it. It runs at full speed.
  * - A tree was received from a leader (SNAP), and replaces the history on the disk.
  *
@@ -11,9 +12,11 @@
 import { ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import type { Timers } from "../../../common/io/timers.ts";
 import { writeEpochEnds } from "../epoch-ends.ts";
-import { type Job, run, until } from "../job.ts";
+import { logsOf, snapshotName, snapshotsOf } from "../file-names.ts";
+import { type Job, list, run, until } from "../job.ts";
 import { removeSnapshotsAfter } from "../log/log-cut.ts";
 import type { LogWriter } from "../log/log-writer.ts";
+import { asidePrefix, placed, setAside } from "../set-aside.ts";
 import type { SnapshotReason, StorageFailure } from "../storage-facts.ts";
 import type { StorageServices } from "../storage-services.ts";
 import { ReceivedTree } from "./received-tree.ts";
@@ -29,19 +32,42 @@ export interface SnapshotPacing {
 
 export interface SnapshotsOptions {
   readonly log: LogWriter;
+  /** The id of the ensemble; null until it is decided. */
+  readonly ensembleId: () => string | null;
   /** Without it, no snapshot pauses. */
   readonly pacing: SnapshotPacing | undefined;
   /** Called with the zxid of each new snapshot, before SNAPSHOT_TAKEN is reported. */
   readonly taken: (zxid: Zxid) => void;
 }
 
+/** What a recovery has found of the newest snapshot. */
+export interface LoadedSnapshot {
+  /** null if the server has no history. */
+  readonly name: string | null;
+  readonly ensembleId: string | null;
+  /** Whether the logs have later txns. */
+  readonly isOutdated: boolean;
+}
+
 export class Snapshots {
+  /** The name of the snapshot that a recovery would load; null if there is none. */
+  newestName: string | null = null;
+
   readonly #services: StorageServices;
   readonly #options: SnapshotsOptions;
   readonly #schedule: SnapshotSchedule;
 
   /** The latest tree that a leader has begun to send. */
   #received: ReceivedTree | undefined;
+
+  /** Whether the files of this server must be set aside once that tree is stored. */
+  #replacesOtherHistory = false;
+
+  /** The id in the snapshot that was loaded or begun last. */
+  #storedEnsembleId: string | null = null;
+
+  /** Whether the recovery has replayed txns, and no snapshot was begun since. */
+  #hasReplayed = false;
 
   #lastFailure: StorageFailure | null = null;
   #cancelJob = (): void => {};
@@ -55,10 +81,35 @@ export class Snapshots {
 
   // ---- for the rest of the server
 
+  /** To be called at the end of each recovery. */
+  recovered({ name, ensembleId, isOutdated }: LoadedSnapshot): void {
+    this.newestName = name;
+    this.#storedEnsembleId = ensembleId;
+    this.#hasReplayed = isOutdated;
+  }
+
   /** Whether enough was logged since the last snapshot, and no snapshot is running. */
   get isDue(): boolean {
+    return this.#mayBegin && this.#schedule.isDue;
+  }
+
+  get #mayBegin(): boolean {
     const { config, chart } = this.#services;
-    return config.logsTxns && chart.matches("open.ready.snapshot.idle") && this.#schedule.isDue;
+    return config.logsTxns && chart.matches("open.ready.snapshot.idle");
+  }
+
+  /**
+   * Takes a snapshot if operators could otherwise lose something with their usual scripts. To be
+   * called regularly while everything in the tree is committed.
+   *
+   * - Each start begins a new log. Scripts keep as many logs as snapshots, and would remove a log
+   *   that the newest snapshot needs.
+   * - Scripts copy snapshots and logs, and would leave the id of the ensemble behind.
+   */
+  takeIfOwed(): void {
+    const id = this.#options.ensembleId();
+    const isOwed = this.#hasReplayed || (id !== null && id !== this.#storedEnsembleId);
+    if (isOwed && this.#mayBegin) this.#services.chart.send({ type: "SNAPSHOT_DUE" });
   }
 
   takeIfDue(): void {
@@ -93,7 +144,7 @@ export class Snapshots {
    */
   receiveTree(zxid: Zxid): ReceivedTree {
     const { config, database, chart } = this.#services;
-    this.#received = new ReceivedTree(database, zxid, chart);
+    this.#received = new ReceivedTree(database, zxid, chart, this.#options.ensembleId());
     if (!config.logsTxns) this.#received.close();
 
     return this.#received;
@@ -102,9 +153,11 @@ export class Snapshots {
   /**
    * Makes the tree in memory, which came from a leader, the history on the disk. Txns after the
    * tree's zxid are removed from the log. Answered by SNAPSHOT_TAKEN with the reason "received".
+   * @param options.isOtherHistory whether the old files may have other txns under the same zxids
    */
-  storeReceivedTree(): void {
+  storeReceivedTree({ isOtherHistory = false } = {}): void {
     const { config, database, chart, report } = this.#services;
+    this.#replacesOtherHistory = isOtherHistory;
 
     if (config.logsTxns) {
       chart.send({ type: "TREE_RECEIVED" });
@@ -151,7 +204,10 @@ export class Snapshots {
   #write(reason: SnapshotReason, content?: ReceivedTree): void {
     const { config, database, disk, environment, fail } = this.#services;
     const { log, pacing } = this.#options;
+    const ensembleId = this.#options.ensembleId();
     this.#schedule.chooseThresholds();
+    this.#storedEnsembleId = ensembleId;
+    this.#hasReplayed = false;
 
     let sinceMs = environment.monotonicMs();
     const pause = (resume: () => void): void => {
@@ -173,6 +229,7 @@ export class Snapshots {
       disk,
       database,
       content,
+      ensembleId,
       environment,
       compression: config.compression,
       // The leader waits for this snapshot, and only for initLimit.
@@ -196,9 +253,39 @@ export class Snapshots {
    */
   *#asNewest(snapshot: Job<Zxid | null>): Job<Zxid | null> {
     const zxid = yield* snapshot;
-    if (zxid !== null) yield* removeSnapshotsAfter(this.#services.disk, zxid);
+    if (zxid === null) return null;
 
+    if (this.#replacesOtherHistory) {
+      yield* this.#setOtherFilesAside(zxid);
+    } else {
+      yield* removeSnapshotsAfter(this.#services.disk, zxid);
+    }
     return zxid;
+  }
+
+  /**
+   * Renames all logs, and all snapshots but the new one. Their txns must never be taken for those
+   * of the leader's history, by a learner of this server or by a backup.
+   */
+  *#setOtherFilesAside(zxid: Zxid): Job {
+    const { config, disk, environment, logger } = this.#services;
+    const kept = snapshotName(zxid, config.compression);
+    const snapshots = snapshotsOf(yield* list(disk, "snap")).filter(({ name }) => name !== kept);
+    const logs = logsOf(yield* list(disk, "log"));
+
+    // Logs go first, as in a purge, and the newest snapshot last, as in `removeSnapshotsAfter`.
+    const files = [...placed("log", logs), ...placed("snap", snapshots.reverse())];
+    const prefix = asidePrefix(environment.wallMs(), "replaced");
+    yield* setAside(disk, files, prefix);
+    if (files.length === 0) return;
+
+    logger({
+      level: "warn",
+      message:
+        "The leader's history has replaced the one that this server had by itself. " +
+        `Its former snapshots and logs are kept as ${prefix}*.`,
+      data: { code: "HISTORY_REPLACED", files: files.length },
+    });
   }
 
   /** @param zxid that of the new file; null if the database was emptied before it was complete */
@@ -207,6 +294,7 @@ export class Snapshots {
     chart.send({ type: "SNAPSHOT_ENDED" });
     if (zxid === null) return;
 
+    this.newestName = snapshotName(zxid, config.compression);
     this.#lastFailure = null;
     counters?.snapshotMs.add(Math.max(0, Math.floor(environment.monotonicMs() - sinceMs)));
     this.#options.taken(zxid);

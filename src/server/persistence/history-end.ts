@@ -1,0 +1,128 @@
+/**
+ * Finds the stamps of a history in its files and its tree (spec/ensemble/histories.ts): how the
+ * history ends, and whether it has the txn that a stamp of another history names.
+ */
+import {
+  compareStamps,
+  type Finding,
+  type HistoryEnd,
+  type Origin,
+  type Stamp,
+} from "../../../spec/ensemble/histories.ts";
+import { counterOf, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import { JuteError } from "../../common/protocol/jute/jute-reader.ts";
+import { decodeTxn, sessionOfEntry, timeOfEntry } from "../../common/protocol/txn.ts";
+import { type DataTree, nodesBelow } from "../tree/data-tree.ts";
+import { CONFIG_PATH, type Database } from "../tree/database.ts";
+import { changesNodes } from "../tree/lineage.ts";
+import type { LogFile } from "./file-names.ts";
+import type { Job, Reader } from "./job.ts";
+import { LogCursor } from "./log/log-cursor.ts";
+
+/** The stamp of an encoded txn. */
+export function stampOf(zxid: Zxid, entry: Buffer): Stamp {
+  return { zxid, timeMs: timeOfEntry(entry), sessionId: sessionOfEntry(entry) };
+}
+
+/** What a tree shows of a stamp. It can confirm one, if the node has not been written since. */
+export function findInTree(tree: DataTree, stamp: Stamp): Finding {
+  const node = stamp.path === undefined ? undefined : tree.get(stamp.path);
+  if (node === undefined) return "unknown";
+
+  const { zxid } = stamp;
+  if (tree.mzxid(node) === zxid) {
+    return compareStamps(stamp, { zxid, timeMs: tree.mtime(node), sessionId: null });
+  }
+  if (tree.czxid(node) === zxid) {
+    return compareStamps(stamp, { zxid, timeMs: tree.ctime(node), sessionId: null });
+  }
+  return "unknown";
+}
+
+/**
+ * Finds out how a history ends. This reads old logs and visits every node, so a server does it only
+ * if it joins an ensemble with a history of its own.
+ * @param logs all logs, oldest first
+ * @param database the tree at `lastZxid`
+ */
+export function* readHistoryEnd(
+  disk: Reader,
+  logs: readonly LogFile[],
+  database: Database,
+  { origin, lastZxid }: { readonly origin: Origin; readonly lastZxid: Zxid },
+): Job<HistoryEnd> {
+  const inTree = lastChangeIn(database.tree);
+  let lastTxn: Stamp | null = null;
+  let inLogs: Stamp | null = null;
+
+  for (const file of logs.toReversed()) {
+    const found = yield* lastStampsIn(new LogCursor(disk, file), lastZxid);
+    if (found.lastTxn?.zxid === lastZxid) lastTxn = found.lastTxn;
+
+    inLogs = found.lastChange;
+    if (inLogs !== null || file.zxid <= (inTree.stamp?.zxid ?? 0)) break;
+  }
+
+  // The logs may have been purged, or may end before the snapshot. Then only the tree can tell.
+  if (inLogs === null || inLogs.zxid < (inTree.stamp?.zxid ?? 0)) {
+    return { origin, lastZxid, lastTxn, lastChange: inTree.stamp, changedUpTo: inTree.upTo };
+  }
+
+  const lastChange = inLogs.zxid === inTree.stamp?.zxid ? { ...inTree.stamp, ...inLogs } : inLogs;
+  return { origin, lastZxid, lastTxn, lastChange, changedUpTo: lastChange.zxid };
+}
+
+/** The last txn of one log up to `limit`, and the last of them that changes a node. */
+function* lastStampsIn(
+  log: LogCursor,
+  limit: Zxid,
+): Job<Pick<HistoryEnd, "lastTxn" | "lastChange">> {
+  let lastTxn: Stamp | null = null;
+  let lastChange: Stamp | null = null;
+
+  while (yield* log.read()) {
+    while (log.next() && log.zxid <= limit) {
+      lastTxn = stampOf(log.zxid, log.entry);
+      if (mayChangeNodes(log.entry)) lastChange = lastTxn;
+    }
+    if (log.zxid > limit) break;
+  }
+
+  return { lastTxn, lastChange };
+}
+
+/** A txn that cannot be read counts as a change. No replay has looked at the old ones. */
+function mayChangeNodes(entry: Buffer): boolean {
+  try {
+    return changesNodes(decodeTxn(entry).body);
+  } catch (error) {
+    if (error instanceof JuteError) return true;
+    throw error;
+  }
+}
+
+/**
+ * The newest write that a node still shows. `upTo` also covers deletes, which leave their zxid in
+ * the parent, but no time.
+ */
+function lastChangeIn(tree: DataTree): { readonly stamp: Stamp | null; readonly upTo: Zxid } {
+  // Servers write this node themselves, without a txn.
+  const config = tree.get(CONFIG_PATH);
+  let newest = tree.root;
+  let upTo = ZERO_ZXID;
+
+  for (const node of nodesBelow(tree, tree.root)) {
+    if (node === config) continue;
+    if (tree.mzxid(node) > tree.mzxid(newest)) newest = node;
+
+    // A restore removes the ephemeral nodes with a zxid that no txn has.
+    const pzxid = tree.pzxid(node) as Zxid;
+    upTo = Math.max(upTo, tree.mzxid(node), counterOf(pzxid) > 0 ? pzxid : 0) as Zxid;
+  }
+
+  const zxid = tree.mzxid(newest) as Zxid;
+  if (zxid === ZERO_ZXID) return { stamp: null, upTo };
+
+  const stamp = { zxid, timeMs: tree.mtime(newest), sessionId: null, path: tree.path(newest) };
+  return { stamp, upTo };
+}
