@@ -98,6 +98,7 @@ function viewOf(
     mode: () => servingMode(server),
     peerState: () => peerState(peer),
     diskIsFull: () => server.storage.health.diskIsFull,
+    lacksFiles: () => server.storage.health.lacksFiles,
     damage: () => server.storage.health.damage,
     troubles: () => troublesOf(server),
     suspicion: () => suspicionOf(member),

@@ -31,6 +31,7 @@ import { TRACE_FORMAT, Tracer } from "../common/telemetry/tracer.ts";
 import { FourLetterWords } from "./admin/four-letter-words.ts";
 import type { HostFacts, OperatedServer, ServerActions, ServerView } from "./admin/view.ts";
 import type { ServerConfig } from "./config/config.ts";
+import { forOperator } from "./config/operator-advice.ts";
 import { storageConfig } from "./config/storage-config.ts";
 import { LeadershipTransfer } from "./leadership-transfer.ts";
 import { turnOf } from "./persistence/snapshot/snapshot-schedule.ts";
@@ -56,6 +57,9 @@ export interface ServerOptions {
 
   /** Set if the host has found that this server's log is missing. */
   readonly lostLog?: LostLog | undefined;
+
+  /** Called when a new snapshot has replaced files that were removed under this server. */
+  readonly filesRewritten?: () => void;
 
   /** Receives audit events (`audit.enable`). */
   readonly audited?: (event: AuditEvent) => void;
@@ -196,11 +200,12 @@ export class Server implements OperatedServer {
       database: this.database,
       effects: () => this.#effects,
       replayed: (txn, entry) => committedLog.add(txn.zxid, entry),
-      logger,
+      logger: (logMessage) => logger(forOperator(logMessage, config)),
       // Snapshots divide their work by elapsed time, so they need a clock that runs during a step.
       environment: options.environment,
       config: storageConfig(config),
       lostLog: options.lostLog,
+      filesRewritten: options.filesRewritten,
       mayRepair: () => isQuorum(this.member.quorum, (id) => id !== config.serverId),
       earliestMs: () => environment.earliestInputMs(),
       pacing: {
@@ -397,7 +402,11 @@ export class Server implements OperatedServer {
 
     this.member.tick();
     this.service.leases.tick();
-    if (this.member.peer.hasTag("serving")) this.storage.scrubber.step();
+    if (this.member.peer.hasTag("serving")) {
+      this.storage.snapshots.takeIfOwed();
+      this.storage.scrubber.watchFiles();
+      this.storage.scrubber.step();
+    }
 
     // The rest of the turn sees the real time again.
     this.#clock.beginStep();
@@ -530,7 +539,7 @@ export class Server implements OperatedServer {
 
     // A last turn closes the clients' connections, and records how far the log is committed.
     this.#isBeatDue = false;
-    this.storage.log.catchUpMark();
+    this.storage.log.markStop();
     this.service.close(effects);
     this.#endTurn(effects);
 

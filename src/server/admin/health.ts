@@ -31,7 +31,7 @@ export function healthOf(view: ServerView): Health {
   const why = [describeState(view), ...describeProblems(view, { diskHangs })].join(" ");
   return {
     live: { ok: !view.peerChart().done, why },
-    ready: { ok: isServing && !diskHangs, why },
+    ready: { ok: isServing && !diskHangs && !view.lacksFiles(), why },
   };
 }
 
@@ -54,6 +54,10 @@ function describeProblems(view: ServerView, { diskHangs }: { diskHangs: boolean 
   if (unreachable.length > 0) problems.push(`Not connected to: server ${unreachable.join(", ")}.`);
 
   if (view.diskIsFull()) problems.push("Its disk is full: writes wait until there is room.");
+
+  if (view.lacksFiles()) {
+    problems.push("Its files have been removed. Do not stop it before it has written a snapshot.");
+  }
 
   const damage = view.damage();
   if (damage !== null) {

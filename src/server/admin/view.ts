@@ -50,6 +50,9 @@ export interface ServerView {
   /** Whether the disk is full and writes are waiting. */
   diskIsFull(): boolean;
 
+  /** Whether files that the next start needs have been removed, and are not written again yet. */
+  lacksFiles(): boolean;
+
   /**
    * What is wrong with this server's files, until other servers have repaired them; otherwise null.
    */

@@ -13,11 +13,12 @@
  * lines.
  */
 
+import { isQuorum } from "../../../spec/quorum.ts";
 import type { LearnerKind, ServerId } from "../../../spec/vocabulary.ts";
 import { parseServerId } from "../../../spec/vocabulary.ts";
 import { ConfigDraft } from "./config-draft.ts";
 import { ConfigError, placeText } from "./config-error.ts";
-import { MAX_CONFIGURATION_CHARACTERS, type Membership } from "./ensemble/membership.ts";
+import { MAX_CONFIGURATION_CHARACTERS, type Membership, quorumOf } from "./ensemble/membership.ts";
 import { endpointsOf, type ServerSpec } from "./ensemble/server-address.ts";
 import { DEFAULTS } from "./keys/config-keys.ts";
 import { budgetsFor, type Memory } from "./keys/limit-keys.ts";
@@ -563,4 +564,9 @@ function withClientAddress(
 export function membershipOf(config: ServerConfig): Membership {
   const { servers, groups, weights, reconfigEnabled, membershipVersion } = config;
   return { version: reconfigEnabled ? membershipVersion : 0, servers, groups, weights };
+}
+
+/** Whether the other servers in the settings can elect a leader without this one. */
+export function hasQuorumWithout(config: ServerConfig, absent: ServerId | null): boolean {
+  return isQuorum(quorumOf(membershipOf(config)), (id) => id !== absent);
 }

@@ -111,6 +111,12 @@ export class CommittedLog {
     return this.#zxids[this.#start];
   }
 
+  /** The entry with this zxid, if the list has it. */
+  entryOf(zxid: Zxid): Buffer | undefined {
+    const index = this.#zxids.lastIndexOf(zxid);
+    return index < this.#start ? undefined : this.#entries[index];
+  }
+
   /** Txns after `zxid`, oldest first. */
   *after(zxid: Zxid): Iterable<CommittedTxn> {
     // The arrays may be compacted when txns are committed during the iteration.

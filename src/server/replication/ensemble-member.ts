@@ -42,6 +42,7 @@ import { EnsembleIdentity } from "./membership/ensemble-identity.ts";
 import { type ConfigurationHistory, EnsembleMembership } from "./membership/ensemble-membership.ts";
 import { LiveReconfiguration } from "./membership/live-reconfiguration.ts";
 import { ObservedServer } from "./observer/observed-server.ts";
+import { OwnHistory } from "./own-history.ts";
 import { OwnPorts } from "./own-ports.ts";
 import { PacketLink } from "./packet-link.ts";
 import { Peer, ROLE_PARTS } from "./peer.ts";
@@ -102,6 +103,7 @@ export class EnsembleMember {
   learnsFrom: ServerId | null = null;
 
   readonly #options: EnsembleMemberOptions;
+  readonly #history: OwnHistory;
   readonly #electionPort: ElectionPort;
   readonly #earlyLearners: EarlyLearners;
   readonly #peer: Peer;
@@ -127,7 +129,9 @@ export class EnsembleMember {
       ...options,
       storage: options.storage.epochs,
       membership: this.membership,
+      hasLeader: () => this.peer.hasTag("established"),
     });
+    this.#history = new OwnHistory(options);
 
     this.ports = new OwnPorts({ ...options, membership: this.membership });
     this.#earlyLearners = new EarlyLearners({ ...options, ports: this.ports });
@@ -148,6 +152,7 @@ export class EnsembleMember {
       ...options,
       membership: this.membership,
       identity: this.identity,
+      history: this.#history,
       newSocket: () => options.newSocket("election"),
       role: () => required(this.election, "A standalone server has no election port."),
       beatMs: beatMsOf(config),
@@ -164,6 +169,7 @@ export class EnsembleMember {
       ...options,
       storage: options.storage.health,
       identity: this.identity,
+      history: this.#history,
       port: this.#electionPort,
       peer: this.peer,
       roles: this.roles,
@@ -448,6 +454,7 @@ export class EnsembleMember {
       },
       membership: this.#reconfiguration.forRoles,
       identity: this.identity,
+      history: this.#history,
       log: storage.log,
       storage,
       state: replica,
@@ -475,11 +482,7 @@ export class EnsembleMember {
       nowMs: () => environment.monotonicMs(),
       treeReplaced: () => this.#reconfiguration.treeReplaced(),
       exit: (code, reason) => {
-        logger({
-          level: "error",
-          message: `the server stops: ${reason}`,
-          data: whereFilesAre(config),
-        });
+        logger({ level: "error", message: `the server stops: ${reason}` });
         effects().push({ type: "process.exit", code, reason });
       },
     };
@@ -633,14 +636,4 @@ function lastConfigurationIn(txns: readonly LoggedTxn[]): string | null {
 
   const { body } = decodeTxn(change.entry);
   return body.type === OpCode.reconfig ? (body.data?.toString("utf8") ?? null) : null;
-}
-
-/** Full paths for the names that storage uses in its failures: `snap/…`, `log/…` and `data/…`. */
-function whereFilesAre({ source, dataDir, dataLogDir }: ServerConfig): Record<string, string> {
-  return {
-    config: source,
-    data: dataDir,
-    snap: `${dataDir}/version-2`,
-    log: `${dataLogDir}/version-2`,
-  };
 }

@@ -21,6 +21,13 @@ import {
 import { OperatingError } from "../../common/errors.ts";
 import { JuteError } from "../../common/protocol/jute/jute-reader.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
+import {
+  type AnnouncedEnd,
+  decodeVerdict,
+  type HistoryVerdict,
+  historyLine,
+  NO_VERDICT,
+} from "../../common/protocol/quorum/history-end.ts";
 import { identityIn, identityLine } from "../../common/protocol/quorum/identity.ts";
 import {
   type ForwardedRequest,
@@ -106,11 +113,8 @@ export class LeaderConnection {
   /** The id of the ensemble, as proposed in NEWLEADER and then decided in UPTODATE. */
   identity: Identity | null = null;
 
-  /** Set if TRUNC or SNAP says that the leader has none of this server's txns after this one. */
-  lastShared: Zxid | null = null;
-
-  /** Where the epochs in the leader's snapshot ended, as sent with SNAP (tree/lineage.ts). */
-  epochEnds: Buffer | null = null;
+  /** What the leader has said of this server's history with TRUNC or SNAP. */
+  verdict: HistoryVerdict = NO_VERDICT;
 
   readonly #options: LeaderConnectionOptions;
 
@@ -186,12 +190,14 @@ export class LeaderConnection {
   /**
    * Sends the first packet. The leader chooses an epoch above the `acceptedEpoch` of a quorum.
    * @param identity what this server has stored of its ensemble's id; left out, nothing is said
+   * @param end how this server's history ends; left out, nothing is said
    */
   introduce(
     packet: "FOLLOWERINFO" | "OBSERVERINFO",
     acceptedEpoch: Epoch,
     configVersion: number,
     identity?: Identity | null,
+    end?: AnnouncedEnd,
   ): void {
     const writer = new JuteWriter(64);
     LearnerInfo.write(writer, {
@@ -199,6 +205,7 @@ export class LeaderConnection {
       protocolVersion: LEARNER_PROTOCOL_VERSION,
       configVersion,
     });
+    if (end !== undefined) writer.raw(Buffer.from(historyLine(end)));
     if (identity !== undefined) writer.raw(Buffer.from(identityLine(identity)));
 
     this.link.send(PacketType[packet], makeZxid(acceptedEpoch, 0), writer.take());
@@ -307,13 +314,7 @@ export class LeaderConnection {
       return;
     }
 
-    // A Zoetrope leader may add `lastShared` (or -1), followed by `epochEnds`.
-    if (data !== null && data.length >= LONG_BYTES) {
-      const lastShared = Number(data.readBigInt64BE()) as Zxid;
-      if (lastShared >= 0) this.lastShared = lastShared;
-      if (data.length > LONG_BYTES) this.epochEnds = Buffer.from(data.subarray(LONG_BYTES));
-    }
-
+    this.verdict = decodeVerdict(data);
     this.#options.event({ type, zxid });
   }
 

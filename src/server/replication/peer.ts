@@ -8,11 +8,17 @@
  * with its own `RoleServices`.
  */
 
-import { refusalToReplace } from "../../../spec/ensemble/committed-txns.ts";
+import {
+  committedWithoutMark,
+  compareStamps,
+  lastSharedBy,
+  lossBy,
+} from "../../../spec/ensemble/histories.ts";
 import { type PeerHot, peerMachine } from "../../../spec/peer/peer.machine.ts";
 import type { PeerEffect } from "../../../spec/peer/setup.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import {
+  counterOf,
   type Epoch,
   formatZxid,
   type LearnerKind,
@@ -20,12 +26,13 @@ import {
   NO_EPOCH,
   NO_ZXID,
   type ServerId,
+  ZERO_ZXID,
   type Zxid,
 } from "../../../spec/vocabulary.ts";
 import { assert, required, unreachable } from "../../common/assert.ts";
 import type { HandlersOf } from "../../common/charts/hot-handlers.ts";
 import type { QuorumPacket } from "../../common/protocol/quorum/quorum-packet.ts";
-import type { LoggedTxn, RareFact } from "../persistence/storage-facts.ts";
+import type { LoggedTxn, RareFact, RecoveredFact } from "../persistence/storage-facts.ts";
 import { HistorySender } from "./leader/history-sender.ts";
 import { LeaderBroadcast } from "./leader/leader-broadcast.ts";
 import { LeaderRole } from "./leader/leader-role.ts";
@@ -50,8 +57,6 @@ export const ROLE_PARTS = {
 };
 
 export type RoleParts = typeof ROLE_PARTS;
-
-type Recovered = Extract<RareFact, { type: "RECOVERED" }>;
 
 const LAST_OF_EPOCH_0 = makeZxid(0, 0xffffffff);
 
@@ -136,13 +141,8 @@ export class Peer implements ReconfigurablePeer {
         break;
 
       case "STORAGE_FAILED": {
-        const { code, file, offset, advice } = fact;
-        const message = advice === undefined ? fact.message : `${fact.message} ${advice}`;
-        chart.send({
-          type: "STORAGE_FAILED",
-          code,
-          message: `${message} (${file}, byte ${offset})`,
-        });
+        const message = services.history?.explainFailure(fact) ?? fact.message;
+        chart.send({ type: "STORAGE_FAILED", code: fact.code, message });
         return;
       }
     }
@@ -359,7 +359,7 @@ export class Peer implements ReconfigurablePeer {
   }
 
   /** The tree was loaded from the disk: at the start, after a repair, or after a truncation. */
-  #recovered(recovered: Recovered): void {
+  #recovered(recovered: RecoveredFact): void {
     const { chart, services } = this;
     const { lastZxid, acceptedEpoch, currentEpoch, truncatedTo, commits, damaged } = recovered;
 
@@ -369,12 +369,14 @@ export class Peer implements ReconfigurablePeer {
       this.#lastCommitted = Math.max(this.#lastCommitted, commits.upTo) as Zxid;
     }
 
-    // Txns from damaged files must never be passed on to a learner.
-    if (damaged) services.state.committedLog.clear();
+    // Txns from damaged or discarded files must never be passed on to a learner.
+    if (damaged || lastZxid === ZERO_ZXID) services.state.committedLog.clear();
 
     // The configurations on the disk decide whose votes count, so they are taken before any vote.
     services.treeReplaced();
-    const refusal = services.membership.recovered(recovered.epochMetadata ?? null);
+    services.membership.recovered(recovered.epochMetadata ?? null);
+
+    const refusal = services.history?.recovered(recovered) ?? null;
     if (refusal !== null) {
       chart.send({ type: "STORAGE_FAILED", code: "OTHER_ENSEMBLE", message: refusal });
       return;
@@ -388,9 +390,7 @@ export class Peer implements ReconfigurablePeer {
         currentEpoch,
         ...(damaged && { damaged }),
       });
-    } else if (lastZxid === truncatedTo) {
-      chart.send({ type: "LOG_TRUNCATED", lastZxid, currentEpoch });
-    } else {
+    } else if (lastZxid !== truncatedTo) {
       // The leader's TRUNC has named a txn that this server never had, so the txns that follow
       // would leave a gap. This server connects again, and gets a better plan for its true last
       // zxid.
@@ -398,7 +398,22 @@ export class Peer implements ReconfigurablePeer {
         `asked to truncate to ${formatZxid(truncatedTo)}, ` +
           `but the log ends at ${formatZxid(lastZxid)}`,
       );
+    } else if (this.#endsWithOtherTxn()) {
+      // The next attempt names this txn, and the leader then sends its tree.
+      this.leaveLeader(`the leader has another txn at ${formatZxid(lastZxid)}`);
+    } else {
+      chart.send({ type: "LOG_TRUNCATED", lastZxid, currentEpoch });
     }
+  }
+
+  /**
+   * Whether the truncated log ends with the leader's zxid, but not with its txn. A copy that was
+   * made an ensemble of its own has used the same epochs as the original.
+   */
+  #endsWithOtherTxn(): boolean {
+    const leaders = this.roles.learner?.connection.verdict.comparison?.lastKept;
+    const own = leaders && this.services.history?.stampAt(leaders.zxid);
+    return !!own && compareStamps(leaders, own) === "other";
   }
 
   // --- between two roles
@@ -433,7 +448,7 @@ export class Peer implements ReconfigurablePeer {
     assert(roles.leader === null && roles.learner === null, "A server that votes has no role.");
 
     this.#electionStartedMs = services.nowMs();
-    services.election.look(zxid, currentEpoch);
+    services.election.look(services.history?.zxidInVotes(zxid, currentEpoch) ?? zxid, currentEpoch);
   }
 
   #openReadOnly(): void {
@@ -468,10 +483,11 @@ export class Peer implements ReconfigurablePeer {
    * them too.
    */
   #writeCurrentEpoch(epoch: Epoch): void {
-    const { identity, membership, storage } = this.services;
+    const { identity, history, membership, storage } = this.services;
     const { leader } = this.roles;
 
     if (leader === null) {
+      history?.accepted();
       identity?.store(learnerOf(this.roles).connection.identity);
     } else {
       identity?.propose(epoch, leader.identitiesOf(this.chart.context.epochAcked));
@@ -516,9 +532,10 @@ export class Peer implements ReconfigurablePeer {
 
   /** A quorum has stored this leader's epoch and history. */
   #openLeader(epoch: Epoch): void {
-    const { membership, identity, election } = this.services;
+    const { membership, identity, history, election } = this.services;
     const leader = leaderOf(this.roles);
     this.#logServing("leading", { epoch });
+    history?.accepted();
 
     // That quorum has also decided the configuration and the id. Both are settled before the role
     // opens: the broadcast starts with the new quorum rule, and UPTODATE names the id.
@@ -577,7 +594,8 @@ export class Peer implements ReconfigurablePeer {
       case "OBSERVERINFO": {
         const configVersion = 0;
         const identity = this.services.identity?.stored;
-        learner.connection.introduce(effect.packet, effect.epoch, configVersion, identity);
+        const end = this.services.history?.end;
+        learner.connection.introduce(effect.packet, effect.epoch, configVersion, identity, end);
         return;
       }
 
@@ -594,6 +612,10 @@ export class Peer implements ReconfigurablePeer {
   /** TRUNC: removes the txns after `zxid`, which the leader lacks, and loads the tree again. */
   #truncate(zxid: Zxid): void {
     const { logger, state, clients, storage } = this.services;
+
+    // The new tree may not contain what clients have read, or the nodes that they watch. The tree
+    // is loaded again after a refusal too.
+    clients.close();
     if (this.#refusesToReplaceHistory(zxid)) return;
 
     logger({ level: "warn", message: "truncating the log", data: { to: formatZxid(zxid) } });
@@ -601,22 +623,19 @@ export class Peer implements ReconfigurablePeer {
     // If this server led later, it would send the removed txns to its learners as committed.
     state.committedLog.clear();
 
-    // The new tree may not contain what clients have read, or the nodes that they watch.
-    clients.close();
-
     storage.truncate(zxid, { observes: this.chart.matches("observing") });
   }
 
   /** SNAP: the leader's tree, as of `zxid`, replaces this server's. */
   #receiveSnapshot(zxid: Zxid): void {
     const { state, clients } = this.services;
+
+    // It is unknown which of the clients' writes are in the snapshot, so they cannot be answered.
+    clients.close();
     if (this.#refusesToReplaceHistory(zxid)) return;
 
     // The recent txns do not lead to the new tree, so a DIFF made of them would have a gap.
     state.committedLog.clear();
-
-    // It is unknown which of the clients' writes are in the snapshot, so they cannot be answered.
-    clients.close();
 
     learnerOf(this.roles).receiveSnapshot(zxid);
   }
@@ -627,30 +646,55 @@ export class Peer implements ReconfigurablePeer {
    */
   #storeSnapshot(zxid: Zxid): void {
     const { services } = this;
-    services.state.received(zxid, learnerOf(this.roles).connection.epochEnds);
+    const { epochEnds, comparison } = learnerOf(this.roles).connection.verdict;
+    services.state.received(zxid, epochEnds);
     services.treeReplaced();
-    services.storage.snapshots.storeReceivedTree();
+
+    const hasWrittenAlone = (services.history?.end.origin ?? "ensemble") !== "ensemble";
+    const isOtherHistory = comparison === null ? hasWrittenAlone : comparison.relation !== "shared";
+    services.history?.accepted();
+    services.storage.snapshots.storeReceivedTree({ isOtherHistory });
   }
 
   /**
-   * Stops the server if a TRUNC or SNAP with this zxid would destroy acknowledged writes. Zab never
-   * asks for that, so other servers must have lost data, and this one may have the last copy.
-   * @returns whether the server is stopped
+   * Ends the role if a TRUNC or SNAP with this zxid would destroy acknowledged changes of nodes.
+   * @returns whether the role has ended
    */
   #refusesToReplaceHistory(zxid: Zxid): boolean {
-    const { chart, services, roles } = this;
-    const replacement = {
-      committed: services.log.committed,
-      zxid,
-      epoch: chart.context.newEpoch,
-      isObserver: chart.matches("observing"),
-      lastShared: learnerOf(roles).connection.lastShared,
-    };
+    const { chart, roles } = this;
+    const { history, log } = this.services;
+    if (history === null) return false;
 
-    const message = services.membership.refusalToJoin ?? refusalToReplace(replacement);
-    if (message === null) return false;
+    const { lastShared, comparison } = learnerOf(roles).connection.verdict;
+    const isLeaderEstablished = comparison?.isEstablished ?? true;
+    const committed = log.lacksMark
+      ? committedWithoutMark(history.end.lastZxid, { isLeaderEstablished })
+      : log.committed;
 
-    chart.send({ type: "STORAGE_FAILED", code: "HISTORY_AT_STAKE", message });
+    const order = { zxid, epoch: chart.context.newEpoch, isObserver: chart.matches("observing") };
+    const kept = lastShared ?? lastSharedBy(order, committed);
+    const relation = comparison?.relation ?? null;
+    const loss = lossBy({ own: history.end, committed, relation, lastShared: kept });
+
+    // Something is wrong, and this server may not know exactly what is at stake. Then it reads its
+    // disk again, and names its last change in the next attempt.
+    const dropsCommitted = kept < committed && counterOf(committed) > 0;
+    if ((loss !== null || dropsCommitted) && history.examineIfInDoubt()) {
+      this.leaveLeader("this server must check what it would lose");
+      return true;
+    }
+    if (loss === null) return false;
+
+    // A leader without a quorum may be the one whose files are wrong. The other servers may still
+    // elect a better one, so this server must not stop.
+    const { leader } = chart.context;
+    if (!isLeaderEstablished && leader !== null) {
+      history.avoid(leader, loss);
+      this.leaveLeader("the leader has another history");
+    } else {
+      const message = history.explainLoss(loss);
+      chart.send({ type: "STORAGE_FAILED", code: "HISTORY_AT_STAKE", message });
+    }
     return true;
   }
 

@@ -159,6 +159,9 @@ export class Replica implements RoleState {
     this.database.exact = exact;
     this.database.lineage.forgetDissent();
     if (!exact) this.#decoded.fill(null);
+
+    // This comes before the first new txn, so that the snapshot needs only one log after it.
+    if (exact) this.#storage.snapshots.takeIfOwed();
   }
 
   /** How the digest of this tree compares with the leader's digests, which the txns carry. */
@@ -180,7 +183,7 @@ export class Replica implements RoleState {
 
   received(zxid: Zxid, epochEnds: Buffer | null): void {
     if (epochEnds !== null) this.database.lineage.inherit(epochEnds, zxid);
-    this.database.lastProcessedZxid = zxid;
+    this.database.loadedAt(zxid);
   }
 
   /** Applies a committed txn that is given as an entry, as on a learner. */

@@ -5,6 +5,7 @@
  * exhaustive search executes the same roles as production.
  */
 
+import type { HistoryEnd, Loss, Relation, Stamp } from "../../../spec/ensemble/histories.ts";
 import type { Identity, Promises } from "../../../spec/ensemble/identity.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import type {
@@ -18,12 +19,14 @@ import type {
 } from "../../../spec/vocabulary.ts";
 import type { Charts } from "../../common/charts/chart-runners.ts";
 import type { Logger } from "../../common/io/environment.ts";
+import type { AnnouncedEnd } from "../../common/protocol/quorum/history-end.ts";
 import type { ServerCounters } from "../../common/telemetry/counters.ts";
 import type { Tracer } from "../../common/telemetry/tracer.ts";
 import type { EpochStore } from "../persistence/epoch-store.ts";
 import type { TxnLog } from "../persistence/log/txn-log.ts";
 import type { Snapshots } from "../persistence/snapshot/snapshots.ts";
 import type { Storage } from "../persistence/storage.ts";
+import type { RecoveredFact, StorageFailure } from "../persistence/storage-facts.ts";
 import type { Upstream } from "../requests/upstream.ts";
 import type { LeaderBroadcast } from "./leader/leader-broadcast.ts";
 import type { Leadership, Primary } from "./leader/primary.ts";
@@ -56,6 +59,9 @@ export interface RoleServices<Parts = unknown> {
 
   /** null: the server behaves like one of Apache's, which knows no id of its ensemble. */
   readonly identity: RoleIdentity | null;
+
+  /** null: the server compares histories by their zxids alone, as Apache's does. */
+  readonly history: RoleHistory | null;
 
   readonly log: RoleLog;
   readonly storage: RoleStorage;
@@ -97,14 +103,8 @@ export interface RoleMembership {
    */
   readonly version: number;
 
-  /** Why a leader must not replace this server's history, or null. */
-  readonly refusalToJoin: string | null;
-
-  /**
-   * The disk has been read.
-   * @returns why this server must not continue with this directory, or null
-   */
-  recovered(epochMetadata: string | null): string | null;
+  /** The disk has been read. */
+  recovered(epochMetadata: string | null): void;
 
   /** The epoch metadata to store when this server leads, or has its leader's whole history. */
   epochMetadataFor(role: "leader" | "learner"): string | null;
@@ -121,12 +121,11 @@ export interface RoleMembership {
 /** For ensembles whose configuration never changes and is the same on all servers. */
 export const FIXED_MEMBERSHIP: RoleMembership = {
   version: 0,
-  recovered: () => null,
+  recovered: () => {},
   epochMetadataFor: () => null,
   follows: () => {},
   established: () => {},
   roleEnded: () => {},
-  refusalToJoin: null,
 };
 
 /**
@@ -165,6 +164,57 @@ export interface RoleIdentity {
   refuses(sid: ServerId, address: string, theirs: string | null, ours?: string | null): boolean;
 }
 
+/** What a learner has said of itself. Apache's servers say neither of the two. */
+export interface IntroducedLearner {
+  readonly historyEnd: AnnouncedEnd | null;
+  readonly identity: Identity | null | undefined;
+}
+
+/** Protects histories that an operator has touched; see spec/ensemble/histories.ts. */
+export interface RoleHistory {
+  /** How the history in this server's tree ends. */
+  readonly end: HistoryEnd;
+
+  /**
+   * The disk has been read.
+   * @returns why this server must not continue with this directory, or null
+   */
+  recovered(fact: RecoveredFact): string | null;
+
+  /** This server has taken a leader's history, or a quorum has stored this server's. */
+  accepted(): void;
+
+  /**
+   * Finds out how a learner's history relates to this server's. That may need the disk, but `done`
+   * may also be called at once.
+   * @returns a function that cancels the comparison
+   */
+  compare(learner: IntroducedLearner, done: (relation: Relation) => void): () => void;
+
+  /** The stamp of this server's txn with this zxid; null unless it is known without the disk. */
+  stampAt(zxid: Zxid): Stamp | null;
+
+  /** The zxid for this server's vote, if its history ends with `lastZxid`. */
+  zxidInVotes(lastZxid: Zxid, currentEpoch: Epoch): Zxid;
+
+  /**
+   * If no node has changed since the snapshot, `end` only knows that the last change is in the
+   * snapshot. This then has the next recovery find it in the older logs.
+   * @returns whether that is necessary
+   */
+  examineIfInDoubt(): boolean;
+
+  /** Makes this server vote for another one for a while, because that leader would cause a loss. */
+  avoid(leader: ServerId, loss: Loss): void;
+
+  /** This server cannot join the leader, because it has accepted a later epoch than `epoch`. */
+  leaderIsOutdated(leader: ServerId, epoch: Epoch, currentEpoch: Epoch): void;
+
+  /** The reasons for a stop, with advice for the operator. */
+  explainLoss(loss: Loss): string;
+  explainFailure(failure: StorageFailure): string;
+}
+
 interface RoleLimits {
   readonly tickTimeMs: number;
 
@@ -185,7 +235,7 @@ interface RoleLimits {
 /** The txn log. `Peer.appended` is notified when txns have become durable. */
 export type RoleLog = Pick<
   TxnLog,
-  "logsTxns" | "append" | "flush" | "markCommitted" | "committed" | "readLog"
+  "logsTxns" | "append" | "flush" | "markCommitted" | "committed" | "lacksMark" | "readLog"
 >;
 
 /** The rest of the disk. `Peer.fact` is notified when an operation has ended. */

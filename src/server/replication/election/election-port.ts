@@ -22,6 +22,7 @@ import type { ServerConfig } from "../../config/config.ts";
 import type { EnsembleIdentity } from "../membership/ensemble-identity.ts";
 import type { EnsembleMembership } from "../membership/ensemble-membership.ts";
 import { PeerConfigurations } from "../membership/peer-configurations.ts";
+import type { OwnHistory } from "../own-history.ts";
 import { implausibleVote } from "../plausibility-checks.ts";
 import type { RoleNotifications } from "../role-services.ts";
 import { FailureDetector } from "../suspicion/failure-detector.ts";
@@ -39,6 +40,7 @@ export interface ElectionPortOptions {
   readonly config: ServerConfig;
   readonly membership: EnsembleMembership;
   readonly identity: Pick<EnsembleIdentity, "id" | "refuses">;
+  readonly history: Pick<OwnHistory, "ignores">;
   readonly environment: Environment;
   readonly logger: Logger;
   effects(): Effects;
@@ -258,6 +260,8 @@ export class ElectionPort implements RoleNotifications {
 
     // A server that no member lists may ask for the leader, but cannot name one.
     if (state !== "LOOKING" && !this.#options.membership.knows(from)) return null;
+
+    if (this.#options.history.ignores(vote, { isLooking: state === "LOOKING" })) return null;
 
     const quorum = this.#configurations.record(from, config);
     const role = this.#options.role();

@@ -18,7 +18,8 @@ import {
   type SyncHistory,
   type SyncPlan,
 } from "../../../../spec/ensemble/sync-plan.ts";
-import { NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
+import type { Zxid } from "../../../../spec/vocabulary.ts";
+import { type Comparison, encodeVerdict } from "../../../common/protocol/quorum/history-end.ts";
 import { PacketType } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { threshold } from "../../../common/threshold.ts";
 import type { CommittedLog } from "../committed-log.ts";
@@ -52,6 +53,15 @@ export interface HistorySenderOptions {
 
   /** Set if the ensemble is known to have none of the learner's txns after this one. */
   readonly lastShared?: Zxid | undefined;
+
+  /** Whether the learner's zxids may name other txns than this server's, so that no plan holds. */
+  readonly needsTree?: boolean;
+
+  /**
+   * What this server has found of the learner's history, if the learner understands that.
+   * @param truncatedTo the zxid of a TRUNC; null for a SNAP
+   */
+  comparison?(truncatedTo: Zxid | null): Comparison | null;
 
   /** The acceptedEpoch with which the learner has connected; undefined for Apache's learners. */
   readonly learnerAcceptedEpoch?: SyncHistory["learnerAcceptedEpoch"];
@@ -108,6 +118,11 @@ export class HistorySender {
 
   /** Begins the transfer for a learner whose history ends with this zxid. */
   start(learnerZxid: Zxid): void {
+    if (this.#options.needsTree) {
+      this.#startSnapshot();
+      return;
+    }
+
     const plan = this.plan(learnerZxid);
     if (plan.kind === "LOG") {
       this.#startFromLog(learnerZxid);
@@ -146,17 +161,11 @@ export class HistorySender {
     this.#snapshot = null;
   }
 
-  /**
-   * The data of TRUNC and SNAP, which Apache's learners ignore: `lastShared` as a long or -1, then
-   * the snapshot's `epochEnds`. A Zoetrope learner uses it to refuse the loss of committed txns.
-   */
-  #historyData(epochEnds: Buffer = Buffer.alloc(0)): Buffer | null {
-    const { lastShared = NO_ZXID } = this.#options;
-    if (lastShared === NO_ZXID && epochEnds.length === 0) return null;
-
-    const data = Buffer.concat([Buffer.alloc(8), epochEnds]);
-    data.writeBigInt64BE(BigInt(lastShared));
-    return data;
+  /** The data of TRUNC and SNAP, with which a learner can refuse the loss of committed txns. */
+  #historyData(truncatedTo: Zxid | null, epochEnds: Buffer | null = null): Buffer | null {
+    const { lastShared = null } = this.#options;
+    const comparison = this.#options.comparison?.(truncatedTo) ?? null;
+    return encodeVerdict({ lastShared, epochEnds, comparison });
   }
 
   #execute(plan: SyncPlan): void {
@@ -169,7 +178,7 @@ export class HistorySender {
 
       case "TRUNC":
         this.#options.planChosen("TRUNC", plan.upTo);
-        this.#link.sendBulk(PacketType.TRUNC, plan.to, this.#historyData());
+        this.#link.sendBulk(PacketType.TRUNC, plan.to, this.#historyData(plan.to));
         this.#sendRecentTxns(plan.to);
         return;
 
@@ -199,7 +208,7 @@ export class HistorySender {
     this.#options.planChosen("SNAP", zxid);
 
     this.#snapshot = this.#options.openSnapshot();
-    this.#link.sendBulk(PacketType.SNAP, zxid, this.#historyData(this.#snapshot.epochEnds));
+    this.#link.sendBulk(PacketType.SNAP, zxid, this.#historyData(null, this.#snapshot.epochEnds));
 
     // The tree changes while it is sent. So the learner gets all txns after `zxid` as live packets,
     // which are held back until the stream has ended. The snapshot may already contain some of

@@ -31,6 +31,7 @@ import type { RunningChart } from "../../../common/charts/chart-runners.ts";
 import type { HandlersOf, HotFunctions } from "../../../common/charts/hot-handlers.ts";
 import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
+import { type AnnouncedEnd, historyIn } from "../../../common/protocol/quorum/history-end.ts";
 import { identityIn, identityLine } from "../../../common/protocol/quorum/identity.ts";
 import {
   LEARNER_PROTOCOL_VERSION,
@@ -134,6 +135,9 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
 
   /** What the learner has stored of its ensemble's id; undefined for Apache's servers. */
   identity: Identity | null | undefined;
+
+  /** How the learner's history ends; null for Apache's servers and earlier versions of ours. */
+  historyEnd: AnnouncedEnd | null = null;
 
   /**
    * The last zxid that this learner has acknowledged on this connection, in any state: an Apache
@@ -350,7 +354,9 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
     const sid = info.serverid as ServerId;
 
     // A server of another ensemble must neither count for a quorum nor have its history replaced.
-    this.identity ??= identityIn(data.toString("latin1", LEARNER_INFO_BYTES));
+    const additions = data.toString("latin1", LEARNER_INFO_BYTES);
+    this.identity ??= identityIn(additions);
+    this.historyEnd ??= historyIn(additions);
     if (identity?.refuses(sid, this.from, decidedId(this.identity))) {
       this.refuse(OTHER_ENSEMBLE);
       return;

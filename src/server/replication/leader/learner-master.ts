@@ -6,6 +6,7 @@
  *
  * "Live packets" are the new proposals and commits that a learner gets after that history.
  */
+import type { Relation } from "../../../../spec/ensemble/histories.ts";
 import { isVoter } from "../../../../spec/quorum.ts";
 import { type Epoch, formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../common/assert.ts";
@@ -29,6 +30,9 @@ export interface MasterParts {
 /** A connected learner. */
 export interface Learner {
   readonly handler: LearnerHandler;
+
+  /** Set once the comparison of its history with this server's has begun. */
+  cancelComparison?: () => void;
 
   /** null until its history transfer has begun. */
   sender: HistorySender | null;
@@ -141,7 +145,9 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
 
   /** The connection of a learner has ended. */
   left(handler: LearnerHandler, reason: string): void {
-    this.#learners.get(handler.link.socket)?.sender?.cancel();
+    const learner = this.#learners.get(handler.link.socket);
+    learner?.cancelComparison?.();
+    learner?.sender?.cancel();
     this.#learners.delete(handler.link.socket);
 
     this.services.logger({
@@ -194,9 +200,24 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
 
   /** Sends the learner what it lacks after `learnerZxid`, and then live packets. */
   sendHistory(handler: LearnerHandler, learnerZxid: Zxid): void {
-    const { parts, state, charts } = this.services;
+    const { history } = this.services;
     const learner = this.#learners.get(handler.link.socket);
     assert(learner?.sender === null, "A connected learner is sent one history.");
+
+    // An empty history is the beginning of every history.
+    if (history === null || learnerZxid <= 0) {
+      this.#startTransfer(learner, learnerZxid, "shared");
+      return;
+    }
+
+    learner.cancelComparison = history.compare(handler, (relation) =>
+      this.#startTransfer(learner, learnerZxid, relation),
+    );
+  }
+
+  #startTransfer(learner: Learner, learnerZxid: Zxid, relation: Relation): void {
+    const { parts, state, charts, history } = this.services;
+    const { handler } = learner;
 
     // The learner is told which of its txns this history lacks, so that it can refuse to give up
     // committed ones. Only a leader knows that: an observer master may just lag behind its
@@ -210,6 +231,13 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
       committedLog: state.committedLog,
       lastProcessed: () => state.lastProcessed,
       lastShared: lastShared < learnerZxid ? lastShared : undefined,
+      needsTree: relation !== "shared",
+      comparison: (truncatedTo) => {
+        if (handler.historyEnd === null) return null;
+
+        const lastKept = truncatedTo === null ? null : (history?.stampAt(truncatedTo) ?? null);
+        return { relation, isEstablished: this.chart.hasTag("established"), lastKept };
+      },
       learnerAcceptedEpoch: isApache ? undefined : handler.chart.context.learnerAcceptedEpoch,
       readLog: (from, to, visitor) => this.#readLog(from, to, visitor),
       openSnapshot: () => state.slices(),

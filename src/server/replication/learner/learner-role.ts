@@ -7,6 +7,7 @@
  * `LearnerBroadcast` logs and applies them, and this role is the `Upstream` of the server's
  * clients: it forwards their writes, syncs and sessions to the leader, and passes the answers back.
  */
+import type { PeerEvent } from "../../../../spec/peer/setup.ts";
 import {
   type Epoch,
   formatZxid,
@@ -90,7 +91,7 @@ export class LearnerRole implements Upstream {
     this.mode = chart.matches("observing") ? "observer" : "follower";
     this.connection = new LeaderConnection(link, {
       self: services.self,
-      event: (event) => chart.send(event),
+      event: (event) => this.#passToChart(event),
       leadersConfiguration: (text) => {
         this.#configurationOfEpoch = text;
         services.membership.follows(text);
@@ -98,6 +99,16 @@ export class LearnerRole implements Upstream {
       hot: (type, packet) => this.hot(type, packet),
       nowMs: () => services.nowMs(),
     });
+  }
+
+  #passToChart(event: PeerEvent): void {
+    // The chart leaves such a leader, and the next election would find the same one at once.
+    const { leader, acceptedEpoch, currentEpoch } = this.chart.context;
+    if (event.type === "LEADERINFO" && event.epoch < acceptedEpoch && leader !== null) {
+      this.services.history?.leaderIsOutdated(leader, event.epoch, currentEpoch);
+    }
+
+    this.chart.send(event);
   }
 
   /** The history, for callers that rely on the synchronization phase. */

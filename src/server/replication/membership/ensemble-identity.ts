@@ -20,16 +20,18 @@ import type { QuorumConfig } from "../../../../spec/quorum.ts";
 import type { Epoch, ServerId } from "../../../../spec/vocabulary.ts";
 import type { Environment, Logger } from "../../../common/io/environment.ts";
 import type { ServerConfig } from "../../config/config.ts";
+import { lastCopyAdvice, type ServerPaths } from "../../config/operator-advice.ts";
 import type { EpochStore } from "../../persistence/epoch-store.ts";
-import { IDENTITY_FILE } from "../../persistence/identity-file.ts";
 import type { RoleIdentity } from "../role-services.ts";
 
 export interface EnsembleIdentityOptions {
-  readonly config: Pick<ServerConfig, "serverId" | "dataDir">;
+  readonly config: Pick<ServerConfig, "serverId"> & ServerPaths;
   readonly storage: Pick<EpochStore, "identity" | "isIdentityDurable" | "writeIdentity">;
   readonly membership: { readonly quorum: QuorumConfig };
   readonly environment: Pick<Environment, "random" | "monotonicMs">;
   readonly logger: Logger;
+  /** Whether this server serves in an established epoch. */
+  readonly hasLeader: () => boolean;
 }
 
 /** A server of another ensemble connects every second. It is logged once in this time. */
@@ -131,17 +133,23 @@ export class EnsembleIdentity implements RoleIdentity {
     const wasLoggedLately = this.troubles.length > 0;
     if (wasLoggedLately) return true;
 
-    const { config, environment, logger } = this.#options;
+    const { environment, logger } = this.#options;
     const message =
       `Server ${sid} at ${address} belongs to another ensemble, and is ignored. ` +
-      "Correct the list of servers that has the wrong address. " +
-      "If the two are meant to be one ensemble, one side has lost or replaced its data, " +
-      "and the other may have the last copy: see `zoetrope salvage`.";
+      "If an address in a list of servers is wrong, correct it. " +
+      `Otherwise one side has lost or replaced its data. ${this.#advice()}`;
     this.#lastRefusal = { atMs: environment.monotonicMs(), message };
 
-    const file = `${config.dataDir}/version-2/${IDENTITY_FILE}`;
-    logger({ level: "error", message, data: { code: "FOREIGN_SERVER", ours, theirs, file } });
+    logger({ level: "error", message, data: { code: "FOREIGN_SERVER", ours, theirs } });
     return true;
+  }
+
+  /** Both sides see a foreign server. Only the side without a leader may be told to give up. */
+  #advice(): string {
+    const { config, hasLeader } = this.#options;
+    return hasLeader()
+      ? "The other server may have the last copy of some writes. Its log says what to do."
+      : `If this server finds a leader, it is not concerned. If not: ${lastCopyAdvice(config)}`;
   }
 
   /** 64 random bits as 16 hexadecimal digits. */

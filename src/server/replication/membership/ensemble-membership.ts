@@ -19,10 +19,8 @@ import {
   quorumOf,
   withUsableHosts,
 } from "../../config/ensemble/membership.ts";
-import { STANDALONE_METADATA } from "../../persistence/storage-facts.ts";
 import { AddressBook } from "./address-book.ts";
 import { JointConfiguration } from "./joint-configuration.ts";
-import { STANDALONE_HISTORY_AT_STAKE } from "./standalone-history.ts";
 
 /** The state as plain data, which the model checker stores between steps instead of the object. */
 export interface MembershipState {
@@ -81,9 +79,6 @@ export class EnsembleMembership {
    * higher version.
    */
   #needsVersion = false;
-
-  /** Whether this server acknowledged everything in its log as a standalone server. */
-  #hasStandaloneHistory = false;
 
   readonly #next: () => QuorumConfig | null;
   readonly #changed: (quorum: QuorumConfig) => void;
@@ -164,14 +159,8 @@ export class EnsembleMembership {
     return this.#text + this.#joint.suffixFor(this.#ownQuorum);
   }
 
-  /** Why a leader must not replace this server's history, or null. */
-  get refusalToJoin(): string | null {
-    return this.#hasStandaloneHistory ? STANDALONE_HISTORY_AT_STAKE : null;
-  }
-
   /** The disk has been read. `epochMetadata`: the epoch metadata in `currentEpoch`. */
   recovered(epochMetadata: string | null): void {
-    this.#hasStandaloneHistory = epochMetadata === STANDALONE_METADATA;
     this.#joint.recovered(epochMetadata);
     if (this.#unfinished !== null) this.#joint.addUnfinished(this.#unfinished);
     this.update();
@@ -183,9 +172,6 @@ export class EnsembleMembership {
    * configurations of its leader in `follows`.
    */
   epochMetadataFor(role: "leader" | "learner"): string | null {
-    // From here on, the history is that of an ensemble.
-    this.#hasStandaloneHistory = false;
-
     if (role === "leader") {
       this.#joint.proposed(this.#ownQuorum);
       this.update();

@@ -14,6 +14,7 @@
  * whose vote and ACKEPOCH reveal it.
  */
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
+import { parseConfigurations } from "../../persistence/epoch-metadata.ts";
 
 /**
  * Marks the additional configurations that an epoch needs, in NEWLEADER and in notifications.
@@ -97,24 +98,6 @@ export class JointConfiguration {
 export function additionalConfigurationsIn(text: string): readonly QuorumConfig[] {
   const suffix = text.split("\n").find((line) => line.startsWith(ADDITIONAL_PREFIX));
   return parseConfigurations(suffix?.slice(ADDITIONAL_PREFIX.length) ?? null) ?? [];
-}
-
-/**
- * Parses the configurations in epoch metadata. Returns null if there are no valid ones, as after
- * Apache ZooKeeper has written the file.
- */
-export function parseConfigurations(epochMetadata: string | null): readonly QuorumConfig[] | null {
-  if (epochMetadata === null || !epochMetadata.startsWith("[")) return null;
-
-  try {
-    const configurations = JSON.parse(epochMetadata) as readonly QuorumConfig[];
-    const isValid = configurations.every(
-      ({ voters }) => Array.isArray(voters) && voters.every(Number.isInteger),
-    );
-    return isValid ? configurations : null;
-  } catch {
-    return null;
-  }
 }
 
 function isSame(a: QuorumConfig, b: QuorumConfig): boolean {

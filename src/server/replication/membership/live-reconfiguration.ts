@@ -50,13 +50,13 @@ import {
   type Refusal,
   type RequestedChange,
 } from "../../config/ensemble/reconfiguration.ts";
+import { adviceWithoutOthers, type ServerPaths } from "../../config/operator-advice.ts";
 import type { EpochStore } from "../../persistence/epoch-store.ts";
 import type { Reconfigure } from "../../requests/write/prepare.ts";
 import type { Database } from "../../tree/database.ts";
 import type { OwnPorts } from "../own-ports.ts";
 import type { RoleMembership } from "../role-services.ts";
 import type { EnsembleMembership } from "./ensemble-membership.ts";
-import { forgetConfigurationsCommand, refusalToRunStandalone } from "./standalone-history.ts";
 
 /**
  * What a reconfiguration needs from this server's `Peer`, which has the leader's or learner's role.
@@ -91,10 +91,8 @@ export interface ReconfigurablePeer {
 }
 
 export interface LiveReconfigurationOptions {
-  readonly config: Pick<
-    ServerConfig,
-    "serverId" | "peerType" | "standalone" | "reconfigEnabled" | "dataDir"
-  > &
+  readonly config: Pick<ServerConfig, "serverId" | "peerType" | "standalone" | "reconfigEnabled"> &
+    ServerPaths &
     ConfigurationSettings;
   readonly storage: Pick<EpochStore, "writeEpochMetadata">;
   readonly database: Pick<Database, "configText" | "setConfigText">;
@@ -254,13 +252,12 @@ export class LiveReconfiguration {
 
     return {
       recovered: (epochMetadata) => {
-        if (config.standalone) return refusalToRunStandalone(epochMetadata, config.dataDir);
+        if (config.standalone) return;
 
         // A reconfig in the log may have been committed before the crash, so its quorum is needed.
         membership.recovered(epochMetadata);
         this.#send({ type: "LOADED", next: this.#loggedQuorum });
         this.#logStoredConfigurations();
-        return null;
       },
 
       epochMetadataFor: (role) => {
@@ -292,10 +289,6 @@ export class LiveReconfiguration {
 
       get version() {
         return membership.current.version;
-      },
-
-      get refusalToJoin() {
-        return membership.refusalToJoin;
       },
     };
   }
@@ -332,7 +325,10 @@ export class LiveReconfiguration {
     const found = differences(membership.current, this.#configured);
     this.#configured = null;
 
-    const facts = (membership.quorum.also ?? []).map(
+    const awaited = (membership.quorum.also ?? []).filter(({ voters }) =>
+      voters.some((id) => id !== config.serverId),
+    );
+    const facts = awaited.map(
       ({ voters }) =>
         `A leader also needs a quorum of the servers ${voters.join(", ")}, ` +
         "which may have acknowledged writes.",
@@ -342,13 +338,11 @@ export class LiveReconfiguration {
     }
     if (facts.length === 0) return;
 
-    const advice =
-      "This is normal after a change of the members. " +
-      "To use only the configuration in the files, at the risk of losing writes that only " +
-      "other servers have, stop this server and run:";
+    // Without other configurations that decide, there is nothing to give up.
+    const advice = awaited.length === 0 ? "" : ` ${adviceWithoutOthers(config)}`;
     logger({
       level: "warn",
-      message: `${facts.join(" ")} ${advice} ${forgetConfigurationsCommand(config.dataDir)}`,
+      message: `${facts.join(" ")} This is normal after a change of the members.${advice}`,
     });
   }
 

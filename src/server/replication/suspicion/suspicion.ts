@@ -31,6 +31,7 @@ import type { StorageHealth } from "../../persistence/storage-health.ts";
 import type { ElectionPort } from "../election/election-port.ts";
 import type { ElectionRole } from "../election/election-role.ts";
 import type { EnsembleMembership } from "../membership/ensemble-membership.ts";
+import type { OwnHistory } from "../own-history.ts";
 import type { PacketLink } from "../packet-link.ts";
 import type { Roles } from "../peer.ts";
 import type { PeerChart } from "../peer-chart.ts";
@@ -50,6 +51,7 @@ export interface SuspicionOptions extends Omit<ChartRunnersOptions, "timers"> {
   readonly counters: ServerCounters;
   readonly logger: Logger;
   readonly identity: { readonly id: string | null };
+  readonly history: Pick<OwnHistory, "ignores" | "zxidInVotes">;
   readonly port: ElectionPort;
   readonly peer: PeerChart;
   readonly roles: Readonly<Roles>;
@@ -201,10 +203,14 @@ export class Suspicion {
    * later gets heartbeats, but its own do not count.
    */
   get #heartbeats(): Observation["heartbeats"] {
-    const { port, membership } = this.#options;
+    const { port, membership, history } = this.#options;
     const heartbeats = [];
     for (const [id, { latest, isSilent }] of port.detectors) {
-      if (latest && !isSilent && membership.has(id)) heartbeats.push({ id, heartbeat: latest });
+      if (!latest || isSilent || !membership.has(id)) continue;
+
+      // Heartbeats can decide an election, so they are ignored like the votes of their sender.
+      const vote = { leader: id, peerEpoch: latest.currentEpoch };
+      if (!history.ignores(vote, latest)) heartbeats.push({ id, heartbeat: latest });
     }
     return heartbeats;
   }
@@ -373,7 +379,7 @@ export class Suspicion {
 
   /** What this server says about itself in its heartbeats. */
   #localStatus(): LocalStatus {
-    const { peer } = this.#options;
+    const { peer, history } = this.#options;
     const isLooking = this.#isLooking;
     return {
       leader: peer.hasTag("hasRole") && !isLooking ? peer.context.leader : null,
@@ -381,7 +387,7 @@ export class Suspicion {
       isEstablished: peer.hasTag("established"),
       disk: this.#disk,
       currentEpoch: peer.context.currentEpoch,
-      zxid: reportedZxid(peer.context),
+      zxid: history.zxidInVotes(reportedZxid(peer.context), peer.context.currentEpoch),
       acceptedEpoch: peer.context.acceptedEpoch,
     };
   }
@@ -420,8 +426,8 @@ export class Suspicion {
       case "threat.report": {
         const { server, epoch } = effect;
         const message =
-          "A server has the history of a later epoch, as if it alone had been restored from a " +
-          "backup. Stop it, or it wins the next election and replaces the data of this ensemble.";
+          `Server ${server} has the history of a later epoch, so it or this ensemble has ` +
+          "been given other files. It cannot join, and its own log says what to do.";
         logger({ level: "error", message, data: { code: "OTHER_HISTORY", server, epoch } });
         return;
       }

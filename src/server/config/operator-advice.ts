@@ -1,0 +1,168 @@
+/**
+ * What a server tells its operator when it refuses to go on with its files. Each message says what
+ * is at stake, and names one command with the real paths of this server. `check-migration` gives
+ * the same advice. `npm run check:operators` types these commands and checks what they cost.
+ */
+import { isWholeEnsemble, type Loss, type Origin } from "../../../spec/ensemble/histories.ts";
+import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
+import type { LogMessage } from "../../common/io/environment.ts";
+import { REPAIR_METADATA, votersIn } from "../persistence/epoch-metadata.ts";
+import type { StorageFailure } from "../persistence/storage-facts.ts";
+import type { ServerConfig } from "./config.ts";
+
+/** Where a server has its settings and its files. */
+export type ServerPaths = Pick<ServerConfig, "file" | "dataDir" | "dataLogDir">;
+
+/** The codes with which a recovery says that snapshots, logs or epoch files are unusable. */
+const DAMAGE_CODES: ReadonlySet<string> = new Set([
+  "ACCEPTED_EPOCH_BEHIND",
+  "BAD_EPOCH_FILE",
+  "BAD_LOG_HEADER",
+  "BAD_TXN",
+  "CORRUPT_RECORD",
+  "EPOCH_BEHIND_LOG",
+  "LOG_GAP",
+  "LOG_LOST",
+  "LOG_TOO_SHORT",
+  "LOG_WITHOUT_SNAPSHOT",
+  "NO_VALID_SNAPSHOT",
+  "SNAPSHOT_LOST",
+  "TREE_DIFFERS",
+  "TRUNC_INTO_SNAPSHOT",
+  "UNFINISHED_REPAIR",
+]);
+
+/** Puts a path in quotes if a shell would otherwise change it. */
+export function shellWord(path: string): string {
+  return /^[\w./:@%+=,-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
+}
+
+/** A command for this server's files, such as `zoetrope rejoin /conf/zoo.cfg`. */
+export function commandFor({ file, dataDir }: ServerPaths, command: string): string {
+  return `zoetrope ${command} ${shellWord(file ?? dataDir)}`;
+}
+
+/** The storage knows its files only as `snap/NAME` and `log/NAME`. This gives them their paths. */
+export function withRealPaths(text: string, { dataDir, dataLogDir }: ServerPaths): string {
+  return text.replace(
+    /(?<![\w/.-])(snap|log)\/(?=\w)/g,
+    (_, area) => `${area === "snap" ? dataDir : dataLogDir}/version-2/`,
+  );
+}
+
+/** Completes a log message of the storage with real paths, and with advice if it needs some. */
+export function forOperator(logMessage: LogMessage, paths: ServerPaths): LogMessage {
+  const { code, cause } = logMessage.data ?? {};
+  const advice =
+    code === "DAMAGED" && cause !== "UNFINISHED_REPAIR"
+      ? " If too few servers are intact, this command shows what can be saved: " +
+        commandFor(paths, "salvage")
+      : "";
+  return { ...logMessage, message: withRealPaths(logMessage.message, paths) + advice };
+}
+
+/** Why the storage has stopped the server, and what to do. */
+export function explainFailure(
+  failure: StorageFailure,
+  config: ServerPaths & Pick<ServerConfig, "standalone">,
+): string {
+  const message = withRealPaths(failure.message, config).replace(/[^.?]$/, "$&.");
+  const advice = failure.advice ?? adviceForDamage(failure, config);
+  return advice === null ? message : `${message} ${advice}`;
+}
+
+function adviceForDamage(
+  { code, wholeUpTo }: StorageFailure,
+  config: ServerPaths & Pick<ServerConfig, "standalone">,
+): string | null {
+  if (!DAMAGE_CODES.has(code)) return null;
+
+  if (!config.standalone) {
+    return (
+      "Check that the other servers have a leader. If they have none, see " +
+      '"A majority is damaged" in docs/guide/troubleshoot.md. ' +
+      "They can give this server their data. Its present files are then renamed, " +
+      "and writes that only these files have are lost. " +
+      `For that, run: ${commandFor(config, "rejoin")}`
+    );
+  }
+
+  if (wholeUpTo === undefined) {
+    return (
+      "This is the only server, so do not empty its directories. " +
+      "Put the missing or damaged snapshot back from a backup."
+    );
+  }
+
+  const last = formatZxid(wholeUpTo);
+  return (
+    `The history is whole up to ${last}. ` +
+    "If a log has only been moved or compressed, put it back. " +
+    `Otherwise continue from ${last}, which loses every later write and keeps a copy of the ` +
+    `damaged files. For that, run: ${commandFor(config, `cut --after ${last}`)}`
+  );
+}
+
+/** Why a learner keeps its history instead of taking its leader's. */
+export function explainLoss(loss: Loss, origin: Origin, paths: ServerPaths): string {
+  const changes = `${changesIn(loss)} up to ${formatZxid(loss.upTo)}`;
+  const finding = loss.isCertain
+    ? `This server has ${changes}, which the leader lacks.`
+    : `This server has ${changes}, and the leader can no longer check whether it has them too.`;
+
+  const cause = {
+    ensemble: "Other servers must have come back with empty, older or foreign files.",
+    standalone: "It has acknowledged them as a standalone server.",
+    restored: "It has been restored, and the ensemble was founded without it.",
+  }[origin];
+
+  return `${finding} ${cause} ${lastCopyAdvice(paths)}`;
+}
+
+function changesIn({ after }: { readonly after: Zxid | null }): string {
+  return after === null ? "changes of nodes" : `changes of nodes after ${formatZxid(after)} and`;
+}
+
+/** For a server whose data may be the only copy, or may not be needed. Only its operator knows. */
+export function lastCopyAdvice(paths: ServerPaths): string {
+  return (
+    "This server may have the last copy, so it keeps its files. If you need its data, follow " +
+    '"This server has writes that the others lack" in docs/guide/troubleshoot.md. ' +
+    "If the other servers have the right data, give up this server's own writes: " +
+    "stop it and run: " +
+    commandFor(paths, "rejoin")
+  );
+}
+
+/**
+ * A server that belonged to an ensemble may lack writes that the others have acknowledged.
+ * @returns why the server must not run standalone, or null if it may
+ */
+export function refusalToRunStandalone(
+  epochMetadata: string | null,
+  paths: ServerPaths,
+): string | null {
+  if (epochMetadata === REPAIR_METADATA) {
+    return (
+      `${paths.dataDir} belongs to an ensemble, and its history is incomplete because a repair ` +
+      "has begun. Put the server.N lines back into the configuration, and start the server again."
+    );
+  }
+
+  const voters = votersIn(epochMetadata);
+  if (isWholeEnsemble(1, voters)) return null;
+
+  return (
+    `${paths.dataDir} belongs to an ensemble of the servers ${voters.join(", ")}. ` +
+    "Alone, this server may lack writes that the others have acknowledged. " +
+    `Put its server.N lines back. ${adviceWithoutOthers(paths)}`
+  );
+}
+
+/** For a server that waits for voters that its configuration does not list any more. */
+export function adviceWithoutOthers(paths: ServerPaths): string {
+  return (
+    "Only if those servers will never run again, continue without them and without the writes " +
+    `that only they have. Stop this server and run: ${commandFor(paths, "force-new-ensemble")}`
+  );
+}
