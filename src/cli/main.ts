@@ -71,6 +71,14 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
     "bring an ensemble back from its best copy",
     async () => (await dataCommands()).salvageCommand,
   ],
+  rejoin: [
+    "let a member give up its data, and take that of the others",
+    async () => (await dataCommands()).rejoinCommand,
+  ],
+  "force-new-ensemble": [
+    "continue with new voters, without a quorum of the earlier ones",
+    async () => (await dataCommands()).forceNewEnsembleCommand,
+  ],
   container: [
     "prepare a server from the variables of a container",
     async () => (await import("./container/command.ts")).containerCommand,

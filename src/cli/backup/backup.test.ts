@@ -158,7 +158,8 @@ describe("a restored server", () => {
     const again = await restored(disk, makeZxid(4, 2));
     expect(again.last("RECOVERED")).toMatchObject({
       lastZxid: makeZxid(1004, 0),
-      currentEpoch: 1004,
+      // It votes as a server that has never had a leader.
+      currentEpoch: 0,
       acceptedEpoch: 1004,
     });
     expect(again.database.tree.childNames(again.database.tree.root).sort()).toEqual([

@@ -5,12 +5,12 @@
  * disagree.
  */
 
+import { decidedId } from "../../../spec/ensemble/identity.ts";
 import type { RecoveryEvent } from "../../../spec/storage/recovery-setup.ts";
 import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { DiskEffect } from "../../common/io/disk-io.ts";
 import type { LogMessage } from "../../common/io/environment.ts";
 import { timeOfEntry } from "../../common/protocol/txn.ts";
-import { CommitMark } from "../../server/persistence/commit-mark.ts";
 import { logsFrom } from "../../server/persistence/file-names.ts";
 import type { LogEnd } from "../../server/persistence/log/log-cursor.ts";
 import { RecordScanner } from "../../server/persistence/log/log-format.ts";
@@ -22,7 +22,7 @@ import type {
 } from "../../server/persistence/storage-facts.ts";
 import { Database } from "../../server/tree/database.ts";
 import type { DataDirectory } from "./data-directory.ts";
-import { read, runJob } from "./disk-calls.ts";
+import { read } from "./disk-calls.ts";
 
 /** Complete txns after the damage, which a replay does not reach. */
 interface UnreachableTxns {
@@ -42,6 +42,10 @@ export interface Verdict {
   readonly reach: Zxid;
   /** What the server would log on the way, such as snapshots that it skips. */
   readonly warnings: readonly LogMessage[];
+  /** The tree at `reach`. */
+  readonly database: Database;
+  /** The id of the ensemble, from the snapshot or its own file. */
+  readonly ensembleId: string | null;
 }
 
 /** Runs a server's recovery on the directory, without changing any file. */
@@ -49,6 +53,7 @@ export async function verdictOn({ disk }: DataDirectory, config: StorageConfig):
   const database = new Database({ extendedTypes: true, digest: config.digestEnabled });
   const warnings: LogMessage[] = [];
   let hasSnapshot = false;
+  let storage: Storage;
 
   // The first fact that the storage reports is the outcome of its recovery.
   const fact = await new Promise<StorageFact>((resolve) => {
@@ -77,7 +82,7 @@ export async function verdictOn({ disk }: DataDirectory, config: StorageConfig):
       }
     };
 
-    const storage: Storage = new Storage({
+    storage = new Storage({
       database,
       config: { ...config, appliesOnlyCommitted: false },
       environment: { monotonicMs: () => 0, wallMs: () => 0, random: () => 0 },
@@ -98,6 +103,8 @@ export async function verdictOn({ disk }: DataDirectory, config: StorageConfig):
     failure,
     reach: failure === null || hasSnapshot ? database.lastProcessedZxid : NO_ZXID,
     warnings,
+    database,
+    ensembleId: decidedId(storage!.epochs.identity),
   };
 }
 
@@ -125,7 +132,7 @@ export async function txnsAfter(
 
 /** The newest txn that any file mentions, whether a replay can reach it or not. */
 export async function lastKnownIn(directory: DataDirectory, reach: Zxid): Promise<Zxid> {
-  const committed = await runJob(new CommitMark(directory.disk).load());
+  const committed = (await directory.commitMark()).zxid;
   const unreachable = await txnsAfter(directory, reach);
   return Math.max(committed, unreachable?.last ?? NO_ZXID, await directory.lastZxid()) as Zxid;
 }

@@ -6,7 +6,8 @@
  * The commands for backups and damaged directories use it to list the files, to read the logged
  * txns, and to rebuild the tree as it was after any txn.
  */
-import { epochOf, formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import { decidedId } from "../../../spec/ensemble/identity.ts";
+import { type Epoch, epochOf, formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { DiskArea } from "../../common/io/disk-io.ts";
 import type { LogMessage } from "../../common/io/environment.ts";
 import { JuteError } from "../../common/protocol/jute/jute-reader.ts";
@@ -14,6 +15,7 @@ import { OpCode } from "../../common/protocol/opcodes.ts";
 import { decodeTxn, type TxnBody, timeOfEntry } from "../../common/protocol/txn.ts";
 import { CommitMark } from "../../server/persistence/commit-mark.ts";
 import type { DiskClient } from "../../server/persistence/disk-client.ts";
+import { EpochFiles, filesOf } from "../../server/persistence/epoch-files.ts";
 import {
   type LogFile,
   logsFrom,
@@ -22,6 +24,7 @@ import {
   type StoredFile,
   snapshotsOf,
 } from "../../server/persistence/file-names.ts";
+import { IDENTITY_FILE } from "../../server/persistence/identity-file.ts";
 import { LogCursor, type LogEnd } from "../../server/persistence/log/log-cursor.ts";
 import { follows } from "../../server/persistence/log/log-format.ts";
 import { LogReplay, leapsOver } from "../../server/persistence/log/log-replay.ts";
@@ -61,6 +64,16 @@ export interface TreeAt {
   readonly mayLackEphemerals: boolean;
   /** Messages for the operator: snapshots that could not be used, digests that differ. */
   readonly remarks: readonly LogMessage[];
+}
+
+/** A server's place in its ensemble, as its files tell. */
+export interface Standing {
+  /** null if the file is missing or damaged. */
+  readonly currentEpoch: Epoch | null;
+  readonly epochMetadata: string | null;
+  /** 0 if no file tells. */
+  readonly acceptedEpoch: Epoch;
+  readonly ensembleId: string | null;
 }
 
 /** The snapshots and logs of one server or backup. */
@@ -216,7 +229,7 @@ export class DataDirectory {
       throw new Refusal(`${file.name} is not a usable snapshot: ${verdict.reason}.`);
     }
 
-    database.lastProcessedZxid = file.zxid;
+    database.loadedAt(file.zxid);
     return { database, showsUpTo: verdict.digest?.zxid ?? newestChange(database.tree) };
   }
 
@@ -257,7 +270,7 @@ export class DataDirectory {
         continue;
       }
 
-      database.lastProcessedZxid = file.zxid;
+      database.loadedAt(file.zxid);
       const unusable = earlier.filter((other) => other.zxid > file.zxid);
       const replayRemarks: LogMessage[] = [];
       await this.#replay(database, verdict, limit, unusable, (logMessage) =>
@@ -296,6 +309,37 @@ export class DataDirectory {
       `The tree at ${formatZxid(limit)} requires a complete earlier snapshot, ` +
         `and ${available}.${reasons}`,
     );
+  }
+
+  /**
+   * The last txn that the server of these files knew to be committed, or NO_ZXID. `mustReach` is
+   * that txn too, unless the files are a copy that may have been made earlier.
+   */
+  async commitMark(): Promise<{ readonly zxid: Zxid; readonly mustReach: Zxid }> {
+    const mark = new CommitMark(this.disk);
+    const files = { logFiles: await this.list("log"), snapFiles: await this.list("snap") };
+    const mustReach = await runJob(mark.load(files));
+    return { zxid: mark.zxid, mustReach };
+  }
+
+  /**
+   * What the epoch files and the file with the id of the ensemble say, as far as they are whole.
+   */
+  async standing(): Promise<Standing> {
+    const names = new Set((await this.list("snap")).map(({ name }) => name));
+    const files = new EpochFiles(this.disk);
+    const read = (name: string) => runJob(files.read(name, { exists: names.has(name) }));
+
+    const { epoch: currentEpoch, epochMetadata } = await read("currentEpoch");
+    const promises = await Promise.all(filesOf("acceptedEpoch").map(read));
+    if (names.has(IDENTITY_FILE)) await runJob(files.readIdentity());
+
+    return {
+      currentEpoch,
+      epochMetadata,
+      acceptedEpoch: Math.max(0, ...promises.map(({ epoch }) => epoch ?? 0)) as Epoch,
+      ensembleId: decidedId(files.identity),
+    };
   }
 
   /** All files in the folder of the snapshots or of the logs. */
@@ -403,7 +447,7 @@ export class DataDirectory {
 
     // A torn end of the log is left unchanged, since this directory may belong to a server.
     const options = { disk: this.disk, database, logs, limit, unusable, digest, logger };
-    const mark = await runJob(new CommitMark(options.disk).load());
+    const mark = (await this.commitMark()).mustReach;
     await runJob(new LogReplay({ ...options, mark, committed: null, replayed: () => {} }).run());
   }
 }

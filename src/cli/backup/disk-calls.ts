@@ -13,11 +13,9 @@ import { DiskRefusal, Refusal } from "./refusal.ts";
 export function runJob<T>(job: Job<T>): Promise<T> {
   return new Promise((resolve, reject) =>
     run(job, resolve, (error) => {
-      const { message, advice = "" } = error.failure;
+      const { failure } = error;
       reject(
-        error instanceof DamageError
-          ? new Refusal(`${message} ${advice}`.trim())
-          : new DiskRefusal(error.failure),
+        error instanceof DamageError ? new Refusal(failure.message) : new DiskRefusal(failure),
       );
     }),
   );

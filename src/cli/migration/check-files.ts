@@ -10,12 +10,17 @@ import { dirname } from "node:path";
 import { formatZxid } from "../../../spec/vocabulary.ts";
 import { jvmFlagsFor } from "../../host/config/jvm-flags.ts";
 import { loadConfig, readText, startFailure } from "../../host/config/load-config.ts";
-import { checkLogDirectory } from "../../host/disk/directory-marks.ts";
+import { checkDirectories } from "../../host/disk/directory-marks.ts";
 import { diskDirs } from "../../host/disk/disk.ts";
 import { reason } from "../../host/start-error.ts";
 import { hostMismatch } from "../../host/tls/host-names.ts";
 import { LiveContext } from "../../host/tls/live-context.ts";
 import { ConfigError, type ServerConfig } from "../../server/config/config.ts";
+import {
+  explainFailure,
+  refusalToRunStandalone,
+  withRealPaths,
+} from "../../server/config/operator-advice.ts";
 import { storageConfig } from "../../server/config/storage-config.ts";
 import { openDirectory } from "../backup/commands/places.ts";
 import { verdictWhileRunning } from "../backup/commands/running-server.ts";
@@ -209,7 +214,10 @@ async function readData(config: ServerConfig, found: FilesCheck): Promise<void> 
     return;
   }
 
-  checkLogDirectory(dirs, "Is its volume mounted?");
+  if (checkDirectories(dirs, { member: config.standalone ? null : config }) === "log lost") {
+    throw new Refusal(`${dirs.log} has lost its log. Is its volume mounted?`);
+  }
+
   const hasLog = has(dirs.log, "log.");
   if (!hasLog) {
     found.differs.push(
@@ -229,8 +237,13 @@ async function readData(config: ServerConfig, found: FilesCheck): Promise<void> 
     storageConfig(config),
   );
 
-  found.differs.push(...warnings.map(({ message }) => message));
-  if (failure !== null) throw new Refusal(`${failure.message} ${failure.advice ?? ""}`.trim());
+  found.differs.push(...warnings.map(({ message }) => withRealPaths(message, config)));
+  if (failure !== null) throw new Refusal(explainFailure(failure, config));
+
+  const { epochMetadata } = await open.directory.standing();
+  const refusal = config.standalone ? refusalToRunStandalone(epochMetadata, config) : null;
+  if (refusal !== null) throw new Refusal(refusal);
+
   if (hasLog) {
     found.works.push(
       `The data in ${config.dataDir} is complete, up to transaction ${formatZxid(reach)}.`,

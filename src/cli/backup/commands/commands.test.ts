@@ -127,9 +127,9 @@ test("cut reports that no snapshot can be loaded", async () => {
   }
   expect(await run("cut", "@server")).toMatch(
     new RegExp(
-      String.raw`^snap/snapshot\.f .*BAD_LENGTH.*\n` +
-        String.raw`snap/snapshot\.0 .*BAD_LENGTH.*\n` +
-        String.raw`No snapshot can be loaded .*restore a backup\.\nexit code 1$`,
+      String.raw`^@server/version-2/snapshot\.f .*BAD_LENGTH.*\n` +
+        String.raw`@server/version-2/snapshot\.0 .*BAD_LENGTH.*\n` +
+        String.raw`No snapshot can be loaded .*from a backup\.\nexit code 1$`,
     ),
   );
 });
@@ -141,7 +141,8 @@ test("cut reports the txns after the damage and keeps a copy of them", async () 
   writeFileSync(log, bytes);
   expect(await run("cut", "@server")).toMatch(
     new RegExp(
-      String.raw`^log/log\.10 is damaged at offset \d+.* The history is complete up to 0x11\. ` +
+      String.raw`^@server/version-2/log\.10 is damaged at offset \d+.* ` +
+        String.raw`The history is complete up to 0x11\. ` +
         String.raw`After that point there are 6 complete txns, 0x13 to 0x18, .*\n` +
         String.raw`.*cut --after 0x11 @server\nexit code 1$`,
     ),
@@ -186,7 +187,7 @@ test("cut refuses a member of an ensemble", async () => {
     writeFileSync(join(directory, "server", name), "1");
   }
   expect(await run("cut", "--after", "0x11", "@server")).toMatch(
-    /zoetrope salvage --help`.\nexit code 1$/,
+    /run: zoetrope rejoin @server\nexit code 1$/,
   );
 });
 

@@ -1,6 +1,6 @@
 /**
  * The commands for data directories, as `src/cli/main.ts` runs them: `zoetrope backup`, `restore`,
- * `inspect`, `compare`, `cut`, `purge` and `salvage`.
+ * `inspect`, `compare`, `cut`, `purge`, `salvage`, `rejoin` and `force-new-ensemble`.
  */
 
 import { ZooKeeperError } from "../../../client/errors.ts";
@@ -13,8 +13,10 @@ import { Refusal } from "../refusal.ts";
 import { backup, backupCommandLine } from "./backup.ts";
 import { compare, compareCommandLine } from "./compare.ts";
 import { cut, cutCommandLine } from "./cut.ts";
+import { forceNewEnsemble, forceNewEnsembleCommandLine } from "./force-new-ensemble.ts";
 import { inspect, inspectCommandLine } from "./inspect.ts";
 import { purge, purgeCommandLine } from "./purge.ts";
+import { rejoin, rejoinCommandLine } from "./rejoin.ts";
 import { restore, restoreCommandLine } from "./restore.ts";
 import { salvage, salvageCommandLine } from "./salvage.ts";
 
@@ -24,6 +26,10 @@ export const inspectCommand = withErrorMessages(runnable(inspectCommandLine, ins
 export const cutCommand = withErrorMessages(runnable(cutCommandLine, cut));
 export const purgeCommand = withErrorMessages(runnable(purgeCommandLine, purge));
 export const salvageCommand = withErrorMessages(runnable(salvageCommandLine, salvage));
+export const rejoinCommand = withErrorMessages(runnable(rejoinCommandLine, rejoin));
+export const forceNewEnsembleCommand = withErrorMessages(
+  runnable(forceNewEnsembleCommandLine, forceNewEnsemble),
+);
 
 /** Like diff, the command exits with 1 if there are differences, and with 2 if it fails. */
 export const compareCommand = withErrorMessages(runnable(compareCommandLine, compare), 2);

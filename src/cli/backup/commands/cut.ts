@@ -2,19 +2,28 @@
  * `zoetrope cut DIRECTORY`: shows where a server's logs are damaged. With `--after`, it removes the
  * damaged end of a standalone server's history and keeps a copy of it.
  */
-import { statSync } from "node:fs";
-import { dirname, join } from "node:path";
 import { formatZxid, NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
-import { lockDirectories } from "../../../host/disk/directory-lock.ts";
-import { firstZxidAfter } from "../../../server/persistence/new-history.ts";
+import {
+  commandFor,
+  type ServerPaths,
+  withRealPaths,
+} from "../../../server/config/operator-advice.ts";
 import type { StorageConfig } from "../../../server/persistence/storage-facts.ts";
 import { commandLine, type OptionsOf } from "../../command-line.ts";
+import { cutHistory } from "../cut.ts";
 import { txnsAfter, type Verdict } from "../damage.ts";
 import type { DataDirectory } from "../data-directory.ts";
 import { Refusal } from "../refusal.ts";
-import { setAsideAfter } from "../set-aside.ts";
-import { asideDirs, beginHistoryIn, historyOf, openDirectory, settingsOf } from "./places.ts";
-import { refuseOpenLog, verdictWhileRunning } from "./running-server.ts";
+import {
+  asideDirs,
+  environment,
+  historyOf,
+  keepingOwner,
+  openDirectory,
+  pathsOf,
+  settingsOf,
+} from "./places.ts";
+import { lockStoppedServers, verdictWhileRunning } from "./running-server.ts";
 
 export const cutCommandLine = commandLine(
   "zoetrope cut",
@@ -42,49 +51,35 @@ export async function cut(
   await using open = openDirectory(dirs);
   const { directory } = open;
   const config = settingsOf(where, dirs);
-  if (options.after === undefined) return await showDamage(directory, config, where);
+  const paths = pathsOf(where, dirs);
+  if (options.after === undefined) return await showDamage(directory, config, paths);
 
   if (!/^0x[0-9a-f]+$/i.test(options.after)) {
     throw new Refusal(`--after is a zxid, such as 0x500000012, not ${options.after}.`);
   }
   const after = Number(options.after) as Zxid;
 
-  // With a new epoch, a member would win the next election and replace the complete history of the
-  // others.
   if (config.epochFiles) {
     throw new Refusal(
       `${where} belongs to a member of an ensemble ` +
-        "(for a standalone server, give its zoo.cfg). " +
-        "If the others have a leader, move its version-2 directories aside and start it. " +
-        "Otherwise see `zoetrope salvage --help`.",
+        "(for a standalone server, give its zoo.cfg). A member gets what it lacks from the other " +
+        `servers. If it does not start, run: ${commandFor(paths, "rejoin")}`,
     );
   }
 
-  const release = await lockDirectories([dirs.data, dirname(dirs.log)], {
-    purpose: "cut",
-    warn: () => {},
-  });
+  const release = await lockStoppedServers([dirs], "cut");
   try {
-    refuseOpenLog(dirs);
-
-    // Nothing is removed unless the tree at this txn can be loaded.
-    const { zxid, database, snapshot } = await directory.treeAt(after);
-    if (zxid !== after) {
-      throw new Refusal(
-        `There is no txn ${formatZxid(after)} here; the one before it is ${formatZxid(zxid)}.`,
-      );
-    }
-
-    // Clients may have seen the removed txns, so the new history must not reuse their zxids.
-    const firstZxid = firstZxidAfter(await directory.lastZxid());
     const aside = asideDirs(dirs.data, after);
     await using kept = openDirectory(aside);
-    const files = await setAsideAfter(directory, after, kept.directory);
-    await beginHistoryIn(dirs, directory, database, firstZxid, statSync(join(dirs.snap, snapshot)));
 
+    const { firstZxid, files } = await keepingOwner(dirs, () =>
+      cutHistory({ directory, after, aside: kept.directory, environment }),
+    );
+    const copies =
+      files.length === 0 ? "" : ` ${files.join(", ")}: kept as they were in ${aside.data}.`;
     process.stdout.write(
-      `The tree of ${formatZxid(after)} continues as ${formatZxid(firstZxid)}, without sessions. ` +
-        `${files.join(", ")}: kept as they were in ${aside.data}.\n`,
+      `The tree of ${formatZxid(after)} continues as ${formatZxid(firstZxid)}, without sessions.` +
+        `${copies}\n`,
     );
     return 0;
   } finally {
@@ -96,12 +91,12 @@ export async function cut(
 async function showDamage(
   directory: DataDirectory,
   config: StorageConfig,
-  where: string,
+  paths: ServerPaths,
 ): Promise<number> {
   const verdict = await verdictWhileRunning(directory, config);
   if (verdict.grows) {
     process.stdout.write(
-      `A server is writing to ${where}: the end of its log is not complete yet. ` +
+      `A server is writing to ${paths.dataDir}: the end of its log is not complete yet. ` +
         "Stop the server to check the whole history.\n",
     );
     return 0;
@@ -109,7 +104,8 @@ async function showDamage(
 
   if (verdict.failure !== null) {
     const isEnsembleMember = config.epochFiles;
-    process.stdout.write(await damageText(directory, verdict, { where, isEnsembleMember }));
+    const text = await damageText(directory, verdict, { paths, isEnsembleMember });
+    process.stdout.write(withRealPaths(text, paths));
     return 1;
   }
 
@@ -127,15 +123,15 @@ async function showDamage(
 async function damageText(
   directory: DataDirectory,
   { reach, failure, warnings }: Verdict,
-  { where, isEnsembleMember }: { where: string; isEnsembleMember: boolean },
+  { paths, isEnsembleMember }: { paths: ServerPaths; isEnsembleMember: boolean },
 ): Promise<string> {
   const skipped = warnings.filter(({ data }) => data?.["code"] === "SNAPSHOT_SKIPPED");
   const damage = [...skipped, failure!].map(({ message }) => message).join("\n");
   if (reach === NO_ZXID) {
-    return (
-      `${damage} Without a snapshot, the logs are of no use: ` +
-      "empty this directory if other servers have the data, otherwise restore a backup.\n"
-    );
+    const remedy = isEnsembleMember
+      ? "This server repairs itself if a quorum of the others is intact."
+      : "Put the snapshot back from a backup.";
+    return `${damage} Without a snapshot, the logs are of no use. ${remedy}\n`;
   }
 
   const unreachable = await txnsAfter(directory, reach);
@@ -150,6 +146,6 @@ async function damageText(
   const advice = isEnsembleMember
     ? "This server repairs itself if a quorum of the others is intact. " +
       "If not, stop all servers, and give all their directories to: zoetrope salvage"
-    : `To continue without the rest: zoetrope cut --after ${formatZxid(reach)} ${where}`;
+    : `To continue without the rest: ${commandFor(paths, `cut --after ${formatZxid(reach)}`)}`;
   return `${damage} The history is complete up to ${formatZxid(reach)}. ${lost}\n${advice}\n`;
 }

@@ -3,32 +3,32 @@
  * backup, its `version-2` folder, or a single log or snapshot. All commands in this folder accept
  * these forms.
  */
-import { chmodSync, existsSync, mkdirSync, readdirSync, type Stats, statSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
+import { formatZxid, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
 import type { Environment } from "../../../common/io/environment.ts";
 import { loadConfig } from "../../../host/config/load-config.ts";
 import { checkLogDirectory, hasLostLog } from "../../../host/disk/directory-marks.ts";
 import { type DiskDirs, diskDirs, NodeDisk, OWNER_ONLY } from "../../../host/disk/disk.ts";
-import { copyPermissions } from "../../../host/disk/files.ts";
+import { copyPermissions, readIfThere } from "../../../host/disk/files.ts";
+import type { ServerPaths } from "../../../server/config/operator-advice.ts";
 import { storageConfig } from "../../../server/config/storage-config.ts";
 import { DiskClient } from "../../../server/persistence/disk-client.ts";
-import { filesOf } from "../../../server/persistence/epoch-files.ts";
-import { snapshotName } from "../../../server/persistence/file-names.ts";
-import { beginHistory } from "../../../server/persistence/new-history.ts";
+import { originIn } from "../../../server/persistence/epoch-metadata.ts";
 import {
   DEFAULT_STORAGE_CONFIG,
   type StorageConfig,
 } from "../../../server/persistence/storage-facts.ts";
-import type { Database } from "../../../server/tree/database.ts";
 import { DataDirectory } from "../data-directory.ts";
-import { runJob } from "../disk-calls.ts";
 import { Refusal } from "../refusal.ts";
 
 const LOG_OR_SNAPSHOT_NAME = /^(log|snapshot)\.[0-9a-f]+(\.gz|\.snappy)?$/i;
 
 /** The permission bits of a file's group and of all other users. */
 const GROUP_AND_OTHERS = 0o077;
+
+/** The permission bits without those for execution. */
+const READ_AND_WRITE_BITS = 0o666;
 
 /** The real clock and randomness, for the parts of the server's code that the commands run. */
 export const environment: Environment = {
@@ -101,29 +101,48 @@ export function historyOf(given: string, { mayLackLog = false } = {}): Place {
  */
 export function settingsOf(given: string, { snap }: DiskDirs): StorageConfig {
   if (statSync(given).isFile()) return storageConfig(loadConfig(given).config);
-  return {
-    ...DEFAULT_STORAGE_CONFIG,
-    epochFiles: existsSync(join(snap, "currentEpoch")) && existsSync(join(snap, "..", "myid")),
-  };
+
+  // A standalone server has epoch files only if their metadata says why.
+  const [epoch, epochMetadata = null] = readIfThere(join(snap, "currentEpoch"))?.split("\n") ?? [];
+  const isMember =
+    epoch !== undefined &&
+    originIn(epochMetadata) === "ensemble" &&
+    existsSync(join(snap, "..", "myid"));
+  return { ...DEFAULT_STORAGE_CONFIG, epochFiles: isMember };
+}
+
+/** The voters in a zoo.cfg; none for a standalone server, and null if `given` is a directory. */
+export function votersOfConfig(given: string): readonly ServerId[] | null {
+  if (!statSync(given).isFile()) return null;
+
+  const { standalone, servers } = loadConfig(given).config;
+  return standalone ? [] : servers.filter(({ kind }) => kind === "participant").map(({ id }) => id);
+}
+
+/** The paths for a message about these files, with the argument that has named them. */
+export function pathsOf(given: string, { snap, log }: DiskDirs): ServerPaths {
+  return { file: given, dataDir: dirname(snap), dataLogDir: dirname(log) };
 }
 
 /**
- * Begins a new history in a server's own directory: a snapshot of `database` at `zxid`, and the
- * epoch files. The server may run as another user, so the new files get the owner and permissions
- * of `template`, which describes one of its files.
+ * Runs a change of a server's own directory. The server may run as another user, so the files that
+ * the change writes get the owner and permissions of an earlier one, or else those of the folder.
  */
-export async function beginHistoryIn(
-  dirs: DiskDirs,
-  { disk }: DataDirectory,
-  database: Database,
-  zxid: Zxid,
-  template: Stats,
-): Promise<void> {
-  await runJob(beginHistory({ disk, database, zxid, environment }));
+export async function keepingOwner<T>(dirs: DiskDirs, change: () => Promise<T>): Promise<T> {
+  const names = () =>
+    readdirSync(dirs.snap).filter((name) => /^(snapshot\.|currentEpoch|acceptedEpoch)/.test(name));
 
-  for (const name of [snapshotName(zxid), ...filesOf("acceptedEpoch"), "currentEpoch"]) {
-    await copyPermissions(template, join(dirs.snap, name));
+  const before = names();
+  const [existing = "."] = before;
+  const template = statSync(join(dirs.snap, existing));
+  template.mode &= READ_AND_WRITE_BITS;
+
+  const result = await change();
+  for (const name of names()) {
+    const isOldSnapshot = name.startsWith("snapshot.") && before.includes(name);
+    if (!isOldSnapshot) await copyPermissions(template, join(dirs.snap, name));
   }
+  return result;
 }
 
 /** Directory for the copy of everything that was removed after this txn. */

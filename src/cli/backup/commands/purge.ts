@@ -5,14 +5,16 @@
 
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
+import type { Logger } from "../../../common/io/environment.ts";
 import { readText } from "../../../host/config/load-config.ts";
 import { diskDirs } from "../../../host/disk/disk.ts";
+import { withRealPaths } from "../../../server/config/operator-advice.ts";
 import { parseProperties } from "../../../server/config/properties.ts";
 import { removeOldFiles } from "../../../server/persistence/purge.ts";
 import { commandLine, integer, type OptionsOf } from "../../command-line.ts";
 import { runJob } from "../disk-calls.ts";
 import { Refusal } from "../refusal.ts";
-import { openDirectory } from "./places.ts";
+import { openDirectory, pathsOf } from "./places.ts";
 
 export const purgeCommandLine = commandLine(
   "zoetrope purge",
@@ -46,10 +48,11 @@ export async function purge(
   }
 
   await using open = openDirectory(dirs);
-  await runJob(
-    removeOldFiles(open.directory.disk, count, ({ data }) =>
-      process.stdout.write(`Removing ${data?.["files"]}\n`),
-    ),
-  );
+  const printFiles: Logger = ({ data }) => {
+    for (const file of String(data?.["files"]).split(",")) {
+      process.stdout.write(`Removing ${withRealPaths(file, pathsOf(config, dirs))}\n`);
+    }
+  };
+  await runJob(removeOldFiles(open.directory.disk, count, printFiles));
   return 0;
 }

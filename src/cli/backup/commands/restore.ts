@@ -27,7 +27,8 @@ export const restoreCommandLine = commandLine(
   .option(
     "--to <directory>",
     "create a data directory for a new ensemble; do this for each of its servers, " +
-      "then start them. All sessions end, and their ephemeral nodes are removed",
+      "then start them. (A single member needs no restore: it gets the data of the others.) " +
+      "All sessions end, and their ephemeral nodes are removed",
   )
   .option(
     "--into <host:port,…>",
@@ -80,6 +81,10 @@ export async function restore(backup: string, options: Options): Promise<number>
     const firstZxid = firstZxidAfter(await source.directory.lastZxid(), options.epoch);
     await restoreToDirectory(to, firstZxid, database, only, backup);
 
+    printLine(
+      "An ensemble continues from this tree only if you restore all its servers before you start " +
+        "one. A restored server that finds the others running takes their data instead.",
+    );
     if (options.epoch === undefined) {
       printLine(
         "If servers have already run on an earlier restore of this backup, " +

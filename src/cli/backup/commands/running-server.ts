@@ -1,7 +1,8 @@
 /** Precautions for commands whose data directory may belong to a server that is still running. */
 import { readdirSync, readlinkSync, realpathSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { lockDirectories } from "../../../host/disk/directory-lock.ts";
 import type { DiskDirs } from "../../../host/disk/disk.ts";
 import type { StorageConfig } from "../../../server/persistence/storage-facts.ts";
 import { type Verdict, verdictOn } from "../damage.ts";
@@ -30,13 +31,34 @@ export async function verdictWhileRunning(
 }
 
 /**
+ * Makes sure that the servers of these directories are stopped, and keeps them from starting.
+ * @returns the function that lets them start again
+ * @throws Refusal or StartError if one of them runs
+ */
+export async function lockStoppedServers(
+  servers: readonly DiskDirs[],
+  purpose: string,
+): Promise<() => void> {
+  const directories = servers.flatMap(({ snap, log }) => [dirname(snap), dirname(log)]);
+  const release = await lockDirectories(directories, { purpose, warn: () => {} });
+
+  try {
+    for (const dirs of servers) refuseOpenLog(dirs);
+    return release;
+  } catch (error) {
+    release();
+    throw error;
+  }
+}
+
+/**
  * Makes sure that no other process has one of the logs open. Apache ZooKeeper does not lock its
  * directory, but Linux shows its open files in /proc, if it runs on this machine and this user may
  * see them.
  *
  * @throws Refusal if a log is open
  */
-export function refuseOpenLog({ log }: DiskDirs): void {
+function refuseOpenLog({ log }: DiskDirs): void {
   const prefix = join(realpathSync(log), "log.");
   const otherPids = listOrEmpty(() => readdirSync("/proc")).filter(
     (name) => Number(name) > 0 && Number(name) !== process.pid,

@@ -5,25 +5,29 @@
  */
 
 import { mkdirSync, readdirSync, realpathSync, statSync } from "node:fs";
-import { basename, dirname, join, resolve } from "node:path";
-import { UNFINISHED_REPAIR } from "../../../../spec/storage/recovery-setup.ts";
-import { formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
+import { basename, join, resolve } from "node:path";
+import { isWholeEnsemble } from "../../../../spec/ensemble/histories.ts";
+import { formatZxid } from "../../../../spec/vocabulary.ts";
 import { loadConfig } from "../../../host/config/load-config.ts";
-import { lockDirectories } from "../../../host/disk/directory-lock.ts";
 import { hasLostLog, removeMarks } from "../../../host/disk/directory-marks.ts";
 import type { DiskDirs } from "../../../host/disk/disk.ts";
 import { copyPermissions } from "../../../host/disk/files.ts";
-import { IDENTITY_FILE } from "../../../server/persistence/identity-file.ts";
-import { remove } from "../../../server/persistence/job.ts";
-import { firstZxidAfter } from "../../../server/persistence/new-history.ts";
-import { asidePrefix, placed, setAside } from "../../../server/persistence/set-aside.ts";
-import type { Database } from "../../../server/tree/database.ts";
+import { commandFor, withRealPaths } from "../../../server/config/operator-advice.ts";
+import { asidePrefix } from "../../../server/persistence/set-aside.ts";
 import { commandLine, integer, type OptionsOf } from "../../command-line.ts";
-import { lastKnownIn, type Verdict, verdictOn } from "../damage.ts";
-import { runJob } from "../disk-calls.ts";
 import { Refusal } from "../refusal.ts";
-import { beginHistoryIn, historyOf, openDirectory, settingsOf } from "./places.ts";
-import { refuseOpenLog } from "./running-server.ts";
+import { type Copy, examine, planSalvage, replaceHistory, type SalvagePlan } from "../salvage.ts";
+import {
+  environment,
+  historyOf,
+  keepingOwner,
+  type OpenDirectory,
+  openDirectory,
+  pathsOf,
+  settingsOf,
+  votersOfConfig,
+} from "./places.ts";
+import { lockStoppedServers } from "./running-server.ts";
 
 export const salvageCommandLine = commandLine(
   "zoetrope salvage",
@@ -31,30 +35,28 @@ export const salvageCommandLine = commandLine(
   and give the data directory or zoo.cfg of each. It shows which copy reaches furthest, and what is
   lost with it.
 
-  One run must see all directories: copy them to one machine, and back afterwards. For a server that
-  has lost its volume, give an empty directory.
+  One run must see all directories: copy them to one machine, and back afterwards. A server with a
+  dataLogDir needs a zoo.cfg there that names its two copied directories. For a server that has lost
+  its volume, give an empty directory.
 
   As after a restore, all sessions end and a new epoch begins. No data is deleted.`,
 )
   .argument("<directories...>")
   .option("--from <directory>", "use this one's copy, even if another has a later txn")
-  .option("--servers <number>", "how many servers the ensemble has; needed for --apply", integer(1))
+  .option(
+    "--servers <number>",
+    "the size of the ensemble; --apply needs it, so that no server is forgotten",
+    integer(1),
+  )
   .option(
     "--apply",
     "write that copy into all directories, and rename their snapshots and logs to damaged-TIME-…",
   );
 
-/** One server's copy of the history, with the result of a trial recovery. */
-interface Copy extends Verdict {
-  /** The argument that named the server. */
-  readonly where: string;
+/** A server's copy, and where it lies. */
+interface PlacedCopy extends Copy {
   readonly dirs: DiskDirs;
-  /** The newest txn that the server's files mention, even if it lies behind damage. */
-  readonly lastKnown: Zxid;
 }
-
-/** The permission bits without those for execution. */
-const READ_AND_WRITE_BITS = 0o666;
 
 /** Prints what a salvage would keep and lose, and does it with `--apply`. Returns the exit code. */
 export async function salvage(
@@ -80,45 +82,39 @@ export async function salvage(
     throw new Refusal("A directory is given twice.");
   }
 
-  const locked = apply ? places.flatMap(({ dirs }) => [dirname(dirs.snap), dirname(dirs.log)]) : [];
-  const release = await lockDirectories(locked, { purpose: "salvage", warn: () => {} });
+  const stopped = apply ? places.map(({ dirs }) => dirs) : [];
+  const release = await lockStoppedServers(stopped, "salvage");
+  const opened: OpenDirectory[] = [];
   try {
-    if (apply) {
-      for (const { dirs } of places) refuseOpenLog(dirs);
+    const copies: PlacedCopy[] = [];
+    for (const { where, dirs } of places) {
+      const open = openDirectory(dirs);
+      opened.push(open);
+      copies.push({ ...(await examine(where, open.directory, settingsOf(where, dirs))), dirs });
+      printCopy(copies.at(-1)!);
     }
 
-    const copies: Copy[] = [];
-    for (const { where, dirs } of places) copies.push(await examine(where, dirs));
-
-    const best = chooseBestCopy(copies, from);
-    await using source = openDirectory(best.dirs);
-    const { database } = await source.directory.treeAt(best.reach);
-    printLine(
-      `The ensemble continues from ${best.where}, ` +
-        `with ${database.nodeCount} nodes as of ${formatZxid(best.reach)}.`,
+    const plan = await planSalvage(
+      copies,
+      from === undefined ? undefined : copyNamed(from, copies),
     );
-    printLosses(copies, best, database);
+    const shortage = shortageOf(plan.best, copies.length);
+    if (shortage !== null && apply) throw refusalOfPart(plan.best, shortage);
+    printPlan(plan, copies);
 
-    if (!apply) {
+    if (apply) {
+      await applyPlan(plan, copies);
+    } else if (shortage !== null) {
+      printLine(`Nothing has been changed. ${shortage}`);
+    } else {
       printLine(
         "Nothing has been changed. " +
           "To do it, add --apply, and --servers with the size of the ensemble.",
       );
-      return 0;
     }
-
-    // Clients may have seen txns that are lost, so the new history begins above all known zxids.
-    const newestKnown = Math.max(...copies.map(({ lastKnown }) => lastKnown)) as Zxid;
-    const firstZxid = firstZxidAfter(newestKnown);
-    const prefix = asidePrefix(Date.now());
-    for (const { dirs } of copies) await replaceHistory(dirs, database, firstZxid, prefix);
-
-    printLine(
-      `All directories begin with ${formatZxid(firstZxid)}, ` +
-        `and keep their former files as ${prefix}*. Start the servers.`,
-    );
     return 0;
   } finally {
+    for (const open of opened) await open[Symbol.asyncDispose]();
     release();
   }
 }
@@ -137,7 +133,7 @@ async function prepareIfEmpty(where: string): Promise<void> {
   if (!stats?.isDirectory()) return;
 
   const names = readdirSync(where).filter(
-    (name) => !/^(lost\+found|zoetrope\.lock|aside-.*)$/.test(name),
+    (name) => !/^(lost\+found|zoetrope\.lock|aside.*)$/.test(name),
   );
   const isNewVolume = names.length === 0 || names.includes("myid");
   if (names.includes("version-2") || !isNewVolume) return;
@@ -146,80 +142,84 @@ async function prepareIfEmpty(where: string): Promise<void> {
   await copyPermissions(stats, join(where, "version-2"));
 }
 
-/** Tries a recovery of one server's files, and prints the result. */
-async function examine(where: string, dirs: DiskDirs): Promise<Copy> {
-  await using open = openDirectory(dirs);
-  const verdict = await verdictOn(open.directory, settingsOf(where, dirs));
+function printCopy({ where, dirs, end, failure }: PlacedCopy): void {
+  const reach = end.lastZxid <= 0 ? "no history" : `complete up to ${formatZxid(end.lastZxid)}`;
+  const damage = hasLostLog(dirs) ? "Its log is lost, with all txns after that." : failure?.message;
+  const restored = end.origin === "restored" ? " It has been restored." : "";
 
-  const reach = verdict.reach <= 0 ? "no history" : `complete up to ${formatZxid(verdict.reach)}`;
-  const damage = hasLostLog(dirs)
-    ? "Its log is lost, with all txns after that."
-    : verdict.failure?.message;
-  printLine(`${where}: ${reach}. ${damage ?? "Nothing is damaged."}`);
-
-  return { ...verdict, where, dirs, lastKnown: await lastKnownIn(open.directory, verdict.reach) };
+  const state = withRealPaths(damage ?? "Nothing is damaged.", pathsOf(where, dirs));
+  printLine(`${where}: ${reach}. ${state}${restored}`);
 }
 
-/** The copy that `--from` names, or else the one that reaches furthest. */
-function chooseBestCopy(copies: readonly Copy[], from: string | undefined): Copy {
-  // A server that was being repaired may have a wrong tree, or only the beginning of its leader's.
-  const isEligible = ({ where, failure }: Copy): boolean =>
-    from === undefined
-      ? failure?.code !== UNFINISHED_REPAIR.code
-      : resolve(where) === resolve(from);
-  const [best] = copies.filter(isEligible).sort((a, b) => b.reach - a.reach);
-
-  if (best === undefined && from !== undefined) {
-    throw new Refusal(`${from} is not among the directories.`);
-  }
-  if (best === undefined || best.reach <= 0) {
-    throw new Refusal("There is no history to continue from. Restore a backup.");
-  }
-  return best;
+function copyNamed(from: string, copies: readonly Copy[]): Copy {
+  const copy = copies.find(({ where }) => resolve(where) === resolve(from));
+  if (copy === undefined) throw new Refusal(`${from} is not among the directories.`);
+  return copy;
 }
 
-/** Prints, for each server, the txns that it knows of and that the chosen history lacks. */
-function printLosses(copies: readonly Copy[], best: Copy, { lineage }: Database): void {
-  const losses = copies.flatMap(({ where, lastKnown }) => {
-    const kept = lineage.lastUpTo(Math.min(lastKnown, best.reach) as Zxid);
-    return kept < lastKnown
-      ? `Lost: the txns of ${where} after ${formatZxid(kept)}, up to ${formatZxid(lastKnown)}.`
-      : [];
-  });
+function printPlan({ best, database, losses }: SalvagePlan, copies: readonly PlacedCopy[]): void {
+  const { tree } = database;
+  printLine(
+    `The ensemble continues from ${best.where}, ` +
+      `with ${tree.descendantCount(tree.root)} nodes as of ${formatZxid(best.end.lastZxid)}.`,
+  );
 
   for (const loss of losses) printLine(loss);
-  if (losses.length === 0) printLine("None of these directories tells of a txn that is lost.");
+
+  // Each committed txn was on a majority. If that many have lost files, no other may show it.
+  const withoutEnd = copies.filter(
+    ({ dirs, failure, end }) => hasLostLog(dirs) || failure !== null || end.lastZxid <= 0,
+  );
+  if (2 * withoutEnd.length > copies.length) {
+    printLine(
+      `Perhaps lost: all writes after ${formatZxid(best.end.lastZxid)}. ` +
+        "Most of these servers have lost files, which may have had such writes.",
+    );
+  } else if (losses.length === 0) {
+    printLine("No committed change of a node will be lost, as far as these directories show.");
+  }
 }
 
 /**
- * Writes the new history into one directory, and renames the old files with `prefix`. The new
- * history is written first, so an interrupted command can be repeated.
+ * The files themselves know how many voters there are, whatever `--servers` says.
+ * @returns why the given directories are too few; null if they are enough
  */
-async function replaceHistory(
-  dirs: DiskDirs,
-  database: Database,
-  firstZxid: Zxid,
-  prefix: string,
-): Promise<void> {
-  await using open = openDirectory(dirs);
-  const { directory } = open;
-  const oldFiles = [
-    ...placed("log", await directory.logs()),
-    ...placed("snap", await directory.snapshots()),
-  ];
+function shortageOf(best: Copy, given: number): string | null {
+  const configured = votersOfConfig(best.where) ?? [];
+  const voters = configured.length > best.voters.length ? configured : best.voters;
+  if (isWholeEnsemble(given, voters)) return null;
 
-  // The new files get the permissions of an existing one, or else those of the folder.
-  const [existing] = await directory.list("snap");
-  const template = statSync(join(dirs.snap, existing?.name ?? "."));
-  template.mode &= READ_AND_WRITE_BITS;
+  return (
+    `${best.where} belongs to an ensemble of the servers ${voters.join(", ")}, ` +
+    "and those that are not given here may have later writes. " +
+    "Give the directories of all servers, " +
+    "and an empty one for each server that has lost its volume."
+  );
+}
 
-  await beginHistoryIn(dirs, directory, database, firstZxid, template);
-  await runJob(setAside(directory.disk, oldFiles, prefix));
-  if (hasLostLog(dirs)) await removeMarks(dirs);
+function refusalOfPart(best: Copy, shortage: string): Refusal {
+  const rejoin = commandFor({ file: best.where, dataDir: "", dataLogDir: "" }, "rejoin");
+  return new Refusal(
+    `Nothing has been changed. ${shortage} ` +
+      "If the other servers have a leader, this one needs only their data. " +
+      `For that, run: ${rejoin}`,
+  );
+}
 
-  // Servers that had lost their volumes may have chosen another ensemble id. Now all choose a new
-  // one.
-  await runJob(remove(directory.disk, "snap", IDENTITY_FILE));
+async function applyPlan(plan: SalvagePlan, copies: readonly PlacedCopy[]): Promise<void> {
+  const prefix = asidePrefix(Date.now());
+
+  // If the command is interrupted, the next run finds the chosen tree in the first directory.
+  const bestFirst = copies.toSorted((a, b) => Number(b === plan.best) - Number(a === plan.best));
+  for (const { dirs, directory } of bestFirst) {
+    await keepingOwner(dirs, () => replaceHistory(directory, plan, prefix, environment));
+    if (hasLostLog(dirs)) await removeMarks(dirs);
+  }
+
+  printLine(
+    `All directories begin with ${formatZxid(plan.firstZxid)}, ` +
+      `and keep their former files as ${prefix}*. Start the servers.`,
+  );
 }
 
 function printLine(line: string): void {

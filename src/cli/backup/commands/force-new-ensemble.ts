@@ -1,0 +1,51 @@
+/**
+ * `zoetrope force-new-ensemble CONFIG`: lets a server go on with the voters in its zoo.cfg, without
+ * a quorum of its earlier ones. It is what `--force-new-cluster` is to etcd.
+ */
+import { formatZxid } from "../../../../spec/vocabulary.ts";
+import { commandLine } from "../../command-line.ts";
+import { forgetVoters } from "../membership.ts";
+import { Refusal } from "../refusal.ts";
+import { historyOf, keepingOwner, openDirectory, votersOfConfig } from "./places.ts";
+import { lockStoppedServers } from "./running-server.ts";
+
+export const forceNewEnsembleCommandLine = commandLine(
+  "zoetrope force-new-ensemble",
+  `Lets a stopped server continue with its data under the voters that its zoo.cfg lists now, or as a
+  standalone server. Without this command, it also waits for a quorum of its earlier voters. Use it
+  when an ensemble has moved to new hosts, or when most of its servers are lost for good.
+
+  The earlier voters must never run again with their old configuration. Writes that only they have
+  are lost. Sessions continue. Run the command for each remaining server, before you start any.`,
+).argument("<config>", "the server's new zoo.cfg, or its dataDir if it has no dataLogDir");
+
+/** Returns the exit code. */
+export async function forceNewEnsemble(where: string): Promise<number> {
+  const { dirs, file } = historyOf(where);
+  if (file !== null) throw new Refusal(`${where} is a single file: give the server's zoo.cfg.`);
+
+  const release = await lockStoppedServers([dirs], "force-new-ensemble");
+  try {
+    await using open = openDirectory(dirs);
+    const earlier = await keepingOwner(dirs, () => forgetVoters(open.directory));
+    const last = formatZxid(await open.directory.lastZxid());
+
+    const configured = votersOfConfig(where) ?? [];
+    const forgotten = earlier.every((id) => configured.includes(id))
+      ? "This server has no earlier voters that its configuration lacks."
+      : `This server no longer waits for a quorum of the servers ${earlier.join(", ")}.`;
+    process.stdout.write(`${forgotten} Its history ends at ${last}. ${nextStep(where)}\n`);
+    return 0;
+  } finally {
+    release();
+  }
+}
+
+function nextStep(where: string): string {
+  const voters = votersOfConfig(where);
+  if (voters === null) return "Start it with its new configuration.";
+
+  return voters.length === 0
+    ? "Start it: it runs as a standalone server."
+    : `Start it: it needs a quorum of the servers ${voters.join(", ")}.`;
+}
