@@ -11,6 +11,7 @@ import type { LogMessage } from "../../src/common/io/environment.ts";
 import type { Effect, Input } from "../../src/common/io/inputs-and-effects.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import type { ServerConfig } from "../../src/server/config/config.ts";
+import { COMMIT_MARK_FILE } from "../../src/server/persistence/commit-mark.ts";
 import type { Server } from "../../src/server/server.ts";
 import type { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import { SimServer } from "../../src/testing/host/sim-server.ts";
@@ -429,7 +430,8 @@ export class SimulatedMachine implements Machine {
 
 /** Gives nemeses access to the files of a disk. `keep` does nothing here. */
 function filesOn(disk: FakeDisk, changed = () => {}): DataFiles {
-  const areaOf = (name: string): DiskArea => (name.startsWith("log.") ? "log" : "snap");
+  const areaOf = (name: string): DiskArea =>
+    name.startsWith("log.") || name === COMMIT_MARK_FILE ? "log" : "snap";
   return {
     names: () => AREAS.flatMap((area) => [...disk.files(area).keys()]),
     read: (name) => Buffer.from(disk.files(areaOf(name)).get(name)!),

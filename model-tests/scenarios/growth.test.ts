@@ -116,7 +116,7 @@ test("a standalone server does not replace its history by that of an ensemble fo
   ensemble.relist(1, [1, 2, 3]);
   s1.start();
   await ensemble.until(() => s1.exit !== null, 10_000);
-  expect(s1.exit?.reason).toContain("joining would lose those writes");
+  expect(s1.exit?.reason).toContain("It has acknowledged them as a standalone server");
   ensemble.relist(1, [1]);
   s1.start();
   await ensemble.until(() => s1.server?.view.mode() === "standalone", 10_000);

@@ -102,9 +102,7 @@ test("txns that are logged but not committed are not visible, also after a resta
 test("after a restart no client is served until it is known what is committed", async () => {
   const { ensemble, alone } = await cutOff();
   alone.crash({ losesPower: false });
-  for (const name of alone.disk.files("snap").keys()) {
-    if (name === "lastCommitted") alone.disk.remove("snap", name);
-  }
+  alone.disk.remove("log", "lastCommitted");
   alone.start();
   await ensemble.run(10_000);
   expect(modeOf(alone)).toBe(null);

@@ -92,8 +92,11 @@ const DAMAGES = {
     change(server, "log.", (bytes, end) => bytes.fill(0, end - 20)),
   "half of the log cut off": (server) =>
     change(server, "log.", (bytes, end) => bytes.subarray(0, end >> 1)),
-  "a removed log": ({ disk }) =>
-    [...disk.files("log").keys()].forEach((name) => void disk.remove("log", name)),
+  "a removed log": ({ disk }) => {
+    for (const name of disk.files("log").keys()) {
+      if (name.startsWith("log.")) disk.remove("log", name);
+    }
+  },
   "a bit in the only snapshot": flip("snapshot."),
   "a removed snapshot": ({ disk }) => disk.remove("snap", "snapshot.0"),
   "an empty currentEpoch": put("currentEpoch", ""),
@@ -106,8 +109,8 @@ const DAMAGES = {
   },
   "a sector that cannot be read": ({ disk }) => {
     disk.fault = (effect) => {
-      if (effect.type === "disk.rename" && effect.area === "log") disk.fault = null;
-      return effect.type === "disk.read" && effect.area === "log" ? { code: "EIO" } : null;
+      if (effect.type === "disk.rename" && effect.from.startsWith("log.")) disk.fault = null;
+      return effect.type === "disk.read" && effect.file.startsWith("log.") ? { code: "EIO" } : null;
     };
   },
 } satisfies Record<string, (server: SimServer) => void>;
@@ -262,7 +265,7 @@ test.for([
   await ensemble.run(1000);
   expect(victim.running).toBe(false);
   expect(victim.logMessages.at(-1)?.message).toMatch(
-    /CORRUPT_RECORD: log\/log\.\w+ is damaged at offset \d+.*backup/,
+    /CORRUPT_RECORD: \/data\/version-2\/log\.\w+ is damaged at offset \d+.*run: zoetrope /,
   );
   expect(filesOf(victim)).toEqual(before);
 });
@@ -316,7 +319,13 @@ test.for([
     await restart();
     await write(ensemble, 2);
     const victim = ensemble.server(3);
-    await restart(() => damage(victim, ...[...victim.disk.files("log")][0]!));
+    await restart(() => {
+      // The snapshot of the last start would make the old log unnecessary.
+      for (const name of victim.disk.files("snap").keys()) {
+        if (/^snapshot\.[^0]/.test(name)) victim.disk.remove("snap", name);
+      }
+      damage(victim, ...[...victim.disk.files("log")].find(([name]) => name.startsWith("log."))!);
+    });
     expect(victim.logMessages.find(({ level }) => level === "error")?.data).toMatchObject({
       cause: "LOG_GAP",
     });

@@ -220,7 +220,7 @@ export async function oldVolumes(seed: number): Promise<void> {
 
   // A server may stop to protect its history, but for no other reason.
   for (const { exit } of served.keys()) {
-    if (exit) assert.match(exit.reason, /HISTORY_AT_STAKE.*zoetrope salvage/);
+    if (exit) assert.match(exit.reason, /HISTORY_AT_STAKE.*may have the last copy/);
   }
 }
 

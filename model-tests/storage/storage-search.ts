@@ -118,6 +118,7 @@ class Script {
   }
 
   scrub(): undefined {
+    this.#server.storage.scrubber.watchFiles();
     for (let step = 0; step < 20; step++) this.#server.storage.scrubber.step();
   }
 

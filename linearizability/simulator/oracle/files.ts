@@ -147,7 +147,7 @@ export class Files {
 
   /** The file `lastCommitted` must name a committed txn, and after a while the last one. */
   #checkMark(): void {
-    const bytes = this.#disk.files("snap").get(COMMIT_MARK_FILE);
+    const bytes = this.#disk.files("log").get(COMMIT_MARK_FILE);
     const { verdict, clock, quietSinceMs } = this.#facts;
     const mark = bytes === undefined ? 0 : parseCommitMark(bytes);
     const { zxid } = this.#ledger.committed;

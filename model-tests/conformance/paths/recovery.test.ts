@@ -41,6 +41,7 @@ function next(story: DiskStory, chart: Reference<typeof recoveryMachine>): strin
     case "epochs.reading":
       return story.epochs === "forgotten" ? "DATA_REFUSED" : "EPOCHS_READ";
     case "damaged.settingAside":
+    case "epochs.discarding":
       return "FILES_SET_ASIDE";
     case "removing":
     case "promising.tidying":
@@ -82,6 +83,21 @@ function walk(
 }
 
 function* stories(): Generator<DiskStory> {
+  // A server that has only had sessions joins an ensemble, or goes on alone.
+  for (const epochFiles of [true, false]) {
+    yield {
+      newest: "none",
+      oldest: "good",
+      logs: "sessions",
+      epochs: "none",
+      truncateTo: null,
+      epochFiles,
+      autoCreate: true,
+      trustEmptySnapshot: false,
+      repair: "impossible",
+    };
+  }
+
   for (const newest of ["good", "short", "changed", "none"] as const) {
     for (const oldest of ["good", "none"] as const) {
       for (const logs of ["whole", "torn", "changed", "empty", "none", "short"] as const) {

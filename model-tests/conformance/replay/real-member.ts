@@ -2,6 +2,7 @@
  * One real server of an ensemble that replays a model's run (zab-replay.ts). It converts the
  * model's steps to inputs of the server, and shows the server's state in the terms of the model.
  */
+
 import type { ServerId, Vote, Zxid } from "../../../spec/vocabulary.ts";
 import type { DiskEffect } from "../../../src/common/io/disk-io.ts";
 import type { Effect } from "../../../src/common/io/inputs-and-effects.ts";
@@ -22,7 +23,7 @@ import { Database } from "../../../src/server/tree/database.ts";
 import { type FakeDisk, LOSES_UNSYNCED } from "../../../src/testing/host/fake-disk.ts";
 import { connectFrame } from "../../../src/testing/support/raw-client.ts";
 import { StorageHarness } from "../../../src/testing/support/storage-harness.ts";
-import { IsolatedServer, type Line } from "../paths/rigs/isolated-server.ts";
+import { IsolatedServer, isLogWrite, type Line } from "../paths/rigs/isolated-server.ts";
 import { electionPhase } from "./real-voter.ts";
 
 const ELECTION_PORT = 3888;
@@ -294,9 +295,6 @@ const isAboutIdentity = (effect: DiskEffect): boolean =>
   Object.values(effect).some(
     (value) => typeof value === "string" && value.startsWith(IDENTITY_FILE),
   );
-
-export const isLogWrite = (effect: DiskEffect): boolean =>
-  effect.type === "disk.write" && effect.area === "log";
 
 /** Whether the operation removes txns from the log. */
 export const isLogCut = (effect: DiskEffect): boolean =>

@@ -23,11 +23,12 @@ import {
   serverOfAction,
 } from "../../models/zab/layout.ts";
 import type { Line } from "../paths/rigs/isolated-server.ts";
+import { isLogWrite } from "../paths/rigs/isolated-server.ts";
 import { diskWith, EMPTY } from "../paths/rigs/peer-disks.ts";
 import { RealBallots } from "./real-ballots.ts";
 import { RealEnsemble } from "./real-ensemble.ts";
 import type { Direction, RealLink } from "./real-link.ts";
-import { isLogCut, isLogWrite, type RealMember } from "./real-member.ts";
+import { isLogCut, type RealMember } from "./real-member.ts";
 import { channelsOf, differences } from "./zab-differences.ts";
 
 /** A file or a trace that cannot be replayed. */

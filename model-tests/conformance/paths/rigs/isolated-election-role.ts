@@ -64,6 +64,7 @@ export class IsolatedElectionRole {
         return socket;
       },
       voted: (_, deliver) => deliver({ inAnyRound: false }),
+      history: { ignores: () => false },
       identity: { id: null, refuses: () => false },
       role: () => this.role,
       beatMs: 100,

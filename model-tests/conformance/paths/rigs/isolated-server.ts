@@ -182,3 +182,8 @@ export function parsedConfig(id: number, lines: readonly string[]): ServerConfig
   parsed.set(key, config);
   return config;
 }
+
+/** Whether this writes txns. The commit mark is in the same directory. */
+export function isLogWrite(effect: DiskEffect): boolean {
+  return effect.type === "disk.write" && effect.file.startsWith("log.");
+}

@@ -17,7 +17,7 @@ import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
 import { PacketType } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../../../src/common/protocol/records.ts";
 import { connectFrame } from "../../../../src/testing/support/raw-client.ts";
-import { type IsolatedServer, PacketReader, packet } from "./isolated-server.ts";
+import { type IsolatedServer, isLogWrite, PacketReader, packet } from "./isolated-server.ts";
 import type { PeerVariant } from "./peer-alphabet.ts";
 
 /** A learner that the rig plays. */
@@ -327,10 +327,7 @@ export class LeaderSide {
   /** A client of a standalone server requests a session. @returns whether the log is written */
   writeAlone(): boolean {
     const isolated = this.#isolated;
-    const isWritten = () =>
-      isolated.pendingDiskOps.some(
-        (effect) => effect.type === "disk.write" && effect.area === "log",
-      );
+    const isWritten = () => isolated.pendingDiskOps.some(isLogWrite);
     if (isWritten()) return true;
     this.#client = isolated.accept("client");
     isolated.data(this.#client, connectFrame());

@@ -16,7 +16,7 @@ import {
 } from "../../../../src/common/protocol/quorum/notification.ts";
 import { packetName } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
-import { IsolatedServer, type Line, PacketReader, stepsIn } from "./isolated-server.ts";
+import { IsolatedServer, isLogWrite, type Line, PacketReader, stepsIn } from "./isolated-server.ts";
 import { LeaderSide } from "./leader-side.ts";
 import { LearnerSide } from "./learner-side.ts";
 import type { PeerVariant } from "./peer-alphabet.ts";
@@ -88,9 +88,7 @@ export class PeerRig extends RecordingRig {
 
   environmentKey(): string {
     const { pendingDiskOps } = this.isolated;
-    const logging = pendingDiskOps.some(
-      (effect) => effect.type === "disk.write" && effect.area === "log",
-    );
+    const logging = pendingDiskOps.some(isLogWrite);
     let disk = "";
     if (pendingDiskOps.length > 0) disk = logging ? "logging" : "disk busy";
     return [disk, this.#learner.environmentKey(), this.#leader.environmentKey()].join(",");
@@ -366,9 +364,7 @@ export class PeerRig extends RecordingRig {
   #appendLog(context: PeerContext): string | null {
     const { isolated } = this;
     if (context.standalone && !this.#leader.writeAlone()) return "nobody has written";
-    const isLog = (effect: { readonly type: string; readonly area?: string }) =>
-      effect.type === "disk.write" && effect.area === "log";
-    if (!isolated.answer(isLog as never)) return "nothing is on its way to the log";
+    if (!isolated.answer(isLogWrite)) return "nothing is on its way to the log";
 
     const appended = isolated.lines.findLast(
       ([, kind, fact]) => kind === "disk" && fact === "LOG_APPENDED",
@@ -499,7 +495,7 @@ export class PeerRig extends RecordingRig {
       case "socket.write":
         if (effect.socket === this.#leaderSocket) {
           for (const { type, zxid, data } of this.#fromServer.read(effect.bytes)) {
-            this.outputs.push(`leader ${packetName(type)} ${zxid} ${data?.toString("hex") ?? ""}`);
+            this.outputs.push(`leader ${packetName(type)} ${zxid} ${hexWithoutStamps(data)}`);
           }
         } else {
           this.#leader.received(effect.socket, effect.bytes);
@@ -533,6 +529,12 @@ export class PeerRig extends RecordingRig {
     this.#channels.set(id, socket);
     this.isolated.input({ type: "SOCKET_CONNECTED", socket });
   }
+}
+
+/** The stamps in an introduction come from the tree, of which the chart knows nothing. */
+function hexWithoutStamps(data: Buffer | null): string {
+  const text = data?.toString("latin1").replace(/\n#history=ensemble \S+ \S+/, "") ?? "";
+  return Buffer.from(text, "latin1").toString("hex");
 }
 
 /** The output that is expected for the effect `packet.send`: name, zxid, and data in hex. */

@@ -12,7 +12,11 @@ import { Storage } from "../../../../src/server/persistence/storage.ts";
 import type { EpochKind, StorageFact } from "../../../../src/server/persistence/storage-facts.ts";
 import { Database } from "../../../../src/server/tree/database.ts";
 import { type FakeDisk, LOSES_UNSYNCED } from "../../../../src/testing/host/fake-disk.ts";
-import { SMALL_STORAGE, StorageHarness } from "../../../../src/testing/support/storage-harness.ts";
+import {
+  SMALL_STORAGE,
+  StorageHarness,
+  sessionTxn,
+} from "../../../../src/testing/support/storage-harness.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 
 /** What is on the disk, and how the storage is configured and started. */
@@ -23,9 +27,9 @@ export interface DiskStory {
   readonly oldest: "good" | "none";
   /**
    * log.1 and log.4 with txns 1 to 5: valid, torn at the end, damaged in txn 4, without txns,
-   * missing, or without a committed txn 6.
+   * missing, without a committed txn 6, or with nothing but sessions.
    */
-  readonly logs: "whole" | "torn" | "changed" | "empty" | "none" | "short";
+  readonly logs: "whole" | "torn" | "changed" | "empty" | "none" | "short" | "sessions";
   /** The state of the files acceptedEpoch and currentEpoch; see `diskOf`. */
   readonly epochs: "good" | "none" | "nonsense" | "leftover" | "ahead" | "repair" | "forgotten";
   readonly truncateTo: Zxid | null;
@@ -45,7 +49,20 @@ export const DISTRUSTED = 5 as Zxid;
 /** The undamaged disk, which is written once. */
 let whole: FakeDisk | undefined;
 
+/** The disk of a standalone server that has had five sessions, and never a node. */
+function diskWithOnlySessions(): FakeDisk {
+  const harness = StorageHarness.fresh({ epochFiles: false });
+  for (let zxid = 1; zxid <= 5; zxid++) {
+    harness.storage.log.append(zxid as Zxid, sessionTxn(zxid).entry);
+  }
+  harness.storage.log.flush();
+  harness.settle();
+  return harness.disk.clone(LOSES_UNSYNCED);
+}
+
 function diskOf({ newest, oldest, logs, epochs }: DiskStory): FakeDisk {
+  if (logs === "sessions") return diskWithOnlySessions();
+
   if (whole === undefined) {
     const harness = StorageHarness.fresh();
     harness.logDurably(1, 3);
@@ -87,7 +104,7 @@ function diskOf({ newest, oldest, logs, epochs }: DiskStory): FakeDisk {
   if (epochs === "repair") disk.put("snap", "currentEpoch", Buffer.from("-1\nrepair\n"));
   if (logs === "short") {
     disk.put(
-      "snap",
+      "log",
       "lastCommitted",
       Buffer.from(`${"6".padStart(16, "0")} ${"6".padStart(16, "0")}\n`),
     );

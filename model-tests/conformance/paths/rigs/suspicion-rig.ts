@@ -161,6 +161,7 @@ export class SuspicionRig extends RecordingRig {
       replica: { comparison: { since: -1, agreed: -1, agreedBefore: -1, dissent: null } },
       counters: new ServerCounters(0),
       identity: { id: null },
+      history: { ignores: () => false, zxidInVotes: (zxid: number) => zxid },
       membership: { quorum: { voters: [1, 2, 3] }, has: () => true },
       roles: { leader: null, learner: null },
       learnsFrom: () => context.leader,

@@ -291,6 +291,7 @@ export class Member {
       standalone: false,
       servesObservers: false,
       identity: null,
+      history: null,
       limits: {
         tickTimeMs: 0,
         initLimitMs: 0,

@@ -131,7 +131,9 @@ export class ChangingMembers implements Members {
         reconfigEnabled: true,
         multiAddressEnabled: false,
         extendedTypesEnabled: false,
+        file: null,
         dataDir: "",
+        dataLogDir: "",
       },
       storage: {
         writeEpochMetadata: (epoch, epochMetadata) =>

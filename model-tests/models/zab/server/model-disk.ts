@@ -17,13 +17,10 @@ import {
   ZERO_ZXID,
   type Zxid,
 } from "../../../../spec/vocabulary.ts";
+import { REPAIR_METADATA } from "../../../../src/server/persistence/epoch-metadata.ts";
 import { follows } from "../../../../src/server/persistence/log/log-format.ts";
 import { leapsOver } from "../../../../src/server/persistence/log/log-replay.ts";
-import {
-  type EpochKind,
-  REPAIR_METADATA,
-  type StorageFact,
-} from "../../../../src/server/persistence/storage-facts.ts";
+import type { EpochKind, StorageFact } from "../../../../src/server/persistence/storage-facts.ts";
 import type { ChartMachine } from "../../../checker/chart-machine.ts";
 import { ChartSlot } from "./chart-slot.ts";
 

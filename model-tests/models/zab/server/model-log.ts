@@ -93,6 +93,7 @@ export class ModelLog implements RoleLog, RoleStorage {
    * server may lose at any time.
    */
   readonly committed = NO_ZXID;
+  readonly lacksMark = false;
 
   markCommitted(): void {}
 
