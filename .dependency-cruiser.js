@@ -116,6 +116,10 @@ const LAYERS = {
   "linearizability/simulator": {
     imports: [...TESTING, ...TOOLING, "src/cli/backup", "model-tests", "linearizability"],
   },
+  // Servers in this process, whose files are worked on by our commands.
+  "linearizability/operators": {
+    imports: [...TESTING, ...TOOLING, "src/cli/backup", "model-tests", "linearizability"],
+  },
   // One real server among peers that run in this process.
   "linearizability/zab": { imports: [...TESTING, ...TOOLING, "model-tests", "linearizability"] },
   bench: { imports: ["spec", "src/", "model-tests", "linearizability"] },

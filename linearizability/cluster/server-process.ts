@@ -147,7 +147,7 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
 
     const launcher =
       this.#options.launcher ?? (this.kind === "apache" ? apacheLauncher() : zoetropeLauncher());
-    const launch = this.wrap(launcher(this.#writeConfig()));
+    const launch = this.wrap(launcher(this.writeConfig()));
     const child = spawn(launch);
     for (const input of [child.stdout, child.stderr]) {
       createInterface({ input }).on("line", (line) => this.#logged(line));
@@ -235,7 +235,7 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
   }
 
   /** Writes zoo.cfg and myid, unless they must be kept. Returns the path of zoo.cfg. */
-  #writeConfig(): string {
+  writeConfig(): string {
     const file = join(this.directory, "zoo.cfg");
     if (this.#configWritten && this.#options.keepsConfig) return file;
 

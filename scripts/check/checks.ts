@@ -34,6 +34,7 @@ const DEEP: readonly Check[] = [
   { script: "check:zab", seconds: 90, args: (seed) => ["--seconds=75", `--seed=${seed}`] },
   { script: "check:scenarios", seconds: 300 },
   { script: "check:storage", seconds: 80 },
+  { script: "check:operators", seconds: 60, args: (seed) => [`--from=${seed}`, "--runs=100"] },
   { script: "check:availability", seconds: 70 },
   { script: "check:recipes", seconds: 110 },
   { script: "check:parity", seconds: 50 },

@@ -1,6 +1,5 @@
 /** Many manifests keep only dataDir, so that each new pod has an empty dataLogDir. */
 import { renameSync, rmSync } from "node:fs";
-import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
@@ -11,11 +10,9 @@ const three = () =>
   startEnsemble({ servers: 3, ownSettings: ({ home }) => [`dataLogDir=${home}-log`] });
 const logOf = ({ directory }: ServerProcess): string => `${directory}-log`;
 
-/** Also removes lastCommitted, which may lag and so must not be what tells of the loss. */
 async function unmount(server: ServerProcess): Promise<void> {
   await server.kill();
   renameSync(logOf(server), `${logOf(server)}-away`);
-  rmSync(join(server.filesDir, "lastCommitted"), { force: true });
 }
 
 async function mount(server: ServerProcess): Promise<void> {

@@ -1,0 +1,350 @@
+/**
+ * The servers that an operator looks after, together with the truth about their files. Procedures
+ * (procedures.ts) act on it. After each episode, `bringUp` starts the members, has the oracle judge
+ * them, and follows the advice of every server that refuses, until all serve again.
+ */
+import type { ZooKeeper } from "../../src/client/index.ts";
+import type { Random } from "../../src/testing/random.ts";
+import { describe, EMPTY, Histories, type History, includes, upTo } from "./history.ts";
+import {
+  type Content,
+  checkRestoredMajority,
+  judge,
+  NOTHING,
+  type Observation,
+  Violation,
+} from "./oracle.ts";
+import type { Answer, Commands, CopiedFile, Host, Members, Site } from "./site.ts";
+
+/** A backup of any kind. */
+export interface Copy {
+  readonly files: readonly CopiedFile[];
+  readonly content: Content;
+  /** How it was made. Only `restore` can use the files of `zoetrope backup`. */
+  readonly by: "cp" | "tar" | "volume snapshots" | "zoetrope backup";
+}
+
+/** How an episode has ended. */
+export interface Outcome {
+  readonly tree: string;
+  /** Whether all members have served without any further step of the operator. */
+  readonly isUnaided: boolean;
+}
+
+export const STANDALONE: Members = { voters: [], observers: [] };
+
+/** The advice in a server's log: the last command that follows "run:". */
+const ADVICE = /run: (zoetrope (?:rejoin|force-new-ensemble|cut --after \w+) \S+|rm -f \S+ \S+)/g;
+
+/** Each round of advice brings at least one server back, and a salvage may come first. */
+const MAX_ROUNDS_OF_ADVICE = 4;
+
+/** `lastCommitted` lags by less than this. */
+const MARK_LAG_MS = 250;
+
+export class Installation {
+  readonly site: Site;
+
+  /** Whether the operator uses our commands also where no message asks for them. */
+  readonly usesCommands: boolean;
+
+  /** The source of the current episode's decisions. */
+  random: Random;
+
+  /** What the operator has done, in words. */
+  readonly steps: string[] = [];
+
+  readonly copies: Copy[] = [];
+
+  /** What the zoo.cfg of the members lists, and which hosts these are. */
+  config: Members = STANDALONE;
+  members: readonly Host[];
+
+  /** What the intact members have acknowledged. */
+  acknowledged = EMPTY;
+
+  /** How often a restore, a salvage or a cut has begun a history with a late epoch. */
+  lateEpochs = 0;
+
+  readonly #histories = new Histories();
+  readonly #contents = new Map<Host, Content>();
+  readonly #intact = new Set<Host>();
+  #foundings = 0;
+
+  constructor(site: Site, random: Random, { withoutCommands = false } = {}) {
+    this.site = site;
+    this.usesCommands = site.commands !== null && !withoutCommands;
+    this.random = random;
+    this.members = site.hosts.slice(0, 1);
+  }
+
+  get commands(): Commands {
+    if (this.site.commands === null) throw new Error("This site has none of our commands.");
+    return this.site.commands;
+  }
+
+  get spareHosts(): readonly Host[] {
+    return this.site.hosts.filter((host) => !this.members.includes(host));
+  }
+
+  note(step: string): void {
+    this.steps.push(step);
+  }
+
+  /** Changes the members. Their next start has the new configuration. */
+  configure(voters: readonly Host[], observers: readonly Host[] = []): void {
+    const ids = (hosts: readonly Host[]) => hosts.map(({ id }) => id);
+    this.members = [...voters, ...observers];
+    this.config =
+      this.members.length === 1 ? STANDALONE : { voters: ids(voters), observers: ids(observers) };
+    for (const host of this.spareHosts) this.#intact.delete(host);
+  }
+
+  // ---- the truth
+
+  contentOf(host: Host): Content {
+    return this.#contents.get(host) ?? NOTHING;
+  }
+
+  /** Records what the files of a host hold after the operator has changed them. */
+  touch(host: Host, change: Partial<Content>): void {
+    this.learn(host, change);
+    this.#intact.delete(host);
+  }
+
+  /** The same for a change after which the host is as good as before. */
+  learn(host: Host, change: Partial<Content>): void {
+    this.#contents.set(host, { ...this.contentOf(host), ...change });
+  }
+
+  /** Records that a host has all its acknowledged changes, although its files have been touched. */
+  trust(host: Host): void {
+    this.#intact.add(host);
+  }
+
+  // ---- servers and clients
+
+  async stop(hosts: readonly Host[]): Promise<void> {
+    for (const host of hosts.filter(({ isRunning }) => isRunning)) {
+      await host.stop(this.random.pick(["SIGTERM", "SIGKILL"] as const));
+    }
+  }
+
+  /** The members that run and are intact, if they are a quorum and can take writes; else none. */
+  get workingMembers(): readonly Host[] {
+    const working = this.members.filter((host) => host.isRunning && this.#intact.has(host));
+    const voters = working.filter(({ id }) => !this.config.observers.includes(id));
+    return 2 * voters.length > Math.max(1, this.config.voters.length) ? working : [];
+  }
+
+  /** Makes changes through the working members, if there are any. */
+  async write(changes: number, { isLarge = false } = {}): Promise<void> {
+    const working = this.workingMembers;
+    if (working.length === 0) return;
+
+    await this.untilSettled(working);
+    this.acknowledged = await this.writeTo(working, this.acknowledged, changes, { isLarge });
+  }
+
+  /** Makes changes to the history that these servers share, and records that they all have it. */
+  async writeTo(
+    hosts: readonly Host[],
+    before: History,
+    changes: number,
+    { isLarge = false } = {},
+  ): Promise<History> {
+    let history = before;
+    await this.withClient(hosts[0]!, async (zk) => {
+      await zk.exists("/");
+      for (let count = 0; count < changes; count++) {
+        history = await this.#histories.change(zk, history, this.random, isLarge);
+      }
+    });
+
+    await this.site.sleep(MARK_LAG_MS);
+    for (const host of hosts) this.learn(host, { atLeast: history, atMost: history });
+    return history;
+  }
+
+  /** Opens a session, as a health check or `zkCli.sh` does. */
+  withClient<T>(host: Host, use: (zk: ZooKeeper) => Promise<T>): Promise<T> {
+    const zk = host.connect();
+    return this.site.wait(use(zk).finally(() => zk.close()));
+  }
+
+  /** What a server shows; null if it does not serve. */
+  async historyAt(host: Host): Promise<History | string | null> {
+    if (!(await host.serves())) return null;
+    return this.withClient(host, (zk) => this.#histories.read(zk));
+  }
+
+  /** Waits until each of these servers has ended or serves steadily, or has had time enough. */
+  async untilSettled(hosts: readonly Host[]): Promise<void> {
+    const POLL_MS = 100;
+    let calmPolls = 0;
+
+    for (let waitedMs = 0; waitedMs < this.site.patienceMs && calmPolls < 3; waitedMs += POLL_MS) {
+      await this.site.sleep(POLL_MS);
+      const states = await Promise.all(hosts.map((host) => !host.isRunning || host.serves()));
+      calmPolls = states.every(Boolean) ? calmPolls + 1 : 0;
+    }
+  }
+
+  // ---- the end of an episode
+
+  /** @throws Violation */
+  async bringUp(): Promise<Outcome> {
+    for (let round = 0; round < MAX_ROUNDS_OF_ADVICE; round++) {
+      const observations = await this.#startMembers();
+      const served = judge(observations, this.acknowledged);
+      if (served !== null && this.lateEpochs === 1) checkRestoredMajority(observations, served);
+
+      const idle = this.members.filter((_, at) => observations[at]!.serves === null);
+      if (served !== null) this.#recordService(served, idle);
+      if (idle.length === 0) return { tree: describe(this.acknowledged), isUnaided: round === 0 };
+      if (this.site.commands === null) throw new Violation("NoAdvice", "a server does not serve");
+
+      if (served === null && this.members.length > 1) {
+        await this.salvage();
+      } else {
+        for (const host of idle) await this.followAdvice(host);
+      }
+    }
+    throw new Violation("AdviceHelps", "some servers still do not serve");
+  }
+
+  /** Starts the members that are down, in any order, and sometimes with a pause in between. */
+  async #startMembers(): Promise<Observation[]> {
+    const { random, site, members, config } = this;
+    for (const host of random.shuffled(members).filter(({ isRunning }) => !isRunning)) {
+      const pauseMs = random.pick([0, 0, 0, 1000]);
+      this.note(`start ${host.id}${pauseMs > 0 ? ", and wait" : ""}`);
+      host.start(config);
+      await site.sleep(pauseMs);
+    }
+    await this.untilSettled(members);
+
+    const observations: Observation[] = [];
+    for (const host of members) {
+      observations.push({
+        id: host.id,
+        votes: !config.observers.includes(host.id),
+        content: this.contentOf(host),
+        isIntact: this.#intact.has(host),
+        serves: await this.historyAt(host),
+        isAhead: host.output.includes("code=OTHER_HISTORY"),
+      });
+    }
+    return observations;
+  }
+
+  /** The members that are not idle have this history from now on. */
+  #recordService(served: History, idle: readonly Host[]): void {
+    const serving = this.members.filter((host) => !idle.includes(host));
+    const hasRunAlone = this.config === STANDALONE;
+    const known = serving.flatMap((host) => this.contentOf(host).ensemble ?? [])[0] ?? null;
+    const ensemble = hasRunAlone ? known : (known ?? ++this.#foundings);
+
+    this.acknowledged = served;
+    this.#intact.clear();
+    for (const host of serving) {
+      // A server that was behind may have been sent a tree, and no txns.
+      const before = this.contentOf(host);
+      const lacksOldLogs =
+        before.lacksOldLogs || before.atLeast !== served || before.kind === "damaged";
+
+      const history = { atLeast: served, atMost: served, voters: this.config.voters };
+      this.learn(host, { ...history, ensemble, kind: "committed", hasRunAlone, lacksOldLogs });
+      this.#intact.add(host);
+    }
+  }
+
+  /** Types the command in the log of a server, and records the loss that the message announces. */
+  async followAdvice(host: Host): Promise<void> {
+    const [, command] = [...host.output.matchAll(ADVICE)].at(-1) ?? [];
+    await this.stop([host]);
+
+    if (command === undefined) {
+      throw new Violation("AdviceHelps", `server ${host.id} names no command:\n${host.output}`);
+    }
+
+    this.note(`on ${host.id}, as advised: ${command}`);
+    required(await this.commands.type(host, command));
+
+    const [, after] = /--after (\w+)/.exec(command) ?? [];
+    if (after !== undefined) {
+      this.lateEpochs++;
+      const kept = upTo(this.contentOf(host).atMost, Number(after));
+      this.touch(host, { ...NOTHING, atLeast: kept, atMost: kept, lacksOldLogs: true });
+    } else if (command.includes("force-new-ensemble")) {
+      this.touch(host, { voters: [] });
+    } else if (command.includes("rejoin")) {
+      this.touch(host, { ...NOTHING, kind: "damaged" });
+    }
+  }
+
+  /** Salvages all members. It must not lose a change that it has not announced. */
+  async salvage(): Promise<void> {
+    const { members, commands, random } = this;
+    await this.stop(members);
+    this.note("salvage all");
+    this.lateEpochs++;
+
+    let answer = await commands.salvage(members);
+    const candidates = members.filter((host) => this.contentOf(host).kind !== "damaged");
+    for (const from of random.shuffled(candidates)) {
+      if (answer.isDone || !answer.output.includes("--from")) break;
+
+      this.note(`salvage all, from ${from.id}`);
+      const chosen = await commands.salvage(members, from);
+      if (chosen.isDone) answer = chosen;
+    }
+
+    // If no server has anything, the operator begins anew.
+    const contents = members.map((host) => this.contentOf(host));
+    if (!answer.isDone && contents.every(({ atLeast }) => atLeast === EMPTY)) {
+      for (const host of members) this.wipe(host);
+      return;
+    }
+    required(answer);
+
+    // The tree is known only once a server shows it.
+    for (const host of members) host.start(this.config);
+    await this.untilSettled(members);
+    const salvaged = await this.historyAt(members[0]!);
+    if (salvaged === null || typeof salvaged === "string") {
+      throw new Violation(
+        "AdviceHelps",
+        `after a salvage, a server shows ${salvaged ?? "nothing"}`,
+      );
+    }
+
+    const lost = contents.find(
+      ({ kind, atLeast }) => kind !== "restored" && !includes(salvaged, atLeast),
+    );
+    if (lost !== undefined && !/lost: /i.test(answer.output)) {
+      throw new Violation("NoLostWrite", `salvage drops ${describe(lost.atLeast)} without a word`);
+    }
+
+    const content = { ...NOTHING, atLeast: salvaged, atMost: salvaged, lacksOldLogs: true };
+    for (const host of members) this.touch(host, content);
+  }
+
+  /** Does nothing for Apache ZooKeeper, whose servers do not remember their voters. */
+  async forceNewEnsemble(host: Host, config: Members): Promise<Answer> {
+    this.learn(host, { voters: [] });
+    return (
+      (await this.site.commands?.forceNewEnsemble(host, config)) ?? { isDone: true, output: "" }
+    );
+  }
+
+  wipe(host: Host): void {
+    for (const file of host.files()) host.remove(file);
+    this.touch(host, NOTHING);
+  }
+}
+
+/** @throws Violation if a command has refused what a message or the guide says to do */
+export function required({ isDone, output }: Answer): void {
+  if (!isDone) throw new Violation("AdviceHelps", output);
+}

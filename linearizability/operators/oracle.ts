@@ -1,0 +1,239 @@
+/**
+ * Judges what servers do after an operator has worked on their files. It knows which acknowledged
+ * changes each directory really holds, so it can fail both a lost write and a refusal that has
+ * protected nothing (the two rules of spec/ensemble/histories.ts).
+ */
+import { describe, EMPTY, type History, includes } from "./history.ts";
+
+/** The truth about the files of one host, or of a copy. */
+export interface Content {
+  /**
+   * The files have all of this history. A copy of a running server may have more, up to `atMost`.
+   */
+  readonly atLeast: History;
+  readonly atMost: History;
+
+  /** The same number for all files that come from one founding of an ensemble; null without one. */
+  readonly ensemble: number | null;
+
+  /**
+   * What the files say of themselves.
+   * - committed: that their changes were acknowledged, by a commit mark or because one server wrote
+   *   them alone.
+   * - unmarked: nothing. Their last txns look like those that a leader never committed.
+   * - restored: that they come from a backup, which still exists.
+   * - damaged: that they lack something, or do not belong together.
+   */
+  readonly kind: "committed" | "unmarked" | "restored" | "damaged";
+
+  /** The voters that the files name; none if they name nobody. */
+  readonly voters: readonly number[];
+
+  /** Whether a standalone server has written the end of the history. */
+  readonly hasRunAlone: boolean;
+
+  /** Whether old logs may be missing, so that a server cannot look up old txns. */
+  readonly lacksOldLogs: boolean;
+}
+
+export const NOTHING: Content = {
+  atLeast: EMPTY,
+  atMost: EMPTY,
+  ensemble: null,
+  kind: "committed",
+  voters: [],
+  hasRunAlone: false,
+  lacksOldLogs: false,
+};
+
+/** One server after its start, or after a while in which others were started. */
+export interface Observation {
+  readonly id: number;
+  readonly votes: boolean;
+
+  /** What its files held before. */
+  readonly content: Content;
+
+  /** Whether nobody has touched its files since it last served the ensemble's history. */
+  readonly isIntact: boolean;
+
+  /** The history that it serves, or a tree that no history has; null if it does not serve. */
+  readonly serves: History | string | null;
+
+  /** Whether it has reported that it comes from a later epoch than its leader. */
+  readonly isAhead: boolean;
+}
+
+/** A broken promise. `rule` names it. */
+export class Violation extends Error {
+  override readonly name = "Violation";
+
+  constructor(rule: string, details: string) {
+    super(`${rule}: ${details}`);
+  }
+}
+
+/**
+ * @param acknowledged the history of the intact servers
+ * @returns the history that is served; null if nobody serves
+ * @throws Violation
+ */
+export function judge(servers: readonly Observation[], acknowledged: History): History | null {
+  const served = servedHistory(servers);
+  checkIntactMajority(servers, acknowledged, served);
+
+  if (served === null) {
+    checkNobodyCouldServe(servers);
+    return null;
+  }
+
+  for (const server of servers) {
+    if (server.serves === null) {
+      checkRefusal(server, servers, served);
+    } else {
+      checkNothingLost(server, served);
+    }
+  }
+  return served;
+}
+
+/** All serving servers must show one history, which one of them had. */
+function servedHistory(servers: readonly Observation[]): History | null {
+  const [served, ...others] = new Set(servers.flatMap(({ serves }) => serves ?? []));
+  if (served === undefined) return null;
+
+  const trees = servers.map(({ id, serves }) => `${id}: ${treeOf(serves)}`).join("; ");
+  if (others.length > 0) throw new Violation("OneHistory", `the servers show ${trees}`);
+
+  const couldHaveIt = ({ content }: Observation): boolean =>
+    typeof served !== "string" &&
+    includes(content.atMost, served) &&
+    includes(served, content.atLeast);
+  if (typeof served === "string" || !servers.some(couldHaveIt)) {
+    throw new Violation("NoLostWrite", `no server had the tree that is served: ${trees}`);
+  }
+  return served;
+}
+
+function checkIntactMajority(
+  servers: readonly Observation[],
+  acknowledged: History,
+  served: History | null,
+): void {
+  const intact = servers.filter(({ isIntact }) => isIntact);
+  if (!isQuorum(intact, servers)) return;
+
+  if (served !== null && !includes(served, acknowledged)) {
+    const change = `${describe(acknowledged)} has become ${describe(served)}`;
+    throw new Violation("MinorityReplacesNothing", change);
+  }
+
+  const idle = intact.find(({ serves }) => serves === null);
+  if (idle !== undefined) {
+    throw new Violation(
+      "NoNeedlessRefusal",
+      `server ${idle.id} of an intact majority does not serve`,
+    );
+  }
+}
+
+/**
+ * An operator who restores a majority wants the backup, and not what the remaining servers have.
+ * This holds only if those are members with an earlier epoch than the restore.
+ * @throws Violation
+ */
+export function checkRestoredMajority(servers: readonly Observation[], served: History): void {
+  const restored = servers.filter(({ content }) => content.kind === "restored");
+  const areOthersIntact = servers.every(
+    (it) => restored.includes(it) || (it.isIntact && !it.content.hasRunAlone),
+  );
+  if (!isQuorum(restored, servers) || !areOthersIntact) return;
+
+  if (!restored.some(({ content }) => includes(content.atMost, served))) {
+    throw new Violation("RestoreTakesEffect", `the servers show ${describe(served)}`);
+  }
+}
+
+function checkNothingLost({ id, content }: Observation, served: History): void {
+  // A server that cannot know of a commit must obey its leader, and a backup is not used up.
+  if (content.kind !== "committed" || includes(served, content.atLeast)) return;
+
+  throw new Violation(
+    "NoLostWrite",
+    `server ${id} had ${describe(content.atLeast)}, and now serves ${describe(served)}`,
+  );
+}
+
+function checkRefusal(server: Observation, servers: readonly Observation[], served: History): void {
+  const { id, content, isAhead } = server;
+  const serving = servers.filter(({ serves }) => serves !== null).map((one) => one.content);
+
+  const hasMore = !includes(served, content.atMost);
+  // A server of another ensemble, or of a later epoch, could become a second leader.
+  const isForeign =
+    content.ensemble !== null && serving.every((it) => it.ensemble !== content.ensemble);
+  // A copy that the leader cannot tell from another history must wait for its operator.
+  const possibleLeaders = serving.filter(({ atMost }) => includes(atMost, served));
+  const isInDoubt = hasGoneOnAlone(content) && possibleLeaders.some((it) => it.lacksOldLogs);
+
+  const awaitsOthers = content.voters.some((voter) => servers.every(({ id }) => id !== voter));
+
+  if (hasMore || isForeign || isAhead || awaitsOthers || isInDoubt) return;
+  if (content.kind === "damaged") return;
+  throw new Violation(
+    "NoNeedlessRefusal",
+    `server ${id} has nothing that ${describe(served)} lacks`,
+  );
+}
+
+/** Somebody must serve if a quorum could follow one of its servers without any loss. */
+function checkNobodyCouldServe(servers: readonly Observation[]): void {
+  // A server must wait for its earlier voters, which may have a leader and later writes.
+  const isPresent = (voter: number): boolean => servers.some(({ id }) => id === voter);
+  const usable = servers.filter(
+    ({ content }) => content.kind !== "damaged" && content.voters.every(isPresent),
+  );
+
+  for (const { id, content: leader } of usable.filter(({ votes }) => votes)) {
+    const couldFollow = ({ id: other, content }: Observation): boolean =>
+      other === id || mayFollow(content, leader);
+
+    if (isQuorum(usable.filter(couldFollow), servers)) {
+      throw new Violation(
+        "NoNeedlessRefusal",
+        `nobody serves, but a quorum could follow server ${id}`,
+      );
+    }
+  }
+}
+
+function mayFollow(content: Content, leader: Content): boolean {
+  const areForeign =
+    content.ensemble !== null && leader.ensemble !== null && content.ensemble !== leader.ensemble;
+
+  // Only the operator knows whether a restored server or an old one is meant.
+  const isRestoreHalfDone = [
+    [content, leader],
+    [leader, content],
+  ].some(([one, other]) => one!.kind === "restored" && other!.ensemble !== null);
+  const isInDoubt = [content, leader].some(hasGoneOnAlone) && leader.lacksOldLogs;
+
+  return (
+    includes(leader.atLeast, content.atMost) && !areForeign && !isRestoreHalfDone && !isInDoubt
+  );
+}
+
+/** As a standalone server, or as an ensemble of one. */
+function hasGoneOnAlone({ hasRunAlone, voters }: Content): boolean {
+  return hasRunAlone || voters.length === 1;
+}
+
+function isQuorum(some: readonly Observation[], all: readonly Observation[]): boolean {
+  const voters = (servers: readonly Observation[]) => servers.filter(({ votes }) => votes).length;
+  return 2 * voters(some) > voters(all);
+}
+
+function treeOf(serves: Observation["serves"]): string {
+  if (serves === null) return "nothing";
+  return typeof serves === "string" ? serves : describe(serves);
+}

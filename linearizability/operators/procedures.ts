@@ -1,0 +1,525 @@
+/**
+ * What operators do with the files of their servers, as runbooks and scripts describe it. Each
+ * procedure chooses its hosts and its details at random, and tells the installation what the files
+ * really hold afterwards. None is written for a known fault: the oracle judges whatever results.
+ */
+import { EMPTY, includes } from "./history.ts";
+import { type Copy, type Installation, required, STANDALONE } from "./installation.ts";
+import { NOTHING, Violation } from "./oracle.ts";
+import type { CopiedFile, FileName, Host } from "./site.ts";
+
+export interface Procedure {
+  readonly name: string;
+  /** How often it is chosen, compared with the others. */
+  readonly weight: number;
+  /** Whether it uses our commands or follows our advice, which Apache ZooKeeper does not have. */
+  readonly needsCommands?: true;
+  /** Whether it can be done now; by default, always. */
+  isPossible?(installation: Installation): boolean;
+  run(installation: Installation): Promise<void>;
+}
+
+// ---- choices
+
+/** The files that people know of, from all of them down to the two kinds that hold the data. */
+const SELECTIONS = {
+  "all files": /./,
+  "snapshots, logs and epoch files": /^(snapshot\.|log\.|currentEpoch$|acceptedEpoch$)/,
+  "snapshots and logs": /^(snapshot\.|log\.)/,
+} as const;
+type Selection = keyof typeof SELECTIONS;
+
+const isSelected = (selection: Selection) => (file: FileName) =>
+  SELECTIONS[selection].test(file.name);
+
+function anySelection({ random }: Installation): Selection {
+  return random.pick(["all files", ...(Object.keys(SELECTIONS) as Selection[])]);
+}
+
+/** One member, some, or all. */
+function someMembers({ random, members }: Installation): Host[] {
+  return random.shuffled(members).slice(0, random.pick([1, 1, 1, 2, 2, members.length]));
+}
+
+/** For routine work, which scripts do on every host. */
+function usuallyAllMembers(installation: Installation): readonly Host[] {
+  return installation.random.chance(0.7) ? installation.members : someMembers(installation);
+}
+
+const ids = (hosts: readonly Host[]): string => hosts.map(({ id }) => id).join(", ");
+
+const isWorking = ({ workingMembers }: Installation): boolean => workingMembers.length > 0;
+const isStandalone = ({ members }: Installation): boolean => members.length === 1;
+const isAtRest = ({ workingMembers, members }: Installation): boolean =>
+  workingMembers.length === members.length;
+
+/** The logs or the snapshots of a host, oldest first. */
+function numbered(host: Host, prefix: "log." | "snapshot."): FileName[] {
+  const zxidOf = ({ name }: FileName) => Number.parseInt(name.slice(prefix.length), 16);
+  const files = host.files().filter(({ name }) => name.startsWith(prefix));
+  return files.sort((a, b) => zxidOf(a) - zxidOf(b));
+}
+
+function readAll(host: Host, files: readonly FileName[]): CopiedFile[] {
+  return files.flatMap((file) => {
+    const bytes = host.read(file);
+    return bytes === null ? [] : [{ ...file, bytes }];
+  });
+}
+
+// ---- making copies
+
+/** Copies the files of a working member, while clients write unless it is stopped for that. */
+async function takeCopy(installation: Installation): Promise<Copy> {
+  const { random } = installation;
+  const host = random.pick(installation.workingMembers);
+  const ways = ["cp", "tar", "tar", "volume snapshots", "zoetrope backup"] as const;
+  const by = random.pick(installation.usesCommands ? ways : ways.slice(0, -1));
+  installation.note(`copy ${host.id} by ${by}`);
+
+  await installation.write(1);
+  const before = installation.contentOf(host);
+  const files: CopiedFile[] = [];
+
+  if (by === "zoetrope backup") {
+    files.push(...(await installation.commands.backup(host)));
+  } else if (by === "cp") {
+    await installation.stop([host]);
+    files.push(...readAll(host, host.files()));
+    host.start(installation.config);
+    await installation.untilSettled(installation.members);
+  } else if (by === "tar") {
+    // tar lists the directory first, and then reads one file after the other.
+    const listed = random.shuffled(host.files());
+    while (listed.length > 0) {
+      files.push(...readAll(host, listed.splice(0, random.int(1, 6))));
+      await installation.write(1);
+    }
+  } else {
+    for (const area of random.shuffled(["snap", "log"])) {
+      files.push(
+        ...readAll(
+          host,
+          host.files().filter((file) => file.area === area),
+        ),
+      );
+      await installation.write(2);
+    }
+  }
+
+  const { atMost } = installation.contentOf(host);
+  const lacksOldLogs = before.lacksOldLogs || by === "zoetrope backup";
+  const copy = { by, files, content: { ...before, atMost, lacksOldLogs } };
+  installation.copies.push(copy);
+  return copy;
+}
+
+/** Puts some files of a copy onto a stopped host, in place of its own. */
+function putCopy(
+  installation: Installation,
+  host: Host,
+  { files, content, by }: Copy,
+  selection: Selection,
+): void {
+  const before = installation.contentOf(host);
+
+  // Some runbooks empty the directory, and others remove only what they replace.
+  const leavesOthers = selection === "snapshots and logs" && installation.random.chance(0.4);
+  for (const file of host.files()) {
+    if (!leavesOthers || isSelected(selection)(file)) host.remove(file);
+  }
+
+  const isVolume = by === "volume snapshots" && selection === "all files";
+  for (const file of files.filter(isSelected(selection))) {
+    if (isVolume) {
+      host.overwrite(file);
+    } else {
+      host.put(file);
+    }
+  }
+
+  // Without the file that says so, only the epoch 0 shows that a server has run alone.
+  const isMarked = selection === "all files" && by === "cp";
+  const hasNeverBeenMember =
+    content.hasRunAlone && content.ensemble === null && content.atMost.zxid < 2 ** 32;
+  let kind: typeof content.kind =
+    isMarked || (hasNeverBeenMember && !leavesOthers) ? "committed" : "unmarked";
+
+  // The epoch files that stay behind may contradict the log of another ensemble, or a later one.
+  const fitsEpochFiles =
+    before.ensemble === content.ensemble && includes(before.atLeast, content.atMost);
+  if (leavesOthers && !fitsEpochFiles) kind = "damaged";
+
+  // The voters are named in the file currentEpoch.
+  const keptVoters = leavesOthers ? before.voters : [];
+  const voters = selection === "snapshots and logs" ? keptVoters : content.voters;
+  installation.touch(host, { ...content, kind, voters });
+}
+
+const plainCopies = ({ copies }: Installation) =>
+  copies.filter(({ by }) => by !== "zoetrope backup");
+
+// ---- running a host by itself
+
+/** Starts a host without any other server, lets clients use it, and stops it. */
+async function runAlone(installation: Installation, host: Host): Promise<void> {
+  const { random } = installation;
+  const isEnsembleOfOne = installation.usesCommands && random.chance(0.25);
+  const config = isEnsembleOfOne ? { voters: [host.id], observers: [] } : STANDALONE;
+  const sessions = random.pick([1, 2, 12]);
+  const changes = random.pick([0, 0, 1, 8]);
+  installation.note(
+    `run ${host.id} ${isEnsembleOfOne ? "as an ensemble of one" : "standalone"}, ` +
+      `with ${sessions} sessions and ${changes} changes`,
+  );
+
+  // A member does not run without the others, unless the operator insists.
+  await installation.stop([host]);
+  const before = installation.contentOf(host);
+  if (before.ensemble !== null || before.atMost !== EMPTY)
+    await installation.forceNewEnsemble(host, config);
+
+  host.start(config);
+  await installation.untilSettled([host]);
+  const found = await installation.historyAt(host);
+  if (found === null || typeof found === "string" || !includes(found, before.atLeast)) {
+    throw new Violation(
+      found === null ? "NoNeedlessRefusal" : "NoLostWrite",
+      `host ${host.id} alone:\n${host.output}`,
+    );
+  }
+
+  for (let count = 1; count < sessions; count++) await installation.historyAt(host);
+  await installation.writeTo([host], found, changes);
+  await installation.stop([host]);
+
+  const ensemble =
+    before.ensemble ?? (isEnsembleOfOne ? -host.id - 10 * installation.steps.length : null);
+  const isStillRestored = before.kind === "restored" && changes === 0 && !isEnsembleOfOne;
+  installation.touch(host, {
+    ensemble,
+    voters: config.voters,
+    hasRunAlone: !isEnsembleOfOne,
+    kind: isStillRestored ? "restored" : "committed",
+  });
+}
+
+// ---- the procedures
+
+export const PROCEDURES: readonly Procedure[] = [
+  {
+    name: "write",
+    weight: 3,
+    isPossible: isWorking,
+    async run(installation) {
+      const isLarge = installation.random.chance(0.2);
+      const changes = isLarge ? 3 : installation.random.pick([1, 5, 30]);
+      installation.note(`write ${changes} ${isLarge ? "large " : ""}changes`);
+      await installation.write(changes, { isLarge });
+    },
+  },
+  {
+    name: "restart",
+    weight: 2,
+    isPossible: isAtRest,
+    async run(installation) {
+      const hosts = usuallyAllMembers(installation);
+      const times = installation.random.pick([1, 2, 5, 5]);
+      installation.note(`restart ${ids(hosts)} ${times} times, with writes in between`);
+
+      for (let count = 0; count < times; count++) {
+        await installation.stop(hosts);
+        for (const host of hosts) host.start(installation.config);
+        await installation.write(1);
+      }
+    },
+  },
+  {
+    name: "purge by a cron job",
+    weight: 2,
+    isPossible: isAtRest,
+    async run(installation) {
+      const hosts = usuallyAllMembers(installation);
+      installation.note(`keep the newest three logs and snapshots of ${ids(hosts)}`);
+
+      // A running server would notice a missing log, and write a snapshot.
+      await installation.stop(hosts);
+      for (const host of hosts) {
+        const old = [numbered(host, "log."), numbered(host, "snapshot.")].flatMap((files) =>
+          files.slice(0, -3),
+        );
+        for (const file of old) host.remove(file);
+        if (old.length > 0) installation.learn(host, { lacksOldLogs: true });
+      }
+    },
+  },
+  {
+    name: "zoetrope purge",
+    weight: 1,
+    needsCommands: true,
+    isPossible: isAtRest,
+    async run(installation) {
+      for (const host of someMembers(installation)) {
+        installation.note(`purge ${host.id}`);
+        required(await installation.commands.purge(host));
+        installation.learn(host, { lacksOldLogs: true });
+      }
+    },
+  },
+  {
+    name: "link",
+    weight: 1,
+    isPossible: isAtRest,
+    async run(installation) {
+      const hosts = someMembers(installation);
+      const selection = anySelection(installation);
+      installation.note(`replace ${selection} of ${ids(hosts)} by symbolic links`);
+
+      await installation.stop(hosts);
+      for (const host of hosts) {
+        for (const file of host.files().filter(isSelected(selection))) host.link(file);
+      }
+    },
+  },
+  {
+    name: "back up",
+    weight: 3,
+    isPossible: isAtRest,
+    async run(installation) {
+      await takeCopy(installation);
+    },
+  },
+  {
+    name: "put a copy back",
+    weight: 4,
+    isPossible: (installation) => plainCopies(installation).length > 0,
+    async run(installation) {
+      const hosts = someMembers(installation);
+      const copy = installation.random.pick(plainCopies(installation));
+      const selection = anySelection(installation);
+      const number = installation.copies.indexOf(copy) + 1;
+      installation.note(`put ${selection} of copy ${number} onto ${ids(hosts)}`);
+
+      await installation.stop(hosts);
+      for (const host of hosts) putCopy(installation, host, copy, selection);
+    },
+  },
+  {
+    name: "zoetrope restore",
+    weight: 3,
+    needsCommands: true,
+    isPossible: ({ copies }) => copies.length > 0,
+    async run(installation) {
+      const hosts = someMembers(installation);
+      const copy = installation.random.pick(installation.copies);
+      installation.note(`restore copy ${installation.copies.indexOf(copy) + 1} to ${ids(hosts)}`);
+
+      // This takes longer than a leader goes on without its followers.
+      await installation.stop(hosts);
+      await installation.site.sleep(2500);
+      installation.lateEpochs++;
+
+      for (const host of hosts) {
+        installation.wipe(host);
+        required(await installation.commands.restore(host, copy.files));
+
+        const { atLeast, atMost } = copy.content;
+        installation.touch(host, {
+          ...NOTHING,
+          atLeast,
+          atMost,
+          kind: "restored",
+          lacksOldLogs: true,
+        });
+      }
+    },
+  },
+  {
+    name: "move to another disk",
+    weight: 2,
+    isPossible: isAtRest,
+    async run(installation) {
+      const hosts = someMembers(installation);
+      const selection = anySelection(installation);
+      installation.note(`move ${selection} of ${ids(hosts)}`);
+
+      await installation.stop(installation.random.chance(0.5) ? installation.members : hosts);
+      for (const host of hosts) {
+        const content = installation.contentOf(host);
+        const copy = { by: "cp", files: readAll(host, host.files()), content } as const;
+        putCopy(installation, host, copy, selection);
+
+        // The host has all its data, so it is still one of the intact majority.
+        if (installation.contentOf(host).kind !== "damaged") installation.trust(host);
+      }
+    },
+  },
+  {
+    name: "replace a disk",
+    weight: 1,
+    isPossible: (installation) => !isStandalone(installation),
+    async run(installation) {
+      const hosts = someMembers(installation).slice(0, 2);
+      installation.note(`empty the directories of ${ids(hosts)}`);
+
+      await installation.stop(hosts);
+      for (const host of hosts) installation.wipe(host);
+    },
+  },
+  {
+    name: "remove the files of a running server",
+    weight: 1,
+    needsCommands: true,
+    isPossible: isAtRest,
+    async run(installation) {
+      const hosts = someMembers(installation);
+      const selection = anySelection(installation);
+      installation.note(`remove ${selection} of ${ids(hosts)} while they run, and stop them later`);
+
+      for (const host of hosts) {
+        for (const file of host.files().filter(isSelected(selection))) host.remove(file);
+        installation.learn(host, { lacksOldLogs: true });
+      }
+      await installation.site.sleep(2500);
+      await installation.stop(hosts);
+    },
+  },
+  {
+    name: "damage",
+    weight: 1,
+    needsCommands: true,
+    isPossible: isAtRest,
+    async run(installation) {
+      const hosts = someMembers(installation);
+      installation.note(`flip a bit in the newest log of ${ids(hosts)}`);
+      await installation.write(4);
+      await installation.stop(hosts);
+
+      for (const host of hosts) {
+        const [log] = readAll(host, numbered(host, "log.").slice(-1));
+        const end = log!.bytes.findLastIndex((byte) => byte !== 0);
+        log!.bytes[installation.random.int(Math.max(16, end - 300), end)]! ^= 4;
+        host.overwrite(log!);
+        installation.touch(host, { atLeast: EMPTY, kind: "damaged" });
+      }
+    },
+  },
+  {
+    name: "run a member alone",
+    weight: 2,
+    isPossible: (installation) => !isStandalone(installation),
+    async run(installation) {
+      const host = installation.random.pick(installation.members);
+      if (installation.contentOf(host).kind !== "damaged") await runAlone(installation, host);
+    },
+  },
+  {
+    name: "clone to a test host",
+    weight: 1,
+    isPossible: isAtRest,
+    async run(installation) {
+      const host = installation.random.pick(installation.spareHosts);
+      const original = await takeCopy(installation);
+      if (original.by === "zoetrope backup") return;
+
+      installation.note(`put that copy onto ${host.id}`);
+      installation.wipe(host);
+      putCopy(installation, host, original, "all files");
+      await runAlone(installation, host);
+
+      // Its files may later be taken for a backup of the original.
+      installation.note(`copy ${host.id} by cp`);
+      const files = readAll(host, host.files());
+      installation.copies.push({ by: "cp", files, content: installation.contentOf(host) });
+    },
+  },
+  {
+    name: "zoetrope salvage",
+    weight: 1,
+    needsCommands: true,
+    isPossible: (installation) =>
+      installation.members.every((host) => installation.contentOf(host).kind !== "damaged"),
+    run: (installation) => installation.salvage(),
+  },
+  {
+    name: "salvage one member",
+    weight: 1,
+    needsCommands: true,
+    isPossible: (installation) => isAtRest(installation) && !isStandalone(installation),
+    async run(installation) {
+      const host = installation.random.pick(installation.members);
+      installation.note(`salvage only ${host.id}`);
+      await installation.stop([host]);
+
+      if ((await installation.commands.salvage([host])).isDone) {
+        installation.lateEpochs++;
+        installation.touch(host, { ensemble: null, kind: "restored", lacksOldLogs: true });
+      }
+      await installation.write(2);
+    },
+  },
+  {
+    name: "grow",
+    weight: 8,
+    isPossible: (installation) => isStandalone(installation) && isAtRest(installation),
+    async run(installation) {
+      const { random, members } = installation;
+      const added = random.shuffled(installation.spareHosts).slice(0, 2);
+
+      for (const host of added) {
+        installation.note(`prepare ${host.id}`);
+        installation.wipe(host);
+
+        const copy = random.chance(0.6) ? await takeCopy(installation) : null;
+        if (copy !== null && copy.by !== "zoetrope backup") {
+          const selection = anySelection(installation);
+          installation.note(`put ${selection} of that copy onto ${host.id}`);
+          putCopy(installation, host, copy, selection);
+        }
+
+        // A package starts a standalone server when it is installed, and people try it out.
+        const isUsable = installation.contentOf(host).kind !== "damaged";
+        if (isUsable && random.chance(0.5)) await runAlone(installation, host);
+        await installation.write(random.pick([0, 3]), { isLarge: random.chance(0.4) });
+      }
+
+      installation.note(`grow ${ids(members)} onto ${ids(added)}`);
+      await installation.stop(members);
+      installation.configure([...members, ...added]);
+    },
+  },
+  {
+    name: "shrink",
+    weight: 1,
+    isPossible: (installation) => !isStandalone(installation) && isAtRest(installation),
+    async run(installation) {
+      const host = installation.random.pick(installation.members);
+      installation.note(`shrink to ${host.id}`);
+
+      await installation.stop(installation.members);
+      installation.configure([host]);
+      required(await installation.forceNewEnsemble(host, STANDALONE));
+    },
+  },
+  {
+    name: "move to new hosts",
+    weight: 1,
+    isPossible: (installation) => !isStandalone(installation) && isAtRest(installation),
+    async run(installation) {
+      const { members: old, spareHosts: added } = installation;
+      installation.note(`let ${ids(added)} observe ${ids(old)}`);
+      await installation.stop(old);
+      for (const host of added) installation.wipe(host);
+      installation.configure(old, added);
+      await installation.bringUp();
+      await installation.write(2);
+
+      installation.note(`make ${ids(added)} the voters`);
+      await installation.stop(installation.members);
+      installation.configure(added);
+      for (const host of added) {
+        required(await installation.forceNewEnsemble(host, installation.config));
+      }
+    },
+  },
+];

@@ -1,0 +1,42 @@
+/**
+ * A few of the sequences of `npm run check:operators` on real processes and files, where links, the
+ * times of files and our command line are real too. Some also run on Apache ZooKeeper.
+ */
+import { expect, test } from "vitest";
+import { apacheClassPath, unless } from "../../linearizability/cluster/installed.ts";
+import type { ServerKind } from "../../linearizability/cluster/launch.ts";
+import { processSite } from "../../linearizability/operators/process-site.ts";
+import {
+  runSequence,
+  type Sequence,
+  type SequenceOptions,
+  settingsOf,
+} from "../../linearizability/operators/sequence.ts";
+
+const hasApache = apacheClassPath !== null;
+
+async function runOn(kind: ServerKind, options: SequenceOptions): Promise<Sequence> {
+  const settings = settingsOf(options.seed);
+  await using site = await processSite({ kind, settings, hasLogDir: options.seed % 2 === 0 });
+  return await runSequence(site, options);
+}
+
+// Some sequences have several right results, depending on who wins an election. These have one.
+test.skipIf(!hasApache).each([12, 13])(
+  `sequence %i ends with the tree that it has on Apache${unless(hasApache, "Apache ZooKeeper")}`,
+  { timeout: 300_000 },
+  async (seed) => {
+    const options = { seed, episodes: 2, withoutCommands: true };
+    const ours = await runOn("zoetrope", options);
+    const theirs = await runOn("apache", options);
+
+    expect(ours.failure).toBeNull();
+    expect(theirs.failure).toBeNull();
+    expect(ours.outcomes).toEqual(theirs.outcomes);
+  },
+);
+
+test.each([20])("sequence %i passes with our commands", { timeout: 300_000 }, async (seed) => {
+  const { failure } = await runOn("zoetrope", { seed, episodes: 2 });
+  expect(failure).toBeNull();
+});
