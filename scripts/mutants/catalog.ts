@@ -21,13 +21,16 @@ const SourceMutant = S.Struct({
   /** The check that must kill it (checks.ts); default: simulator. */
   check: S.optional(S.String),
 
-  /** A seed of the simulator that once killed it. It is tried first, and only saves time. */
+  /** A seed of the check that once killed it. It is tried first, and only saves time. */
   seed: S.optional(S.Int),
 
   /** In `file`, the text `before` is replaced by `after`. It must occur exactly once. */
   file: S.String,
   before: S.String,
   after: S.String,
+
+  /** More replacements in that file, for a fault against which several rules protect. */
+  also: S.optional(S.Array(S.Struct({ before: S.String, after: S.String }))),
 
   /** What goes wrong. */
   how: S.optional(S.String),
@@ -67,14 +70,19 @@ export function mutantsOf(source: string): readonly SourceMutant[] {
  * Returns the text of the mutant's file with the bug in it.
  * @throws UsageError if the code has changed, so that the mutant no longer fits
  */
-export function mutatedSource({ name, file, before, after }: SourceMutant): string {
+export function mutatedSource(mutant: SourceMutant): string {
+  const { name, file, also = [] } = mutant;
   if (!existsSync(inCheckout(file))) {
     throw new UsageError(`The mutant "${name}" is in ${file}, which does not exist.`);
   }
 
-  const parts = readFileSync(inCheckout(file), "utf8").split(before);
-  if (parts.length !== 2) {
-    throw new UsageError(`The mutant "${name}" needs this exactly once in ${file}: ${before}`);
+  let source = readFileSync(inCheckout(file), "utf8");
+  for (const { before, after } of [mutant, ...also]) {
+    const parts = source.split(before);
+    if (parts.length !== 2) {
+      throw new UsageError(`The mutant "${name}" needs this exactly once in ${file}: ${before}`);
+    }
+    source = parts.join(after);
   }
-  return parts.join(after);
+  return source;
 }

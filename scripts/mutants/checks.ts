@@ -19,6 +19,7 @@ export interface Trial {
 }
 
 const SIMULATE = "build/linearizability/simulator/main.js";
+const OPERATORS = "build/linearizability/operators/main.js";
 
 /**
  * Runs a program, and returns all its output.
@@ -44,11 +45,12 @@ async function outputOf(
 
 /**
  * Returns what the check reports; null if the mutant survives.
- * @param check `simulator`, `faults`, `test FILE NAME`, or the name of a search or of a family of
- * `npm run check:models`
+ * @param check `simulator`, `operators`, `faults`, `test FILE NAME`, or the name of a search or of
+ * a family of `npm run check:models`
  */
 export async function killedBy(check: string, trial: Trial): Promise<string | null> {
   if (check === "simulator") return runSimulator(trial);
+  if (check === "operators") return runOperators(trial);
   if (check === "faults") return runFaults(trial);
 
   const [, file, name = ""] = /^test (\S+) ?(.*)/.exec(check) ?? [];
@@ -61,6 +63,22 @@ async function runSearch({ directory }: Trial, search: string): Promise<string |
   if (!/ violated$/m.test(text)) return null;
 
   return /(\w+) FAILS/.exec(text)?.[1] ?? "violated";
+}
+
+/** Returns the rule that a sequence of an operator's work violates, and its seed. */
+async function runOperators({ directory, options }: Trial): Promise<string | null> {
+  const from = options.filter((option) => option.startsWith("--from="));
+  const text = await outputOf(directory, OPERATORS, ["--runs=300", ...from]);
+  const [, rule, seed] = /^Violation: (\w+).*^replay: .* --seed (\d+)/ms.exec(text) ?? [];
+  if (rule === undefined) return null;
+
+  // The violation is due to the mutant only if the same sequence passes on the unchanged code.
+  const control = await outputOf(inCheckout("."), OPERATORS, [`--seed=${seed}`]);
+  if (control.includes("replay:")) {
+    throw new Error(`This sequence fails without the mutant too:\n${text}`);
+  }
+
+  return `${rule}; seed ${seed}`;
 }
 
 /** Returns the start of the message with which a test fails. */

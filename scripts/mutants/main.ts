@@ -22,7 +22,8 @@ const command = commandLine(
   .option("--only <texts...>", "only the mutants whose names or checks contain one of these")
   .option(
     "--check <names...>",
-    'runs these instead: simulator, faults, "test FILE NAME", or a search of check:models',
+    'runs these instead: simulator, operators, faults, "test FILE NAME", ' +
+      "or a search of check:models",
   )
   .option("--seconds <n>", "CPU time of the simulator for each mutant", atLeast(1), 120)
   .option(
