@@ -6,6 +6,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
+import { constants, gzipSync } from "node:zlib";
 import type { Plugin } from "rolldown";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { SHOWN_CHARTS } from "../../src/web/player/state-texts.ts";
@@ -50,9 +51,16 @@ export interface Page {
   /** Folder in src/web that contains `main.tsx` and `style.css`. */
   readonly name: string;
   readonly title: string;
+  /** Whether the script is stored in compressed form. */
+  readonly isPacked?: true;
 }
 
-export const LAB: Page = { name: "lab", title: "Zoetrope: an ensemble in this tab" };
+/** It contains the whole server, and should still be small enough to pass on by mail. */
+export const LAB: Page = {
+  name: "lab",
+  title: "Zoetrope: an ensemble in this tab",
+  isPacked: true,
+};
 
 /** Shown by the AdminServer (src/host/http). */
 const LIVE: Page = { name: "live", title: "Zoetrope: live" };
@@ -66,12 +74,22 @@ export async function writePages(folder: string): Promise<void> {
 }
 
 /** @returns the page's HTML */
-export async function builtPage({ name, title }: Page): Promise<string> {
+export async function builtPage({ name, title, isPacked }: Page): Promise<string> {
   const folder = join(WEB, name);
   const bundled = await bundle(join(folder, "main.tsx"), {
     plugins: [browserPlugin()],
     transform: { inject: { Buffer: [require.resolve("buffer/"), "Buffer"] } },
   });
   const style = stylesOf("player/style.css", `${name}/style.css`);
-  return viewerDocument({ title, style, ...bundled }, storedAtlas(SHOWN_CHARTS));
+  const script = isPacked ? packed(bundled.script) : bundled.script;
+  return viewerDocument({ title, style, ...bundled, script }, storedAtlas(SHOWN_CHARTS));
+}
+
+/** A script that unpacks and runs the given one. It has less than half its size. */
+function packed(script: string): string {
+  const base64 = gzipSync(script, { level: constants.Z_BEST_COMPRESSION }).toString("base64");
+  return `
+    const bytes = Uint8Array.from(atob("${base64}"), (byte) => byte.charCodeAt(0));
+    const text = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"));
+    new Response(text).text().then(eval);`;
 }
