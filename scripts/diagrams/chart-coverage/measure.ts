@@ -184,6 +184,9 @@ function recordTransitions(coverage: ChartCoverage, run: () => void): void {
   }
 }
 
+const AFTER_RUNNING_ALONE =
+  "when a server that has run alone joins an ensemble; check:operators takes it";
+
 /**
  * Transitions that neither runs, generated tests, the model checker nor walks take, with the
  * reason: chart → transition → reason.
@@ -197,6 +200,10 @@ export const UNCOVERED_TRANSITIONS: Readonly<Record<string, Readonly<Record<stri
     "awaitingNewLeaderAck ACK#2":
       "every zxid satisfies one of the two guards before it, as long as they are right: " +
       "there so that a wrong one is noticed",
+  },
+  recovery: {
+    "epochs.reading EPOCHS_READ#0": AFTER_RUNNING_ALONE,
+    "epochs.discarding FILES_SET_ASIDE#0": AFTER_RUNNING_ALONE,
   },
   storage: {
     "open.ready.scrub.verifying DAMAGE_FOUND#0":
