@@ -6,12 +6,23 @@ import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "no
 import { join } from "node:path";
 import { execa } from "execa";
 import { describe, expect, test } from "vitest";
-import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
+import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
 import { curl, unless } from "../../linearizability/cluster/installed.ts";
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
-import { connect } from "../../src/client/index.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { GUIDE } from "./blocks.ts";
+import {
+  damageSecond,
+  emptyTheOthers,
+  filled,
+  loseLog,
+  NODES,
+  nodesAt,
+  setPromises,
+  shell,
+  spoil,
+  variablesOf,
+} from "./servers.ts";
 
 const PAGE = readFileSync(join(GUIDE, "troubleshoot.md"), "utf8");
 const SECTIONS = new Map(
@@ -32,43 +43,6 @@ interface Situation {
   readonly kept?: readonly string[];
   /** What the operator does besides. */
   mend?(first: ServerProcess): void;
-}
-
-const logsOf = ({ directory }: ServerProcess): string =>
-  /^dataLogDir=(.*)/m.exec(readFileSync(join(directory, "zoo.cfg"), "utf8"))?.[1] ?? directory;
-
-/** Changes each log or snapshot of a server. */
-const spoil =
-  (kind: "log" | "snapshot", change: (file: string) => void) =>
-  (server: ServerProcess): void => {
-    const folder = join(kind === "log" ? logsOf(server) : server.dataDir, "version-2");
-    for (const name of readdirSync(folder)) {
-      if (name.startsWith(`${kind}.`)) change(join(folder, name));
-    }
-  };
-const damage = spoil("log", (file) =>
-  writeFileSync(file, readFileSync(file, "latin1").replace("/second", "/sekond"), "latin1"),
-);
-const loseLog = (server: ServerProcess) =>
-  rmSync(join(logsOf(server), "version-2"), { recursive: true, force: true });
-const promise =
-  (text: string) =>
-  (_: ServerProcess, { servers }: Ensemble): void => {
-    for (const { filesDir } of servers) {
-      for (const name of ["acceptedEpoch", "acceptedEpoch.copy"]) {
-        writeFileSync(join(filesDir, name), text);
-      }
-    }
-  };
-
-async function emptyTheOthers(
-  _: ServerProcess,
-  { servers: [, ...others] }: Ensemble,
-): Promise<void> {
-  for (const server of others) server.wipe();
-  others.forEach(loseLog);
-  for (const server of others) server.start();
-  for (const server of others) await server.serves();
 }
 
 const SITUATIONS: readonly Situation[] = [
@@ -111,14 +85,14 @@ const SITUATIONS: readonly Situation[] = [
     servers: 3,
     layouts: [false],
     says: "BAD_EPOCH_FILE",
-    cause: promise("x"),
+    cause: setPromises("x"),
   },
   {
     title: "A majority is damaged",
     servers: 3,
     layouts: [false],
     says: "ACCEPTED_EPOCH_BEHIND",
-    cause: promise("0"),
+    cause: setPromises("0"),
   },
   {
     title: "A majority is damaged",
@@ -141,14 +115,14 @@ const SITUATIONS: readonly Situation[] = [
     title: "The only server is damaged",
     servers: 1,
     says: "CORRUPT_RECORD",
-    cause: damage,
+    cause: damageSecond,
     kept: ["first"],
   },
   {
     title: "A majority is damaged",
     servers: 3,
     says: "DAMAGED",
-    cause: (_, { servers }) => servers.slice(0, 2).forEach(damage),
+    cause: (_, { servers }) => servers.slice(0, 2).forEach(damageSecond),
   },
   {
     title: "This server has writes that the others lack",
@@ -171,46 +145,19 @@ const SITUATIONS: readonly Situation[] = [
   },
 ];
 
-async function filled(servers: number, hasLogDir: boolean): Promise<Ensemble> {
-  const ensemble = await startEnsemble({
-    servers,
-    ownSettings: ({ admin, home }) => [
-      ...(hasLogDir ? [`dataLogDir=${home}-log`] : []),
-      "preAllocSize=64",
-      "admin.enableServer=true",
-      `admin.serverPort=${admin}`,
-      "admin.serverAddress=127.0.0.1",
-    ],
-  });
-  await using zk = connect(ensemble.server(1).address);
-  for (const name of ["first", "second", "third"]) await zk.create(`/${name}`);
-  for (const { address } of ensemble.servers) {
-    await using other = connect(address);
-    await other.sync("/");
-  }
-  return ensemble;
-}
-
 /** Runs the section's commands for server 1. Each must succeed. */
 async function type(title: string, ensemble: Ensemble): Promise<string> {
   const first = ensemble.server(1);
-  const env = {
-    PATH: `${inCheckout("bin")}:${process.env["PATH"]}`,
-    CFG: join(first.directory, "zoo.cfg"),
-    DATA: first.dataDir,
-    LOGS: logsOf(first),
-    ADMIN: `http://127.0.0.1:${first.ports.admin}`,
-  };
+  const { LOGS, DATA } = variablesOf(first);
   for (const { id, log } of ensemble.servers) {
     writeFileSync(join(first.directory, "..", `zk${id}.log`), log);
   }
   let output = "";
   for (const line of /```sh\n(.*?)\n```/s.exec(SECTIONS.get(title)!)![1]!.split("\n")) {
     const command = line
-      .replace(/DIR(\d)/g, env.LOGS === env.DATA ? "$1" : "$1/zoo.cfg")
+      .replace(/DIR(\d)/g, LOGS === DATA ? "$1" : "$1/zoo.cfg")
       .replace("ZXID", /--after (\w+)/.exec(output)?.[1] ?? "");
-    output += (await execa("bash", ["-ec", command], { env, cwd: join(first.directory, "..") }))
-      .stdout;
+    output += await shell(first, command);
   }
   return output;
 }
@@ -252,11 +199,7 @@ describe.skipIf(!curl)(`the commands${unless(curl, "curl")}`, { timeout: 90_000 
       mend?.(first);
       ensemble.startAll();
       await first.serves();
-      await using zk = connect(first.address);
-      expect((await zk.getChildren("/")).toSorted()).toEqual([
-        ...(kept ?? ["first", "second", "third"]),
-        "zookeeper",
-      ]);
+      expect(await nodesAt(first)).toEqual(kept ?? NODES);
     },
   );
 });
