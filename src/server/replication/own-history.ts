@@ -85,6 +85,9 @@ export class OwnHistory implements RoleHistory {
   /** How often this server has met a leader of too early an epoch, since it has last had one. */
   #outdatedLeaders = 0;
 
+  /** The latest such epoch, and when it will be reported, in monotonic ms. */
+  #outdated: { readonly epoch: Epoch; reportAtMs: number } | null = null;
+
   constructor(options: OwnHistoryOptions) {
     this.#options = options;
   }
@@ -143,6 +146,7 @@ export class OwnHistory implements RoleHistory {
     this.#hasHadId = true;
     this.#avoided.clear();
     this.#outdatedLeaders = 0;
+    this.#outdated = null;
   }
 
   // --- as a leader
@@ -253,8 +257,13 @@ export class OwnHistory implements RoleHistory {
     if (this.#outdatedLeaders < MAX_QUICK_ATTEMPTS) return;
     this.#avoided.set(leader, environment.monotonicMs() + config.tickTimeMs / 2);
 
-    const isLogged = this.#outdatedLeaders > MAX_QUICK_ATTEMPTS;
-    if (isLogged) return;
+    // A deposed leader is outdated too, but only until it notices that it has lost its quorum.
+    const nowMs = environment.monotonicMs();
+    if (this.#outdated?.epoch !== epoch) {
+      this.#outdated = { epoch, reportAtMs: nowMs + 2 * config.syncLimitTicks * config.tickTimeMs };
+    }
+    if (nowMs < this.#outdated.reportAtMs) return;
+    this.#outdated.reportAtMs = Number.POSITIVE_INFINITY;
 
     if (isOnlyRestored(this.end)) {
       const message =
