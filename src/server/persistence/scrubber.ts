@@ -104,10 +104,10 @@ export class Scrubber {
     const { log, snapshots } = this.#parts;
     const { active, durable } = log;
 
-    // A log that has been emptied, as `: > log.1` does, has lost its header.
+    // A log without a durable txn may not exist yet, because the disk is full. One that has been
+    // emptied, as `: > log.1` does, has lost its header.
     const file = active && parseLogName({ name: active.name, size: active.end });
-    const hasHeader = file !== null && file.zxid <= durable;
-    this.#watchFile("log", active?.name ?? null, (bytes) => !hasHeader || isLogHeader(bytes));
+    if (file !== null && file.zxid <= durable) this.#watchFile("log", file.name, isLogHeader);
     this.#watchFile("snap", snapshots.newestName, (bytes) => bytes.length > 0);
   }
 
