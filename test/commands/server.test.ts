@@ -164,7 +164,7 @@ test("damaged files that prevent a start are named with their paths", {
   const { exitCode, output } = await zoetrope("server", file);
   expect(exitCode).toBe(1);
   expect(output).toMatch(
-    line("ERROR", `the server stops: NO_VALID_SNAPSHOT: .* snap=${directory}/version-2 .*`),
+    line("ERROR", `the server stops: NO_VALID_SNAPSHOT: .* are in ${directory}/version-2. .*`),
   );
   expect(output).not.toContain("    at ");
 });

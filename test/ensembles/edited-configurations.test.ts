@@ -2,13 +2,21 @@
  * With `reconfigEnabled`, the data contains a configuration too. A configuration that the operator
  * has written has precedence.
  */
-import { cpSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
+import { zoetrope } from "../../linearizability/cluster/launch.ts";
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
 import { until } from "../../linearizability/cluster/until.ts";
 import { connect } from "./one-session.ts";
+
+const ADVICE = / run: zoetrope (force-new-ensemble) (\S+)/;
+
+async function followAdvice({ log }: ServerProcess): Promise<void> {
+  const { exitCode, output } = await zoetrope(...ADVICE.exec(log)!.slice(1));
+  expect(exitCode, output).toBe(0);
+}
 
 const SETTINGS = ["reconfigEnabled=true", "standaloneEnabled=false", "skipACL=yes"];
 const OBSERVER = "server.9=127.0.0.1:1:2:observer;127.0.0.1:3";
@@ -85,12 +93,10 @@ describe.each([
     const last = ensemble.server(3);
     last.configure((text) => text.replace(/^server\.[12]=.*\n/gm, ""));
     last.start();
-    const file = await until("the advice", async () => / run: rm (\S+)/.exec(last.log)?.[1], {
-      timeoutMs: 10_000,
-    });
+    await until("the advice", async () => ADVICE.test(last.log), { timeoutMs: 10_000 });
     expect(await last.mode()).toBe(null);
     await last.kill();
-    rmSync(file);
+    await followAdvice(last);
     for (let start = 0; start < 2; start++) {
       last.start();
       expect(await configurationOf(last)).toHaveLength(1);
@@ -111,7 +117,7 @@ test("a zoo.cfg that is generated at each start does not undo a reconfig", {
     }
   }
   await ensemble.killAll();
-  for (const server of ensemble.servers) rmSync(/ run: rm (\S+)/.exec(server.log)![1]!);
+  for (const server of ensemble.servers) await followAdvice(server);
   ensemble.startAll();
   for (const server of ensemble.servers) expect(await configurationOf(server)).toHaveLength(3);
 });

@@ -21,8 +21,9 @@ async function runOn(kind: ServerKind, options: SequenceOptions): Promise<Sequen
   return await runSequence(site, options);
 }
 
-// Some sequences have several right results, depending on who wins an election. These have one.
-test.skipIf(!hasApache).each([12, 13])(
+// Many sequences have several right results, depending on who wins an election, or on how many
+// files there are to copy while clients write. These have one.
+test.skipIf(!hasApache).each([3, 11])(
   `sequence %i ends with the tree that it has on Apache${unless(hasApache, "Apache ZooKeeper")}`,
   { timeout: 300_000 },
   async (seed) => {

@@ -36,6 +36,11 @@ import { StartError } from "../start-error.ts";
  */
 const RECORD = "zoetrope.lists";
 
+/** Makes the next start obey the settings, even if a reconfig has left others in the tree. */
+export function forgetEarlierSettings(snapDir: string): void {
+  rmSync(join(snapDir, RECORD), { force: true });
+}
+
 /** Writes configurations in the order in which they took effect, one file at a time. */
 export class MembershipFiles {
   /** What the record said when the server started. */
@@ -66,7 +71,7 @@ export class MembershipFiles {
     this.#configured = oneLine(membershipText(membershipOf(config)));
 
     // By removing currentEpoch, the operator makes a server forget all earlier configurations.
-    if (!existsSync(join(snap, "currentEpoch"))) rmSync(this.#recordFile, { force: true });
+    if (!existsSync(join(snap, "currentEpoch"))) forgetEarlierSettings(snap);
 
     const [version = "", ...known] = readIfThere(this.#recordFile)?.split("\n") ?? [];
     const edited = !known.includes(this.#configured);

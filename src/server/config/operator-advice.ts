@@ -66,8 +66,14 @@ export function explainFailure(
   failure: StorageFailure,
   config: ServerPaths & Pick<ServerConfig, "standalone">,
 ): string {
-  const message = withRealPaths(failure.message, config).replace(/[^.?]$/, "$&.");
+  const sentence = withRealPaths(failure.message, config).replace(/[^.?]$/, "$&.");
   const advice = failure.advice ?? adviceForDamage(failure, config);
+
+  // Some failures concern a whole directory, and name no file.
+  const directory = failure.file.startsWith("log") ? config.dataLogDir : config.dataDir;
+  const place = sentence.includes(directory) ? "" : ` The files are in ${directory}/version-2.`;
+  const message = sentence + place;
+
   return advice === null ? message : `${message} ${advice}`;
 }
 
@@ -164,5 +170,13 @@ export function adviceWithoutOthers(paths: ServerPaths): string {
   return (
     "Only if those servers will never run again, continue without them and without the writes " +
     `that only they have. Stop this server and run: ${commandFor(paths, "force-new-ensemble")}`
+  );
+}
+
+/** For a server whose data has another configuration than its files, as after a reconfig. */
+export function adviceToObeyFiles(paths: ServerPaths): string {
+  return (
+    "To use only the configuration in the files, at the risk of losing writes that only other " +
+    `servers have, stop this server and run: ${commandFor(paths, "force-new-ensemble")}`
   );
 }

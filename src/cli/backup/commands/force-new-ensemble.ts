@@ -3,6 +3,7 @@
  * a quorum of its earlier ones. It is what `--force-new-cluster` is to etcd.
  */
 import { formatZxid } from "../../../../spec/vocabulary.ts";
+import { forgetEarlierSettings } from "../../../host/config/membership-files.ts";
 import { commandLine } from "../../command-line.ts";
 import { forgetVoters } from "../membership.ts";
 import { Refusal } from "../refusal.ts";
@@ -28,6 +29,7 @@ export async function forceNewEnsemble(where: string): Promise<number> {
   try {
     await using open = openDirectory(dirs);
     const earlier = await keepingOwner(dirs, () => forgetVoters(open.directory));
+    forgetEarlierSettings(dirs.snap);
     const last = formatZxid(await open.directory.lastZxid());
 
     const configured = votersOfConfig(where) ?? [];

@@ -50,7 +50,11 @@ import {
   type Refusal,
   type RequestedChange,
 } from "../../config/ensemble/reconfiguration.ts";
-import { adviceWithoutOthers, type ServerPaths } from "../../config/operator-advice.ts";
+import {
+  adviceToObeyFiles,
+  adviceWithoutOthers,
+  type ServerPaths,
+} from "../../config/operator-advice.ts";
 import type { EpochStore } from "../../persistence/epoch-store.ts";
 import type { Reconfigure } from "../../requests/write/prepare.ts";
 import type { Database } from "../../tree/database.ts";
@@ -338,11 +342,10 @@ export class LiveReconfiguration {
     }
     if (facts.length === 0) return;
 
-    // Without other configurations that decide, there is nothing to give up.
-    const advice = awaited.length === 0 ? "" : ` ${adviceWithoutOthers(config)}`;
+    const advice = awaited.length > 0 ? adviceWithoutOthers(config) : adviceToObeyFiles(config);
     logger({
       level: "warn",
-      message: `${facts.join(" ")} This is normal after a change of the members.${advice}`,
+      message: `${facts.join(" ")} This is normal after a change of the members. ${advice}`,
     });
   }
 
