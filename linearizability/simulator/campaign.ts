@@ -23,6 +23,9 @@ export interface CampaignOptions {
   /** The name of an act that every schedule must have. */
   readonly focus: string | undefined;
 
+  /** The seed whose steps every schedule has. */
+  readonly like?: number | undefined;
+
   /** Whether to begin another run. `runs` is the number of runs that have begun. */
   shouldContinue(runs: number): boolean;
 
@@ -40,12 +43,13 @@ export class Campaign {
   /** The chart states that any run has reached. */
   readonly #states = new Set<string>();
 
-  async run({ from, threads, focus, shouldContinue, failed }: CampaignOptions): Promise<void> {
+  async run(options: CampaignOptions): Promise<void> {
+    const { from, threads, focus, like, shouldContinue, failed } = options;
     const work = async (): Promise<void> => {
       let worker: Worker | null = null;
 
       while (shouldContinue(this.runs)) {
-        const schedule = scheduleOf(from + this.runs, { focus });
+        const schedule = scheduleOf(from + this.runs, { focus, like });
         this.runs++;
         worker ??= new Worker(new URL("./worker.js", import.meta.url), {
           resourceLimits: { maxYoungGenerationSizeMb: 96, maxOldGenerationSizeMb: 1500 },

@@ -63,6 +63,11 @@ const command = commandLine(
     Math.min(4, availableParallelism()),
   )
   .addOption(new Option("--focus <act>", "every run has this act or fault").choices(ACT_NAMES))
+  .option(
+    "--like <seed>",
+    "every run has the steps of this seed, with other delays",
+    integer(0, MAX_SEED),
+  )
   .option("--keep-going", "lists all failures, and shrinks none")
   .option("--counts", "shows how often each rule, excuse, act and result has occurred")
   .optionsGroup("One run:")
@@ -109,7 +114,8 @@ async function main(options: Options): Promise<number> {
 
 /** Runs one seed after the other until the budget is used up or a run fails. */
 async function search(options: Options): Promise<number> {
-  const { from = randomInt(1e9), runs, seconds, threads, focus, keepGoing = false } = options;
+  const { from = randomInt(1e9), runs, seconds, threads, keepGoing = false } = options;
+  const { focus, like } = options;
   const campaign = new Campaign();
   const failing: [Schedule, Outcome][] = [];
   const totals = () =>
@@ -124,12 +130,13 @@ async function search(options: Options): Promise<number> {
     from,
     threads,
     focus,
+    like,
     shouldContinue: (begun) =>
       (keepGoing || failing.length === 0) &&
       (runs === undefined ? cpuSeconds() < seconds : begun < runs),
     failed: (schedule, outcome) => {
       failing.push([schedule, outcome]);
-      const args = quoted(...argsOf({ seed: schedule.seed, focus }));
+      const args = quoted(...argsOf({ seed: schedule.seed, focus, like }));
       const replay = `npm run check:simulator -- ${args} --verbose`;
       console.log(`\n${verdictOf(outcome)}\n  replay: ${replay}\n`);
     },

@@ -91,19 +91,44 @@ async function runTest({ directory }: Trial, file: string, name: string): Promis
   return /^\w*Error: (.{0,60})/m.exec(text)?.[1] ?? "failed";
 }
 
-/** Returns the rule that a simulated run violates, with the cost of finding it and its seed. */
-async function runSimulator({ directory, options }: Trial): Promise<string | null> {
-  const text = await outputOf(directory, SIMULATE, ["--threads=1", "--no-explain", ...options]);
+/** How many other delays are tried with the steps that have once killed a mutant. */
+const RETIMED_RUNS = 60;
+
+/**
+ * Returns the rule that a simulated run violates, with the cost of finding it and its seed. A
+ * change of the server shifts all delays of a run, but its steps are still the best place to look.
+ */
+async function runSimulator({ directory, mutant, options }: Trial): Promise<string | null> {
+  const from = `--from=${mutant.seed}`;
+  if (options.includes(from)) {
+    const like = [`--like=${mutant.seed}`];
+    const finding = await search(directory, [from, `--runs=${RETIMED_RUNS}`], like);
+    if (finding !== null) return finding;
+  }
+
+  return search(directory, options, []);
+}
+
+/** @param like the option that gives all runs the same steps, or none */
+async function search(
+  directory: string,
+  options: readonly string[],
+  like: readonly string[],
+): Promise<string | null> {
+  const args = ["--threads=1", "--no-explain", ...options, ...like];
+  const text = await outputOf(directory, SIMULATE, args);
   const [, rule, seed] = /^VIOLATION of (.*?)$.*replay: .* --seed (\d+)/ms.exec(text) ?? [];
   if (rule === undefined) return null;
 
   // The violation is due to the mutant only if the same run passes on the unchanged code.
-  const control = await outputOf(inCheckout("."), SIMULATE, [`--seed=${seed}`, "--no-explain"]);
+  const replay = [`--seed=${seed}`, "--no-explain", ...like];
+  const control = await outputOf(inCheckout("."), SIMULATE, replay);
   if (control.includes("VIOLATION")) {
     throw new Error(`This run fails without the mutant too:\n${text}`);
   }
 
-  return `${rule}; ${/^(.* CPU seconds).* failed$/m.exec(text)![1]}; seed ${seed}`;
+  const cost = /^(.* CPU seconds).* failed$/m.exec(text)![1];
+  return `${rule}; ${cost}; ${[`seed ${seed}`, ...like].join(" ")}`;
 }
 
 /** Injects faults into real processes. Returns an expected property that their history violates. */

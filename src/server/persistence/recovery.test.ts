@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import type { DiskArea, DiskEffect } from "../../common/io/disk-io.ts";
-import { FakeDisk } from "../../testing/host/fake-disk.ts";
+import { FakeDisk, LOSES_UNSYNCED } from "../../testing/host/fake-disk.ts";
 import { Random } from "../../testing/random.ts";
 import { createTxn, StorageHarness, treeAfter } from "../../testing/support/storage-harness.ts";
 import { logHeader } from "./log/log-format.ts";
@@ -86,6 +86,26 @@ describe("a start", () => {
     const again = server.restarted();
     expect(again.disk.files("log").get("log.1")!.length).toBe(recordAt(4));
     expect(again.loggedCodes).not.toContain("TORN_RECORD");
+  });
+
+  test("syncs a last record that fills its log exactly, because it will be acknowledged", () => {
+    const server = StorageHarness.fresh();
+    server.logDurably(1, 5);
+    const { disk } = server;
+    const log = disk.files("log").get("log.1")!;
+
+    // The process dies between the write of the fifth record and its sync.
+    disk.kill();
+    disk.put("log", "log.1", log.subarray(0, recordAt(5)));
+    const bytes = [log.subarray(recordAt(5), recordAt(6))];
+    const place = { area: "log", file: "log.1", offset: recordAt(5) } as const;
+    disk.perform({ type: "disk.write", id: 0, ...place, bytes, sync: false });
+    disk.step();
+    expect(server.restarted().lastZxid).toBe(5);
+
+    const afterPowerFailure = disk.clone(LOSES_UNSYNCED);
+    afterPowerFailure.crash();
+    expect(StorageHarness.started(afterPowerFailure).lastZxid).toBe(5);
   });
 
   test("in an unexpectedly empty directory makes a server that must not be elected", () => {
