@@ -343,8 +343,8 @@ export class NodeDisk {
 
     // A backup by hard links (`cp -al`) must keep the mark of its time, since it gets no later
     // logs.
-    const replacesMark = name === COMMIT_MARK_FILE && bytes.length > 0 && !this.#files.has(path);
-    if (replacesMark && (await hasSecondName(path))) await unlinkIfThere(path);
+    const opensMark = name === COMMIT_MARK_FILE && this.#files.get(path)?.writable !== true;
+    if (opensMark && bytes.length > 0 && (await hasSecondName(path))) await unlinkIfThere(path);
 
     // If the file has been removed since its first write, a new one would begin with a hole.
     return this.#open(path, { writable: true, mayCreate: offset === 0 });
