@@ -142,6 +142,10 @@ export class RealMember {
 
     const isolated = new IsolatedServer(this.id, this.#config, disk);
     this.#isolated = isolated;
+
+    // The model's servers take no snapshot by themselves, and so keep more txns for a DIFF.
+    isolated.server.storage.snapshots.takeIfOwed = () => {};
+
     isolated.input({ type: "STARTED" });
     this.collectEffects();
     for (let other = this.id + 1; other <= this.#servers; other++) this.#callFrom(other);
