@@ -254,6 +254,17 @@ const transfer = samples(
 const failure = fc.constant({ code: "EIO", message: "read failed", file: "log/log.1", offset: 16 });
 const maybeEpoch = pick(null, 0, 1, 2) as fc.Arbitrary<Epoch | null>;
 
+const epochsRead = record({
+  epochs: record({
+    currentEpoch: maybeEpoch,
+    acceptedEpoch: maybeEpoch,
+    acceptedCopy: maybeEpoch,
+    unfinishedEpoch: maybeEpoch,
+    origin: rarely(pick("standalone", "restored", "repair"), pick("ensemble")),
+  }),
+  unreadable: rarely(failure, fc.constant(null)),
+});
+
 const recovery = samples(
   recoveryMachine,
   record({
@@ -284,16 +295,10 @@ const recovery = samples(
         ],
       ),
     }),
-    EPOCHS_READ: record({
-      epochs: record({
-        currentEpoch: maybeEpoch,
-        acceptedEpoch: maybeEpoch,
-        acceptedCopy: maybeEpoch,
-        unfinishedEpoch: maybeEpoch,
-        origin: rarely(pick("standalone", "repair"), pick("ensemble")),
-      }),
-      unreadable: rarely(failure, fc.constant(null)),
-    }),
+    EPOCHS_READ: rarely(
+      epochsRead.map((fields) => ({ ...fields, hasNothingToKeep: true as const })),
+      epochsRead,
+    ),
     DATA_REFUSED: record({ failure }),
     DISK_FAILED: record({ failure }),
   },
