@@ -222,6 +222,26 @@ test("a local session is not resumed while the leader has its write from before 
   expect(sessionIn(await resumed())).toBe(sessionId);
 });
 
+test("a local session is upgraded under the next leader, although it has asked to close", async () => {
+  const ensemble = await startEnsemble(
+    1,
+    "localSessionsEnabled=true\nlocalSessionsUpgradingEnabled=true",
+  );
+  const client = await dial(ensemble, ensemble.server(1));
+  await client(greeting(0n));
+  const leader = ensemble.leader()!;
+
+  leader.pause();
+  await client(
+    Buffer.concat([request(1, ...op.create("/e", { flags: 1 })), request(2, ...op.closeSession)]),
+  );
+  leader.crash({ losesPower: false });
+  await ensemble.run(500);
+
+  const replies = (await client()).map(replyIn);
+  expect(replies.map(({ err }) => err)).toEqual([ErrorCode.OK, ErrorCode.OK]);
+});
+
 test.for([true, false])(
   "a follower keeps its clients only if the last leader recorded moves: %s",
   async (recorded) => {

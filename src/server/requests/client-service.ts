@@ -527,6 +527,7 @@ export class ClientService {
       tickTimeMs: config.tickTimeMs,
       isUpgradingEnabled: config.localSessionsUpgradingEnabled,
       isGlobal: (id) => database.sessions.has(id),
+      isConnected: (id) => bySession.has(id),
       confirmed: (id) => this.revalidated(id, true),
       tryClose: ({ sessionId, op }) => {
         const connection = bySession.get(sessionId);

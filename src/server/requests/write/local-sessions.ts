@@ -16,6 +16,9 @@ export interface LocalSessionsOptions {
   /** Whether the session exists in this server's tree, so that the whole ensemble knows it. */
   readonly isGlobal: (id: SessionId) => boolean;
 
+  /** Whether the session's client has a connection to this server. */
+  readonly isConnected: (id: SessionId) => boolean;
+
   /** Called when the session is established: it was created, or its client has reconnected. */
   readonly confirmed: (id: SessionId) => void;
 
@@ -82,8 +85,14 @@ export class LocalSessions implements Upstream {
   serve(upstream: Upstream): this {
     this.#upstream = upstream;
 
-    for (const id of this.#closing) this.#tracker.forget(id);
-    this.#closing.clear();
+    // The unanswered writes of a client that is still connected are submitted again. One of them
+    // may need an upgrade, so its session must still be known.
+    for (const id of this.#closing) {
+      if (this.#options.isConnected(id)) continue;
+
+      this.#closing.delete(id);
+      this.#tracker.forget(id);
+    }
 
     // The last leader may or may not have committed an upgrade. If not, the session is local again.
     for (const { id } of [...this.#tracker.views()]) {
@@ -108,6 +117,7 @@ export class LocalSessions implements Upstream {
       // Behind unanswered requests, a closeSession goes to the leader, whose txn keeps the order.
       const isClosedHere = op === OpCode.closeSession && this.#options.tryClose(request);
       if (isClosedHere) {
+        this.#closing.delete(sessionId);
         this.#tracker.forget(sessionId);
         return;
       }
