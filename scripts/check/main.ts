@@ -16,6 +16,15 @@ const BYTES_PER_JOB = 1.5e9;
 
 const DEFAULT_SEED = 1;
 
+/** The lines of a failed check that say what has failed. The summary repeats the first of them. */
+const FAILURE_LINE = /^ *(FAIL |\w*Error: |VIOLATION|Violation|SURVIVED|NO VERDICT|replay: )/;
+const MAX_FAILURE_LINES = 6;
+
+interface Failure {
+  readonly script: string;
+  readonly output: string;
+}
+
 const command = commandLine(
   "npm run check --",
   "Runs the static checks. If they pass, it runs the deep checks, longest first: the tests and " +
@@ -42,7 +51,7 @@ await runTool(command, async (options) => {
 
     const failed = await runAll(checks, options);
     if (failed.length > 0) {
-      console.log(`These checks have failed: ${failed.map(({ script }) => script).join(", ")}.`);
+      console.log(summaryOf(failed));
       return 1;
     }
   }
@@ -59,14 +68,15 @@ function defaultJobs(): number {
 }
 
 /** Runs the checks, `options.jobs` at a time, and returns those that have failed. */
-async function runAll(checks: readonly Check[], options: Options): Promise<Check[]> {
+async function runAll(checks: readonly Check[], options: Options): Promise<Failure[]> {
   // The workers share one iterator. Long checks start first, so that all workers end together.
   const queue = checks.toSorted((a, b) => b.seconds - a.seconds).values();
-  const failed: Check[] = [];
+  const failed: Failure[] = [];
 
   const work = async (): Promise<void> => {
     for (const check of queue) {
-      if (!(await passes(check, options))) failed.push(check);
+      const failure = await run(check, options);
+      if (failure !== null) failed.push(failure);
     }
   };
 
@@ -75,7 +85,7 @@ async function runAll(checks: readonly Check[], options: Options): Promise<Check
 }
 
 /** Runs one check and prints its verdict. Its own output is shown only if it fails. */
-async function passes(check: Check, { seed, results }: Options): Promise<boolean> {
+async function run(check: Check, { seed, results }: Options): Promise<Failure | null> {
   const { script } = check;
   const args = check.args?.(seed ?? DEFAULT_SEED) ?? [];
   const reporters = results !== undefined && runsVitest(script) ? jsonReport(script, results) : [];
@@ -103,7 +113,16 @@ async function passes(check: Check, { seed, results }: Options): Promise<boolean
   const seconds = Math.round(durationMs / 1000);
   console.log(`${script}: ${failed ? "FAILED" : "ok"} (${seconds} s${remark})`);
 
-  return !failed;
+  return failed ? { script, output: all } : null;
+}
+
+/** The whole output of a failure may be thousands of lines further up, so its gist is repeated. */
+function summaryOf(failures: readonly Failure[]): string {
+  const lines = failures.flatMap(({ script, output }) => {
+    const gist = output.split("\n").filter((line) => FAILURE_LINE.test(line));
+    return [script, ...gist.slice(0, MAX_FAILURE_LINES).map((line) => `  ${line.trim()}`)];
+  });
+  return ["", "These checks have failed:", ...lines].join("\n");
 }
 
 /** The options with which vitest also writes its results to a file in `directory`. */

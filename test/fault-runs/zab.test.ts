@@ -63,8 +63,9 @@ describe.skipIf(!isInstalled)(
     ])(
       "ZOOKEEPER-%d is reported for %s, and not for %s",
       async (report, broken, mended, path) => {
-        const { stdout } = await zab(`--peer=${broken},${mended}`, `--path=${path}`);
-        expect(stdout.split("\n").slice(-2), stdout).toEqual([
+        const { stdout, stderr } = await zab(`--peer=${broken},${mended}`, `--path=${path}`);
+        const verdicts = stdout.split("\n").slice(-2);
+        expect(verdicts, `${verdicts.join("; ")}\n${stderr}\n${stdout}`).toEqual([
           expect.stringContaining(`ZOOKEEPER-${report}`),
           expect.stringContaining("no violation"),
         ]);
