@@ -6,6 +6,8 @@
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { execaNode } from "execa";
+import { scheduleOf } from "../../linearizability/simulator/generate.ts";
+import { simulate } from "../../linearizability/simulator/simulate.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import type { SourceMutant } from "./catalog.ts";
 
@@ -101,34 +103,42 @@ const RETIMED_RUNS = 60;
 async function runSimulator({ directory, mutant, options }: Trial): Promise<string | null> {
   const from = `--from=${mutant.seed}`;
   if (options.includes(from)) {
-    const like = [`--like=${mutant.seed}`];
-    const finding = await search(directory, [from, `--runs=${RETIMED_RUNS}`], like);
+    const finding = await search(directory, [from, `--runs=${RETIMED_RUNS}`], mutant.seed);
     if (finding !== null) return finding;
   }
 
-  return search(directory, options, []);
+  return search(directory, options);
 }
 
-/** @param like the option that gives all runs the same steps, or none */
+/** @param like the seed whose steps all runs have; by default, each has its own */
 async function search(
   directory: string,
   options: readonly string[],
-  like: readonly string[],
+  like?: number,
 ): Promise<string | null> {
-  const args = ["--threads=1", "--no-explain", ...options, ...like];
+  const likeOption = like === undefined ? [] : [`--like=${like}`];
+  const args = ["--threads=1", "--no-explain", ...options, ...likeOption];
   const text = await outputOf(directory, SIMULATE, args);
   const [, rule, seed] = /^VIOLATION of (.*?)$.*replay: .* --seed (\d+)/ms.exec(text) ?? [];
   if (rule === undefined) return null;
 
   // The violation is due to the mutant only if the same run passes on the unchanged code.
-  const replay = [`--seed=${seed}`, "--no-explain", ...like];
-  const control = await outputOf(inCheckout("."), SIMULATE, replay);
-  if (control.includes("VIOLATION")) {
+  if (await failsUnchanged(Number(seed), like)) {
     throw new Error(`This run fails without the mutant too:\n${text}`);
   }
 
   const cost = /^(.* CPU seconds).* failed$/m.exec(text)![1];
-  return `${rule}; ${cost}; ${[`seed ${seed}`, ...like].join(" ")}`;
+  return `${rule}; ${cost}; ${[`seed ${seed}`, ...likeOption].join(" ")}`;
+}
+
+/** The simulator allows a thread only one run at a time, so each waits for the one before it. */
+let lastControlRun: Promise<unknown> = Promise.resolve();
+
+/** Simulates a run in this process, which has no mutant. A new one would take ten times as long. */
+async function failsUnchanged(seed: number, like: number | undefined): Promise<boolean> {
+  const outcome = lastControlRun.then(() => simulate(scheduleOf(seed, { like })));
+  lastControlRun = outcome.catch(() => {});
+  return (await outcome).failures.length > 0;
 }
 
 /** Injects faults into real processes. Returns an expected property that their history violates. */
