@@ -292,7 +292,7 @@ test("a leader does not send a learner a log whose damage hides the end of an ep
   await ensemble.until(() => ensemble.serving().length === 2, 5000);
   await write(ensemble, 3, `${leader.name}:2181`);
   const { disk } = ensemble.leader()!;
-  const [name, bytes] = [...disk.files("log")][0]!;
+  const [name, bytes] = [...disk.files("log")].find(([file]) => file.startsWith("log."))!;
   disk.put("log", name, flipped(Buffer.from(bytes), bytes.length - 200));
   lagging.start();
   await allServe(ensemble);

@@ -481,3 +481,38 @@ test.for([
     ).toEqual([true, true, true]);
   },
 );
+
+test("a new server that has never seen a commit gives up a txn, so that a bare quorum serves", async () => {
+  const ensemble = new ScenarioEnsemble({ seed: 1, servers: 5, config: "preAllocSize=4" });
+  const servers = (...ids: number[]) => ids.map((id) => ensemble.server(id));
+  const start = (...ids: number[]) => servers(...ids).map((server) => server.start());
+  const crash = (...ids: number[]) =>
+    servers(...ids).map((server) => server.crash({ losesPower: true }));
+  const reaches = (id: number, state: PeerStateName) =>
+    ensemble.until(() => ensemble.server(id).server!.member.peer.matches(state), 5000);
+
+  // Only server 5 logs a create.
+  start(2, 3, 4, 5);
+  const zk = ensemble.client({ servers: "s5:2181" });
+  await reaches(5, "leading.broadcast");
+  await ensemble.get(zk.create("/kept", null));
+  await ensemble.run(50);
+  crash(2, 3, 4);
+  void zk.create("/lone", null).catch(() => {});
+  await ensemble.run(10);
+  crash(5);
+
+  // The new server 1 gets it from there, in an epoch that is never established.
+  start(5, 2, 1);
+  await reaches(5, "leading.synchronization");
+  crash(2);
+  await reaches(1, "following.synchronization.awaitingUpToDate");
+  crash(5, 1);
+
+  start(2, 3, 4);
+  await serving(ensemble, servers(2, 3, 4), 5000);
+  crash(2, 3, 4);
+
+  start(1, 3, 4);
+  await serving(ensemble, servers(1, 3, 4), 5000);
+});

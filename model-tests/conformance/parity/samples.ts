@@ -8,6 +8,7 @@ import type { AnyStateMachine, EventFromLogic, EventObject, InputFrom } from "xs
 import { clientConnectionMachine } from "../../../spec/connection/client-connection.machine.ts";
 import { serverConnectionMachine } from "../../../spec/connection/server-connection.machine.ts";
 import { electionMachine } from "../../../spec/election/election.machine.ts";
+import type { Origin } from "../../../spec/ensemble/histories.ts";
 import { leadershipTransferMachine } from "../../../spec/ensemble/leadership-transfer.machine.ts";
 import { learnerHandlerMachine } from "../../../spec/ensemble/learner-handler.machine.ts";
 import { loginMachine } from "../../../spec/ensemble/login.machine.ts";
@@ -260,7 +261,10 @@ const epochsRead = record({
     acceptedEpoch: maybeEpoch,
     acceptedCopy: maybeEpoch,
     unfinishedEpoch: maybeEpoch,
-    origin: rarely(pick("standalone", "restored", "repair"), pick("ensemble")),
+    origin: rarely(
+      pick<Origin | "repair">("standalone", "restored", "repair"),
+      pick<Origin>("ensemble"),
+    ),
   }),
   unreadable: rarely(failure, fc.constant(null)),
 });

@@ -7,7 +7,8 @@
  * - A server without a quorum shows no later txns to read-only clients.
  *
  * Nothing waits for the mark to be written. If it is old, lost or damaged, the server only knows
- * less.
+ * less. A history that begins empty gets an empty file at once. So a log without this file has come
+ * from elsewhere, and any of its txns may be committed.
  *
  * A backup of a running server copies the mark at another moment than the log, so the mark may be
  * ahead of a log that is not damaged. Two things keep such a backup usable. The mark lies beside
@@ -114,7 +115,7 @@ export class CommitMark {
     return Math.max(this.#readZxid, this.#writtenZxid) as Zxid;
   }
 
-  /** Whether the last recovery has found no such file, and none has been written since. */
+  /** Whether there is no such file. */
   get isMissing(): boolean {
     return this.#isMissing;
   }
@@ -132,6 +133,14 @@ export class CommitMark {
     this.#readZxid = parseCommitMark(content);
 
     return vouchesFor(content, files) ? this.zxid : this.#writtenZxid;
+  }
+
+  /** Creates an empty file if there is none. If that fails, the first mark will create it. */
+  create(): void {
+    if (!this.#isMissing) return;
+
+    this.#isMissing = false;
+    this.#disk.write("log", COMMIT_MARK_FILE, 0, [], { sync: true }, () => {});
   }
 
   /**
@@ -187,6 +196,7 @@ export class CommitMark {
   forget(): void {
     this.#readZxid = NO_ZXID;
     this.#writtenZxid = NO_ZXID;
+    this.#isMissing = true;
   }
 
   /**

@@ -98,7 +98,7 @@ describe("a purge", () => {
       "snapshot.32",
       "snapshot.3c",
     ]);
-    expect(server.names("log")).toEqual(["log.1f", "log.29", "log.33", "log.3d"]);
+    expect(server.logNames()).toEqual(["log.1f", "log.29", "log.33", "log.3d"]);
     const again = server.restarted();
     expect(again.treeState).toBe(server.treeState);
     // This also holds if the two newest snapshots are lost.
@@ -130,7 +130,7 @@ describe("a purge", () => {
     server.disk.fault = null;
     server.storage.purge();
     server.settle();
-    expect(server.names("log")).toHaveLength(4);
+    expect(server.logNames()).toHaveLength(4);
   });
 
   // Only the snapshot from a leader shows that txns are missing in the log before it.
@@ -175,7 +175,7 @@ describe("a purge", () => {
     server.storage.truncate(62 as never);
     server.settle();
     expect(server.lastZxid).toBe(62);
-    expect(server.names("log")).toHaveLength(4);
+    expect(server.logNames()).toHaveLength(4);
     const at = (type: string, file: string) =>
       server.effects.findIndex(
         (effect) => effect.type === type && "file" in effect && effect.file === file,
@@ -192,6 +192,6 @@ describe("a purge", () => {
     server.storage.purge();
     server.settle();
     expect(server.lastZxid).toBe(63);
-    expect(server.names("log")).toHaveLength(4);
+    expect(server.logNames()).toHaveLength(4);
   });
 });

@@ -55,7 +55,7 @@ describe("a start", () => {
       "currentEpoch",
       "snapshot.0",
     ]);
-    expect(server.names("log")).toEqual([]);
+    expect(server.names("log")).toEqual(["lastCommitted"]);
   });
 
   test("restores everything that was logged", () => {
@@ -73,7 +73,7 @@ describe("a start", () => {
     server.logDurably(1, 5);
     server.takeSnapshot();
     server.logDurably(6, 8);
-    expect(server.names("log")).toEqual(["log.1", "log.6"]);
+    expect(server.logNames()).toEqual(["log.1", "log.6"]);
     const again = server.restarted();
     expect(again.replayed).toEqual([6, 7, 8]);
     expect(again.treeState).toBe(server.treeState);
@@ -185,14 +185,14 @@ describe("an incomplete record at the end is removed and reported:", () => {
     const server = broken((log) => log.fill(0, recordAt(5) + 30));
     server.logDurably(5, 6, 9);
     const again = server.restarted();
-    expect(again.names("log")).toEqual(["log.1", "log.5"]);
+    expect(again.logNames()).toEqual(["log.1", "log.5"]);
     expect(again.lastZxid).toBe(6);
   });
 
   test("a file whose only record is incomplete is removed", () => {
     const server = broken((log) => log.fill(0, recordAt(1) + 30));
     expect(server.lastZxid).toBe(0);
-    expect(server.names("log")).toEqual([]);
+    expect(server.logNames()).toEqual([]);
   });
 
   const torn = (offset: number) =>
@@ -210,7 +210,7 @@ describe("a last log without txns is removed:", () => {
     test(what, () => {
       const server = broken((_log, disk) => disk.put("log", "log.6", bytes));
       expect(server.lastZxid).toBe(5);
-      expect(server.names("log")).toEqual(["log.1"]);
+      expect(server.logNames()).toEqual(["log.1"]);
     });
   }
 });

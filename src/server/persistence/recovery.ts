@@ -688,8 +688,13 @@ export class Recovery {
   // ---- the end
 
   *#finish(result: RecoveryResult): Job {
-    const { epochs, config, recovered } = this.#options;
+    const { epochs, mark, config, recovered } = this.#options;
     if (result.damage !== null) this.#logDamage(result.damage);
+
+    // Without a mark, this member would take its first txns for committed ones, and refuse a leader
+    // that rightly removes them.
+    const beginsEmpty = result.damage === null && result.lastZxid <= 0;
+    if (beginsEmpty && config.epochFiles && config.logsTxns) mark.create();
 
     // A standalone server ignores the epochs of an earlier ensemble, but it needs their metadata:
     // it refuses to run on an unfinished repair, or on a history that it shares with other voters.

@@ -11,6 +11,7 @@ import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import type { Txn, TxnBody } from "../../common/protocol/txn.ts";
 import { encodeTxn, makeTxn } from "../../common/protocol/txn.ts";
+import { COMMIT_MARK_FILE } from "../../server/persistence/commit-mark.ts";
 import { Storage } from "../../server/persistence/storage.ts";
 import {
   DEFAULT_STORAGE_CONFIG,
@@ -224,6 +225,11 @@ export class StorageHarness {
   /** The sorted names of the files in a directory. */
   names(area: "log" | "snap" | "data"): string[] {
     return [...this.disk.files(area).keys()].sort();
+  }
+
+  /** The sorted names in the log directory, apart from the commit mark. */
+  logNames(): string[] {
+    return this.names("log").filter((name) => name !== COMMIT_MARK_FILE);
   }
 
   /** The content of the tree in a form that can be compared. */

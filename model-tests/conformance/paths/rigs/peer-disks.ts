@@ -59,7 +59,8 @@ function writtenDisk({ txns, acceptedEpoch, currentEpoch, damaged }: DiskContent
   harness.storage.epochs.writeEpoch("currentEpoch", currentEpoch);
   harness.settle();
 
-  for (const [name, bytes] of damaged ? harness.disk.files("log") : []) {
+  for (const name of damaged ? harness.logNames() : []) {
+    const bytes = harness.disk.files("log").get(name)!;
     harness.disk.put("log", name, Buffer.from(bytes).fill(0xff, 40, 41));
   }
   return harness.disk;

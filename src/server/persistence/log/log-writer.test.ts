@@ -7,7 +7,7 @@ import { MAX_GROUP_BYTES } from "./log-writer.ts";
 const writes = (server: StorageHarness) =>
   server.effects.filter(
     (effect): effect is Extract<DiskEffect, { type: "disk.write" }> =>
-      effect.type === "disk.write" && effect.area === "log",
+      effect.type === "disk.write" && effect.file.startsWith("log."),
   );
 const appended = (server: StorageHarness) =>
   server.facts.filter((fact) => fact.type === "LOG_APPENDED").map((fact) => fact.upTo);
@@ -108,7 +108,7 @@ describe("files", () => {
     again.takeSnapshot();
     again.takeSnapshot();
     again.logDurably(0x20, 0x20);
-    expect(again.names("log")).toEqual(["log.1", "log.20", "log.3", "log.5"]);
+    expect(again.logNames()).toEqual(["log.1", "log.20", "log.3", "log.5"]);
   });
 
   test("are truncated to their true length when the next one begins", () => {
@@ -125,7 +125,7 @@ describe("files", () => {
     server.log(3, 4);
     server.takeSnapshot();
     server.logDurably(5, 5);
-    expect(server.names("log")).toEqual(["log.1", "log.3"]);
+    expect(server.logNames()).toEqual(["log.1", "log.3"]);
     expect(server.restarted().treeState).toBe(
       treeAfter([1, 2, 3, 4, 5].map((zxid) => createTxn(zxid).txn)),
     );

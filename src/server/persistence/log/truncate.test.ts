@@ -32,7 +32,7 @@ describe("TRUNC", () => {
       const kept = treeAfter(txns(...range(1, zxid)));
       expect(harness.lastZxid).toBe(zxid);
       expect(harness.treeState).toBe(kept);
-      expect(harness.names("log")).toEqual(logs);
+      expect(harness.logNames()).toEqual(logs);
       expect(harness.names("snap").filter((name) => name.startsWith("snap"))).toEqual(snapshots);
       const again = harness.restarted();
       expect(again.treeState).toBe(kept);
@@ -105,7 +105,7 @@ describe("TRUNC", () => {
     harness.storage.truncate(3 as never);
     harness.settle();
     expect(harness.failure).toBe("NO_VALID_SNAPSHOT snap 0");
-    expect(harness.names("log")).toEqual(["log.1", "log.5", "log.9"]);
+    expect(harness.logNames()).toEqual(["log.1", "log.5", "log.9"]);
     expect(harness.names("snap")).toContain("snapshot.8");
   });
 

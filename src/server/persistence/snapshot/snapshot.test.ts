@@ -109,7 +109,7 @@ describe("a snapshot", () => {
     expect(write(first, 120_000)).toBe(false);
 
     // Scripts keep as many logs as snapshots, so no log begins without one.
-    expect(first.names("log")).toHaveLength(2);
+    expect(first.logNames()).toHaveLength(2);
 
     // A learner that lacks a few txns gets them all the same, however long the log has become.
     const ends: string[] = [];
@@ -310,7 +310,7 @@ describe("after a leader's SNAP", () => {
     server.settle();
     expect(server.last("SNAPSHOT_TAKEN")?.zxid).toBe(100);
     server.logDurably(101, 103);
-    expect(server.names("log")).toEqual(["log.1", "log.65"]);
+    expect(server.logNames()).toEqual(["log.1", "log.65"]);
     const again = server.restarted();
     expect(again.replayed).toEqual([101, 102, 103]);
     expect(again.treeState).toBe(server.treeState);
@@ -323,7 +323,7 @@ describe("after a leader's SNAP", () => {
     server.logDurably(61, 70);
     receive(server, 50);
     server.disk.fault = (effect) => {
-      if (effect.type === "disk.rename") expect(server.names("log")).toEqual(["log.1"]);
+      if (effect.type === "disk.rename") expect(server.logNames()).toEqual(["log.1"]);
       return null;
     };
     server.settle();
