@@ -49,9 +49,11 @@ export class Files {
     this.#disk = disk;
   }
 
-  /** Whether the files are not changing at the moment. */
+  /**
+   * Whether the files are not changing at the moment. A server reads some of them on every tick.
+   */
   get isAtRest(): boolean {
-    return !this.#hasJob && this.#disk.pending === 0;
+    return !this.#hasJob && this.#disk.onlyReads;
   }
 
   /** To be called for each new process. */

@@ -123,6 +123,11 @@ export class FakeDisk {
     return count;
   }
 
+  /** Whether every pending effect only reads a file. */
+  get onlyReads(): boolean {
+    return [...this.#queues.values()].flat().every(({ type }) => type === "disk.read");
+  }
+
   /** Performs one pending effect and delivers its result. Returns false if there is none. */
   step(): boolean {
     const keys = [...this.#queues.keys()];
