@@ -316,6 +316,17 @@ test("only the owner of a session can write for it, or close it", () => {
   });
 });
 
+test("a client whose session has moved on loses its connection, and never sees SESSIONMOVED", () => {
+  const { server, client } = stage();
+  server.tracker.revalidate(client.sessionId, 4000, 9 as ServerId, server.time.ms);
+
+  client.ask(...op.create("/x"));
+  server.endTurn();
+
+  expect(last(server).body).toEqual({ type: OpCode.error, err: ErrorCode.SESSIONMOVED });
+  expect([client.replies(), client.closed]).toEqual([[], true]);
+});
+
 test("an empty or invalid write from another server is refused as moved, too", () => {
   const { server, client } = stage();
   const invalid = op.create("/x", { flags: 99 });
