@@ -31,9 +31,11 @@
  * Session ids are `formatSessionId` text (`0x100001234560000`), `"0x0"` before there is one. Zxids
  * are numbers (epoch * 2^32 + counter), -1 if there is none. Data is text, sent as UTF-8; null
  * differs from empty. Paths are absolute: a client with a chroot records them including the chroot.
+ *
+ * A file may leave out the fields that its recorder does not know. `omitted-fields.ts` fills them
+ * in before these schemas see a line.
  */
 
-import * as ParseResult from "effect/ParseResult";
 import * as S from "effect/Schema";
 
 export const HISTORY_FORMAT = "zoetrope-history";
@@ -180,11 +182,11 @@ const Stat = S.Struct({
   ephemeralOwner: Session,
   dataLength: S.Number,
   numChildren: S.Number,
-}).annotations({ identifier: "a Stat" });
+});
 export type StatRecord = typeof Stat.Type;
 
-/** An answer may omit its Stat. The checker then checks less. */
-const stat = optional(Stat);
+/** An answer may omit its Stat, or any of its fields. The checker then checks less. */
+const stat = optional(S.partialWith(Stat, { exact: true }).annotations({ identifier: "a Stat" }));
 
 export const MODES = [
   "persistent",
@@ -273,6 +275,11 @@ export type Operation = {
 export type Arguments = Operation["args"];
 export type Result = Schemas[OpName]["ok"]["Type"]["res"];
 
+/** The schema of an `invoke` line accepts any arguments, so the reader decodes them with this. */
+export function argumentsSchema(op: OpName): S.Schema<{ readonly args: Arguments }> {
+  return OPERATIONS[op].invoke as S.Schema.AnyNoContext;
+}
+
 /**
  * An `ok` line does not name its operation, so the reader decodes its result when it has found the
  * request.
@@ -307,7 +314,7 @@ const where = {
   proc: Count,
   session: Session,
 
-  /** Number of the client's connection, from 1; 0 before the first (ConnectionInfo.generation). */
+  /** Number of the client's connection, from 1; 0 before the first, or if it is unknown. */
   conn: Count,
 
   /** Id of the server; 0 if there is none or it is unknown. */
@@ -332,14 +339,7 @@ const Invoke = line("invoke", {
   ...request,
   op: S.Literal(...(Object.keys(OPERATIONS) as OpName[])),
   args: S.make<Arguments>(S.Object.ast),
-}).pipe(
-  S.filter((invoke) => {
-    const args = ParseResult.decodeUnknownEither(
-      OPERATIONS[invoke.op].invoke as S.Schema.AnyNoContext,
-    )(invoke);
-    return args._tag === "Right" || args.left;
-  }),
-);
+});
 export type Invoke = typeof Invoke.Type;
 
 /** The connection is the one that answered, and the zxid is ReplyHeader.zxid. */

@@ -233,6 +233,9 @@ export class Operations {
   stats: Float64Array = new Float64Array(0);
   statCount = 0;
 
+  /** By operation: a Stat that lacks some fields. It has no row in `stats`. */
+  readonly partialStats = new Map<number, Partial<StatRecord>>();
+
   constructor(capacity = 1024) {
     this.#grow(capacity);
   }
@@ -270,10 +273,12 @@ export class Operations {
     if (path !== undefined) this.created[i] = path;
     if (data !== undefined) this.data[i] = data;
 
-    if (stat !== undefined) {
+    if (stat !== undefined && isComplete(stat)) {
       const row = STAT_FIELDS.map((field) => (field === "ephemeralOwner" ? 0 : stat[field]));
       row[StatOffset.ephemeralOwner] = this.sessions.index(stat.ephemeralOwner);
       this.#storeStat(i, row);
+    } else if (stat !== undefined) {
+      this.partialStats.set(i, stat);
     }
 
     if (children !== undefined) this.extra[i] = { children };
@@ -302,6 +307,29 @@ export class Operations {
     const ownerIndex = this.stats[at + StatOffset.ephemeralOwner]!;
     const owner = this.sessions.text(this.sessions.ids[ownerIndex]!);
     return { ...(numbers as unknown as StatRecord), ephemeralOwner: owner };
+  }
+
+  /** The znode's version in the answer; undefined if the answer does not have it. */
+  versionOf(i: number): number | undefined {
+    const row = this.stat[i]!;
+    if (row < 0) return this.partialStats.get(i)?.version;
+    return this.stats[row * STAT_WIDTH + StatOffset.version];
+  }
+
+  /**
+   * A copy whose outcomes, times, errors, Stats and extras can be changed. It shares the other
+   * columns.
+   */
+  editableCopy(): Operations {
+    return Object.assign(new Operations(0), this, {
+      outcome: this.outcome.slice(0, this.count),
+      invoked: this.invoked.slice(0, this.count),
+      completed: this.completed.slice(0, this.count),
+      stat: this.stat.slice(0, this.count),
+      partialStats: new Map(this.partialStats),
+      err: [...this.err],
+      extra: [...this.extra],
+    });
   }
 
   /** Index of the operation with this id, for tests and tools. */
@@ -366,10 +394,14 @@ interface AllArguments {
 interface AllResults {
   readonly path: string;
   readonly data: string | null;
-  readonly stat: StatRecord;
+  readonly stat: Partial<StatRecord>;
   readonly children: readonly string[];
   readonly acl: NonNullable<Extra["acl"]>;
   readonly results: readonly SubResult[];
+}
+
+function isComplete(stat: Partial<StatRecord>): stat is StatRecord {
+  return STAT_FIELDS.every((field) => stat[field] !== undefined);
 }
 
 /** Most operations have no extra data and share one object. */

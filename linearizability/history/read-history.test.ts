@@ -153,4 +153,5 @@ test("an invalid or incomplete history is reported with the line number", () => 
     ":2: field id: no operation in progress has the id 9",
   );
   expect(read(header + ok.slice(0, 30)).ending).toBe("cut off");
+  expect(read(`${header}\n{"kind":"end","lines":2}`).ending).toBe("whole");
 });

@@ -1,15 +1,29 @@
 /**
  * Reads a history file (`history.jsonl`, one JSON object per line, see format.ts) into memory, and
  * pairs each request with its completion. Histories may come from other people's tools, so every
- * line is validated, and an error names the line.
+ * line is validated, and one error names all mistakes with their lines.
  */
 
 import { statSync } from "node:fs";
-import { decodeJson, decodeValue, readLines } from "../../src/cli/json-files.ts";
+import { decodeSync } from "effect/ParseResult";
+import type { Schema } from "effect/Schema";
+import { decodeAllFields, parseJson, readLines } from "../../src/cli/json-files.ts";
+import { required } from "../../src/common/assert.ts";
 import { FileFormatError } from "../../src/common/errors.ts";
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
-import { type Completion, Header, type Invoke, Line, resultSchema, type Where } from "./format.ts";
+import {
+  argumentsSchema,
+  type Completion,
+  Header,
+  type Invoke,
+  Line,
+  type OpName,
+  resultSchema,
+  type Where,
+} from "./format.ts";
 import type { History, WithLine } from "./history.ts";
+import { HistoryError } from "./history-error.ts";
+import { OmittedFields } from "./omitted-fields.ts";
 import { OPS, Op, Operations, Outcome } from "./operations.ts";
 
 /**
@@ -26,69 +40,186 @@ const LOOKS_LIKE_JEPSEN = /:invoke\b|jepsen|^\s*[[(;]/;
 
 /**
  * Reads a history file. A torn last line is ignored; the `end` line is then missing too.
- * @throws FileFormatError, and errors of the file system
+ * @throws HistoryError, and errors of the file system
  */
 export function readHistoryFile(file: string): History {
-  const builder = new HistoryBuilder(file, Math.ceil(statSync(file).size / MIN_OPERATION_BYTES));
-
   const [firstLine = ""] = readLines(file);
   if (!/^\s*\{.*"kind"/.test(firstLine)) {
     const hint = LOOKS_LIKE_JEPSEN.test(firstLine) ? JEPSEN_HINT : "";
-    throw new FileFormatError(file, 1, "", `${NO_HEADER}${hint}`);
+    throw new HistoryError([`${file}:1: ${NO_HEADER}${hint}`]);
   }
 
-  let lineNumber = 0;
-  let latestUs = 0;
-  for (const text of readLines(file, { dropTorn: true })) {
-    lineNumber++;
+  const expectedOperations = Math.ceil(statSync(file).size / MIN_OPERATION_BYTES);
+  const reader = new HistoryReader(file, { needsHeader: true, expectedOperations });
+  for (const text of readLines(file, { dropTorn: isTorn })) reader.readText(text);
+  return reader.finish();
+}
+
+/**
+ * Reads a history whose lines are objects, with the same validation as for a file. A list cannot be
+ * cut off by accident, so it needs neither a header nor an end. Its first element is line 1.
+ * @throws HistoryError
+ */
+export function readHistoryLines(lines: Iterable<unknown>): History {
+  const reader = new HistoryReader("history");
+  for (const line of lines) reader.readText(JSON.stringify(line) ?? "null");
+
+  const history = reader.finish();
+  return history.ending === "cut off" ? { ...history, ending: "whole" } : history;
+}
+
+/** Whether a last line without a line feed was cut off. Many editors merely omit the line feed. */
+function isTorn(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return false;
+  } catch {
+    return true;
+  }
+}
+
+/** Validates lines. It goes on after a mistake, and builds the history only if there is none. */
+class HistoryReader {
+  readonly #file: string;
+  readonly #needsHeader: boolean;
+  readonly #builder: HistoryBuilder;
+  readonly #omitted = new OmittedFields();
+  readonly #problems: string[] = [];
+
+  /** The requests that have no completion yet, by id: the name of the operation, if it is known. */
+  readonly #open = new Map<unknown, OpName | undefined>();
+
+  /** After a line that is no JSON, a request or a completion may be missing. */
+  #hasLostLine = false;
+
+  #lineNumber = 0;
+  #latestUs = 0;
+
+  constructor(file: string, { needsHeader = false, expectedOperations = 0 } = {}) {
+    this.#file = file;
+    this.#needsHeader = needsHeader;
+    this.#builder = new HistoryBuilder(expectedOperations);
+  }
+
+  readText(text: string): void {
+    this.#lineNumber++;
+    if (text.trim() === "") {
+      this.#builder.skipBlankLine();
+      return;
+    }
+
+    try {
+      this.#read(parseJson(text, this.#file, this.#lineNumber));
+    } catch (error) {
+      if (!(error instanceof FileFormatError)) throw error;
+      this.#problems.push(error.message);
+      this.#hasLostLine = true;
+    }
+  }
+
+  finish(): History {
+    if (this.#problems.length > 0) throw new HistoryError(this.#problems);
+    return this.#builder.finish();
+  }
+
+  #read(value: unknown): void {
+    this.#omitted.fillIn(value);
     const line =
-      lineNumber === 1
-        ? decodeJson(Header, text, file, lineNumber)
-        : decodeJson(Line, text, file, lineNumber);
+      this.#lineNumber === 1 && this.#needsHeader
+        ? this.#decode(Header, value)
+        : this.#decode(Line, value);
 
-    // Answers must be in the order of time. Requests are exempt, because a request is stamped a
-    // moment before its line is written.
-    if (line.kind === "ok" || line.kind === "fail" || line.kind === "invoke") {
-      if (line.kind !== "invoke" && line.t < latestUs) {
-        throw new FileFormatError(
-          file,
-          lineNumber,
-          "t",
-          `expected ${latestUs} or later, because lines are in the order of time`,
-        );
-      }
-      latestUs = Math.max(latestUs, line.t);
-    }
-
-    if (line.kind === "fail" && !isErrorName(line.err)) {
-      throw new FileFormatError(
-        file,
-        lineNumber,
-        "err",
-        `expected the name of an error in capitals, such as NONODE, and not "${line.err}"`,
+    // The other rules are applied to a line with mistakes too, as far as its fields allow.
+    const { kind, id, op, t, err } = (value ?? {}) as Record<string, unknown>;
+    let details = {};
+    if (kind === "invoke") {
+      details = this.#readRequest(
+        value,
+        id,
+        OPS.includes(op as OpName) ? (op as OpName) : undefined,
       );
+    } else if (kind === "ok" || kind === "fail" || kind === "info") {
+      details = this.#readCompletion(value, id, { hasResult: kind === "ok" });
+    }
+    if (typeof t === "number") this.#checkTime(kind, t);
+
+    if (kind === "fail" && typeof err === "string" && !isErrorName(err)) {
+      const expected = "expected the name of an error in capitals, such as NONODE";
+      this.#refuse("err", `${expected}, and not "${err}"`);
     }
 
-    builder.line(line);
+    if (this.#problems.length === 0) this.#builder.line(Object.assign(line!, details));
   }
 
-  return builder.finish();
+  /** @returns the validated field `args` */
+  #readRequest(line: unknown, id: unknown, op: OpName | undefined): object {
+    if (this.#open.has(id) && id !== undefined && !this.#hasLostLine) {
+      this.#refuse("id", `another operation in progress has the id ${id}`);
+    }
+    this.#open.set(id, op);
+
+    return (op && this.#decode(argumentsSchema(op), line)) ?? {};
+  }
+
+  /** @returns the validated field `res` */
+  #readCompletion(line: unknown, id: unknown, { hasResult }: { hasResult: boolean }): object {
+    const op = this.#open.get(id);
+    if (!this.#open.delete(id) && id !== undefined && !this.#hasLostLine) {
+      this.#refuse("id", `no operation in progress has the id ${id}`);
+    }
+
+    return (hasResult && op && this.#decode(resultSchema(op), line)) || {};
+  }
+
+  /**
+   * Answers must be in the order of time. Requests are exempt, because a request is stamped a
+   * moment before its line is written.
+   */
+  #checkTime(kind: unknown, t: number): void {
+    const isAnswer = kind === "ok" || kind === "fail";
+    if (isAnswer && t < this.#latestUs) {
+      this.#refuse(
+        "t",
+        `expected ${this.#latestUs} or later, because lines are in the order of time`,
+      );
+
+      // If the earlier line was the wrong one, all later lines must not be blamed for it too.
+      this.#latestUs = t;
+    }
+    if (isAnswer || kind === "invoke") this.#latestUs = Math.max(this.#latestUs, t);
+  }
+
+  #decode<A, I>(schema: Schema<A, I>, value: unknown): A | null {
+    return decodeAllFields(schema, value, (field, problem) => this.#refuse(field, problem));
+  }
+
+  #refuse(field: string, problem: string): void {
+    const { message } = new FileFormatError(this.#file, this.#lineNumber, field, problem);
+    if (message !== this.#problems.at(-1)) this.#problems.push(message);
+  }
 }
 
 function isErrorName(err: string): boolean {
   return err in ErrorCode || /^(CLOSING|-\d+)$/.test(err);
 }
 
-/** Builds a history from lines in memory. */
+/** Builds a history from complete lines that this project has made. */
 export function historyOf(lines: Iterable<Line>): History {
-  const builder = new HistoryBuilder("history");
-  for (const line of lines) builder.line(line);
+  const builder = new HistoryBuilder();
+  const ops = new Map<number, OpName>();
+
+  for (const line of lines) {
+    if (line.kind === "invoke") ops.set(line.id, line.op);
+
+    // Decoding drops the fields that do not belong to the result of this operation.
+    const result = line.kind === "ok" && decodeSync(resultSchema(ops.get(line.id)!))(line);
+    builder.line(result ? { ...line, ...result } : line);
+  }
   return builder.finish();
 }
 
 class HistoryBuilder {
   readonly #operations: Operations;
-  readonly #file: string;
   readonly #events: History["events"][number][] = [];
   readonly #connections: History["connections"][number][] = [];
   readonly #faults: History["faults"][number][] = [];
@@ -100,14 +231,20 @@ class HistoryBuilder {
   readonly #open = new Map<number, number>();
 
   #lines = 0;
+  #blankLines = 0;
   #startedAt = 0;
   #endedAt = 0;
   #ending: History["ending"] = "cut off";
 
   /** `expected`: upper estimate of the number of operations. */
-  constructor(file: string, expected = 0) {
-    this.#file = file;
+  constructor(expected = 0) {
     this.#operations = new Operations(Math.max(1024, expected));
+  }
+
+  /** A blank line has a line number, but the `end` line does not count it. */
+  skipBlankLine(): void {
+    this.#lines++;
+    this.#blankLines++;
   }
 
   line(line: Line): void {
@@ -121,12 +258,9 @@ class HistoryBuilder {
         return;
       case "invoke":
         return this.#addRequest(line, at);
-      case "ok": {
-        const i = this.#complete(line, Outcome.ok, at);
-        const schema = resultSchema(OPS[this.#operations.op[i]!]!);
-        this.#operations.answer(i, decodeValue(schema, line, this.#file, this.#lines).res);
+      case "ok":
+        this.#operations.answer(this.#complete(line, Outcome.ok, at), line.res);
         return;
-      }
 
       case "fail": {
         const i = this.#complete(line, Outcome.fail, at);
@@ -164,7 +298,7 @@ class HistoryBuilder {
         this.#digests.push(withLine(line, at));
         return;
       case "end":
-        this.#ending = line.lines === this.#lines ? "whole" : "lines missing";
+        this.#ending = line.lines === this.#lines - this.#blankLines ? "whole" : "lines missing";
         return;
     }
   }
@@ -186,10 +320,6 @@ class HistoryBuilder {
   }
 
   #addRequest(line: Invoke, at: number): void {
-    if (this.#open.has(line.id)) {
-      throw this.#wrongId(`another operation in progress has the id ${line.id}`);
-    }
-
     const operations = this.#operations;
     const i = operations.add(Op[line.op], line.args);
     this.#open.set(line.id, i);
@@ -202,8 +332,7 @@ class HistoryBuilder {
 
   /** Records a completion, and returns the index of its operation. */
   #complete(line: Completion, outcome: number, at: number): number {
-    const i = this.#open.get(line.id);
-    if (i === undefined) throw this.#wrongId(`no operation in progress has the id ${line.id}`);
+    const i = required(this.#open.get(line.id), "A completion follows its request.");
     const operations = this.#operations;
 
     this.#open.delete(line.id);
@@ -224,10 +353,6 @@ class HistoryBuilder {
     operations.session[i] = operations.sessions.index(session);
     operations.conn[i] = conn;
     operations.server[i] = server;
-  }
-
-  #wrongId(problem: string): FileFormatError {
-    return new FileFormatError(this.#file, this.#lines, "id", problem);
   }
 }
 

@@ -29,7 +29,8 @@ export interface RunFolder {
  * The manifest for a history without a run folder: the servers are unknown, and one answered
  * operation is enough.
  */
-const BARE_MANIFEST: Omit<RunManifest, "name"> = {
+export const bareManifest = (name: string): RunManifest => ({
+  name,
   format: "zoetrope-history",
   version: 1,
   command: "",
@@ -41,7 +42,7 @@ const BARE_MANIFEST: Omit<RunManifest, "name"> = {
   nemeses: [],
   tickTimeMs: 2000,
   floors: { completed: 1 },
-};
+});
 
 /**
  * Opens a run folder or a history file.
@@ -62,7 +63,7 @@ export function openRun(path: string): RunFolder {
     return {
       folder: null,
       historyFile: path,
-      manifest: { ...BARE_MANIFEST, name: basename(path) },
+      manifest: bareManifest(basename(path)),
     };
   }
 
@@ -117,7 +118,7 @@ export function reportPath(folder: string): string {
 }
 
 function readManifest(file: string, name: string): RunManifest {
-  return existsSync(file) ? readJsonFile(RunManifest, file) : { ...BARE_MANIFEST, name };
+  return existsSync(file) ? readJsonFile(RunManifest, file) : bareManifest(name);
 }
 
 // ---- detecting an incomplete copy of a run folder

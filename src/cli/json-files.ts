@@ -52,9 +52,16 @@ export function decodeJson<A, I>(
   file: string,
   line: number,
 ): A {
-  let value: unknown;
+  return decodeValue(schema, parseJson(text, file, line), file, line, text);
+}
+
+/**
+ * Parses a text that begins in this line of the file.
+ * @throws FileFormatError
+ */
+export function parseJson(text: string, file: string, line: number): unknown {
   try {
-    value = JSON.parse(text);
+    return JSON.parse(text);
   } catch {
     // JSON.parse does not reliably say where the error is, so a slower parser finds the position.
     const errors: ParseError[] = [];
@@ -63,21 +70,39 @@ export function decodeJson<A, I>(
     const field = fieldName(getLocation(text, offset).path);
     throw new FileFormatError(file, line + linesBefore(text, offset), field, "invalid JSON");
   }
-
-  return decodeValue(schema, value, file, line, text);
 }
 
 /**
- * Decodes a value that is parsed already. Its `text` is needed only if it has several lines, to
- * find the line of a wrong field.
+ * Decodes a value. If that fails, it calls `refuse` once for each wrong field, and returns null.
+ */
+export function decodeAllFields<A, I>(
+  schema: Schema<A, I>,
+  value: unknown,
+  refuse: (field: string, problem: string) => void,
+): A | null {
+  const result = ParseResult.decodeUnknownEither(schema)(value, { errors: "all" });
+  if (result._tag === "Right") return result.right;
+
+  const messages = new Map<string, string[]>();
+  for (const { path, message } of ParseResult.ArrayFormatter.formatIssueSync(result.left)) {
+    const field = fieldName(path as JSONPath);
+    messages.set(field, [...(messages.get(field) ?? []), message]);
+  }
+
+  for (const [field, ofField] of messages) refuse(field, combineMessages(ofField));
+  return null;
+}
+
+/**
+ * Decodes a value that is parsed already. The `text` shows in which line a wrong field is.
  * @throws FileFormatError
  */
-export function decodeValue<A, I>(
+function decodeValue<A, I>(
   schema: Schema<A, I>,
   value: unknown,
   file: string,
   line: number,
-  text = "",
+  text: string,
 ): A {
   const result = ParseResult.decodeUnknownEither(schema)(value);
   if (result._tag === "Right") return result.right;
@@ -158,9 +183,12 @@ const CHUNK_BYTES = 1 << 20;
 
 /**
  * Reads the lines of a file without loading all of it, since histories and traces have millions.
- * With `dropTorn`, a last line without a line feed is ignored; a killed writer leaves one behind.
+ * A killed writer leaves a last line without a line feed. `dropTorn` says whether to ignore it.
  */
-export function* readLines(path: string, { dropTorn = false } = {}): Generator<string> {
+export function* readLines(
+  path: string,
+  { dropTorn }: { dropTorn?: (line: string) => boolean } = {},
+): Generator<string> {
   const file = openSync(path, "r");
   const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
   const decoder = new StringDecoder("utf8");
@@ -180,7 +208,7 @@ export function* readLines(path: string, { dropTorn = false } = {}): Generator<s
       unfinishedLine = text.slice(start);
     }
 
-    if (unfinishedLine !== "" && !dropTorn) yield unfinishedLine;
+    if (unfinishedLine !== "" && !dropTorn?.(unfinishedLine)) yield unfinishedLine;
   } finally {
     closeSync(file);
   }

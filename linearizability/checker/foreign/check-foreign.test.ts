@@ -1,7 +1,8 @@
 import { describe, expect, test } from "vitest";
+import { HistoryError } from "../../history/history-error.ts";
 import { checkForeign } from "./check-foreign.ts";
 import { parseEdnHistory, printEdn } from "./edn.ts";
-import { ForeignError } from "./events.ts";
+import { Mistakes } from "./events.ts";
 
 function kv(...events: string[]): string {
   return events.map((event) => `{${event}}\n`).join("");
@@ -122,7 +123,7 @@ describe("a register", () => {
 });
 
 test("an invalid history causes an error with the line number", () => {
-  expect(() => checkForeign("{:process 0 :type :invoke :f", "kv", "edn")).toThrow(ForeignError);
+  expect(() => checkForeign("{:process 0 :type :invoke :f", "kv", "edn")).toThrow(HistoryError);
   expect(() => checkForeign("\n17", "kv", "edn")).toThrow("line 2: expected a map");
   expect(() => checkForeign("1 :ok :read nil", "register", "jepsen")).toThrow("has not invoked");
   expect(() =>
@@ -137,9 +138,16 @@ test("an event in EDN has the line in which it begins, and its strings may conta
   const text =
     '; [a comment}\n[{:process 0, :type :invoke,\n :f :put, :value "]}("} {:process 0, ' +
     ":type :ok, :f :put, :value (1 :a)}] ; end";
-  expect(parseEdnHistory(text)).toMatchObject([
+  expect(parseEdnHistory(text, new Mistakes())).toMatchObject([
     { line: 2, value: "]}(" },
     { line: 3, value: [1, Symbol.for(":a")] },
   ]);
   expect(printEdn([1, Symbol.for(":a"), "b", null])).toBe('[1 :a "b" nil]');
+});
+
+test("all mistakes of a file are named at once", () => {
+  const lines = ["0 :invoke :write 1.5", "0 :ok :write 1.5", "1 :invoke :jump 3", "nonsense"];
+  expect(() => checkForeign(lines.join("\n"), "register", "jepsen")).toThrow(
+    /^line 1: the value of :write.*\nline 3: the model register knows.*\nline 4: expected a process/,
+  );
 });

@@ -8,7 +8,7 @@ import type { Entry } from "../search/problem.ts";
 import { BUDGETS, searchInTurns } from "../search/search.ts";
 import { Search } from "../search/wgl.ts";
 import { describeForeign, nameOf } from "./describe.ts";
-import { type ForeignOperation, isRead, operationsOf, type Scalar } from "./events.ts";
+import { type ForeignOperation, isRead, Mistakes, operationsOf, type Scalar } from "./events.ts";
 import { type ForeignModel, RegisterModel, ValueModel } from "./models.ts";
 import { type Format, type ModelName, readEvents } from "./read-events.ts";
 
@@ -54,7 +54,7 @@ const INITIAL = {
 /**
  * Parses and judges a history.
  * @param initial the first value of each register
- * @throws ForeignError if the text is not understood
+ * @throws HistoryError if the text is not understood
  */
 export function checkForeign(
   text: string,
@@ -62,7 +62,10 @@ export function checkForeign(
   format: Format,
   initial: Scalar = null,
 ): ForeignVerdict {
-  const operations = operationsOf(readEvents(text, model, format));
+  const mistakes = new Mistakes();
+  const events = readEvents(text, { model, format }, mistakes);
+  const operations = mistakes.hasSkippedLine ? [] : operationsOf(events, mistakes);
+  mistakes.requireNone();
 
   const byKey = new Map<string, ForeignOperation[]>();
   for (const operation of operations) {

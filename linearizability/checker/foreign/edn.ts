@@ -5,7 +5,7 @@
 
 import { EDNListParser } from "edn-data/dist/parse.js";
 import { messageOf } from "../../../src/common/errors.ts";
-import { EVENT_TYPES, ForeignError, type ForeignEvent, isScalar, type Value } from "./events.ts";
+import { EVENT_TYPES, type ForeignEvent, isScalar, type Mistakes, type Value } from "./events.ts";
 
 /**
  * A parser whose values can be compared exactly. The library would round a long, and read 1.0 as 1.
@@ -45,8 +45,8 @@ export function parseEdn(text: string): Value[] {
   return values.map(plain);
 }
 
-/** Parses a history: one map per event, either in sequence or in a vector. Throws ForeignError. */
-export function parseEdnHistory(text: string): ForeignEvent[] {
+/** Parses a history: one map per event, either in sequence or in a vector. */
+export function parseEdnHistory(text: string, mistakes: Mistakes): ForeignEvent[] {
   const parser = new ExactParser();
   const isBetweenEvents = (): boolean => parser.stack.length === 0;
   const found: [value: unknown, line: number][] = [];
@@ -70,10 +70,11 @@ export function parseEdnHistory(text: string): ForeignEvent[] {
     parser.next(")");
     if (!parser.isDone()) throw new SyntaxError("a value is incomplete");
   } catch (error) {
-    throw new ForeignError(startLine, `expected EDN, but ${messageOf(error)}.`);
+    // The parser cannot find the beginning of the next event.
+    mistakes.skip(startLine, `expected EDN, but ${messageOf(error)}. The rest is not read.`);
   }
 
-  return found.flatMap(([value, at]) => eventOf(value, at) ?? []);
+  return found.flatMap(([value, at]) => eventOf(value, at, mistakes) ?? []);
 }
 
 /** Formats a value in EDN. */
@@ -93,7 +94,7 @@ function plain(value: unknown): Value {
  * Converts a parsed map to an event; null for an event of the nemesis. A Clojure record has a tag
  * before its map.
  */
-function eventOf(parsed: unknown, line: number): ForeignEvent | null {
+function eventOf(parsed: unknown, line: number, mistakes: Mistakes): ForeignEvent | null {
   const map = (parsed as { val?: unknown } | null)?.val ?? parsed;
   const field = (name: string): Value =>
     map instanceof Map ? plain(map.get(Symbol.for(name)) ?? null) : null;
@@ -111,11 +112,12 @@ function eventOf(parsed: unknown, line: number): ForeignEvent | null {
     !isScalar(process) ||
     !isScalar(key)
   ) {
-    throw new ForeignError(
+    mistakes.skip(
       line,
       "expected a map such as {:process 3, :type :invoke, :f :write, :value 1}, " +
         "with or without a simple :key.",
     );
+    return null;
   }
 
   return {

@@ -4,13 +4,32 @@
  * is unknown). This file pairs these events into operations.
  */
 import { isDeepStrictEqual } from "node:util";
+import { HistoryError } from "../../history/history-error.ts";
 
-/** A line that the checker does not understand, and so will not judge. */
-export class ForeignError extends Error {
-  override readonly name = "ForeignError";
+/** Collects the lines that the checker does not understand, so that one error names them all. */
+export class Mistakes {
+  /** Whether a line had to be skipped. Its invocation or completion then lacks its partner. */
+  hasSkippedLine = false;
 
-  constructor(line: number, problem: string) {
-    super(`line ${line}: ${problem}`);
+  readonly #found: { readonly line: number; readonly problem: string }[] = [];
+
+  add(line: number, problem: string): void {
+    this.#found.push({ line, problem });
+  }
+
+  /** Adds a mistake in a line of which nothing can be used. Returns the line's events: none. */
+  skip(line: number, problem: string): never[] {
+    this.hasSkippedLine = true;
+    this.add(line, problem);
+    return [];
+  }
+
+  /** @throws HistoryError if there is a mistake */
+  requireNone(): void {
+    if (this.#found.length === 0) return;
+
+    const sorted = this.#found.toSorted((a, b) => a.line - b.line);
+    throw new HistoryError(sorted.map(({ line, problem }) => `line ${line}: ${problem}`));
   }
 }
 
@@ -78,9 +97,12 @@ export const isRead = ({ f }: { readonly f: string }): boolean => f === "read" |
 /**
  * Pairs invocations with their completions, in the order of the invocations. Failed operations and
  * unanswered reads are left out, because they do not restrict the order.
- * @throws ForeignError if the events of a process do not alternate or do not match
+ * @param mistakes gets the events of a process that do not alternate or do not match
  */
-export function operationsOf(events: readonly ForeignEvent[]): ForeignOperation[] {
+export function operationsOf(
+  events: readonly ForeignEvent[],
+  mistakes: Mistakes,
+): ForeignOperation[] {
   const operations: ForeignOperation[] = [];
   const open = new Map<string, ForeignOperation>();
 
@@ -88,7 +110,7 @@ export function operationsOf(events: readonly ForeignEvent[]): ForeignOperation[
     const begun = open.get(process);
     if (type === "invoke") {
       if (begun !== undefined) {
-        throw new ForeignError(
+        mistakes.add(
           line,
           `process ${process} invokes again before its operation of line ${begun.line} has ended.`,
         );
@@ -104,13 +126,14 @@ export function operationsOf(events: readonly ForeignEvent[]): ForeignOperation[
     }
 
     if (begun === undefined) {
-      throw new ForeignError(line, `process ${process} ends an operation that it has not invoked.`);
+      mistakes.add(line, `process ${process} ends an operation that it has not invoked.`);
+      continue;
     }
     const isSame =
       (key === "" || key === begun.key) &&
       (isRead(begun) || value === null || isDeepStrictEqual(value, begun.argument));
     if (f !== begun.f || (type === "ok" && !isSame)) {
-      throw new ForeignError(
+      mistakes.add(
         line,
         `expected the end of the operation of line ${begun.line}, with its function, ` +
           "key and arguments.",

@@ -4,7 +4,14 @@
  * guess.
  */
 import { parseEdn, parseEdnHistory, printEdn } from "./edn.ts";
-import { ForeignError, type ForeignEvent, isPair, isRead, isScalar, type Value } from "./events.ts";
+import {
+  type ForeignEvent,
+  isPair,
+  isRead,
+  isScalar,
+  type Mistakes,
+  type Value,
+} from "./events.ts";
 
 export type ModelName = "register" | "kv";
 export type Format = "jepsen" | "edn";
@@ -34,46 +41,47 @@ const SHAPES: Readonly<Record<ModelName, ReadonlyMap<string, Shape>>> = {
 
 /**
  * Parses a history and checks its functions and values against the model.
- * @throws ForeignError
+ * @param mistakes gets all that is not understood
  */
-export function readEvents(text: string, model: ModelName, format: Format): ForeignEvent[] {
-  const parsed = format === "jepsen" ? parseLog(text) : parseEdnHistory(text);
+export function readEvents(
+  text: string,
+  { model, format }: { readonly model: ModelName; readonly format: Format },
+  mistakes: Mistakes,
+): ForeignEvent[] {
+  const all = format === "jepsen" ? parseLog(text, mistakes) : parseEdnHistory(text, mistakes);
 
   const shapes = SHAPES[model];
-  const unknown = parsed.find(({ f }) => !shapes.has(f));
-  if (unknown) {
-    throw new ForeignError(
-      unknown.line,
-      `the model ${model} knows :${[...shapes.keys()].join(", :")}, and not :${unknown.f}.`,
-    );
-  }
+  const known = `the model ${model} knows :${[...shapes.keys()].join(", :")}`;
+  const parsed = all.flatMap((event) =>
+    shapes.has(event.f) ? [event] : mistakes.skip(event.line, `${known}, and not :${event.f}.`),
+  );
 
   // The first event shows whether the keys are inside the values, as `[key value]`.
   const first = parsed[0];
   const hasTuples =
     first?.key === "" && isPair(first.value) && (first.f !== "cas" || isPair(first.value[1]));
-  const events = hasTuples ? parsed.map(withKey) : parsed;
+  const events = hasTuples ? parsed.flatMap((event) => withKey(event, mistakes)) : parsed;
 
   for (const { f, type, key, value, line } of events) {
     const [wanted, fits] = shapes.get(f)!;
     if ((type === "invoke" || (type === "ok" && isRead({ f }))) && !fits(value)) {
-      throw new ForeignError(line, `the value of :${f} must be ${wanted}.`);
+      mistakes.add(line, `the value of :${f} must be ${wanted}.`);
     }
     if (type === "invoke" && (key === "") !== (events[0]!.key === "")) {
-      throw new ForeignError(line, "either every operation has a key, or none.");
+      mistakes.add(line, "either every operation has a key, or none.");
     }
   }
   return events;
 }
 
 /** With jepsen.independent, a value is `[key value]`. */
-function withKey(event: ForeignEvent): ForeignEvent {
+function withKey(event: ForeignEvent, mistakes: Mistakes): ForeignEvent[] {
   const { type, value, line } = event;
   if (isPair(value) && isScalar(value[0])) {
-    return { ...event, key: printEdn(value[0]), value: value[1] };
+    return [{ ...event, key: printEdn(value[0]), value: value[1] }];
   }
-  if (type === "fail" || type === "info") return event;
-  throw new ForeignError(
+  if (type === "fail" || type === "info") return [event];
+  return mistakes.skip(
     line,
     "expected [key value], as in the first operation. A register cannot hold a vector.",
   );
@@ -89,7 +97,7 @@ const EVENT = /(?:^|\s)(\d+|:?nemesis)\s+:(invoke|ok|fail|info)\s+:(\S+)\s*(.*)$
 const ALMOST_EVENT = /(?:^|[-:]\s)\s*\w+\s+:\w+(\s+:|$)/;
 
 /** Parses one event per line. Other lines are skipped in a log of Jepsen, and refused elsewhere. */
-function parseLog(text: string): ForeignEvent[] {
+function parseLog(text: string, mistakes: Mistakes): ForeignEvent[] {
   const isLog = /\bjepsen\.\w+/.test(text);
   return text.split("\n").flatMap((raw, at): ForeignEvent[] => {
     const content = raw.trim();
@@ -99,7 +107,7 @@ function parseLog(text: string): ForeignEvent[] {
     if (process?.endsWith("nemesis") || /^([;#]|$)/.test(content)) return [];
     if (process === undefined && isLog && !ALMOST_EVENT.test(content)) return [];
     if (process === undefined) {
-      throw new ForeignError(
+      return mistakes.skip(
         line,
         'expected a process, a type, a function and a value, such as "3 :invoke :cas [1 2]".',
       );
@@ -118,7 +126,7 @@ function parseLog(text: string): ForeignEvent[] {
         },
       ];
     } catch {
-      throw new ForeignError(line, `expected a value in EDN, and not ${rest}`);
+      return mistakes.skip(line, `expected a value in EDN, and not ${rest}`);
     }
   });
 }
