@@ -6,23 +6,20 @@
  *   replays the operations in that order.
  * - The search (`search/`) ignores zxids, and searches for any legal order.
  *
- * They share no code, so that an error in one is revealed by the other. The search works on
- * partitions: groups of znodes whose operations can be ordered without regard to the others.
+ * They share no code, so that an error in one is revealed by the other. If the search finds no
+ * order, the diagnosis (`diagnosis/`) names the guarantee that is broken.
  */
 import type { History } from "../history/history.ts";
-import { Op, Outcome } from "../history/operations.ts";
-import { isDocumented } from "./promises.ts";
-import { undivided } from "./search/partitions.ts";
-import { BUDGETS, checkBySearch, type SearchVerdict } from "./search/search.ts";
-import { type Doubt, isRecordBroken, type Violation } from "./violation.ts";
+import { isWrite, Op, Outcome } from "../history/operations.ts";
+import { diagnose, undiagnosed } from "./diagnosis/diagnose.ts";
+import { leftOutOf } from "./left-out.ts";
+import { guaranteeOf, isDocumented } from "./promises.ts";
+import { replyOutOfOrder } from "./reply-order.ts";
+import { ALL_RULES } from "./search/constraints.ts";
+import { BUDGETS, checkBySearch, type SearchOptions, type SearchVerdict } from "./search/search.ts";
+import { type Caveat, type Doubt, isRecordBroken, type Violation } from "./violation.ts";
 import { STALE_READ } from "./witness/real-time.ts";
 import { checkByWitness, type WitnessOptions, type WitnessVerdict } from "./witness/witness.ts";
-
-/** Up to this many operations, all znodes are also searched together, even if there are zxids. */
-const MAX_SMALL_HISTORY_OPERATIONS = 200;
-
-/** At most this many partitions that the search skipped are reported. */
-const MAX_REPORTED_SKIPS = 3;
 
 /** "unknown": nothing wrong was found, but the evidence is not sufficient. */
 export type Result = "valid" | "violation" | "unknown";
@@ -33,6 +30,9 @@ export interface CheckOptions extends WitnessOptions {
 
   /** Maximum number of states per partition in each round of the search. */
   readonly budgets?: readonly number[];
+
+  /** false: a violation that the search finds gets no diagnosis, which takes dozens of searches. */
+  readonly diagnoses?: boolean;
 
   /** Reports progress, since large histories take minutes. */
   readonly progress?: (text: string) => void;
@@ -48,6 +48,9 @@ export interface Verdict {
 
   /** Why the history is not sufficient evidence. A violation counts all the same. */
   readonly doubts: readonly Doubt[];
+
+  /** What else was left out. */
+  readonly caveats: readonly Caveat[];
 
   /**
    * Sentences about problems with the evidence, such as a log that could not be read completely.
@@ -74,47 +77,29 @@ export function checkHistory(history: History, options: CheckOptions): Verdict {
     progress(`the witness is done after ${((witnessDoneAt - startedAt) / 1000).toFixed(1)} s`);
   }
 
-  // If a violation is certain already, the search gets no time for difficult partitions.
-  const rounds = witness?.violations.some(isDocumented) ? budgets.slice(0, 1) : budgets;
-  let search = only === "witness" ? null : checkBySearch(history, rounds, progress);
+  // With logs, the witness knows where each lost write took effect, and so ties all znodes
+  // together. If a violation is certain already, the search gets no time for difficult partitions.
+  const isViolated = witness?.violations.some(isDocumented) ?? false;
+  const searchOptions = {
+    budgets: isViolated ? budgets.slice(0, 1) : budgets,
+    progress,
+    merges: witness === null || logs === null,
+    triesZxids: witness !== null && logs === null && !isViolated,
+  };
+  const search = only === "witness" ? null : checkBySearch(history, searchOptions);
 
-  // Each partition may have a legal order although the whole history has none. Zxids tie the
-  // partitions together, but without logs they do not cover znodes that a lost answer or an expiry
-  // has touched. So all znodes are searched together if there are no zxids, or if that is cheap.
-  const isSmall =
-    logs === null &&
-    history.operations.count <= MAX_SMALL_HISTORY_OPERATIONS &&
-    witness?.violations.length === 0;
-  if (search?.result === "valid" && (witness === null || isSmall)) {
-    const wholeBudgets = rounds.slice(0, isSmall ? 1 : 2);
-    const whole = checkBySearch(history, wholeBudgets, progress, [undivided(history)]);
-    if (whole.result === "invalid") {
-      search = whole;
-    } else if (witness === null) {
-      const summary =
-        "Each znode alone has a legal order. " +
-        "Without zxids, none was found for all together: try a shorter history.";
-      search = {
-        ...search,
-        skipped: whole.skipped,
-        doubts: whole.doubts.map((doubt) => ({ ...doubt, summary })),
-      };
-    }
+  const describe = options.diagnoses === false ? undiagnosed : diagnose;
+  const ofSearch = search?.stuck ? [describe(history, search.stuck)] : [];
+  const ofAnswers = witness?.violations ?? replyOutOfOrder(history) ?? [];
+  const violations = mergeViolations([ofAnswers].flat(), ofSearch, { hasLogs: logs !== null });
+
+  const ignoresZxids = options.only === "search";
+  const leftOut = leftOutOf(history, { witness, search, hasLogs: logs !== null, ignoresZxids });
+  const doubts = [...(witness?.doubts ?? []), ...leftOut.doubts];
+  if (search?.result === "valid" && searchOptions.merges && violations.length === 0) {
+    doubts.push(...doubtsAboutConnections(history, searchOptions));
   }
   const searchDoneAt = performance.now();
-
-  const violations = mergeViolations(witness?.violations ?? [], search?.violations ?? []);
-  const doubts = [...(witness?.doubts ?? []), ...(search?.doubts ?? [])];
-
-  // The search leaves some partitions to the witness. Without a witness, nobody has judged them.
-  if (witness === null) {
-    for (const why of search!.skipped.slice(0, MAX_REPORTED_SKIPS)) {
-      doubts.push({
-        reason: "not judged",
-        summary: `Without zxids, some znodes cannot be judged: ${why}.`,
-      });
-    }
-  }
 
   // With complete logs the witness decides every case, so the search must not find more.
   const checkersDisagree =
@@ -132,6 +117,7 @@ export function checkHistory(history: History, options: CheckOptions): Verdict {
     verdict: checkersDisagree ? "unknown" : resultOf(violations, doubts),
     violations,
     doubts,
+    caveats: leftOut.caveats,
     remarks: [...(logs ?? []).flatMap(({ damage }) => damage), ...(witness?.log?.bridges ?? [])],
     witness,
     search,
@@ -139,19 +125,67 @@ export function checkHistory(history: History, options: CheckOptions): Verdict {
   };
 }
 
+/**
+ * Of the requests on one connection, a prefix takes effect. If the history does not say on which
+ * connection a lost write was sent, it may be legal only thanks to that.
+ */
+function doubtsAboutConnections(history: History, options: SearchOptions): Doubt[] {
+  const { count, op, outcome, conn } = history.operations;
+  const hasLostWrite = op.some(
+    (kind, i) => i < count && isWrite(kind) && outcome[i] === Outcome.info,
+  );
+  const isUnknown = (number: number, i: number) =>
+    i < count && number === 0 && outcome[i] !== Outcome.fail;
+  if (!hasLostWrite || !conn.some(isUnknown)) return [];
+
+  const rules = { ...ALL_RULES, guessesConnections: true };
+  const { result, stuck } = checkBySearch(history, { ...options, rules });
+  if (result === "valid") return [];
+
+  const which = stuck === null ? "" : ` to ${stuck.partition.paths.slice(0, 3).join(", ")}`;
+  const summary =
+    `The checker cannot tell whether the unanswered writes${which} took effect in the order in ` +
+    "which they were sent. That is promised only on one connection, so record the field conn.";
+  return [{ reason: "not judged", summary, concerns: ["C2 FIFO client order"] }];
+}
+
+/** The witness's rules that compare an answer with the tree, and do not know why they differ. */
+const RULES_OF_VALUES = ["4 replay", "5 reads"];
+
 /** Lists the witness's violations, and those of the search that the witness has not reported. */
 function mergeViolations(
   ofWitness: readonly Violation[],
   ofSearch: readonly Violation[],
+  { hasLogs }: { readonly hasLogs: boolean },
 ): Violation[] {
+  const [found] = ofSearch;
+  if (found === undefined) return [...ofWitness];
+
   // The witness's report of a stale sync is preferred, because only the witness can tell whether
   // the leader had been replaced.
   const hasStaleSync = ofWitness.some(({ anomaly }) => anomaly.startsWith(STALE_READ));
-  const isDuplicate = ({ property, ops }: Violation): boolean =>
-    (hasStaleSync && property === "C8 sync") ||
-    ofWitness.some((known) => isDocumented(known) && known.ops[0] === ops[0]);
+  const properties = [found.property, ...(found.alternatives ?? [])];
+  if (hasStaleSync && properties.includes("C8 sync")) return [...ofWitness];
 
-  return [...ofWitness, ...ofSearch.filter((violation) => !isDuplicate(violation))];
+  const same = ofWitness.filter((known) => isDocumented(known) && known.ops[0] === found.ops[0]);
+  if (same.length === 0) return [...ofWitness, found];
+
+  // Both have found one fault. With logs, the witness knows all about it.
+  const isNamedOtherwise = same.every(
+    ({ property }) => guaranteeOf(property) !== guaranteeOf(found.property),
+  );
+  if (hasLogs || !isNamedOtherwise || found.expected === undefined) return [...ofWitness];
+
+  // Zxids in a wrong order prove the witness's violation, but the values may show another one.
+  if (same.some(({ rule }) => !RULES_OF_VALUES.includes(rule))) {
+    const isExplained = same.some(({ property }) => properties.includes(property));
+    const isAnother = !isExplained || found.property === "C2 FIFO client order";
+    return isAnother ? [...ofWitness, { ...found, alternatives: [] }] : [...ofWitness];
+  }
+
+  // The witness only sees that a value is wrong. The diagnosis knows what else would explain it.
+  const withAlternatives = { ...same[0]!, alternatives: properties };
+  return ofWitness.map((known) => (known === same[0] ? withAlternatives : known));
 }
 
 /** Whether every successful answer has a zxid. Most client libraries do not expose it. */

@@ -51,14 +51,23 @@ export interface RunOptions {
   readonly progress?: (text: string) => void;
 }
 
-/** @throws FileFormatError, and errors of the file system */
-export function checkRun(
-  { folder, historyFile, manifest }: RunFolder,
+/** @throws HistoryError, FileFormatError, and errors of the file system */
+export function checkRun(run: RunFolder, options: RunOptions = {}): Judgement {
+  const startedMs = performance.now();
+  return checkRecorded(readHistoryFile(run.historyFile), run, options, startedMs);
+}
+
+/**
+ * Judges a history that has been read already.
+ * @param startedMs when the reading began, as `performance.now()`
+ */
+export function checkRecorded(
+  history: History,
+  { folder, manifest }: Pick<RunFolder, "folder" | "manifest">,
   options: RunOptions = {},
+  startedMs = performance.now(),
 ): Judgement {
   const { box = manifest.box, traces: withTraces = true, progress = () => {} } = options;
-  const started = performance.now();
-  const history = readHistoryFile(historyFile);
   let broken = findMissingEvidence(history, box === "white" ? folder : null, manifest);
 
   // If the record is incomplete, the rest is judged only by the clients' view, which the missing
@@ -79,7 +88,7 @@ export function checkRun(
     logs = null;
   }
 
-  const read = performance.now() - started;
+  const read = performance.now() - startedMs;
   progress(
     `${history.operations.count} operations and ${logs?.length ?? 0} logs are read after ` +
       `${Math.round(read)} ms`,
@@ -139,6 +148,7 @@ const NOT_CHECKED: Verdict = {
   verdict: "unknown",
   violations: [],
   doubts: [],
+  caveats: [],
   remarks: [],
   witness: null,
   search: null,

@@ -47,8 +47,8 @@ export function describeAnswer(operations: Operations, i: number): string {
   }
   if (operations.outcome[i] === Outcome.fail) return `→ ${operations.err[i]}`;
 
-  const stat = operations.statOf(i);
-  const version = stat === null ? "" : ` v${stat.version}`;
+  const number = operations.versionOf(i);
+  const version = number === undefined ? "" : ` v${number}`;
 
   switch (operations.op[i]!) {
     case Op.getData:
@@ -131,6 +131,11 @@ export function quote(data: string | null): string {
   return data.length <= MAX_DATA_LENGTH
     ? JSON.stringify(data)
     : `${JSON.stringify(data.slice(0, MAX_DATA_LENGTH))}… (${data.length})`;
+}
+
+/** `1 write`, `1,234 writes`. */
+export function counted(count: number, one: string, many = `${one}s`): string {
+  return `${count.toLocaleString("en")} ${count === 1 ? one : many}`;
 }
 
 /** Formats a zxid from a history, where zxids are plain numbers: `0x100000001`. */

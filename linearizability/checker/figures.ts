@@ -7,6 +7,7 @@
 import type { RunManifest } from "../history/format.ts";
 import type { History } from "../history/history.ts";
 import { Outcome } from "../history/operations.ts";
+import { counted } from "./describe.ts";
 import { faultPeriodsOf, timesWithoutWrites } from "./fault-free-periods.ts";
 import type { Doubt } from "./violation.ts";
 
@@ -254,11 +255,13 @@ function recoveries(
 export function describeFigures(figures: Figures): string {
   const { operations, ok, failed, unknown } = figures;
   const format = (count: number): string => count.toLocaleString("en");
-  return (
-    `${format(operations)} operations: ` +
-    `${format(ok)} ok, ${format(failed)} failed, ${format(unknown)} unknown; ` +
-    `${figures.faults} faults, ${figures.leaderChanges} leader changes`
-  );
+  const outcomes = `${format(ok)} ok, ${format(failed)} failed, ${format(unknown)} unknown`;
+
+  // A history from another tool says nothing of faults and leaders, which does not mean none.
+  const { faults, leaderChanges } = figures;
+  const events = `; ${counted(faults, "fault")}, ${counted(leaderChanges, "leader change")}`;
+  const knownEvents = faults + leaderChanges > 0 ? events : "";
+  return `${counted(operations, "operation")}: ${outcomes}${knownEvents}`;
 }
 
 function percent(share: number): string {

@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import type { Line } from "../history/format.ts";
 import { historyOf } from "../history/read-history.ts";
 import { checkHistory, type Verdict } from "./check-history.ts";
+import { checkBySearch } from "./search/search.ts";
 import { type GeneratorOptions, LegalHistoryGenerator } from "./self-test/history-generator.ts";
 import { everything } from "./self-test/mixes.ts";
 import { play, type Twin } from "./self-test/script.ts";
@@ -49,6 +50,16 @@ test("two hundred valid histories without logs cause no false alarm", () => {
     expect([seed, alarms(verdict)]).toEqual([seed, []]);
   }
 });
+
+test("without logs, the orders of all znodes are merged into one, with zxids or without", () => {
+  for (let seed = 1; seed <= 40; seed++) {
+    const { history } = generateRun({ ...optionsOf(seed), writesReturn: true }, 400);
+    for (const triesZxids of [true, false]) {
+      const { result, skipped } = checkBySearch(history, { triesZxids });
+      expect([seed, triesZxids, result, skipped]).toEqual([seed, triesZxids, "valid", []]);
+    }
+  }
+}, 60_000);
 
 test("without zxids, a session that sees one write must see the earlier write to another znode", () => {
   const script =

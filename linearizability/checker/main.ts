@@ -5,12 +5,13 @@
  */
 
 import { readFileSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import { execaSync } from "execa";
 import { commandLine, type OptionsOf, runTool, UsageError } from "../../src/cli/command-line.ts";
-import { FileFormatError, OperatingError } from "../../src/common/errors.ts";
+import { FileFormatError, messageOf, OperatingError } from "../../src/common/errors.ts";
+import { HistoryError } from "../history/history-error.ts";
 import { newestRuns, openRun, reportPath, runsUnder } from "../history/run-folder.ts";
 import { type ForeignReport, writeForeignReport } from "../report/foreign/index.ts";
 import { STORY_FILE, writeReport } from "../report/index.ts";
@@ -18,7 +19,7 @@ import type { Result } from "./check-history.ts";
 import { checkRun, EXIT_CODES, type Judgement } from "./check-run.ts";
 import { checkForeign } from "./foreign/check-foreign.ts";
 import { parseEdn } from "./foreign/edn.ts";
-import { ForeignError, isScalar, type Scalar } from "./foreign/events.ts";
+import { isScalar, type Scalar } from "./foreign/events.ts";
 import { formatOf, type ModelName } from "./foreign/read-events.ts";
 import { labelledLine, linesOf } from "./print.ts";
 import { measureSpeed } from "./speed.ts";
@@ -30,9 +31,11 @@ const FAULTS_PROGRAM = fileURLToPath(new URL("../faults/main.js", import.meta.ur
 const command = commandLine(
   "npm run check:linearizability --",
   "Checks runs of npm run faults: the given ones, or all that its latest call has made. " +
-    "If there is no run, it starts a smoke run first.\n\n" +
+    "If there is no run, it starts a smoke run first. " +
+    "To see a violation, use npm run demo:violation.\n\n" +
     "  Exit code: 0 valid, 1 violation, 2 unknown: " +
-    "the input is not understood or incomplete, too little happened, or the search is too long.",
+    "the input is not understood or incomplete, too little happened, a part of the history " +
+    "could not be judged, or the search is too long.",
 )
   .argument("[runs...]", "run folders, folders of those, or history files (docs/history-format.md)")
   .option("--under <dir>", "directory in which the newest runs are searched", "runs")
@@ -85,7 +88,26 @@ async function main(paths: readonly string[], options: Options): Promise<number>
     paths.length === 0
       ? newestRuns(under)
       : paths.flatMap((path) => (runsUnder(path).length > 0 ? runsUnder(path) : path));
-  return judgeAll(runs, (path) => judgeRun(path, options));
+  const exitCode = await judgeAll(runs, (path) => judgeRun(path, options));
+
+  const isUnder = (run: string): boolean => resolve(dirname(run)) === resolve(under);
+  const folders = [...(runs.some(isUnder) ? [under] : []), ...paths];
+  for (const folder of new Set(folders.map((path) => join(path, ".")))) await listRuns(folder);
+  return exitCode;
+}
+
+/**
+ * Writes the page that lists the runs in a folder, if it has any. The verdict stays last on stdout.
+ */
+async function listRuns(folder: string): Promise<void> {
+  if (runsUnder(folder).length === 0) return;
+
+  const { writeAllRuns } = await import("../report/all-runs.tsx");
+  try {
+    process.stderr.write(`all runs: ${writeAllRuns(folder)}\n`);
+  } catch (error) {
+    process.stderr.write(`The list of all runs was not written: ${messageOf(error)}\n`);
+  }
 }
 
 /** Parses the value of `--initial`. It is wrapped in a tuple, because nil is a valid value. */
@@ -215,7 +237,7 @@ function printUnreadable(error: unknown): Result {
   const isBadInput =
     error instanceof OperatingError ||
     error instanceof FileFormatError ||
-    error instanceof ForeignError ||
+    error instanceof HistoryError ||
     error instanceof UsageError;
   const isFileSystemError = error instanceof Error && "syscall" in error;
   if (!isBadInput && !isFileSystemError) throw error;

@@ -5,10 +5,10 @@
 
 import { formatRow } from "../../src/cli/table.ts";
 import type { Judgement } from "./check-run.ts";
-import { describeOp } from "./describe.ts";
+import { counted, describeOp } from "./describe.ts";
 import { describeFigures } from "./figures.ts";
-import { isDocumented, MODEL, MODEL_IN_WORDS, titleOf } from "./promises.ts";
-import { guaranteesOf } from "./results.ts";
+import { describeAlternatives, isDocumented, MODEL, MODEL_IN_WORDS, titleOf } from "./promises.ts";
+import { describeVerdict, guaranteesOf } from "./results.ts";
 import { isRecordBroken, type Violation } from "./violation.ts";
 
 const MAX_SHOWN_VIOLATIONS = 10;
@@ -37,14 +37,8 @@ export function linesOf(judgement: Judgement): string[] {
     ...doubts
       .filter((doubt) => !isRecordBroken(doubt))
       .map(({ reason, summary }) => `In doubt, ${reason}: ${summary}`),
-    `verdict: ${verdictOf(judgement)}`,
+    `verdict: ${describeVerdict(judgement)}`,
   ];
-}
-
-function verdictOf({ verdict, violations: [first], doubts }: Judgement): string {
-  if (verdict === "unknown") return `unknown, ${doubts[0]!.reason}`;
-  if (verdict === "violation") return `violation of ${titleOf(first!)}`;
-  return `valid under ${MODEL}${first ? `; it lacks Zoetrope's ${titleOf(first)}` : ""}`;
 }
 
 function guarantees(judgement: Judgement): string[] {
@@ -65,7 +59,9 @@ type Check = readonly [name: string, what: string, ms: number | null];
 function checks(judgement: Judgement): Check[] {
   const { figures, witness, search, logs, traces, took, manifest } = judgement;
   const lines: Check[] = [
-    ["system", manifest.system, null],
+    ...(manifest.servers.length > 0 || manifest.command !== ""
+      ? [["system", manifest.system, null] as const]
+      : []),
     ["model", `${MODEL}: ${MODEL_IN_WORDS}`, null],
     ["history", describeFigures(figures), took.read],
   ];
@@ -81,7 +77,7 @@ function checks(judgement: Judgement): Check[] {
   }
 
   if (search !== null) {
-    const size = `${search.partitions.toLocaleString("en")} groups of znodes`;
+    const size = `${counted(search.partitions, "group")} of znodes`;
     lines.push([
       "search",
       `for a legal order of the values alone, in ${size}: ${search.result}`,
@@ -103,10 +99,12 @@ function describe({ history, manifest }: Judgement, violation: Violation): strin
     return lines.map((line) => line + 1).join(", ");
   };
 
+  const alternatives = describeAlternatives(violation);
   const isAllowed = manifest.promises === "zookeeper" && !isDocumented(violation);
   return [
     `${isAllowed ? "ALLOWED BY ZOOKEEPER" : "VIOLATION"} ${titleOf(violation)}`,
     `  ${summary}`,
+    ...(alternatives === null ? [] : [`  ${alternatives}`]),
     ...(expected === undefined ? [] : [`  expected ${expected}`]),
     ...(actual === undefined ? [] : [`  found    ${actual}`]),
     ...ops.slice(0, 1).map((i) => `  history lines ${at(i)}: ${describeOp(operations, i)}`),

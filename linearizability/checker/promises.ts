@@ -23,6 +23,7 @@ export type Unit =
   | "multis"
   | "syncs"
   | "watch events"
+  | "ephemeral nodes"
   | "sessions"
   | "txns"
   | "digests"
@@ -104,18 +105,17 @@ export const DOCUMENTED: readonly Guarantee[] = [
       "and before any answer that shows the change.",
   },
   {
-    ids: "S4 S5 S8",
+    ids: "S4 S5",
     name: "ephemeral nodes",
-    unit: "sessions",
-    statement:
-      "Ephemeral nodes live exactly as long as their session, which ends when its client is gone.",
+    unit: "ephemeral nodes",
+    statement: "Ephemeral nodes live exactly as long as their session.",
   },
   {
-    ids: "S1 S2 S3",
+    ids: "S1 S2 S3 S8",
     name: "session lifetime",
     unit: "sessions",
     needs: "logs",
-    statement: "A session does not expire early, and writes nothing after its end.",
+    statement: "A session expires when its client is gone and not before, and then writes nothing.",
   },
   {
     ids: "Z1 Z2 Z3 I4 I8",
@@ -185,6 +185,20 @@ export function guaranteeOf(property: Property): Guarantee {
 /** Whether the violation breaks a guarantee that ZooKeeper documents. */
 export function isDocumented({ property }: Violation): boolean {
   return DOCUMENTED.includes(guaranteeOf(property));
+}
+
+/** The other guarantees that may be broken in place of the one that a violation names. */
+export function alternativesOf({ property, alternatives = [] }: Violation): Guarantee[] {
+  return [...new Set(alternatives.map(guaranteeOf))].filter((one) => one !== guaranteeOf(property));
+}
+
+/** A sentence about those alternatives; null if there are none. */
+export function describeAlternatives(violation: Violation): string | null {
+  const names = alternativesOf(violation).map(({ name }) => name);
+  if (names.length === 0) return null;
+
+  const list = new Intl.ListFormat("en", { type: "disjunction" }).format(names);
+  return `The history cannot tell this from a violation of ${list}.`;
 }
 
 /** The heading of a violation in reports: "read after sync: stale read after sync". */

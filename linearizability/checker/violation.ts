@@ -61,6 +61,9 @@ export interface Violation {
   /** One sentence with the facts. */
   readonly summary: string;
 
+  /** The history cannot tell whether one of these properties is broken instead. */
+  readonly alternatives?: readonly Property[];
+
   /** Indices of operations: first the impossible one, then those it contradicts. */
   readonly ops: readonly number[];
 
@@ -94,6 +97,20 @@ export interface Doubt {
     | "disagreement"
     | "tools failed";
   readonly summary: string;
+
+  /** The properties that are in doubt; by default, all. */
+  readonly concerns?: readonly Property[];
+}
+
+/**
+ * Something that was not checked, but does not put the verdict in doubt, because it is outside the
+ * consistency model or the user has asked to leave it out. The verdict names it all the same.
+ */
+export interface Caveat {
+  readonly concerns: readonly Property[];
+
+  /** What was left out and why, as a part of a sentence: "3 watch events (no zxids)". */
+  readonly leftOut: string;
 }
 
 /**
@@ -148,7 +165,7 @@ const RULE_ORDER: readonly string[] = [
   "digests",
   "traces",
   "the run",
-  // Names a znode but no cause.
+  // Knows less than the replay, which has the zxids.
   "search",
 ];
 

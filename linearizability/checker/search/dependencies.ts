@@ -96,7 +96,9 @@ function findTouches(
     } else if (step.kind === "end") {
       names.add(sessionKey(step.session));
       for (const path of owned.get(step.session) ?? []) addWithParent(path);
-    } else {
+    } else if (step.kind === "removal") {
+      addWithParent(step.path);
+    } else if (step.kind === "op") {
       const i = step.op;
 
       // An operation depends on the end of its session, if that is an entry too.

@@ -3,8 +3,8 @@
  * that the search must order. Each entry has an interval in which it takes effect:
  * - updates, including failed ones: from request to answer; without an answer they are optional and
  *   have no upper limit;
- * - reads after a sync of their session: from the sync's request to the read's answer, like an
- *   update;
+ * - reads after a sync or a write of their session: from that request to the read's answer, like
+ *   an update;
  * - plain reads: any time after the session's earlier operations, up to their answer. They are
  *   ordered relative to their own session, not to real time in other sessions (ordered sequential
  *   consistency, which is what ZooKeeper guarantees).
@@ -13,160 +13,258 @@
  */
 
 import { MODES } from "../../history/format.ts";
-import type { History } from "../../history/history.ts";
-import { isRead, isWrite, Op, type Operations, Outcome } from "../../history/operations.ts";
+import { isRead, Op, type Operations, Outcome } from "../../history/operations.ts";
+import { type Constraints, clientOf, MAX_PROCESSES } from "./constraints.ts";
 import { findDependencies, type MutableEntry, NO_DEPENDENCIES } from "./dependencies.ts";
-import { isEphemeral, isSequential, type Partition, parentOf } from "./partitions.ts";
-import type { Problem, Step } from "./problem.ts";
-import type { SessionEnd } from "./session-ends.ts";
-
-/**
- * Errors that follow from the state of the tree. Other errors only mean that nothing happened, and
- * are ignored.
- */
-const STATE_ERRORS = new Set([
-  "NONODE",
-  "NODEEXISTS",
-  "BADVERSION",
-  "NOTEMPTY",
-  "NOCHILDRENFOREPHEMERALS",
-]);
+import {
+  isEphemeral,
+  isSelfDeleting,
+  isSequential,
+  type Partition,
+  parentOf,
+} from "./partitions.ts";
+import { copyOf, type Entry, type Problem, type Step } from "./problem.ts";
 
 const BUILT_IN_PATHS = ["/", "/zookeeper", "/zookeeper/config", "/zookeeper/quota"];
 
-/**
- * By operation: time at which the last preceding sync of its session was requested; -1 if there is
- * none.
- */
-export function syncsBefore({ operations }: History): Float64Array {
-  const before = new Float64Array(operations.count).fill(-1);
-  const last = new Map<number, number>();
-  for (let i = 0; i < operations.count; i++) {
-    const client = clientOf(operations, i);
-    before[i] = last.get(client) ?? -1;
-    if (operations.op[i] === Op.sync && operations.outcome[i] === Outcome.ok) {
-      last.set(client, operations.invoked[i]!);
-    }
+export function isBuiltIn(path: string): boolean {
+  return BUILT_IN_PATHS.includes(path);
+}
+
+const NEVER = Number.POSITIVE_INFINITY;
+
+/** The fields of an entry that no other one has to precede. */
+const UNRELATED = { after: -1, afterLost: -1, prefix: -1, lane: -1, pure: false };
+
+/** What has been seen of one client so far. The numbers are indices of entries, or -1. */
+class Client {
+  /** Its last read and its last write that were certainly executed before its later requests. */
+  lastRead = -1;
+  lastWrite = -1;
+
+  /** Its last lost write that a read has confirmed. */
+  lastConfirmed = -1;
+
+  /** Whether it has had an optional entry. */
+  isLossy = false;
+
+  /** The lane in which its writes are ordered. */
+  readonly lane: number;
+
+  constructor(lane: number) {
+    this.lane = lane;
   }
-  return before;
 }
 
 /**
  * Builds the search problem for one partition.
- * @param syncs the result of `syncsBefore`
- * @param ends when each session may have ended
+ * @param options.hasMilestones whether lost writes must keep their place among their client's
+ * writes to other partitions. Such an order is more likely to fit the other partitions, but harder
+ * to find, because lost writes with the same effect are then no longer interchangeable.
  */
 export function problemOf(
-  history: History,
+  constraints: Constraints,
   partition: Partition,
-  syncs: Float64Array,
-  ends: ReadonlyMap<number, SessionEnd>,
+  { hasMilestones = false } = {},
 ): Problem {
-  const { operations } = history;
-  const entries: MutableEntry[] = [];
-  const steps: Step[] = [];
-
-  /** By client: its last entry that was answered. */
-  const last = new Map<number, number>();
-  /** By client: the number of its lane, in which its writes are ordered. */
-  const lanes = new Map<number, number>();
-  /** The clients that have had an optional entry so far. */
-  const lossy = new Set<number>();
-  /** By lost write: the time at which a read proved that it had taken effect. */
-  const confirmed = confirmedByReads(operations, partition.ops);
-  /** By client: its last write without an answer. */
-  const lastLost = new Map<number, number>();
-  /** By client: its last unanswered write that a read has confirmed. */
-  const lastConfirmed = new Map<number, number>();
-  /** The sessions that may own ephemeral nodes. */
-  const owners = new Set<number>();
-
-  for (const i of partition.ops) {
-    const unknown = operations.outcome[i] === Outcome.info;
-    if (!restrictsOrder(operations, i)) continue;
-
-    const client = clientOf(operations, i);
-    const after = last.get(client) ?? -1;
-    const invoked = operations.invoked[i]!;
-    const call = isRead(operations.op[i]!)
-      ? Math.max(syncs[i]!, after < 0 ? -1 : entries[after]!.call)
-      : invoked;
-
-    // An unanswered write whose value was read took effect before that read was answered.
-    const end = unknown ? (confirmed.get(i) ?? Number.POSITIVE_INFINITY) : operations.completed[i]!;
-    const optional = unknown && !confirmed.has(i);
-    if (!unknown) last.set(client, entries.length);
-
-    if (!lanes.has(client)) lanes.set(client, lanes.size);
-    const lane = isWrite(operations.op[i]!) ? lanes.get(client)! : -1;
-
-    // A failed operation changes nothing, but it can restrict the order of earlier lost writes of
-    // its client.
-    if (optional) lossy.add(client);
-    const pure =
-      isRead(operations.op[i]!) || (operations.outcome[i] === Outcome.fail && !lossy.has(client));
-
-    // A lost write that was confirmed precedes the later writes of its client.
-    const afterLost = lane < 0 ? -1 : (lastConfirmed.get(client) ?? -1);
-    if (unknown && !optional) lastConfirmed.set(client, entries.length);
-
-    // Of the requests in progress when a connection broke, a prefix took effect.
-    const sent = unknown && operations.xid[i] !== 0 && operations.conn[i]! > 0;
-    const before = sent ? lastLost.get(client) : undefined;
-    const prefix =
-      before !== undefined && operations.conn[entries[before]!.op] === operations.conn[i]
-        ? before
-        : -1;
-    if (sent) lastLost.set(client, entries.length);
-
-    entries.push({
-      op: i,
-      call,
-      end,
-      optional,
-      after,
-      afterLost,
-      prefix,
-      lane,
-      pure,
-      ...NO_DEPENDENCIES,
-    });
-    const statements = partition.statements.get(i);
-    steps.push(
-      statements === undefined ? { kind: "op", op: i } : { kind: "statement", ...statements },
-    );
-    if (createsEphemeral(operations, i)) owners.add(operations.session[i]!);
-  }
-
-  // The end of a session deletes its ephemeral nodes, so it needs a place in the order too.
-  for (const session of owners) {
-    const end = ends.get(session);
-    if (end === undefined) continue;
-    // The end follows all answers to the client: a server that still answers does not know of the
-    // end yet.
-    const after = lastOf(last, session);
-    const ending = { op: end.op, call: end.call, end: end.end, optional: !end.certain };
-    entries.push({
-      ...ending,
-      after,
-      afterLost: -1,
-      prefix: -1,
-      lane: -1,
-      pure: false,
-      ...NO_DEPENDENCIES,
-    });
-    steps.push({ kind: "end", session, certain: end.certain });
-  }
+  const { operations } = constraints;
+  const { entries, steps } = new EntryBuilder(constraints, partition, { hasMilestones });
 
   findDependencies(operations, partition.paths, entries, steps);
   return { name: partition.name, entries, steps, ...assumptionsOf(operations, partition) };
 }
 
-/** Whether an operation restricts the order. An unanswered read does not, for example. */
-function restrictsOrder(operations: Operations, i: number): boolean {
-  const outcome = operations.outcome[i]!;
-  if (outcome === Outcome.fail) return STATE_ERRORS.has(operations.err[i]!);
-  return outcome === Outcome.ok || isWrite(operations.op[i]!);
+class EntryBuilder {
+  readonly entries: MutableEntry[] = [];
+  readonly steps: Step[] = [];
+
+  readonly #constraints: Constraints;
+  readonly #clients = new Map<number, Client>();
+
+  /** By lost write: the time at which a read proved that it had taken effect. */
+  readonly #confirmed: ReadonlyMap<number, number>;
+
+  /** By lost write: its entry. */
+  readonly #lostEntries = new Map<number, number>();
+
+  constructor(
+    constraints: Constraints,
+    { ops: all, statements }: Partition,
+    { hasMilestones }: { hasMilestones: boolean },
+  ) {
+    const { operations } = constraints;
+    const ops = all.filter((i) => constraints.restrictsOrder(i));
+    this.#constraints = constraints;
+    this.#confirmed = confirmedByReads(operations, ops);
+
+    const milestones = milestonesOf(constraints, hasMilestones ? ops : []);
+    for (const i of [...ops, ...milestones].sort((a, b) => a - b)) {
+      const statement = statements.get(i);
+      if (milestones.has(i)) {
+        this.#addWrite(i, { kind: "milestone" });
+      } else if (isRead(operations.op[i]!)) {
+        this.#addRead(i, statement ? { kind: "statement", ...statement } : { kind: "op", op: i });
+      } else {
+        this.#addWrite(i, { kind: "op", op: i });
+      }
+    }
+
+    const owning = ops.filter((i) => createsEphemeral(operations, i));
+    for (const session of new Set(owning.map((i) => operations.session[i]!))) this.#addEnd(session);
+    this.#addRemovals(ops);
+  }
+
+  #addRead(i: number, step: Step): void {
+    const { operations, rules, readsSeeUpTo } = this.#constraints;
+    const client = this.#clientOf(i);
+    const after = Math.max(
+      rules.readOrder ? client.lastRead : -1,
+      rules.writeOrder ? client.lastWrite : -1,
+    );
+    const call = Math.max(readsSeeUpTo[i]!, this.entries[after]?.call ?? -1);
+    const end = operations.completed[i]!;
+
+    const entry = { ...UNRELATED, op: i, call, end, optional: false, after, pure: true };
+    client.lastRead = this.#add(entry, step);
+  }
+
+  #addWrite(i: number, step: Step): void {
+    const { operations, rules, executedBy } = this.#constraints;
+    const client = this.#clientOf(i);
+
+    // An unanswered write whose value was read took effect before that read was answered.
+    const end = Math.min(executedBy[i]!, this.#confirmed.get(i) ?? NEVER);
+    const optional = end === NEVER;
+
+    // A failed operation changes nothing, but it can restrict the order of earlier lost writes of
+    // its client.
+    client.isLossy ||= optional;
+    const pure = operations.outcome[i] === Outcome.fail && !client.isLossy;
+
+    const order = rules.writeOrder
+      ? {
+          after: Math.max(client.lastRead, client.lastWrite),
+          afterLost: client.lastConfirmed,
+          prefix: this.#previousLostEntry(i),
+          lane: client.lane,
+        }
+      : { ...UNRELATED, lane: this.entries.length };
+    const call = operations.invoked[i]!;
+    const index = this.#add({ ...order, op: i, call, end, optional, pure }, step);
+
+    if (operations.outcome[i] === Outcome.info) this.#lostEntries.set(i, index);
+    if (executedBy[i] !== NEVER) {
+      client.lastWrite = index;
+    } else if (!optional) {
+      // It precedes the later writes of its client, but a read on a new connection may miss it.
+      client.lastConfirmed = index;
+    }
+  }
+
+  /** The last lost write of this partition that was sent before `i` on the same connection. */
+  #previousLostEntry(i: number): number {
+    const { previousLost } = this.#constraints;
+    let lost = previousLost[i]!;
+    while (lost >= 0 && !this.#lostEntries.has(lost)) lost = previousLost[lost]!;
+    return this.#lostEntries.get(lost) ?? -1;
+  }
+
+  /** The end of a session deletes its ephemeral nodes, so it needs a place in the order too. */
+  #addEnd(session: number): void {
+    const { ends, rules } = this.#constraints;
+    const known = ends.get(session);
+    if (known === undefined) return;
+
+    if (!rules.ephemerals) {
+      const atAnyTime = { ...UNRELATED, op: -1, call: -1, end: NEVER, optional: true };
+      this.#add(atAnyTime, { kind: "end", session, certain: false, stopsWrites: false });
+      return;
+    }
+
+    // The end follows all answers to the client: a server that still answers does not know of the
+    // end yet.
+    let after = -1;
+    for (const [id, { lastRead, lastWrite }] of this.#clients) {
+      if (Math.floor(id / MAX_PROCESSES) === session) after = Math.max(after, lastRead, lastWrite);
+    }
+
+    const { op, call, end, certain } = known;
+    const entry = { ...UNRELATED, op, call, end, optional: !certain, after };
+    this.#add(entry, { kind: "end", session, certain, stopsWrites: true });
+  }
+
+  /** The leader may remove a container or a node with a TTL, once for each time it was created. */
+  #addRemovals(ops: readonly number[]): void {
+    const { operations } = this.#constraints;
+
+    /** By path: its removals so far. Each can only follow the one before it. */
+    const removals = new Map<string, number[]>();
+    for (const i of ops) {
+      if (operations.outcome[i] === Outcome.fail) continue;
+
+      for (const { name, mode } of createsIn(operations, i)) {
+        if (name === null || !isSelfDeleting(mode)) continue;
+
+        const earlier = removals.get(name) ?? [];
+        const call = operations.invoked[i]!;
+        const entry = { ...UNRELATED, op: -1, call, end: NEVER, optional: true };
+        const step = { kind: "removal", path: name, count: earlier.length } as const;
+        earlier.push(this.#add({ ...entry, prefix: earlier.at(-1) ?? -1 }, step));
+        removals.set(name, earlier);
+      }
+    }
+  }
+
+  /** Returns the index of the new entry. */
+  #add(entry: Omit<Entry, keyof typeof NO_DEPENDENCIES>, step: Step): number {
+    this.entries.push(copyOf(Object.assign(entry, NO_DEPENDENCIES)));
+    return this.steps.push(step) - 1;
+  }
+
+  #clientOf(i: number): Client {
+    const id = clientOf(this.#constraints.operations, i);
+    if (!this.#clients.has(id)) this.#clients.set(id, new Client(this.#clients.size));
+    return this.#clients.get(id)!;
+  }
+}
+
+/**
+ * The writes to other partitions that limit how late the lost writes among `ops` can have taken
+ * effect: each is the next answered write of the same client.
+ */
+function milestonesOf({ nextWrite }: Constraints, ops: readonly number[]): Set<number> {
+  const milestones = new Set(ops.flatMap((i) => nextWrite.get(i) ?? []));
+  if (milestones.size > 0) for (const i of ops) milestones.delete(i);
+  return milestones;
+}
+
+interface Creation {
+  /** The path in the request. */
+  readonly path: string;
+  readonly mode: string;
+
+  /** The path of the new node; null if its sequence number is unknown. */
+  readonly name: string | null;
+}
+
+/** The creates of an operation: its own, or those of a multi. */
+function createsIn(operations: Operations, i: number): Creation[] {
+  const creation = (path: string, mode: string, name: string | null | undefined): Creation => ({
+    path,
+    mode,
+    name: name ?? (isSequential(mode) ? null : path),
+  });
+
+  if (operations.op[i] === Op.create) {
+    return [creation(operations.path[i]!, MODES[operations.mode[i]!]!, operations.created[i])];
+  }
+
+  const { results, ops = [] } = operations.extra[i]!;
+  return ops.flatMap(({ op, args }, at) => {
+    const result = results?.[at];
+    const name = typeof result === "object" ? result.path : null;
+    return op === "create" ? [creation(args.path, args.mode, name)] : [];
+  });
 }
 
 /** Whether an operation has created an ephemeral node, or may have. */
@@ -177,19 +275,10 @@ export function createsEphemeral(operations: Operations, i: number): boolean {
   return subs.some(({ op, args }) => op === "create" && isEphemeral(args.mode));
 }
 
-/** The last answered entry of a session, among all its clients; -1 if there is none. */
-function lastOf(last: ReadonlyMap<number, number>, session: number): number {
-  let latest = -1;
-  for (const [client, entry] of last) {
-    if (Math.floor(client / MAX_PROCESSES) === session) latest = Math.max(latest, entry);
-  }
-  return latest;
-}
-
 /**
  * Determines what the search must assume, and whether it can judge the partition at all. Parents in
  * other partitions are assumed to exist. The partition cannot be judged if it uses a znode that no
- * recorded operation created, or one that the leader may delete by itself.
+ * recorded operation created, or one with an unknown name that the leader may delete by itself.
  */
 function assumptionsOf(
   operations: Operations,
@@ -199,36 +288,17 @@ function assumptionsOf(
   const assumedPaths = new Set(paths.map(parentOf).filter((parent) => !own.has(parent)));
   const created = new Set(BUILT_IN_PATHS);
   const prefixes: string[] = [];
-  let selfDeleting = null as string | null;
-
-  const recordCreate = (path: string, mode: string, name: string | null): void => {
-    if (mode === "container" || mode.endsWith("WithTTL")) selfDeleting = path;
-    if (name !== null || !isSequential(mode)) {
-      created.add(name ?? path);
-    } else {
-      prefixes.push(path);
-    }
-  };
 
   for (const i of ops) {
-    const { results, ops: subs } = operations.extra[i]!;
-    if (operations.op[i] === Op.create) {
-      recordCreate(operations.path[i]!, MODES[operations.mode[i]!]!, operations.created[i]!);
-    }
-    for (const [at, { op, args }] of (subs ?? []).entries()) {
-      const result = results?.[at];
-      if (op === "create") {
-        recordCreate(
-          args.path,
-          args.mode,
-          typeof result === "object" ? (result.path ?? null) : null,
-        );
+    for (const { path, mode, name } of createsIn(operations, i)) {
+      if (name !== null) {
+        created.add(name);
+      } else if (isSelfDeleting(mode) && operations.outcome[i] !== Outcome.fail) {
+        return { assumedPaths, skipReason: `the name of a node ${path}… with a TTL is unknown` };
+      } else {
+        prefixes.push(path);
       }
     }
-  }
-
-  if (selfDeleting !== null) {
-    return { assumedPaths, skipReason: `the leader may delete ${selfDeleting} at any time` };
   }
 
   const isCreated = (path: string): boolean =>
@@ -252,13 +322,6 @@ function assumptionsOf(
     }
   }
   return { assumedPaths, skipReason: null };
-}
-
-/** A client is identified by the number `session * MAX_PROCESSES + proc`. */
-const MAX_PROCESSES = 2 ** 20;
-
-function clientOf({ proc, session }: Operations, i: number): number {
-  return session[i]! * MAX_PROCESSES + proc[i]!;
 }
 
 /**

@@ -7,18 +7,9 @@
  * The rule applies to znodes that are created once and never deleted. Writes are identified by the
  * index of their entry in the search; a lane is the sequence of one client's writes.
  */
-import {
-  isRead,
-  Op,
-  type Operations,
-  Outcome,
-  STAT_FIELDS,
-  STAT_WIDTH,
-} from "../../history/operations.ts";
+import { isRead, Op, type Operations, Outcome } from "../../history/operations.ts";
 import type { Entry, Step } from "./problem.ts";
 import { permanentPaths } from "./seen-versions.ts";
-
-const VERSION_AT = STAT_FIELDS.indexOf("version");
 
 /** The versions of one znode that no answered write accounts for, and the writes that could. */
 interface Gaps {
@@ -192,7 +183,7 @@ function collectEvidence(
   entries: readonly Entry[],
   steps: readonly Step[],
 ): Map<string, VersionEvidence> {
-  const { op, outcome, path, stat, stats, extra, version } = operations;
+  const { op, outcome, path, extra, version } = operations;
   const evidence = new Map<string, VersionEvidence>();
   for (const ofZnode of permanentPaths(operations, steps)) {
     evidence.set(ofZnode, {
@@ -231,8 +222,7 @@ function collectEvidence(
         if (sets.indexOf(where) !== sets.lastIndexOf(where)) show(where, undefined, end, true);
       }
     } else if (op[i] === Op.setData || isRead(op[i]!)) {
-      const seen = stat[i]! < 0 ? undefined : stats[stat[i]! * STAT_WIDTH + VERSION_AT]!;
-      show(path[i]!, seen, end, op[i] === Op.setData);
+      show(path[i]!, operations.versionOf(i), end, op[i] === Op.setData);
     } else {
       for (const [at, { op: sub, args }] of ops.entries()) {
         const result = results?.[at];

@@ -62,20 +62,19 @@ export function partition(history: History): Partition[] {
   // First, every listed parent is joined with its children.
   const bound = dependentParents(operations);
   const listed = listedParents(operations, bound);
-  const joined = grouped(operations, new Set([...bound, ...listed]));
+  const whole = grouped(operations, new Set([...bound, ...listed]));
 
   // Then the lists whose partitions have become too large are split, and the rest is regrouped.
   const sizes = new Map<number, number>();
-  for (const group of joined.first) {
+  for (const group of whole.first) {
     if (group >= 0) {
-      sizes.set(joined.groups.root(group), (sizes.get(joined.groups.root(group)) ?? 0) + 1);
+      sizes.set(whole.groups.root(group), (sizes.get(whole.groups.root(group)) ?? 0) + 1);
     }
   }
-  const sizeOf = (path: string): number =>
-    sizes.get(joined.groups.root(joined.groups.of(path))) ?? 0;
+  const sizeOf = (path: string): number => sizes.get(whole.groups.root(whole.groups.of(path))) ?? 0;
   const split = new Set([...listed].filter((path) => sizeOf(path) > MAX_JOINED_OPERATIONS));
 
-  if (split.size === 0) return partsOf(operations, joined, new Map());
+  if (split.size === 0) return partsOf(operations, whole, new Map());
   const grouping = grouped(
     operations,
     new Set([...bound, ...listed].filter((path) => !split.has(path))),
@@ -84,17 +83,23 @@ export function partition(history: History): Partition[] {
 }
 
 /**
- * Returns all operations as one partition. The order of a session's reads is not local: each znode
- * alone may have a legal order although the whole history has none.
+ * Joins partitions into one. The order of a client's requests is not local: each znode alone may
+ * have a legal order although several together have none.
  */
-export function undivided({ operations }: History): Partition {
-  const ops = Array.from({ length: operations.count }, (_, i) => i).filter(
-    (i) => pathsOf(operations, i).length > 0,
-  );
-  const paths = ops
-    .flatMap((i) => pathsOf(operations, i))
-    .flatMap((path) => [path, parentOf(path)]);
-  return { name: "/", paths: [...new Set(paths)], ops, statements: new Map() };
+export function joined(parts: readonly Partition[]): Partition {
+  const statements = new Map<number, { existing: string[]; missing: string[] }>();
+  for (const part of parts) {
+    for (const [i, { existing, missing }] of part.statements) {
+      const all = statements.get(i) ?? { existing: [], missing: [] };
+      for (const path of existing) all.existing.push(path);
+      for (const path of missing) all.missing.push(path);
+      statements.set(i, all);
+    }
+  }
+
+  const paths = parts.flatMap((part) => part.paths);
+  const ops = [...new Set(parts.flatMap((part) => part.ops))].sort((a, b) => a - b);
+  return { name: paths.length === 0 ? "/" : shortest(paths), paths, ops, statements };
 }
 
 interface Grouping {
@@ -104,9 +109,9 @@ interface Grouping {
 }
 
 /**
- * Groups the paths that one operation spans, and each of the `joined` parents with its children.
+ * Groups the paths that one operation spans, and each of the `parents` with its children.
  */
-function grouped(operations: Operations, joined: ReadonlySet<string>): Grouping {
+function grouped(operations: Operations, parents: ReadonlySet<string>): Grouping {
   const groups = new Groups();
   const first = new Int32Array(operations.count).fill(-1);
   for (let i = 0; i < operations.count; i++) {
@@ -119,7 +124,7 @@ function grouped(operations: Operations, joined: ReadonlySet<string>): Grouping 
       }
 
       const parent = parentOf(path);
-      if (path !== "/" && joined.has(parent)) groups.join(group, groups.of(parent));
+      if (path !== "/" && parents.has(parent)) groups.join(group, groups.of(parent));
     }
   }
   return { groups, first };
@@ -240,6 +245,7 @@ function dependentParents(operations: Operations): Set<string> {
     } else if (op === "create" && (mayLackParent || isSequential(args.mode))) {
       parents.add(parentOf(args.path));
     }
+    if (op === "create" && isSelfDeleting(args.mode)) parents.add(args.path);
   };
 
   for (let i = 0; i < operations.count; i++) {
@@ -250,6 +256,7 @@ function dependentParents(operations: Operations): Set<string> {
         break;
       case Op.create:
         if (isSequential(MODES[operations.mode[i]!]!)) parents.add(parentOf(path));
+        if (isSelfDeleting(MODES[operations.mode[i]!]!)) parents.add(createdName(operations, i));
         if (operations.outcome[i] === Outcome.fail && PARENT_ERRORS.has(operations.err[i]!)) {
           parents.add(parentOf(path));
         }
@@ -282,6 +289,11 @@ export function isSequential(mode: string): boolean {
 
 export function isEphemeral(mode: string): boolean {
   return mode.startsWith("ephemeral");
+}
+
+/** Whether the leader deletes such a node by itself, at some time when it has no children. */
+export function isSelfDeleting(mode: string): boolean {
+  return mode === "container" || mode.endsWith("WithTTL");
 }
 
 export function parentOf(path: string): string {

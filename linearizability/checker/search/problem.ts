@@ -22,7 +22,7 @@ export interface Problem {
 
 /** Something that the search must place in the order, with the constraints on its position. */
 export interface Entry {
-  /** Index of the operation in the history; -1 for the expiry of a session. */
+  /** Index of the operation in the history; -1 for what the leader does by itself. */
   readonly op: number;
 
   /**
@@ -78,6 +78,16 @@ export interface Entry {
   readonly previousTwin: number;
 }
 
+/**
+ * Copies an entry field by field. Objects that are made with `...` do not share one hidden class in
+ * V8, and the search then reads them eight times slower.
+ */
+export function copyOf(entry: Entry): Entry {
+  const { op, call, end, optional, after, afterLost, prefix, lane, pure } = entry;
+  const { touches, previousTwin } = entry;
+  return { op, call, end, optional, after, afterLost, prefix, lane, pure, touches, previousTwin };
+}
+
 /** What an entry does: an operation of the history, part of one, or the end of a session. */
 export type Step =
   | { readonly kind: "op"; readonly op: number }
@@ -89,6 +99,17 @@ export type Step =
     }
   /**
    * `certain`: the session certainly ended; otherwise the end is ordered only if it deletes
-   * something.
+   * something. `stopsWrites` is false only in a diagnosis, where nodes go without their session.
    */
-  | { readonly kind: "end"; readonly session: number; readonly certain: boolean };
+  | {
+      readonly kind: "end";
+      readonly session: number;
+      readonly certain: boolean;
+      readonly stopsWrites: boolean;
+    }
+  /** The leader deletes a container or a node with a TTL, after `count` earlier such deletions. */
+  | { readonly kind: "removal"; readonly path: string; readonly count: number }
+  /**
+   * A write to another partition. It does nothing here but keep its place in its client's order.
+   */
+  | { readonly kind: "milestone" };

@@ -49,7 +49,7 @@ test.each([20, 320])("a list of %i children is compared with each child", (child
   expect([result, partitions > 1]).toEqual(["valid", children > 300]);
   const missing = checkBySearch(historyOf(without(lines, "7")));
   expect(missing.result).toBe("invalid");
-  expect(missing.violations[0]!.path).toBe(children > 300 ? "/set/7" : "/set");
+  expect(missing.stuck!.partition.name).toBe(children > 300 ? "/set/7" : "/set");
 });
 
 test("if a hundred concurrent writes are lost, the later answers determine how many took effect", () => {
@@ -71,10 +71,10 @@ test("if a hundred concurrent writes are lost, the later answers determine how m
       const { stat } = line.res;
       return {
         ...line,
-        res: { ...line.res, stat: { ...stat, version: stat.version + 200 } },
+        res: { ...line.res, stat: { ...stat, version: stat.version! + 200 } },
       } as Line;
     });
-    expect(checkBySearch(historyOf(wrong), [20_000]).result).not.toBe("valid");
+    expect(checkBySearch(historyOf(wrong), { budgets: [20_000] }).result).not.toBe("valid");
   }
 });
 
@@ -91,7 +91,7 @@ test("the lost writes of many clients are only counted, so that too many are rep
     for (const writer of writers) historyWriter.lose(writer);
     historyWriter.answer(historyWriter.ask(reader, setData("/log", "after")));
     const lines = historyWriter.end();
-    expect(checkBySearch(historyOf(lines), [20_000]).result).toBe("valid");
+    expect(checkBySearch(historyOf(lines), { budgets: [20_000] }).result).toBe("valid");
     const wrong = lines.map((line) => {
       if (line.kind !== "ok" || !("stat" in line.res) || line.res.stat === undefined) return line;
       const { stat } = line.res;
@@ -99,7 +99,7 @@ test("the lost writes of many clients are only counted, so that too many are rep
         ? line
         : { ...line, res: { ...line.res, stat: { ...stat, version: 42 } } };
     });
-    expect(checkBySearch(historyOf(wrong as Line[]), [20_000]).result).toBe("invalid");
+    expect(checkBySearch(historyOf(wrong as Line[]), { budgets: [20_000] }).result).toBe("invalid");
   }
 });
 
@@ -127,14 +127,14 @@ test("znodes connected by multis are searched nearly as fast as separate ones", 
   for (const asking of asked.toReversed()) historyWriter.answer(asking);
 
   const lines = historyWriter.end();
-  const { result, partitions } = checkBySearch(historyOf(lines), [2000]);
+  const { result, partitions } = checkBySearch(historyOf(lines), { budgets: [2000] });
   expect([result, partitions]).toEqual(["valid", 1]);
 
   const at = lines.findLastIndex((line) => line.kind === "ok");
   const last = lines[at] as Line & { kind: "ok"; res: { stat: { version: number } } };
   const stat = { ...last.res.stat, version: last.res.stat.version + 2 };
   const wrong = lines.with(at, { ...last, res: { ...last.res, stat } } as Line);
-  expect(checkBySearch(historyOf(wrong), [2000]).result).toBe("invalid");
+  expect(checkBySearch(historyOf(wrong), { budgets: [2000] }).result).toBe("invalid");
 });
 
 test("a lost write is not skipped if its version is read, even much later", () => {
@@ -142,7 +142,7 @@ test("a lost write is not skipped if its version is read, even much later", () =
   const mix = { ...everything(60), weights: { set: 3, cas: 2, get: 6, multi: 0.3 } };
   const options = { seed: 4, mix, procs: 20, pipeline: 5, breaks: 0.001, expires: 0.1 };
   new LegalHistoryGenerator(options, (line) => lines.push(line)).run(6000);
-  const { result, operations } = checkBySearch(historyOf(lines), [10_000]);
+  const { result, operations } = checkBySearch(historyOf(lines), { budgets: [10_000] });
   expect([result, operations > 5000]).toEqual(["valid", true]);
 });
 

@@ -5,18 +5,20 @@
  *
  * The history is divided into partitions (groups of znodes that can be judged alone), and Wing,
  * Gong and Lowe's search is applied to each. The partitions take turns with growing budgets, so
- * that a difficult one does not delay the others.
+ * that a difficult one does not delay the others. Their orders are then merged into one for the
+ * whole history (merge.ts). Partitions whose orders do not fit together are joined and searched
+ * again. So "valid" means that one order explains all answers, however long the history is, and
+ * "invalid" is found on as few znodes as possible.
  */
 import type { History } from "../../history/history.ts";
-import { isRead } from "../../history/operations.ts";
-import { describeOp } from "../describe.ts";
-import type { Doubt, Violation } from "../violation.ts";
-import { problemOf, syncsBefore } from "./entries.ts";
-import { partition } from "./partitions.ts";
+import { ALL_RULES, Constraints, type Rules } from "./constraints.ts";
+import { isBuiltIn, problemOf } from "./entries.ts";
+import { Merger, type Solution } from "./merge.ts";
+import { joined, type Partition, parentOf, partition } from "./partitions.ts";
 import type { Problem } from "./problem.ts";
-import { sessionEnds } from "./session-ends.ts";
 import { Search } from "./wgl.ts";
 import { ZnodeModel } from "./znode-model.ts";
+import { ZxidHints } from "./zxid-hints.ts";
 
 /**
  * Maximum number of states per partition in each round. After the last round, the result is
@@ -24,10 +26,27 @@ import { ZnodeModel } from "./znode-model.ts";
  */
 export const BUDGETS: readonly number[] = [20_000, 200_000, 2_000_000, 8_000_000];
 
+/** After this many merges have failed, all partitions are joined. */
+const MAX_MERGES = 12;
+
+/** Joined partitions get this many rounds, and more until they have this many states per entry. */
+const JOINED_ROUNDS = 2;
+const STATES_PER_ENTRY = 2;
+
+export interface SearchOptions {
+  readonly budgets?: readonly number[] | undefined;
+  readonly progress?: ((text: string) => void) | undefined;
+  readonly rules?: Rules;
+
+  /** false: each partition is only searched alone, because the servers' logs tie them together. */
+  readonly merges?: boolean;
+
+  /** Whether the order of the zxids is tried first. That saves time, and changes no result. */
+  readonly triesZxids?: boolean;
+}
+
 export interface SearchVerdict {
   readonly result: "valid" | "invalid" | "unknown";
-  readonly violations: readonly Violation[];
-  readonly doubts: readonly Doubt[];
 
   /** The numbers of partitions and operations that were searched. */
   readonly partitions: number;
@@ -36,57 +55,49 @@ export interface SearchVerdict {
   /** For each partition that the search cannot judge, the reason. */
   readonly skipped: readonly string[];
 
-  /**
-   * For an invalid partition: the longest valid order (indices of operations; -1 is the end of a
-   * session), and the operation that cannot follow it.
-   */
+  /** For each partition that had no result within the budgets, a sentence. */
+  readonly undecided: readonly string[];
+
+  /** null unless the result is "invalid". */
   readonly stuck: Stuck | null;
 }
 
-interface Stuck {
-  readonly partition: string;
+/** A partition without a legal order. Operations are given by their indices in the history. */
+export interface Stuck {
+  readonly partition: Partition;
+
+  /** The longest legal order. -1 stands for something that the leader did by itself. */
   readonly order: readonly number[];
+
+  /** The operation that cannot follow that order; -1 if it is the end of a session. */
   readonly op: number;
-  /** All operations of the partition. */
-  readonly ops: readonly number[];
 }
 
-/** Judges a history by searching each of `parts` for a legal order. */
-export function checkBySearch(
-  history: History,
-  budgets: readonly number[] = BUDGETS,
-  progress: (text: string) => void = () => {},
-  parts = partition(history),
-): SearchVerdict {
-  const syncs = syncsBefore(history);
-  const ends = sessionEnds(history);
-  const run = () =>
-    new PartitionedSearch(
-      history,
-      parts.map((part) => problemOf(history, part, syncs, ends)),
-      budgets,
-      progress,
-    ).run();
-
-  const verdict = run();
-  if (verdict.result !== "invalid" || syncs.every((at) => at < 0)) return verdict;
-
-  // The search is repeated without the constraints of syncs. If it then finds an order, the
-  // violation is a stale read after a sync; otherwise the second result shows what else is wrong.
-  syncs.fill(-1);
-  const unsynced = run();
-  if (unsynced.result === "invalid") return unsynced;
-
-  const ofSync = { property: "C8 sync", anomaly: "stale value after sync" } as const;
-  return {
-    ...verdict,
-    doubts: unsynced.doubts,
-    violations: verdict.violations.map((violation) => ({ ...violation, ...ofSync })),
-  };
+/** Searches a history for a legal order. */
+export function checkBySearch(history: History, options: SearchOptions = {}): SearchVerdict {
+  return new PartitionedSearch(history, options).run();
 }
 
-interface Candidate extends Resumable {
-  readonly problem: Problem;
+/**
+ * Searches one problem.
+ * @returns the indices of its entries in a legal order; otherwise why there is none
+ */
+export function orderOf(
+  constraints: Constraints,
+  problem: Problem,
+  budgets: readonly number[],
+): readonly number[] | "invalid" | "open" {
+  const candidate = candidateOf(constraints, problem);
+  const { invalid, solved } = searchInTurns([candidate], budgets);
+  return solved.get(candidate)?.order() ?? (invalid === null ? "open" : "invalid");
+}
+
+function candidateOf({ operations }: Constraints, problem: Problem): Resumable {
+  const withLimit = (maxOptionalInRow?: number): Search =>
+    new Search(problem.entries, new ZnodeModel(operations, problem), maxOptionalInRow);
+
+  const hasOptional = problem.entries.some(({ optional }) => optional);
+  return { search: withLimit(), ...(hasOptional && { withLimit }) };
 }
 
 interface Resumable {
@@ -107,17 +118,23 @@ export function searchInTurns<T extends Resumable>(
   candidates: readonly T[],
   budgets: readonly number[],
   progress: (text: string) => void = () => {},
-): { readonly invalid: T | null; readonly open: readonly T[] } {
+): { readonly invalid: T | null; readonly open: readonly T[]; readonly solved: Map<T, Search> } {
+  const solved = new Map<T, Search>();
   let open = candidates;
+
   for (const [round, budget] of budgets.entries()) {
     const next: T[] = [];
     for (const candidate of open) {
       const result = candidate.search.run(budget);
-      if (result === "invalid") return { invalid: candidate, open: [] };
-      if (result !== "open") continue;
+      if (result === "invalid") return { invalid: candidate, open: [], solved };
 
       const limit = OPTIONAL_IN_ROW_LIMITS[round];
-      if (limit === undefined || candidate.withLimit?.(limit).run(budget) !== "valid") {
+      const limited = result === "open" && limit ? candidate.withLimit?.(limit) : undefined;
+      if (result === "valid") {
+        solved.set(candidate, candidate.search);
+      } else if (limited?.run(budget) === "valid") {
+        solved.set(candidate, limited);
+      } else {
         next.push(candidate);
       }
     }
@@ -129,102 +146,199 @@ export function searchInTurns<T extends Resumable>(
       );
     }
   }
-  return { invalid: null, open };
+  return { invalid: null, open, solved };
 }
 
-/** Searches the partitions of one history, and turns the result into a verdict. */
-class PartitionedSearch {
-  readonly #history: History;
-  readonly #problems: readonly Problem[];
-  readonly #budgets: readonly number[];
-  readonly #progress: (text: string) => void;
+/** A partition, or several that have been joined. */
+interface Group {
+  readonly partition: Partition;
+  readonly problem: Problem;
 
-  constructor(
-    history: History,
-    problems: readonly Problem[],
-    budgets: readonly number[],
-    progress: (text: string) => void,
-  ) {
-    this.#history = history;
-    this.#problems = problems;
-    this.#budgets = budgets;
-    this.#progress = progress;
+  /** Whether the order of the zxids is still worth trying. */
+  readonly triesZxids: boolean;
+}
+
+type SolvedGroup = Group & Solution;
+
+class PartitionedSearch {
+  readonly #constraints: Constraints;
+  readonly #options: SearchOptions;
+  readonly #hints: ZxidHints | null;
+
+  readonly #judged: readonly Group[];
+  readonly #skipped: string[];
+
+  constructor(history: History, options: SearchOptions) {
+    this.#constraints = new Constraints(history, options.rules ?? ALL_RULES);
+    this.#options = options;
+    this.#hints = options.triesZxids ? new ZxidHints(history.operations) : null;
+
+    const groups = partition(history).map((part) => this.#groupOf(part, { triesZxids: true }));
+
+    // When the leader has removed a node is known from the logs, and hard to find by a search.
+    const isLeftToLogs = ({ steps }: Problem): boolean =>
+      options.merges === false && steps.some(({ kind }) => kind === "removal");
+    this.#judged = groups.filter(
+      ({ problem }) => problem.skipReason === null && !isLeftToLogs(problem),
+    );
+    this.#skipped = groups.flatMap(({ problem }) => problem.skipReason ?? []);
   }
 
   run(): SearchVerdict {
-    const { operations } = this.#history;
-    const judged = this.#problems.filter(
-      ({ skipReason, entries }) => skipReason === null && entries.length > 0,
-    );
+    let solved: SolvedGroup[] = [];
+    let unsolved = this.#judged;
+    let merger: Merger | undefined;
 
-    const candidates = judged.map((problem): Candidate => {
-      const withLimit = (maxOptionalInRow?: number): Search => {
-        return new Search(problem.entries, new ZnodeModel(operations, problem), maxOptionalInRow);
-      };
-      const lost = problem.entries.some(({ optional }) => optional);
-      return { problem, search: withLimit(), ...(lost ? { withLimit } : {}) };
-    });
+    for (let merges = 0; ; merges++) {
+      const result = this.#solve(unsolved, { areJoined: merges > 0 });
+      if (!Array.isArray(result)) return result;
 
-    const counts = {
-      skipped: this.#problems.flatMap(({ skipReason }) => skipReason ?? []),
-      partitions: judged.length,
-      operations: judged.reduce((sum, { entries }) => sum + entries.length, 0),
-    };
+      solved = [...solved, ...result];
+      if (this.#options.merges === false) return this.#verdict("valid");
 
-    const { invalid, open } = searchInTurns(candidates, this.#budgets, this.#progress);
-    if (invalid !== null) {
-      const stuck = stuckOf(invalid);
-      return {
-        result: "invalid",
-        violations: [this.#violation(stuck)],
-        doubts: [],
-        stuck,
-        ...counts,
-      };
+      merger ??= this.#newMerger();
+      const conflicts = merger?.conflictsOf(solved) ?? [];
+      if (conflicts.length === 0) return this.#verdict("valid");
+
+      const toJoin = merges < MAX_MERGES ? overlapping(conflicts) : [solved];
+      unsolved = this.#regroup(toJoin, solved);
+      const replaced = new Set(unsolved.flatMap(({ partition }) => partition.paths));
+      solved = solved.filter(({ partition }) => !replaced.has(partition.paths[0]!));
+      this.#options.progress?.(`${unsolved.length} groups of znodes are searched again, together`);
+
+      // The order of a single group is one of the whole history, so it needs no merge.
+      if (solved.length === 0 && unsolved.length === 1 && !unsolved[0]!.triesZxids) {
+        const last = this.#solve(unsolved, { areJoined: true });
+        return Array.isArray(last) ? this.#verdict("valid") : last;
+      }
     }
-
-    const doubts = open.map(({ problem, search }): Doubt => {
-      return {
-        reason: "search too long",
-        summary: `${problem.name}: no answer after ${search.size} states.`,
-      };
-    });
-    return {
-      result: open.length > 0 ? "unknown" : "valid",
-      violations: [],
-      doubts,
-      stuck: null,
-      ...counts,
-    };
   }
 
-  #violation({ partition: name, op, order }: Stuck): Violation {
-    const { operations } = this.#history;
-    const what = op < 0 ? "a session's end" : describeOp(operations, op);
-    const before = order.filter((i) => i >= 0).slice(-2);
+  /** Returns the groups with their orders if all have one; otherwise the verdict. */
+  #solve(
+    groups: readonly Group[],
+    { areJoined }: { areJoined: boolean },
+  ): SolvedGroup[] | SearchVerdict {
+    const { progress, budgets: all = BUDGETS } = this.#options;
+    const budgets = areJoined ? budgetsOfJoined(all, groups) : all;
+    const hinted: SolvedGroup[] = [];
+    const candidates: (Group & Resumable)[] = [];
+
+    for (const group of groups) {
+      const solution = group.triesZxids ? this.#solveByZxids(group) : undefined;
+      if (solution === undefined) {
+        const search = candidateOf(this.#constraints, group.problem);
+        candidates.push({ ...group, triesZxids: false, ...search });
+      } else {
+        hinted.push(solution);
+      }
+    }
+
+    const { invalid, open, solved } = searchInTurns(candidates, budgets, progress);
+    if (invalid !== null) return { ...this.#verdict("invalid"), stuck: stuckOf(invalid) };
+    if (open.length > 0) return { ...this.#verdict("unknown"), undecided: open.map(whyOpen) };
+
+    const searched = [...solved].map(([{ partition, problem }, search]) => ({
+      partition,
+      problem,
+      triesZxids: false,
+      order: search.order(),
+    }));
+    return [...hinted, ...searched];
+  }
+
+  #solveByZxids(group: Group): SolvedGroup | undefined {
+    const hasLostWrite = group.problem.entries.some(({ op }) =>
+      this.#constraints.nextWrite.has(op),
+    );
+    const problem = hasLostWrite
+      ? problemOf(this.#constraints, group.partition, { hasMilestones: true })
+      : group.problem;
+
+    const order = this.#hints?.orderOf(problem);
+    return order && { ...group, problem, order };
+  }
+
+  /** undefined if the partitions cannot be judged together. */
+  #newMerger(): Merger | undefined {
+    const whole = problemOf(this.#constraints, joined(this.#judged.map((one) => one.partition)));
+    if (whole.skipReason !== null) {
+      this.#skipped.push(whole.skipReason);
+      return undefined;
+    }
+
+    // A partition takes the parents of its znodes for granted, but the whole history cannot.
+    const { operations } = this.#constraints;
+    const parents = operations.created.flatMap((path) => (path === null ? [] : parentOf(path)));
+    const unknown = parents.find((path) => whole.assumedPaths.has(path) && !isBuiltIn(path));
+    if (unknown !== undefined) this.#skipped.push(`no recorded operation created ${unknown}`);
+
+    return new Merger(operations, whole);
+  }
+
+  /** Makes one new group of each list of groups. */
+  #regroup(toJoin: readonly (readonly SolvedGroup[])[], all: readonly SolvedGroup[]): Group[] {
+    const join = (groups: readonly SolvedGroup[], triesZxids: boolean): Group =>
+      this.#groupOf(joined(groups.map(({ partition }) => partition)), { triesZxids });
+
+    // A group that conflicts only with itself has followed wrong zxids. If it has not, its order
+    // depends on some other group, and it is unknown on which.
+    const needsAll = toJoin.some((groups) => groups.length === 1 && !groups[0]!.triesZxids);
+    if (needsAll) return [join(all, all.length > 1)];
+
+    return toJoin.map((groups) => join(groups, groups.length > 1));
+  }
+
+  #groupOf(partition: Partition, { triesZxids }: { triesZxids: boolean }): Group {
+    const problem = problemOf(this.#constraints, partition);
+    return { partition, problem, triesZxids: triesZxids && this.#hints !== null };
+  }
+
+  #verdict(result: SearchVerdict["result"]): SearchVerdict {
+    const searched = this.#judged.filter(({ problem }) => problem.entries.length > 0);
     return {
-      property:
-        op >= 0 && isRead(operations.op[op]!) ? "C4 single system image" : "C1 linearizable writes",
-      rule: "search",
-      anomaly: "no legal order",
-      summary:
-        `${name}: no order of its operations explains all answers; ` +
-        `after ${order.length} of them ${what} cannot be placed.`,
-      ops: [...(op < 0 ? [] : [op]), ...before],
-      line: op < 0 ? -1 : operations.completeLine[op]!,
-      zxid: -1,
-      path: name,
+      result,
+      partitions: searched.length,
+      operations: searched.reduce((sum, { problem }) => sum + problem.entries.length, 0),
+      skipped: this.#skipped,
+      undecided: [],
+      stuck: null,
     };
   }
 }
 
+/**
+ * A state of many znodes costs far more time than a state of one, so joined groups do not get the
+ * largest budgets, unless their length alone needs one.
+ */
+function budgetsOfJoined(budgets: readonly number[], groups: readonly Group[]): number[] {
+  const longest = groups.reduce((most, { problem }) => Math.max(most, problem.entries.length), 0);
+  const isTooSmall = (budget: number): boolean => budget < STATES_PER_ENTRY * longest;
+  return budgets.filter((_, round) => round < JOINED_ROUNDS || isTooSmall(budgets[round - 1]!));
+}
+
+/** Unites the sets that have a member in common. */
+function overlapping<T>(sets: readonly (readonly T[])[]): T[][] {
+  let united: Set<T>[] = [];
+  for (const members of sets) {
+    const touched = united.filter((set) => members.some((member) => set.has(member)));
+    const union = new Set([...members, ...touched.flatMap((set) => [...set])]);
+    united = [...united.filter((set) => !touched.includes(set)), union];
+  }
+  return united.map((set) => [...set]);
+}
+
+function whyOpen({ partition: { name, paths }, search }: Group & Resumable): string {
+  const others = paths.length > 1 ? ` and ${paths.length - 1} related znodes` : "";
+  const states = search.size.toLocaleString("en");
+  return `For ${name}${others}, the search has no result after ${states} states.`;
+}
+
 /** Describes where a failed search got furthest, in indices of operations instead of entries. */
-function stuckOf({ problem, search }: Candidate): Stuck {
-  const { entries, name } = problem;
+function stuckOf({ partition, problem: { entries }, search }: Group & Resumable): Stuck {
   return {
-    partition: name,
+    partition,
     order: search.order().map((index) => entries[index]!.op),
-    op: search.stuckAt < 0 ? -1 : entries[search.stuckAt]!.op,
-    ops: entries.map(({ op }) => op).filter((op) => op >= 0),
+    op: entries[search.stuckAt]?.op ?? -1,
   };
 }

@@ -5,18 +5,9 @@
  * notice a premature update only much later, after trying all orders in between.
  */
 import { MODES, type SubOperation } from "../../history/format.ts";
-import {
-  isRead,
-  Op,
-  type Operations,
-  Outcome,
-  STAT_FIELDS,
-  STAT_WIDTH,
-} from "../../history/operations.ts";
-import { isEphemeral, isSequential } from "./partitions.ts";
+import { isRead, Op, type Operations, Outcome } from "../../history/operations.ts";
+import { isEphemeral, isSelfDeleting, isSequential } from "./partitions.ts";
 import type { Step } from "./problem.ts";
-
-const VERSION_AT = STAT_FIELDS.indexOf("version");
 
 /** The versions and values that answers show. Operations are identified by their index `i`. */
 export class SeenVersions {
@@ -42,22 +33,24 @@ export class SeenVersions {
 
   /** Called when operation `i` is ordered (-1) or removed from the order (1). */
   count(i: number, change: 1 | -1): void {
-    const { op, outcome, path, stat, stats, extra } = this.#operations;
+    const { op, outcome, path, extra } = this.#operations;
     if (outcome[i] !== Outcome.ok || this.#waiting.size === 0) return;
 
     if (op[i] === Op.multi) {
       const { ops = [], results } = extra[i]!;
       for (const [at, { op: sub, args }] of ops.entries()) {
         const result = results?.[at];
-        const stat = typeof result === "object" ? result.stat : undefined;
+        const made = typeof result === "object" ? result.stat?.version : undefined;
         if (sub === "check") {
           this.#add(args.path, args.version, change);
         } else if (sub === "setData") {
-          this.#add(args.path, stat === undefined ? args.version : stat.version - 1, change);
+          this.#add(args.path, made === undefined ? args.version : made - 1, change);
         }
       }
-    } else if (stat[i]! >= 0 && (isRead(op[i]!) || op[i] === Op.setData)) {
-      const version = stats[stat[i]! * STAT_WIDTH + VERSION_AT]!;
+    } else if (isRead(op[i]!) || op[i] === Op.setData) {
+      const version = this.#operations.versionOf(i);
+      if (version === undefined) return;
+
       // A write has seen the version before its own.
       this.#add(path[i]!, op[i] === Op.setData ? version - 1 : version, change);
     }
@@ -79,22 +72,17 @@ export class SeenVersions {
 
   /** Records the value that a getData has returned for its version. */
   #read(i: number): void {
-    const { op, outcome, path, data, stat, stats } = this.#operations;
-    if (
-      op[i] !== Op.getData ||
-      outcome[i] !== Outcome.ok ||
-      stat[i]! < 0 ||
-      !this.#waiting.has(path[i]!)
-    ) {
-      return;
-    }
+    const { op, outcome, path, data } = this.#operations;
+    const version = this.#operations.versionOf(i);
+    const isValueRead = op[i] === Op.getData && outcome[i] === Outcome.ok;
+    if (!isValueRead || version === undefined || !this.#waiting.has(path[i]!)) return;
 
     let values = this.#values.get(path[i]!);
     if (values === undefined) {
       values = new Map();
       this.#values.set(path[i]!, values);
     }
-    values.set(stats[stat[i]! * STAT_WIDTH + VERSION_AT]!, data[i]!);
+    values.set(version, data[i]!);
   }
 
   #add(path: string, version: number, change: number): void {
@@ -112,8 +100,9 @@ export function permanentPaths(operations: Operations, steps: readonly Step[]): 
   const create = (path: string, mode: string, name: string | null): void => {
     const known = name ?? path;
     createCounts.set(known, (createCounts.get(known) ?? 0) + 1);
-    // The name is unknown, or the node ends with its session.
-    if (isEphemeral(mode) || (isSequential(mode) && name === null)) deletable.add(known);
+    // The node can go without a request, or its name is unknown.
+    const isTemporary = isEphemeral(mode) || isSelfDeleting(mode);
+    if (isTemporary || (isSequential(mode) && name === null)) deletable.add(known);
   };
 
   const sub = ({ op, args }: SubOperation, name: string | null): void => {

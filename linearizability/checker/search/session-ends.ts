@@ -19,7 +19,7 @@ export interface SessionEnd {
 }
 
 /** Returns the possible end of each session, by the session's index. */
-export function sessionEnds({ operations, endedAt }: History): Map<number, SessionEnd> {
+export function sessionEnds({ operations, endedAt }: History): ReadonlyMap<number, SessionEnd> {
   const ends = new Map<number, SessionEnd>();
 
   const lastServed = new Float64Array(operations.sessions.ids.length).fill(-1);

@@ -7,33 +7,28 @@
  * Errors are names such as "NONODE", and "" is success. `i` is the index of an operation in the
  * history, and `index` that of an entry in the search.
  */
-import type { SubOperation } from "../../history/format.ts";
+import type { SubOperation, SubResult } from "../../history/format.ts";
 import { MODES } from "../../history/format.ts";
-import {
-  isWrite,
-  Op,
-  type Operations,
-  Outcome,
-  STAT_FIELDS,
-  STAT_WIDTH,
-} from "../../history/operations.ts";
+import { isWrite, Op, type Operations, Outcome } from "../../history/operations.ts";
 import { LostVersions } from "./lost-versions.ts";
-import { isEphemeral, isSequential, parentOf } from "./partitions.ts";
+import { isEphemeral, isSelfDeleting, isSequential, parentOf } from "./partitions.ts";
 import type { Problem, Step } from "./problem.ts";
 import { SeenVersions } from "./seen-versions.ts";
 import { mix } from "./state-cache.ts";
 import type { Model } from "./wgl.ts";
 
-interface Node {
+export interface Node {
   readonly path: string;
   readonly data: string | null;
   readonly version: number;
-  /** Session of an ephemeral node, or 0. */
+  /** Session of an ephemeral node; LEADER for one that the leader may delete; otherwise 0. */
   readonly owner: number;
   /** Number of children created so far. */
   readonly created: number;
   readonly children: number;
 }
+
+const LEADER = -1;
 
 /** A path with its node before a change; undefined if there was none. */
 type Undo = readonly [path: string, node: Node | undefined];
@@ -47,8 +42,6 @@ const SEQUENCE_DIGITS = 10;
  */
 const OUT_OF_PLACE = "out of place";
 
-const VERSION_AT = STAT_FIELDS.indexOf("version");
-
 /** The end of a session is represented in the state by a node whose name no znode can have. */
 function endMark(session: number): string {
   return `end of ${session}`;
@@ -57,6 +50,10 @@ function endMark(session: number): string {
 export class ZnodeModel implements Model {
   high = 0;
   low = 0;
+
+  /** The result of the last write that was tried: its error, and the name of a new node. */
+  lastErr = "";
+  lastCreated = "";
 
   readonly #operations: Operations;
   readonly #steps: readonly Step[];
@@ -133,10 +130,9 @@ export class ZnodeModel implements Model {
     if (step.kind === "op") this.#seen.count(step.op, 1);
   }
 
-  /** For reports: the current state of a path. */
-  describe(path: string): string {
-    const node = this.#nodes.get(path);
-    return node === undefined ? "not there" : `${JSON.stringify(node.data)} v${node.version}`;
+  /** The current state of a znode; undefined if it does not exist. */
+  nodeAt(path: string): Node | undefined {
+    return this.#nodes.get(path);
   }
 
   #step(step: Step): boolean {
@@ -150,6 +146,10 @@ export class ZnodeModel implements Model {
         );
       case "end":
         return this.#end(step);
+      case "removal":
+        return this.#nodes.get(step.path)?.owner === LEADER && this.#delete(step.path, -1) === "";
+      case "milestone":
+        return true;
     }
   }
 
@@ -168,10 +168,11 @@ export class ZnodeModel implements Model {
       case Op.getData:
       case Op.exists:
       case Op.getChildren:
-        return this.#read(i, expectedErr);
+        return !isAnswered || this.#read(i, expectedErr);
 
       case Op.create: {
         const done = this.#create(path[i]!, data[i]!, MODES[mode[i]!]!, session[i]!);
+        this.lastCreated = done.path;
         if (!this.#fits(isAnswered, done.err, expectedErr)) return false;
         return (
           !isAnswered ||
@@ -205,13 +206,13 @@ export class ZnodeModel implements Model {
    * effect.
    */
   #fits(isAnswered: boolean, err: string, expectedErr: string): boolean {
+    this.lastErr = err;
     return isAnswered ? err === expectedErr : err !== OUT_OF_PLACE;
   }
 
   #versionFits(i: number, path: string): boolean {
-    const { stat, stats } = this.#operations;
-    const row = stat[i]!;
-    return row < 0 || stats[row * STAT_WIDTH + VERSION_AT] === this.#nodes.get(path)?.version;
+    const version = this.#operations.versionOf(i);
+    return version === undefined || version === this.#nodes.get(path)?.version;
   }
 
   #read(i: number, expectedErr: string): boolean {
@@ -245,11 +246,12 @@ export class ZnodeModel implements Model {
       : "";
     const path = requestedPath + suffix;
     if (this.#nodes.has(path)) return { err: "NODEEXISTS", path };
-    if (parent !== undefined && parent.owner !== 0) return { err: "NOCHILDRENFOREPHEMERALS", path };
+    if (parent !== undefined && parent.owner > 0) return { err: "NOCHILDRENFOREPHEMERALS", path };
 
-    const owner = isEphemeral(mode) ? session : 0;
+    let owner = isEphemeral(mode) ? session : 0;
+    if (isSelfDeleting(mode)) owner = LEADER;
     this.#put(path, { path, data, version: 0, owner, created: 0, children: 0 });
-    if (owner !== 0) this.#ownedBy(owner).add(path);
+    if (owner > 0) this.#ownedBy(owner).add(path);
 
     if (parent !== undefined) {
       this.#put(parentPath, {
@@ -288,10 +290,7 @@ export class ZnodeModel implements Model {
     session: number,
     isAnswered: boolean,
     expectedErr: string,
-    results: readonly (
-      | { readonly path?: string; readonly stat?: { readonly version: number } }
-      | string
-    )[],
+    results: readonly (SubResult | string)[],
   ): boolean {
     const mark = this.#undo.length;
     // A refused operation changes nothing.
@@ -300,6 +299,7 @@ export class ZnodeModel implements Model {
     for (const [at, sub] of ops.entries()) {
       const { err, path } = this.#sub(sub, session);
       const result = results[at];
+      this.lastErr = err;
       if (err !== "") {
         this.#undoTo(mark);
         if (!isAnswered) return err !== OUT_OF_PLACE;
@@ -309,9 +309,9 @@ export class ZnodeModel implements Model {
       if (!isAnswered || expectedErr !== "" || result === undefined || typeof result === "string")
         continue;
       if (result.path !== undefined && result.path !== path) return false;
-      if (result.stat !== undefined && result.stat.version !== this.#nodes.get(path)?.version) {
-        return false;
-      }
+
+      const version = result.stat?.version;
+      if (version !== undefined && version !== this.#nodes.get(path)?.version) return false;
     }
 
     return expectedErr === "";
@@ -339,7 +339,7 @@ export class ZnodeModel implements Model {
    * Ends a session. Returns false for an uncertain end that deletes nothing, which explains no
    * answer.
    */
-  #end({ session, certain }: Step & { kind: "end" }): boolean {
+  #end({ session, certain, stopsWrites }: Step & { kind: "end" }): boolean {
     let removed = false;
     for (const path of this.#ownedBy(session)) {
       if (this.#nodes.get(path)?.owner !== session) continue;
@@ -347,8 +347,10 @@ export class ZnodeModel implements Model {
       removed = true;
     }
 
-    const path = endMark(session);
-    this.#put(path, { path, data: null, version: 0, owner: 0, created: 0, children: 0 });
+    if (stopsWrites) {
+      const path = endMark(session);
+      this.#put(path, { path, data: null, version: 0, owner: 0, created: 0, children: 0 });
+    }
     return removed || certain;
   }
 

@@ -10,7 +10,7 @@ import { historyOf } from "../../history/read-history.ts";
 import { checkHistory } from "../check-history.ts";
 import { describeOp } from "../describe.ts";
 import { partition } from "../search/partitions.ts";
-import { BUDGETS, checkBySearch } from "../search/search.ts";
+import { checkBySearch } from "../search/search.ts";
 import { serverLogOf } from "../witness/server-log.ts";
 import { hasOrder, hasWitness } from "./oracle.ts";
 import { type SmallHistory, smallHistory } from "./small-histories.ts";
@@ -66,7 +66,7 @@ function compare(small: SmallHistory, history: History, counted: Counted): strin
   // Each partition is searched alone, which is equivalent to searching all at once, except for
   // reads of other znodes.
   const parts = partition(history).every(({ ops }) => hasOrder(history, ops));
-  const ofParts = checkBySearch(history, BUDGETS, () => {}).result;
+  const ofParts = checkBySearch(history, { merges: false }).result;
   if ((ofParts === "valid") !== parts) {
     return `the search says ${ofParts}; every order of each part: ${parts}`;
   }

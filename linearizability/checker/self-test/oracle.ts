@@ -6,7 +6,8 @@
  * Ordered sequential consistency: the updates of all clients have one order. Each client's
  * operations are in the order of its requests. An operation that was answered before an update or a
  * sync was requested precedes it. A read after a sync counts as if it had been requested with the
- * sync, in real time. An unanswered operation may take effect at any later time, or never.
+ * sync, in real time. An unanswered operation may take effect at any later time, or never, but not
+ * without those that were sent before it on its connection.
  */
 import type { SubOperation, SubResult } from "../../history/format.ts";
 import { MODES } from "../../history/format.ts";
@@ -27,6 +28,10 @@ export function hasOrder(history: History, only?: readonly number[]): boolean {
         return false;
       }
       if (order.some((other) => comesBefore(items[at]!, items[other]!))) return false;
+      if (left.some((other) => isLostBefore(history.operations, items[other]!, items[at]!))) {
+        return false;
+      }
+
       const next = [...order, at];
       return isExplained(history.operations, items, next) && place(next);
     });
@@ -183,11 +188,22 @@ function itemsOf({ operations }: History, only?: readonly number[], syncs = fals
 
     const call = update || kind === Op.sync ? operations.invoked[op]! : (synced.get(client) ?? -1);
     const zxid = unknown ? 0 : operations.zxid[op]!;
+
+    // This follows from the client's order, but `only` may leave that update out.
+    if (update && !unknown) synced.set(client, operations.invoked[op]!);
+
     if (only === undefined || only.includes(op)) {
       items.push({ op, client, unknown, update, call, end: operations.completed[op]!, zxid });
     }
   }
   return items;
+}
+
+/**
+ * Whether `x` has no answer and was sent before `y` on the same connection, so that `y` needs it.
+ */
+function isLostBefore({ conn }: Operations, x: Item, y: Item): boolean {
+  return x.unknown && x.client === y.client && x.op < y.op && conn[x.op] === conn[y.op];
 }
 
 /** Whether real time or the order of a client requires `x` to precede `y`. */

@@ -346,7 +346,7 @@ class Replay {
         return;
       }
       if (
-        result.stat !== undefined &&
+        result.stat?.version !== undefined &&
         outcome.stat !== undefined &&
         result.stat.version !== outcome.stat.version
       ) {

@@ -1,0 +1,138 @@
+/** Histories as other people write them: short, by hand, and with many fields left out. */
+import { expect, test } from "vitest";
+import { checkLinearizability, HistoryError, type Summary } from "./index.ts";
+
+type Fields = Record<string, unknown>;
+
+let lastId = 0;
+
+/** A request and its end, which is `ok` unless `end` says otherwise. */
+function call(proc: number, op: string, args: Fields, end: Fields = {}): [Fields, Fields] {
+  const id = ++lastId;
+  return [
+    { kind: "invoke", id, proc, op, args },
+    { kind: "ok", id, ...end },
+  ];
+}
+
+const LOST = { kind: "info", err: "CONNECTIONLOSS" };
+const NONODE = { kind: "fail", err: "NONODE" };
+
+const create = (proc: number, path: string, data: string, mode?: string) =>
+  call(proc, "create", { path, data, mode });
+const set = (proc: number, path: string, data: string, end?: Fields) =>
+  call(proc, "setData", { path, data }, end);
+const get = (proc: number, path: string, data: string) =>
+  call(proc, "getData", { path }, { res: { data } });
+const sync = (proc: number) => call(proc, "sync", {});
+
+/** All requests are sent before the first of them ends. */
+const pipelined = (...calls: [Fields, Fields][]) =>
+  [0, 1].flatMap((at) => calls.map((one) => one[at]!));
+const on = (conn: number, lines: Fields[]) => lines.map((line) => ({ ...line, conn }));
+
+const check = (...parts: Fields[][]): Summary =>
+  checkLinearizability([...create(1, "/a", "0"), ...create(1, "/ready", "no"), ...parts.flat()]);
+
+const rowOf = ({ guarantees }: Summary, name: string): string | undefined =>
+  guarantees.flatMap(({ checked }) => checked).find((row) => row.name === name)?.result;
+
+test("a violation has its usual name, and says what the answer should have been", () => {
+  const result = check(
+    set(1, "/a", "new"),
+    set(1, "/ready", "yes"),
+    get(2, "/ready", "yes"),
+    get(2, "/a", "0"),
+  );
+
+  expect(result.violations).toMatchObject([
+    {
+      guarantee: "FIFO client order",
+      summary:
+        'p2 read /a = "0" after it had seen /ready = "yes". ' +
+        'p1 wrote /a = "new" before /ready, so "new" was expected.',
+      alternatives: ["consistent reads", "durability"],
+    },
+  ]);
+  expect(rowOf(result, "durability")).toBe("POSSIBLY BROKEN, instead of FIFO client order");
+});
+
+test("later answers tell a stale read from a lost write", () => {
+  const stale = () => [set(1, "/a", "new"), sync(2), get(2, "/a", "0")];
+  const verdictAfter = (data: string) => check(...stale(), sync(3), get(3, "/a", data)).sentence;
+
+  expect(verdictAfter("new")).toBe("violation of read after sync: stale read after sync");
+  expect(verdictAfter("0")).toMatch(/^violation of durability: lost write/);
+});
+
+test("unanswered writes are a prefix only on one connection, which must be known", () => {
+  const writes = () => [set(1, "/a", "new", LOST), set(1, "/ready", "yes", LOST)] as const;
+  const verdictOf = (lines: Fields[]) =>
+    check(lines, sync(2), get(2, "/ready", "yes"), get(2, "/a", "0"));
+  const [first, second] = writes();
+
+  expect(verdictOf(on(1, pipelined(...writes()))).verdict).toBe("violation");
+  expect(verdictOf([...on(1, first), ...on(2, second)]).verdict).toBe("valid");
+  expect(verdictOf(writes().flat()).verdict).toBe("valid");
+
+  const unknown = verdictOf(pipelined(...writes()));
+  expect(unknown.sentence).toMatch(/^unknown.*record the field conn/);
+  expect(rowOf(unknown, "FIFO client order")).toMatch(/^partly checked: The checker cannot tell/);
+});
+
+test("a write that has timed out was executed if a later request on its connection is answered", () => {
+  const timedOut = set(1, "/a", "new", { kind: "info", err: "OPERATIONTIMEOUT" });
+  expect(check(on(1, timedOut), on(1, get(1, "/a", "0"))).sentence).toMatch(/^violation of FIFO/);
+});
+
+test("a row holds only if it had something to check, and all of that was checked", () => {
+  const plain = check(sync(2));
+  expect(rowOf(plain, "FIFO client order")).toBe("holds");
+  for (const name of ["ephemeral nodes", "atomic multi", "read after sync", "watch delivery"]) {
+    expect(rowOf(plain, name), name).toBe("not exercised");
+  }
+  expect(plain.sentence).toMatch(/^valid.*Not checked: session lifetime.*\(no logs\)/);
+  expect(rowOf(check(create(1, "/e", "", "ephemeral")), "ephemeral nodes")).toBe("holds");
+
+  const stat = { version: 0, numChildren: 7 };
+  const withStat = check(call(2, "exists", { path: "/a" }, { res: { stat } }));
+  expect(rowOf(withStat, "consistent reads")).toMatch(
+    /^partly checked: all but the fields of Stats/,
+  );
+  expect(withStat.sentence).toContain("Not checked: the fields of Stats other than the version");
+});
+
+test.each([
+  ["a watch", call(2, "exists", { path: "/a", watch: true }), "1 watch and 0 events"],
+  ["an ACL", call(2, "getACL", { path: "/a" }, { res: { acl: [] } }), "1 ACL request"],
+  ["a node from before the history", get(2, "/older", "x"), "created /older"],
+  ["a parent from before the history", create(2, "/older/child", "x"), "created /older"],
+])("%s cannot be judged without zxids, and the verdict says so", (_, lines, leftOut) => {
+  expect(check(lines).sentence).toMatch(new RegExp(`^unknown, not judged.*${leftOut}`));
+});
+
+test("a container may go when it is empty, and not before", () => {
+  const start = () => [create(1, "/c", "", "container"), create(1, "/c/x", "")];
+  const isGone = () => call(1, "exists", { path: "/c" }, NONODE);
+
+  expect(check(...start(), call(1, "delete", { path: "/c/x" }), isGone()).verdict).toBe("valid");
+  expect(check(...start(), isGone()).verdict).toBe("violation");
+});
+
+test("all mistakes of a history are named at once", () => {
+  const lines = [
+    { kind: "invoke", id: 1, proc: -1, op: "setData", args: { path: "a" } },
+    { kind: "fail", id: 1, proc: 1, err: "NoNode" },
+    { kind: "ok", id: 7 },
+  ];
+  const problems = [
+    "history:1: field proc: expected a non-negative integer, actual -1",
+    expect.stringMatching(/^history:1: field args.path: expected a string starting with "\/"/),
+    "history:1: field args.data: is missing",
+    expect.stringMatching(/^history:2: field err: expected the name of an error/),
+    "history:3: field id: no operation in progress has the id 7",
+  ];
+
+  expect(() => checkLinearizability(lines)).toThrow(HistoryError);
+  expect(() => checkLinearizability(lines)).toThrow(expect.objectContaining({ problems }));
+});

@@ -1,0 +1,74 @@
+/**
+ * Finds an order for a partition quickly, by putting the answered operations in the order of their
+ * zxids. Only lost writes and the ends of sessions are then left to be placed. The result is merely
+ * a proposal: `merge.ts` checks it against the clock and the clients' own order.
+ */
+import { bisectLeft, bisectRight } from "d3-array";
+import { isWrite, type Operations, Outcome } from "../../history/operations.ts";
+import { copyOf, type Entry, type Problem } from "./problem.ts";
+import { Search } from "./wgl.ts";
+import { ZnodeModel } from "./znode-model.ts";
+
+/** The budget of a search with hints: this many states, and some more for each entry. */
+const MIN_STATES = 50_000;
+const STATES_PER_ENTRY = 10;
+
+export class ZxidHints {
+  readonly #operations: Operations;
+
+  /** By operation: its position in the order of zxids; -1 if it has no zxid. */
+  readonly #ranks: Int32Array;
+
+  /** The times of the answers in µs, ascending, and the highest rank up to each of them. */
+  readonly #times: Float64Array;
+  readonly #highest: Int32Array;
+
+  constructor(operations: Operations) {
+    const { count, zxid, outcome, op, completed } = operations;
+    const ranked = Array.from({ length: count }, (_, i) => i).filter((i) => zxid[i]! >= 0);
+    this.#operations = operations;
+
+    // A read with the zxid of a write has seen that write.
+    const observes = (i: number): number => Number(!isWrite(op[i]!) || outcome[i] !== Outcome.ok);
+    ranked.sort((a, b) => zxid[a]! - zxid[b]! || observes(a) - observes(b) || a - b);
+    this.#ranks = new Int32Array(count).fill(-1);
+    for (const [rank, i] of ranked.entries()) this.#ranks[i] = rank;
+
+    ranked.sort((a, b) => completed[a]! - completed[b]!);
+    this.#times = Float64Array.from(ranked, (i) => completed[i]!);
+    let highest = -1;
+    this.#highest = Int32Array.from(ranked, (i) => {
+      highest = Math.max(highest, this.#ranks[i]!);
+      return highest;
+    });
+  }
+
+  /**
+   * The indices of the entries in an order that explains all answers; undefined if none is found.
+   */
+  orderOf(problem: Problem): number[] | undefined {
+    const entries = problem.entries.map((entry) =>
+      Object.assign(copyOf(entry), this.#intervalOf(entry)),
+    );
+    const search = new Search(entries, new ZnodeModel(this.#operations, problem));
+
+    const result = search.run(MIN_STATES + STATES_PER_ENTRY * entries.length);
+    return result === "valid" ? search.order() : undefined;
+  }
+
+  /** The interval of an entry, in ranks instead of times. */
+  #intervalOf({ op, call, end }: Entry): Pick<Entry, "call" | "end"> {
+    const rank = this.#ranks[op] ?? -1;
+    if (rank >= 0) return { call: rank, end: rank };
+
+    return {
+      call: this.#highestAmong(bisectLeft(this.#times, call)) + 0.5,
+      end: Number.isFinite(end) ? this.#highestAmong(bisectRight(this.#times, end)) + 0.5 : end,
+    };
+  }
+
+  /** The highest rank among this many of the earliest answers. */
+  #highestAmong(answers: number): number {
+    return this.#highest[answers - 1] ?? -1;
+  }
+}
