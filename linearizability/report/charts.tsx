@@ -14,12 +14,16 @@ import type { History } from "../history/history.ts";
 import { Outcome } from "../history/operations.ts";
 import { type LeaderTerm, leaderTermsOf } from "./lanes.ts";
 import { formatCount, formatTime } from "./numbers.ts";
-import { OUTCOME_LEGEND } from "./page-parts.tsx";
+import { FAULT_LEGEND, OUTCOME_LEGEND } from "./page-parts.tsx";
 
 const WIDTH = 1200;
 
 /** Average width of a letter of a label, as a share of the time axis. */
 const LETTER_SHARE = 6.8 / WIDTH;
+
+const BANDS_NOTE =
+  "A fault's band lasts from its injection to its repair. " +
+  "A thin line is a fault without a duration.";
 
 const LABEL_LEVELS = [0, 1, 2];
 const MAX_BINS = 300;
@@ -83,12 +87,9 @@ export function Charts({ history }: { history: History }) {
     (term.to - term.from) / endUs > (nameOf(term).length + 1) * LETTER_SHARE;
 
   return (
-    <Section
-      title="The run over time"
-      note="Fault bands last from injection to repair; a thin one is a fault without a duration."
-    >
+    <Section title="The run over time" {...(bands.length > 0 && { note: BANDS_NOTE })}>
       <Figure caption="Operations per second that were sent, by how they ended">
-        <Legend entries={[...OUTCOME_LEGEND, ["fault", "var(--band)"]]} />
+        <Legend entries={[...OUTCOME_LEGEND, ...(bands.length > 0 ? [FAULT_LEGEND] : [])]} />
         <Plot
           {...shared}
           height={250}
@@ -110,8 +111,8 @@ export function Charts({ history }: { history: History }) {
       <Figure caption="Latency of answers">
         <Legend
           entries={Object.entries({
-            "half were faster": "var(--blue)",
-            "99 of 100 were faster": "var(--orange)",
+            p50: "var(--blue)",
+            p99: "var(--orange)",
           })}
         />
         <Plot
@@ -127,42 +128,44 @@ export function Charts({ history }: { history: History }) {
           marks={[faults, curve("p99", "var(--orange)"), curve("p50", "var(--blue)")]}
         />
       </Figure>
-      <Figure caption="Who led, as each server last said itself">
-        <Plot
-          {...shared}
-          height={42 + servers.length * 22}
-          marginTop={6}
-          y={{
-            domain: servers,
-            label: null,
-            tickFormat: (id) => `server ${id}`,
-            grid: true,
-            padding: 0.2,
-          }}
-          marks={[
-            faults,
-            barX(reigns, {
-              x1: "from",
-              x2: "to",
-              y: "server",
-              insetRight: -1,
-              rx: 3,
-              fill: "var(--blue)",
-              title: (term: LeaderTerm) =>
-                `server ${term.server}, ${nameOf(term)}: ` +
-                `${formatTime(term.from)} to ${formatTime(term.to)}`,
-            }),
-            text(reigns.filter(hasRoomForName), {
-              x: "from",
-              y: "server",
-              text: nameOf,
-              dx: 6,
-              textAnchor: "start",
-              fill: "white",
-            }),
-          ]}
-        />
-      </Figure>
+      {servers.length > 0 && (
+        <Figure caption="Which server led, by the servers' own logs">
+          <Plot
+            {...shared}
+            height={42 + servers.length * 22}
+            marginTop={6}
+            y={{
+              domain: servers,
+              label: null,
+              tickFormat: (id) => `server ${id}`,
+              grid: true,
+              padding: 0.2,
+            }}
+            marks={[
+              faults,
+              barX(reigns, {
+                x1: "from",
+                x2: "to",
+                y: "server",
+                insetRight: -1,
+                rx: 3,
+                fill: "var(--blue)",
+                title: (term: LeaderTerm) =>
+                  `server ${term.server}, ${nameOf(term)}: ` +
+                  `${formatTime(term.from)} to ${formatTime(term.to)}`,
+              }),
+              text(reigns.filter(hasRoomForName), {
+                x: "from",
+                y: "server",
+                text: nameOf,
+                dx: 6,
+                textAnchor: "start",
+                fill: "white",
+              }),
+            ]}
+          />
+        </Figure>
+      )}
     </Section>
   );
 }

@@ -319,13 +319,10 @@ function linesOf(
   const op = operations.op[i]!;
   const path = operations.path[i]!;
   const { results, children, acl } = operations.extra[i]!;
-  const isLost = outcome[i] === Outcome.info;
 
-  // Without its xid, a lost write says nothing of those before it on its connection.
-  const xid = isLost ? 0 : operations.xid[i];
   const who = {
     id: id[i],
-    xid,
+    xid: operations.xid[i],
     proc: proc[i],
     session: sessions.text(sessions.ids[session[i]!]!),
     conn: conn[i],
@@ -339,9 +336,14 @@ function linesOf(
     ...who,
     ...requestOf(operations, i, { isWhole, watches }),
   };
-  if (isLost) return [invoke];
+  if (outcome[i] === Outcome.info) {
+    // When the client gave up says which of its later requests can share this one's connection.
+    const line = operations.completeLine[i]!;
+    const gaveUp = { line, kind: "info", t: operations.invoked[i], ...who, zxid: -1, err: err[i] };
+    return line < 0 ? [invoke] : [invoke, gaveUp];
+  }
 
-  const stat = isWhole ? operations.statOf(i) : null;
+  const stat = isWhole ? (operations.statOf(i) ?? operations.partialStats.get(i)) : null;
   const res = {
     ...(created[i] !== null && { path: created[i] }),
     ...(op === Op.getData && { data: data[i] }),

@@ -6,18 +6,18 @@
  */
 
 import { formatZxid, type Zxid } from "../../spec/vocabulary.ts";
-import { checkHistory } from "../checker/check-history.ts";
 import type { Judgement } from "../checker/check-run.ts";
-import { describeAnswer, describeOp, describeRequest } from "../checker/describe.ts";
+import { describeAnswer, describeRequest } from "../checker/describe.ts";
 import { faultPeriodsOf } from "../checker/fault-free-periods.ts";
-import { titleOf } from "../checker/promises.ts";
+import { describeAlternatives, titleOf } from "../checker/promises.ts";
+import { checkBySearch } from "../checker/search/search.ts";
 import type { Violation } from "../checker/violation.ts";
 import { serverFolder, type WatchEvent } from "../history/format.ts";
 import type { History, WithLine } from "../history/history.ts";
 import { isWrite, Op, type Operations } from "../history/operations.ts";
 import { historyOf } from "../history/read-history.ts";
 import { type Minimal, minimise } from "./minimise.ts";
-import { formatExactTime } from "./numbers.ts";
+import { formatExactTime, formatLatency } from "./numbers.ts";
 
 /** Longer requests are abbreviated in a story. */
 const MAX_REQUEST_LENGTH = 90;
@@ -39,6 +39,10 @@ const NEAR_US = 10_000_000;
 const MAX_EVENTS = 12;
 const MAX_EVENT_DISTANCE_LINES = 200;
 
+const WITHOUT_OPERATIONS =
+  "No client has seen this. " +
+  "It shows in the servers' logs, digests or traces, or in how they ended.";
+
 /** An operation in the order that a report shows. */
 interface Placed {
   /** Index in the whole history. */
@@ -58,9 +62,6 @@ export interface Explanation {
 
   /** The longest valid order, followed by the operation that does not fit. */
   readonly order: readonly Placed[];
-
-  /** One sentence. */
-  readonly why: string;
 
   /** At most about fifteen lines. */
   readonly story: readonly string[];
@@ -92,13 +93,11 @@ function explanationOf(judgement: Judgement, first: Violation): Explanation {
     fits ? Number(judgement.history.operations.op[op] === Op.sync) : 2;
   const order = placed.toSorted((a, b) => rankOf(a) - rankOf(b));
 
-  const why = whyOf(judgement, violation, order);
   const events = minimal.proof?.events ?? [];
   const explained = {
     violation,
     minimal,
     order,
-    why,
     events: nearMinimal(judgement, minimal, events),
   };
   return { ...explained, story: storyOf(judgement, explained) };
@@ -139,7 +138,7 @@ function nearMinimal(
  * zxids.
  */
 function orderOf(
-  { history, witness, manifest }: Judgement,
+  { history, witness }: Judgement,
   { proof, ops }: Minimal,
   violation: Violation,
 ): Placed[] {
@@ -148,17 +147,10 @@ function orderOf(
   const placeOf = (i: number): number =>
     witness === null ? operations.zxid[i]! : witness.timeline.orderedAt[i]!;
 
-  const options = { logs: null, tickTimeMs: manifest.tickTimeMs, only: "search" } as const;
   const stuck =
-    proof?.ops.length === ops.length
-      ? checkHistory(historyOf(proof.lines), options).search!.stuck
-      : null;
+    proof?.ops.length === ops.length ? checkBySearch(historyOf(proof.lines)).stuck : null;
 
-  if (
-    stuck !== null &&
-    stuck.op >= 0 &&
-    (violation.rule === "search" || ops[stuck.op] === culprit)
-  ) {
+  if (stuck !== null && ops[stuck.op] === culprit) {
     const legal = stuck.order.filter((i) => i >= 0).map((i) => ops[i]!);
     // Operations that the search judges in another partition (such as those on a parent) are placed
     // first.
@@ -167,7 +159,7 @@ function orderOf(
         !legal.includes(i) &&
         i !== ops[stuck.op] &&
         i < ops[stuck.op]! &&
-        !stuck.ops.includes(ops.indexOf(i)),
+        !stuck.partition.ops.includes(ops.indexOf(i)),
     );
 
     const placed = [...apart, ...legal].map((op) => ({ op, zxid: placeOf(op), fits: true }));
@@ -180,20 +172,6 @@ function orderOf(
   known.sort((a, b) => placeOf(a) - placeOf(b) || isUpdate(a) - isUpdate(b) || a - b);
   const placed: Placed[] = known.map((op) => ({ op, zxid: placeOf(op), fits: true }));
   return culprit < 0 ? placed : [...placed, { op: culprit, zxid: placeOf(culprit), fits: false }];
-}
-
-function whyOf(
-  { history: { operations } }: Judgement,
-  violation: Violation,
-  order: readonly Placed[],
-): string {
-  const last = order.at(-1);
-  if (violation.rule !== "search" || last === undefined || last.fits) return violation.summary;
-  const before = order.length - 1;
-  return (
-    `After these ${before} operations, in this order or any other that the clocks and the ` +
-    `sessions allow, ${describeOp(operations, last.op)} cannot be what a correct service answers.`
-  );
 }
 
 /**
@@ -215,7 +193,7 @@ function storyOf(
     const end =
       took === Number.POSITIVE_INFINITY
         ? "never answered"
-        : `answered ${(took / 1000).toFixed(1)} ms later`;
+        : `answered ${formatLatency(took)} later`;
     happened.push({
       t: operations.invoked[i]!,
       text:
@@ -226,7 +204,7 @@ function storyOf(
   }
 
   for (const { t, proc, type, path, line } of events.slice(-2)) {
-    const mark = line === violation.line ? "  ← this one cannot be" : "";
+    const mark = line === violation.line ? "  ← this event is impossible" : "";
     happened.push({ t, text: `${at(t)}  p${proc}  event ${type} ${path}${mark}` });
   }
   happened.sort((a, b) => a.t - b.t);
@@ -238,16 +216,13 @@ function storyOf(
   return [
     `${titleOf(violation)}.`,
     violation.summary,
+    ...[describeAlternatives(violation) ?? []].flat(),
     ...differenceOf(violation),
     ...(more > 0 ? [`The proof has these operations, and ${more} more on the same znodes:`] : []),
     ...happened.map(({ text }) => text),
-    happened.length === 0
-      ? "It shows in nothing that a client did: the servers' logs, digests, traces or ends tell."
-      : surroundingsOf(history, end),
+    ...(happened.length === 0 ? [WITHOUT_OPERATIONS] : surroundingsOf(history, end)),
     ...serverOf(judgement, violation),
-    manifest.command === ""
-      ? "There is no command that repeats the run."
-      : `Repeat the schedule: ${manifest.command}`,
+    ...(manifest.command === "" ? [] : [`Repeat the schedule: ${manifest.command}`]),
   ];
 }
 
@@ -257,10 +232,10 @@ function endOf({ completed, invoked }: Operations, i: number): number {
 }
 
 /** Expected and actual result, unless the summary already contains them. */
-function differenceOf({ summary, expected, actual }: Violation): string[] {
+function differenceOf({ rule, summary, expected, actual }: Violation): string[] {
   if (expected === undefined || actual === undefined) return [];
-  if (summary.includes(expected) && summary.includes(actual)) return [];
-  return [`  must have been  ${expected}`, `  was             ${actual}`];
+  if (rule === "search" || (summary.includes(expected) && summary.includes(actual))) return [];
+  return [`  expected  ${expected}`, `  actual    ${actual}`];
 }
 
 /**
@@ -311,7 +286,7 @@ function verdictOf({ rule, property }: Violation): string {
   if (property === "W4 no lost event" || property === "W1 event before reply") {
     return "an event was due before this answer";
   }
-  return "this one cannot be";
+  return "this answer is impossible";
 }
 
 function shortened(request: string): string {
@@ -339,7 +314,10 @@ interface Happening {
  * Faults and changes of leader around a moment. Later ones count too: a write can be lost after it
  * was answered.
  */
-function surroundingsOf(history: History, moment: number): string {
+function surroundingsOf(history: History, moment: number): string[] {
+  // A history from another tool does not say what has happened to the servers.
+  if (history.faults.length === 0 && history.servers.length === 0) return [];
+
   const faults = faultPeriodsOf(history).map(({ from, to, fault, detail }): Happening => {
     const what = detail.replace(/^over: /, "");
     return { from, to, text: what === "" ? fault : `${fault} (${what})` };
@@ -358,7 +336,7 @@ function surroundingsOf(history: History, moment: number): string {
     .sort((a, b) => distance(a) - distance(b))
     .slice(0, MAX_NEAR)
     .sort((a, b) => a.from - b.from);
-  if (near.length === 0) return "No fault and no new leader within ten seconds before or after.";
+  if (near.length === 0) return ["No fault and no new leader within ten seconds before or after."];
 
   const when = ({ from, to }: Happening): string => {
     if (from <= moment && to >= moment) {
@@ -367,7 +345,7 @@ function surroundingsOf(history: History, moment: number): string {
     return from > moment ? `${seconds(from - moment)} later` : `${seconds(moment - to)} before`;
   };
   const descriptions = near.map((happening) => `${happening.text}, ${when(happening)}`);
-  return `Around it: ${descriptions.join("; ")}.`;
+  return [`Around it: ${descriptions.join("; ")}.`];
 }
 
 function seconds(us: number): string {

@@ -5,10 +5,9 @@
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import type { Judgement } from "../checker/check-run.ts";
-import { describeOp } from "../checker/describe.ts";
 import { describeFigures } from "../checker/figures.ts";
-import { MODEL } from "../checker/promises.ts";
-import { guaranteesOf } from "../checker/results.ts";
+import { describeVerdict } from "../checker/results.ts";
+import { operationOf, summaryOf } from "../checker/summary.ts";
 import { isRecordBroken } from "../checker/violation.ts";
 import { type Explanation, explain } from "./explain.ts";
 
@@ -63,10 +62,8 @@ function writeSmallest(explanation: Explanation, file: string): string | null {
   return `npm run check:linearizability -- --black-box ${relative(process.cwd(), file) || file}`;
 }
 
-function storyOf(
-  { verdict, doubts, figures, manifest }: Judgement,
-  explanation: Explanation | null,
-): readonly string[] {
+function storyOf(judgement: Judgement, explanation: Explanation | null): readonly string[] {
+  const { doubts, figures, manifest } = judgement;
   const broken = doubts.find(isRecordBroken);
   if (explanation !== null) {
     const first =
@@ -77,7 +74,7 @@ function storyOf(
   }
 
   return [
-    `${manifest.name}: ${verdict}.`,
+    `${manifest.name}: ${describeVerdict(judgement)}`,
     `${describeFigures(figures)}.`,
     ...doubts
       .slice(0, MAX_DOUBTS_IN_STORY)
@@ -85,37 +82,23 @@ function storyOf(
   ];
 }
 
-/** The contents of `report.json`. Operations are identified by their ids in the history. */
+/** The contents of `report.json`. */
 function dataOf(judgement: Judgement, explanation: Explanation | null): object {
-  const { verdict, manifest, figures, violations, doubts, remarks, took, history } = judgement;
-  const { operations } = history;
-  const name = (i: number): object => ({
-    id: operations.id[i],
-    lines: [operations.invokeLine[i]! + 1, operations.completeLine[i]! + 1],
-    is: describeOp(operations, i),
-  });
+  const { manifest, figures, took, history } = judgement;
+  const name = (i: number) => operationOf(history, i);
 
   return {
-    verdict,
-    model: MODEL,
-    guarantees: guaranteesOf(judgement),
+    ...summaryOf(judgement),
     run: manifest,
     figures,
     tookMs: took,
-    violations: violations.map((violation) => ({ ...violation, ops: violation.ops.map(name) })),
-    doubts,
-    remarks,
-    explanation:
-      explanation === null
-        ? null
-        : {
-            property: explanation.violation.property,
-            anomaly: explanation.violation.anomaly,
-            why: explanation.why,
-            story: explanation.story,
-            refusedAlone: explanation.minimal.proof !== null,
-            smallest: explanation.minimal.ops.map(name),
-            order: explanation.order.map(({ op, zxid, fits }) => ({ ...name(op), zxid, fits })),
-          },
+    explanation: explanation && {
+      property: explanation.violation.property,
+      anomaly: explanation.violation.anomaly,
+      story: explanation.story,
+      refusedAlone: explanation.minimal.proof !== null,
+      smallest: explanation.minimal.ops.map(name),
+      order: explanation.order.map(({ op, zxid, fits }) => ({ ...name(op), zxid, fits })),
+    },
   };
 }

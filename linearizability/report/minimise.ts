@@ -70,7 +70,11 @@ export function minimise(
       ...options,
       logs: null,
       budgets: [SEARCH_BUDGET],
+      diagnoses: false,
     });
+
+    // Where a search gets stuck need not be the answer that its diagnosis blames.
+    if (target.rule === "search") return violations.length > 0;
     return violations.some(
       (found) =>
         ops[found.ops[0]!] === culprit &&
@@ -85,9 +89,9 @@ export function minimise(
     .find(shows);
   if (first === undefined) return { proof: null, ops: ascending(named) };
 
-  // The operations that the violation's message speaks of must stay. For a wrong write or a failed
-  // search, the others that it names are merely the last ones before the culprit.
-  const required = target.rule === "4 replay" || target.rule === "search" ? [culprit] : named;
+  // The operations that the violation's message speaks of must stay. For a wrong write, the others
+  // that it names are merely the last ones before the culprit.
+  const required = target.rule === "4 replay" ? [culprit] : named;
   const core = shrink(first.ops, {
     groups: [(i) => !isWrite(operations.op[i]!)],
     without: (kept, gone) => {

@@ -8,11 +8,21 @@ export function formatTime(us: number): string {
   return `${minutes}:${(seconds - minutes * 60).toFixed(1).padStart(4, "0")}`;
 }
 
-/** Formats a time in µs to the millisecond: `2.500 s`, or `1:02.500` from one minute on. */
+/** A history that was written by hand may be over within this time. */
+const SHORT_US = 10_000;
+
+/** Formats a time in µs precisely: `40 µs`, `2.500 s`, or `1:02.500` from one minute on. */
 export function formatExactTime(us: number): string {
+  if (us < SHORT_US) return `${formatCount(us)} µs`;
+
   const minutes = Math.floor(us / 60e6);
   const seconds = (us / 1e6 - minutes * 60).toFixed(3);
   return minutes === 0 ? `${seconds} s` : `${minutes}:${seconds.padStart(6, "0")}`;
+}
+
+/** Formats how long an operation took, given in µs: `10 µs` or `2.5 ms`. */
+export function formatLatency(us: number): string {
+  return us < 100 ? `${formatCount(us)} µs` : `${(us / 1000).toFixed(1)} ms`;
 }
 
 /** Rounds a number and groups its digits: `1,234`. */

@@ -19,6 +19,8 @@ export const OUTCOME_LEGEND = Object.entries(OUTCOME_WORDS).map(
   ([kind, word]) => [word, `var(--${kind})`] as const,
 );
 
+export const FAULT_LEGEND = ["fault", "var(--band)"] as const;
+
 /** Renders a self-contained HTML file, including the script that draws the lanes. */
 export async function documentOf(title: string, body: ComponentChildren): Promise<string> {
   const lanes = await bundle(inCheckout("linearizability/report/lanes-main.tsx"));
@@ -30,27 +32,33 @@ interface HeadProps {
   readonly title: string;
   readonly lead: string;
 
-  /** The key figures, each in a box. */
-  readonly tiles: readonly (readonly [value: string, name: string])[];
-  readonly children: ComponentChildren;
+  readonly children?: ComponentChildren;
 }
 
-/** The top of the page: the verdict and the key figures. */
-export function Head({ verdict, title, lead, tiles, children }: HeadProps) {
+/** The top of the page: the verdict. */
+export function Head({ verdict, title, lead, children }: HeadProps) {
   return (
     <header class={verdict}>
       <h1>{title}</h1>
       <p class="lead">{lead}</p>
       {children}
-      <div class="tiles">
-        {tiles.map(([value, name]) => (
-          <div>
-            <b>{value}</b>
-            {name}
-          </div>
-        ))}
-      </div>
     </header>
+  );
+}
+
+export type Tile = readonly [value: string, name: string];
+
+/** The key figures, each in a box. */
+export function Tiles({ tiles }: { tiles: readonly Tile[] }) {
+  return (
+    <div class="tiles">
+      {tiles.map(([value, name]) => (
+        <div>
+          <b>{value}</b>
+          {name}
+        </div>
+      ))}
+    </div>
   );
 }
 
@@ -68,11 +76,11 @@ export function Story(props: {
       {expected !== undefined && actual !== undefined && (
         <div class="columns versus">
           <div>
-            <span>must have been</span>
+            <span>expected</span>
             {expected}
           </div>
           <div>
-            <span>was</span>
+            <span>actual</span>
             {actual}
           </div>
         </div>
@@ -98,16 +106,16 @@ export function Smallest({
     <Section
       title="The smallest history that shows it"
       note={
-        `${how} Time runs downwards, in the order of the clock but not to its scale; a bar lasts ` +
-        "from the request to its answer. Numbers are places in the legal order below; ✗ has none."
+        `${how} Time runs downwards, not to scale. A bar lasts from a request to its answer, and ` +
+        "✗ marks the impossible answer. Numbers give a possible order of the others."
       }
     >
+      <SmallDiagram {...drawing} />
       {alone !== null && (
         <p>
-          Judge them alone: <code>{alone}</code>
+          To judge these operations alone: <code>{alone}</code>
         </p>
       )}
-      <SmallDiagram {...drawing} />
     </Section>
   );
 }

@@ -6,20 +6,35 @@
 import { range, rollup, sum } from "d3-array";
 import { Section, Table } from "../../src/web/report/document.tsx";
 import type { Judgement } from "../checker/check-run.ts";
-import { describeAnswer, describeOp, describeRequest } from "../checker/describe.ts";
+import { counted, describeAnswer, describeOp, describeRequest } from "../checker/describe.ts";
 import { faultPeriodsOf } from "../checker/fault-free-periods.ts";
-import { MODEL, MODEL_IN_WORDS, titleOf } from "../checker/promises.ts";
-import { guaranteesOf } from "../checker/results.ts";
+import { describeAlternatives, MODEL, MODEL_IN_WORDS, titleOf } from "../checker/promises.ts";
+import { describeLeftOut, guaranteesOf } from "../checker/results.ts";
 import { OPS, Outcome } from "../history/operations.ts";
 import { Charts } from "./charts.tsx";
 import { type Explanation, hex } from "./explain.ts";
 import { lanesOf } from "./lanes.ts";
 import { formatCount, formatExactTime, formatTime } from "./numbers.ts";
-import { documentOf, Head, Lanes, Order, type OrderRow, Smallest, Story } from "./page-parts.tsx";
+import {
+  documentOf,
+  FAULT_LEGEND,
+  Head,
+  Lanes,
+  Order,
+  type OrderRow,
+  Smallest,
+  Story,
+  type Tile,
+  Tiles,
+} from "./page-parts.tsx";
 import { drawingOf } from "./run-diagram.ts";
 
 /** The maximum number of violations that are listed besides the explained ones. */
 const MAX_OTHERS = 40;
+
+/** Of a shorter history, neither throughput nor percentiles mean anything. */
+const MIN_PLOTTED_OPERATIONS = 100;
+const MIN_PLOTTED_SECONDS = 1;
 
 /**
  * Renders the page. `alone` has, for each explanation, the command that judges its smallest history
@@ -30,18 +45,31 @@ export function pageOf(
   explanations: readonly Explanation[],
   alone: readonly (string | null)[],
 ): Promise<string> {
-  const [explanation = null] = explanations;
-  return documentOf(`${judgement.verdict}: ${judgement.manifest.name}`, [
+  const { history, figures, verdict, manifest } = judgement;
+  const [explanation = null, ...others] = explanations;
+  const isLong =
+    figures.operations >= MIN_PLOTTED_OPERATIONS && figures.seconds >= MIN_PLOTTED_SECONDS;
+
+  return documentOf(`${verdict}: ${manifest.name}`, [
     head(judgement, explanation),
+    explanation && picture(judgement, explanation, alone[0]!),
     guarantees(judgement),
-    explanations.map((explained, at) => violationParts(judgement, explained, alone[at]!)),
-    <Charts history={judgement.history} />,
-    <Section title="Recovery after each fault">{recoveries(judgement)}</Section>,
+    explanation && details(judgement, explanation),
+    others.map((other, at) => [
+      <Section title={`Another violation: ${titleOf(other.violation)}`}>
+        {other.violation.summary}
+      </Section>,
+      picture(judgement, other, alone[at + 1]!),
+      details(judgement, other),
+    ]),
+    about(judgement),
+    isLong && <Charts history={history} />,
+    recoveries(judgement),
     <Section
       title="Operations by outcome"
       note={
-        "Most failures are correct answers: the workloads collide on purpose. " +
-        "An operation with an unknown result may have taken effect."
+        "A failure such as NONODE or BADVERSION is an ordinary answer, and is checked like any " +
+        "other. An operation with an unknown result may have taken effect."
       }
     >
       {outcomes(judgement)}
@@ -51,56 +79,73 @@ export function pageOf(
   ]);
 }
 
-function head(
-  { manifest, verdict, figures, doubts, history, logs }: Judgement,
-  explanation: Explanation | null,
-) {
-  const titles = {
-    valid: `Valid under ${MODEL}`,
-    violation: "Violation",
-    unknown: `No verdict: ${doubts[0]?.reason}`,
-  };
+function head(judgement: Judgement, explanation: Explanation | null) {
+  const { verdict, doubts } = judgement;
 
   // If the record is incomplete, that is the result, and violations are listed below it.
-  const violation = verdict === "violation" ? explanation?.violation : undefined;
-  const title = violation === undefined ? titles[verdict] : `Violation of ${titleOf(violation)}`;
-  const lead =
-    violation?.summary ??
-    (verdict === "unknown"
-      ? (doubts[0]?.summary ?? "")
-      : "There is an order of the operations that explains every answer.");
+  if (verdict === "unknown") {
+    const { reason, summary } = doubts[0]!;
+    return <Head verdict={verdict} title={`No verdict: ${reason}`} lead={summary} />;
+  }
 
-  const tiles: [string, string][] = [
+  if (verdict === "violation") {
+    const { violation } = explanation!;
+    const alternatives = describeAlternatives(violation);
+    return (
+      <Head verdict={verdict} title={`Violation of ${titleOf(violation)}`} lead={violation.summary}>
+        {alternatives !== null && <p>{alternatives}</p>}
+      </Head>
+    );
+  }
+
+  const leftOut = describeLeftOut(judgement);
+  const lead = "There is an order of the operations that explains every answer.";
+  return (
+    <Head verdict={verdict} title={`Valid under ${MODEL}`} lead={lead}>
+      {leftOut !== null && <p>{leftOut}</p>}
+    </Head>
+  );
+}
+
+/** What was run, and its key figures. A history from another tool has only some of them. */
+function about({ manifest, figures, history, logs }: Judgement) {
+  const { name, system, servers, seed, workloads, nemeses, command } = manifest;
+  const { ok, failed, unknown, faults, leaderChanges, determinateShare } = figures;
+
+  const tiles: Tile[] = [
     [formatCount(figures.operations), "operations"],
-    [
-      [figures.ok, figures.failed, figures.unknown].map(formatCount).join(" · "),
-      "ok · failed · unknown",
-    ],
-    [formatTime(history.endedAt), "long"],
-    [formatCount(figures.faults), "faults"],
-    [formatCount(figures.leaderChanges), "leader changes"],
-    [`${(figures.determinateShare * 100).toFixed(1)} %`, "with a known result, outside faults"],
-    [formatCount(figures.offeredPerSecond), "requests per second under load"],
+    [[ok, failed, unknown].map(formatCount).join(" · "), "ok · failed · unknown"],
+  ];
+  if (figures.seconds >= MIN_PLOTTED_SECONDS) tiles.push([formatTime(history.endedAt), "long"]);
+  if (faults > 0) {
+    const share = `${(determinateShare * 100).toFixed(1)} %`;
+    tiles.push([formatCount(faults), "faults"], [share, "with a known result, outside faults"]);
+  }
+  if (history.servers.length > 0) tiles.push([formatCount(leaderChanges), "leader changes"]);
+  if (history.phases.length > 0) {
+    tiles.push([formatCount(figures.offeredPerSecond), "requests per second under load"]);
+  }
+
+  const withLogs = new Set(logs?.map(({ server }) => server)).size;
+  const sentences = [
+    command === "" ? `${name}.` : `${name}: ${system}, seed ${seed}.`,
+    servers.length > 0 && `${counted(servers.length, "server")}.`,
+    workloads.length > 0 && `Workloads: ${workloads.join(", ")}.`,
+    nemeses.length > 0 && `Faults: ${nemeses.join(", ")}.`,
+    logs === null
+      ? "Judged by what the clients saw, without the servers' logs."
+      : `Judged with the logs of ${counted(withLogs, "server")}.`,
   ];
 
-  const box =
-    logs === null
-      ? "without the servers' logs"
-      : `with the logs of ${new Set(logs.map(({ server }) => server)).size} servers`;
-  const about =
-    `Run ${manifest.name}: ${manifest.system}, ${manifest.servers.length} servers, ` +
-    `seed ${manifest.seed}. Workloads: ${manifest.workloads.join(", ") || "unknown"}. ` +
-    `Faults: ${manifest.nemeses.join(", ") || "none"}. Judged ${box}.`;
-
   return (
-    <Head verdict={verdict} title={title} lead={lead} tiles={tiles}>
-      <p>{about}</p>
-      {manifest.command !== "" && (
+    <Section title="About this run" note={sentences.filter(Boolean).join(" ")}>
+      {command !== "" && (
         <p>
-          Repeat the schedule: <code>{manifest.command}</code>
+          Repeat the schedule: <code>{command}</code>
         </p>
       )}
-    </Head>
+      <Tiles tiles={tiles} />
+    </Section>
   );
 }
 
@@ -114,9 +159,9 @@ function guarantees(judgement: Judgement) {
         head={["guarantee", "meaning", "checked on", "result"]}
         rows={guaranteesOf(judgement).flatMap(({ heading, checked }) => [
           { cells: ["", heading, "", ""], class: "heading" },
-          ...checked.map(({ name, statement, evidence, result, isBroken }) => ({
+          ...checked.map(({ name, statement, evidence, result, status }) => ({
             cells: [name, statement, evidence, result],
-            class: isBroken ? "guarantee broken" : "guarantee",
+            class: `guarantee ${status.replace(" ", "-")}`,
           })),
         ])}
       />
@@ -124,42 +169,54 @@ function guarantees(judgement: Judgement) {
   );
 }
 
-function violationParts(judgement: Judgement, explanation: Explanation, alone: string | null) {
-  const { violation, minimal, story, why } = explanation;
-  const what = (
-    <Story
-      title={`What happened: ${violation.anomaly}`}
-      story={story}
-      expected={violation.expected}
-      actual={violation.actual}
-    />
-  );
+/** The diagram of the few operations that show a violation; null if no client has seen it. */
+function picture(judgement: Judgement, explanation: Explanation, alone: string | null) {
+  const { proof, ops } = explanation.minimal;
+  if (ops.length === 0) return null;
 
-  // No client operation is involved: traces, logs, or a server that ended by itself.
-  if (minimal.ops.length === 0) return [what];
+  let how =
+    "These operations are concerned. What is wrong with them shows only beside the servers' " +
+    "logs, or beside all that came before.";
+  if (proof !== null) {
+    const drawn = proof.ops.length > ops.length ? `, and ${ops.length} of them are drawn` : "";
+    how = `${proof.ops.length} operations are enough to show the violation${drawn}.`;
+  }
+  return <Smallest how={how} drawing={drawingOf(judgement, explanation)} alone={alone} />;
+}
 
-  const total = judgement.history.operations.count;
-  const how = minimal.proof
-    ? `Of ${formatCount(total)} operations ${minimal.proof.ops.length} suffice, of which ` +
-      `${minimal.ops.length} are drawn. The marked answer is wrong whatever the others did.`
-    : `Of ${formatCount(total)} operations these ${minimal.ops.length} are concerned. ` +
-      "What is wrong with them is seen only beside the servers' logs, or all that came before.";
+/** The violation as text, and its operations as a table if their order is known. */
+function details(judgement: Judgement, explanation: Explanation) {
+  const { violation, story, order } = explanation;
+  const { expected, actual } = violation;
+
+  return [
+    <Story title="What happened" story={story} expected={expected} actual={actual} />,
+    order.length > 1 && orderTable(judgement, explanation),
+  ];
+}
+
+function orderTable(judgement: Judgement, explanation: Explanation) {
   const names = [
     "client",
-    "asked",
+    "request",
     "answer",
     "zxid",
     "server",
-    "asked at",
+    "sent at",
     "answered at",
-    "lines of history.jsonl",
+    "lines",
   ];
+  const rows = orderRows(judgement, explanation);
 
-  return [
-    what,
-    <Smallest how={how} drawing={drawingOf(judgement, explanation)} alone={alone} />,
-    <Order why={why} head={names} rows={orderRows(judgement, explanation)} />,
-  ];
+  // A history from another tool may have neither zxids nor servers.
+  const isKnown = (_: string, column: number) => rows.some(({ cells }) => cells[column] !== "–");
+  return (
+    <Order
+      why="The operations can have happened in this order, but the marked one cannot follow them."
+      head={names.filter(isKnown)}
+      rows={rows.map((row) => ({ ...row, cells: row.cells.filter(isKnown) }))}
+    />
+  );
 }
 
 function orderRows({ history: { operations } }: Judgement, { order }: Explanation): OrderRow[] {
@@ -198,20 +255,22 @@ function recoveries({ history, figures }: Judgement) {
       ],
     };
   });
-  if (rows.length === 0) return <p>There was no fault.</p>;
+  if (rows.length === 0) return null;
 
   return (
-    <Table
-      head={[
-        "fault",
-        "at",
-        "lasted",
-        "longest time without a write",
-        "time from its end to 80 % throughput",
-      ]}
-      rows={rows}
-      numbersFrom={3}
-    />
+    <Section title="Recovery after each fault">
+      <Table
+        head={[
+          "fault",
+          "at",
+          "lasted",
+          "longest time without a write",
+          "time from its end to 80 % throughput",
+        ]}
+        rows={rows}
+        numbersFrom={3}
+      />
+    </Section>
   );
 }
 
@@ -286,7 +345,7 @@ function lanes(judgement: Judgement, explanations: readonly Explanation[]) {
         "The line under a client's operations is the server it is connected to; " +
         "dots are watch events, with a line from their cause."
       }
-      legend={[["fault", "var(--band)"], ...servers]}
+      legend={[...(data.bands.length > 0 ? [FAULT_LEGEND] : []), ...servers]}
       home={home}
     />
   );

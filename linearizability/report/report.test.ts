@@ -4,14 +4,17 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { checkHistory } from "../checker/check-history.ts";
-import { checkRun, type Judgement } from "../checker/check-run.ts";
+import { checkRecorded, checkRun, type Judgement } from "../checker/check-run.ts";
 import { figuresOf } from "../checker/figures.ts";
+import { LegalHistoryGenerator } from "../checker/self-test/history-generator.ts";
+import { everything } from "../checker/self-test/mixes.ts";
 import { play, type Twin } from "../checker/self-test/script.ts";
 import type { Violation } from "../checker/violation.ts";
-import type { RunManifest } from "../history/format.ts";
+import type { Line, RunManifest } from "../history/format.ts";
 import { historyOf } from "../history/read-history.ts";
-import { openRun } from "../history/run-folder.ts";
+import { bareManifest, openRun } from "../history/run-folder.ts";
 import { writeReport } from "./index.ts";
+import { pageOf as renderPage } from "./page.tsx";
 
 const MANIFEST: RunManifest = {
   format: "zoetrope-history",
@@ -95,7 +98,7 @@ test("a violation is explained by the few operations that show it", async () => 
   const lines = story.trimEnd().split("\n");
   expect(lines.length).toBeLessThanOrEqual(12);
   expect(lines[0]).toBe("read after sync: stale read after sync.");
-  expect(story).toContain("← this one cannot be");
+  expect(story).toContain("← this answer is impossible");
   expect(story).toContain("kill-leader");
   // Each command is at the end of its line, so that it can be copied.
   expect(lines.at(-2)).toBe("Repeat the schedule: npm run faults -- --seed 1");
@@ -138,7 +141,7 @@ test("a violation that is not visible in operations is explained without them", 
   const { page, story, data } = await report("legal", [strayed]);
   expect(page).toContain("Violation of atomic broadcast: gap in a log");
   expect(page).not.toContain("The smallest history");
-  expect(story).toContain("It shows in nothing that a client did");
+  expect(story).toContain("No client has seen this");
   expect(data["explanation"]).toMatchObject({ smallest: [] });
 });
 
@@ -146,9 +149,35 @@ test("a valid run also has a page", async () => {
   const { page, story, data, files } = await report("legal");
   expect(files).toEqual(["index.html", "report.json", "story.txt"]);
   expect(page).toContain("Valid under ordered sequential consistency");
-  expect(page).toContain("Operations per second");
-  expect(story).toContain("a story: valid.");
+  expect(page).toContain("What was checked");
+  expect(story).toContain("a story: valid under");
   expect(data["explanation"]).toBeNull();
+});
+
+test("a page begins with the violation and its picture, and the table follows", async () => {
+  const { page } = await report("bad");
+  const parts = ["<h1>Violation of", 'class="small-diagram"', "What was checked", "About this run"];
+  const positions = parts.map((part) => page.indexOf(part));
+
+  expect(positions).not.toContain(-1);
+  expect(positions).toEqual(positions.toSorted((a, b) => a - b));
+});
+
+test("only a long history gets rates and percentiles, and a lone one no seed", async () => {
+  const pageOf = async (operations: number): Promise<string> => {
+    const lines: Line[] = [];
+    const options = { seed: 1, mix: everything(3) };
+    new LegalHistoryGenerator(options, (line) => lines.push(line)).run(operations);
+
+    // The generator's lines are a few µs apart.
+    const slowly = lines.map((line) => ("t" in line ? { ...line, t: line.t * 200 } : line));
+    const run = { folder: null, manifest: bareManifest("history") };
+    const page = await renderPage(checkRecorded(historyOf(slowly), run), [], []);
+    return page.split("<script>")[0]!;
+  };
+
+  expect(await pageOf(6)).not.toMatch(/per second|p99|seed|0 servers|leader changes/);
+  expect(await pageOf(400)).toMatch(/Operations per second.*p50.*p99/s);
 });
 
 test("a page needs no network, and values from clients cannot inject HTML", async () => {

@@ -34,6 +34,8 @@ tr.heading td { font-weight: 700; background: var(--paper); } \
 tr.guarantee td:nth-child(odd) { white-space: nowrap; } \
 select { font: inherit; max-width: 420px; }
 tr.culprit td, tr.broken td { background: #fbe9e7; font-weight: 600; }
+tr.possibly-broken td, tr.partly-checked td { background: #fdf6e7; }
+tr.not-checked td, tr.not-exercised td { color: var(--soft); }
 .small-diagram, .lanes { fill: var(--ink); font-size: 12px; }
 text.tick, text.label, text.small { fill: var(--soft); font-size: 11px; } \
 text.tick { text-anchor: middle; } \

@@ -4,6 +4,7 @@
  * so its line numbers serve as the time axis.
  */
 
+import { Section } from "../../../src/web/report/document.tsx";
 import type { BrokenKey, Foreign, ForeignVerdict } from "../../checker/foreign/check-foreign.ts";
 import {
   describeAnswer,
@@ -15,7 +16,16 @@ import type { ForeignOperation } from "../../checker/foreign/events.ts";
 import { Outcome } from "../../history/operations.ts";
 import { type LanesData, Rows, stripOf } from "../lanes.ts";
 import { formatCount } from "../numbers.ts";
-import { documentOf, Head, Lanes, Order, type OrderRow, Smallest, Story } from "../page-parts.tsx";
+import {
+  documentOf,
+  Head,
+  Lanes,
+  Order,
+  type OrderRow,
+  Smallest,
+  Story,
+  Tiles,
+} from "../page-parts.tsx";
 import type { Drawing } from "../small-diagram.tsx";
 import { type ForeignExplanation, linesOf } from "./explain-foreign.ts";
 
@@ -42,8 +52,8 @@ export function foreignPage(
   const kvRemark =
     model === "kv" ? " What others appended is cut out of the values that were read." : "";
   const how =
-    `Of ${formatCount(own.length)} operations these ${smallest.length} suffice: ` +
-    `judged alone they are refused, too, whatever the others did.${kvRemark}`;
+    `These ${smallest.length} operations are enough to show the violation, whatever the others ` +
+    `did.${kvRemark}`;
 
   return documentOf(
     `violation: ${file}`,
@@ -51,23 +61,25 @@ export function foreignPage(
       <Head
         verdict="violation"
         title={`Violation of linearizability: ${nameOf(broken.key)}`}
-        lead={`No order of its ${formatCount(own.length)} operations explains all answers.`}
-        tiles={[
-          [formatCount(operations), "operations"],
-          [formatCount(partitions), partitions === 1 ? "key" : "keys"],
-          [formatCount(own.length), "of this key"],
-          [formatCount(new Set(own.map(({ process }) => process)).size), "processes"],
-        ]}
-      >
-        <p>{about}</p>
-      </Head>
-      <Story story={story} expected={expected} actual={actual} />
+        lead={why}
+      />
       <Smallest how={how} drawing={drawingOf(explanation)} alone={alone} />
+      <Story story={story} expected={expected} actual={actual} />
       <Order
         why={why}
         head={["process", "asked", "answer", `lines of ${file}`]}
         rows={rowsOf(explanation)}
       />
+      <Section title="About this history" note={about}>
+        <Tiles
+          tiles={[
+            [formatCount(operations), "operations"],
+            [formatCount(partitions), partitions === 1 ? "key" : "keys"],
+            [formatCount(own.length), "of this key"],
+            [formatCount(new Set(own.map(({ process }) => process)).size), "processes"],
+          ]}
+        />
+      </Section>
       <Lanes
         data={lanesOf(own, explanation)}
         title={`All operations of ${nameOf(broken.key)}, by lines of the history`}

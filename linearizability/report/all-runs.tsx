@@ -1,0 +1,87 @@
+/** The page that lists all runs in a folder, newest first, each with its verdict and its report. */
+import { existsSync, statSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import * as S from "effect/Schema";
+import { readJsonFile } from "../../src/cli/json-files.ts";
+import { FileFormatError } from "../../src/common/errors.ts";
+import { htmlDocument, Section, Table } from "../../src/web/report/document.tsx";
+import { counted } from "../checker/describe.ts";
+import { HISTORY_FILE, REPORT_FOLDER } from "../history/format.ts";
+import { reportPath, runsUnder } from "../history/run-folder.ts";
+import { JSON_FILE, PAGE_FILE } from "./index.ts";
+import { formatCount } from "./numbers.ts";
+import { STYLE } from "./style.ts";
+
+const ALL_RUNS_FILE = "all-runs.html";
+
+/** What this page needs of a `report.json`. */
+const Report = S.Struct({
+  verdict: S.Literal("valid", "violation", "unknown"),
+  sentence: S.String,
+  run: S.Struct({ system: S.String, workloads: S.Array(S.String), nemeses: S.Array(S.String) }),
+  figures: S.Struct({ operations: S.Number }),
+});
+type Report = typeof Report.Type;
+
+const ROW_CLASSES = { valid: "", violation: "broken", unknown: "partly-checked" } as const;
+
+/** Writes the page into the folder of the runs, and returns its path. */
+export function writeAllRuns(folder: string): string {
+  const runs = runsUnder(folder).map((path) => ({ path, report: reportOf(path) }));
+  const counts = (["violation", "unknown", "valid"] as const).map(
+    (verdict) => `${verdict}: ${runs.filter(({ report }) => report?.verdict === verdict).length}`,
+  );
+  const title = `${counted(runs.length, "run")} in ${folder}`;
+
+  const body = (
+    <main>
+      <Section title={title} note={`${counts.join(", ")}. The newest run comes first.`}>
+        <Table
+          head={["run", "ended (UTC)", "verdict", "system", "workloads", "faults", "operations"]}
+          rows={runs.toReversed().map(({ path, report }) => rowOf(path, report))}
+          numbersFrom={6}
+        />
+      </Section>
+    </main>
+  );
+
+  const page = join(folder, ALL_RUNS_FILE);
+  writeFileSync(page, htmlDocument({ title, style: STYLE }, body));
+  return page;
+}
+
+/** null if the run has not been judged, or only by an earlier version. */
+function reportOf(run: string): Report | null {
+  const file = join(reportPath(run), JSON_FILE);
+  try {
+    return existsSync(file) ? readJsonFile(Report, file) : null;
+  } catch (error) {
+    if (error instanceof FileFormatError) return null;
+    throw error;
+  }
+}
+
+function rowOf(path: string, report: Report | null) {
+  const name = basename(path);
+  const ended = statSync(join(path, HISTORY_FILE))
+    .mtime.toISOString()
+    .slice(0, 16)
+    .replace("T", " ");
+
+  if (report === null) {
+    const advice = ["not judged yet: ", <code>npm run check:linearizability -- {path}</code>];
+    return { cells: [name, ended, advice, "", "", "", ""], class: "not-checked" };
+  }
+
+  const { verdict, sentence, run, figures } = report;
+  const cells = [
+    <a href={`${encodeURIComponent(name)}/${REPORT_FOLDER}/${PAGE_FILE}`}>{name}</a>,
+    ended,
+    sentence,
+    run.system,
+    run.workloads.join(", "),
+    run.nemeses.join(", "),
+    formatCount(figures.operations),
+  ];
+  return { cells, class: ROW_CLASSES[verdict] };
+}
