@@ -21,6 +21,7 @@ export interface Trial {
 }
 
 const SIMULATE = "build/linearizability/simulator/main.js";
+export const FAULTS = "build/linearizability/faults/main.js";
 const OPERATORS = "build/linearizability/operators/main.js";
 
 /**
@@ -141,24 +142,24 @@ async function failsUnchanged(seed: number, like: number | undefined): Promise<b
   return (await outcome).failures.length > 0;
 }
 
-/** Injects faults into real processes. Returns an expected property that their history violates. */
-async function runFaults({ directory, mutant }: Trial): Promise<string | null> {
-  const {
-    workloads = ["register"],
-    nemesis = "kill-leader",
-    seed = 1,
-    breaks = ["[A-Z]\\d+"],
-  } = mutant.faults ?? {};
-  const run = [
+/** The options of `npm run faults` for the run in which a mutant shows. */
+export function faultRunOf({ faults }: SourceMutant): string[] {
+  const { workloads = ["register"], nemesis = "kill-leader", seed = 1 } = faults ?? {};
+  return [
     `--workload=${workloads}`,
     `--nemesis=${nemesis}`,
     `--seed=${seed}`,
     `--seconds=${nemesis === "none" ? 14 : 34}`,
     "--servers=3",
   ];
+}
+
+/** Injects faults into real processes. Returns an expected property that their history violates. */
+async function runFaults({ directory, mutant }: Trial): Promise<string | null> {
+  const breaks = mutant.faults?.breaks ?? ["[A-Z]\\d+"];
 
   // The run's own exit code does not say what the history shows.
-  await outputOf(directory, "build/linearizability/faults/main.js", run).catch(String);
+  await outputOf(directory, FAULTS, faultRunOf(mutant)).catch(String);
 
   // The checker uses parts of the server, so it must not have the mutant.
   const text = await outputOf(inCheckout("."), "build/linearizability/checker/main.js", [

@@ -178,3 +178,29 @@ test.each([
     all: expect.stringContaining(sentence),
   });
 });
+
+test("the documented call of the checker prints what its comment says", async () => {
+  const page = readFileSync(inCheckout("docs/history-format.md"), "utf8");
+  const [, code, printed] = /```js\n(.*?\/\/ (.*?)\n)```/s.exec(page)!;
+
+  const { stdout } = await execa("node", ["--input-type=module", "-e", code!], {
+    cwd: inCheckout("."),
+  });
+  expect(stdout).toBe(printed);
+});
+
+test("the demo ends in the report of a violation, which the list of all runs links to", async () => {
+  const out = join(folder, "demo");
+  const { stdout, exitCode } = await execa(
+    "node",
+    [inCheckout("build/scripts/mutants/demo.js"), `--out=${out}`],
+    { reject: false },
+  );
+  expect([exitCode, stdout]).toEqual([
+    0,
+    expect.stringContaining("verdict: violation of linearizable writes"),
+  ]);
+
+  const [, link] = /<a href="(.*?)"/.exec(readFileSync(join(out, "all-runs.html"), "utf8"))!;
+  expect(readFileSync(join(out, link!), "utf8")).toContain("<h1>Violation of linearizable writes");
+}, 240_000);
