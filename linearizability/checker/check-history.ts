@@ -10,13 +10,13 @@
  * order, the diagnosis (`diagnosis/`) names the guarantee that is broken.
  */
 import type { History } from "../history/history.ts";
-import { isWrite, Op, Outcome } from "../history/operations.ts";
+import { Op, Outcome } from "../history/operations.ts";
 import { diagnose, undiagnosed } from "./diagnosis/diagnose.ts";
 import { leftOutOf } from "./left-out.ts";
 import { guaranteeOf, isDocumented } from "./promises.ts";
-import { replyOutOfOrder } from "./reply-order.ts";
-import { ALL_RULES } from "./search/constraints.ts";
-import { BUDGETS, checkBySearch, type SearchOptions, type SearchVerdict } from "./search/search.ts";
+import { repliesOutOfOrder, writesAfterClose } from "./rules-of-one-client.ts";
+import { BUDGETS, checkBySearch, type SearchVerdict } from "./search/search.ts";
+import { doubtsAboutUnknowns } from "./unknowns.ts";
 import { type Caveat, type Doubt, isRecordBroken, type Violation } from "./violation.ts";
 import { STALE_READ } from "./witness/real-time.ts";
 import { checkByWitness, type WitnessOptions, type WitnessVerdict } from "./witness/witness.ts";
@@ -90,14 +90,17 @@ export function checkHistory(history: History, options: CheckOptions): Verdict {
 
   const describe = options.diagnoses === false ? undiagnosed : diagnose;
   const ofSearch = search?.stuck ? [describe(history, search.stuck)] : [];
-  const ofAnswers = witness?.violations ?? replyOutOfOrder(history) ?? [];
-  const violations = mergeViolations([ofAnswers].flat(), ofSearch, { hasLogs: logs !== null });
+  const ofAnswers = [
+    ...(witness?.violations ?? repliesOutOfOrder(history)),
+    ...(witness?.violations.length || logs !== null ? [] : writesAfterClose(history)),
+  ];
+  const violations = mergeViolations(ofAnswers, ofSearch, { hasLogs: logs !== null });
 
   const ignoresZxids = options.only === "search";
   const leftOut = leftOutOf(history, { witness, search, hasLogs: logs !== null, ignoresZxids });
   const doubts = [...(witness?.doubts ?? []), ...leftOut.doubts];
   if (search?.result === "valid" && searchOptions.merges && violations.length === 0) {
-    doubts.push(...doubtsAboutConnections(history, searchOptions));
+    doubts.push(...doubtsAboutUnknowns(history, searchOptions));
   }
   const searchDoneAt = performance.now();
 
@@ -123,30 +126,6 @@ export function checkHistory(history: History, options: CheckOptions): Verdict {
     search,
     took: { witness: witnessDoneAt - startedAt, search: searchDoneAt - witnessDoneAt },
   };
-}
-
-/**
- * Of the requests on one connection, a prefix takes effect. If the history does not say on which
- * connection a lost write was sent, it may be legal only thanks to that.
- */
-function doubtsAboutConnections(history: History, options: SearchOptions): Doubt[] {
-  const { count, op, outcome, conn } = history.operations;
-  const hasLostWrite = op.some(
-    (kind, i) => i < count && isWrite(kind) && outcome[i] === Outcome.info,
-  );
-  const isUnknown = (number: number, i: number) =>
-    i < count && number === 0 && outcome[i] !== Outcome.fail;
-  if (!hasLostWrite || !conn.some(isUnknown)) return [];
-
-  const rules = { ...ALL_RULES, guessesConnections: true };
-  const { result, stuck } = checkBySearch(history, { ...options, rules });
-  if (result === "valid") return [];
-
-  const which = stuck === null ? "" : ` to ${stuck.partition.paths.slice(0, 3).join(", ")}`;
-  const summary =
-    `The checker cannot tell whether the unanswered writes${which} took effect in the order in ` +
-    "which they were sent. That is promised only on one connection, so record the field conn.";
-  return [{ reason: "not judged", summary, concerns: ["C2 FIFO client order"] }];
 }
 
 /** The witness's rules that compare an answer with the tree, and do not know why they differ. */
@@ -184,6 +163,9 @@ function mergeViolations(
   }
 
   // The witness only sees that a value is wrong. The diagnosis knows what else would explain it.
+  if (same[0]!.rule === "5 reads") {
+    return [...ofWitness, { ...found, rule: "diagnosis", zxid: same[0]!.zxid }];
+  }
   const withAlternatives = { ...same[0]!, alternatives: properties };
   return ofWitness.map((known) => (known === same[0] ? withAlternatives : known));
 }

@@ -111,6 +111,50 @@ test.each([
   expect(check(lines).sentence).toMatch(new RegExp(`^unknown, not judged.*${leftOut}`));
 });
 
+test("an answer on a connection that was lost puts the connections in doubt", () => {
+  const writes = (conn: number) => [
+    on(1, set(1, "/a", "new", LOST)),
+    on(conn, set(1, "/ready", "yes")),
+  ];
+  const verdictOf = (conn: number) => check(...writes(conn), sync(2), get(2, "/a", "0")).verdict;
+  expect([verdictOf(1), verdictOf(2)]).toEqual(["unknown", "valid"]);
+});
+
+test("an ephemeral node that is seen after its session's reported expiry leaves a doubt", () => {
+  const verdictOf = (end?: Fields) =>
+    check(
+      create(3, "/e", "", "ephemeral"),
+      set(3, "/a", "1", { kind: "fail", err: "SESSIONEXPIRED" }),
+      sync(2),
+      call(2, "exists", { path: "/e" }, end),
+    );
+
+  expect(verdictOf(NONODE).verdict).toBe("valid");
+  expect(verdictOf().verdict).toBe("unknown");
+  expect(rowOf(verdictOf(), "ephemeral nodes")).toMatch(/^partly checked: An ephemeral node/);
+});
+
+test("no write succeeds in a closed session", () => {
+  const lines = [...call(3, "closeSession", {}), ...set(3, "/a", "1")];
+  expect(check(lines).verdict).toBe("valid");
+  expect(check(lines.map((line) => ({ ...line, session: "0x3" }))).sentence).toBe(
+    "violation of session lifetime: write in a closed session",
+  );
+});
+
+test.each([
+  [set(1, "/a", "1", { zxid: 9 }), "the order of the zxids (some answers lack theirs)"],
+  [set(1, "/a", "1", { kind: "fail", err: "BADARGUMENTS" }), "the errors BADARGUMENTS were right"],
+])("a valid verdict names what it has believed: %#", (lines, leftOut) => {
+  expect(check(lines).sentence).toContain(leftOut);
+});
+
+test("a misspelt argument does not get its default", () => {
+  expect(() => check(call(1, "delete", { path: "/a", verison: 3 }))).toThrow(
+    "args.version: is missing",
+  );
+});
+
 test("a container may go when it is empty, and not before", () => {
   const start = () => [create(1, "/c", "", "container"), create(1, "/c/x", "")];
   const isGone = () => call(1, "exists", { path: "/c" }, NONODE);

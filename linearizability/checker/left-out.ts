@@ -5,6 +5,7 @@
 import type { History } from "../history/history.ts";
 import { isRead, Op, type Operations, Outcome } from "../history/operations.ts";
 import { counted } from "./describe.ts";
+import { STATE_ERRORS } from "./search/constraints.ts";
 import type { SearchVerdict } from "./search/search.ts";
 import type { Caveat, Doubt, Property } from "./violation.ts";
 import type { WitnessVerdict } from "./witness/witness.ts";
@@ -27,7 +28,18 @@ const OF_SEARCH: readonly Property[] = [
 const OF_WATCHES: readonly Property[] = ["W4 no lost event"];
 
 /** Whether these errors were right depends on the logins and on the servers' settings. */
-const BELIEVED_ERRORS = new Set(["NOAUTH", "QUOTAEXCEEDED"]);
+const ERRORS_OF_SETTINGS = new Set(["NOAUTH", "QUOTAEXCEEDED"]);
+
+/** A correct server may answer any request with these errors. */
+const PASSING_ERRORS = new Set([
+  "CONNECTIONLOSS",
+  "NOTREADONLY",
+  "OPERATIONTIMEOUT",
+  "REQUESTTIMEOUT",
+  "SESSIONEXPIRED",
+  "SESSIONMOVED",
+  "THROTTLEDOP",
+]);
 
 export interface Checks {
   /** null if that algorithm has not run. */
@@ -51,13 +63,19 @@ export function leftOutOf(
   if (hasLogs && witness !== null) return { doubts, caveats: [] };
 
   const skipped = [...new Set(search?.skipped)].slice(0, MAX_NAMED);
-  const caveats = [...statsLeftOut(history.operations, checks), ...believedErrors(history)];
+  const caveats = [...statsLeftOut(history.operations, checks), ...believedErrors(history, checks)];
 
   if (witness !== null) {
     // The witness has judged the znodes that the search has skipped, but not their lost writes.
     const leftOut = skipped.map((why) => `unanswered writes to some znodes (${why})`);
     caveats.push(...leftOut.map((what) => ({ concerns: OF_SEARCH, leftOut: what })));
     return { doubts, caveats: [...caveats, ...uncertainWatches(history, witness)] };
+  }
+
+  const { zxid } = history.operations;
+  if (!ignoresZxids && countOf(history.operations, (i) => zxid[i]! > 0) > 0) {
+    const concerns = ["C1 linearizable writes", "C4 single system image"] as const;
+    caveats.push({ concerns, leftOut: "the order of the zxids (some answers lack theirs)" });
   }
 
   for (const why of skipped) {
@@ -111,15 +129,20 @@ function statsLeftOut(operations: Operations, { witness }: Checks): Caveat[] {
   return concerns.length === 0 ? [] : [{ concerns, leftOut }];
 }
 
-function believedErrors({ operations }: History): Caveat[] {
-  const { outcome, err } = operations;
-  const count = countOf(
-    operations,
-    (i) => outcome[i] === Outcome.fail && BELIEVED_ERRORS.has(err[i]!),
-  );
-  if (count === 0) return [];
+/** The errors that count as "nothing has happened", although nobody has checked their reason. */
+function believedErrors({ operations }: History, { witness }: Checks): Caveat[] {
+  const { outcome, err, op } = operations;
+  const isBelieved = (i: number): boolean => {
+    if (outcome[i] !== Outcome.fail || PASSING_ERRORS.has(err[i]!)) return false;
+    if (witness !== null) return ERRORS_OF_SETTINGS.has(err[i]!);
+    return op[i] === Op.sync || !STATE_ERRORS.has(err[i]!);
+  };
 
-  const leftOut = `${counted(count, "refusal")} by an ACL or a quota (no logs)`;
+  const names = new Set(err.filter((_, i) => isBelieved(i)));
+  if (names.size === 0) return [];
+
+  const why = witness === null ? "no zxids" : "no logs";
+  const leftOut = `whether the errors ${[...names].join(", ")} were right (${why})`;
   return [{ concerns: ["C1 linearizable writes"], leftOut }];
 }
 

@@ -84,6 +84,11 @@ export interface Violation {
   readonly path?: string;
 }
 
+/** Whether the search has found the violation, and not the witness. */
+export function isOfSearch({ rule }: Violation): boolean {
+  return rule === "search" || rule === "diagnosis";
+}
+
 /** Why a history is not sufficient evidence. */
 export interface Doubt {
   readonly reason:
@@ -158,6 +163,8 @@ const RULE_ORDER: readonly string[] = [
   "7 sync",
   "6 real time",
   "black box",
+  // The search's explanation of a wrong read, which the next rule has found too.
+  "diagnosis",
   "5 reads",
   "9 watches",
   "11 invariants",

@@ -32,6 +32,9 @@ export interface History {
   /** Wall clock in ms since 1970 at t = 0; 0 if unknown. */
   readonly startedAt: number;
 
+  /** false if the file has no times. They are then made up from the order of its lines. */
+  readonly hasTimes: boolean;
+
   /** Time of the last line in µs. */
   readonly endedAt: number;
 

@@ -26,7 +26,7 @@ export class OmittedFields {
   #madeUpSessions = 0n;
 
   #lines = 0;
-  #hasTimes = false;
+  #hasTimes: boolean | undefined;
   #latestUs = 0;
 
   /** Changes the line in place. What is no object is left for the schema to refuse. */
@@ -57,11 +57,21 @@ export class OmittedFields {
     }
   }
 
-  /** If no line has a time, the order of the lines is the order of time. */
+  /**
+   * Whether the times are the recorder's. Otherwise they are made up from the order of the lines.
+   */
+  get hasTimes(): boolean {
+    return this.#hasTimes ?? false;
+  }
+
+  /**
+   * The first line decides whether the history has times, since real and made-up ones do not mix.
+   */
   #fillTime(line: Fields): void {
-    if (line["t"] !== undefined) {
-      this.#hasTimes = true;
-    } else if (!this.#hasTimes || line["kind"] === "end") {
+    this.#hasTimes ??= line["t"] !== undefined;
+    if (this.#hasTimes) {
+      line["t"] ??= this.#latestUs;
+    } else {
       line["t"] = this.#latestUs + LINE_US;
     }
 
@@ -137,11 +147,19 @@ export class OmittedFields {
   }
 }
 
+/** Whether the checker has made this session id up, so that it means nothing to a reader. */
+export function isMadeUp(session: bigint): boolean {
+  return BigInt.asUintN(64, session) >> 32n === FIRST_MADE_UP_SESSION >> 32n;
+}
+
+const ARGUMENTS = new Set(["path", "data", "mode", "version", "acl", "ttlMs", "ops", "watch"]);
+
 const NO_REQUEST: Fields = { proc: 0, session: "0x0", conn: 0, server: 0 };
 
 /** Fills in the arguments for which client libraries have defaults. */
 function fillArguments({ op, args }: Fields): void {
-  if (!isObject(args)) return;
+  // An unknown argument may be a misspelt one, whose default would then hide the mistake.
+  if (!isObject(args) || Object.keys(args).some((name) => !ARGUMENTS.has(name))) return;
 
   switch (op) {
     case "create":

@@ -204,6 +204,9 @@ export class Operations {
   /** Time of the answer in µs; Infinity without an answer. */
   completed: Float64Array = new Float64Array(0);
 
+  /** Time of the completion in µs, also if the client gave up then; 0 without one. */
+  ended: Float64Array = new Float64Array(0);
+
   /** Line of the request, counted from 0. */
   invokeLine: Int32Array = new Int32Array(0);
 
@@ -372,6 +375,7 @@ export class Operations {
     this.version = enlarge(this.version);
     this.invoked = enlarge(this.invoked);
     this.completed = enlarge(this.completed);
+    this.ended = enlarge(this.ended);
     this.invokeLine = enlarge(this.invokeLine);
     this.completeLine = enlarge(this.completeLine);
     this.zxid = enlarge(this.zxid);

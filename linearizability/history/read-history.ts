@@ -119,7 +119,7 @@ class HistoryReader {
 
   finish(): History {
     if (this.#problems.length > 0) throw new HistoryError(this.#problems);
-    return this.#builder.finish();
+    return { ...this.#builder.finish(), hasTimes: this.#omitted.hasTimes };
   }
 
   #read(value: unknown): void {
@@ -313,6 +313,7 @@ class HistoryBuilder {
       phases: this.#phases,
       digests: this.#digests,
       startedAt: this.#startedAt,
+      hasTimes: true,
       endedAt: this.#endedAt,
       lines: this.#lines,
       ending: this.#ending,
@@ -338,6 +339,7 @@ class HistoryBuilder {
     this.#open.delete(line.id);
     operations.outcome[i] = outcome;
     operations.completed[i] = line.t;
+    operations.ended[i] = line.t;
     operations.completeLine[i] = at;
     operations.zxid[i] = line.zxid;
 

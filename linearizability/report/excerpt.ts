@@ -339,7 +339,7 @@ function linesOf(
   if (outcome[i] === Outcome.info) {
     // When the client gave up says which of its later requests can share this one's connection.
     const line = operations.completeLine[i]!;
-    const gaveUp = { line, kind: "info", t: operations.invoked[i], ...who, zxid: -1, err: err[i] };
+    const gaveUp = { line, kind: "info", t: operations.ended[i], ...who, zxid: -1, err: err[i] };
     return line < 0 ? [invoke] : [invoke, gaveUp];
   }
 

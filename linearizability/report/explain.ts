@@ -11,13 +11,13 @@ import { describeAnswer, describeRequest } from "../checker/describe.ts";
 import { faultPeriodsOf } from "../checker/fault-free-periods.ts";
 import { describeAlternatives, titleOf } from "../checker/promises.ts";
 import { checkBySearch } from "../checker/search/search.ts";
-import type { Violation } from "../checker/violation.ts";
+import { isOfSearch, type Violation } from "../checker/violation.ts";
 import { serverFolder, type WatchEvent } from "../history/format.ts";
 import type { History, WithLine } from "../history/history.ts";
 import { isWrite, Op, type Operations } from "../history/operations.ts";
 import { historyOf } from "../history/read-history.ts";
 import { type Minimal, minimise } from "./minimise.ts";
-import { formatExactTime, formatLatency } from "./numbers.ts";
+import { formatLatency, formatMoment } from "./numbers.ts";
 
 /** Longer requests are abbreviated in a story. */
 const MAX_REQUEST_LENGTH = 90;
@@ -75,7 +75,8 @@ export function explain(judgement: Judgement): Explanation[] {
   // explained only if it comes first.
   const isFirst = (violation: Violation, at: number) =>
     at === 0 ||
-    (violation.rule !== "search" &&
+    (!isOfSearch(violation) &&
+      !(isOfSearch(violations[0]!) && violation.ops[0] === violations[0]!.ops[0]) &&
       violation === violations.find(({ property }) => property === violation.property));
 
   return violations
@@ -190,14 +191,15 @@ function storyOf(
     const place = operations.zxid[i]! > 0 ? ` (zxid ${hex(operations.zxid[i]!)}${server})` : "";
     const mark = i === violation.ops[0] ? `  ← ${verdictOf(violation)}` : "";
     const took = operations.completed[i]! - operations.invoked[i]!;
-    const end =
-      took === Number.POSITIVE_INFINITY
-        ? "never answered"
-        : `answered ${formatLatency(took)} later`;
+    let end = `answered ${formatLatency(took)} later`;
+    if (!history.hasTimes) end = `answered in line ${operations.completeLine[i]! + 1}`;
+    if (took === Number.POSITIVE_INFINITY) end = "never answered";
+
     happened.push({
       t: operations.invoked[i]!,
       text:
-        `${at(operations.invoked[i]!)}  p${operations.proc[i]}  ` +
+        `${at(history, operations.invoked[i]!, operations.invokeLine[i]!)}  ` +
+        `p${operations.proc[i]}  ` +
         `${shortened(describeRequest(operations, i))} ${describeAnswer(operations, i)}, ` +
         `${end}${place}${mark}`,
     });
@@ -205,7 +207,7 @@ function storyOf(
 
   for (const { t, proc, type, path, line } of events.slice(-2)) {
     const mark = line === violation.line ? "  ← this event is impossible" : "";
-    happened.push({ t, text: `${at(t)}  p${proc}  event ${type} ${path}${mark}` });
+    happened.push({ t, text: `${at(history, t, line)}  p${proc}  event ${type} ${path}${mark}` });
   }
   happened.sort((a, b) => a.t - b.t);
 
@@ -232,9 +234,10 @@ function endOf({ completed, invoked }: Operations, i: number): number {
 }
 
 /** Expected and actual result, unless the summary already contains them. */
-function differenceOf({ rule, summary, expected, actual }: Violation): string[] {
+function differenceOf(violation: Violation): string[] {
+  const { summary, expected, actual } = violation;
   if (expected === undefined || actual === undefined) return [];
-  if (rule === "search" || (summary.includes(expected) && summary.includes(actual))) return [];
+  if (isOfSearch(violation) || (summary.includes(expected) && summary.includes(actual))) return [];
   return [`  expected  ${expected}`, `  actual    ${actual}`];
 }
 
@@ -295,8 +298,8 @@ function shortened(request: string): string {
     : `${request.slice(0, MAX_REQUEST_LENGTH - 1)}…`;
 }
 
-function at(us: number): string {
-  return formatExactTime(us).padStart(10);
+function at(history: History, us: number, line: number): string {
+  return formatMoment(history, us, line).padStart(10);
 }
 
 /** Formats a zxid, or a dash if there is none. */

@@ -7,7 +7,7 @@
 import { parentOf } from "../../spec/models/znode-tree.ts";
 import { type CheckOptions, checkHistory } from "../checker/check-history.ts";
 import { createsEphemeral } from "../checker/search/entries.ts";
-import type { Violation } from "../checker/violation.ts";
+import { isOfSearch, type Violation } from "../checker/violation.ts";
 import type { History } from "../history/history.ts";
 import { isWrite, Op, type Operations, Outcome } from "../history/operations.ts";
 import { historyOf } from "../history/read-history.ts";
@@ -74,7 +74,7 @@ export function minimise(
     });
 
     // Where a search gets stuck need not be the answer that its diagnosis blames.
-    if (target.rule === "search") return violations.length > 0;
+    if (isOfSearch(target)) return violations.length > 0;
     return violations.some(
       (found) =>
         ops[found.ops[0]!] === culprit &&

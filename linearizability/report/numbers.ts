@@ -1,4 +1,5 @@
 /** Times and counts as reports show them. */
+import type { History } from "../history/history.ts";
 
 /** Formats a time in µs roughly: `2.50 s`, `12.5 s`, or `1:02.5` from one minute on. */
 export function formatTime(us: number): string {
@@ -9,12 +10,19 @@ export function formatTime(us: number): string {
 }
 
 /** A history that was written by hand may be over within this time. */
-const SHORT_US = 10_000;
+const SHORT_US = 100_000;
 
-/** Formats a time in µs precisely: `40 µs`, `2.500 s`, or `1:02.500` from one minute on. */
+/**
+ * Formats a moment of a history in the terms that suit all of it: `2.500 s`, `40 µs` or `line 7`.
+ * @param line counted from 0
+ */
+export function formatMoment({ hasTimes, endedAt }: History, us: number, line: number): string {
+  if (!hasTimes) return `line ${line + 1}`;
+  return endedAt < SHORT_US ? `${formatCount(us)} µs` : formatExactTime(us);
+}
+
+/** Formats a time in µs to the millisecond: `2.500 s`, or `1:02.500` from one minute on. */
 export function formatExactTime(us: number): string {
-  if (us < SHORT_US) return `${formatCount(us)} µs`;
-
   const minutes = Math.floor(us / 60e6);
   const seconds = (us / 1e6 - minutes * 60).toFixed(3);
   return minutes === 0 ? `${seconds} s` : `${minutes}:${seconds.padStart(6, "0")}`;

@@ -14,7 +14,7 @@ import { OPS, Outcome } from "../history/operations.ts";
 import { Charts } from "./charts.tsx";
 import { type Explanation, hex } from "./explain.ts";
 import { lanesOf } from "./lanes.ts";
-import { formatCount, formatExactTime, formatTime } from "./numbers.ts";
+import { formatCount, formatMoment, formatTime } from "./numbers.ts";
 import {
   documentOf,
   FAULT_LEGEND,
@@ -48,7 +48,9 @@ export function pageOf(
   const { history, figures, verdict, manifest } = judgement;
   const [explanation = null, ...others] = explanations;
   const isLong =
-    figures.operations >= MIN_PLOTTED_OPERATIONS && figures.seconds >= MIN_PLOTTED_SECONDS;
+    history.hasTimes &&
+    figures.operations >= MIN_PLOTTED_OPERATIONS &&
+    figures.seconds >= MIN_PLOTTED_SECONDS;
 
   return documentOf(`${verdict}: ${manifest.name}`, [
     head(judgement, explanation),
@@ -74,7 +76,7 @@ export function pageOf(
     >
       {outcomes(judgement)}
     </Section>,
-    lanes(judgement, explanations),
+    history.hasTimes && lanes(judgement, explanations),
     remarks(judgement, explanation),
   ]);
 }
@@ -116,7 +118,8 @@ function about({ manifest, figures, history, logs }: Judgement) {
     [formatCount(figures.operations), "operations"],
     [[ok, failed, unknown].map(formatCount).join(" · "), "ok · failed · unknown"],
   ];
-  if (figures.seconds >= MIN_PLOTTED_SECONDS) tiles.push([formatTime(history.endedAt), "long"]);
+  if (history.hasTimes && figures.seconds >= MIN_PLOTTED_SECONDS)
+    tiles.push([formatTime(history.endedAt), "long"]);
   if (faults > 0) {
     const share = `${(determinateShare * 100).toFixed(1)} %`;
     tiles.push([formatCount(faults), "faults"], [share, "with a known result, outside faults"]);
@@ -219,7 +222,10 @@ function orderTable(judgement: Judgement, explanation: Explanation) {
   );
 }
 
-function orderRows({ history: { operations } }: Judgement, { order }: Explanation): OrderRow[] {
+function orderRows({ history }: Judgement, { order }: Explanation): OrderRow[] {
+  const { operations } = history;
+  const timeOf = (us: number) => (history.hasTimes ? formatMoment(history, us, 0) : "–");
+
   return order.map(({ op, zxid, fits }) => {
     const lines = [operations.invokeLine[op]!, operations.completeLine[op]!].filter(
       (line) => line >= 0,
@@ -230,10 +236,8 @@ function orderRows({ history: { operations } }: Judgement, { order }: Explanatio
       describeAnswer(operations, op),
       hex(zxid),
       operations.server[op] === 0 ? "–" : String(operations.server[op]),
-      formatExactTime(operations.invoked[op]!),
-      operations.outcome[op] === Outcome.info
-        ? "never"
-        : formatExactTime(operations.completed[op]!),
+      timeOf(operations.invoked[op]!),
+      operations.outcome[op] === Outcome.info ? "never" : timeOf(operations.completed[op]!),
       lines.map((line) => line + 1).join(", "),
     ];
     return { fits, cells };

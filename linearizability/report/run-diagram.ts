@@ -5,9 +5,10 @@
 
 import type { Judgement } from "../checker/check-run.ts";
 import { describeAnswer, describeOp, describeRequest } from "../checker/describe.ts";
+import { isMadeUp } from "../history/omitted-fields.ts";
 import { Outcome } from "../history/operations.ts";
 import { type Explanation, hex } from "./explain.ts";
-import { formatExactTime } from "./numbers.ts";
+import { formatMoment } from "./numbers.ts";
 import type { Drawing, DrawnEvent, DrawnOperation } from "./small-diagram.tsx";
 
 const OUTCOME_NAMES = {
@@ -17,19 +18,19 @@ const OUTCOME_NAMES = {
 } as const;
 
 /** Builds the drawing. Its moments are line numbers of the history, labelled with their times. */
-export function drawingOf(
-  { history: { operations } }: Judgement,
-  explanation: Explanation,
-): Drawing {
+export function drawingOf({ history }: Judgement, explanation: Explanation): Drawing {
+  const { operations } = history;
   const { minimal, violation, order } = explanation;
   const { ops } = minimal;
   const procs = [...new Set(ops.map((i) => operations.proc[i]!))].sort((a, b) => a - b);
 
   const moments = new Map<number, string>();
+  const addMoment = (us: number, line: number) =>
+    moments.set(line, formatMoment(history, us, line));
   for (const i of ops) {
-    moments.set(operations.invokeLine[i]!, formatExactTime(operations.invoked[i]!));
+    addMoment(operations.invoked[i]!, operations.invokeLine[i]!);
     if (operations.outcome[i] !== Outcome.info) {
-      moments.set(operations.completeLine[i]!, formatExactTime(operations.completed[i]!));
+      addMoment(operations.completed[i]!, operations.completeLine[i]!);
     }
   }
 
@@ -38,10 +39,11 @@ export function drawingOf(
       ops.filter((i) => operations.proc[i] === proc).map((i) => operations.session[i]!),
     );
     const [first] = sessions;
-    const name = operations.sessions.text(operations.sessions.ids[first!]!);
+    const id = operations.sessions.ids[first!]!;
+    const session = isMadeUp(id) ? "" : `session ${operations.sessions.text(id)}`;
     return {
       name: `client p${proc}`,
-      subtitle: sessions.size === 1 ? `session ${name}` : `${sessions.size} sessions`,
+      subtitle: sessions.size === 1 ? session : `${sessions.size} sessions`,
     };
   });
 
@@ -73,7 +75,7 @@ export function drawingOf(
 
   const ownEvents = explanation.events.filter(({ proc }) => procs.includes(proc));
   const events = ownEvents.map(({ proc, t, line, zxid, type, path }): DrawnEvent => {
-    moments.set(line, formatExactTime(t));
+    addMoment(t, line);
     return {
       lane: procs.indexOf(proc),
       at: line,

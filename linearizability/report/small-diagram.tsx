@@ -225,7 +225,7 @@ function barOf(drawn: DrawnOperation, rows: readonly number[]): Bar {
       Math.ceil(
         Math.max(
           labels[0]!.length * BOLD_LETTER_WIDTH,
-          labels[1]!.length * PLAIN_LETTER_WIDTH,
+          labels[1]!.length * BOLD_LETTER_WIDTH,
           labels[2]!.length * PLAIN_LETTER_WIDTH,
         ),
       ) + 30,

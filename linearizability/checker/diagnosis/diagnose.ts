@@ -94,11 +94,17 @@ export function diagnose(history: History, stuck: Stuck): Violation {
 
   const [[property, anomaly], ...others] = new Namer(history, stuck, evidence).names();
 
+  // A node that has gone too early may show only later, as an impossible answer about another one.
+  const isIndirect = anomaly === NAMES.vanishes[1] && !evidence.missed?.owner;
+  const cause = isIndirect
+    ? " All answers fit if an ephemeral node has gone before its session."
+    : "";
+
   return {
     property,
     rule: "search",
     anomaly,
-    summary: sentencesOf(operations, evidence),
+    summary: sentencesOf(operations, evidence) + cause,
     alternatives: others.map(([other]) => other),
     expected: evidence.expected,
     actual: evidence.actual,
@@ -209,13 +215,14 @@ class Namer {
 
   /** The names of the guarantees without which the history is legal. */
   #removable(base: Base): Name[] {
-    const { culprit, missed, sessionEnd, reason } = this.#evidence;
+    const { culprit, missed, shown, sessionEnd, reason } = this.#evidence;
     const isOfRead = isRead(this.#history.operations.op[culprit]!);
     const ifLegal = (variant: Variant, ...names: Name[]): Name[] =>
       variant.isLegal() ? names : [];
 
     const ephemerals = sessionEnd === null ? NAMES.vanishes : NAMES.outlives;
-    const fifo = isOfRead && reason?.kind === "own write" ? NAMES.ownWrite : NAMES.writeOrder;
+    const isBehind = isOfRead && reason?.kind === "own write" && (shown?.op ?? -1) < culprit;
+    const fifo = isBehind ? NAMES.ownWrite : NAMES.writeOrder;
     const ofOrder = [
       ...ifLegal(base().withoutRule("ephemerals"), ephemerals),
       ...ifLegal(base().withoutRule("writeOrder"), fifo),

@@ -9,7 +9,7 @@ import { describeAnswer, quote } from "../describe.ts";
 import { clientOf } from "../search/constraints.ts";
 import { type Partition, parentOf } from "../search/partitions.ts";
 import { ZnodeModel } from "../search/znode-model.ts";
-import { type Effect, effectsOf } from "../witness/effects.ts";
+import { type Effect, effectsOf, withoutNumber } from "../witness/effects.ts";
 import type { Legal } from "./variant.ts";
 
 export interface Evidence {
@@ -69,7 +69,7 @@ export function evidenceOf(
 
   const difference = isRead(operations.op[culprit]!)
     ? differenceOfRead(operations, partition, culprit, model)
-    : differenceOfWrite(operations, culprit, model);
+    : differenceOfWrite(operations, partition, culprit, model);
   const { path } = difference;
 
   // The writes that have taken effect before the culprit, in their order.
@@ -139,13 +139,30 @@ function differenceOfRead(
   return differenceOfVersion(operations, i, path, model);
 }
 
-function differenceOfWrite(operations: Operations, i: number, model: ZnodeModel): Difference {
+function differenceOfWrite(
+  operations: Operations,
+  { paths }: Partition,
+  i: number,
+  model: ZnodeModel,
+): Difference {
   const path = operations.extra[i]!.ops?.[0]?.args.path ?? operations.path[i]!;
   const created = operations.created[i];
 
   if (model.lastErr !== operations.err[i]) {
     const [expected, actual] = [model.lastErr, operations.err[i]].map((err) => err || "success");
-    return { path, aspect: "result", expected: expected!, actual: actual! };
+    const errors = [expected, actual];
+
+    // Some errors are due to the parent or to a child.
+    const isOfParent =
+      errors.includes("NOCHILDRENFOREPHEMERALS") ||
+      (operations.op[i] === Op.create && errors.includes("NONODE"));
+    const children = errors.includes("NOTEMPTY")
+      ? paths.filter((one) => parentOf(one) === path)
+      : [];
+    const child = children.find((one) => model.nodeAt(one) !== undefined) ?? children.at(-1);
+
+    const cause = isOfParent ? parentOf(path) : (child ?? path);
+    return { path: cause, aspect: "result", expected: expected!, actual: actual! };
   }
   if (created && created !== model.lastCreated) {
     return { path: created, aspect: "result", expected: model.lastCreated, actual: created };
@@ -177,7 +194,9 @@ function childrenIn(operations: Operations, i: number): string[] {
 }
 
 /** Whether a read has returned what this write makes of its znode. */
-export function shows(operations: Operations, read: number, { path, kind, data }: Effect): boolean {
+export function shows(operations: Operations, read: number, effect: Effect): boolean {
+  const { kind, data } = effect;
+  const path = changes(effect, operations.path[read]!) ? operations.path[read]! : effect.path;
   const op = operations.op[read]!;
   if (!isRead(op) || op === Op.getACL || operations.outcome[read] === Outcome.info) return false;
 
@@ -192,6 +211,11 @@ export function shows(operations: Operations, read: number, { path, kind, data }
   return kind === (childrenIn(operations, read).includes(path) ? "create" : "delete");
 }
 
+/** Whether the write is one of this znode. An unanswered sequential create may have any number. */
+function changes(effect: Effect, path: string): boolean {
+  return effect.path === (effect.unnumbered ? withoutNumber(path) : path);
+}
+
 /** Of the writes that a read may show, the one that explains it best. */
 function writeShownBy(
   operations: Operations,
@@ -201,7 +225,7 @@ function writeShownBy(
 ): Effect | null {
   const { outcome, invoked, completed } = operations;
   const matching = writes.filter(
-    (effect) => effect.path === path && shows(operations, read, effect),
+    (effect) => changes(effect, path) && shows(operations, read, effect),
   );
   const inTime = matching.filter(({ op }) => invoked[op]! <= completed[read]!);
 

@@ -28,7 +28,17 @@ class Narrator {
   tell(): string {
     const [circumstance, cause] = this.#explanation();
     const { expected } = this.#evidence;
-    return `${this.#answer()}${circumstance}. ${cause}, so ${expected} was expected.`;
+    const conclusion = `${cause}, so ${expected} was expected.`;
+    return `${this.#answer()}${circumstance}. ${conclusion}${this.#hint()}`;
+  }
+
+  /** Recorders often take a lost connection for a failure. */
+  #hint(): string {
+    const { outcome } = this.#operations;
+    const write = this.#evidence.shown?.op;
+    const isUnsent =
+      write !== undefined && outcome[write] === Outcome.fail && !this.#operations.isAnswered(write);
+    return isUnsent ? ' If that request had been sent, record its end as "info".' : "";
   }
 
   /** `p2 read /a = "0"`. */
@@ -53,7 +63,7 @@ class Narrator {
 
   /** Returns the rest of the first sentence, and the beginning of the second. */
   #explanation(): readonly [circumstance: string, cause: string] {
-    const { path, aspect, missed, sessionEnd } = this.#evidence;
+    const { path, aspect, expected, actual, missed, sessionEnd } = this.#evidence;
 
     const unreal = this.#whyNotShown();
     if (unreal !== null) return ["", unreal];
@@ -64,7 +74,8 @@ class Narrator {
     }
     if (missed === null) return ["", `Nothing had created ${path} by then`];
 
-    const isEphemeralGone = missed.owner !== 0 && aspect === "missing";
+    const isGone = aspect === "missing" || (aspect === "result" && actual !== "NODEEXISTS");
+    const isEphemeralGone = missed.owner !== 0 && isGone && expected !== "NOCHILDRENFOREPHEMERALS";
     const lives = isEphemeralGone ? ", and that session was still alive" : "";
     const [circumstance, cause] = this.#whyMissed(missed);
     return [circumstance, `${cause}${lives}`];
@@ -151,6 +162,7 @@ class Narrator {
 /** `wrote /a = "new"`. */
 function describeEffect(effect: Effect): string {
   if (effect.kind === "delete") return `deleted ${effect.path}`;
+  if (effect.owner !== 0) return `created the ephemeral node ${effect.path}`;
   return `${effect.kind === "create" ? "created" : "wrote"} ${effect.path} = ${quote(effect.data)}`;
 }
 

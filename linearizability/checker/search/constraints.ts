@@ -25,6 +25,9 @@ export interface Rules {
 
   /** Whether requests whose connection is unknown count as sent on one, wherever they can be. */
   readonly guessesConnections: boolean;
+
+  /** Whether a session has certainly ended when its client is told that it has expired. */
+  readonly trustsExpiries: boolean;
 }
 
 export const ALL_RULES: Rules = {
@@ -33,13 +36,14 @@ export const ALL_RULES: Rules = {
   readOrder: true,
   ephemerals: true,
   guessesConnections: false,
+  trustsExpiries: false,
 };
 
 /**
  * Errors that follow from the state of the tree. Other errors only mean that nothing happened, and
  * are ignored.
  */
-const STATE_ERRORS = new Set([
+export const STATE_ERRORS: ReadonlySet<string> = new Set([
   "NONODE",
   "NODEEXISTS",
   "BADVERSION",
@@ -86,7 +90,7 @@ export class Constraints {
   /** By lost write: the next answered write of its client, which it cannot follow. */
   readonly nextWrite = new Map<number, number>();
 
-  constructor(history: History, rules: Rules = ALL_RULES, ends = sessionEnds(history)) {
+  constructor(history: History, rules: Rules = ALL_RULES, ends = sessionEnds(history, rules)) {
     const { operations } = history;
     this.operations = operations;
     this.rules = rules;
@@ -154,10 +158,12 @@ export class Constraints {
     if (isKnown && conn[earlier] !== conn[later]) return false;
     if (isKnown && outcome[later] === Outcome.info) return true;
 
-    // No answer comes on a connection that the client has given up, whatever its number says.
+    // No answer comes on a connection that the client has given up. If the numbers say that one
+    // has, they are in doubt.
     const wasGivenUp =
       CONNECTION_ERRORS.has(err[earlier]!) && completeLine[earlier]! < invokeLine[later]!;
-    return !wasGivenUp && (isKnown || this.rules.guessesConnections);
+    const { guessesConnections } = this.rules;
+    return wasGivenUp ? isKnown && guessesConnections : isKnown || guessesConnections;
   }
 
   #link(earlier: number, later: number): void {

@@ -19,7 +19,11 @@ export interface SessionEnd {
 }
 
 /** Returns the possible end of each session, by the session's index. */
-export function sessionEnds({ operations, endedAt }: History): ReadonlyMap<number, SessionEnd> {
+export function sessionEnds(
+  history: History,
+  { trustsExpiries = false } = {},
+): ReadonlyMap<number, SessionEnd> {
+  const { operations, endedAt } = history;
   const ends = new Map<number, SessionEnd>();
 
   const lastServed = new Float64Array(operations.sessions.ids.length).fill(-1);
@@ -43,6 +47,11 @@ export function sessionEnds({ operations, endedAt }: History): ReadonlyMap<numbe
     });
   }
 
+  for (const [session, end] of trustsExpiries ? reportedExpiries(history) : []) {
+    const call = Math.min(lastServed[session]!, end);
+    ends.set(session, { op: -1, call, end, certain: true });
+  }
+
   // Only a successful close fixes the end.
   for (let i = 0; i < operations.count; i++) {
     if (operations.op[i] !== Op.closeSession || operations.outcome[i] !== Outcome.ok) continue;
@@ -56,4 +65,20 @@ export function sessionEnds({ operations, endedAt }: History): ReadonlyMap<numbe
 
   for (const [session, end] of ends) if (end.call > endedAt) ends.delete(session);
   return ends;
+}
+
+/** By the session's index: when its client was first told that it had expired, in µs. */
+export function reportedExpiries({ operations, connections }: History): Map<number, number> {
+  const expiries = new Map<number, number>();
+  const add = (session: number, us: number): void => {
+    if (session > 0) expiries.set(session, Math.min(us, expiries.get(session) ?? us));
+  };
+
+  for (let i = 0; i < operations.count; i++) {
+    if (operations.err[i] === "SESSIONEXPIRED") add(operations.session[i]!, operations.ended[i]!);
+  }
+  for (const { state, session, t } of connections) {
+    if (state === "expired") add(operations.sessions.index(session), t);
+  }
+  return expiries;
 }

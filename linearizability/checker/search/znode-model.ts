@@ -293,6 +293,9 @@ export class ZnodeModel implements Model {
     results: readonly (SubResult | string)[],
   ): boolean {
     const mark = this.#undo.length;
+    const hasResults = isAnswered && expectedErr === "" && results.length > 0;
+    if (hasResults && results.length !== ops.length) return false;
+
     // A refused operation changes nothing.
     this.#changes = expectedErr === "";
 

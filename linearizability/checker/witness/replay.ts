@@ -658,10 +658,11 @@ class Replay {
   #describeRead(i: number): string {
     const { operations } = this.#history;
     const stat = operations.statOf(i);
-    const data = operations.op[i] === Op.getData ? `${quote(operations.data[i]!)}, ` : "";
-    return stat === null
-      ? `${data}a node`
-      : `${data}version ${stat.version}, mzxid ${formatZxid(stat.mzxid as Zxid)}`;
+    const data = operations.op[i] === Op.getData ? [quote(operations.data[i]!)] : [];
+    const fields = stat
+      ? [`version ${stat.version}`, `mzxid ${formatZxid(stat.mzxid as Zxid)}`]
+      : [];
+    return [...data, ...fields].join(", ") || "a node";
   }
 
   /** Returns the first field of the answer's Stat that differs. Unknown times are not compared. */

@@ -8,7 +8,7 @@ import type { ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import { MODES } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
 import { Op, STAT_WIDTH, StatOffset } from "../../history/operations.ts";
-import { describeOp, hex } from "../describe.ts";
+import { describeRequest, hex } from "../describe.ts";
 import type { Property, Violation } from "../violation.ts";
 import { type PathEvent, writesTo } from "./path-history.ts";
 import type { Timeline } from "./timeline.ts";
@@ -52,8 +52,8 @@ export function blameWrite(
     rule: "4 replay",
     anomaly,
     summary:
-      `${describeOp(operations, i)} at ${hex(zxid)}: ` +
-      `the writes before it lead to ${expected}, but the result is ${actual}.`,
+      `p${operations.proc[i]} sent ${describeRequest(operations, i)} and got ${actual}. ` +
+      `After the writes before its zxid ${hex(zxid)}, ${expected} was expected.`,
     expected,
     actual,
     ops: [i, ...before.slice(-2).map(({ op }) => op)],
@@ -99,8 +99,8 @@ export function blameRead(
     rule: "5 reads",
     anomaly,
     summary:
-      `${describeOp(operations, i)} at ${hex(zxid)}: ` +
-      `the tree there has ${expected}, the reply says ${actual}.`,
+      `p${operations.proc[i]} sent ${describeRequest(operations, i)} and got ${actual}. ` +
+      `The answer has the zxid ${hex(zxid)}, at which ${expected} was expected.`,
     expected,
     actual,
     ops: [i, ...new Set(others.filter((op) => op !== i))],
