@@ -8,6 +8,7 @@ import type { Work } from "../requests.ts";
 export type Job =
   | PrepareJob
   | LoadJob
+  | SideBySideJob
   | TurnsJob
   | FanOutJob
   | DistinctWatchesJob
@@ -54,6 +55,14 @@ export interface LoadJob extends OnPorts {
 
   readonly warmUpMs: number;
   readonly windowMs: number;
+}
+
+/** Loads on several systems at the same time. */
+export interface SideBySideJob {
+  readonly kind: "side-by-side";
+
+  /** The steps follow each other. The loads of one step run together, and share their window. */
+  readonly steps: readonly (readonly LoadJob[])[];
 }
 
 /** Loads on several systems in turns, one load after the other. */
@@ -203,6 +212,7 @@ export interface FailoverOutcome {
 export interface OutcomeOf {
   readonly prepare: { readonly requests: number };
   readonly load: LoadOutcome;
+  readonly "side-by-side": readonly (readonly LoadOutcome[])[];
   readonly turns: TurnsOutcome;
   readonly "fan-out": WatchOutcome;
   readonly "distinct-watches": WatchOutcome;

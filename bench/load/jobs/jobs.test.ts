@@ -11,6 +11,7 @@ import { LoadSession } from "../load-session.ts";
 import type { WorkKind } from "../requests.ts";
 import type { JobContext, Moment } from "./job.ts";
 import { manySessions } from "./sessions.ts";
+import { sideBySide } from "./side-by-side.ts";
 import { load, prepare } from "./steady.ts";
 import { distinctWatches, fanOut } from "./watching.ts";
 
@@ -131,6 +132,22 @@ test("every watcher of a znode is notified of each write", async () => {
     context,
   );
   expect(outcome.latency.count).toBe(120);
+});
+
+test("loads side by side have one outcome each, also a load without sessions", async () => {
+  const { ports, pids } = ensemble;
+  const work = { kind: "mix", readPercent: 90, valueBytes: 10, nodes: 10 } as const;
+  await prepare({ kind: "prepare", ports, work }, context);
+
+  const timing = { ratePerSecond: null, warmUpMs: 0, windowMs: 20 };
+  const busy = { kind: "load", ports, pids, work, sessions: 2, outstanding: 1, ...timing } as const;
+  const idle = { ...busy, sessions: 0 };
+  const steps = [[busy, idle], [idle]];
+
+  expect(await sideBySide({ kind: "side-by-side", steps }, context)).toMatchObject([
+    [{ errors: 0 }, { operations: 0 }],
+    [{ operations: 0 }],
+  ]);
 });
 
 test("the watcher of each znode is notified", async () => {
