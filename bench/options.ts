@@ -87,16 +87,16 @@ const OWN_SERVERS = ["set", "goals", "peer", "profile", "tls", "generatorCheck"]
 /** The options that ask for a measurement of speed instead of a comparison of revisions. */
 const MEASURING = [...OWN_SERVERS, "only", "rounds", "seconds", "connect"];
 
-/** With the time that npm and the compiler need, a comparison takes less than five minutes. */
+/** With the time that npm and the compiler need, a comparison takes about five minutes. */
 const MINUTES = 4.5;
 
 export const command = commandLine(
   "npm run bench --",
-  `Without options: shows whether requests have become slower since the recorded commit, which is
-  built and run alternately with the working tree. Detects a change of 10 % within five minutes,
-  also on a busy machine.
+  `Without options: shows whether read-heavy throughput, p99 latency or the CPU time of a request
+  has changed since the recorded commit, which is built and run beside the working tree. Takes
+  about five minutes.
 
-  Exit code: 1 something is slower, 2 undecided.`,
+  Exit code: 1 if something is confirmed to be slower. An undecided result is no failure.`,
 )
   .option("--out <file>", "file for the results as JSON; the page is written next to it")
   .option("--data <dir>", "directory for the servers' data")
@@ -113,7 +113,7 @@ export const command = commandLine(
     ),
   )
   .addOption(
-    new Option("--minutes <m>", "time limit")
+    new Option("--minutes <m>", "time for measuring; building a revision is not counted")
       .argParser(positive)
       .default(MINUTES)
       .conflicts(MEASURING),

@@ -153,32 +153,38 @@ const Change = S.Struct({
   name: S.String,
 
   /**
-   * The cost, such as µs per request. `before` is the median of the other revision, and `now` is
+   * The value, such as µs per request. `before` is the median of the other revision, and `now` is
    * that value with the estimated change applied.
    */
   now: Quantity,
   before: Quantity,
-  unit: S.Literal("µs", "ms", "bytes"),
+  unit: S.Literal("µs", "ms", "bytes", "/s"),
 
   /** 0.1 means a tenth more than before. */
   change: Quantity,
 
-  /** Standard error of the logarithm of the change; not finite if there are too few blocks. */
+  /** Standard error of the logarithm of the change; not finite if it was not measured. */
   error: Quantity,
 
   verdict: S.Literal("slower", "faster", "same", "undecided"),
+
+  /** The change and its error in each pass, which has servers of its own. Oldest first. */
+  passes: S.Array(S.Struct({ change: Quantity, error: Quantity })),
 });
 export type Change = typeof Change.Type;
 
-/** One figure beside the recorded commit at which it was lowest (comparison/drift.ts). */
+/** One figure beside the recorded commit at which it was best (comparison/drift.ts). */
 const Drift = S.Struct({
   ...Change.pick("name", "change", "error").fields,
 
   /** The hash of that commit. */
   best: S.String,
 
-  /** Whether it has grown beyond what the recorded reasons cover. */
+  /** Whether it seems worse than the recorded reasons cover. */
   isUnexplained: S.Boolean,
+
+  /** The hash of the commit with which a direct comparison would confirm that. */
+  since: S.String,
 });
 export type Drift = typeof Drift.Type;
 
@@ -202,9 +208,6 @@ export const Comparison = S.Struct({
 
   /** Empty if the other revision is not the last recorded one. */
   drifts: S.Array(Drift),
-
-  /** The other revision, then the working tree. */
-  speeds: S.Array(Speed),
 });
 
 /** A line in the history of comparisons. */
@@ -226,7 +229,7 @@ const RecordedCommit = S.Struct({
   committed: S.String,
 
   /**
-   * Its costs beside those of the recorded commit before it. A figure that is missing counts as
+   * Its figures beside those of the recorded commit before it. A figure that is missing counts as
    * unchanged.
    */
   changes: S.Array(Change.pick("name", "change", "error")),
@@ -235,6 +238,9 @@ const RecordedCommit = S.Struct({
   worse: S.optionalWith(S.Struct({ names: S.Array(S.String), reason: S.NonEmptyTrimmedString }), {
     exact: true,
   }),
+
+  /** The figures that seem worse by `changes`, although no measurement has confirmed it. */
+  unconfirmed: S.optionalWith(S.Array(S.String), { exact: true }),
 });
 
 /**

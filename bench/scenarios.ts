@@ -252,11 +252,7 @@ function event(
 
 const READ_PERCENTS = [100, 99, 90, 50, 0];
 
-/** The load of a lightly used ensemble, in requests per second and as a scenario. */
-export const LIGHT_RATE = 1000;
-export const LIGHT_LOAD = atFixedRate(3, LIGHT_RATE);
-
-const OFFERED_RATES = [LIGHT_RATE, 2500, 5000, 10_000, 20_000, 40_000];
+const OFFERED_RATES = [1000, 2500, 5000, 10_000, 20_000, 40_000];
 
 /**
  * The scenarios of `--connect`, for servers that the bench has not started. They use only 50

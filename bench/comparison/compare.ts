@@ -1,110 +1,149 @@
 /**
- * Compares the costs of two revisions within a given time.
+ * Compares two revisions within a given time.
  *
- * A first pass measures every figure: the CPU time of each kind of request, of a light load and of
- * a start, and the memory of a server. Two processes of the same code can differ by chance, so
- * suspected and undecided changes are measured again on newly started servers, as long as time
- * remains.
+ * A pass starts new servers of both revisions, and measures some figures on them. Two processes of
+ * the same code can differ by chance, so no verdict rests on one pass. The passes are repeated
+ * until every figure has a verdict, or the time is over.
  */
 
+import { median } from "../measurement.ts";
 import type { Change } from "../results.ts";
+import { asCost, isSpeed, toleranceOf } from "./figures.ts";
 import { HEADLINES } from "./headlines.ts";
 import { type Measured, measureRequests, type PassOptions, type Sides } from "./in-turns.ts";
-import { measureLightLoad } from "./light-load.ts";
-import { measureStarts } from "./starts.ts";
-import { type Estimate, isSettled, judge, judgeBoth, pooled } from "./statistics.ts";
+import { measureReadHeavy, READ_HEAVY_FIGURES } from "./read-heavy.ts";
+import { measureStarts, START_FIGURES } from "./starts.ts";
+import { awaitsConfirmation, combined, type Estimate, verdictOf } from "./statistics.ts";
 
-export interface CompareOptions extends Pick<PassOptions, "dataDir" | "reportProgress"> {
-  /** Total time in ms. */
-  readonly withinMs: number;
+type Figure = Pick<Change, "name" | "unit">;
+
+/** A kind of pass. */
+export interface Pass {
+  /** What the progress bar says. */
+  readonly title: string;
+
+  readonly figures: readonly Figure[];
+
+  /** Measures at least the `wanted` figures. It should end soon after `hasTimeLeft` is false. */
+  readonly measure: (
+    wanted: readonly string[],
+    hasTimeLeft: PassOptions["hasTimeLeft"],
+  ) => Promise<Measured[]>;
+
+  /** Its share of the time, in ms. It takes longer only if it has no estimates by then. */
+  readonly limitMs: number;
 }
 
-// The schedule. Each constant is the share of the total time at which a measurement stops.
-const END_OF_LIGHT_LOAD = 0.2;
-const END_OF_REQUESTS = 0.8;
-const END_OF_STARTS = 0.9;
+export interface CompareOptions {
+  /** The clock, in ms. */
+  readonly nowMs: () => number;
 
-/** If a change is suspected, the first pass ends early and leaves time for a second one. */
-const EARLY_END_OF_REQUESTS = 0.5;
-const EARLY_END_OF_STARTS = EARLY_END_OF_REQUESTS + (END_OF_STARTS - END_OF_REQUESTS);
+  /** When the time is over, by that clock. */
+  readonly endMs: number;
 
-/** No further pass begins after this share of the time. */
-const LAST_PASS = 0.92;
+  /** Called with the title of each pass when it begins. */
+  readonly onPass: (title: string) => void;
 
-/** Returns the change of each figure from `sides.before` to `sides.now`, with its verdict. */
+  /** The names of the figures to compare; default: all. */
+  readonly only?: readonly string[];
+}
+
+/** The passes of one round, in order. On a busy machine, five minutes suffice for two rounds. */
+export function roundOf(sides: Sides, dataDir: string | null): Pass[] {
+  const readHeavy: Pass = {
+    title: "throughput and latency",
+    figures: READ_HEAVY_FIGURES,
+    measure: () => measureReadHeavy(sides, { dataDir }),
+    limitMs: 45_000,
+  };
+  const requests: Pass = {
+    title: "CPU time per request",
+    figures: HEADLINES.map(({ name }) => ({ name, unit: "µs" })),
+    measure: (wanted, hasTimeLeft) => {
+      const headlines = HEADLINES.filter(({ name }) => wanted.includes(name));
+      return measureRequests(headlines, sides, { dataDir, hasTimeLeft });
+    },
+    limitMs: 35_000,
+  };
+  const starts: Pass = {
+    title: "start of a server",
+    figures: START_FIGURES,
+    measure: (_, hasTimeLeft) => measureStarts(sides, { dataDir, hasTimeLeft }),
+    limitMs: 12_000,
+  };
+
+  // Throughput and latency matter most and vary most. While undecided, they get a second pass.
+  return [
+    readHeavy,
+    requests,
+    starts,
+    { ...readHeavy, figures: readHeavy.figures.filter(isSpeed) },
+  ];
+}
+
+/** Repeats the round, and returns the change of each figure with its verdict. */
 export async function compare(
-  sides: Sides,
-  { withinMs, dataDir, reportProgress }: CompareOptions,
+  round: readonly Pass[],
+  { nowMs, endMs, onPass, only }: CompareOptions,
 ): Promise<Change[]> {
-  const beganMs = performance.now();
-  const isBefore = (share: number): boolean => performance.now() < beganMs + share * withinMs;
+  const allFigures = [...new Set(round.flatMap(({ figures }) => figures))];
+  const measured: Measured[] = [];
+  const changesOf = (figures: readonly Figure[]): Change[] =>
+    figures
+      .filter(({ name }) => only?.includes(name) ?? true)
+      .map((figure) => changeOf(figure, measured));
 
-  const firstPass = {
-    dataDir,
-    reportProgress,
-    isDecided: (estimate: Estimate) => judge(estimate) !== "undecided",
-  };
-  const light = await measureLightLoad(sides, {
-    ...firstPass,
-    hasTimeLeft: () => isBefore(END_OF_LIGHT_LOAD),
-  });
-  const requests = await measureRequests(HEADLINES, sides, {
-    ...firstPass,
-    hasTimeLeft: (estimates) =>
-      isBefore(estimates.some(isSuspicious) ? EARLY_END_OF_REQUESTS : END_OF_REQUESTS),
-  });
-  const endOfStarts = requests.some(isSuspicious) ? EARLY_END_OF_STARTS : END_OF_STARTS;
-  const starts = await measureStarts(sides, {
-    ...firstPass,
-    hasTimeLeft: () => isBefore(endOfStarts),
-  });
+  for (let hasMeasured = true; hasMeasured; ) {
+    hasMeasured = false;
 
-  let changes = [...requests, ...light, ...starts].map(
-    (measured): Change => ({ ...measured, verdict: judge(measured) }),
-  );
+    for (const pass of round) {
+      const undecided = changesOf(pass.figures).filter(({ verdict }) => verdict === "undecided");
+      if (undecided.length === 0) continue;
 
-  // The second pass repeats every figure that may have changed. Further passes repeat those that
-  // are still undecided.
-  const laterPass = {
-    dataDir,
-    reportProgress,
-    isDecided: isSettled,
-    hasTimeLeft: () => isBefore(1),
-  };
-  let unsettled = changes.filter(({ verdict }) => verdict !== "same");
-  while (unsettled.length > 0 && isBefore(LAST_PASS)) {
-    const names = unsettled.map(({ name }) => name);
-    const isUnsettled = ({ name }: { readonly name: string }) => names.includes(name);
-    reportProgress(`another look, on fresh servers: ${names.join(", ")}`);
+      // A likely change of throughput or latency gets the time of costs that show nothing.
+      const isNeededElsewhere = changesOf(allFigures.filter(isSpeed)).some(awaitsConfirmation);
+      const showsNothing = undecided.every(
+        (change) => change.passes.length > 0 && !awaitsConfirmation(change),
+      );
+      if (isNeededElsewhere && showsNothing) continue;
 
-    const headlines = HEADLINES.filter(isUnsettled);
-    const repeated: Measured[] = [];
-    if (headlines.length > 0)
-      repeated.push(...(await measureRequests(headlines, sides, laterPass)));
-    if (light.some(isUnsettled)) repeated.push(...(await measureLightLoad(sides, laterPass)));
-    if (starts.some(isUnsettled)) repeated.push(...(await measureStarts(sides, laterPass)));
+      // The last pass may overrun the time, but not by its whole length.
+      if (nowMs() + pass.limitMs / 3 > endMs) continue;
 
-    changes = changes.map((change) => {
-      const second = repeated.find(({ name }) => name === change.name);
-      return second !== undefined && isUnsettled(change) ? combine(change, second) : change;
-    });
-    unsettled = changes.filter(({ verdict }) => verdict === "undecided");
+      const passEndMs = Math.min(nowMs() + pass.limitMs, endMs);
+      const hasTimeLeft = (estimates: readonly Estimate[]): boolean =>
+        nowMs() < passEndMs || !estimates.every(isKnown);
+
+      onPass(pass.title);
+      const wanted = undecided.map(({ name }) => name);
+      measured.push(...(await pass.measure(wanted, hasTimeLeft)));
+      hasMeasured = true;
+    }
   }
 
-  // The medians of the two sides are from different turns, so their ratio could contradict the
-  // estimated change. The cost that is shown for "now" is therefore derived from that change.
-  return changes.map((figure) =>
-    Number.isFinite(figure.change)
-      ? { ...figure, now: figure.before * (1 + figure.change) }
-      : figure,
-  );
+  return changesOf(allFigures);
 }
 
-function isSuspicious(estimate: Estimate): boolean {
-  const verdict = judge(estimate);
-  return verdict === "slower" || verdict === "faster";
+/** Combines what all passes have measured of one figure. */
+function changeOf({ name, unit }: Figure, measured: readonly Measured[]): Change {
+  const passes = measured.filter((pass) => pass.name === name && isKnown(pass));
+  const { change, error } = combined(passes);
+
+  // The median of "now" could contradict the estimated change, which compares the two revisions
+  // moment by moment. The value that is shown for "now" is therefore derived from that change.
+  const before = median(passes.map((pass) => pass.before));
+  return {
+    name,
+    now: before * (1 + change),
+    before,
+    unit,
+    change,
+    error,
+    verdict: verdictOf(passes.map(asCost), toleranceOf({ name })),
+    passes: passes.map((pass) => ({ change: pass.change, error: pass.error })),
+  };
 }
 
-function combine(first: Change, second: Measured): Change {
-  return { ...first, ...pooled([first, second]), verdict: judgeBoth(first, second) };
+function isKnown({ error }: Estimate): boolean {
+  return Number.isFinite(error);
 }

@@ -1,83 +1,114 @@
 /**
- * The HTML page that `npm run bench` writes for a comparison of two revisions. It shows the speed
- * of the commits in bench/baseline.json, the change of each cost with its uncertainty, and the
- * reasons for which earlier increases were accepted.
+ * The HTML page that `npm run bench` writes for a comparison of two revisions. It begins with the
+ * verdicts on throughput and latency. The costs follow, then the commits in bench/baseline.json
+ * with the reasons for which they were accepted.
  */
 import { barX, dot, gridX, line, ruleX, ruleY } from "@observablehq/plot";
 import { Figure, Legend, Section, Table } from "../../src/web/report/document.tsx";
 import { Plot } from "../../src/web/report/plot.ts";
 import { benchDocument } from "../report/page.tsx";
-import type { Change, Comparison, Recorded, Speed } from "../results.ts";
+import type { Change, Comparison, Recorded } from "../results.ts";
+import { isSpeed } from "./figures.ts";
 import { percent } from "./history.ts";
-import { cells, conclusionOf, HEAD } from "./report.ts";
+import { READ_HEAVY_LOAD } from "./read-heavy.ts";
+import { COSTS_NOTE, cells, conclusionOf, detailsOf, HEAD, headingOf } from "./report.ts";
 import { SPEED_LOAD } from "./speed.ts";
+import { intervalOf } from "./statistics.ts";
 
-/** The plot ends at a change of 30 %. Larger changes are drawn at its edge. */
-const MAX_DRAWN_CHANGE = 0.3;
+/** The plot extends to a change of 30 % to 100 %. Larger changes are drawn at its edge. */
+const MIN_EXTENT = 0.3;
+const MAX_EXTENT = 1;
 
 const COLOURS = {
   slower: "var(--bad)",
   faster: "var(--good)",
   same: "var(--blue)",
-  undecided: "var(--blue)",
+  undecided: "var(--soft)",
 };
 
 /** Returns a self-contained HTML document. */
 export function comparisonPage(comparison: typeof Comparison.Type, recorded: Recorded): string {
-  const { now, before, changes, drifts, speeds } = comparison;
-  const title = conclusionOf(changes, drifts).text.split("\n")[0]!;
-  const known = changes.filter(({ error }) => Number.isFinite(error));
+  const { now, before, changes, drifts } = comparison;
+  const costs = changes.filter((change) => !isSpeed(change));
+
+  const heading = changes.filter(isSpeed).map((speed) => (
+    <>
+      <h1 class={speed.verdict}>{headingOf(speed)}</h1>
+      <p class="details">{detailsOf(speed)}</p>
+    </>
+  ));
+  const about = [`now: ${now}`, `before: ${before}`, `load: ${READ_HEAVY_LOAD}`];
 
   return benchDocument(
-    { ...comparison, title, about: [`now: ${now}`, `before: ${before}`] },
+    { ...comparison, heading, about },
     <>
-      <OverCommits recorded={recorded} speeds={speeds} />
-      <Section
-        title="CPU time per request, now and before"
-        note={
-          "Both ran side by side, in turns of a moment. " +
-          "The change is estimated from adjacent turns, " +
-          "and “now” is the cost before with that change. " +
-          "The bar is the change, the thin line what it is sure to: right of the middle is slower."
-        }
-      >
+      <Section title="All changes, with their 95 % confidence intervals">
+        {conclusionOf(changes, drifts).map((text) => (
+          <div>{text}</div>
+        ))}
+        <Intervals changes={changes} />
+      </Section>
+      <Section title="CPU time and memory" note={COSTS_NOTE.join(" ")}>
         <Table
           head={HEAD}
           numbersFrom={1}
-          rows={changes.map((change) => ({ cells: cells(change, drifts), class: change.verdict }))}
-        />
-        <Plot
-          width={1200}
-          marginLeft={330}
-          marginBottom={44}
-          x={{
-            domain: [-MAX_DRAWN_CHANGE, MAX_DRAWN_CHANGE],
-            clamp: true,
-            tickFormat: "+.0%",
-            label: "change of the cost",
-            labelAnchor: "center",
-          }}
-          y={{ domain: changes.map(({ name }) => name), label: null, padding: 0.4 }}
-          marks={[
-            gridX(),
-            barX(known, {
-              x1: 0,
-              x2: "change",
-              y: "name",
-              fill: ({ verdict }: Change) => COLOURS[verdict],
-            }),
-            ruleY(known, {
-              x1: ({ change, error }) => change - 2 * error,
-              x2: ({ change, error }) => change + 2 * error,
-              y: "name",
-              stroke: "var(--ink)",
-            }),
-            ruleX([0]),
-          ]}
+          rows={costs.map((cost) => ({ cells: cells(cost, drifts), class: cost.verdict }))}
         />
       </Section>
+      <OverCommits recorded={recorded} />
       <Reasons recorded={recorded} />
     </>,
+  );
+}
+
+/** Plots each change as a bar in the colour of its verdict, and its interval as a line. */
+function Intervals({ changes }: { readonly changes: readonly Change[] }) {
+  const known = changes.filter(({ error }) => Number.isFinite(error));
+  const ends = known.flatMap(intervalOf).map(Math.abs);
+  const extent = Math.min(Math.max(MIN_EXTENT, ...ends), MAX_EXTENT);
+
+  return (
+    <>
+      <Legend
+        entries={[
+          ["worse", COLOURS.slower],
+          ["better", COLOURS.faster],
+          ["unchanged", COLOURS.same],
+          ["undecided", COLOURS.undecided],
+        ]}
+      />
+      <Plot
+        width={1200}
+        marginLeft={200}
+        marginBottom={44}
+        x={{
+          domain: [-extent, extent],
+          clamp: true,
+          tickFormat: "+.0%",
+          label: "change from before to now (more is better only for throughput)",
+          labelAnchor: "center",
+          labelArrow: "none",
+        }}
+        y={{ domain: changes.map(({ name }) => name), label: null, padding: 0.4 }}
+        marks={[
+          gridX(),
+          barX(known, {
+            x1: 0,
+            x2: "change",
+            y: "name",
+            fill: ({ verdict }: Change) => COLOURS[verdict],
+            fillOpacity: 0.7,
+          }),
+          ruleY(known, {
+            x1: (change: Change) => intervalOf(change)[0],
+            x2: (change: Change) => intervalOf(change)[1],
+            y: "name",
+            stroke: "var(--ink)",
+          }),
+          ruleX([0]),
+        ]}
+      />
+    </>
   );
 }
 
@@ -104,38 +135,22 @@ function Reasons({ recorded }: { readonly recorded: Recorded }) {
 /** The axis has room for the names of this many commits. */
 const MAX_TICKS = 6;
 
-const THIS_RUN = "this run, on this machine";
 const SERIES_COLOURS = ["var(--orange)", "var(--blue)", "var(--good)", "var(--soft)", "var(--bad)"];
 
 /**
- * Plots throughput and latency of the recorded commits and of this run. Each machine has a line of
- * its own, since figures of different machines cannot be compared.
+ * Plots throughput and latency of the recorded commits. Each machine has a line of its own, since
+ * figures of different machines cannot be compared.
  */
-function OverCommits({
-  recorded,
-  speeds,
-}: {
-  readonly recorded: Recorded;
-  readonly speeds: readonly Speed[];
-}) {
-  const nameOf = (revision: string): string => {
-    const day = recorded.find((commit) => commit.revision === revision)?.committed.slice(0, 10);
-    return revision.slice(0, 7) + (day === undefined ? "" : `\n${day}`);
-  };
-  const points = [
-    ...recorded.map((commit) => ({
-      ...commit,
-      series: `recorded on ${commit.machine.cpu}, ${commit.machine.cores} cores`,
-    })),
-    ...speeds.map((speed) => ({ ...speed, series: THIS_RUN })),
-  ].map((speed) => ({
+function OverCommits({ recorded }: { readonly recorded: Recorded }) {
+  const points = recorded.map((speed) => ({
     ...speed,
-    commit: nameOf(speed.revision),
+    series: `recorded on ${speed.machine.cpu}, ${speed.machine.cores} cores`,
+    commit: `${speed.revision.slice(0, 7)}\n${speed.committed.slice(0, 10)}`,
     p50: speed.p50Micros / 1000,
     p99: speed.p99Micros / 1000,
   }));
 
-  const series = [...new Set([THIS_RUN, ...points.map((point) => point.series)])];
+  const series = [...new Set(points.map((point) => point.series))];
   const colours = series.map((_, at) => SERIES_COLOURS[at % SERIES_COLOURS.length] as string);
 
   // The ticks are counted from the right, so that the newest commit always has one.
@@ -177,7 +192,7 @@ function OverCommits({
 
   return (
     <Section
-      title="Read-heavy load over the recorded commits"
+      title="Earlier baselines, under a heavier load"
       note={
         `${SPEED_LOAD} Each point is from a few seconds and varies with other work on the ` +
         "machine, so no verdict rests on it."

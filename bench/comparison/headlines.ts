@@ -7,12 +7,6 @@ import type { Work } from "../load/requests.ts";
 export interface Headline {
   readonly name: string;
 
-  /**
-   * Number of servers: with one, its own work is measured; with three, also the protocol between
-   * them.
-   */
-  readonly servers: 1 | 3;
-
   readonly work: Work;
   readonly sessions: number;
 
@@ -31,15 +25,18 @@ const VALUE_BYTES = 1024;
 const READS: Work = { kind: "mix", readPercent: 100, valueBytes: VALUE_BYTES, nodes: NODES };
 const WRITES: Work = { ...READS, readPercent: 0 };
 
-function headline(name: string, work: Work, requests: number, servers: 1 | 3 = 1): Headline {
-  return { name, servers, work, sessions: SESSIONS, requests };
+function headline(name: string, work: Work, requests: number): Headline {
+  return { name, work, sessions: SESSIONS, requests };
 }
 
+/** These run on a single server, so that its own work is measured. */
 export const HEADLINES: readonly Headline[] = [
   headline("getData", READS, 1000),
   headline("getChildren", { ...READS, kind: "list" }, 6),
   headline("setData", WRITES, 100),
   headline("create and delete", { ...WRITES, kind: "ephemerals" }, 100),
   headline("multi", { ...WRITES, kind: "multi" }, 40),
-  headline("setData, 3 servers", WRITES, 40, 3),
 ];
+
+/** This runs on three servers, and so includes the protocol between them. */
+export const REPLICATED_WRITES = headline("setData, 3 servers", WRITES, 40);

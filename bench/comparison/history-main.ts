@@ -5,7 +5,7 @@ import { formatTrend, readHistory } from "./history.ts";
 
 const command = commandLine(
   "npm run bench:history --",
-  "Shows how the costs of requests have changed " +
+  "Shows how throughput, latency and costs have changed " +
     "over the comparisons of npm run bench on this machine.",
 );
 

@@ -59,7 +59,7 @@ export function formatTrend(entries: readonly HistoryEntry[]): string {
   });
 
   return [
-    `Costs compared with ${against}, ${shown.length} times from ${first.date.slice(0, 16)} ` +
+    `Compared with ${against}, ${shown.length} times from ${first.date.slice(0, 16)} ` +
       `(${first.revision}) to ${last.date.slice(0, 16)} (${last.revision}); oldest left`,
     "",
     ...formatTable(rows, { right: [1, 2] }),

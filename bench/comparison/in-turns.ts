@@ -12,9 +12,9 @@ import type { TurnsLoad, TurnsOutcome } from "../load/jobs/job.ts";
 import { runLoad } from "../load/run-load.ts";
 import { median } from "../measurement.ts";
 import type { Change } from "../results.ts";
-import { type System, startSystem, stopSystem } from "../systems/system.ts";
+import { type System, startSystem } from "../systems/system.ts";
 import type { Headline } from "./headlines.ts";
-import { type Estimate, estimateOf } from "./statistics.ts";
+import { type Estimate, estimateOf, judge } from "./statistics.ts";
 
 /** The two revisions that are compared. */
 export interface Sides {
@@ -28,36 +28,29 @@ export interface PassOptions {
 
   /** The directory for the servers' data; null for the default. */
   readonly dataDir: string | null;
-
-  /** Whether a figure needs no more turns. */
-  readonly isDecided: (estimate: Estimate) => boolean;
-
-  /** Reports progress. */
-  readonly reportProgress: (what: string) => void;
 }
 
-/** The measured change of one figure, before it has a verdict. */
-export type Measured = Omit<Change, "verdict">;
+/** The measured change of one figure in one pass. */
+export type Measured = Omit<Change, "now" | "verdict" | "passes">;
 
-/** Disables snapshots, whose cost would otherwise fall into the turn of one of the revisions. */
+/** Disables snapshots, whose cost would otherwise fall into a measurement of one revision. */
 const SETTINGS = ["snapCount=1000000000"];
 
 /**
  * The number of rounds between two checks of the estimates. It must be even, as every second round
  * is in reverse order.
  */
-const ROUNDS = 6;
+const ROUNDS = 16;
 
 /** These turns are not counted, since code is compiled during its first executions. */
-const WARM_UP_TURNS = 12;
+const WARM_UP_TURNS = 10;
 
-/** The ensembles by their number of servers: that of "now" first, then that of "before". */
-type Pairs = ReadonlyMap<number, readonly Ensemble[]>;
+/** The ensembles of both revisions. */
+export type Pair = readonly [now: Ensemble, before: Ensemble];
 
 /** The costs of one kind of request on both revisions, in all rounds so far. */
 class Series {
   readonly headline: Headline;
-  readonly #now: number[] = [];
   readonly #before: number[] = [];
   readonly #blocks: number[][] = [];
 
@@ -66,7 +59,6 @@ class Series {
   }
 
   add(now: readonly number[], before: readonly number[]): void {
-    this.#now.push(...now);
     this.#before.push(...before);
 
     // A block has one round in each order, so that an advantage of going first cancels out.
@@ -79,7 +71,6 @@ class Series {
     return {
       name,
       ...estimateOf(this.#blocks),
-      now: median(this.#now),
       before: median(this.#before),
       unit: "µs",
     };
@@ -87,89 +78,72 @@ class Series {
 }
 
 /**
- * Starts servers of both revisions, measures each kind of request, and stops the servers.
+ * Starts a server of each revision, measures each kind of request, and stops the servers.
  * @throws Error if servers do not start or refuse requests
  */
 export async function measureRequests(
   headlines: readonly Headline[],
   sides: Sides,
-  options: PassOptions,
+  { hasTimeLeft, dataDir }: PassOptions,
 ): Promise<Measured[]> {
-  const { hasTimeLeft, dataDir, isDecided, reportProgress } = options;
+  const pair = await startPair(sides, 1, dataDir);
+  await using _now = pair[0];
+  await using _before = pair[1];
 
-  const pairs = new Map<number, Ensemble[]>();
-  const started = [...new Set(headlines.map(({ servers }) => servers))].flatMap((servers) =>
-    [sides.now, sides.before].map(async (system, index) => {
-      const ensemble = await startSystem(system, {
-        servers,
-        settings: SETTINGS,
-        parentDir: dataDir,
-      });
-      const pair = pairs.get(servers) ?? [];
-      pair[index] = ensemble;
-      pairs.set(servers, pair);
+  // Both sides may warm up at once, since nothing is measured yet.
+  await Promise.all(
+    pair.map(async (ensemble) => {
       await prepare(ensemble, headlines);
+      await costsOf([ensemble], headlines, WARM_UP_TURNS);
     }),
   );
-  reportProgress("starting servers of both");
 
-  try {
-    // All starts must have ended before one throws, or a late ensemble would never be stopped.
-    for (const start of await Promise.allSettled(started)) {
-      if (start.status === "rejected") throw start.reason;
-    }
-
-    reportProgress("warm-up");
-    await Promise.all([0, 1].map((side) => warmUp(pairs, headlines, side)));
-
-    const allSeries = headlines.map((headline) => new Series(headline));
-    const estimates = () => allSeries.map(({ measured }) => measured);
-    let undecided = allSeries;
-    while (undecided.length > 0 && hasTimeLeft(estimates())) {
-      const wanted = undecided.map(({ headline }) => headline);
-      reportProgress(wanted.map(({ name }) => name).join(", "));
-
-      const costs = await costsOf(pairs, wanted, ROUNDS);
-      for (const [index, series] of undecided.entries()) {
-        const [now, before] = costs[index]!;
-        series.add(now!, before!);
-      }
-      undecided = undecided.filter(({ measured }) => !isDecided(measured));
-    }
-    return estimates();
-  } finally {
-    await Promise.all([...pairs.values()].flat().map((ensemble) => stopSystem(ensemble)));
+  const allSeries = headlines.map((headline) => new Series(headline));
+  const estimates = () => allSeries.map(({ measured }) => measured);
+  let undecided = allSeries;
+  while (undecided.length > 0 && hasTimeLeft(estimates())) {
+    await addRounds(undecided, pair);
+    undecided = undecided.filter(({ measured }) => judge(measured) === "undecided");
   }
+  return estimates();
+}
+
+/** Measures one kind of request for a few seconds, on ensembles that are warm and have its znodes. */
+export async function measureBriefly(headline: Headline, pair: Pair): Promise<Measured> {
+  const series = new Series(headline);
+  await addRounds([series], pair);
+  return series.measured;
+}
+
+/** Starts both ensembles at once. If one fails, the other is killed when this process exits. */
+export function startPair(sides: Sides, servers: number, dataDir: string | null): Promise<Pair> {
+  const options = { servers, settings: SETTINGS, parentDir: dataDir };
+  return Promise.all([startSystem(sides.now, options), startSystem(sides.before, options)]);
 }
 
 /** Creates the znodes that the loads need. */
 async function prepare({ ports }: Ensemble, headlines: readonly Headline[]): Promise<void> {
-  const works = headlines.filter(({ servers }) => servers === ports.length).map(({ work }) => work);
-  const [first] = works;
-  if (first !== undefined) await runLoad({ kind: "prepare", ports, work: first });
+  // All loads use the same znodes. The preparation of ephemeral nodes also creates their parent.
+  const { work } = headlines.find(({ work }) => work.kind === "ephemerals") ?? headlines[0]!;
+  await runLoad({ kind: "prepare", ports, work });
+}
 
-  // All loads use the same znodes, except that ephemeral nodes need a parent of their own.
-  const ephemerals = works.find(({ kind }) => kind === "ephemerals");
-  if (ephemerals !== undefined && ephemerals !== first) {
-    await runLoad({ kind: "prepare", ports, work: ephemerals });
+async function addRounds(allSeries: readonly Series[], pair: Pair): Promise<void> {
+  const headlines = allSeries.map(({ headline }) => headline);
+  const costs = await costsOf(pair, headlines, ROUNDS);
+  for (const [index, series] of allSeries.entries()) {
+    const [now, before] = costs[index]!;
+    series.add(now!, before!);
   }
 }
 
-/** Warms up one side of each pair. Both sides may do so at once, since nothing is measured yet. */
-async function warmUp(pairs: Pairs, headlines: readonly Headline[], side: number): Promise<void> {
-  const oneSide = new Map([...pairs].map(([servers, pair]) => [servers, [pair[side]!]]));
-  await costsOf(oneSide, headlines, WARM_UP_TURNS);
-}
-
-/** Runs the loads. Returns the µs per request by headline, then by revision, then by round. */
+/** Runs the loads. Returns the µs per request by headline, then by ensemble, then by round. */
 async function costsOf(
-  pairs: Pairs,
+  ensembles: readonly Ensemble[],
   headlines: readonly Headline[],
   rounds: number,
 ): Promise<TurnsOutcome["micros"]> {
-  const loads = headlines.map(({ servers, ...load }): TurnsLoad => {
-    const targets = pairs.get(servers)!.map(({ ports, pids }) => ({ ports, pids }));
-    return { ...load, targets, rounds };
-  });
+  const targets = ensembles.map(({ ports, pids }) => ({ ports, pids }));
+  const loads = headlines.map((headline): TurnsLoad => ({ ...headline, targets, rounds }));
   return (await runLoad({ kind: "turns", loads })).micros;
 }

@@ -1,95 +1,136 @@
 /**
- * Formats the comparison of two revisions: a table with one row for each measured cost, and a
- * conclusion with the exit code of `npm run bench`. The terminal and the page show the same text.
+ * Formats the comparison of two revisions: the verdicts on throughput and latency, a table with one
+ * row for each cost, and a conclusion. The terminal and the page show the same text.
  */
 
 import { formatTable } from "../../src/cli/table.ts";
 import { inUnit } from "../report/table.ts";
 import type { Change, Drift } from "../results.ts";
+import { isSpeed, toleranceOf } from "./figures.ts";
 import { percent } from "./history.ts";
-import type { Measured } from "./in-turns.ts";
+import { awaitsConfirmation, intervalOf } from "./statistics.ts";
 
-export const HEAD = ["cost of", "now", "before", "change", "sure to", "", "since the best commit"];
+export const HEAD = [
+  "cost of",
+  "now",
+  "before",
+  "change",
+  "95 % confidence interval",
+  "verdict",
+  "since the best commit",
+];
 
-export function changesTable(changes: readonly Change[], drifts: readonly Drift[]): string {
-  return formatTable([HEAD, ...changes.map((change) => cells(change, drifts))], {
-    right: [1, 2, 3, 4],
-  }).join("\n");
+/** The sentences that explain the table. */
+export const COSTS_NOTE = [
+  "Costs: the servers' CPU time per request, per idle second and per start, and their memory.",
+  "The light load is the one under which the p99 is measured.",
+  "A cost is called unchanged if a change of 10 % is ruled out.",
+];
+
+/** The whole result for a terminal. It begins with throughput and latency. */
+export function resultText(changes: readonly Change[], drifts: readonly Drift[]): string {
+  const speeds = changes.filter(isSpeed).map((speed) => `${headingOf(speed)}. ${detailsOf(speed)}`);
+
+  const rows = changes.filter((change) => !isSpeed(change)).map((cost) => cells(cost, drifts));
+  const table = formatTable([HEAD, ...rows], { right: [1, 2, 3, 4] });
+
+  const paragraphs = [speeds, COSTS_NOTE, table, conclusionOf(changes, drifts)];
+  return paragraphs
+    .map((lines) => lines.join("\n"))
+    .join("\n\n")
+    .trim();
+}
+
+/** The exit code of a comparison: 1 if a figure is confirmed to be worse, otherwise 0. */
+export function exitCodeOf(changes: readonly Change[]): 0 | 1 {
+  return changes.some(({ verdict }) => verdict === "slower") ? 1 : 0;
+}
+
+/** Such as "Read-heavy throughput: SLOWER". */
+export function headingOf(change: Change): string {
+  return `${change.name[0]!.toUpperCase()}${change.name.slice(1)}: ${verdictText(change)}`;
+}
+
+/** The sentences that follow a heading: the values, the interval, and what it rules out. */
+export function detailsOf(change: Change): string {
+  if (change.passes.length === 0) return "There was no time to measure it.";
+
+  const { now, before, unit, verdict } = change;
+  const values = `${inUnit(now, unit)} now, ${inUnit(before, unit)} before: ${withInterval(change)}.`;
+
+  const tolerance = `${toleranceOf(change) * 100} %`;
+  if (verdict === "same") return `${values} A change of ${tolerance} or more is ruled out.`;
+  if (verdict !== "undecided") return values;
+  if (change.passes.length === 1) return `${values} There was no time to confirm it.`;
+  if (awaitsConfirmation(change)) return `${values} Repeating it has not confirmed this change.`;
+  return `${values} No change is shown, but one of ${tolerance} is not ruled out.`;
 }
 
 /** One row of the table, in the order of `HEAD`. */
 export function cells(change: Change, drifts: readonly Drift[]): string[] {
-  const drift = drifts.find(({ name }) => name === change.name);
-  const { name, now, before, verdict } = change;
+  const { name, now, before, unit } = change;
+  if (change.passes.length === 0) return [name, "–", "–", "–", "not measured", "UNDECIDED", "–"];
+
+  const drift = drifts.find((figure) => figure.name === name);
   return [
     name,
-    costText(now, change),
-    costText(before, change),
-    changeText(change),
-    `± ${marginText(change)}`,
-    verdict === "same" ? "unchanged" : verdict.toUpperCase(),
-    drift === undefined ? "–" : `${changeText(drift)} (${drift.best.slice(0, 7)})`,
+    inUnit(now, unit),
+    inUnit(before, unit),
+    percent(change.change),
+    intervalText(change),
+    verdictText(change),
+    drift === undefined ? "–" : `${percent(drift.change)} (${drift.best.slice(0, 7)})`,
   ];
 }
 
-function costText(cost: number, { unit }: Measured): string {
-  return Number.isFinite(cost) ? inUnit(cost, unit) : "–";
-}
-
-function changeText({ change }: Pick<Measured, "change">): string {
-  return Number.isFinite(change) ? percent(change) : "–";
-}
-
-/** The margin of error, which is two standard errors, in percent. */
-function marginText({ error }: Measured): string {
-  return Number.isFinite(error) ? `${(200 * error).toFixed(1)} %` : "?";
-}
-
-/**
- * The conclusion of a comparison. Exit code 1: something is slower. 2: nothing is known to be
- * slower, but a change of 10 % could not be excluded for every figure.
- */
-export function conclusionOf(
-  changes: readonly Change[],
-  drifts: readonly Drift[],
-): { readonly exitCode: 0 | 1 | 2; readonly text: string } {
+/** The lines below the table. The first says whether the comparison has failed. */
+export function conclusionOf(changes: readonly Change[], drifts: readonly Drift[]): string[] {
   const withVerdict = (wanted: Change["verdict"]): readonly Change[] =>
     changes.filter(({ verdict }) => verdict === wanted);
-  const slower = withVerdict("slower");
-  const faster = withVerdict("faster");
-  const undecided = withVerdict("undecided");
 
-  // A figure that is reported as a regression is not reported again for its drift.
-  const drifted = drifts.filter(
-    ({ name, isUnexplained }) => isUnexplained && !slower.some((change) => change.name === name),
-  );
+  const lines = withVerdict("slower").map((change) => `REGRESSION: ${describeChange(change)}`);
+  if (lines.length === 0) lines.push("No regression is confirmed.");
+  lines.push(...withVerdict("faster").map((change) => `IMPROVED: ${describeChange(change)}`));
 
-  const lines = [
-    ...slower.map((change) => `REGRESSION: ${describeChange(change)}`),
-    ...drifted.map((drift) => `DRIFT: ${describeDrift(drift)}`),
-    ...faster.map((change) => `IMPROVED: ${describeChange(change)}`),
-  ];
+  const undecided = withVerdict("undecided").map(({ name }) => name);
   if (undecided.length > 0) {
-    const names = undecided.map(({ name }) => name).join(", ");
     lines.push(
-      "UNDECIDED: other work on this machine left too little time to rule out a change of 10 % " +
-        `of ${names}. --minutes gives it more.`,
+      `UNDECIDED, which is no failure: ${undecided.join("; ")}. ` +
+        "A quieter machine or more --minutes may decide it.",
     );
   }
-  if (lines.length === 0) lines.push("No cost has changed by 10 % or more.");
 
-  const text = lines.join("\n");
-  if (slower.length > 0 || drifted.length > 0) return { exitCode: 1, text };
-  return { exitCode: undecided.length > 0 ? 2 : 0, text };
+  // An undecided figure says too little about drift, and a regression is reported already.
+  const unchanged = withVerdict("same").map(({ name }) => name);
+  const suspected = drifts.filter(
+    ({ name, isUnexplained }) => isUnexplained && unchanged.includes(name),
+  );
+  return [...lines, ...suspected.map(describeDrift)];
+}
+
+function verdictText({ verdict, unit }: Change): string {
+  if (verdict === "same") return "unchanged";
+  if (unit === "bytes" && verdict === "slower") return "LARGER";
+  if (unit === "bytes" && verdict === "faster") return "SMALLER";
+  return verdict.toUpperCase();
+}
+
+function intervalText(change: Change): string {
+  return intervalOf(change).map(percent).join(" to ");
+}
+
+function withInterval(change: Change): string {
+  return `${percent(change.change)} (95 % confidence interval ${intervalText(change)})`;
 }
 
 function describeChange(change: Change): string {
-  return `${change.name} costs ${changeText(change)} (± ${marginText(change)})`;
+  return `${change.name} ${isSpeed(change) ? "changes by" : "costs"} ${withInterval(change)}`;
 }
 
-function describeDrift(drift: Drift): string {
+function describeDrift({ name, since }: Drift): string {
+  const commit = since.slice(0, 7);
   return (
-    `${drift.name} costs ${changeText(drift)} since ${drift.best.slice(0, 7)}, ` +
-    "more than the recorded reasons cover. --against measures that directly."
+    `Not confirmed: ${name} may have become worse in small steps since ${commit}. ` +
+    `To measure that: npm run bench -- --against ${commit}`
   );
 }

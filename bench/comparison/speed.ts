@@ -1,6 +1,6 @@
 /**
- * Measures throughput and latency of one revision under a read-heavy load. They are recorded with
- * each baseline, so that the page of a comparison can plot them over the commits.
+ * Measures peak throughput and latency of one revision, alone on the machine. They are recorded
+ * with each baseline, so that the page of a comparison can plot them over the commits.
  */
 import { median } from "../measurement.ts";
 import { Progress } from "../report/progress.ts";

@@ -7,7 +7,7 @@ import { cpuSeconds, residentBytes } from "../load/process-usage.ts";
 import { median } from "../measurement.ts";
 import { type System, startSystem, stopSystem } from "../systems/system.ts";
 import type { Measured, PassOptions, Sides } from "./in-turns.ts";
-import { estimateOf } from "./statistics.ts";
+import { estimateOfWindows, judge } from "./statistics.ts";
 
 const MAX_PAIRS = 60;
 
@@ -21,31 +21,32 @@ const FIGURES = [
   { name: "memory of a server", unit: "bytes", costOf: ({ bytes }: Start) => bytes },
 ] as const;
 
+export const START_FIGURES = FIGURES.map(({ name, unit }) => ({ name, unit }));
+
 /** Starts pairs of servers until both figures are decided or the time is over. */
 export async function measureStarts(
   { now, before }: Sides,
   options: PassOptions,
 ): Promise<Measured[]> {
-  const { hasTimeLeft, dataDir, isDecided, reportProgress } = options;
+  const { hasTimeLeft, dataDir } = options;
   const pairs: (readonly [now: Start, before: Start])[] = [];
   const measured = (): Measured[] =>
     FIGURES.map(({ name, unit, costOf }) => {
       const values = pairs.map(([ours, theirs]) => [costOf(ours), costOf(theirs)] as const);
-      const estimate = estimateOf(values.map(([ours, theirs]) => [Math.log(ours / theirs)]));
+      const estimate = estimateOfWindows(values.map(([ours, theirs]) => Math.log(ours / theirs)));
       return {
         name,
         unit,
-        now: median(values.map(([ours]) => ours)),
         before: median(values.map(([, theirs]) => theirs)),
         ...estimate,
       };
     });
 
   // The first pair is not counted, because it fills the caches.
-  reportProgress("starting single servers");
   await Promise.all([startOnce(now, dataDir), startOnce(before, dataDir)]);
 
-  while (pairs.length < MAX_PAIRS && hasTimeLeft(measured()) && !measured().every(isDecided)) {
+  const isUndecided = () => measured().some((figure) => judge(figure) === "undecided");
+  while (pairs.length < MAX_PAIRS && hasTimeLeft(measured()) && isUndecided()) {
     // The order alternates, so that neither revision is always launched first.
     const order = pairs.length % 2 === 0 ? [now, before] : [before, now];
     const starts = await Promise.all(order.map((system) => startOnce(system, dataDir)));

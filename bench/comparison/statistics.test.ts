@@ -1,7 +1,16 @@
 /** The statistics with simulated measurements: which changes are suspected, and which are not. */
 import { expect, test } from "vitest";
 import { Random } from "../../src/testing/random.ts";
-import { estimateOf, judge, judgeBoth, pooled, type Verdict } from "./statistics.ts";
+import {
+  combined,
+  estimateOf,
+  estimateOfWindows,
+  intervalOf,
+  judge,
+  pooled,
+  type Verdict,
+  verdictOf,
+} from "./statistics.ts";
 
 function normal(random: Random): number {
   return Math.sqrt(-2 * Math.log(random.next())) * Math.cos(2 * Math.PI * random.next());
@@ -50,7 +59,7 @@ test("a figure is unchanged only if its whole range is within 10 %, in both dire
   for (const first of estimates) {
     for (const second of estimates) {
       const { change, error } = pooled([first, second]);
-      if (judgeBoth(first, second) === "same") {
+      if (verdictOf([first, second]) === "same") {
         expect(Math.abs(change) + 2 * error).toBeLessThan(0.1);
       }
     }
@@ -64,4 +73,32 @@ test("two measurements are weighted by their precision", () => {
   ]);
   expect(change).toBeCloseTo(0.08, 2);
   expect(error).toBeLessThan(0.01);
+});
+
+const passes = (...changes: number[]) => changes.map((change) => ({ change, error: 0.02 }));
+
+test.for([
+  [0.5, "slower"],
+  [-0.5, "faster"],
+  [0, "same"],
+] as const)("a change of %f is %s only after a second pass", ([change, verdict]) => {
+  expect(verdictOf(passes(change))).toBe("undecided");
+  expect(verdictOf(passes(change, change))).toBe(verdict);
+});
+
+test("a change that only the earlier or the later passes show is undecided", () => {
+  expect(verdictOf(passes(0.3, 0.3, 0, 0))).toBe("undecided");
+  expect(verdictOf(passes(0, 0, 0.3, 0.3))).toBe("undecided");
+});
+
+test("passes that contradict each other widen the interval, and are not called unchanged", () => {
+  const [low, high] = intervalOf(combined(passes(0.25, -0.2)));
+  expect(low).toBeLessThan(-0.2);
+  expect(high).toBeGreaterThan(0.25);
+  expect(verdictOf(passes(0.25, -0.2))).toBe("undecided");
+});
+
+test("a stall in only one window of each pass is not called unchanged", () => {
+  const pass = estimateOfWindows([0, 0, 0, 2, 0, 0, 0, 0]);
+  expect(verdictOf([pass, pass, pass, pass], 0.2)).toBe("undecided");
 });

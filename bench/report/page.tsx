@@ -26,12 +26,17 @@ import { COLUMNS, cell, eventsOf, figureOf, inUnit, loadsOf } from "./table.ts";
 const STYLE = `${REPORT_STYLE}
 :root { color-scheme: light dark; }
 tr.continued td { border: 0; padding-top: 0; }
+h1.slower { color: var(--bad); }
+h1.faster { color: var(--good); }
+h1 + p.details { margin-bottom: 18px; font-size: 17px; }
 tr.slower td { color: var(--bad); font-weight: 600; }
 tr.faster td { color: var(--good); font-weight: 600; }
 `;
 
 interface Head {
-  readonly title: string;
+  /** What the page begins with. */
+  readonly heading: ComponentChildren;
+
   readonly date: string;
   readonly machine: Machine;
 
@@ -41,7 +46,7 @@ interface Head {
 
 /** The frame of the bench's pages, with a header that says when and where the run was made. */
 export function benchDocument(
-  { title, date, machine, about }: Head,
+  { heading, date, machine, about }: Head,
   body: ComponentChildren,
 ): string {
   const where =
@@ -52,7 +57,7 @@ export function benchDocument(
     { title: `Zoetrope bench, ${date.slice(0, 10)}`, style: STYLE },
     <main>
       <header>
-        <h1>{title}</h1>
+        {heading}
         {[where, ...about].map((line) => (
           <p>{line}</p>
         ))}
@@ -68,7 +73,7 @@ export function resultPage(result: BenchResult & Pick<Run, "scenarios">): string
   return benchDocument(
     {
       ...result,
-      title: "Zoetrope bench",
+      heading: <h1>Zoetrope bench</h1>,
       about: result.systems.map(({ name, title }) => `${name}: ${title}`),
     },
     <>

@@ -6,6 +6,7 @@ import type { EventMeasurement, LoadMeasurement } from "../results.ts";
 import { duration, inUnit, thousands } from "./table.ts";
 
 const BAR_WIDTH = 20;
+const REDRAW_MS = 1000;
 
 /** Returns to the start of the terminal's line, and erases it. */
 const CLEAR = "\r\u001b[2K";
@@ -77,13 +78,63 @@ export class Progress {
 
   #bar(): string {
     const share = this.#done / this.#total;
-    const full = Math.round(share * BAR_WIDTH);
 
     // At first the estimate is used as it is. Later, the pace so far is extrapolated.
     const elapsed = (performance.now() - this.#startedMs) / 1000;
     const left = share < 0.05 ? this.#total - this.#done : (elapsed / share) * (1 - share);
-    return `${"█".repeat(full)}${"░".repeat(BAR_WIDTH - full)} ${clock(left)} left ·`;
+    return bar(share, left);
   }
+}
+
+/**
+ * The progress of work that has a time limit. Its bar shows the time that has passed, so it only
+ * goes forward. It is written to standard error, which leaves standard output to the result.
+ */
+export class Countdown implements Disposable {
+  /** When the time is over, by `performance.now()`. */
+  readonly endMs: number;
+
+  readonly #totalMs: number;
+
+  /** Redraws the bar; null if the output is no terminal. */
+  readonly #timer: NodeJS.Timeout | null = null;
+
+  #step = "";
+
+  constructor(totalMs: number) {
+    this.#totalMs = totalMs;
+    this.endMs = performance.now() + totalMs;
+    if (process.stderr.isTTY) this.#timer = setInterval(() => this.#draw(), REDRAW_MS).unref();
+  }
+
+  /** Names what is being done from now on. Without a terminal, each step prints one line. */
+  beginStep(what: string): void {
+    this.#step = what;
+    this.#draw();
+  }
+
+  /** Removes the progress bar. */
+  [Symbol.dispose](): void {
+    if (this.#timer === null) return;
+
+    clearInterval(this.#timer);
+    process.stderr.write(CLEAR);
+  }
+
+  #draw(): void {
+    const leftMs = Math.max(0, this.endMs - performance.now());
+    const line = `${bar(1 - leftMs / this.#totalMs, leftMs / 1000)} ${this.#step}`;
+
+    // A line that wraps could not be overwritten.
+    const { isTTY, columns } = process.stderr;
+    process.stderr.write(isTTY ? CLEAR + line.slice(0, (columns || 80) - 1) : `${line}\n`);
+  }
+}
+
+/** @param share the part of the work that is done, from 0 to 1 */
+function bar(share: number, secondsLeft: number): string {
+  const full = Math.round(share * BAR_WIDTH);
+  return `${"█".repeat(full)}${"░".repeat(BAR_WIDTH - full)} ${clock(secondsLeft)} left ·`;
 }
 
 /** Formats a time as minutes and seconds, such as "4:05". */

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { comparisonPage } from "../comparison/comparison-page.tsx";
+import { P99_LATENCY, THROUGHPUT } from "../comparison/figures.ts";
 import { SCENARIOS, selectScenarios } from "../scenarios.ts";
 import { eventMeasurement, loadMeasurement } from "../test-measurements.ts";
 import { goalsOf } from "./goals.ts";
@@ -87,6 +88,7 @@ test("the page of a comparison shows every figure, also one that could not be me
     change: 0.5,
     error: 0.02,
     verdict: "slower",
+    passes: [{ change: 0.5, error: 0.02 }],
   } as const;
   const unknown = {
     ...slower,
@@ -94,7 +96,12 @@ test("the page of a comparison shows every figure, also one that could not be me
     change: Number.NaN,
     error: Number.NaN,
     verdict: "undecided",
+    passes: [],
   } as const;
+  const speeds = [
+    { ...slower, name: THROUGHPUT, unit: "/s", change: -0.5 },
+    { ...unknown, name: P99_LATENCY },
+  ] as const;
 
   const machine = { cpu: "a", cores: 2, kernel: "6", node: "v20" };
   const speed = {
@@ -104,7 +111,7 @@ test("the page of a comparison shows every figure, also one that could not be me
     p50Micros: 700,
     p99Micros: 4500,
   };
-  const speeds = [speed, { ...speed, revision: "now", p99Micros: Number.NaN }];
+  const later = { ...speed, committed: "2026-01-01T10:00:00.000Z", changes: [] };
   const recorded = [
     {
       ...speed,
@@ -113,8 +120,11 @@ test("the page of a comparison shows every figure, also one that could not be me
       changes: [slower],
       worse: { names: [slower.name], reason: "a good reason" },
     },
+    { ...later, revision: "1234567890", p99Micros: Number.NaN },
   ];
-  const drifts = [{ ...slower, change: 1.25, best: "0123456789", isUnexplained: true }];
+  const drifts = [
+    { ...slower, change: 1.25, best: "0123456789", since: "0123456789", isUnexplained: true },
+  ];
 
   const html = comparisonPage(
     {
@@ -122,9 +132,8 @@ test("the page of a comparison shows every figure, also one that could not be me
       machine,
       now: "a",
       before: "b",
-      changes: [slower, unknown],
+      changes: [slower, unknown, ...speeds],
       drifts,
-      speeds,
     },
     recorded,
   );
@@ -139,7 +148,10 @@ test("the page of a comparison shows every figure, also one that could not be me
   ]) {
     expect(html).toContain(text);
   }
-  expect(html).toContain("REGRESSION: &lt;b>reads costs +50.0 % (± 4.0 %)");
+  expect(html).toMatch(/<header><h1[^>]*>Read-heavy throughput: SLOWER.*p99 latency: UNDECIDED/);
+  expect(html).toContain(
+    "REGRESSION: &lt;b>reads costs +50.0 % (95 % confidence interval +44.2 % to +56.0 %)",
+  );
   for (const text of ["UNDECIDED", "+125.0 % (0123456)", "a good reason"]) {
     expect(html).toContain(text);
   }
