@@ -108,7 +108,7 @@ export async function measureRequests(
   return estimates();
 }
 
-/** Measures one kind of request for a few seconds, on ensembles that are warm and have its znodes. */
+/** Measures one kind of request for a few seconds, on warm ensembles that have its znodes. */
 export async function measureBriefly(headline: Headline, pair: Pair): Promise<Measured> {
   const series = new Series(headline);
   await addRounds([series], pair);

@@ -56,7 +56,8 @@ export function detailsOf(change: Change): string {
   if (change.passes.length === 0) return "There was no time to measure it.";
 
   const { now, before, unit, verdict } = change;
-  const values = `${inUnit(now, unit)} now, ${inUnit(before, unit)} before: ${withInterval(change)}.`;
+  const both = `${inUnit(now, unit)} now, ${inUnit(before, unit)} before`;
+  const values = `${both}: ${withInterval(change)}.`;
 
   const tolerance = `${toleranceOf(change) * 100} %`;
   if (verdict === "same") return `${values} A change of ${tolerance} or more is ruled out.`;
