@@ -29,7 +29,7 @@ import type { Property } from "./violation.ts";
  * - not exercised: the history has nothing that the rule speaks of.
  * - undecided: nothing was found, but the run has another violation or is not sufficient evidence.
  */
-export type Status =
+type Status =
   | "holds"
   | "broken"
   | "possibly broken"

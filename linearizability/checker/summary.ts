@@ -35,7 +35,7 @@ export interface Summary {
   readonly remarks: readonly string[];
 }
 
-export interface NamedViolation extends Omit<Violation, "ops" | "alternatives"> {
+interface NamedViolation extends Omit<Violation, "ops" | "alternatives"> {
   /** The name of a row of the table, such as "FIFO client order". */
   readonly guarantee: string;
 

@@ -88,7 +88,7 @@ export interface Extra {
  * Positions of the fields in a row of `Operations.stats`; ephemeralOwner is an index into
  * `sessions`.
  */
-export const STAT_FIELDS = [
+const STAT_FIELDS = [
   "czxid",
   "mzxid",
   "pzxid",

@@ -22,7 +22,7 @@ export function formatMoment({ hasTimes, endedAt }: History, us: number, line: n
 }
 
 /** Formats a time in µs to the millisecond: `2.500 s`, or `1:02.500` from one minute on. */
-export function formatExactTime(us: number): string {
+function formatExactTime(us: number): string {
   const minutes = Math.floor(us / 60e6);
   const seconds = (us / 1e6 - minutes * 60).toFixed(3);
   return minutes === 0 ? `${seconds} s` : `${minutes}:${seconds.padStart(6, "0")}`;

@@ -193,7 +193,7 @@ test("the demo ends in the report of a violation, which the list of all runs lin
   const out = join(folder, "demo");
   const { stdout, exitCode } = await execa(
     "node",
-    [inCheckout("build/scripts/mutants/demo.js"), `--out=${out}`],
+    [inCheckout("build/scripts/mutants/demo-main.js"), `--out=${out}`],
     { reject: false },
   );
   expect([exitCode, stdout]).toEqual([

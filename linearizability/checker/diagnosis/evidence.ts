@@ -41,7 +41,7 @@ export interface Evidence {
 }
 
 /** Why the culprit comes after the write that it has missed. */
-export type Reason =
+type Reason =
   | { readonly kind: "own write" }
   /** An earlier read has shown `write`, which is the missed write or comes after it. */
   | { readonly kind: "seen"; readonly read: number; readonly write: Effect }

@@ -148,6 +148,6 @@ test("an event in EDN has the line in which it begins, and its strings may conta
 test("all mistakes of a file are named at once", () => {
   const lines = ["0 :invoke :write 1.5", "0 :ok :write 1.5", "1 :invoke :jump 3", "nonsense"];
   expect(() => checkForeign(lines.join("\n"), "register", "jepsen")).toThrow(
-    /^line 1: the value of :write.*\nline 3: the model register knows.*\nline 4: expected a process/,
+    /^line 1: the value.*\nline 3: the model register knows.*\nline 4: expected a process/,
   );
 });

@@ -153,7 +153,7 @@ const OPTIONAL = ["zxid", "xid", "conn", "server", "session", "t", "stat", "most
 
 const VARIATIONS = fc.record({
   seed: fc.noShrink(fc.nat()),
-  unrelatedOperations: fc.constantFrom(0, 30, 300),
+  unrelatedOperations: fc.constantFrom<number>(0, 30, 300),
   znodes: fc.integer({ min: 1, max: 12 }),
   unknown: fc.subarray(OPTIONAL),
 });
