@@ -15,6 +15,7 @@ import {
   writeNotification,
 } from "../../../../src/common/protocol/quorum/notification.ts";
 import { packetName } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
+import { COMMIT_MARK_FILE } from "../../../../src/server/persistence/commit-mark.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 import { IsolatedServer, isLogWrite, type Line, PacketReader, stepsIn } from "./isolated-server.ts";
 import { LeaderSide } from "./leader-side.ts";
@@ -97,6 +98,12 @@ export class PeerRig extends RecordingRig {
   cause(event: EventObject, chart: Reference): string | null {
     this.#sideEvents = new Set();
     const reason = this.#cause(event as PeerEvent, chart.context as unknown as PeerContext);
+
+    // No event stands for the empty commit mark, but later steps wait for all earlier writes.
+    if (event.type === "RECOVERED") {
+      this.isolated.answer((effect) => "file" in effect && effect.file === COMMIT_MARK_FILE);
+    }
+
     this.#readOutputs();
     return reason;
   }
