@@ -52,7 +52,7 @@ test("a given ensemble with other data is judged with its logs under a module's 
   expect(exitCode, all).toBe(0);
   expect((await childrenOf(addresses, "/")).toSorted()).toEqual(["theirs", "zookeeper"]);
   expect((await check()).all).toMatch(
-    / 1 faults, [1-9] leader changes.*atomic broadcast +[\d,]+ txns +holds.*verdict: valid under/s,
+    / 1 fault, [1-9] leader change.*atomic broadcast +[\d,]+ txns +holds.*verdict: valid under/s,
   );
 
   // As in a tier, an earlier run of the same command counts too.
