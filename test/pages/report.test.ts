@@ -17,8 +17,13 @@ import { writeReport } from "../../linearizability/report/index.ts";
 const executablePath = (await execa("which", ["chromium"], { reject: false })).stdout;
 const PATH = "/</script><s><b>&lt;<!--";
 const FAULT = "</title></svg><s>";
+
+/** Only a history of some length gets plots. */
+const UNRELATED = `${"3 get /<\n".repeat(100)}wait 1000`;
+
 const STORY = `
   1 create /< 0
+  ${UNRELATED}
   1 create ${PATH} 0
   1 set ${PATH} x as w
   fault ${FAULT}
