@@ -1,5 +1,6 @@
 /** Faults that close no socket (decision 13), with tickTime 2000, initLimit 10 and syncLimit 5. */
 import { describe, expect, test } from "vitest";
+import type { Notification } from "../../spec/election/counting.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { checkTraces } from "../conformance/traces/check.ts";
 import { TraceRecorder } from "../conformance/traces/recorder.ts";
@@ -321,4 +322,25 @@ test("if only one server reaches a quorum and it lacks txns, it says so, and lea
   for (const other of followers) ensemble.network.join(hub.name, other.name);
   await ensemble.run(25_000);
   expect([logged(hub, "Nobody can lead"), ensemble.leader()]).toEqual([true, undefined]);
+});
+
+test("a leader that has stepped down with a hanging disk no longer says that it leads", async () => {
+  const { ensemble, leader, followers } = await serving(3);
+  writeAt(ensemble, followers[0]!);
+  leader.isDiskStalled = true;
+  await untilReplaced(ensemble);
+  expect(leader.server?.member.peer.matches("settling")).toBe(true);
+
+  // A restarted server asks everybody who leads. It must not be sent to the former leader.
+  const asking = followers.find((server) => server !== ensemble.leader())!;
+  asking.crash({ losesPower: false });
+  asking.start();
+  const claims = new Set<string>();
+  asking.server!.trace.sink = (_chart, _from, event) => {
+    const { type, from, state } = event as Notification;
+    if (type === "NOTIFICATION" && from === leader.id) claims.add(state);
+  };
+
+  await ensemble.run(3000);
+  expect([...claims]).toEqual(["FOLLOWING"]);
 });
