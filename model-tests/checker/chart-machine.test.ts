@@ -129,7 +129,7 @@ test("a production chart with eventless transitions behaves in the same way", ()
     "history.send",
   );
   expect(effects({ type: "HISTORY_SENT" })).toEqual(["packet.send"]);
-  expect(effects({ type: "ACK", zxid: makeZxid(1, 0) })).toContain("newLeaderAcked.tell");
+  expect(effects({ type: "ACK", zxid: makeZxid(1, 0) })).toContain("leader.tellHistoryStored");
 
   expect(
     [...chart.coverage.taken].filter(([key, count]) => key.includes("always") && count > 0),

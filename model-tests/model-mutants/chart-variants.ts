@@ -35,11 +35,15 @@ export function changed<M extends AnyStateMachine>(
   return createMachine(config as never, machine.implementations as never) as unknown as M;
 }
 
-/** The same chart with other guards. */
+/** The same chart with other guards. Throws if the chart has no guard of such a name. */
 export function withGuards<M extends AnyStateMachine>(
   machine: M,
   guards: Readonly<Record<string, () => boolean>>,
 ): M {
+  for (const name of Object.keys(guards)) {
+    assert(name in machine.implementations.guards, `The chart has no guard ${name}.`);
+  }
+
   return machine.provide({ guards } as never) as M;
 }
 

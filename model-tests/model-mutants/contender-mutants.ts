@@ -70,7 +70,7 @@ const VARIANTS: readonly Variant[] = [
     story: "The session may have expired since.",
     killer: HOLDER_IS_FIRST,
     depth: 12,
-    machine: withGuards(contenderMachine, { isFresh: () => true }),
+    machine: withGuards(contenderMachine, { leaseHasTimeLeft: () => true }),
   },
   {
     name: "no wait for the turn",

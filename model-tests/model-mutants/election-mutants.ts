@@ -117,7 +117,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     chart: changed(
       electionMachine.provide({
         guards: {
-          sameRoundBetterVote: ({ context, event }) => {
+          betterVoteOfThisRound: ({ context, event }) => {
             const notification = notificationFrom({ context, event }, "LOOKING");
             return notification !== null && notification.vote.leader !== context.proposal.leader;
           },
@@ -125,7 +125,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
       }) as ElectionChart,
       {
         looking: (node) =>
-          transitionWith(node, "NOTIFICATION", "sameRoundBetterVote", (old) => {
+          transitionWith(node, "NOTIFICATION", "betterVoteOfThisRound", (old) => {
             const [assigned, ...rest] = old.actions as unknown[];
             const adopting = reassigned(assigned, (made, { event }) =>
               event.type === "NOTIFICATION" ? { ...made, proposal: event.vote } : made,
@@ -157,7 +157,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
       "A server joins a leader that has not confirmed itself that it leads: " +
       "it may be dead, or be this server.",
     chart: guarded({
-      runningEnsemble: ({ context, event }) => {
+      quorumFollowsALeader: ({ context, event }) => {
         const notification = notificationFrom({ context, event }, "FOLLOWING", "LEADING");
         if (notification === null) return false;
         const ballots = {
@@ -223,7 +223,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
   mutant("election: observers are counted", {
     story: "The votes of all servers are counted, also of those that are not voters.",
     chart: guarded({
-      sameRound: (step) => notificationFrom(step, "LOOKING") !== null && isForVoter(step),
+      voteOfThisRound: (step) => notificationFrom(step, "LOOKING") !== null && isForVoter(step),
     }),
     bounds: { voters: 2, observers: 1 },
     killer: "E4 OnlyVotersCount",
@@ -235,7 +235,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
       "a server that joins a running ensemble adopts its round, even if its own round is later.",
     chart: changed(electionMachine, {
       looking: (node) =>
-        transitionWith(node, "NOTIFICATION", "runningEnsemble", (old) => ({
+        transitionWith(node, "NOTIFICATION", "quorumFollowsALeader", (old) => ({
           ...old,
           actions: reassigned(old.actions, (made, { event }) =>
             event.type === "NOTIFICATION" ? { ...made, round: event.vote.electionEpoch } : made,
@@ -248,12 +248,12 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
   mutant("election: a vote of an earlier round is counted", {
     story: "A delayed vote of the previous election replaces this round's vote of the same server.",
     chart: guarded({
-      olderRound: () => false,
-      sameRoundBetterVote: (step) => {
+      voteOfOlderRound: () => false,
+      betterVoteOfThisRound: (step) => {
         const notification = notificationFrom(step, "LOOKING");
         return notification !== null && beatsProposal(step.context, notification);
       },
-      sameRound: (step) => notificationFrom(step, "LOOKING") !== null,
+      voteOfThisRound: (step) => notificationFrom(step, "LOOKING") !== null,
     }),
     killer: "E5 BallotsOfThisRound",
     depth: 5,

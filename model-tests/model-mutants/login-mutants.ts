@@ -64,7 +64,7 @@ const VARIANTS: readonly Variant[] = [
     killer: BELIEVED,
     depth: 3,
     rules: {
-      machine: changed(withGuard("proved", true).machine, {
+      machine: changed(withGuard("serverProvedItself", true).machine, {
         connecting: (node) =>
           Object.assign(node.on ?? {}, {
             SUCCESS: node.states?.["awaitingProof"]?.on?.["SUCCESS"],
@@ -77,7 +77,7 @@ const VARIANTS: readonly Variant[] = [
     story: "An impostor sends a challenge, ignores the response and claims success.",
     killer: BELIEVED,
     depth: 4,
-    rules: withGuard("proved", true),
+    rules: withGuard("serverProvedItself", true),
   },
   {
     name: "success needs no challenge",

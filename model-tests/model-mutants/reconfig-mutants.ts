@@ -140,7 +140,7 @@ const withFalseGuard = (guard: string): Partial<ZabParts> => ({
  * epoch.
  */
 const servesBeforeQuorumSynced = peerMachine.provide({
-  guards: { quorumSynced: ({ context }) => context.currentEpoch === context.newEpoch },
+  guards: { quorumStoredHistory: ({ context }) => context.currentEpoch === context.newEpoch },
 });
 
 interface ReconfigMutant {

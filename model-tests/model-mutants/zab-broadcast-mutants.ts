@@ -145,7 +145,7 @@ class NewEpochFirstState extends ModelState {
 }
 
 /** The winner of the election leads even if others have a more recent history. */
-const anyoneLeads = withGuards(peerMachine, { voterIsMoreRecent: () => false });
+const anyoneLeads = withGuards(peerMachine, { voterHasNewerHistory: () => false });
 
 export const BROADCAST_MUTANTS: readonly ZabMutant[] = [
   {

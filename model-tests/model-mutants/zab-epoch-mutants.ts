@@ -67,14 +67,14 @@ class EarlyPromisePeer extends Peer {
 }
 
 /** A leader starts an epoch that a server has accepted before. */
-const acceptsAnyEpoch = withGuards(peerMachine, { newerEpoch: () => true });
+const acceptsAnyEpoch = withGuards(peerMachine, { epochAboveAccepted: () => true });
 
 /** The leader alone counts as a quorum. */
 const leadsWithoutQuorum = peerMachine.provide({
   guards: {
-    quorumJoined: () => true,
+    quorumReportedEpochs: () => true,
     quorumAcceptedEpoch: ({ context }) => context.acceptedEpoch === context.newEpoch,
-    quorumSynced: ({ context }) => context.currentEpoch === context.newEpoch,
+    quorumStoredHistory: ({ context }) => context.currentEpoch === context.newEpoch,
   },
 });
 

@@ -84,7 +84,10 @@ export const REPAIR_MUTANTS: readonly ZabMutant[] = [
   {
     name: "repair: damaged files are not set aside",
     story: "The server acknowledges a leader's history, but its next start would not find it.",
-    parts: { Disk: AutoCreatingDisk, peer: withGuards(peerMachine, { damaged: () => false }) },
+    parts: {
+      Disk: AutoCreatingDisk,
+      peer: withGuards(peerMachine, { filesAreDamaged: () => false }),
+    },
     bounds: DAMAGE,
     killer: "I6 DurableBeforeAck",
     depth: 15,

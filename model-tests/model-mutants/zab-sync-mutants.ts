@@ -20,7 +20,7 @@ import { type DownPacket, entryOf } from "../models/zab/server/values.ts";
 import { type ChartNode, changed } from "./chart-variants.ts";
 import type { ZabMutant } from "./zab-mutant.ts";
 
-const onNewLeader = (target: string) => ({ guard: "namesNewEpoch", target });
+const onNewLeader = (target: string) => ({ guard: "namesAcceptedEpoch", target });
 
 const newLeaderAck = {
   type: "packet.send",

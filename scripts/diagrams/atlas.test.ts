@@ -139,7 +139,9 @@ test("the messages between leader and follower name effects and events that the 
     const listed = MESSAGES.filter(([from]) => from === name).map(([, effect]) => effect);
     expect(listed).toEqual(
       expect.arrayContaining(
-        partsOf(name).effects.filter((it) => /\.(send|tell)\b/.test(it) && it !== "left.tell"),
+        partsOf(name).effects.filter(
+          (it) => /\.(send|tell\w+)\b/.test(it) && it !== "leader.tellLinkClosed",
+        ),
       ),
     );
   }

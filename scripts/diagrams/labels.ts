@@ -36,7 +36,7 @@ function contentOf(lines: readonly Line[], padding: number, height: number): Con
 /** The effects that another server or the disk sees. */
 function actionsOf(effects: readonly string[]): Span[] {
   const visible = effects.filter((effect) =>
-    /\.(send|tell|write|log|truncate|take|announceEpoch|synchronize)\b|^vote\./.test(effect),
+    /\.(send|tell\w+|write|log|truncate|take|announceEpoch|synchronize)\b|^vote\./.test(effect),
   );
   const text = visible
     .map((effect) => SPELLED_OUT[effect] ?? unbroken(effect.replace("packet.send", "send")))

@@ -177,17 +177,17 @@ export const electionMachine = setup({
   actions: chartActions<ElectionEffect>(),
   guards: {
     // Votes of looking servers
-    newerRound: ({ context, event }) =>
+    voteOfNewerRound: ({ context, event }) =>
       isLookingVote(context, event) && event.vote.electionEpoch > context.round,
-    olderRound: ({ context, event }) =>
+    voteOfOlderRound: ({ context, event }) =>
       isLookingVote(context, event) && event.vote.electionEpoch < context.round,
-    sameRoundBetterVote: ({ context, event }) =>
+    betterVoteOfThisRound: ({ context, event }) =>
       isSameRoundVote(context, event) && beatsProposal(context, event),
-    sameRoundMissedOurVote: ({ context, event }) =>
+    senderMissedOurVote: ({ context, event }) =>
       isSameRoundVote(context, event) && context.outOfElection[event.from] !== undefined,
-    sameRoundWithQuorum: ({ context, event }) =>
+    quorumAgreesAfterVote: ({ context, event }) =>
       isSameRoundVote(context, event) && candidateHasQuorum(afterVote(context, event)),
-    sameRound: ({ context, event }) => isSameRoundVote(context, event),
+    voteOfThisRound: ({ context, event }) => isSameRoundVote(context, event),
 
     // Settled servers with another configuration
     otherConfigurationHasLeader: ({ context, event }) =>
@@ -195,15 +195,15 @@ export const electionMachine = setup({
     otherConfigurationUnconfirmed: ({ context, event }) =>
       isNotification(event, "FOLLOWING", "LEADING", "OBSERVING") &&
       witnessesToAsk(context, event).length > 0,
-    otherConfigurationOnly: ({ context, event }) =>
+    countsOnlyInOtherConfiguration: ({ context, event }) =>
       isNotification(event, "FOLLOWING", "LEADING") &&
       event.quorum !== undefined &&
       !isEligibleVote(context, event),
 
     // Settled voters
-    runningEnsemble: ({ context, event }) =>
+    quorumFollowsALeader: ({ context, event }) =>
       isSettledVote(context, event) && revealsRunningEnsemble(context, event),
-    settledVoter: ({ context, event }) => isSettledVote(context, event),
+    senderHasDecided: ({ context, event }) => isSettledVote(context, event),
 
     // Looking servers whose vote is not eligible
     nonVoterAsks: ({ context, event }) =>
@@ -315,7 +315,7 @@ export const electionMachine = setup({
 
           // Newer round: what this server has counted is out of date.
           {
-            guard: "newerRound",
+            guard: "voteOfNewerRound",
             description: "Enter that round. Propose its own vote, or that one if it is better.",
             meta: implementing("vote"),
             target: ".weighing",
@@ -330,14 +330,14 @@ export const electionMachine = setup({
 
           // Older round: the vote is not counted, and our answer brings the sender into our round.
           {
-            guard: "olderRound",
+            guard: "voteOfOlderRound",
             description: "Tell the sender of the current round.",
             actions: answer({ settled: false }),
           },
 
           // Same round: the vote is counted, and adopted if it is better than ours.
           {
-            guard: "sameRoundBetterVote",
+            guard: "betterVoteOfThisRound",
             description: "Adopt the vote, and tell all voters.",
             meta: implementing("vote"),
             target: ".weighing",
@@ -352,7 +352,7 @@ export const electionMachine = setup({
           // The vote is no better. If its sender was settled when our vote arrived, it has not
           // counted our vote. Apache ZooKeeper would repeat the vote only after the interval.
           {
-            guard: "sameRoundMissedOurVote",
+            guard: "senderMissedOurVote",
             description:
               "The sender started its election after our vote had arrived: repeat the vote.",
             actions: [
@@ -364,7 +364,7 @@ export const electionMachine = setup({
             ],
           },
           {
-            guard: "sameRoundWithQuorum",
+            guard: "quorumAgreesAfterVote",
             description: "Count the vote. Our candidate has a quorum, so the finalize wait begins.",
             target: ".weighing",
             actions: assign(({ context, event }) => ({
@@ -373,7 +373,7 @@ export const electionMachine = setup({
           },
           // This transition has no target, so the timer that repeats our vote keeps running.
           {
-            guard: "sameRound",
+            guard: "voteOfThisRound",
             description: "Count the vote.",
             actions: assign(({ context, event }) => ({
               ballots: afterVote(context, event).ballots,
@@ -412,7 +412,7 @@ export const electionMachine = setup({
             ],
           },
           {
-            guard: "otherConfigurationOnly",
+            guard: "countsOnlyInOtherConfiguration",
             description: "The vote can count only in the sender's configuration: remember it.",
             actions: assign({
               outOfElection: ({ context, event }) => afterSettledVote(context, event).outOfElection,
@@ -423,7 +423,7 @@ export const electionMachine = setup({
           // that a quorum has, even if its own vote is better.
 
           {
-            guard: "runningEnsemble",
+            guard: "quorumFollowsALeader",
             description: "A quorum already follows a leader that confirms it: join it.",
             target: "settled",
             actions: assign(({ context, event }) => ({
@@ -434,7 +434,7 @@ export const electionMachine = setup({
             })),
           },
           {
-            guard: "settledVoter",
+            guard: "senderHasDecided",
             description: "Remember whom the sender follows.",
             actions: assign(({ context, event }) => {
               const { ballots, outOfElection } = afterSettledVote(context, event);

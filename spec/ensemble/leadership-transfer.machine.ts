@@ -106,10 +106,10 @@ const transferSetup = setup({
   actions: chartActions<TransferEffect>(),
   guards: {
     hasObjection: ({ event }) => event.type === "TRANSFER_ORDERED" && event.objection !== null,
-    successorNeeded: ({ event }) => event.type === "SUCCESSOR_ACKED" && !event.dispensable,
+    quorumNeedsSuccessor: ({ event }) => event.type === "SUCCESSOR_ACKED" && !event.dispensable,
     successorConnected: ({ event }) => event.type === "SUCCESSOR_ACKED" && event.connected,
     transferring: stateIn("#paused"),
-    leadsItself: ({ context, event }) =>
+    electedSelf: ({ context, event }) =>
       event.type === "LEADER_FOUND" && event.leader === context.self,
   },
   delays: {
@@ -195,7 +195,7 @@ const transfer = transferSetup.createStateConfig({
               on: {
                 SUCCESSOR_ACKED: [
                   {
-                    guard: "successorNeeded",
+                    guard: "quorumNeedsSuccessor",
                     target: "#steppedDown",
                     description: "The others cannot elect anybody without the successor.",
                   },
@@ -297,7 +297,7 @@ const shutdown = transferSetup.createStateConfig({
           description: "This server's clients need a leader for the answers to their requests.",
           on: {
             LEADER_FOUND: [
-              { guard: "leadsItself", target: "#stopped", description: "Nobody has taken over." },
+              { guard: "electedSelf", target: "#stopped", description: "Nobody has taken over." },
               { target: "disconnecting" },
             ],
           },

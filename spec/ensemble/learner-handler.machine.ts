@@ -11,7 +11,7 @@
  *                                  <-  UPTODATE
  *
  * Before each of its three answers, the leader needs a quorum to have come this far. The peer chart
- * counts those quorums: this chart reports to it with the `*.tell` effects, and receives its
+ * counts those quorums: this chart reports to it with the `leader.tell…` effects, and gets its
  * decisions as events. A learner that connects later finds the decisions made, and does not wait.
  *
  * Source: LearnerHandler.java. Diagram: docs/charts/learner-handler.svg.
@@ -77,13 +77,13 @@ export type LearnerHandlerEvent =
   | { readonly type: "LEARNER_SILENT" }
   | { readonly type: "LINK_CLOSED"; readonly reason: string };
 
-/** What the chart asks the leader to do. Each `.tell` reports this learner's progress to it. */
+/** What the chart asks the leader to do. Each `leader.tell…` reports the learner's progress. */
 export type LearnerHandlerEffect =
-  | { readonly type: "joined.tell"; readonly acceptedEpoch: Epoch }
-  | { readonly type: "epochAcked.tell"; readonly currentEpoch: number; readonly lastZxid: Zxid }
-  | { readonly type: "newLeaderAcked.tell" }
-  | { readonly type: "caughtUp.tell" }
-  | { readonly type: "left.tell"; readonly reason: string }
+  | { readonly type: "leader.tellAcceptedEpoch"; readonly acceptedEpoch: Epoch }
+  | { readonly type: "leader.tellPromise"; readonly currentEpoch: number; readonly lastZxid: Zxid }
+  | { readonly type: "leader.tellHistoryStored" }
+  | { readonly type: "leader.tellUpToDate" }
+  | { readonly type: "leader.tellLinkClosed"; readonly reason: string }
   | {
       readonly type: "packet.send";
       readonly packet: "LEADERINFO" | "NEWLEADER";
@@ -111,9 +111,9 @@ const handlerSetup = setup({
   },
   actions: chartActions<LearnerHandlerEffect>(),
   guards: {
-    epochKnown: ({ context }) => context.epochAnnounced !== null,
-    synchronizing: ({ context }) => context.synchronizing,
-    serving: ({ context }) => context.serving,
+    leaderChoseEpoch: ({ context }) => context.epochAnnounced !== null,
+    quorumAcceptedEpoch: ({ context }) => context.synchronizing,
+    leaderIsEstablished: ({ context }) => context.serving,
     /** Only the zxid of NEWLEADER proves that the learner has the epoch's initial history. */
     acksNewLeader: ({ context, event }) =>
       event.type === "ACK" && context.epoch !== null && event.zxid === makeZxid(context.epoch, 0),
@@ -158,7 +158,7 @@ const rootState = handlerSetup.createStateConfig({
               kind: "participant",
             }),
             {
-              type: "joined.tell",
+              type: "leader.tellAcceptedEpoch",
               params: ({ event }) => ({ acceptedEpoch: event.acceptedEpoch }),
             },
           ],
@@ -172,7 +172,7 @@ const rootState = handlerSetup.createStateConfig({
               kind: "observer",
             }),
             {
-              type: "joined.tell",
+              type: "leader.tellAcceptedEpoch",
               params: ({ event }) => ({ acceptedEpoch: event.acceptedEpoch }),
             },
           ],
@@ -185,7 +185,7 @@ const rootState = handlerSetup.createStateConfig({
         "The learner's acceptedEpoch is known. The leader needs a quorum's to choose the epoch.",
       tags: "handshake",
       meta: inZab("step ℓ.1.1", "Leader.getEpochToPropose"),
-      always: { guard: "epochKnown", target: "awaitingAckEpoch" },
+      always: { guard: "leaderChoseEpoch", target: "awaitingAckEpoch" },
     },
 
     awaitingAckEpoch: {
@@ -207,7 +207,7 @@ const rootState = handlerSetup.createStateConfig({
           actions: [
             assign({ learnerZxid: ({ event }) => event.lastZxid }),
             {
-              type: "epochAcked.tell",
+              type: "leader.tellPromise",
               params: ({ event }) => ({
                 currentEpoch: event.currentEpoch,
                 lastZxid: event.lastZxid,
@@ -224,7 +224,7 @@ const rootState = handlerSetup.createStateConfig({
         "Then the leader's history is the epoch's initial history.",
       tags: "handshake",
       meta: inZab("step ℓ.1.2", "Leader.waitForEpochAck"),
-      always: { guard: "synchronizing", target: "sendingHistory" },
+      always: { guard: "quorumAcceptedEpoch", target: "sendingHistory" },
     },
 
     sendingHistory: {
@@ -259,7 +259,7 @@ const rootState = handlerSetup.createStateConfig({
           {
             guard: "acksNewLeader",
             target: "awaitingStart",
-            actions: "newLeaderAcked.tell",
+            actions: "leader.tellHistoryStored",
           },
           // In Apache ZooKeeper 3.8, the ack of a proposal may arrive first (ZOOKEEPER-4685); it
           // does not prove anything yet.
@@ -276,7 +276,7 @@ const rootState = handlerSetup.createStateConfig({
       tags: "pinged",
       meta: inZab("steps ℓ.2.2 and ℓ.3.4", "LearnerHandler.run"),
       always: {
-        guard: "serving",
+        guard: "leaderIsEstablished",
         target: "streaming",
         actions: { type: "packet.send", params: { packet: "UPTODATE" } },
       },
@@ -293,7 +293,7 @@ const rootState = handlerSetup.createStateConfig({
         "the learner sends acks, requests and pings.",
       tags: "pinged",
       meta: inZab("phase 3", "LearnerHandler.run"),
-      entry: "caughtUp.tell",
+      entry: "leader.tellUpToDate",
       on: {
         ACK: hot("learnerHandler.ack"),
         REQUEST: hot("learnerHandler.request"),
@@ -308,7 +308,7 @@ const rootState = handlerSetup.createStateConfig({
         "The connection is closed and its acks no longer count. A returning learner starts again.",
       entry: [
         { type: "link.close", params: ({ event }) => ({ reason: closeReason(event) }) },
-        { type: "left.tell", params: ({ event }) => ({ reason: closeReason(event) }) },
+        { type: "leader.tellLinkClosed", params: ({ event }) => ({ reason: closeReason(event) }) },
       ],
     },
   },

@@ -71,11 +71,11 @@ const loginSetup = setup({
   types: { context: {} as LoginSettings, events: {} as LoginEvent, input: {} as LoginSettings },
   actions: chartActions<LoginEffect>(),
   guards: {
-    electionPort: ({ context }) => context.electionPort,
+    isElectionPort: ({ context }) => context.electionPort,
     learnerRequireSasl: ({ context }) => context.learnerRequireSasl,
     serverRequireSasl: ({ context }) => context.serverRequireSasl,
-    wellFormed: ({ event }) => event.type === "CHALLENGE" && event.wellFormed,
-    proved: ({ event }) => event.type === "SUCCESS" && event.proved,
+    challengeIsWellFormed: ({ event }) => event.type === "CHALLENGE" && event.wellFormed,
+    serverProvedItself: ({ event }) => event.type === "SUCCESS" && event.proved,
   },
   delays: { loginLimit: LOGIN_LIMIT_MS },
 });
@@ -104,11 +104,11 @@ const rootState = loginSetup.createStateConfig({
         "The connection is established, including TLS if it is used. Nothing was sent or read yet.",
       on: {
         ACCEPTED: [
-          { guard: "electionPort", target: "accepting" },
+          { guard: "isElectionPort", target: "accepting" },
           { target: "accepting.awaitingRequest" },
         ],
         CONNECTED: [
-          { guard: and(["learnerRequireSasl", "electionPort"]), target: "connecting" },
+          { guard: and(["learnerRequireSasl", "isElectionPort"]), target: "connecting" },
           { guard: "learnerRequireSasl", target: "connecting.awaitingChallenge" },
           { target: "open", actions: "connection.announce" },
         ],
@@ -184,7 +184,7 @@ const rootState = loginSetup.createStateConfig({
       // On the other ports, the time limit for connecting includes the login.
       after: {
         loginLimit: {
-          guard: "electionPort",
+          guard: "isElectionPort",
           ...abandon(`did not complete the login within ${LOGIN_LIMIT_MS} ms`),
         },
       },
@@ -216,7 +216,7 @@ const rootState = loginSetup.createStateConfig({
           entry: "request.send",
           on: {
             CHALLENGE: [
-              { guard: "wellFormed", target: "awaitingProof" },
+              { guard: "challengeIsWellFormed", target: "awaitingProof" },
               abandon("sent no DIGEST-MD5 challenge"),
             ],
           },
@@ -230,11 +230,15 @@ const rootState = loginSetup.createStateConfig({
           on: {
             SUCCESS: [
               {
-                guard: and(["proved", "electionPort"]),
+                guard: and(["serverProvedItself", "isElectionPort"]),
                 target: "#login.open",
                 actions: "output.release",
               },
-              { guard: "proved", target: "#login.open", actions: "connection.announce" },
+              {
+                guard: "serverProvedItself",
+                target: "#login.open",
+                actions: "connection.announce",
+              },
             ],
           },
         },

@@ -70,7 +70,7 @@ export const leading = peerSetup.createStateConfig({
           meta: inZab("step ℓ.1.1", "Leader.getEpochToPropose"),
           always: [
             { guard: "epochsExhausted", target: "#peer.failed" },
-            { guard: "quorumJoined", target: "awaitingEpochAcks" },
+            { guard: "quorumReportedEpochs", target: "awaitingEpochAcks" },
           ],
           on: {
             LEARNER_JOINED: {
@@ -107,18 +107,18 @@ export const leading = peerSetup.createStateConfig({
           },
           on: {
             ACCEPTED_EPOCH_WRITTEN: {
-              guard: "newEpochIsAccepted",
+              guard: "acceptedEpochIsNewEpoch",
               actions: assign({ acceptedEpoch: ({ event }) => event.epoch }),
             },
             EPOCH_ACKED: [
               {
-                guard: "voterIsMoreRecent",
+                guard: "voterHasNewerHistory",
                 target: toSettling,
                 description:
                   "A follower has a more recent history and must lead, so a new election starts.",
               },
               {
-                guard: "countsForEpoch",
+                guard: "isNewPromiseOfVoter",
                 actions: assign({
                   epochAcked: ({ context, event }) => withServer(context.epochAcked, event.from),
                 }),
@@ -145,14 +145,14 @@ export const leading = peerSetup.createStateConfig({
         { type: "learners.synchronize", params: ({ context }) => ({ epoch: context.newEpoch }) },
       ],
       always: {
-        guard: "quorumSynced",
+        guard: "quorumStoredHistory",
         target: "broadcast",
         meta: implementing("establish", "deliver"),
       },
       after: { initLimit: toSettling },
       on: {
         CURRENT_EPOCH_WRITTEN: {
-          guard: "newEpochIsCurrent",
+          guard: "currentEpochIsNewEpoch",
           actions: assign({ currentEpoch: ({ event }) => event.epoch }),
         },
         NEWLEADER_ACKED: {

@@ -37,7 +37,7 @@ const zxidOf = (event: PeerEvent): Zxid => ("zxid" in event ? event.zxid : NO_ZX
 /** The transitions for NEWLEADER, with which the leader says that it has sent its whole history. */
 const onNewLeader = <Target extends string>(target: Target) =>
   [
-    { guard: "namesNewEpoch", target },
+    { guard: "namesAcceptedEpoch", target },
     {
       target: toSettling,
       description: "The epoch differs from the accepted one, so this leader cannot be trusted.",
@@ -95,7 +95,7 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
         on: {
           LEADERINFO: [
             {
-              guard: "newerEpoch",
+              guard: "epochAboveAccepted",
               target: "persistingAcceptedEpoch",
               actions: assign({ newEpoch: ({ event }) => event.epoch }),
             },
@@ -103,7 +103,7 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
             // promise may have gone to another leader that chose the same epoch. So the server
             // joins, and tells the leader not to count its promise.
             {
-              guard: "sameEpoch",
+              guard: "epochEqualsAccepted",
               target: toSynchronization,
               actions: [
                 assign({ newEpoch: ({ event }) => event.epoch }),
@@ -138,7 +138,7 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
         },
         on: {
           ACCEPTED_EPOCH_WRITTEN: {
-            guard: "newEpochIsAccepted",
+            guard: "acceptedEpochIsNewEpoch",
             meta: info === "FOLLOWERINFO" ? implementing("promise") : {},
             target: toSynchronization,
             actions: [
@@ -327,7 +327,7 @@ function synchronization(kind: LearnerKind) {
         on: {
           ...bufferTxns,
           CURRENT_EPOCH_WRITTEN: {
-            guard: "newEpochIsCurrent",
+            guard: "currentEpochIsNewEpoch",
             meta: kind === "participant" ? implementing("ackNewLeader") : {},
             target: "awaitingUpToDate",
             actions: [

@@ -49,7 +49,7 @@ const rootState = peerSetup.createStateConfig({
       entry: "storage.recover",
       on: {
         RECOVERED: [
-          { guard: "standalone", target: "standalone", actions: takeRecovered },
+          { guard: "isStandalone", target: "standalone", actions: takeRecovered },
           { target: "looking", actions: takeRecovered },
         ],
         // The connection of the ended role may still report events.
@@ -102,7 +102,7 @@ const rootState = peerSetup.createStateConfig({
       on: {
         ELECTED: [
           {
-            guard: "damaged",
+            guard: "filesAreDamaged",
             target: "repairing",
             description: "A quorum of other servers has a leader.",
           },
@@ -112,7 +112,7 @@ const rootState = peerSetup.createStateConfig({
             actions: assign({ leader: ({ event }) => event.leader }),
           },
           {
-            guard: "observer",
+            guard: "isObserver",
             target: "observing",
             actions: assign({ leader: ({ event }) => event.leader }),
           },
@@ -151,7 +151,7 @@ const rootState = peerSetup.createStateConfig({
       on: {
         SETTLED: [
           {
-            guard: "treeInDoubt",
+            guard: "treeMayDifferFromDisk",
             target: "recovering",
             description:
               "Synchronization was interrupted, or the tree is wrong, so the disk is read again.",

@@ -319,48 +319,48 @@ export const peerSetup = setup({
   actions: chartActions<PeerEffect>(),
   guards: {
     // After recovery, election and the end of a role
-    standalone: ({ context }) => context.standalone,
-    damaged: ({ context }) => context.damaged,
-    treeInDoubt: ({ context }) => context.treeInDoubt,
+    isStandalone: ({ context }) => context.standalone,
+    filesAreDamaged: ({ context }) => context.damaged,
+    treeMayDifferFromDisk: ({ context }) => context.treeInDoubt,
     electedSelf: ({ context, event }) => event.type === "ELECTED" && event.leader === context.self,
     /**
      * A server that a reconfig has made an observer still follows a leader that has not heard of
      * the commit of that reconfig, because that leader needs the voters of the old configuration.
      */
-    observer: ({ context, event }) =>
+    isObserver: ({ context, event }) =>
       context.kind === "observer" && !(event.type === "ELECTED" && event.countsOnSelf),
 
     // Answers of the disk. A write of any other epoch is not the one that the chart waits for.
-    newEpochIsAccepted: ({ context, event }) =>
+    acceptedEpochIsNewEpoch: ({ context, event }) =>
       event.type === "ACCEPTED_EPOCH_WRITTEN" && event.epoch === context.newEpoch,
-    newEpochIsCurrent: ({ context, event }) =>
+    currentEpochIsNewEpoch: ({ context, event }) =>
       event.type === "CURRENT_EPOCH_WRITTEN" && event.epoch === context.newEpoch,
 
     // At a learner
     mayReconnect: ({ context }) => context.connectAttempts < MAX_CONNECT_ATTEMPTS,
-    newerEpoch: ({ context, event }) =>
+    epochAboveAccepted: ({ context, event }) =>
       event.type === "LEADERINFO" && event.epoch > context.acceptedEpoch,
-    sameEpoch: ({ context, event }) =>
+    epochEqualsAccepted: ({ context, event }) =>
       event.type === "LEADERINFO" && event.epoch === context.acceptedEpoch,
-    namesNewEpoch: ({ context, event }) =>
+    namesAcceptedEpoch: ({ context, event }) =>
       event.type === "NEWLEADER" && event.epoch === context.newEpoch,
 
     // At a leader
     epochsExhausted: ({ context }) => context.newEpoch > MAX_EPOCH,
-    quorumJoined: ({ context }) => isQuorumWithSelf(context, context.joined),
+    quorumReportedEpochs: ({ context }) => isQuorumWithSelf(context, context.joined),
     /**
      * A server that could lead has a more recent history than this leader, so committed txns could
      * be lost (Zab phase 1; Leader.waitForEpochAck). Observers are excluded: one may have accepted
      * an epoch that no quorum accepted, and would report it after every election.
      */
-    voterIsMoreRecent: ({ context, event }) =>
+    voterHasNewerHistory: ({ context, event }) =>
       event.type === "EPOCH_ACKED" && event.voter && hasMoreRecentHistory(context, event),
-    countsForEpoch: ({ event }) => isNewPromise(event) && event.voter,
+    isNewPromiseOfVoter: ({ event }) => isNewPromise(event) && event.voter,
     /** The leader counts itself, so its own disk must have the epoch too. */
     quorumAcceptedEpoch: ({ context }) =>
       context.acceptedEpoch === context.newEpoch && isQuorumWithSelf(context, context.epochAcked),
     /** Again, the leader counts only once its own disk has the epoch. */
-    quorumSynced: ({ context }) =>
+    quorumStoredHistory: ({ context }) =>
       context.currentEpoch === context.newEpoch && isQuorumWithSelf(context, context.synced),
   },
   delays: {

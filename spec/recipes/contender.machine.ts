@@ -85,7 +85,8 @@ export const contenderMachine = setup({
   actions: chartActions<ContenderEffect>(),
   guards: {
     /** Whether the confirmation has arrived in time to leave T/5 for the first renewal. */
-    isFresh: ({ event }) => event.type === "CONFIRMED" && leaseLeftMs(event) >= event.timeoutMs / 5,
+    leaseHasTimeLeft: ({ event }) =>
+      event.type === "CONFIRMED" && leaseLeftMs(event) >= event.timeoutMs / 5,
   },
   delays: {
     /** Until the lease ends: 3T/5 after the confirmation was asked for. */
@@ -139,7 +140,7 @@ export const contenderMachine = setup({
           on: {
             CONFIRMED: [
               {
-                guard: "isFresh",
+                guard: "leaseHasTimeLeft",
                 target: "#contender.held",
                 actions: [
                   assign(({ event: { timeoutMs, ageMs } }) => ({ timeoutMs, ageMs })),

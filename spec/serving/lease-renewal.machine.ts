@@ -86,7 +86,7 @@ export type LeaseEffect =
   /** Makes the leases of the reported clients count from when they were heard. */
   | { readonly type: "leases.extend" }
   /** Starts the time that the leader has for its confirmation. */
-  | { readonly type: "wait.begin" }
+  | { readonly type: "confirmationTimer.start" }
   /** Disconnects the clients whose deadlines have passed. */
   | { readonly type: "clients.sendAway" };
 
@@ -109,7 +109,7 @@ const leaseSetup = setup({
 const confirm = (target: string) =>
   ({ target, actions: "leases.extend", meta: implementing("renewLease") }) as const;
 
-const beginWithoutLeader = { target: "#leaderless", actions: "wait.begin" } as const;
+const beginWithoutLeader = { target: "#leaderless", actions: "confirmationTimer.start" } as const;
 
 // While no leases are renewed, these three states disconnect each client at its deadline.
 // `leaderless` and `overdue` share them.
@@ -164,7 +164,12 @@ const rootState = leaseSetup.createStateConfig({
         idle: { description: "No report is due.", on: { REPORT_DUE: "due" } },
         due: {
           description: "All clients that are heard in this turn share one report.",
-          on: { TURN_ENDED: { target: "#reported", actions: ["wait.begin", "report.send"] } },
+          on: {
+            TURN_ENDED: {
+              target: "#reported",
+              actions: ["confirmationTimer.start", "report.send"],
+            },
+          },
         },
       },
     },

@@ -77,7 +77,7 @@ const servingSetup = setup({
   },
   actions: chartActions<ServingEffect>(),
   guards: {
-    readOnly: ({ event }) => event.type === "ROLE_STARTED" && event.mode === "read-only",
+    roleIsReadOnly: ({ event }) => event.type === "ROLE_STARTED" && event.mode === "read-only",
     leadsWithoutClients: ({ context, event }) =>
       event.type === "ROLE_STARTED" && event.mode === "leader" && !context.leaderServes,
     /** Whether there was an epoch between the last role and this one. */
@@ -124,7 +124,7 @@ const rootState = servingSetup.createStateConfig({
   initial: "closed",
   on: {
     ROLE_STARTED: [
-      { guard: "readOnly", target: ".readOnly", actions: openRequests },
+      { guard: "roleIsReadOnly", target: ".readOnly", actions: openRequests },
       {
         guard: "leadsWithoutClients",
         target: ".serving",

@@ -391,12 +391,12 @@ export const recoverySetup = setup({
       event.lastZxid < (context.truncateTo ?? NO_ZXID) &&
       event.cuts.some(({ kind }) => kind === "removeSnapshot"),
 
-    hasCut: ({ context }) => context.cuts.length > 0,
+    mustCutFiles: ({ context }) => context.cuts.length > 0,
     needsSnapshot: ({ context }) => !context.hasSnapshot && context.lastZxid !== NO_ZXID,
 
     // ---- the epochs
 
-    keepsEpochs: ({ context }) => context.epochFiles,
+    usesEpochFiles: ({ context }) => context.epochFiles,
 
     hasNothingToKeep: ({ event }) =>
       event.type === "EPOCHS_READ" && event.hasNothingToKeep === true,
@@ -438,6 +438,6 @@ export const recoverySetup = setup({
       context.damage !== null &&
       (!context.mayRepair || context.origin === "standalone" || storedPromise(context) === null),
 
-    setsAside: ({ context }) => context.damage !== null && context.setsAside,
+    mustSetFilesAside: ({ context }) => context.damage !== null && context.setsAside,
   },
 });

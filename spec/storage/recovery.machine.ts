@@ -236,7 +236,7 @@ export const recoveryMachine = recoverySetup.createMachine({
                 actions: assign({ damage: ({ context }) => snapshotNotCut(context) }),
               },
               {
-                guard: "keepsEpochs",
+                guard: "usesEpochFiles",
                 target: "#recovery.epochs",
                 actions: assign(({ event }) => ({ lastZxid: event.lastZxid, cuts: event.cuts })),
               },
@@ -374,7 +374,7 @@ export const recoveryMachine = recoverySetup.createMachine({
               target: "#recovery.failed.history",
               actions: assign({ failure: ({ context }) => context.damage }),
             },
-            { guard: "setsAside", target: "revoking", actions: startWithoutHistory },
+            { guard: "mustSetFilesAside", target: "revoking", actions: startWithoutHistory },
             {
               description:
                 "The files stay as they are, for an operator, " +
@@ -421,9 +421,9 @@ export const recoveryMachine = recoverySetup.createMachine({
         "All data is valid. What the next start must not find is removed: " +
         "snapshots and txns after a TRUNC, temporary files, and an incomplete last record.",
       always: [
-        { guard: "hasCut", target: "removing" },
+        { guard: "mustCutFiles", target: "removing" },
         { guard: "needsSnapshot", target: "creating" },
-        { guard: "keepsEpochs", target: "promising" },
+        { guard: "usesEpochFiles", target: "promising" },
         { target: "ready" },
       ],
     },

@@ -79,7 +79,7 @@ export type StorageEffect =
   | { readonly type: "purge.start" }
   | { readonly type: "scrub.verify" | "scrub.setAside" }
   /** Take a snapshot that makes the damaged file unnecessary, or else only log the damage. */
-  | { readonly type: "scrub.cover" | "scrub.giveUp"; readonly damage: StorageFailure }
+  | { readonly type: "scrub.replaceBySnapshot" | "scrub.giveUp"; readonly damage: StorageFailure }
   | { readonly type: "job.cancel"; readonly job: StorageJob }
   /** End all readings of the log. Their learners get a snapshot instead, or start again. */
   | { readonly type: "readers.fail" }
@@ -103,7 +103,7 @@ const storageSetup = setup({
   actions: chartActions<StorageEffect>(),
   guards: {
     foundDamage: ({ event }) => event.type === "RECOVERY_ENDED" && event.damage !== null,
-    owesPurge: ({ context }) => context.owesPurge,
+    purgeIsDue: ({ context }) => context.owesPurge,
     haveRepairsFailed: ({ context }) => context.badRounds >= MAX_REPAIRS,
   },
 });
@@ -160,7 +160,7 @@ const purge = storageSetup.createStateConfig({
   description: "Removal of the files that no recovery needs.",
   initial: "idle",
   states: {
-    idle: { description: "No purge is due.", always: { guard: "owesPurge", target: "removing" } },
+    idle: { description: "No purge is due.", always: { guard: "purgeIsDue", target: "removing" } },
     removing: {
       description:
         "Removing old logs, then old snapshots. A purge that is cancelled begins again later.",
@@ -194,7 +194,10 @@ const scrub = storageSetup.createStateConfig({
           },
           {
             target: "covering",
-            actions: { type: "scrub.cover", params: ({ event }) => ({ damage: event.damage }) },
+            actions: {
+              type: "scrub.replaceBySnapshot",
+              params: ({ event }) => ({ damage: event.damage }),
+            },
           },
         ],
         SCRUB_ENDED: "resting",

@@ -90,14 +90,14 @@ export type SuspicionEffect =
   /** Ends the role of the leader, so that the next epoch is later than `epoch`. */
   | { readonly type: "epoch.skip"; readonly server: ServerId; readonly epoch: Epoch }
   /** Warns that `server` would win the next election with a foreign history. */
-  | { readonly type: "threat.report"; readonly server: ServerId; readonly epoch: Epoch }
+  | { readonly type: "foreignHistory.warn"; readonly server: ServerId; readonly epoch: Epoch }
   /** Ends the election with this vote, although no quorum of votes was seen. */
   | { readonly type: "election.appoint"; readonly vote: Vote }
   /** Warns that nobody can lead, because the servers `ahead` reach no quorum. */
-  | { readonly type: "constraint.report"; readonly ahead: readonly ServerId[] }
+  | { readonly type: "noPossibleLeader.warn"; readonly ahead: readonly ServerId[] }
   /** The disk hangs; the disk works again. */
   | { readonly type: "stall.report" }
-  | { readonly type: "recovery.report" };
+  | { readonly type: "diskRecovery.report" };
 
 type WithContext = { readonly context: SuspicionContext };
 
@@ -145,9 +145,9 @@ const suspicionSetup = setup({
   },
   actions: chartActions<SuspicionEffect>(),
   guards: {
-    noReasonToWait: (args) => holdOffMs(args) === 0 || suspicionIn(args).quorum === "without us",
-    quorumAgrees: (args) => suspicionIn(args).quorum !== "none",
-    quorumDisagrees: (args) => suspicionIn(args).quorum === "none",
+    needsNoHoldOff: (args) => holdOffMs(args) === 0 || suspicionIn(args).quorum === "without us",
+    quorumSuspectsLeader: (args) => suspicionIn(args).quorum !== "none",
+    noQuorumSuspectsLeader: (args) => suspicionIn(args).quorum === "none",
     sameLeader: ({ context, event }) =>
       event.type === "LEADER_SUSPECTED" && event.leader === suspicionIn({ context }).leader,
     sameCandidate: ({ context, event }) =>
@@ -194,7 +194,7 @@ const aboutLeader = (type: "suspicion.report" | "role.end") =>
   }) as const;
 
 /** An effect whose params are the member that has a later epoch, and that epoch. */
-const aboutEpoch = (type: "epoch.skip" | "threat.report") =>
+const aboutEpoch = (type: "epoch.skip" | "foreignHistory.warn") =>
   ({
     type,
     params: (args: WithContext) => {
@@ -253,7 +253,7 @@ const leaderless = suspicionSetup.createStateConfig({
     constrained: {
       description: "Nobody can lead until a server with those txns reaches a quorum.",
       entry: {
-        type: "constraint.report",
+        type: "noPossibleLeader.warn",
         params: (args) => ({ ahead: verdictIn<"HISTORY_ELSEWHERE">(args).ahead }),
       },
     },
@@ -285,7 +285,7 @@ const trusting = suspicionSetup.createStateConfig({
       description:
         "This server leads, and another one would win an election with a foreign history. " +
         "So this server stays, and warns the operator.",
-      after: { confirmation: { actions: aboutEpoch("threat.report") } },
+      after: { confirmation: { actions: aboutEpoch("foreignHistory.warn") } },
     },
   },
 });
@@ -302,13 +302,13 @@ const suspecting = suspicionSetup.createStateConfig({
       description:
         "An election may cost more than it helps: " +
         "the disk is slow, or the last one was a false alarm.",
-      always: { guard: "noReasonToWait", target: "preVoting" },
+      always: { guard: "needsNoHoldOff", target: "preVoting" },
       after: { holdOff: "preVoting" },
     },
     preVoting: {
       description: "This server's heartbeats say that it would replace the leader.",
       tags: "preVotes",
-      always: { guard: "quorumAgrees", target: "leaving" },
+      always: { guard: "quorumSuspectsLeader", target: "leaving" },
     },
 
     leaving: {
@@ -316,7 +316,7 @@ const suspecting = suspicionSetup.createStateConfig({
         "A quorum would replace the leader. " +
         "The leader gets one more beat, since all links may just have come back.",
       tags: "preVotes",
-      always: { guard: "quorumDisagrees", target: "preVoting" },
+      always: { guard: "noQuorumSuspectsLeader", target: "preVoting" },
       after: {
         beat: {
           target: "#leaderless",
@@ -375,7 +375,7 @@ const recordWriteTime = suspicionSetup.assign({
   },
 });
 
-const recover = { target: "working", actions: [recordWriteTime, "recovery.report"] } as const;
+const recover = { target: "working", actions: [recordWriteTime, "diskRecovery.report"] } as const;
 
 const disk = suspicionSetup.createStateConfig({
   description: "Whether writes to the log and the epoch files complete.",

@@ -90,7 +90,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     }
     await button(/^spec\/peer\/learner.states.ts:\d+$/).click();
     expect((await page.getByRole("dialog").locator("mark").allTextContents()).join("")).toMatch(
-      /^ *\{ *guard: "newerEpoch"/,
+      /^ *\{ *guard: "epochAboveAccepted"/,
     );
     const line = await page.locator("mark").first().boundingBox();
     expect(line!.y > 0 && line!.y < SCREEN.height).toBe(true);
@@ -185,7 +185,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     expect(page.url()).toBe(`${INDEX}#leadership-transfer/${path}`);
     await page.keyboard.press("Escape");
     await details().waitFor({ state: "detached" });
-    await page.getByLabel("Search").fill("voterIsMoreRecent");
+    await page.getByLabel("Search").fill("voterHasNewerHistory");
     await page.keyboard.press("Enter");
     await pane("leader").waitFor();
     await page.reload();
@@ -210,7 +210,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     const events = [
       "ELECTED [else]",
       "LEADER_CONNECTED",
-      "LEADERINFO [newerEpoch]",
+      "LEADERINFO [epochAboveAccepted]",
       "ACCEPTED_EPOCH_WRITTEN",
       "DIFF",
     ];
@@ -219,7 +219,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
 
     for (const name of [
       ...events,
-      "NEWLEADER [namesNewEpoch]",
+      "NEWLEADER [namesAcceptedEpoch]",
       "HISTORY_LOGGED",
       "CURRENT_EPOCH_WRITTEN",
       "UPTODATE",
@@ -263,7 +263,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
       .toContain("following.discovery.awaitingLeaderInfo");
 
     await button(
-      /^LEADERINFO \[sameEpoch\]/,
+      /^LEADERINFO \[epochEqualsAccepted\]/,
       page.getByRole("region", { name: "Taken by follower" }),
     ).click();
     await expect

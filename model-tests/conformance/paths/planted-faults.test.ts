@@ -27,14 +27,14 @@ afterEach(() => {
 
 describe("a changed guard is detected:", () => {
   test("a learner accepts an epoch older than its promise", () => {
-    const machine = peerMachine.provide({ guards: { newerEpoch: () => true } });
+    const machine = peerMachine.provide({ guards: { epochAboveAccepted: () => true } });
     expect(firstMismatch("peer", "a voter of three", machine)).toContain("LEADERINFO");
   });
 
   test("a leader counts the promise of a server with an empty disk", () => {
     const machine = peerMachine.provide({
       guards: {
-        countsForEpoch: ({ event }) =>
+        isNewPromiseOfVoter: ({ event }) =>
           event.type === "EPOCH_ACKED" && event.voter && event.currentEpoch !== -1,
       },
     });

@@ -63,13 +63,13 @@ export function factCausedBy(effect: AskedEffect, sid: unknown): string | null {
     case "learner.open":
     case "broadcast.open":
       return factOf("EPOCH_ESTABLISHED", effect["epoch"]);
-    case "joined.tell":
+    case "leader.tellAcceptedEpoch":
       return factOf("LEARNER_JOINED", sid, effect["acceptedEpoch"]);
-    case "epochAcked.tell":
+    case "leader.tellPromise":
       return factOf("EPOCH_ACKED", sid, effect["currentEpoch"], effect["lastZxid"]);
-    case "newLeaderAcked.tell":
+    case "leader.tellHistoryStored":
       return factOf("NEWLEADER_ACKED", sid);
-    case "left.tell":
+    case "leader.tellLinkClosed":
       return factOf("LEARNER_LEFT", sid);
     default:
       return null;

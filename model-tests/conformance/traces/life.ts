@@ -460,7 +460,7 @@ export class Life implements LinkOwner {
       case "broadcast.close":
         this.#serving = false;
         return;
-      case "caughtUp.tell":
+      case "leader.tellUpToDate":
         if (!this.peer.hot("LEARNER_CAUGHT_UP") && !this.#servesObservers) {
           this.refuse("admitted", "LEARNER_CAUGHT_UP", "the leader in broadcast");
         }
@@ -469,7 +469,7 @@ export class Life implements LinkOwner {
         // Its acks are forgotten too.
         this.#learners.get(name)?.close();
         return;
-      case "left.tell":
+      case "leader.tellLinkClosed":
         this.#learners.delete(name);
         if (!chart.matches("closed")) {
           this.refuse("chart-step", `${name} has left`, "a closed chart");

@@ -310,7 +310,7 @@ export class Storage {
         return this.#startPurge();
       case "scrub.verify":
         return this.scrubber.startVerifying();
-      case "scrub.cover":
+      case "scrub.replaceBySnapshot":
         return this.scrubber.startCovering(effect.damage);
       case "scrub.setAside":
         return this.scrubber.startSettingAside();

@@ -239,9 +239,9 @@ export class LearnerHandlerRig extends RecordingRig {
     const about = { from: sid ?? -1, voter: kind === "participant" && sid !== null };
 
     switch (effect.type) {
-      case "joined.tell":
+      case "leader.tellAcceptedEpoch":
         return [peerOutput("LEARNER_JOINED", { ...about, acceptedEpoch: effect["acceptedEpoch"] })];
-      case "epochAcked.tell":
+      case "leader.tellPromise":
         return [
           peerOutput("EPOCH_ACKED", {
             ...about,
@@ -249,11 +249,11 @@ export class LearnerHandlerRig extends RecordingRig {
             lastZxid: effect["lastZxid"],
           }),
         ];
-      case "newLeaderAcked.tell":
+      case "leader.tellHistoryStored":
         return [peerOutput("NEWLEADER_ACKED", about)];
-      case "caughtUp.tell":
+      case "leader.tellUpToDate":
         return ["asked LEARNER_CAUGHT_UP"];
-      case "left.tell":
+      case "leader.tellLinkClosed":
         return [peerOutput("LEARNER_LEFT", { from: about.from })];
       case "history.send":
         return [this.#plan(effect["learnerZxid"] as Zxid)];

@@ -113,11 +113,11 @@ const OUTPUTS: Readonly<Record<string, readonly string[]>> = {
   "role.end": ["peer LEADER_LOST"],
   "role.abandon": ["peer LEADER_LOST"],
   "epoch.skip": ["log warn", "peer EPOCH_OVERTAKEN"],
-  "threat.report": ["log OTHER_HISTORY"],
+  "foreignHistory.warn": ["log OTHER_HISTORY"],
   "election.appoint": ["log info", "election APPOINTED"],
-  "constraint.report": ["log HISTORY_ELSEWHERE"],
+  "noPossibleLeader.warn": ["log HISTORY_ELSEWHERE"],
   "stall.report": ["log DISK_STALLED"],
-  "recovery.report": ["log DISK_ANSWERED"],
+  "diskRecovery.report": ["log DISK_ANSWERED"],
 };
 
 export class SuspicionRig extends RecordingRig {

@@ -425,17 +425,17 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
   #perform(effect: LearnerHandlerEffect): void {
     const leader = this.#leader;
     switch (effect.type) {
-      case "joined.tell":
+      case "leader.tellAcceptedEpoch":
         return leader.joined(this, effect.acceptedEpoch);
-      case "epochAcked.tell":
+      case "leader.tellPromise":
         return leader.epochAcked(this, effect.currentEpoch, effect.lastZxid);
       case "history.send":
         return this.#sendHistory(effect.learnerZxid);
-      case "newLeaderAcked.tell":
+      case "leader.tellHistoryStored":
         return this.#newLeaderAcked();
-      case "caughtUp.tell":
+      case "leader.tellUpToDate":
         return leader.hot.LEARNER_CAUGHT_UP?.(this);
-      case "left.tell":
+      case "leader.tellLinkClosed":
         return leader.left(this, effect.reason);
       case "packet.send":
         return this.#sendHandshakePacket(effect);

@@ -423,7 +423,7 @@ export class Suspicion {
         return;
       }
 
-      case "threat.report": {
+      case "foreignHistory.warn": {
         const { server, epoch } = effect;
         const message =
           `Server ${server} has the history of a later epoch, so it or this ensemble has ` +
@@ -436,7 +436,7 @@ export class Suspicion {
         this.#appoint(effect.vote);
         return;
 
-      case "constraint.report": {
+      case "noPossibleLeader.warn": {
         const message =
           "Nobody can lead: only this server reaches a quorum, " +
           "and others have a later history. Restore the links of one of them.";
@@ -451,7 +451,7 @@ export class Suspicion {
         return;
       }
 
-      case "recovery.report":
+      case "diskRecovery.report":
         logger({
           level: "info",
           message: "The disk works again.",

@@ -188,7 +188,7 @@ export class Leases {
 
   #perform(effect: LeaseEffect, nowMs: number): void {
     switch (effect.type) {
-      case "wait.begin":
+      case "confirmationTimer.start":
         this.#waitBeganMs = nowMs;
         return;
       case "report.send":
