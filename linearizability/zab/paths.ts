@@ -6,7 +6,7 @@
  */
 import type { AnyMachineSnapshot } from "xstate";
 import { ChartCoverage } from "../../model-tests/checker/chart-coverage.ts";
-import { listedIn, PairGraph } from "../../model-tests/conformance/paths/pair-graph.ts";
+import { listedIn, PairGraph } from "../../model-tests/model-based/pair-graph.ts";
 import { learnerHandlerMachine } from "../../spec/ensemble/learner-handler.machine.ts";
 import { makeZxid } from "../../spec/vocabulary.ts";
 import type { Random } from "../../src/testing/random.ts";

@@ -7,8 +7,8 @@ import { scheduleOf } from "../../linearizability/simulator/generate.ts";
 import { simulate } from "../../linearizability/simulator/simulate.ts";
 import { explore } from "../../model-tests/checker/explorer.ts";
 import { verdictOf } from "../../model-tests/checker/report.ts";
-import { CHARTS_UNDER_TEST } from "../../model-tests/conformance/paths/charts-under-test.ts";
-import { cover } from "../../model-tests/conformance/paths/cover.ts";
+import { CHARTS_UNDER_TEST } from "../../model-tests/model-based/charts-under-test.ts";
+import { cover } from "../../model-tests/model-based/cover.ts";
 import { SEARCHES } from "../../model-tests/suite/searches.ts";
 
 const SEARCH_SECONDS = 4;

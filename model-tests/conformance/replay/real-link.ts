@@ -10,7 +10,7 @@ import {
 } from "../../../src/common/protocol/quorum/quorum-packet.ts";
 import { Database } from "../../../src/server/tree/database.ts";
 import { TreeLoader } from "../../../src/server/tree/tree-snapshotter.ts";
-import { packet } from "../paths/rigs/isolated-server.ts";
+import { packet } from "../../model-based/rigs/isolated-server.ts";
 
 /** "up" is from the learner to the leader. */
 export type Direction = "up" | "down";

@@ -23,7 +23,7 @@ import { Database } from "../../../src/server/tree/database.ts";
 import { type FakeDisk, LOSES_UNSYNCED } from "../../../src/testing/host/fake-disk.ts";
 import { connectFrame } from "../../../src/testing/support/raw-client.ts";
 import { StorageHarness } from "../../../src/testing/support/storage-harness.ts";
-import { IsolatedServer, isLogWrite, type Line } from "../paths/rigs/isolated-server.ts";
+import { IsolatedServer, isLogWrite, type Line } from "../../model-based/rigs/isolated-server.ts";
 import { electionPhase } from "./real-voter.ts";
 
 const ELECTION_PORT = 3888;

@@ -12,7 +12,7 @@ import {
   type Electorate,
   IsolatedElectionRole,
   peerAt,
-} from "../paths/rigs/isolated-election-role.ts";
+} from "../../model-based/rigs/isolated-election-role.ts";
 
 /**
  * Whether a message is a server's introduction, which begins with a negative number, rather than a

@@ -13,6 +13,9 @@ import { Random } from "../../../src/testing/random.ts";
 import type { Model } from "../../checker/model.ts";
 import type { TraceStep } from "../../checker/trace.ts";
 import { changesOf } from "../../checker/trace-changes.ts";
+import type { Line } from "../../model-based/rigs/isolated-server.ts";
+import { isLogWrite } from "../../model-based/rigs/isolated-server.ts";
+import { diskWith, EMPTY } from "../../model-based/rigs/peer-disks.ts";
 import type { VoteBounds } from "../../models/joined/voted-elections.ts";
 import {
   ACTION_KINDS,
@@ -22,9 +25,6 @@ import {
   peerOfAction,
   serverOfAction,
 } from "../../models/zab/layout.ts";
-import type { Line } from "../paths/rigs/isolated-server.ts";
-import { isLogWrite } from "../paths/rigs/isolated-server.ts";
-import { diskWith, EMPTY } from "../paths/rigs/peer-disks.ts";
 import { RealBallots } from "./real-ballots.ts";
 import { RealEnsemble } from "./real-ensemble.ts";
 import type { Direction, RealLink } from "./real-link.ts";

@@ -3,7 +3,7 @@
  * sources of coverage:
  * - run: simulated ensembles of production servers and clients with crashes, partitions and torn
  *   disks, from their traces;
- * - path: generated tests, replayed on real objects (model-tests/conformance/paths);
+ * - path: generated tests, replayed on real objects (model-tests/model-based);
  * - model: the model checker, within small bounds (the same counts as `npm run check:models -- NAME
  *   --coverage FILE`);
  * - walk: random walks of the charts alone (model-tests/conformance/parity), with payloads that did
@@ -19,12 +19,12 @@ import type { FiredCounts } from "../../../model-tests/checker/model.ts";
 import { formatCount } from "../../../model-tests/checker/report.ts";
 import { chartSamples } from "../../../model-tests/conformance/parity/samples.ts";
 import { RUNS, STEPS, walks } from "../../../model-tests/conformance/parity/walk.ts";
-import { CHARTS_UNDER_TEST } from "../../../model-tests/conformance/paths/charts-under-test.ts";
-import { cover } from "../../../model-tests/conformance/paths/cover.ts";
 import { ReplayCoverage } from "../../../model-tests/conformance/traces/chart-replay.ts";
 import { checkTraces } from "../../../model-tests/conformance/traces/check.ts";
 import { TraceRecorder } from "../../../model-tests/conformance/traces/recorder.ts";
 import { formatViolation } from "../../../model-tests/conformance/traces/violation.ts";
+import { CHARTS_UNDER_TEST } from "../../../model-tests/model-based/charts-under-test.ts";
+import { cover } from "../../../model-tests/model-based/cover.ts";
 import { searchNamed } from "../../../model-tests/suite/searches.ts";
 import { charts } from "../../../spec/charts.ts";
 import { initialStep, step, watchTransitions } from "../../../src/common/charts/chart-step.ts";

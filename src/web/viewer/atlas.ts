@@ -92,7 +92,7 @@ export const AT_ONCE = "at once";
 /**
  * The checks that can take a transition:
  * - `run`: a simulated ensemble of production servers, according to its trace
- * - `path`: a generated test of a real object (model-tests/conformance/paths)
+ * - `path`: a generated test of a real object (model-tests/model-based)
  * - `model`: the model checker
  * - `walk`: a random walk of the chart alone
  */

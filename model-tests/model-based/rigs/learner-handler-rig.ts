@@ -7,20 +7,20 @@ import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type {
   LearnerHandlerContext,
   LearnerHandlerEvent,
-} from "../../../../spec/ensemble/learner-handler.machine.ts";
-import type { PeerStateName } from "../../../../spec/peer/peer.machine.ts";
-import type { PeerEvent } from "../../../../spec/peer/setup.ts";
-import { type Epoch, makeZxid, NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
-import { ChartRunners } from "../../../../src/common/charts/chart-runners.ts";
-import type { Effects } from "../../../../src/common/io/inputs-and-effects.ts";
-import { Timers } from "../../../../src/common/io/timers.ts";
-import { JuteWriter } from "../../../../src/common/protocol/jute/jute-writer.ts";
-import { PacketType, packetName } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
-import { LearnerInfo } from "../../../../src/common/protocol/records.ts";
-import { LeaderRole } from "../../../../src/server/replication/leader/leader-role.ts";
-import type { PeerChart } from "../../../../src/server/replication/peer-chart.ts";
-import type { RoleServices } from "../../../../src/server/replication/role-services.ts";
-import { stubPeerChart, TestRoleServices } from "../../../../src/testing/support/role-services.ts";
+} from "../../../spec/ensemble/learner-handler.machine.ts";
+import type { PeerStateName } from "../../../spec/peer/peer.machine.ts";
+import type { PeerEvent } from "../../../spec/peer/setup.ts";
+import { type Epoch, makeZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import { ChartRunners } from "../../../src/common/charts/chart-runners.ts";
+import type { Effects } from "../../../src/common/io/inputs-and-effects.ts";
+import { Timers } from "../../../src/common/io/timers.ts";
+import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
+import { PacketType, packetName } from "../../../src/common/protocol/quorum/quorum-packet.ts";
+import { LearnerInfo } from "../../../src/common/protocol/records.ts";
+import { LeaderRole } from "../../../src/server/replication/leader/leader-role.ts";
+import type { PeerChart } from "../../../src/server/replication/peer-chart.ts";
+import type { RoleServices } from "../../../src/server/replication/role-services.ts";
+import { stubPeerChart, TestRoleServices } from "../../../src/testing/support/role-services.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 import { PacketReader, packet } from "./isolated-server.ts";

@@ -1,18 +1,18 @@
 /**
- * `npm run check:paths`: checks that the server's and the client's objects behave as their charts
+ * `npm run check:model-based`: checks that the server's and the client's objects behave as their charts
  * say. It generates paths through each chart (cover.ts), replays them on the real objects
  * (replay.ts), and reports which pairs of consecutive transitions were taken.
  */
 import { writeFileSync } from "node:fs";
 import { Argument } from "@commander-js/extra-typings";
-import { commandLine, type OptionsOf, runTool } from "../../../src/cli/command-line.ts";
-import { formatRow } from "../../../src/cli/table.ts";
+import { commandLine, type OptionsOf, runTool } from "../../src/cli/command-line.ts";
+import { formatRow } from "../../src/cli/table.ts";
 import { CHARTS_UNDER_TEST } from "./charts-under-test.ts";
 import { cover } from "./cover.ts";
 import { UNREACHABLE } from "./unreachable.ts";
 
 const command = commandLine(
-  "npm run check:paths --",
+  "npm run check:model-based --",
   `Runs the generated paths and shows, for each chart and setting, their number, the pairs of
   transitions that they cover, and why the others cannot be covered.
 

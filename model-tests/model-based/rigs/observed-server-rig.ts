@@ -8,18 +8,18 @@ import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type {
   ObservedServerEvent,
   observedServerMachine,
-} from "../../../../spec/ensemble/observed-server.machine.ts";
-import type { PeerStateName } from "../../../../spec/peer/peer.machine.ts";
-import { type Epoch, makeZxid, type ServerId } from "../../../../spec/vocabulary.ts";
-import { ChartRunners } from "../../../../src/common/charts/chart-runners.ts";
-import type { Effect, Effects } from "../../../../src/common/io/inputs-and-effects.ts";
-import { Timers } from "../../../../src/common/io/timers.ts";
-import { JuteWriter } from "../../../../src/common/protocol/jute/jute-writer.ts";
+} from "../../../spec/ensemble/observed-server.machine.ts";
+import type { PeerStateName } from "../../../spec/peer/peer.machine.ts";
+import { type Epoch, makeZxid, type ServerId } from "../../../spec/vocabulary.ts";
+import { ChartRunners } from "../../../src/common/charts/chart-runners.ts";
+import type { Effect, Effects } from "../../../src/common/io/inputs-and-effects.ts";
+import { Timers } from "../../../src/common/io/timers.ts";
+import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
 import {
   PacketType,
   writeQuorumPacket,
-} from "../../../../src/common/protocol/quorum/quorum-packet.ts";
-import { ObservedServer } from "../../../../src/server/replication/observer/observed-server.ts";
+} from "../../../src/common/protocol/quorum/quorum-packet.ts";
+import { ObservedServer } from "../../../src/server/replication/observer/observed-server.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 

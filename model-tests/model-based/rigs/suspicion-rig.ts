@@ -4,13 +4,13 @@
  * and then lets beats (the intervals between heartbeats) pass until the chart gets the event.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
-import type { SuspicionEvent } from "../../../../spec/suspicion/suspicion.machine.ts";
-import type { LogMessage } from "../../../../src/common/io/environment.ts";
-import { ServerCounters } from "../../../../src/common/telemetry/counters.ts";
+import type { SuspicionEvent } from "../../../spec/suspicion/suspicion.machine.ts";
+import type { LogMessage } from "../../../src/common/io/environment.ts";
+import { ServerCounters } from "../../../src/common/telemetry/counters.ts";
 import {
   Suspicion,
   type SuspicionOptions,
-} from "../../../../src/server/replication/suspicion/suspicion.ts";
+} from "../../../src/server/replication/suspicion/suspicion.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 

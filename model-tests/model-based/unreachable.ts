@@ -1,5 +1,5 @@
 /**
- * Transitions that `npm run check:paths` cannot make a real object take, each with the reason,
+ * Transitions that `npm run check:model-based` cannot make a real object take, each with the reason,
  * which the command prints. The charts contain most of them because they must not rely on how the
  * surrounding code closes its links.
  */

@@ -1,26 +1,26 @@
 /**
- * The list of what `npm run check:paths` tests: each production chart, with the settings in which
+ * The list of what `npm run check:model-based` tests: each production chart, with the settings in which
  * paths through it are generated (cover.ts) and replayed on a real object in a test harness, its
  * rig (replay.ts).
  */
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from "xstate";
-import { clientConnectionMachine } from "../../../spec/connection/client-connection.machine.ts";
-import { serverConnectionMachine } from "../../../spec/connection/server-connection.machine.ts";
-import type { ElectionContext } from "../../../spec/election/counting.ts";
-import { electionMachine } from "../../../spec/election/election.machine.ts";
-import { leadershipTransferMachine } from "../../../spec/ensemble/leadership-transfer.machine.ts";
-import { learnerHandlerMachine } from "../../../spec/ensemble/learner-handler.machine.ts";
-import { type LoginSettings, loginMachine } from "../../../spec/ensemble/login.machine.ts";
-import { observedServerMachine } from "../../../spec/ensemble/observed-server.machine.ts";
-import { reconfigMachine } from "../../../spec/ensemble/reconfig.machine.ts";
-import { peerMachine } from "../../../spec/peer/peer.machine.ts";
-import { MAX_CONNECT_ATTEMPTS } from "../../../spec/peer/setup.ts";
-import { forwardedWriteMachine } from "../../../spec/serving/forwarded-write.machine.ts";
-import { leaseRenewalMachine } from "../../../spec/serving/lease-renewal.machine.ts";
-import { servingMachine } from "../../../spec/serving/serving.machine.ts";
-import { sessionMachine } from "../../../spec/session/session.machine.ts";
-import { suspicionMachine } from "../../../spec/suspicion/suspicion.machine.ts";
-import type { Epoch } from "../../../spec/vocabulary.ts";
+import { clientConnectionMachine } from "../../spec/connection/client-connection.machine.ts";
+import { serverConnectionMachine } from "../../spec/connection/server-connection.machine.ts";
+import type { ElectionContext } from "../../spec/election/counting.ts";
+import { electionMachine } from "../../spec/election/election.machine.ts";
+import { leadershipTransferMachine } from "../../spec/ensemble/leadership-transfer.machine.ts";
+import { learnerHandlerMachine } from "../../spec/ensemble/learner-handler.machine.ts";
+import { type LoginSettings, loginMachine } from "../../spec/ensemble/login.machine.ts";
+import { observedServerMachine } from "../../spec/ensemble/observed-server.machine.ts";
+import { reconfigMachine } from "../../spec/ensemble/reconfig.machine.ts";
+import { peerMachine } from "../../spec/peer/peer.machine.ts";
+import { MAX_CONNECT_ATTEMPTS } from "../../spec/peer/setup.ts";
+import { forwardedWriteMachine } from "../../spec/serving/forwarded-write.machine.ts";
+import { leaseRenewalMachine } from "../../spec/serving/lease-renewal.machine.ts";
+import { servingMachine } from "../../spec/serving/serving.machine.ts";
+import { sessionMachine } from "../../spec/session/session.machine.ts";
+import { suspicionMachine } from "../../spec/suspicion/suspicion.machine.ts";
+import type { Epoch } from "../../spec/vocabulary.ts";
 import type { Alphabet } from "./pair-graph.ts";
 import type { Rig } from "./replay.ts";
 import {

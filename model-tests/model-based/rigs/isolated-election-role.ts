@@ -6,16 +6,16 @@
 import {
   ChartRunners,
   type ChartRunnersOptions,
-} from "../../../../src/common/charts/chart-runners.ts";
-import { MessageLog } from "../../../../src/common/telemetry/message-log.ts";
-import { membershipOf } from "../../../../src/server/config/config.ts";
+} from "../../../src/common/charts/chart-runners.ts";
+import { MessageLog } from "../../../src/common/telemetry/message-log.ts";
+import { membershipOf } from "../../../src/server/config/config.ts";
 import {
   ElectionPort,
   type ElectionPortOptions,
-} from "../../../../src/server/replication/election/election-port.ts";
-import { ElectionRole } from "../../../../src/server/replication/election/election-role.ts";
-import { EnsembleMembership } from "../../../../src/server/replication/membership/ensemble-membership.ts";
-import type { ElectionServices } from "../../../../src/server/replication/role-services.ts";
+} from "../../../src/server/replication/election/election-port.ts";
+import { ElectionRole } from "../../../src/server/replication/election/election-role.ts";
+import { EnsembleMembership } from "../../../src/server/replication/membership/ensemble-membership.ts";
+import type { ElectionServices } from "../../../src/server/replication/role-services.ts";
 import { parsedConfig } from "./isolated-server.ts";
 
 /** The ids of an ensemble's members, and of the server under test. */

@@ -7,17 +7,12 @@ import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type {
   leadershipTransferMachine,
   TransferEvent,
-} from "../../../../spec/ensemble/leadership-transfer.machine.ts";
-import {
-  MAX_COUNTER,
-  makeZxid,
-  type ServerId,
-  type SessionId,
-} from "../../../../spec/vocabulary.ts";
-import type { Effect } from "../../../../src/common/io/inputs-and-effects.ts";
-import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
-import type { SimServer } from "../../../../src/testing/host/sim-server.ts";
-import { ScenarioEnsemble } from "../../../scenarios/scenario-ensemble.ts";
+} from "../../../spec/ensemble/leadership-transfer.machine.ts";
+import { MAX_COUNTER, makeZxid, type ServerId, type SessionId } from "../../../spec/vocabulary.ts";
+import type { Effect } from "../../../src/common/io/inputs-and-effects.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import type { SimServer } from "../../../src/testing/host/sim-server.ts";
+import { ScenarioEnsemble } from "../../scenarios/scenario-ensemble.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 import type { Line } from "./isolated-server.ts";

@@ -4,26 +4,26 @@
  * server behind the login, and compares the packets and effects.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
-import type { LeavesOf } from "../../../../spec/chart-states.ts";
+import type { LeavesOf } from "../../../spec/chart-states.ts";
 import type {
   LoginEvent,
   LoginSettings,
   loginMachine,
-} from "../../../../spec/ensemble/login.machine.ts";
-import { QUORUM_LOGIN, writeChallenge } from "../../../../src/common/protocol/digest-md5.ts";
+} from "../../../spec/ensemble/login.machine.ts";
+import { QUORUM_LOGIN, writeChallenge } from "../../../src/common/protocol/digest-md5.ts";
 import {
   QuorumAuthStatus,
   writeQuorumAuthPacket,
-} from "../../../../src/common/protocol/quorum/quorum-auth-packet.ts";
+} from "../../../src/common/protocol/quorum/quorum-auth-packet.ts";
 import {
   type LoginInput,
   type LoginOutput,
   QuorumLogin,
-} from "../../../../src/server/auth/quorum-login.ts";
-import { simCryptography } from "../../../../src/testing/host/sim-cryptography.ts";
-import { answerOf } from "../../../models/login/impostor.ts";
-import { bytesOf, INTRODUCTION, MESSAGE } from "../../../models/login/login-end.ts";
-import { MEMBER } from "../../../models/login/login-settings.ts";
+} from "../../../src/server/auth/quorum-login.ts";
+import { simCryptography } from "../../../src/testing/host/sim-cryptography.ts";
+import { answerOf } from "../../models/login/impostor.ts";
+import { bytesOf, INTRODUCTION, MESSAGE } from "../../models/login/login-end.ts";
+import { MEMBER } from "../../models/login/login-settings.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 

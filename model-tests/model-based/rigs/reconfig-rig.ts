@@ -4,26 +4,18 @@
  * the server's roles and its tree would make.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
-import type { ReconfigEvent } from "../../../../spec/ensemble/reconfig.machine.ts";
-import type { QuorumConfig } from "../../../../spec/quorum.ts";
-import {
-  type Epoch,
-  type LearnerKind,
-  makeZxid,
-  type ServerId,
-} from "../../../../spec/vocabulary.ts";
-import { ChartRunners } from "../../../../src/common/charts/chart-runners.ts";
-import { Timers } from "../../../../src/common/io/timers.ts";
-import { errorName } from "../../../../src/common/protocol/error-codes.ts";
-import {
-  membershipText,
-  parseMembership,
-} from "../../../../src/server/config/ensemble/membership.ts";
-import { EnsembleMembership } from "../../../../src/server/replication/membership/ensemble-membership.ts";
+import type { ReconfigEvent } from "../../../spec/ensemble/reconfig.machine.ts";
+import type { QuorumConfig } from "../../../spec/quorum.ts";
+import { type Epoch, type LearnerKind, makeZxid, type ServerId } from "../../../spec/vocabulary.ts";
+import { ChartRunners } from "../../../src/common/charts/chart-runners.ts";
+import { Timers } from "../../../src/common/io/timers.ts";
+import { errorName } from "../../../src/common/protocol/error-codes.ts";
+import { membershipText, parseMembership } from "../../../src/server/config/ensemble/membership.ts";
+import { EnsembleMembership } from "../../../src/server/replication/membership/ensemble-membership.ts";
 import {
   LiveReconfiguration,
   type ReconfigurablePeer,
-} from "../../../../src/server/replication/membership/live-reconfiguration.ts";
+} from "../../../src/server/replication/membership/live-reconfiguration.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 

@@ -4,11 +4,11 @@
  */
 import { afterEach, describe, expect, test, vi } from "vitest";
 import type { AnyStateMachine } from "xstate";
-import { peerMachine } from "../../../spec/peer/peer.machine.ts";
-import { makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
-import { EpochFiles } from "../../../src/server/persistence/epoch-files.ts";
-import { LeaderBroadcast } from "../../../src/server/replication/leader/leader-broadcast.ts";
-import { LeaderConnection } from "../../../src/server/replication/leader-connection.ts";
+import { peerMachine } from "../../spec/peer/peer.machine.ts";
+import { makeZxid, type Zxid } from "../../spec/vocabulary.ts";
+import { EpochFiles } from "../../src/server/persistence/epoch-files.ts";
+import { LeaderBroadcast } from "../../src/server/replication/leader/leader-broadcast.ts";
+import { LeaderConnection } from "../../src/server/replication/leader-connection.ts";
 import { CHARTS_UNDER_TEST, settingOf } from "./charts-under-test.ts";
 import { cover } from "./cover.ts";
 

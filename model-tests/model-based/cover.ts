@@ -7,7 +7,7 @@
  * that was reached, to pairs that were not taken yet.
  */
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from "xstate";
-import { ChartCoverage } from "../../checker/chart-coverage.ts";
+import { ChartCoverage } from "../checker/chart-coverage.ts";
 import type { ChartUnderTest, Setting } from "./charts-under-test.ts";
 import { PairGraph, pairOf, shortestPaths } from "./pair-graph.ts";
 import { brief, Run } from "./replay.ts";

@@ -4,7 +4,7 @@
  * connections between the servers' election ports.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
-import type { ElectionContext, ElectionEvent } from "../../../../spec/election/counting.ts";
+import type { ElectionContext, ElectionEvent } from "../../../spec/election/counting.ts";
 import {
   type Epoch,
   NO_ZXID,
@@ -12,17 +12,17 @@ import {
   type ServerId,
   type Vote,
   type Zxid,
-} from "../../../../spec/vocabulary.ts";
-import type { Effect } from "../../../../src/common/io/inputs-and-effects.ts";
-import { Timers } from "../../../../src/common/io/timers.ts";
-import { JuteWriter } from "../../../../src/common/protocol/jute/jute-writer.ts";
+} from "../../../spec/vocabulary.ts";
+import type { Effect } from "../../../src/common/io/inputs-and-effects.ts";
+import { Timers } from "../../../src/common/io/timers.ts";
+import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
 import {
   ElectionDecoder,
   NOTIFICATION_VERSION,
   writeInitialMessage,
   writeNotification,
-} from "../../../../src/common/protocol/quorum/notification.ts";
-import { Tracer } from "../../../../src/common/telemetry/tracer.ts";
+} from "../../../src/common/protocol/quorum/notification.ts";
+import { Tracer } from "../../../src/common/telemetry/tracer.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 import { type Electorate, IsolatedElectionRole, peerAt } from "./isolated-election-role.ts";

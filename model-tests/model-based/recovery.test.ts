@@ -4,10 +4,10 @@
  * position. The expected events are computed from the disk's content.
  */
 import { afterAll, expect, test } from "vitest";
-import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
-import { type RecoveryContext, treeDiffers } from "../../../spec/storage/recovery-setup.ts";
-import type { Zxid } from "../../../spec/vocabulary.ts";
-import { ChartCoverage } from "../../checker/chart-coverage.ts";
+import { recoveryMachine } from "../../spec/storage/recovery.machine.ts";
+import { type RecoveryContext, treeDiffers } from "../../spec/storage/recovery-setup.ts";
+import type { Zxid } from "../../spec/vocabulary.ts";
+import { ChartCoverage } from "../checker/chart-coverage.ts";
 import { PairGraph } from "./pair-graph.ts";
 import { type Reference, Run } from "./replay.ts";
 import { DISTRUSTED, type DiskStory, RecoveryRig } from "./rigs/recovery-rig.ts";

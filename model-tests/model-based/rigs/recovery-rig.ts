@@ -4,19 +4,19 @@
  * operation succeed or fail. recovery.test.ts runs it on many disks.
  */
 import type { EventObject } from "xstate";
-import type { Zxid } from "../../../../spec/vocabulary.ts";
-import type { DiskEffect, DiskInput } from "../../../../src/common/io/disk-io.ts";
-import { filesOf } from "../../../../src/server/persistence/epoch-files.ts";
-import { logHeader } from "../../../../src/server/persistence/log/log-format.ts";
-import { Storage } from "../../../../src/server/persistence/storage.ts";
-import type { EpochKind, StorageFact } from "../../../../src/server/persistence/storage-facts.ts";
-import { Database } from "../../../../src/server/tree/database.ts";
-import { type FakeDisk, LOSES_UNSYNCED } from "../../../../src/testing/host/fake-disk.ts";
+import type { Zxid } from "../../../spec/vocabulary.ts";
+import type { DiskEffect, DiskInput } from "../../../src/common/io/disk-io.ts";
+import { filesOf } from "../../../src/server/persistence/epoch-files.ts";
+import { logHeader } from "../../../src/server/persistence/log/log-format.ts";
+import { Storage } from "../../../src/server/persistence/storage.ts";
+import type { EpochKind, StorageFact } from "../../../src/server/persistence/storage-facts.ts";
+import { Database } from "../../../src/server/tree/database.ts";
+import { type FakeDisk, LOSES_UNSYNCED } from "../../../src/testing/host/fake-disk.ts";
 import {
   SMALL_STORAGE,
   StorageHarness,
   sessionTxn,
-} from "../../../../src/testing/support/storage-harness.ts";
+} from "../../../src/testing/support/storage-harness.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 
 /** What is on the disk, and how the storage is configured and started. */

@@ -15,9 +15,9 @@ import {
   type StepResult,
   step,
   watchTransitions,
-} from "../../../src/common/charts/chart-step.ts";
-import { compileHotTable } from "../../../src/common/charts/hot-table.ts";
-import type { ChartCoverage } from "../../checker/chart-coverage.ts";
+} from "../../src/common/charts/chart-step.ts";
+import { compileHotTable } from "../../src/common/charts/hot-table.ts";
+import type { ChartCoverage } from "../checker/chart-coverage.ts";
 
 /** The events to try in a state, with their data. */
 export type Alphabet = (snapshot: AnyMachineSnapshot) => readonly EventObject[];

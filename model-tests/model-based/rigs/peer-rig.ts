@@ -5,17 +5,17 @@
  * the server's effects and from its trace.
  */
 import type { EventObject } from "xstate";
-import type { PeerContext, PeerEvent } from "../../../../spec/peer/setup.ts";
-import { makeZxid, type ServerId, type Vote, type Zxid } from "../../../../spec/vocabulary.ts";
-import type { Effect } from "../../../../src/common/io/inputs-and-effects.ts";
-import { JuteWriter } from "../../../../src/common/protocol/jute/jute-writer.ts";
+import type { PeerContext, PeerEvent } from "../../../spec/peer/setup.ts";
+import { makeZxid, type ServerId, type Vote, type Zxid } from "../../../spec/vocabulary.ts";
+import type { Effect } from "../../../src/common/io/inputs-and-effects.ts";
+import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
 import {
   NOTIFICATION_VERSION,
   writeInitialMessage,
   writeNotification,
-} from "../../../../src/common/protocol/quorum/notification.ts";
-import { packetName } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
-import { COMMIT_MARK_FILE } from "../../../../src/server/persistence/commit-mark.ts";
+} from "../../../src/common/protocol/quorum/notification.ts";
+import { packetName } from "../../../src/common/protocol/quorum/quorum-packet.ts";
+import { COMMIT_MARK_FILE } from "../../../src/server/persistence/commit-mark.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 import { IsolatedServer, isLogWrite, type Line, PacketReader, stepsIn } from "./isolated-server.ts";
 import { LeaderSide } from "./leader-side.ts";

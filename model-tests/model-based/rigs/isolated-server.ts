@@ -4,21 +4,21 @@
  * recorded. The peer rig and the replay of the Zab model use it.
  */
 import type { EventObject } from "xstate";
-import type { Zxid } from "../../../../spec/vocabulary.ts";
-import type { DiskEffect, DiskInput } from "../../../../src/common/io/disk-io.ts";
-import type { Effect, Input } from "../../../../src/common/io/inputs-and-effects.ts";
-import { JuteWriter } from "../../../../src/common/protocol/jute/jute-writer.ts";
+import type { Zxid } from "../../../spec/vocabulary.ts";
+import type { DiskEffect, DiskInput } from "../../../src/common/io/disk-io.ts";
+import type { Effect, Input } from "../../../src/common/io/inputs-and-effects.ts";
+import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
 import {
   PacketType,
   type QuorumPacket,
   QuorumPacketDecoder,
   writeQuorumPacket,
-} from "../../../../src/common/protocol/quorum/quorum-packet.ts";
-import { parseConfig, type ServerConfig, withMyId } from "../../../../src/server/config/config.ts";
-import type { Server } from "../../../../src/server/server.ts";
-import { VirtualClock } from "../../../../src/testing/host/clock.ts";
-import type { FakeDisk } from "../../../../src/testing/host/fake-disk.ts";
-import { SimHost } from "../../../../src/testing/host/sim-host.ts";
+} from "../../../src/common/protocol/quorum/quorum-packet.ts";
+import { parseConfig, type ServerConfig, withMyId } from "../../../src/server/config/config.ts";
+import type { Server } from "../../../src/server/server.ts";
+import { VirtualClock } from "../../../src/testing/host/clock.ts";
+import type { FakeDisk } from "../../../src/testing/host/fake-disk.ts";
+import { SimHost } from "../../../src/testing/host/sim-host.ts";
 
 /** A line of the server's trace: its number, its kind, and the fields of that kind. */
 export type Line = readonly [number, string, ...unknown[]];

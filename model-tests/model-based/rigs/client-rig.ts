@@ -7,24 +7,24 @@ import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type {
   ClientConnectionEvent,
   clientConnectionMachine,
-} from "../../../../spec/connection/client-connection.machine.ts";
-import type { SessionId } from "../../../../spec/vocabulary.ts";
-import { CLIENT_PHASES } from "../../../../src/client/connection/client-phase.ts";
-import { ConnectionCore } from "../../../../src/client/connection/connection-core.ts";
-import { frame, Request } from "../../../../src/client/connection/request.ts";
-import type { ClientIoEffect } from "../../../../src/client/io.ts";
-import { ChartRunner } from "../../../../src/common/charts/chart-runner.ts";
-import { ErrorCode } from "../../../../src/common/protocol/error-codes.ts";
-import { FrameDecoder } from "../../../../src/common/protocol/jute/frame-decoder.ts";
-import { OpCode, opName, Xid } from "../../../../src/common/protocol/opcodes.ts";
-import { ConnectResponse } from "../../../../src/common/protocol/records.ts";
-import { EventType } from "../../../../src/common/protocol/watch-events.ts";
+} from "../../../spec/connection/client-connection.machine.ts";
+import type { SessionId } from "../../../spec/vocabulary.ts";
+import { CLIENT_PHASES } from "../../../src/client/connection/client-phase.ts";
+import { ConnectionCore } from "../../../src/client/connection/connection-core.ts";
+import { frame, Request } from "../../../src/client/connection/request.ts";
+import type { ClientIoEffect } from "../../../src/client/io.ts";
+import { ChartRunner } from "../../../src/common/charts/chart-runner.ts";
+import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
+import { FrameDecoder } from "../../../src/common/protocol/jute/frame-decoder.ts";
+import { OpCode, opName, Xid } from "../../../src/common/protocol/opcodes.ts";
+import { ConnectResponse } from "../../../src/common/protocol/records.ts";
+import { EventType } from "../../../src/common/protocol/watch-events.ts";
 import {
   eventFrame,
   PASSWORD,
   replyFrame,
   SESSION,
-} from "../../../../src/testing/support/scripted-client-runtime.ts";
+} from "../../../src/testing/support/scripted-client-runtime.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 

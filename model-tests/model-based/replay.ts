@@ -8,9 +8,9 @@
  * outputs is compared within each lane, but not between lanes.
  */
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from "xstate";
-import type { LeavesOf, StateOf } from "../../../spec/chart-states.ts";
-import { effectsIn, type StepResult } from "../../../src/common/charts/chart-step.ts";
-import { compileHotTable, type StateConfiguration } from "../../../src/common/charts/hot-table.ts";
+import type { LeavesOf, StateOf } from "../../spec/chart-states.ts";
+import { effectsIn, type StepResult } from "../../src/common/charts/chart-step.ts";
+import { compileHotTable, type StateConfiguration } from "../../src/common/charts/hot-table.ts";
 import { type PairGraph, pairOf, START } from "./pair-graph.ts";
 
 /** A step that the real object has taken. */

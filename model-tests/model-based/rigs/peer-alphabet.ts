@@ -3,7 +3,7 @@
  * data: what a real server can get in that state, both valid and invalid.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
-import type { PeerContext, PeerEvent } from "../../../../spec/peer/setup.ts";
+import type { PeerContext, PeerEvent } from "../../../spec/peer/setup.ts";
 import {
   counterOf,
   epochOf,
@@ -12,7 +12,7 @@ import {
   NO_ZXID,
   type ServerId,
   type Zxid,
-} from "../../../../spec/vocabulary.ts";
+} from "../../../spec/vocabulary.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type DiskContent, lastZxidOf, recoveredFrom } from "./peer-disks.ts";
 

@@ -3,13 +3,13 @@
  * tracker runs the chart as a compiled table, in which a session's state is an integer.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
-import type { StateOf } from "../../../../spec/chart-states.ts";
-import type { SessionEvent, sessionMachine } from "../../../../spec/session/session.machine.ts";
-import type { ServerId, SessionId, Zxid } from "../../../../spec/vocabulary.ts";
-import { errorName } from "../../../../src/common/protocol/error-codes.ts";
-import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
-import { makeTxn } from "../../../../src/common/protocol/txn.ts";
-import { SessionTracker } from "../../../../src/server/sessions/session-tracker.ts";
+import type { StateOf } from "../../../spec/chart-states.ts";
+import type { SessionEvent, sessionMachine } from "../../../spec/session/session.machine.ts";
+import type { ServerId, SessionId, Zxid } from "../../../spec/vocabulary.ts";
+import { errorName } from "../../../src/common/protocol/error-codes.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import { makeTxn } from "../../../src/common/protocol/txn.ts";
+import { SessionTracker } from "../../../src/server/sessions/session-tracker.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 

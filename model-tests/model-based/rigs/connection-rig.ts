@@ -7,17 +7,17 @@ import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type {
   ServerConnectionEvent,
   serverConnectionMachine,
-} from "../../../../spec/connection/server-connection.machine.ts";
-import type { SessionId } from "../../../../spec/vocabulary.ts";
+} from "../../../spec/connection/server-connection.machine.ts";
+import type { SessionId } from "../../../spec/vocabulary.ts";
 import {
   connectionTable,
   isServed,
-} from "../../../../src/server/requests/connection/connection-table.ts";
-import { Connections } from "../../../../src/server/requests/connection/connections.ts";
-import { request } from "../../../../src/testing/support/raw-client.ts";
-import * as op from "../../../../src/testing/support/raw-requests.ts";
-import type { StandaloneClient } from "../../../../src/testing/support/standalone-server.ts";
-import { StandaloneServer } from "../../../../src/testing/support/standalone-server.ts";
+} from "../../../src/server/requests/connection/connection-table.ts";
+import { Connections } from "../../../src/server/requests/connection/connections.ts";
+import { request } from "../../../src/testing/support/raw-client.ts";
+import * as op from "../../../src/testing/support/raw-requests.ts";
+import type { StandaloneClient } from "../../../src/testing/support/standalone-server.ts";
+import { StandaloneServer } from "../../../src/testing/support/standalone-server.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 

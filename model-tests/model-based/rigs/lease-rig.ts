@@ -11,18 +11,18 @@ import type { AnyMachineSnapshot, EventObject } from "xstate";
 import {
   type LeaseEvent,
   leaseRenewalMachine,
-} from "../../../../spec/serving/lease-renewal.machine.ts";
-import { compileTable, UNEXPECTED } from "../../../../src/common/charts/compiled-table.ts";
-import { Timers } from "../../../../src/common/io/timers.ts";
-import type { ClientConnection } from "../../../../src/server/requests/connection/client-connection.ts";
-import { isServed } from "../../../../src/server/requests/connection/connection-table.ts";
-import { connectFrame, request } from "../../../../src/testing/support/raw-client.ts";
-import { ping } from "../../../../src/testing/support/raw-requests.ts";
+} from "../../../spec/serving/lease-renewal.machine.ts";
+import { compileTable, UNEXPECTED } from "../../../src/common/charts/compiled-table.ts";
+import { Timers } from "../../../src/common/io/timers.ts";
+import type { ClientConnection } from "../../../src/server/requests/connection/client-connection.ts";
+import { isServed } from "../../../src/server/requests/connection/connection-table.ts";
+import { connectFrame, request } from "../../../src/testing/support/raw-client.ts";
+import { ping } from "../../../src/testing/support/raw-requests.ts";
 import {
   CONFIG,
   chartsWithoutTimers,
   StandaloneServer,
-} from "../../../../src/testing/support/standalone-server.ts";
+} from "../../../src/testing/support/standalone-server.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 
