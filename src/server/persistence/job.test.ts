@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type Job, run, wait } from "./job.ts";
+import { type Job, run, until, wait } from "./job.ts";
 import type { StorageFailure } from "./storage-facts.ts";
 
 const FAILURE = { code: "EIO", message: "broken", file: "log/log.1", offset: 0 };
@@ -42,6 +42,36 @@ test("a job ends with its last operation, or with one that fails", () => {
   const { answers, finish } = started();
   answers.shift()!(FAILURE);
   expect(finish()).toEqual(["write", "remove", "broken"]);
+});
+
+test("a cancelled job does not go on after the cleanup of a job that it has called", () => {
+  const seen: string[] = [];
+  const answers: (() => void)[] = [];
+  const operation = (name: string): Job =>
+    until((resume) => {
+      seen.push(name);
+      answers.push(resume);
+    });
+
+  function* inner(): Job {
+    try {
+      yield* operation("write");
+    } finally {
+      yield* operation("remove");
+    }
+  }
+
+  function* outer(): Job {
+    yield* inner();
+    yield* operation("rename");
+  }
+
+  const ended = () => seen.push("ended");
+  const cancel = run(outer(), ended, ended);
+  cancel();
+  for (const answer of answers) answer();
+
+  expect(seen).toEqual(["write", "remove"]);
 });
 
 test("a cancelled job only cleans up, also if it has caused that itself", () => {

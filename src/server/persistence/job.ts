@@ -12,7 +12,7 @@
  * ```
  *
  * `yield*` waits for an operation, which throws a StorageError if it fails. A job that is cancelled
- * runs only its `finally` blocks.
+ * runs only its `finally` blocks; a `catch` block must throw again what it does not know.
  */
 import type { DiskArea } from "../../common/io/disk-io.ts";
 import type { DiskClient, WriteOptions } from "./disk-client.ts";
@@ -42,6 +42,12 @@ export class DamageError extends StorageError {
 }
 
 /**
+ * Thrown into a job to cancel it. The generator's `return` would not do: if the `finally` block of
+ * an inner job waits for an operation, the outer job goes on afterwards as if nothing had happened.
+ */
+const CANCELLED = new Error("The job was cancelled.");
+
+/**
  * Starts a job. Any error other than a StorageError is a bug, and is not caught.
  * @returns a function that cancels the job, after which neither callback is called
  */
@@ -55,7 +61,7 @@ export function run<T>(
   // The callback of the operation that the job waits for; null while it runs, and after its end.
   let awaited: Resume<unknown> | null = null;
 
-  const runFinallyBlocks = () => job.return(undefined as T);
+  const runFinallyBlocks = () => job.throw(CANCELLED);
 
   /** Runs the job up to its next operation, and starts that operation. */
   const advance = (step: () => ReturnType<Job<T>["next"]>): void => {
@@ -69,6 +75,7 @@ export function run<T>(
       // A generator cannot be stopped by something that it calls, but only at its next wait.
       if (isCancelled && !wasCancelled) next = runFinallyBlocks();
     } catch (error) {
+      if (error === CANCELLED) return;
       if (!(error instanceof StorageError)) throw error;
       if (!isCancelled) failed(error);
       return;

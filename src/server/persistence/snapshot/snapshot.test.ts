@@ -294,6 +294,20 @@ describe("after a leader's SNAP", () => {
     },
   );
 
+  test("the server keeps its own history if it loses the leader while it stores another one", () => {
+    const server = StorageHarness.fresh();
+    server.logDurably(1, 10);
+    const ownTree = server.treeState;
+
+    server.database.clear();
+    server.database.lastProcessedZxid = 100 as Zxid;
+    server.storage.snapshots.storeReceivedTree({ isOtherHistory: true });
+    server.storage.recover();
+    server.settle();
+
+    expect(server.treeState).toEqual(ownTree);
+  });
+
   test("gzip spends no time on the snapshot, for which the leader waits", () => {
     const server = StorageHarness.fresh({ compression: "gzip" });
     receive(server, 100);
