@@ -13,7 +13,7 @@ const PROJECTS = {
    */
   core: [
     "model-tests/{transcripts,checker}/*.test.ts",
-    "model-tests/model-based/{paths,recovery}.test.ts",
+    "model-tests/model-based/{charts,report}.test.ts",
     "model-tests/conformance/parity/shape.test.ts",
     "model-tests/models/{zab,tree}.test.ts",
     "linearizability/simulator/regressions.test.ts",

@@ -1,9 +1,9 @@
 /**
- * The list of what `npm run check:model-based` tests: each production chart, with the settings in which
- * paths through it are generated (cover.ts) and replayed on a real object in a test harness, its
- * rig (replay.ts).
+ * The list of what `npm run check:model-based` tests: each production chart, with the settings in
+ * which paths through it are generated (cover.ts) and replayed on a real object in a test harness,
+ * its rig (replay.ts).
  */
-import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from "xstate";
+import type { AnyStateMachine, EventObject } from "xstate";
 import { clientConnectionMachine } from "../../spec/connection/client-connection.machine.ts";
 import { serverConnectionMachine } from "../../spec/connection/server-connection.machine.ts";
 import type { ElectionContext } from "../../spec/election/counting.ts";
@@ -15,14 +15,15 @@ import { observedServerMachine } from "../../spec/ensemble/observed-server.machi
 import { reconfigMachine } from "../../spec/ensemble/reconfig.machine.ts";
 import { peerMachine } from "../../spec/peer/peer.machine.ts";
 import { MAX_CONNECT_ATTEMPTS } from "../../spec/peer/setup.ts";
+import { contenderMachine } from "../../spec/recipes/contender.machine.ts";
 import { forwardedWriteMachine } from "../../spec/serving/forwarded-write.machine.ts";
 import { leaseRenewalMachine } from "../../spec/serving/lease-renewal.machine.ts";
 import { servingMachine } from "../../spec/serving/serving.machine.ts";
 import { sessionMachine } from "../../spec/session/session.machine.ts";
+import { recoveryMachine } from "../../spec/storage/recovery.machine.ts";
+import { storageMachine } from "../../spec/storage/storage.machine.ts";
 import { suspicionMachine } from "../../spec/suspicion/suspicion.machine.ts";
 import type { Epoch } from "../../spec/vocabulary.ts";
-import type { Alphabet } from "./pair-graph.ts";
-import type { Rig } from "./replay.ts";
 import {
   CLIENT_TIMEOUT_MS,
   ClientRig,
@@ -33,7 +34,9 @@ import {
   ConnectionRig,
   type ConnectionVariant,
   connectionAlphabet,
+  PATHS_TO_OVERFLOW,
 } from "./rigs/connection-rig.ts";
+import { ContenderRig, contenderAlphabet } from "./rigs/contender-rig.ts";
 import { ElectionRig, type ElectionVariant, electionAlphabet } from "./rigs/election-rig.ts";
 import {
   HANDLER_INIT_LIMIT_MS,
@@ -48,13 +51,20 @@ import {
   ObservedServerRig,
   observedAlphabet,
 } from "./rigs/observed-server-rig.ts";
-import { type PeerVariant, peerAlphabet } from "./rigs/peer-alphabet.ts";
-import { DAMAGED, EMPTY, recoveredFrom, USED } from "./rigs/peer-disks.ts";
+import { OUTVOTED, type PeerVariant, peerAlphabet } from "./rigs/peer-alphabet.ts";
+import { DAMAGED, EMPTY, EXHAUSTED, recoveredFrom, USED } from "./rigs/peer-disks.ts";
 import { INIT_LIMIT_MS, PeerRig } from "./rigs/peer-rig.ts";
 import { RECONFIG_INPUT, ReconfigRig, reconfigAlphabet } from "./rigs/reconfig-rig.ts";
+import { recoveryScripts } from "./rigs/recovery-disks.ts";
 import { ServingRig, servingAlphabet } from "./rigs/serving-rig.ts";
 import { SessionRig, sessionAlphabet } from "./rigs/session-rig.ts";
-import { SUSPICION_INPUT, SuspicionRig, suspicionAlphabet } from "./rigs/suspicion-rig.ts";
+import { REPAIRS_DO_NOT_HELP, StorageRig, storageAlphabet } from "./rigs/storage-rig.ts";
+import {
+  CANDIDATE_ADVANCES,
+  SUSPICION_INPUT,
+  SuspicionRig,
+  suspicionAlphabet,
+} from "./rigs/suspicion-rig.ts";
 import {
   TRANSFER_INPUT,
   TransferRig,
@@ -62,34 +72,14 @@ import {
   transferAlphabet,
 } from "./rigs/transfer-rig.ts";
 import { WriteRig, type WriteVariant, writeAlphabet } from "./rigs/write-rig.ts";
+import type { Setting } from "./setting.ts";
 
 const EPOCH = 3 as Epoch;
 
-/** One way to set up a chart and its real object, such as "a voter of three". */
-export interface Setting {
-  readonly name: string;
-  /**
-   * Expected minimum of pairs of transitions if all are tried; fewer mean that some paths have
-   * become impossible.
-   */
-  readonly minPairs: number;
-  /** The input with which the chart starts. */
-  readonly input: unknown;
-  /** The events to try in each state. */
-  readonly alphabet: Alphabet;
-  /** Handwritten paths to positions that the search does not find. */
-  readonly seeds?: readonly (readonly EventObject[])[];
-  /**
-   * The part of the chart's context that decides about guards, if state and last transition are not
-   * sufficient.
-   */
-  readonly memory?: (snapshot: AnyMachineSnapshot) => string;
-  /** Creates the real object for one path. */
-  rig(): Rig;
-}
-
 export interface ChartUnderTest {
   readonly machine: AnyStateMachine;
+  /** The class of production that the paths drive. */
+  readonly object: string;
   readonly settings: readonly Setting[];
 }
 
@@ -119,6 +109,15 @@ function leaderNeverListens({ disk, kind, voters }: PeerVariant): EventObject[] 
   ]);
   return [...start, ...tries.flat(), { type: "LEADER_CONNECT_FAILED" }];
 }
+
+/** The last election is still watched while an observer waits for its next one. */
+const OUTVOTED_WHILE_LOOKING = [
+  recoveredFrom(USED),
+  { type: "ELECTED", leader: 1 },
+  { type: "LEADER_CONNECTED" },
+  { type: "LEADER_LOST", reason: "reset" },
+  { type: "LEADER_LOST", reason: OUTVOTED },
+];
 
 function electionSetting(name: string, minPairs: number, variant: ElectionVariant): Setting {
   const { self, voters } = variant;
@@ -153,6 +152,7 @@ function pathsThatOpenChannels({
 }
 
 const three = { voters: [1, 2, 3], observers: [4], standalone: false, disk: USED } as const;
+const onlyVoter = { ...three, self: 1, kind: "participant", voters: [1] } as const;
 
 function handlerSetting(name: string, minPairs: number, variant: HandlerVariant): Setting {
   return {
@@ -220,6 +220,7 @@ function writeSetting(variant: WriteVariant, minPairs: number): Setting {
 export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
   {
     machine: electionMachine,
+    object: "ElectionRole",
     settings: [
       electionSetting("a voter of three", 100, {
         self: 2,
@@ -241,10 +242,18 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
       }),
       electionSetting("an observer", 50, { self: 1, voters: [2, 3, 4], observers: [1], zxid: 5 }),
       electionSetting("the only voter", 3, { self: 1, voters: [1], observers: [4], zxid: 5 }),
+      electionSetting("a voter of two that becomes the only one", 200, {
+        self: 2,
+        voters: [1, 2],
+        observers: [],
+        zxid: 5,
+        laterVoters: [2],
+      }),
     ],
   },
   {
     machine: learnerHandlerMachine,
+    object: "LearnerHandler",
     settings: [
       handlerSetting("from the beginning", 100, {
         epochAnnounced: null,
@@ -265,6 +274,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
   },
   {
     machine: observedServerMachine,
+    object: "ObservedServer",
     settings: [
       observedSetting("with observerMasterPort", 320, true),
       observedSetting("without observerMasterPort", 140, false),
@@ -272,6 +282,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
   },
   {
     machine: reconfigMachine,
+    object: "LiveReconfiguration",
     settings: [
       {
         name: "one of three servers",
@@ -284,6 +295,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
   },
   {
     machine: loginMachine,
+    object: "QuorumLogin",
     settings: [
       loginSetting("on the election port", 106, {
         electionPort: true,
@@ -304,6 +316,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
   },
   {
     machine: leadershipTransferMachine,
+    object: "Server",
     settings: [
       transferSetting("with two followers", 75, { dispensable: true, connected: true }),
       transferSetting("whose successor has no election connection", 70, {
@@ -315,6 +328,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
   },
   {
     machine: servingMachine,
+    object: "ClientService",
     settings: [true, false].map((leaderServes) => ({
       name: `with leaderServes=${leaderServes ? "yes" : "no"}`,
       minPairs: leaderServes ? 83 : 104,
@@ -325,6 +339,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
   },
   {
     machine: forwardedWriteMachine,
+    object: "ClientService",
     settings: [
       writeSetting("a leader", 27),
       writeSetting("no leader", 31),
@@ -333,6 +348,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
   },
   {
     machine: leaseRenewalMachine,
+    object: "ClientService",
     settings: [
       {
         name: "of a server",
@@ -345,18 +361,21 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
   },
   {
     machine: suspicionMachine,
+    object: "Suspicion",
     settings: [
       {
         name: "of a voter",
         minPairs: 400,
         input: SUSPICION_INPUT,
         alphabet: suspicionAlphabet,
+        seeds: [CANDIDATE_ADVANCES],
         rig: () => new SuspicionRig(),
       },
     ],
   },
   {
     machine: sessionMachine,
+    object: "SessionTracker",
     settings: [
       {
         name: "a session",
@@ -369,6 +388,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
   },
   {
     machine: clientConnectionMachine,
+    object: "ConnectionCore",
     settings: [
       clientSetting("of two servers", 200, { servers: 2, credentials: false }),
       clientSetting("of one server, with credentials", 200, { servers: 1, credentials: true }),
@@ -392,14 +412,58 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
   },
   {
     machine: serverConnectionMachine,
+    object: "ClientService",
     settings: [
       connectionSetting("that asks for a session", 30, { returns: false, enforced: false }),
       connectionSetting("that comes back to its session", 30, { returns: true, enforced: false }),
       connectionSetting("that has to log in first", 30, { returns: false, enforced: true }),
+      {
+        // Each overflow takes 16 MiB, so there are only the two shortest paths.
+        ...connectionSetting("that does not read its watch events", 5, {
+          returns: false,
+          enforced: false,
+          watches: true,
+        }),
+        alphabet: () => [],
+        seeds: PATHS_TO_OVERFLOW,
+      },
     ],
   },
   {
+    machine: contenderMachine,
+    object: "Contender",
+    settings: [
+      {
+        name: "for a lock",
+        minPairs: 150,
+        input: undefined,
+        alphabet: contenderAlphabet,
+        rig: () => new ContenderRig(),
+      },
+    ],
+  },
+  {
+    machine: storageMachine,
+    object: "Storage",
+    settings: [
+      {
+        name: "of a voter",
+        minPairs: 380,
+        input: undefined,
+        alphabet: storageAlphabet,
+        seeds: [REPAIRS_DO_NOT_HELP],
+        rig: () => new StorageRig(),
+      },
+    ],
+  },
+  {
+    machine: recoveryMachine,
+    object: "Storage",
+    settings: [{ name: "from all kinds of disks", minPairs: 137, scripts: recoveryScripts }],
+  },
+  {
     machine: peerMachine,
+    object: "Server",
     settings: [
       peerSetting("a voter of three", 450, { ...three, self: 2, kind: "participant" }),
       peerSetting("a voter with an empty disk", 300, {
@@ -421,13 +485,22 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
         disk: DAMAGED,
       }),
       peerSetting("an observer", 200, { ...three, self: 4, kind: "observer" }),
-      peerSetting("the only voter", 40, {
-        ...three,
-        self: 1,
-        kind: "participant",
-        voters: [1],
-        observers: [4],
+      {
+        ...peerSetting("an observer that delays its elections", 5, {
+          ...three,
+          self: 4,
+          kind: "observer",
+          delaysElections: true,
+        }),
+        alphabet: () => [],
+        seeds: [OUTVOTED_WHILE_LOOKING],
+      },
+      peerSetting("the only voter", 80, onlyVoter),
+      peerSetting("the only voter, with reconfigEnabled", 80, {
+        ...onlyVoter,
+        promotesObservers: true,
       }),
+      peerSetting("the only voter, in the last epoch", 3, { ...onlyVoter, disk: EXHAUSTED }),
       peerSetting("a server alone", 4, {
         ...three,
         self: 0,
@@ -440,10 +513,3 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
     ],
   },
 ];
-
-/** @throws Error if the chart has no setting of this name */
-export function settingOf({ settings, machine }: ChartUnderTest, name: string): Setting {
-  const setting = settings.find((candidate) => candidate.name === name);
-  if (setting === undefined) throw new Error(`${machine.id} has no setting "${name}".`);
-  return setting;
-}

@@ -8,10 +8,11 @@
  */
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from "xstate";
 import { ChartCoverage } from "../checker/chart-coverage.ts";
-import type { ChartUnderTest, Setting } from "./charts-under-test.ts";
 import { PairGraph, pairOf, shortestPaths } from "./pair-graph.ts";
-import { brief, Run } from "./replay.ts";
-import { UNREACHABLE } from "./unreachable.ts";
+import { formatMismatch, type ReplayedPath } from "./path-text.ts";
+import { Run } from "./replay.ts";
+import type { Script, SearchedSetting, Setting } from "./setting.ts";
+import { UNTAKEN } from "./untaken.ts";
 
 /** Maximum number of steps that a path may continue after its target. */
 const MAX_BEYOND = 2;
@@ -19,12 +20,11 @@ const MAX_BEYOND = 2;
 /** How often a pair is tried again in other situations. */
 const REPETITIONS = { afterTaken: 2, beforeTaken: 10 };
 
-/** The results of all paths through a chart. */
+/** The results of all paths in one setting. */
 export interface Covered {
   /** Number of replayed paths; each is a separate test. */
   paths: number;
-  steps: number;
-  /** Descriptions of the differences between object and chart, each with its path. */
+  /** The differences between object and chart, each as readable steps. */
   readonly mismatches: string[];
   /** Pair → why it could not be taken at the last attempt. */
   readonly missed: Map<string, string>;
@@ -35,41 +35,99 @@ export interface Covered {
 }
 
 export interface CoverOptions {
-  /**
-   * A faulty variant that is used instead of the production chart, for generating paths and for
-   * comparison.
-   */
-  readonly machine?: AnyStateMachine;
   /** Whether to stop at the first difference. */
   readonly first?: boolean;
+  /** Stops after the path with this number. */
+  readonly lastPath?: number | undefined;
   /** Whether to try single transitions instead of pairs, which takes a fifth of the time. */
   readonly single?: boolean;
+  /** Called with each path when it has been replayed. */
+  readonly onPath?: (path: ReplayedPath) => void;
 }
 
-/** Generates and replays the paths of a chart, in each of the settings. */
-export function cover(
-  chart: ChartUnderTest,
-  settings: readonly Setting[] = chart.settings,
-  { machine = chart.machine, first = false, single = false }: CoverOptions = {},
-): Covered {
-  const coverage = new ChartCoverage(machine);
-  const covered: Covered = {
-    paths: 0,
-    steps: 0,
-    mismatches: [],
-    missed: new Map(),
-    pairs: new Set(),
-    coverage,
-  };
-
-  for (const setting of settings) {
-    new Coverer(machine, setting, covered, { stopAtFirst: first, single }).run();
-    if (first && covered.mismatches.length > 0) break;
+/**
+ * Generates and replays the paths of one setting. Nothing is random, so the same code always has
+ * the same paths in the same order.
+ * @param machine production's chart, or a faulty variant of it
+ */
+export async function cover(
+  machine: AnyStateMachine,
+  setting: Setting,
+  options: CoverOptions = {},
+): Promise<Covered> {
+  const results = new Results(machine, setting, options);
+  if ("scripts" in setting) {
+    for (const script of setting.scripts(results.eventsOfLastPath)) {
+      await follow(script, results);
+      if (results.shouldStop) break;
+    }
+  } else {
+    await new Search(setting, results, options.single ?? false).run();
   }
 
   // A pair that one path missed may have been taken by another.
+  const { covered } = results;
   for (const pair of covered.pairs) covered.missed.delete(pair);
   return covered;
+}
+
+/** Numbers the paths of a setting, and collects what they have shown. */
+class Results {
+  readonly machine: AnyStateMachine;
+  readonly covered: Covered;
+  readonly #setting: Setting;
+  readonly #options: CoverOptions;
+  #lastPath: ReplayedPath | undefined;
+
+  constructor(machine: AnyStateMachine, setting: Setting, options: CoverOptions) {
+    this.machine = machine;
+    this.#setting = setting;
+    this.#options = options;
+
+    const coverage = new ChartCoverage(machine);
+    this.covered = { paths: 0, mismatches: [], missed: new Map(), pairs: new Set(), coverage };
+  }
+
+  get shouldStop(): boolean {
+    const { first = false, lastPath = Number.POSITIVE_INFINITY } = this.#options;
+    return (first && this.covered.mismatches.length > 0) || this.covered.paths >= lastPath;
+  }
+
+  /** The first step of a path is its start, which has no event. */
+  readonly eventsOfLastPath = (): number => (this.#lastPath?.steps.length ?? 1) - 1;
+
+  add({ initialState, steps }: Run, situation: string | null): void {
+    const { covered } = this;
+    covered.paths++;
+
+    const path = {
+      chart: this.machine.id,
+      setting: this.#setting.name,
+      number: covered.paths,
+      situation,
+      initialState,
+      steps,
+    };
+    this.#lastPath = path;
+    if (steps.at(-1)?.mismatch !== null) covered.mismatches.push(formatMismatch(path));
+    this.#options.onPath?.(path);
+  }
+}
+
+/** Replays a path whose events are dictated. Each of them must be possible. */
+async function follow(script: Script, results: Results): Promise<void> {
+  const { coverage, pairs } = results.covered;
+  const run = new Run(new PairGraph(results.machine, script.input, coverage), script.rig(), pairs);
+
+  let step = run.start();
+  for (let index = 0; step.mismatch === null; index++) {
+    const event = script.next(run.chart, index);
+    if (event === null) break;
+
+    step = await run.take(event);
+    if (step.obstacle !== null) step.mismatch ??= `${event.type} had to be the next event.`;
+  }
+  results.add(run, script.situation);
 }
 
 /** A position that a path has reached. */
@@ -85,50 +143,42 @@ interface Position {
   readonly open: EventObject[];
 }
 
-/** The search for paths in one setting. It adds its results to `covered`. */
-class Coverer {
-  readonly #machine: AnyStateMachine;
-  readonly #setting: Setting;
+/** The search for paths in one setting. */
+class Search {
+  readonly #setting: SearchedSetting;
+  readonly #results: Results;
   readonly #covered: Covered;
-  readonly #stopAtFirst: boolean;
   readonly #single: boolean;
   readonly #steps: PairGraph;
-  readonly #impossible: Readonly<Record<string, string>>;
+  readonly #untaken: Readonly<Record<string, string>>;
   readonly #positions = new Map<string, Position>();
   /** The positions that still have untried events, in the order of their discovery. */
   readonly #queue: Position[] = [];
   /** Number of attempts for each pair, in total and per situation. */
   readonly #tried = new Map<string, number>();
 
-  constructor(
-    machine: AnyStateMachine,
-    setting: Setting,
-    covered: Covered,
-    { stopAtFirst, single }: { stopAtFirst: boolean; single: boolean },
-  ) {
-    this.#machine = machine;
+  constructor(setting: SearchedSetting, results: Results, single: boolean) {
+    const { machine, covered } = results;
     this.#setting = setting;
+    this.#results = results;
     this.#covered = covered;
-    this.#stopAtFirst = stopAtFirst;
     this.#single = single;
     this.#steps = new PairGraph(machine, setting.input, covered.coverage);
-    this.#impossible = UNREACHABLE[machine.id] ?? {};
+    this.#untaken = UNTAKEN[machine.id] ?? {};
   }
 
-  run(): void {
-    const { input, alphabet } = this.#setting;
+  async run(): Promise<void> {
+    const { input, alphabet, seeds = [] } = this.#setting;
+    const results = this.#results;
     const possible = (snapshot: AnyMachineSnapshot) =>
       alphabet(snapshot).filter(
-        (event) => !this.#isImpossible(this.#steps.after(snapshot, event).label),
+        (event) => !this.#isListedAsUntaken(this.#steps.after(snapshot, event).label),
       );
 
     // First reach every state, by its shortest path or by a handwritten one.
-    for (const events of [
-      ...shortestPaths(this.#machine, input, possible),
-      ...(this.#setting.seeds ?? []),
-    ]) {
-      this.#walk(events, 0);
-      if (this.#shouldStop) return;
+    for (const events of [...shortestPaths(results.machine, input, possible), ...seeds]) {
+      await this.#walk(events, 0);
+      if (results.shouldStop) return;
     }
 
     // Then branch off from each position that was reached, which may discover further positions.
@@ -137,14 +187,10 @@ class Coverer {
       if (next === undefined) {
         this.#queue.shift();
       } else {
-        this.#walk([...position.events, next], MAX_BEYOND);
+        await this.#walk([...position.events, next], MAX_BEYOND);
       }
-      if (this.#shouldStop) return;
+      if (results.shouldStop) return;
     }
-  }
-
-  get #shouldStop(): boolean {
-    return this.#stopAtFirst && this.#covered.mismatches.length > 0;
   }
 
   /** The next event at a position that would take a pair not yet tried in this situation. */
@@ -152,7 +198,12 @@ class Coverer {
     const { afterTaken, beforeTaken } = REPETITIONS;
     for (let event = position.open.shift(); event !== undefined; event = position.open.shift()) {
       const label = this.#steps.after(position.snapshot, event).label;
-      if (this.#isImpossible(label)) continue;
+
+      // A listed transition is tried too, once in each situation, because its reason may be wrong.
+      if (this.#isListedAsUntaken(label)) {
+        if (this.#mayTry(`${position.environmentKey}|${label}`, 1)) return event;
+        continue;
+      }
 
       const pair = pairOf(position.label, label);
       const taken = this.#covered.pairs.has(pair);
@@ -162,26 +213,19 @@ class Coverer {
       // situations, which influence what can follow.
       const isNew = this.#mayTry(`${goal}|${JSON.stringify(event)}`, 1);
       if (!isNew && !this.#mayTry(goal, taken ? afterTaken : beforeTaken)) continue;
-      if (
-        !this.#mayTry(`${position.environmentKey}|${goal}|${isNew ? JSON.stringify(event) : ""}`, 1)
-      )
-        continue;
+
+      const variant = isNew ? JSON.stringify(event) : "";
+      if (!this.#mayTry(`${position.environmentKey}|${goal}|${variant}`, 1)) continue;
 
       // This reason stays if the event is caused, and yet the pair is not taken.
-
-      if (!taken) {
-        this.#covered.missed.set(
-          pair,
-          "what causes the second brings another transition before it",
-        );
-      }
+      if (!taken) this.#covered.missed.set(pair, "another transition comes between the two");
       return event;
     }
     return undefined;
   }
 
-  #isImpossible(label: string): boolean {
-    return label.split(" + ").some((key) => key in this.#impossible);
+  #isListedAsUntaken(label: string): boolean {
+    return label.split(" + ").some((key) => key in this.#untaken);
   }
 
   /** Counts an attempt. @returns false if there have been `maxAttempts` already */
@@ -193,42 +237,35 @@ class Coverer {
   }
 
   /** Replays a path on a new object, and then up to `beyond` untried events. */
-  #walk(events: readonly EventObject[], beyond: number): void {
-    const covered = this.#covered;
-    covered.paths++;
-    const run = new Run(this.#steps, this.#setting.rig(), covered.pairs);
-    const path: EventObject[] = [];
-    const { mismatch } = run.start();
-    if (mismatch !== null) {
-      this.#recordMismatch(mismatch, path);
-      return;
-    }
+  async #walk(events: readonly EventObject[], beyond: number): Promise<void> {
+    const run = new Run(this.#steps, this.#setting.rig(), this.#covered.pairs);
+    if (run.start().mismatch === null) await this.#takeAll(run, events, beyond);
+    this.#results.add(run, null);
+  }
 
+  async #takeAll(run: Run, events: readonly EventObject[], beyond: number): Promise<void> {
+    const path: EventObject[] = [];
     this.#visit(run, path);
-    for (const event of events) if (!this.#take(run, event, path)) return;
+    for (const event of events) if (!(await this.#take(run, event, path))) return;
 
     // Going on from here is cheaper than replaying the whole path for each untried event.
     for (let i = 0; i < beyond; i++) {
       const position = this.#visit(run, path);
       const next = position === undefined ? undefined : this.#nextOpen(position);
-      if (next === undefined || !this.#take(run, next, path)) return;
+      if (next === undefined || !(await this.#take(run, next, path))) return;
     }
   }
 
   /** Causes one event and appends it to the path. @returns whether the path can continue */
-  #take(run: Run, event: EventObject, path: EventObject[]): boolean {
+  async #take(run: Run, event: EventObject, path: EventObject[]): Promise<boolean> {
     const { label: before } = run;
     const planned = run.chart.lists(event.type)
       ? this.#steps.after(run.chart.snapshot, event).label
       : null;
 
     path.push(event);
-    this.#covered.steps++;
-    const { obstacle, mismatch } = run.take(event);
-    if (mismatch !== null) {
-      this.#recordMismatch(mismatch, path);
-      return false;
-    }
+    const { obstacle, mismatch } = await run.take(event);
+    if (mismatch !== null) return false;
     if (obstacle !== null) {
       if (planned !== null) this.#covered.missed.set(pairOf(before, planned), obstacle);
       return false;
@@ -260,12 +297,5 @@ class Coverer {
       this.#queue.push(position);
     }
     return position;
-  }
-
-  #recordMismatch(mismatch: string, path: readonly EventObject[]): void {
-    const { mismatches } = this.#covered;
-    mismatches.push(
-      `${this.#machine.id}, ${this.#setting.name}: ${mismatch}\n  ${path.map(brief).join("\n  ")}`,
-    );
   }
 }

@@ -6,17 +6,28 @@ import { afterEach, describe, expect, test, vi } from "vitest";
 import type { AnyStateMachine } from "xstate";
 import { peerMachine } from "../../spec/peer/peer.machine.ts";
 import { makeZxid, type Zxid } from "../../spec/vocabulary.ts";
+import { ZooKeeper } from "../../src/client/zookeeper.ts";
+import { GetChildrenResponse } from "../../src/common/protocol/records.ts";
 import { EpochFiles } from "../../src/server/persistence/epoch-files.ts";
+import { LogWriter } from "../../src/server/persistence/log/log-writer.ts";
+import { TxnLog } from "../../src/server/persistence/log/txn-log.ts";
+import { Scrubber } from "../../src/server/persistence/scrubber.ts";
+import { Snapshots } from "../../src/server/persistence/snapshot/snapshots.ts";
 import { LeaderBroadcast } from "../../src/server/replication/leader/leader-broadcast.ts";
 import { LeaderConnection } from "../../src/server/replication/leader-connection.ts";
-import { CHARTS_UNDER_TEST, settingOf } from "./charts-under-test.ts";
+import { CHARTS_UNDER_TEST } from "./charts-under-test.ts";
 import { cover } from "./cover.ts";
 
-function firstMismatch(id: string, setting: string, machine?: AnyStateMachine): string | undefined {
+async function firstMismatch(id: string, name: string, machine?: AnyStateMachine) {
   const chart = CHARTS_UNDER_TEST.find((it) => it.machine.id === id);
-  if (chart === undefined) throw new Error(`There is no chart ${id}.`);
-  const options = { first: true, ...(machine === undefined ? {} : { machine }) };
-  return cover(chart, [settingOf(chart, setting)], options).mismatches[0];
+  const setting = chart?.settings.find((it) => it.name === name);
+  if (!chart || !setting) throw new Error(`There is no chart ${id} with a setting "${name}".`);
+
+  const { mismatches } = await cover(machine ?? chart.machine, setting, { first: true });
+
+  // The earlier steps of the path went well, and must not satisfy a test by what they mention.
+  const steps = mismatches[0]?.split(/\n(?= *\d+\. )/);
+  return steps?.at(-1);
 }
 
 vi.setConfig({ testTimeout: 120_000 });
@@ -26,24 +37,24 @@ afterEach(() => {
 });
 
 describe("a changed guard is detected:", () => {
-  test("a learner accepts an epoch older than its promise", () => {
+  test("a learner accepts an epoch older than its promise", async () => {
     const machine = peerMachine.provide({ guards: { epochAboveAccepted: () => true } });
-    expect(firstMismatch("peer", "a voter of three", machine)).toContain("LEADERINFO");
+    expect(await firstMismatch("peer", "a voter of three", machine)).toContain("LEADERINFO");
   });
 
-  test("a leader counts the promise of a server with an empty disk", () => {
+  test("a leader counts the promise of a server with an empty disk", async () => {
     const machine = peerMachine.provide({
       guards: {
         isNewPromiseOfVoter: ({ event }) =>
           event.type === "EPOCH_ACKED" && event.voter && event.currentEpoch !== -1,
       },
     });
-    expect(firstMismatch("peer", "a voter of three", machine)).toContain("EPOCH_ACKED");
+    expect(await firstMismatch("peer", "a voter of three", machine)).toContain("EPOCH_ACKED");
   });
 });
 
 describe("a changed core is detected:", () => {
-  test("ACKEPOCH contains another history than the disk", () => {
+  test("ACKEPOCH contains another history than the disk", async () => {
     const send = LeaderConnection.prototype.ackEpoch;
     vi.spyOn(LeaderConnection.prototype, "ackEpoch").mockImplementation(function (
       this: LeaderConnection,
@@ -52,10 +63,10 @@ describe("a changed core is detected:", () => {
     ) {
       send.call(this, epoch, (zxid - 1) as Zxid);
     });
-    expect(firstMismatch("peer", "a voter of three")).toContain("ACKEPOCH");
+    expect(await firstMismatch("peer", "a voter of three")).toContain("ACKEPOCH");
   });
 
-  test("an ack has another zxid than the logged txn", () => {
+  test("an ack has another zxid than the logged txn", async () => {
     const ack = LeaderConnection.prototype.ack;
     vi.spyOn(LeaderConnection.prototype, "ack").mockImplementation(function (
       this: LeaderConnection,
@@ -63,10 +74,10 @@ describe("a changed core is detected:", () => {
     ) {
       ack.call(this, zxid === makeZxid(3, 0) ? zxid : ((zxid + 1) as Zxid));
     });
-    expect(firstMismatch("peer", "a voter of three")).toContain("ACK");
+    expect(await firstMismatch("peer", "a voter of three")).toContain("ACK");
   });
 
-  test("a transfer fails, and the other followers do not get the successor's last txn", () => {
+  test("a transfer fails, and the other followers do not get the successor's last txn", async () => {
     const { propose } = LeaderBroadcast.prototype;
     vi.spyOn(LeaderBroadcast.prototype, "propose").mockImplementation(function (
       this: LeaderBroadcast,
@@ -75,15 +86,74 @@ describe("a changed core is detected:", () => {
     ) {
       if (except === undefined) propose.call(this, proposal);
     });
-    expect(firstMismatch("leadership-transfer", "with two followers")).toContain(
-      'proposal: "", expected "s2"',
+    expect(await firstMismatch("leadership-transfer", "with two followers")).toContain(
+      'Expected "proposal s2", but saw no "proposal" output.',
     );
   });
 
-  test("an epoch is announced before it is on disk", () => {
+  test("an epoch is announced before it is on disk", async () => {
     vi.spyOn(EpochFiles.prototype, "write").mockImplementation((_kind, _epoch, _note, done) =>
       done(),
     );
-    expect(firstMismatch("peer", "a voter of three")).toBeDefined();
+    expect(await firstMismatch("peer", "a voter of three")).toBeDefined();
+  });
+});
+
+describe("a changed storage is detected:", () => {
+  const mismatch = () => firstMismatch("storage", "of a voter");
+
+  test("a snapshot is not cancelled", async () => {
+    vi.spyOn(Snapshots.prototype, "cancel").mockImplementation(() => {});
+    expect(await mismatch()).toContain("snapshot has ended, but does disk.write");
+  });
+
+  test("the scrubber is not cancelled", async () => {
+    vi.spyOn(Scrubber.prototype, "cancel").mockImplementation(() => {});
+    expect(await mismatch()).toContain("scrub has ended, but does");
+  });
+
+  test("a learner goes on reading a log that is being replaced", async () => {
+    vi.spyOn(TxnLog.prototype, "failReadings").mockImplementation(() => {});
+    expect(await mismatch()).toContain('Expected "reading of the log has failed"');
+  });
+
+  test("the log keeps the txns after a leader's tree", async () => {
+    vi.spyOn(LogWriter.prototype, "replaceHistory").mockImplementation(() => {});
+    expect(await mismatch()).toContain('Expected "log ends at 2", but saw "log ends at 3"');
+  });
+});
+
+describe("a changed contender is detected:", () => {
+  const mismatch = () => firstMismatch("contender", "for a lock");
+
+  test("a holder's timers fire late", async () => {
+    const { after } = ZooKeeper.prototype;
+    vi.spyOn(ZooKeeper.prototype, "after").mockImplementation(function (
+      this: ZooKeeper,
+      delayMs,
+      fire,
+    ) {
+      return after.call(this, delayMs + 1, fire);
+    });
+    expect(await mismatch()).toContain('Expected "clock shows');
+  });
+
+  test("a contender overlooks the node before its own", async () => {
+    const { read } = GetChildrenResponse;
+    vi.spyOn(GetChildrenResponse, "read").mockImplementation((reader) => ({
+      children: read(reader).children.filter((name) => !name.startsWith("rival")),
+    }));
+    expect(await mismatch()).toContain('but saw "queue begins with the rival"');
+  });
+
+  test("a holder is not told that its session has expired", async () => {
+    const { onState } = ZooKeeper.prototype;
+    vi.spyOn(ZooKeeper.prototype, "onState").mockImplementation(function (
+      this: ZooKeeper,
+      listener,
+    ) {
+      return onState.call(this, (state) => state !== "Expired" && listener(state));
+    });
+    expect(await mismatch()).toContain("The inputs for SESSION_ENDED did not lead to that event.");
   });
 });

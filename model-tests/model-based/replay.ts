@@ -20,10 +20,13 @@ export interface ObservedStep {
   readonly to: string;
 }
 
+/** Why an event cannot be caused now; null if the inputs for it were given. */
+export type Obstacle = string | null;
+
 /** A real object in an environment that the test controls. */
 export interface Rig {
-  /** Provides the inputs that cause the event. @returns why it cannot be caused now, or null */
-  cause(event: EventObject, chart: Reference): string | null;
+  /** Provides the inputs that cause the event. A rig waits only if its object uses promises. */
+  cause(event: EventObject, chart: Reference): Obstacle | Promise<Obstacle>;
 
   /** The chart's steps since the last call. */
   takeSteps(): ObservedStep[];
@@ -61,7 +64,7 @@ export abstract class RecordingRig implements Rig {
   protected readonly outputs: string[] = [];
   abstract readonly timers: string | null;
 
-  abstract cause(event: EventObject, chart: Reference): string | null;
+  abstract cause(event: EventObject, chart: Reference): Obstacle | Promise<Obstacle>;
   abstract expected(effect: ChartEffect, chart: Reference): readonly string[];
 
   takeSteps(): ObservedStep[] {
@@ -162,20 +165,36 @@ export class Reference<M extends AnyStateMachine = AnyStateMachine> {
   }
 }
 
-/** The result of an event of a path. */
-export interface Outcome {
+/** What has happened at the start of a path, or for one of its events. */
+export interface PathStep {
+  /** The event that the rig was asked to cause; null at the start. */
+  readonly event: EventObject | null;
+  /** The chart's steps: one for the event, and one for each event that came with it. */
+  readonly chartSteps: TakenStep[];
+  /** What the real object was seen to do. */
+  outputs: readonly string[];
   /** Why the path must end here: the environment cannot cause the event now. */
-  readonly obstacle: string | null;
+  obstacle: Obstacle;
   /** A difference between the object and the chart. */
-  readonly mismatch: string | null;
+  mismatch: string | null;
 }
 
-const WENT_WELL: Outcome = { obstacle: null, mismatch: null };
+/** A step that both the chart and the real object have taken. */
+interface TakenStep {
+  readonly event: EventObject;
+  /** The keys of its transitions, joined by " + ". */
+  readonly label: string;
+  /** The state after the step. */
+  readonly state: string;
+}
 
 /** A real object and the chart beside it, following a path. */
 export class Run {
   readonly chart: Reference;
   readonly rig: Rig;
+  readonly initialState: string;
+  /** The start, and every event so far. */
+  readonly steps: PathStep[] = [];
   /** The transitions of the last step. */
   label = START;
   readonly #pairs: Set<string>;
@@ -187,101 +206,121 @@ export class Run {
   constructor(steps: PairGraph, rig: Rig, pairs: Set<string>) {
     this.chart = new Reference(steps);
     this.rig = rig;
+    this.initialState = this.chart.state;
     this.#pairs = pairs;
   }
 
   /** Compares the object's first outputs with the effects of the chart's initial state. */
-  start(): Outcome {
+  start(): PathStep {
     const { chart, rig } = this;
-    const difference = compare(
-      rig,
-      chart.effects.flatMap((effect) => rig.expected(effect, chart)),
-      chart.timers,
-    );
-    return difference === null
-      ? WENT_WELL
-      : { obstacle: null, mismatch: `at the start, ${difference}` };
+    const step = this.#begin(null);
+    const expected = chart.effects.flatMap((effect) => rig.expected(effect, chart));
+
+    step.outputs = rig.takeOutputs();
+    step.mismatch = this.#difference(step.outputs, expected, chart.timers);
+    return step;
   }
 
   /** Causes the event in the object, and compares what the object does with the chart. */
-  take(event: EventObject): Outcome {
+  async take(event: EventObject): Promise<PathStep> {
     const { chart, rig } = this;
+    const step = this.#begin(event);
     if (!chart.lists(event.type)) {
-      return { obstacle: `${chart.state} does not list ${event.type}`, mismatch: null };
+      step.obstacle = `the state ${chart.state} has no transition for ${event.type}`;
+      return step;
     }
 
+    // A failed assertion of the object is a finding too, and needs its path like any other.
+    try {
+      step.obstacle = await rig.cause(event, chart);
+    } catch (error) {
+      step.mismatch = `An exception was thrown: ${error instanceof Error ? error.stack : error}`;
+      return step;
+    }
+
+    const observed = rig.takeSteps();
+    step.outputs = rig.takeOutputs();
+    if (step.obstacle === null || observed.length > 0) {
+      step.mismatch = this.#repeat(event, observed, step);
+    }
+    return step;
+  }
+
+  #begin(event: EventObject | null): PathStep {
+    const step = { event, chartSteps: [], outputs: [], obstacle: null, mismatch: null };
+    this.steps.push(step);
+    return step;
+  }
+
+  /** Lets the chart repeat the object's steps. @returns the first difference, or null */
+  #repeat(event: EventObject, observed: readonly ObservedStep[], step: PathStep): string | null {
+    const { chart, rig } = this;
     const handler = chart.hot(event.type);
     const expected: string[] = [];
     const timers: string[] = [];
-    const reason = rig.cause(event, chart);
-    const steps = rig.takeSteps();
-    if (reason !== null && steps.length === 0) {
-      rig.takeOutputs();
-      return { obstacle: reason, mismatch: null };
-    }
 
     // The object reports no step for a hot event, nor for one that could not be caused. In the
     // latter case the attempt has led to other steps, which are compared all the same.
-    let happened = handler !== undefined || reason !== null;
-    if (handler !== undefined && reason === null) {
+    let happened = handler !== undefined || step.obstacle !== null;
+    if (handler !== undefined && step.obstacle === null) {
       expected.push(...(rig.expectedHot?.(handler, event, chart) ?? []));
-      this.#step(event);
+      this.#advance(event, step);
     }
 
-    // The chart repeats each step of the object, which tells what the outputs must be.
-    for (const { event: seen, to } of steps) {
+    // The effects of each step tell what the outputs must be.
+    for (const { event: seen, to } of observed) {
       if (!happened && isSame(event, seen, rig)) {
         happened = true;
       } else if (!rig.mayFollow(seen)) {
-        return failed(`${brief(seen)} reached the chart`);
+        return `The object got the unexpected event ${brief(seen)}.`;
       }
       if (!chart.lists(seen.type)) {
-        return failed(`the object took ${brief(seen)}, which ${chart.state} does not list`);
+        return `The object took ${brief(seen)}, for which ${chart.state} has no transition.`;
       }
 
-      this.#step(seen);
+      this.#advance(seen, step);
       if (to !== "" && chart.state !== to) {
-        return failed(`the object went to ${to}, the chart to ${chart.state}`);
+        return `The object went to ${to}, but the chart went to ${chart.state}.`;
       }
       timers.push(...chart.timers);
       expected.push(...(rig.expectedOf?.(seen, chart) ?? []));
       for (const effect of chart.effects) expected.push(...rig.expected(effect, chart));
     }
 
-    if (!happened) {
-      return failed(
-        `${brief(event)} did not reach the chart; ${steps.map((step) => brief(step.event))} did`,
-      );
-    }
-    const difference = compare(rig, expected, timers);
-    return difference === null ? { obstacle: reason, mismatch: null } : failed(difference);
+    if (!happened) return `The inputs for ${brief(event)} did not lead to that event.`;
+    return this.#difference(step.outputs, expected, timers);
   }
 
-  #step(event: EventObject): void {
-    this.chart.step(event);
-    this.#pairs.add(pairOf(this.label, this.chart.label));
-    this.label = this.chart.label;
+  #advance(event: EventObject, step: PathStep): void {
+    const { chart } = this;
+    chart.step(event);
+    this.#pairs.add(pairOf(this.label, chart.label));
+    this.label = chart.label;
+    step.chartSteps.push({ event, label: chart.label, state: chart.state });
+  }
+
+  /** Describes the first lane in which the outputs differ from the expected ones; null if none. */
+  #difference(
+    outputs: readonly string[],
+    effects: readonly string[],
+    timers: readonly string[],
+  ): string | null {
+    const prefix = this.rig.timers;
+    const ofTimers = prefix === null ? [] : timers.map((timer) => `timer ${prefix}:${timer}`);
+
+    const actualByLane = byLane(outputs);
+    const expectedByLane = byLane([...effects, ...ofTimers]);
+    for (const lane of new Set([...actualByLane.keys(), ...expectedByLane.keys()])) {
+      const seen = inWords(lane, actualByLane.get(lane));
+      const wanted = inWords(lane, expectedByLane.get(lane));
+      if (seen !== wanted) return `Expected ${wanted}, but saw ${seen}.`;
+    }
+    return null;
   }
 }
 
-const failed = (mismatch: string): Outcome => ({ obstacle: null, mismatch });
-
-/** @returns the first lane in which the object's outputs differ from the expected ones, or null */
-function compare(rig: Rig, effects: readonly string[], timers: readonly string[]): string | null {
-  const outputs = rig.takeOutputs();
-  const expected = [
-    ...effects,
-    ...(rig.timers === null ? [] : timers.map((timer) => `timer ${rig.timers}:${timer}`)),
-  ];
-
-  const actualByLane = byLane(outputs);
-  const expectedByLane = byLane(expected);
-  for (const lane of new Set([...actualByLane.keys(), ...expectedByLane.keys()])) {
-    const seen = (actualByLane.get(lane) ?? []).join("; ");
-    const wanted = (expectedByLane.get(lane) ?? []).join("; ");
-    if (seen !== wanted) return `${lane}: "${seen}", expected "${wanted}"`;
-  }
-  return null;
+function inWords(lane: string, outputs: readonly string[] | undefined): string {
+  return outputs === undefined ? `no "${lane}" output` : `"${lane} ${outputs.join("; ")}"`;
 }
 
 function byLane(outputs: readonly string[]): Map<string, string[]> {
@@ -320,6 +359,7 @@ function sorted(value: unknown): unknown {
 
 /** An event as one short line for messages. */
 export function brief({ type, ...payload }: EventObject): string {
-  const short = type.replace(/^xstate\.after\./, "after ");
+  // A timer's event is "xstate.after.DELAY.CHART.STATE".
+  const short = type.replace(/^xstate\.after\.([^.]+)\..*/, "after $1");
   return Object.keys(payload).length === 0 ? short : `${short} ${JSON.stringify(payload)}`;
 }

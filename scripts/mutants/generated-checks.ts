@@ -36,7 +36,10 @@ export function generatedChecks(simulatedRuns: number): Map<string, Check> {
     chart.settings.map(
       (setting): NamedCheck => [
         `paths ${chart.machine.id}, ${setting.name}`,
-        async () => cover(chart, [setting], { first: true, single: true }).mismatches.length === 0,
+        async () => {
+          const { mismatches } = await cover(chart.machine, setting, { first: true, single: true });
+          return mismatches.length === 0;
+        },
       ],
     ),
   );

@@ -221,7 +221,7 @@ export class ClientRig extends RecordingRig {
         return null;
 
       case "LOGIN_REQUIRED":
-        if (this.#variant.login !== true) return "no login is wanted";
+        if (this.#variant.login !== true) return "this client does not log in";
         this.#readOnlyGranted = !this.#readOnlyGranted;
         core.socketData(this.#socket, connectResponse(GRANTED_MS, this.#readOnlyGranted));
         return null;
@@ -241,7 +241,7 @@ export class ClientRig extends RecordingRig {
       case "SESSION_ESTABLISHED":
         if (this.#logsIn) {
           if (event.readOnly !== this.#readOnlyGranted) {
-            return "the server has said before what it grants";
+            return "the server has already said whether the session is read-only";
           }
           core.socketData(
             this.#socket,
@@ -262,7 +262,8 @@ export class ClientRig extends RecordingRig {
 
       case "REPLY": {
         const xid = this.#unanswered[0];
-        if (xid === undefined || this.#sent === 0) return "nothing was asked of this server";
+        if (xid === undefined || this.#sent === 0)
+          return "no request waits for a reply from this server";
         this.#unanswered.shift();
         this.#sent--;
         core.socketData(this.#socket, replyFrame(xid, { err: ErrorCode.NONODE }));
@@ -299,11 +300,11 @@ export class ClientRig extends RecordingRig {
         return null;
 
       case "RENEWAL_REQUESTED":
-        return "it follows an expiry at once, or never";
+        return "the client asks for a new session only in the step in which the old one expires";
 
       case "WRITABLE_SERVER_FOUND": {
         const probe = this.#probe;
-        if (probe === null) return "no other server is being asked";
+        if (probe === null) return "the client is not probing another server";
         this.#probe = null;
         this.#nextServerIndex = this.#probeServer;
         core.socketConnected(probe);
@@ -315,7 +316,7 @@ export class ClientRig extends RecordingRig {
         // To remove the current server from the list, the rig changes the case of its name.
         const current = this.#names.findIndex((name) => core.connection.server === `${name}:1`);
         if (event.serverRemains !== (current >= 0 || core.connection.server === "")) {
-          if (current < 0) return "the present server is not in the list";
+          if (current < 0) return "the current server is not in the list";
           const removed = this.#names[current] as string;
           this.#names[current] =
             removed === removed.toLowerCase() ? removed.toUpperCase() : removed.toLowerCase();

@@ -9,6 +9,9 @@ import type {
   serverConnectionMachine,
 } from "../../../spec/connection/server-connection.machine.ts";
 import type { SessionId } from "../../../spec/vocabulary.ts";
+import { AddWatchMode } from "../../../src/common/protocol/opcodes.ts";
+import type { Txn } from "../../../src/common/protocol/txn.ts";
+import { OVERFLOW_BYTES } from "../../../src/server/requests/connection/client-connection.ts";
 import {
   connectionTable,
   isServed,
@@ -18,6 +21,7 @@ import { request } from "../../../src/testing/support/raw-client.ts";
 import * as op from "../../../src/testing/support/raw-requests.ts";
 import type { StandaloneClient } from "../../../src/testing/support/standalone-server.ts";
 import { StandaloneServer } from "../../../src/testing/support/standalone-server.ts";
+import { createTxn } from "../../../src/testing/support/storage-harness.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 
@@ -33,6 +37,10 @@ class QuietServer extends StandaloneServer {
 export const connectionAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
   listedIn(snapshot).map((type) => ({ type }));
 
+export const PATHS_TO_OVERFLOW = [[], ["LAST_REQUEST"]].map((between) =>
+  ["SESSION_REQUESTED", "SESSION_CONFIRMED", ...between, "OVERFLOWED"].map((type) => ({ type })),
+);
+
 /** The size of a node of which a few unread replies make the server pause the connection. */
 const FLOOD_BYTES = 900_000;
 const SILENCE_MS = 100_000;
@@ -44,6 +52,8 @@ export interface ConnectionVariant {
   readonly returns: boolean;
   /** Whether requests are served only after a digest login. */
   readonly enforced: boolean;
+  /** Whether the client watches the whole tree, so that unread events can pile up. */
+  readonly watches?: boolean;
 }
 
 export class ConnectionRig extends RecordingRig {
@@ -53,6 +63,7 @@ export class ConnectionRig extends RecordingRig {
   readonly #socket: number;
   readonly #returns: boolean;
   readonly #enforced: boolean;
+  readonly #watches: boolean;
   #session = 0n as SessionId;
   /** Whether the client has sent closeSession. */
   #closing = false;
@@ -60,12 +71,13 @@ export class ConnectionRig extends RecordingRig {
   #refused = op.auth("unheard-of", "");
   readonly #effects: Parameters<StandaloneServer["perform"]>[0] = [];
 
-  constructor({ returns, enforced }: ConnectionVariant) {
+  constructor({ returns, enforced, watches = false }: ConnectionVariant) {
     super();
     this.#server = new QuietServer({ enforcedAuthSchemes: enforced ? ["digest"] : [] });
     const server = this.#server;
     this.#returns = returns;
     this.#enforced = enforced;
+    this.#watches = watches;
 
     // Another client creates the large node, and the session to which this one may return.
     server.turns = true;
@@ -95,7 +107,7 @@ export class ConnectionRig extends RecordingRig {
 
   cause(event: EventObject, chart: Reference<typeof serverConnectionMachine>): string | null {
     if (chart.state === "draining" && (event.type === "SILENT" || event.type === "ROLE_ENDED")) {
-      return "its last words are handed over first, and it is closed";
+      return "the server first sends the remaining output, which closes the connection";
     }
     if (chart.state === "established.paused" && event.type === "BAD_BYTES") {
       return "nothing is read from a paused connection";
@@ -153,6 +165,8 @@ export class ConnectionRig extends RecordingRig {
           server.commit();
         }
         this.#perform();
+        if (this.#watches)
+          client.send(request(5, ...op.addWatch("/", AddWatchMode.persistentRecursive)));
         return null;
 
       case "SESSION_REFUSED":
@@ -168,8 +182,8 @@ export class ConnectionRig extends RecordingRig {
 
       case "IDENTITY_REQUIRED":
         return this.#enforced
-          ? "it follows at once when its session stands"
-          : "nobody has to log in";
+          ? "this event comes only in the same step as SESSION_CONFIRMED"
+          : "this server requires no login";
 
       case "IDENTIFIED":
         client.send(request(4, ...LOGIN));
@@ -204,10 +218,7 @@ export class ConnectionRig extends RecordingRig {
         return null;
 
       case "OVERFLOWED":
-        return (
-          "asked for by 16 MiB of events that nobody reads: " +
-          "src/server/requests/scheduler/limits.test.ts"
-        );
+        return this.#overflow();
 
       case "SILENT":
         server.time.ms += SILENCE_MS;
@@ -244,6 +255,20 @@ export class ConnectionRig extends RecordingRig {
     return [...this.#server.service.connections()].find(({ socket }) => socket === this.#socket);
   }
 
+  /** Another server's clients create nodes with long names, whose events this one does not read. */
+  #overflow(): string | null {
+    if (!this.#watches) return "the client has no watch whose events could pile up";
+
+    const server = this.#server;
+    for (let bytes = 0; bytes <= OVERFLOW_BYTES + FLOOD_BYTES; bytes += FLOOD_BYTES) {
+      const { txn } = createTxn(server.database.lastProcessedZxid + 1);
+      const path = `/${bytes}`.padEnd(FLOOD_BYTES, "n");
+      server.apply({ ...txn, body: { ...txn.body, path } } as Txn);
+    }
+    this.#turn();
+    return null;
+  }
+
   /** The server has no leader for half of the session's timeout. */
   #endLease(): string | null {
     const connection = this.#connection;
@@ -261,7 +286,7 @@ export class ConnectionRig extends RecordingRig {
   #refuse(): string | null {
     const client = this.#client;
     const connection = this.#connection;
-    if (connection === undefined) return "it is gone";
+    if (connection === undefined) return "the connection is closed";
     if (connectionTable.states[connection.state] === "handshaking") {
       client.connect({ sessionId: 0x77n, passwd: Buffer.alloc(16, 1) });
       return null;
@@ -285,12 +310,12 @@ export class ConnectionRig extends RecordingRig {
 
     const connection = this.#connection;
     if (connection === undefined || connection.sessionId === 0n) {
-      return "nobody knows it by a session";
+      return "the connection has no session that could end or move";
     }
 
     const rival = server.accept();
     rival.connect({ sessionId: connection.sessionId });
-    return this.steps.length > 0 ? null : "nobody knows it by its session any more";
+    return this.steps.length > 0 ? null : "the connection no longer belongs to its session";
   }
 
   expected(effect: ChartEffect): readonly string[] {

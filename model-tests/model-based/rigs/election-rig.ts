@@ -30,6 +30,8 @@ import { type Electorate, IsolatedElectionRole, peerAt } from "./isolated-electi
 export interface ElectionVariant extends Electorate {
   /** The server's own last zxid in LOOK. */
   readonly zxid: number;
+  /** The voters after a change of the configuration; by default there is no change. */
+  readonly laterVoters?: readonly number[];
 }
 
 /** Number of rounds that this server starts, and the round of other servers. */
@@ -60,7 +62,9 @@ export function electionAlphabet(
         case "CHANNEL_DOWN":
           return others.map((peer) => ({ type, peer }) as EventObject);
         case "MEMBERSHIP_CHANGED":
-          return [];
+          return variant.laterVoters === undefined
+            ? []
+            : [{ type, quorum: { voters: variant.laterVoters } } as EventObject];
         case "EPOCH_ESTABLISHED":
           return [{ type, epoch: 2 } as EventObject];
         case "APPOINTED":
@@ -204,7 +208,8 @@ export class ElectionRig extends RecordingRig {
 
     switch (event.type) {
       case "MEMBERSHIP_CHANGED":
-        return "all servers have one configuration here";
+        this.#election.role.changeQuorum(event.quorum);
+        return null;
       case "LOOK":
         this.#election.role.look(event.zxid, event.currentEpoch);
         return null;
@@ -239,7 +244,7 @@ export class ElectionRig extends RecordingRig {
     }
 
     const socket = this.#dialled.get(peer);
-    if (socket === undefined) return "nobody has called that server yet, or the channel stands";
+    if (socket === undefined) return "no connection to that server is being opened";
     this.#dialled.delete(peer);
     this.#asked.delete(peer);
     this.#channels.set(peer, { socket, decoder: new ElectionDecoder("acceptor") });

@@ -87,12 +87,12 @@ export class LeaderSide {
     switch (event.type) {
       case "LEARNER_JOINED":
         if (this.#learners.has(event.from)) {
-          return "it has joined already; a second connection replaces the first";
+          return "that learner has joined already";
         }
         return this.#join(event.from, event.acceptedEpoch);
       case "LEARNER_LEFT": {
         if (isolated.server.member.leaderRole === null) {
-          return "nobody listens to a link of a role that has ended";
+          return "the server does not lead, so it has no links to learners";
         }
         const socket = isolated.accept("quorum");
         isolated.input({ type: "SOCKET_CLOSED", socket });
@@ -125,7 +125,7 @@ export class LeaderSide {
       case "LEARNER_CAUGHT_UP":
         return this.#catchUp(context, allowSideEvents);
       default:
-        return `no learner brings ${event.type}`;
+        return `no packet of a learner causes ${event.type}`;
     }
   }
 
@@ -160,10 +160,10 @@ export class LeaderSide {
   #promise(sid: number, currentEpoch: number, lastZxid: Zxid): string | null {
     const learner = this.#learners.get(sid);
     this.#readEffects();
-    if (learner === undefined) return "it has not joined";
+    if (learner === undefined) return "that learner has not joined";
     if (!learner.receivedTypes.has(PacketType.LEADERINFO))
-      return "the epoch was not announced to it yet";
-    if (learner.promised) return "it has promised already on this link";
+      return "that learner has not got LEADERINFO yet";
+    if (learner.promised) return "that learner has sent ACKEPOCH already";
 
     learner.promised = true;
     const data = Buffer.alloc(4);
@@ -175,7 +175,7 @@ export class LeaderSide {
   /** The learner acknowledges NEWLEADER. */
   #acknowledge(sid: number, { newEpoch }: PeerContext): string | null {
     const learner = this.#learners.get(sid);
-    if (learner === undefined) return "it has not joined";
+    if (learner === undefined) return "that learner has not joined";
 
     // A long history is sent in slices, one per turn.
     for (let slice = 0; slice < MAX_SLICES; slice++) {
@@ -183,8 +183,8 @@ export class LeaderSide {
     }
 
     if (!this.#hasReceived(learner, PacketType.NEWLEADER))
-      return "NEWLEADER was not sent to it yet";
-    if (learner.synced) return "it has acknowledged already on this link";
+      return "that learner has not got NEWLEADER yet";
+    if (learner.synced) return "that learner has acknowledged NEWLEADER already";
     learner.synced = true;
     this.#isolated.data(learner.socket, packet(PacketType.ACK, makeZxid(newEpoch, 0)));
     return null;
@@ -229,7 +229,7 @@ export class LeaderSide {
 
   #fromStreaming(send: (socket: number) => void): string | null {
     const learner = this.#streaming();
-    if (learner === undefined) return "nobody is synchronized";
+    if (learner === undefined) return "no follower is synchronized";
     send(learner.socket);
     return null;
   }
@@ -246,9 +246,9 @@ export class LeaderSide {
 
   #loseQuorum(allowSideEvents: (types: readonly string[]) => void): string | null {
     if (this.#isolated.server.member.primary === null) {
-      return "before the broadcast phase nobody counts the synchronized";
+      return "a leader counts its followers only in the broadcast phase";
     }
-    if (this.#variant.voters.length === 1) return "it is a quorum by itself";
+    if (this.#variant.voters.length === 1) return "the leader is a quorum by itself";
 
     allowSideEvents(["LEARNER_LEFT"]);
     for (const { socket } of this.#learners.values()) {
@@ -262,7 +262,7 @@ export class LeaderSide {
   /** Uses up the zxids of the epoch. */
   #exhaust({ newEpoch }: PeerContext): string | null {
     const broadcast = this.#isolated.server.member.primary?.broadcast;
-    if (broadcast === undefined) return "nobody orders writes yet";
+    if (broadcast === undefined) return "the leader is not in the broadcast phase";
 
     // As after four billion writes.
     const lastProposed = makeZxid(newEpoch, MAX_COUNTER - 1);
@@ -278,7 +278,8 @@ export class LeaderSide {
     const { server } = this.#isolated;
     const broadcast = server.member.primary?.broadcast;
     const successor = this.#streaming();
-    if (broadcast === undefined || successor === undefined) return "nobody is there to take over";
+    if (broadcast === undefined || successor === undefined)
+      return "no follower is synchronized that could take over";
 
     const { lastProposed } = broadcast;
     broadcast.resume(
@@ -312,9 +313,9 @@ export class LeaderSide {
     const { voters, self } = this.#variant;
     const late = voters.find((id) => id !== self && !this.#learners.has(id));
     if (this.#isolated.server.member.primary === null) {
-      return "before the broadcast phase nobody is served";
+      return "the leader is not in the broadcast phase";
     }
-    if (late === undefined) return "everybody has caught up";
+    if (late === undefined) return "all voters have joined already";
 
     allowSideEvents(["LEARNER_JOINED", "EPOCH_ACKED", "NEWLEADER_ACKED"]);
     return (

@@ -220,7 +220,9 @@ export class LearnerHandlerRig extends RecordingRig {
       case "HISTORY_SENT": {
         const id = `${NAME}:history`;
         while (this.#armed.delete(id)) this.#test.services.charts.timers.fire(id);
-        return this.steps.length > 0 ? null : "it was sent in the same breath as the plan";
+        return this.steps.length > 0
+          ? null
+          : "the history was already sent in the step that chose how to synchronize";
       }
 
       case "LEARNER_SILENT":

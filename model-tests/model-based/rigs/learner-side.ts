@@ -40,7 +40,7 @@ export class LearnerSide {
   send(event: PeerEvent, socket: number, context: PeerContext): string | null {
     const isolated = this.#isolated;
     if (this.#treeUnderWay && event.type !== "SNAPSHOT_RECEIVED") {
-      return "nothing overtakes a tree that is under way";
+      return "the leader sends no packet in the middle of a snapshot";
     }
     if (event.type === "SNAP" && epochOf(event.zxid) > context.newEpoch) {
       return "a leader has no txn of a later epoch";
@@ -49,7 +49,7 @@ export class LearnerSide {
       (event.type === "TRUNC" || event.type === "SNAP") &&
       event.zxid < isolated.server.storage.log.committed
     ) {
-      return "a leader has every committed txn";
+      return "a leader does not make a learner drop committed txns";
     }
 
     this.#treeUnderWay = event.type === "SNAP";

@@ -4,7 +4,7 @@
  *
  * A session's lease is the time in which its server knows that the session cannot expire. The
  * server renews leases by reporting its active clients to the leader, and disconnects a client
- * whose lease is not renewed by a deadline (decision 9). An output in the lane "wrong" is never
+ * whose lease is not renewed by a deadline (decision 9). An output in the lane "error:" is never
  * expected: it names something that no version of the chart may do.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
@@ -67,7 +67,7 @@ export class LeaseRig extends RecordingRig {
         event.type === "CLIENTS_REMAIN" &&
         event.nextDeadlineInMs !== this.#nextDeadlineMs - this.#nowMs
       ) {
-        this.outputs.push("wrong the next check is not at the next deadline");
+        this.outputs.push("error: the next check is not at the next deadline");
       }
       send(event);
     };
@@ -103,7 +103,7 @@ export class LeaseRig extends RecordingRig {
 
     const isResult = event.type.includes("_REMAIN");
     return isResult && this.steps.at(-1)?.event.type !== event.type
-      ? "the check has the other result"
+      ? "the check of the leases would now lead to a different event"
       : null;
   }
 
@@ -144,7 +144,7 @@ export class LeaseRig extends RecordingRig {
 
         if ((client.lease.fromMs === this.#nowMs) !== (server.mode === "standalone")) {
           this.outputs.push(
-            `wrong a ${server.mode} ` +
+            `error: a ${server.mode} ` +
               `${server.mode === "standalone" ? "does not renew" : "renews"} a lease`,
           );
         }
@@ -178,7 +178,7 @@ export class LeaseRig extends RecordingRig {
 
   #reported(sessions: readonly ClientConnection[]): void {
     this.outputs.push("leader gets a report");
-    if (this.#report !== null) this.outputs.push("wrong two reports are unconfirmed");
+    if (this.#report !== null) this.outputs.push("error: two reports are unconfirmed");
     this.#report = sessions.map((client) => [client, client.lastActiveMs]);
     this.#waitsSinceMs = this.#nowMs;
   }
@@ -186,7 +186,7 @@ export class LeaseRig extends RecordingRig {
   /** The leader confirms the report, which must extend the leases that have not ended yet. */
   #confirm(): string | null {
     if (this.#report === null) {
-      this.outputs.push("wrong the chart expects a confirmation of nothing");
+      this.outputs.push("error: the chart expects a confirmation of nothing");
     }
     const alive =
       this.#report?.filter(([client]) => this.#nowMs < client.lease.fromMs + client.timeoutMs) ??
@@ -196,7 +196,7 @@ export class LeaseRig extends RecordingRig {
     this.#waitsSinceMs = NEVER;
     this.#server.service.renewed();
     if (alive.some(([client, activeMs]) => client.lease.fromMs !== activeMs)) {
-      this.outputs.push("wrong a lease is not extended");
+      this.outputs.push("error: a lease is not extended");
     }
     return null;
   }
@@ -204,14 +204,14 @@ export class LeaseRig extends RecordingRig {
   #endTurn(): null {
     const before = this.#clients;
     this.#server.endTurn();
-    if (this.#isChecking) this.outputs.push("wrong the clients are checked in every turn");
+    if (this.#isChecking) this.outputs.push("error: the clients are checked in every turn");
 
     const after = this.#clients;
     for (const client of before) {
       const isDue = this.#deadlineOf(client) <= this.#nowMs;
       const hasSession = this.#nowMs < client.lease.fromMs + client.timeoutMs;
       if (!after.includes(client) && !isDue && hasSession) {
-        this.outputs.push("wrong a client is sent away early");
+        this.outputs.push("error: a client is sent away early");
       }
     }
     return null;
@@ -227,7 +227,7 @@ export class LeaseRig extends RecordingRig {
     if (this.#isChecking) return;
     const deadlineMs = Math.max(this.#nowMs, this.#nextDeadlineMs);
     if ((this.#timer?.atMs ?? NEVER) > deadlineMs + LATE_MS) {
-      this.outputs.push("wrong no timer precedes a deadline");
+      this.outputs.push("error: no timer precedes a deadline");
     }
   }
 

@@ -125,7 +125,7 @@ export class LoginRig extends RecordingRig {
         return received(Buffer.alloc(20, 0x7f));
       case "OTHER_BYTES":
         return state === "accepting.awaitingIntroduction"
-          ? "all bytes count as the introduction"
+          ? "in this state, any bytes are read as the introduction"
           : kept(MESSAGE);
       case "LOGIN_REQUEST":
         return received(PACKETS["request.send"]);
@@ -139,7 +139,7 @@ export class LoginRig extends RecordingRig {
         if (!event.proved) return received(packet(success, "rspauth=0"));
         return state === "connecting.awaitingProof"
           ? received(PACKETS["success.send"])
-          : "there is nothing to prove yet";
+          : "the login has not yet reached the step that proves the password";
       case "REFUSAL":
         return received(PACKETS["refusal.send"]);
     }

@@ -205,11 +205,13 @@ function obstacleTo(
     event.follower !== null &&
     (!usesFollowers || hasGivenUpOnFollowers)
   ) {
-    return "only the leader is tried";
+    return "this observer connects only to the leader";
   }
 
   if (event.type !== "LEADERLESS") return null;
   const connects = !usesFollowers || chart.matches("seeking");
   const delayMs = (hasObserved ? ELECTION_DELAY_MS : 0) + (connects ? RECONNECT_DELAY_MS : 0);
-  return [0, delayMs].includes(event.look.delayMs) ? null : "another delay applies";
+  return [0, delayMs].includes(event.look.delayMs)
+    ? null
+    : "the observer waits for a different timer";
 }

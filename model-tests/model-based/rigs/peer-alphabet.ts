@@ -24,7 +24,14 @@ export interface PeerVariant {
   readonly voters: readonly number[];
   readonly observers: readonly number[];
   readonly disk: DiskContent;
+  /** Whether a reconfig may make voters of the observers. */
+  readonly promotesObservers?: true;
+  /** Whether the server is an observer that waits before each election. */
+  readonly delaysElections?: true;
 }
+
+/** The reason of LEADER_LOST if the election shows that the leader will not be established. */
+export const OUTVOTED = "a quorum votes for another leader";
 
 /** Maximum number of new epochs, since further elections only repeat earlier ones. */
 const NEW_EPOCHS = 2;
@@ -34,7 +41,16 @@ export function peerAlphabet(
 ): (snapshot: AnyMachineSnapshot) => readonly EventObject[] {
   return (snapshot) => {
     const context = snapshot.context as PeerContext;
-    return listedIn(snapshot).flatMap((type) => payloads(type, context, variant));
+
+    // The rig predicts commits and elections only for the voters with which it has started.
+    if (context.quorum.voters.length !== variant.voters.length) return [];
+
+    const hasRole = snapshot.hasTag("hasRole");
+    return listedIn(snapshot).flatMap((type) => {
+      // Without a role there is no link that could break.
+      if (type === "LEADER_LOST" && !hasRole) return [{ type, reason: OUTVOTED }];
+      return payloads(type, context, variant);
+    });
   };
 }
 
@@ -125,8 +141,10 @@ function payloads(
       // The link broke before the learner introduced itself.
       return [{ type, from: -1 } as EventObject];
 
-    case "MEMBERSHIP_CHANGED":
-      return [];
+    case "MEMBERSHIP_CHANGED": {
+      const quorum = { voters: [...variant.voters, ...variant.observers] };
+      return variant.promotesObservers ? [{ type, quorum, kind: variant.kind } as EventObject] : [];
+    }
     case "LISTEN_FAILED":
       return [{ type, message: "EADDRINUSE" } as EventObject];
     default:

@@ -1,6 +1,13 @@
 /** The disks with which servers start in the peer rig and in replays of the Zab model. */
 import type { PeerEvent } from "../../../spec/peer/setup.ts";
-import { type Epoch, makeZxid, NO_EPOCH, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import {
+  type Epoch,
+  MAX_EPOCH,
+  makeZxid,
+  NO_EPOCH,
+  NO_ZXID,
+  type Zxid,
+} from "../../../spec/vocabulary.ts";
 import { FakeDisk, LOSES_UNSYNCED } from "../../../src/testing/host/fake-disk.ts";
 import { Random } from "../../../src/testing/random.ts";
 import { createTxn, StorageHarness } from "../../../src/testing/support/storage-harness.ts";
@@ -21,6 +28,9 @@ export const EMPTY: DiskContent = { txns: 0, acceptedEpoch: 0 as Epoch, currentE
 export const USED: DiskContent = { txns: 3, acceptedEpoch: 2 as Epoch, currentEpoch: 1 as Epoch };
 
 export const DAMAGED: DiskContent = { ...USED, damaged: true };
+
+/** The disk of a server that has promised the last epoch that there is. */
+export const EXHAUSTED: DiskContent = { ...USED, acceptedEpoch: MAX_EPOCH as Epoch };
 
 export const lastZxidOf = ({ txns }: DiskContent): Zxid =>
   txns === 0 ? (0 as Zxid) : makeZxid(1, txns);

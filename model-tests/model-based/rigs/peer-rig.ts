@@ -20,7 +20,7 @@ import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 import { IsolatedServer, isLogWrite, type Line, PacketReader, stepsIn } from "./isolated-server.ts";
 import { LeaderSide } from "./leader-side.ts";
 import { LearnerSide } from "./learner-side.ts";
-import type { PeerVariant } from "./peer-alphabet.ts";
+import { OUTVOTED, type PeerVariant } from "./peer-alphabet.ts";
 import { diskWith } from "./peer-disks.ts";
 
 const ELECTION_PORT = 3888;
@@ -54,6 +54,8 @@ export class PeerRig extends RecordingRig {
   #epochWanted = 0;
   /** Whether learners may connect before the election is decided. */
   #listensEarly = false;
+  /** The output that is expected when an observer's delay before an election is over. */
+  #delayedLook = "";
   /** Events that the preparation of another event may cause. */
   #sideEvents: ReadonlySet<string> = new Set();
 
@@ -117,11 +119,11 @@ export class PeerRig extends RecordingRig {
     switch (event.type) {
       case "STORAGE_FAILED":
         if (!isolated.failDisk(event.code)) {
-          return "the disk is not asked for anything that could fail";
+          return "no disk operation is under way that could fail";
         }
         return this.#hasReceived(event.type)
           ? null
-          : "what failed belonged to a snapshot that had been given up";
+          : "the failed operation belonged to a cancelled snapshot";
 
       case "RECOVERED":
       case "SETTLED":
@@ -142,11 +144,14 @@ export class PeerRig extends RecordingRig {
       case "ACCEPTED_EPOCH_WRITTEN":
       case "CURRENT_EPOCH_WRITTEN": {
         const file = event.type === "ACCEPTED_EPOCH_WRITTEN" ? "acceptedEpoch" : "currentEpoch";
-        return this.#answerDiskUntil(event.type, (name) => name.includes(file));
+
+        // A leader that is a quorum by itself stores the ensemble's id between the two epochs.
+        const isNeeded = (name: string) => name.includes(file) || name.startsWith("ensembleId");
+        return this.#answerDiskUntil(event.type, isNeeded);
       }
 
       case "HISTORY_LOGGED":
-        return "it comes with the answer of the disk, in the same breath";
+        return "this event comes only in the same step as the disk's answer";
 
       case "LOG_APPENDED":
         return this.#appendLog(context);
@@ -163,7 +168,9 @@ export class PeerRig extends RecordingRig {
       case "LEADER_MISSED":
         isolated.clock.nowMs += TICK_MS;
         isolated.input({ type: "TIMER", id: "tick" });
-        return this.#hasReceived(event.type) ? null : "its tree may show what no quorum has";
+        return this.#hasReceived(event.type)
+          ? null
+          : "the tree may have uncommitted txns, so read-only clients are not served";
 
       case "LEADER_CONNECTED":
         this.#linked = true;
@@ -177,16 +184,26 @@ export class PeerRig extends RecordingRig {
         });
 
       case "LEADER_LOST":
-        if (!this.#linked) return "a link that does not stand yet cannot be lost";
+        if (event.reason === OUTVOTED) return this.#outvote();
+        if (!this.#linked) return "the link to the leader is not open yet";
         return this.#socketInput({
           type: "SOCKET_CLOSED",
           socket: this.#leaderSocket,
           error: event.reason,
         });
 
+      case "MEMBERSHIP_CHANGED":
+        return this.#reconfigure(event.quorum.voters);
+
       case "LISTEN_FAILED":
         isolated.input({ type: "LISTEN_FAILED", port: "quorum", error: event.message });
         return null;
+
+      case "LEARNER_PING": {
+        const obstacle = this.#leader.cause(event, context, () => {});
+        const isPassedOn = isolated.server.member.primary !== null || this.#hasReceived(event.type);
+        return obstacle ?? (isPassedOn ? null : "the learner's handler has dropped the ping");
+      }
 
       case "LEARNER_JOINED":
       case "EPOCH_ACKED":
@@ -197,7 +214,6 @@ export class PeerRig extends RecordingRig {
       case "LEADERSHIP_TRANSFERRED":
       case "ACK":
       case "REQUEST":
-      case "LEARNER_PING":
       case "LEARNER_REVALIDATE":
       case "LEARNER_CAUGHT_UP":
         return this.#leader.cause(event, context, (types) => {
@@ -206,7 +222,7 @@ export class PeerRig extends RecordingRig {
 
       default:
         if (this.#leaderSocket === 0) {
-          return "no leader's packet reaches a server that has closed its link";
+          return "the server has closed its link, so no packet of the leader arrives";
         }
         return this.#learner.send(event, this.#leaderSocket, context);
     }
@@ -231,11 +247,13 @@ export class PeerRig extends RecordingRig {
       case "log.truncate":
         return [`recovery start ${effect["zxid"]}`];
 
-      case "election.start":
-        return [
-          `election LOOK ${effect["zxid"]} ${effect["currentEpoch"]}`,
-          ...this.#listensForElection(),
-        ];
+      case "election.start": {
+        const look = `election LOOK ${effect["zxid"]} ${effect["currentEpoch"]}`;
+        if (!this.#variant.delaysElections) return [look, ...this.#listensForElection()];
+
+        this.#delayedLook = look;
+        return [];
+      }
       case "uncommitted.apply":
         return [...this.#learner.takeUncommitted(), ...this.#leader.takeUncommitted()];
 
@@ -291,6 +309,8 @@ export class PeerRig extends RecordingRig {
   /** An event about an epoch file may only arrive when the file contains that epoch. */
   expectedOf(event: EventObject): readonly string[] {
     const { type } = event;
+    if (type === "ELECTED" && this.#variant.delaysElections) return [this.#delayedLook];
+
     if (
       type === "ELECTED" &&
       this.#listensEarly &&
@@ -363,20 +383,21 @@ export class PeerRig extends RecordingRig {
     }) => chosen(effect.file ?? effect.from ?? effect.type);
     for (;;) {
       if (this.#hasReceived(type)) return null;
-      if (!isolated.answer(which))
-        return "the disk has nothing left to answer that would lead to it";
+      if (!isolated.answer(which)) return "no pending disk operation leads to this event";
     }
   }
 
   #appendLog(context: PeerContext): string | null {
     const { isolated } = this;
-    if (context.standalone && !this.#leader.writeAlone()) return "nobody has written";
-    if (!isolated.answer(isLogWrite)) return "nothing is on its way to the log";
+    if (context.standalone && !this.#leader.writeAlone())
+      return "the client's request has caused no write to the log";
+    if (!isolated.answer(isLogWrite)) return "no write to the log is under way";
 
     const appended = isolated.lines.findLast(
       ([, kind, fact]) => kind === "disk" && fact === "LOG_APPENDED",
     );
-    if (appended === undefined) return "the log was replaced meanwhile: nobody hears of that write";
+    if (appended === undefined)
+      return "the log was replaced, so the end of that write is not reported";
     this.#learner.durableUpTo = appended[3] as Zxid;
     this.#leader.durableUpTo = appended[3] as Zxid;
     return null;
@@ -402,7 +423,15 @@ export class PeerRig extends RecordingRig {
   /** The other voters agree with this server's vote for itself, or say that they have a leader. */
   #elect(leader: ServerId): string | null {
     const chart = this.isolated.server.member.election?.chart;
-    if (chart === undefined) return "a server alone elects nobody";
+    if (chart === undefined) return "a standalone server has no election";
+
+    // An observer may still wait before it begins the election and opens its channels.
+    const timers = [...this.isolated.host.timers.keys()];
+    const delay = timers.find((id) => id.startsWith("observed:xstate.after.lookDelay"));
+    if (delay !== undefined) {
+      this.isolated.fire(delay);
+      this.#readOutputs();
+    }
 
     const { round, initialVote } = chart.context;
     const { self } = this.#variant;
@@ -421,6 +450,33 @@ export class PeerRig extends RecordingRig {
         this.#notify(from, vote, from === leader ? "LEADING" : "FOLLOWING");
       }
     }
+    return null;
+  }
+
+  /** The other voters have begun a later round, so the elected leader has no chance any more. */
+  #outvote(): string | null {
+    const chart = this.isolated.server.member.election?.chart;
+    if (!chart?.matches("settled.awaitingEpoch")) return "no elected leader waits for its epoch";
+
+    const { round, initialVote } = chart.context;
+    const voters = this.#variant.voters.filter((id) => id !== this.#variant.self);
+    const leader = voters[0] as ServerId;
+    const vote = { ...initialVote, leader, zxid: 1 as Zxid, electionEpoch: round + 1 };
+
+    for (const from of voters) {
+      if (!this.#hasReceived("LEADER_LOST")) this.#notify(from, vote, "LOOKING");
+    }
+    return this.#hasReceived("LEADER_LOST") ? null : "the other servers' votes do not arrive";
+  }
+
+  /** Tells the server that the txn of a reconfig to these voters was applied. */
+  #reconfigure(voters: readonly number[]): string | null {
+    const { member } = this.isolated.server;
+    if (!member.peer.hasTag("established")) return "txns are committed only in the broadcast phase";
+
+    const servers = voters.map((id) => `${serverLine(id)}:participant`);
+    const version = makeZxid(member.peer.context.newEpoch, 1).toString(16);
+    this.isolated.act(() => member.reconfigApplied([...servers, `version=${version}`].join("\n")));
     return null;
   }
 
@@ -565,8 +621,11 @@ function sentPacket(effect: ChartEffect, self: number): string {
   );
 }
 
+const serverLine = (id: number): string => `server.${id}=s${id}:${QUORUM_PORT}:${ELECTION_PORT}`;
+
 /** The lines of the server's zoo.cfg. */
-function configOf({ self, standalone, voters, observers }: PeerVariant): string[] {
+function configOf(variant: PeerVariant): string[] {
+  const { self, standalone, voters, observers, promotesObservers } = variant;
   const lines = [
     `tickTime=${TICK_MS}`,
     `initLimit=${INIT_LIMIT}`,
@@ -579,10 +638,10 @@ function configOf({ self, standalone, voters, observers }: PeerVariant): string[
   if (standalone) return lines;
 
   lines.push("standaloneEnabled=false");
-  for (const id of voters) lines.push(`server.${id}=s${id}:${QUORUM_PORT}:${ELECTION_PORT}`);
-  for (const id of observers) {
-    lines.push(`server.${id}=s${id}:${QUORUM_PORT}:${ELECTION_PORT}:observer`);
-  }
+  for (const id of voters) lines.push(serverLine(id));
+  for (const id of observers) lines.push(`${serverLine(id)}:observer`);
+  if (variant.delaysElections) lines.push("observer.reconnectDelayMs=1000");
+  if (promotesObservers) lines.push("reconfigEnabled=true");
   if (observers.includes(self)) lines.push("peerType=observer");
   return lines;
 }

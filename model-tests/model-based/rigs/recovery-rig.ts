@@ -1,10 +1,10 @@
 /**
  * The test harness (see `Rig` in ../replay.ts) for the recovery chart in a real Storage. Unlike
  * with the other charts, the content of the disk determines the path, and the rig can only let an
- * operation succeed or fail. recovery.test.ts runs it on many disks.
+ * operation succeed or fail. recovery-disks.ts runs it on many disks.
  */
 import type { EventObject } from "xstate";
-import type { Zxid } from "../../../spec/vocabulary.ts";
+import { makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import type { DiskEffect, DiskInput } from "../../../src/common/io/disk-io.ts";
 import { filesOf } from "../../../src/server/persistence/epoch-files.ts";
 import { logHeader } from "../../../src/server/persistence/log/log-format.ts";
@@ -13,6 +13,7 @@ import type { EpochKind, StorageFact } from "../../../src/server/persistence/sto
 import { Database } from "../../../src/server/tree/database.ts";
 import { type FakeDisk, LOSES_UNSYNCED } from "../../../src/testing/host/fake-disk.ts";
 import {
+  createTxn,
   SMALL_STORAGE,
   StorageHarness,
   sessionTxn,
@@ -27,9 +28,19 @@ export interface DiskStory {
   readonly oldest: "good" | "none";
   /**
    * log.1 and log.4 with txns 1 to 5: valid, torn at the end, damaged in txn 4, without txns,
-   * missing, without a committed txn 6, or with nothing but sessions.
+   * missing, without a committed txn 6, with nothing but sessions, with a copy among the
+   * snapshots, or followed by a txn of an epoch that the server has never accepted.
    */
-  readonly logs: "whole" | "torn" | "changed" | "empty" | "none" | "short" | "sessions";
+  readonly logs:
+    | "whole"
+    | "torn"
+    | "changed"
+    | "empty"
+    | "none"
+    | "short"
+    | "sessions"
+    | "misplaced"
+    | "of a later epoch";
   /** The state of the files acceptedEpoch and currentEpoch; see `diskOf`. */
   readonly epochs: "good" | "none" | "nonsense" | "leftover" | "ahead" | "repair" | "forgotten";
   readonly truncateTo: Zxid | null;
@@ -60,8 +71,19 @@ function diskWithOnlySessions(): FakeDisk {
   return harness.disk.clone(LOSES_UNSYNCED);
 }
 
+/** The disk of a server in epoch 0 whose log has a txn of epoch 2. */
+function diskWithLaterEpoch(): FakeDisk {
+  const harness = StorageHarness.fresh();
+  const { zxid, entry } = createTxn(makeZxid(2, 1));
+  harness.storage.log.append(zxid, entry);
+  harness.storage.log.flush();
+  harness.settle();
+  return harness.disk.clone(LOSES_UNSYNCED);
+}
+
 function diskOf({ newest, oldest, logs, epochs }: DiskStory): FakeDisk {
   if (logs === "sessions") return diskWithOnlySessions();
+  if (logs === "of a later epoch") return diskWithLaterEpoch();
 
   if (whole === undefined) {
     const harness = StorageHarness.fresh();
@@ -91,6 +113,7 @@ function diskOf({ newest, oldest, logs, epochs }: DiskStory): FakeDisk {
     for (const file of ["log.1", "log.4"]) disk.remove("log", file);
   }
   if (logs === "empty") disk.put("log", "log.1", logHeader());
+  if (logs === "misplaced") disk.put("snap", "log.4", last);
 
   // The epoch files, and the mark of what is committed.
   const promises = ["acceptedEpoch", "acceptedEpoch.copy"];
@@ -132,6 +155,7 @@ export class RecoveryRig extends RecordingRig {
   constructor(story: DiskStory) {
     super();
     const { epochFiles, autoCreate, trustEmptySnapshot, truncateTo } = story;
+    const separateLogDir = story.logs === "misplaced";
     this.#story = story;
     this.#disk = diskOf(story);
     this.#disk.attach((input) => {
@@ -144,7 +168,7 @@ export class RecoveryRig extends RecordingRig {
       fact: (fact) => this.#onFact(fact),
       logger: () => {},
       environment: { monotonicMs: () => 0, wallMs: () => 0, random: () => 0.5 },
-      config: { ...SMALL_STORAGE, epochFiles, autoCreate, trustEmptySnapshot },
+      config: { ...SMALL_STORAGE, epochFiles, autoCreate, trustEmptySnapshot, separateLogDir },
       mayRepair: () => story.repair !== "impossible",
       stepped: (chart, _from, event, to) => {
         if (chart === "recovery" && event.type !== "xstate.init") {
@@ -179,7 +203,7 @@ export class RecoveryRig extends RecordingRig {
   }
 
   /**
-   * The disk determines the content of a file; `next` in recovery.test.ts computes the expected
+   * The disk determines the content of a file; `next` in recovery-disks.ts computes the expected
    * event.
    */
   override payloadIsOpen(): boolean {
@@ -193,12 +217,12 @@ export class RecoveryRig extends RecordingRig {
   cause(event: EventObject): string | null {
     // At a start there are no pending writes, so this event occurs at once.
     if (event.type === "WRITES_SETTLED") {
-      return this.steps.length > 0 ? null : "something is still being written";
+      return this.steps.length > 0 ? null : "a write is still under way";
     }
 
     while (this.steps.length === 0) {
       const effect = this.#pendingDiskOps.shift();
-      if (effect === undefined) return "the disk is asked for nothing";
+      if (effect === undefined) return "no disk operation is under way";
       if (event.type === "DISK_FAILED") {
         // An epoch file that cannot be read is damage, as in the stories with invalid ones.
         const code =

@@ -63,7 +63,7 @@ export class SessionRig extends RecordingRig {
             ? { type: op, timeOut: TIMEOUT_MS }
             : { type: op, paths: null };
         tracker.applied(makeTxn(SESSION, 0, 1 as Zxid, 0, body as never, null));
-        if (this.#state === "closed") this.outputs.push("effect forget");
+        if (this.#state === "closed") this.outputs.push("tracker forgets the session");
         return null;
       }
 
@@ -102,10 +102,10 @@ export class SessionRig extends RecordingRig {
 
       case "DEADLINE_PASSED": {
         const before = this.#deadlineMs;
-        if (before <= this.#nowMs) return "its deadline has passed already: it stands in no queue";
+        if (before <= this.#nowMs) return "the session's deadline has passed already";
         this.#nowMs = before + TICK_MS;
         for (const id of tracker.expire(this.#nowMs)) {
-          this.outputs.push(`effect requestClose ${id}`);
+          this.outputs.push(`tracker asks to close the session ${id}`);
         }
         return null;
       }
@@ -118,8 +118,8 @@ export class SessionRig extends RecordingRig {
 
   expected(effect: ChartEffect): readonly string[] {
     return effect.type === "session.requestClose"
-      ? [`effect requestClose ${SESSION}`]
-      : ["effect forget"];
+      ? [`tracker asks to close the session ${SESSION}`]
+      : ["tracker forgets the session"];
   }
 
   expectedOf({ type }: EventObject): readonly string[] {

@@ -42,6 +42,12 @@ export const suspicionAlphabet = (snapshot: AnyMachineSnapshot): readonly EventO
     (PAYLOADS[type] ?? [{}]).map((payload) => ({ type, ...payload })),
   );
 
+/** The candidate stays the same, but its heartbeats show a later txn. */
+export const CANDIDATE_ADVANCES = [5, 6].map((zxid) => ({
+  type: "CANDIDATE_FOUND",
+  vote: { leader: 3, zxid, peerEpoch: 1, electionEpoch: 0 },
+}));
+
 /** The history that all servers have, unless a situation says otherwise. */
 const HISTORY = {
   currentEpoch: 1,
@@ -93,11 +99,11 @@ function situationOf(event: SuspicionEvent): Situation {
       return { leader: 2, peers: { 1: { acceptedEpoch: 7 } } };
     case "OTHER_HISTORY":
       return { leader: 2, peers: { 1: { acceptedEpoch: 7, currentEpoch: 7 } } };
-    case "CANDIDATE_FOUND":
-      return {
-        leader: null,
-        peers: event.vote.leader === 2 ? { 1: {} } : { 3: { leader: 3, isLooking: false } },
-      };
+    case "CANDIDATE_FOUND": {
+      const { leader, zxid } = event.vote;
+      const peers = leader === 2 ? { 1: {} } : { 3: { leader: 3, isLooking: false, zxid } };
+      return { leader: null, peers };
+    }
     case "LEADER_CLAIMED":
       return { leader: null, peers: { 3: serves(3) } };
     case "HISTORY_ELSEWHERE":
@@ -199,7 +205,7 @@ export class SuspicionRig extends RecordingRig {
       storage.diskIsFull = true;
     } else if (type === "WRITE_ENDED") {
       if (storage.awaitedWrite === null && chart.context["slowestWriteMs"] === 0) {
-        return "a fast disk is no news";
+        return "the chart is not told of writes that end quickly";
       }
       Object.assign(storage, {
         diskIsFull: false,
@@ -208,10 +214,11 @@ export class SuspicionRig extends RecordingRig {
       });
     } else if (!isTimer) {
       const text = JSON.stringify(event);
-      if (text === JSON.stringify(chart.context["verdict"])) return "the chart has this verdict";
+      if (text === JSON.stringify(chart.context["verdict"]))
+        return "the same verdict is not sent to the chart twice";
       const needsOwnVote = /"with us"|"leader":2|"ahead"|"server"/.test(text);
       if (needsOwnVote && storage.awaitedWrite !== null) {
-        return "its disk may take this server's vote or leadership";
+        return "a write is waiting, so this server may lose its vote or its leadership first";
       }
       this.#enter(situationOf(event as SuspicionEvent));
     }
@@ -236,7 +243,7 @@ export class SuspicionRig extends RecordingRig {
   /** A server that pre-votes against its leader must name none in its heartbeats. */
   #checkHeartbeat(leader: number | null): void {
     const due = this.#suspicion.chart.hasTag("preVotes") ? null : this.#context.leader;
-    if (leader !== due) this.outputs.push(`wrong a heartbeat names ${leader} as the leader`);
+    if (leader !== due) this.outputs.push(`error: a heartbeat names ${leader} as the leader`);
   }
 
   expected({ type }: ChartEffect): readonly string[] {

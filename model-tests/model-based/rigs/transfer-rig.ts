@@ -142,7 +142,7 @@ export class TransferRig extends RecordingRig {
       LEADER_FOUND: [1, 2],
     };
     this.#run(running[event.type as keyof typeof running] ?? [], happened);
-    return happened() ? null : "the servers do not cause it now";
+    return happened() ? null : "the other servers do not cause this event now";
   }
 
   /** Gives the leader what starts the event. @returns why it cannot be caused now, or null */
@@ -156,7 +156,7 @@ export class TransferRig extends RecordingRig {
     switch (event.type) {
       case "TRANSFER_ORDERED":
         if (primary === null) {
-          return "this server does not lead: the objection would be another one";
+          return "this server does not lead, so it would refuse for that reason";
         }
         if (event.objection === null && !this.#isFollowed) return "the successor does not follow";
         if (primary.broadcast.exhausted) return "the epoch has no zxids left";
@@ -173,7 +173,7 @@ export class TransferRig extends RecordingRig {
 
       case "LEADER_FOUND":
         return chart.matches("running.transfer.paused")
-          ? "the steps of the transfer come first"
+          ? "other events of the transfer come before this one"
           : null;
 
       case "COUNTER_EXHAUSTED": {
@@ -201,7 +201,7 @@ export class TransferRig extends RecordingRig {
 
       case "QUORUM_UNREACHABLE":
         if (chart.matches("running.transfer.paused")) {
-          return "the loss of the successor comes first";
+          return "the leader notices first that it has lost the successor";
         }
         for (const id of [1, 2]) this.#ensemble.server(id).crash({ losesPower: false });
         return null;

@@ -93,14 +93,15 @@ export class WriteRig extends RecordingRig {
         return null;
 
       case "MOVE_QUEUED":
-        if (this.#variant !== "a leader") return "only a leader can tell that a session lives";
+        if (this.#variant !== "a leader")
+          return "a session can be confirmed only while there is a leader";
         this.#server.revalidates = false;
         this.#client = this.#server.accept();
         this.#client.connect({ sessionId: this.#sessionId });
         this.#charts.timers.fire(`client.${this.#client.socket}:move`);
         this.#server.endTurn();
         if (this.#client.connectResponse() === null)
-          this.outputs.push("wrong the client is not answered");
+          this.outputs.push("error: the client is not answered");
         this.#client.pipeline([getData("/")]);
         this.#submittedInRole = true;
         return null;
@@ -111,7 +112,7 @@ export class WriteRig extends RecordingRig {
 
       case "LEADER_PRESENT":
       case "ANSWERED_HERE":
-        return "it comes together with the request, or not at all";
+        return "this event comes only in the same step as the request";
 
       case "LEADER_LOST":
         this.#hasLeader = false;
@@ -146,14 +147,14 @@ export class WriteRig extends RecordingRig {
   #submitted(execute: () => void): void {
     this.outputs.push("leader gets the request");
     if (this.#isWrite && this.#submittedInEpoch) {
-      this.outputs.push("wrong a write is submitted twice in one epoch");
+      this.outputs.push("error: a write is submitted twice in one epoch");
     }
     this.#submittedInEpoch = true;
     this.#submittedInRole = true;
     this.#execute = execute;
   }
 
-  /** Records what the client sees and, in the lane "wrong", what no version of the chart may do. */
+  /** Records what the client sees, and as an error what no version of the chart may do. */
   #observe({ type }: EventObject): void {
     const client = this.#client;
     for (const _ of client.replies()) {
@@ -163,14 +164,14 @@ export class WriteRig extends RecordingRig {
     if (client.closed && type !== "CONNECTION_ENDED") this.outputs.push("client is disconnected");
 
     if (this.#hasLeader && !client.closed && !this.#isAnswered && !this.#submittedInRole) {
-      this.outputs.push("wrong the request waits for nobody");
+      this.outputs.push("error: the request waits for nobody");
     }
 
     const mayCommit =
       type === "MOVE_QUEUED" || (this.#isWrite && this.#submittedInEpoch && !this.#isAnswered);
     // When a role starts, the server stops waiting for the txns of closed connections.
     if (type !== "EPOCH_CONTINUED" && this.#server.service.isEverythingAnswered === mayCommit) {
-      this.outputs.push(`wrong the server ${mayCommit ? "has forgotten" : "still expects"} a txn`);
+      this.outputs.push(`error: the server ${mayCommit ? "has forgotten" : "still expects"} a txn`);
     }
   }
 

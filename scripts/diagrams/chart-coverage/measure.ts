@@ -25,6 +25,7 @@ import { TraceRecorder } from "../../../model-tests/conformance/traces/recorder.
 import { formatViolation } from "../../../model-tests/conformance/traces/violation.ts";
 import { CHARTS_UNDER_TEST } from "../../../model-tests/model-based/charts-under-test.ts";
 import { cover } from "../../../model-tests/model-based/cover.ts";
+import { UNTAKEN } from "../../../model-tests/model-based/untaken.ts";
 import { searchNamed } from "../../../model-tests/suite/searches.ts";
 import { charts } from "../../../spec/charts.ts";
 import { initialStep, step, watchTransitions } from "../../../src/common/charts/chart-step.ts";
@@ -53,7 +54,7 @@ export async function measure(
 ): Promise<Record<string, Record<string, CoverageSource[]>>> {
   const fired: Readonly<Record<CoverageSource, Fired>> = {
     run: await firedInRuns(options),
-    path: firedInPaths(options),
+    path: await firedInPaths(options),
     model: await firedInSearches(options),
     walk: firedInWalks(options),
   };
@@ -98,14 +99,18 @@ async function firedInRuns({ seeds, reportProgress }: MeasureOptions): Promise<F
   return firedOf([live.counts, Object.fromEntries(traced)]);
 }
 
-function firedInPaths({ reportProgress }: MeasureOptions): Fired {
+async function firedInPaths({ reportProgress }: MeasureOptions): Promise<Fired> {
   let paths = 0;
-  const counts = CHARTS_UNDER_TEST.map((chart) => {
-    const covered = cover(chart);
-    paths += covered.paths;
-    return covered.coverage.coverage.counts;
-  });
-  reportProgress(`${formatCount(paths)} generated tests of ${counts.length} charts`);
+  const counts: FiredCounts[] = [];
+  for (const { machine, settings } of CHARTS_UNDER_TEST) {
+    for (const setting of settings) {
+      const covered = await cover(machine, setting);
+      paths += covered.paths;
+      counts.push(covered.coverage.coverage.counts);
+    }
+  }
+
+  reportProgress(`${formatCount(paths)} generated tests of ${CHARTS_UNDER_TEST.length} charts`);
   return firedOf(counts);
 }
 
@@ -184,29 +189,12 @@ function recordTransitions(coverage: ChartCoverage, run: () => void): void {
   }
 }
 
-const AFTER_RUNNING_ALONE =
-  "when a server that has run alone joins an ensemble; check:operators takes it";
+const UNREACHED_ACK = "awaitingNewLeaderAck ACK#2";
 
 /**
  * Transitions that neither runs, generated tests, the model checker nor walks take, with the
  * reason: chart → transition → reason.
  */
 export const UNCOVERED_TRANSITIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  peer: {
-    "leading.discovery.awaitingFollowers always#0":
-      "after 2 097 151 epochs; spec/peer/peer.test.ts takes it with such an epoch",
-  },
-  "learner-handler": {
-    "awaitingNewLeaderAck ACK#2":
-      "every zxid satisfies one of the two guards before it, as long as they are right: " +
-      "there so that a wrong one is noticed",
-  },
-  recovery: {
-    "epochs.reading EPOCHS_READ#0": AFTER_RUNNING_ALONE,
-    "epochs.discarding FILES_SET_ASIDE#0": AFTER_RUNNING_ALONE,
-  },
-  storage: {
-    "open.ready.scrub.verifying DAMAGE_FOUND#0":
-      "after three repairs in a row; model-tests/scenarios/repair.test.ts takes it",
-  },
+  "learner-handler": { [UNREACHED_ACK]: UNTAKEN["learner-handler"]![UNREACHED_ACK]! },
 };

@@ -1,20 +1,45 @@
 /**
- * The paths of the recovery chart depend on the disk: the test tries every combination of valid and
- * invalid snapshots, logs, epoch files and settings, each also with a failing operation at every
- * position. The expected events are computed from the disk's content.
+ * The paths of the recovery chart, which depend on the disk. There is one for every combination of
+ * valid and invalid snapshots, logs, epoch files and settings, and one more for each of its steps
+ * at which the disk can fail. The expected events are computed from the disk's content.
  */
-import { afterAll, expect, test } from "vitest";
-import { recoveryMachine } from "../../spec/storage/recovery.machine.ts";
-import { type RecoveryContext, treeDiffers } from "../../spec/storage/recovery-setup.ts";
-import type { Zxid } from "../../spec/vocabulary.ts";
-import { ChartCoverage } from "../checker/chart-coverage.ts";
-import { PairGraph } from "./pair-graph.ts";
-import { type Reference, Run } from "./replay.ts";
-import { DISTRUSTED, type DiskStory, RecoveryRig } from "./rigs/recovery-rig.ts";
+import type { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
+import { type RecoveryContext, treeDiffers } from "../../../spec/storage/recovery-setup.ts";
+import type { Zxid } from "../../../spec/vocabulary.ts";
+import type { Reference } from "../replay.ts";
+import type { Script } from "../setting.ts";
+import { DISTRUSTED, type DiskStory, RecoveryRig } from "./recovery-rig.ts";
 
-const coverage = new ChartCoverage(recoveryMachine);
-const pairs = new Set<string>();
-let paths = 0;
+export function* recoveryScripts(eventsOfLastPath: () => number): Generator<Script> {
+  for (const story of stories()) {
+    yield scriptOf(story, null);
+
+    // The first step needs no disk operation.
+    const events = eventsOfLastPath();
+    for (let index = 1; index < events; index++) yield scriptOf(story, index);
+  }
+}
+
+/** @param failsAt the index of the step at which the disk fails instead */
+function scriptOf(story: DiskStory, failsAt: number | null): Script {
+  const { truncateTo, epochFiles, autoCreate, trustEmptySnapshot } = story;
+  const setsAside = story.repair === "now";
+  const damage = setsAside ? treeDiffers(DISTRUSTED) : null;
+  const task = { truncateTo, mayRepair: story.repair !== "impossible", setsAside, damage };
+
+  return {
+    situation: Object.entries(story)
+      .map(([key, value]) => `${key}: ${value}`)
+      .join(", "),
+    input: { ...task, epochFiles, autoCreate, trustEmptySnapshot },
+    rig: () => new RecoveryRig(story),
+    next: (chart: Reference<typeof recoveryMachine>, index) => {
+      const type = next(story, chart);
+      if (type === null) return null;
+      return { type: index === failsAt ? "DISK_FAILED" : type };
+    },
+  };
+}
 
 /** The next event that the disk's content must cause; null at the end. */
 function next(story: DiskStory, chart: Reference<typeof recoveryMachine>): string | null {
@@ -25,7 +50,7 @@ function next(story: DiskStory, chart: Reference<typeof recoveryMachine>): strin
     case "settling":
       return "WRITES_SETTLED";
     case "listing":
-      return "LISTED";
+      return story.logs === "misplaced" ? "DATA_REFUSED" : "LISTED";
     case "history.inspecting":
       return isNewest && story.newest === "short" ? "SNAPSHOT_UNUSABLE" : "SNAPSHOT_WHOLE";
     case "history.loading":
@@ -53,50 +78,26 @@ function next(story: DiskStory, chart: Reference<typeof recoveryMachine>): strin
   }
 }
 
-/** @param failsAt the step at which the disk fails instead */
-function walk(
-  story: DiskStory,
-  failsAt: number | null,
-): { wanted: string[]; mismatch: string | null } {
-  const all: string[] = [];
-  paths++;
-  const { truncateTo, epochFiles, autoCreate, trustEmptySnapshot } = story;
-  const setsAside = story.repair === "now";
-  const damage = setsAside ? treeDiffers(DISTRUSTED) : null;
-  const task = { truncateTo, mayRepair: story.repair !== "impossible", setsAside, damage };
-  const input = { ...task, epochFiles, autoCreate, trustEmptySnapshot };
-  const run = new Run(
-    new PairGraph(recoveryMachine, input, coverage),
-    new RecoveryRig(story),
-    pairs,
-  );
-  let { mismatch } = run.start();
-  for (let steps = 0; ; steps++) {
-    const wanted = next(story, run.chart);
-    if (mismatch !== null || wanted === null) return { wanted: all, mismatch };
-    all.push(wanted);
-    const type = steps === failsAt ? "DISK_FAILED" : wanted;
-    const { obstacle, mismatch: found } = run.take({ type });
-    mismatch = found ?? (obstacle === null ? null : `${type}: ${obstacle}`);
-    if (mismatch !== null) mismatch = `step ${steps + 1} in ${run.chart.state}: ${mismatch}`;
-  }
-}
-
 function* stories(): Generator<DiskStory> {
+  const plain = {
+    newest: "none",
+    oldest: "good",
+    epochs: "good",
+    truncateTo: null,
+    epochFiles: true,
+    autoCreate: true,
+    trustEmptySnapshot: false,
+    repair: "impossible",
+  } as const;
+
   // A server that has only had sessions joins an ensemble, or goes on alone.
   for (const epochFiles of [true, false]) {
-    yield {
-      newest: "none",
-      oldest: "good",
-      logs: "sessions",
-      epochs: "none",
-      truncateTo: null,
-      epochFiles,
-      autoCreate: true,
-      trustEmptySnapshot: false,
-      repair: "impossible",
-    };
+    yield { ...plain, logs: "sessions", epochs: "none", epochFiles };
   }
+
+  // An operator has put logs where they do not belong.
+  yield { ...plain, logs: "misplaced" };
+  yield { ...plain, logs: "of a later epoch" };
 
   for (const newest of ["good", "short", "changed", "none"] as const) {
     for (const oldest of ["good", "none"] as const) {
@@ -126,7 +127,7 @@ function* stories(): Generator<DiskStory> {
                   trustEmptySnapshot,
                 };
                 for (const repair of ["impossible", "possible", "now"] as const) {
-                  if (isTold({ ...story, repair })) yield { ...story, repair };
+                  if (isWorthTrying({ ...story, repair })) yield { ...story, repair };
                 }
               }
             }
@@ -140,13 +141,13 @@ function* stories(): Generator<DiskStory> {
 /**
  * Skips combinations that make no difference: irrelevant settings, and files that TRUNC ignores.
  */
-function isTold(story: DiskStory): boolean {
+function isWorthTrying(story: DiskStory): boolean {
   const { newest, oldest, logs, epochs, truncateTo, epochFiles, autoCreate, trustEmptySnapshot } =
     story;
   const bare = newest === "none" && oldest === "none";
   if (!bare && (!autoCreate || trustEmptySnapshot)) return false;
   if (!epochFiles && (epochs !== "good" || story.repair !== "impossible")) return false;
-  // What only a repair adds is tried with the default settings.
+  // The cases that matter only for repairs are tried with the default settings.
   const isOfRepair =
     story.repair !== "impossible" ||
     logs === "short" ||
@@ -164,32 +165,3 @@ function isTold(story: DiskStory): boolean {
   // Without snapshots, the logs would have no starting point.
   return !(bare && trustEmptySnapshot && logs === "changed");
 }
-
-/**
- * Not covered here: files in the wrong directory, and epochs that no crash explains (tested in
- * src/server/persistence).
- */
-const NEVER = ["listing DATA_REFUSED#0", "epochs.judging always#3"];
-
-test("recovery follows its chart for every content of the disk and every failing operation", () => {
-  const mismatches: string[] = [];
-  for (const story of stories()) {
-    const { wanted, mismatch } = walk(story, null);
-    if (mismatch !== null) mismatches.push(`${JSON.stringify(story)}: ${mismatch}`);
-    // The first step needs no disk operation.
-    for (let at = 1; at < wanted.length; at++) {
-      const failed = walk(story, at).mismatch;
-      if (failed !== null) {
-        mismatches.push(`${JSON.stringify(story)}, failing at ${at + 1}: ${failed}`);
-      }
-    }
-  }
-  expect(mismatches.slice(0, 3)).toEqual([]);
-  const never = [...coverage.taken].filter(([, count]) => count === 0).map(([key]) => key);
-  expect(never.filter((key) => !NEVER.includes(key))).toEqual([]);
-  expect(pairs.size).toBeGreaterThanOrEqual(69);
-}, 120_000);
-
-afterAll(() => {
-  process.stdout.write(`${paths} generated paths of recovery replayed, ${pairs.size} pairs\n`);
-});
