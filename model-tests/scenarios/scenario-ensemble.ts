@@ -12,6 +12,7 @@ import type { ZooKeeper } from "../../src/client/zookeeper.ts";
 import type { Effect, Input } from "../../src/common/io/inputs-and-effects.ts";
 import { parseConfig, type ServerConfig, withMyId } from "../../src/server/config/config.ts";
 import { CLIENT_PORT } from "../../src/testing/ensemble-config.ts";
+import type { Transmission } from "../../src/testing/host/network.ts";
 import { SimEnsemble } from "../../src/testing/host/sim-ensemble.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { poisonedMemory } from "../../src/testing/support/poisoned-memory.ts";
@@ -36,6 +37,8 @@ export interface ScenarioOptions {
     readonly maxDelayMs: number;
     /** Whether a connection can break in the middle of a message. */
     readonly torn?: boolean;
+    /** Receives everything that is sent. */
+    readonly observed?: (transmission: Transmission) => void;
   };
   readonly disk?: { readonly minDelayMs: number; readonly maxDelayMs: number };
   /** Called for every input of every server, with the effects that the input caused. */

@@ -14,9 +14,10 @@ import {
   type Atlas,
   type Box,
   type Chart,
-  type LabelLine,
   type Layout,
   type State,
+  type Text,
+  type TextLine,
   type Transition,
 } from "../../src/web/viewer/atlas.ts";
 import { tenths } from "../../src/web/viewer/picture.tsx";
@@ -27,6 +28,7 @@ import { effectNames } from "./effect-names.ts";
 import type { Placed, PlacedEdge, PlacedState, Rect } from "./layout.ts";
 import type { SpecPlaces } from "./spec-places.ts";
 import { roundedPath } from "./svg.tsx";
+import type { Line } from "./text.ts";
 
 /**
  * Describes all states, transitions and guards of a chart.
@@ -101,7 +103,7 @@ export function atlasActions(places: SpecPlaces): Atlas["actions"] {
 
 /** Converts one layout of a chart. Its arrows refer to the chart's transitions by index. */
 export function atlasLayout(
-  { width, height, states, edges, dots, anywhere }: Placed,
+  { width, height, states, edges, dots, anywhere, caption }: Placed,
   chart: Chart,
 ): Layout {
   const arrows = edges.map((edge) => arrowOf(edge, chart));
@@ -111,7 +113,8 @@ export function atlasLayout(
     boxes: states.map(boxOf),
     arrows,
     dots: dots.map(areaOf),
-    anywhere: anywhere.map(areaOf),
+    anywhere: anywhere.map(({ content, ...rect }) => textOf(rect, content as Content)),
+    ...(caption && { caption: textOf(caption, caption.content) }),
   };
 }
 
@@ -121,35 +124,50 @@ function shapeOf({ kind, children, isClosed }: DrawnState): Box["shape"] {
   return kind === "final" ? "final" : "leaf";
 }
 
-function boxOf({ state, content, ...rect }: PlacedState): Box {
-  // The first line is the state's name, and a line begins with its width.
+function boxOf({ state, content, way, differs, ...rect }: PlacedState): Box {
+  // The first line is the state's name.
   const [name, ...rows] = linesOf(content);
-  return {
+  return withoutBlanks<Box>({
     path: state.path,
     shape: shapeOf(state),
     area: areaOf(rect),
-    nameWidth: name?.[0] ?? 0,
-    ...(rows.length > 0 && { rows }),
-  };
+    nameWidth: name?.width ?? 0,
+    rows: rows.length > 0 ? rows : undefined,
+    way,
+    differs,
+  });
 }
 
-function arrowOf({ edge, points, label }: PlacedEdge, chart: Chart): Arrow {
+function arrowOf({ edge, points, label, way, differs, isShort }: PlacedEdge, chart: Chart): Arrow {
   const transitions = (edge?.transitions ?? []).map(({ key }) =>
     chart.transitions.findIndex((transition) => transition.key === key),
   );
-  if (label === undefined) return { line: roundedPath(points), transitions };
 
-  const lines = linesOf(label.content);
-  return { line: roundedPath(points), transitions, label: { area: areaOf(label), lines } };
+  return withoutBlanks<Arrow>({
+    line: roundedPath(points),
+    transitions,
+    label: label && textOf(label, label.content),
+    way,
+    differs,
+    isShort,
+  });
 }
 
-function linesOf({ blocks }: Content): LabelLine[] {
-  return blocks
-    .flatMap(({ rows }) => rows)
-    .map(({ line: { width, spans } }) => [
-      tenths(width),
-      ...spans.map(({ text, source, style }) => [text, source ?? style] as const),
-    ]);
+function textOf(rect: Rect, content: Content): Text {
+  return { area: areaOf(rect), lines: linesOf(content) };
+}
+
+function linesOf({ blocks }: Content): TextLine[] {
+  return blocks.flatMap(({ rows }) => rows).map(({ line }) => textLineOf(line));
+}
+
+/** A measured line, in the form in which it is drawn. */
+export function textLineOf({ width, indent, spans }: Line): TextLine {
+  return {
+    width: tenths(width),
+    ...(indent > 0 && { indent }),
+    spans: spans.map(({ text, source, style }) => [text, source ?? style] as const),
+  };
 }
 
 function areaOf({ x, y, width, height }: Rect): Area {

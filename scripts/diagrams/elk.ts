@@ -1,6 +1,6 @@
 /**
- * Runs ELK, the Eclipse Layout Kernel, for the detailed diagrams. Its layouts are cached on disk,
- * because they are slow to compute and most charts are unchanged from one run to the next.
+ * Runs ELK, the Eclipse Layout Kernel, for all diagrams. Its layouts are cached on disk, because
+ * they are slow to compute and most charts are unchanged from one run to the next.
  */
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
@@ -21,7 +21,8 @@ export async function layOut(graph: ElkNode, layoutOptions: LayoutOptions): Prom
   const file = join(CACHE, createHash("sha256").update(input).digest("hex"));
   if (existsSync(file)) return JSON.parse(readFileSync(file, "utf8")) as ElkNode;
 
-  const placed = await elk.layout(graph, { layoutOptions });
+  // ELK writes its results into the graph that it is given.
+  const placed = await elk.layout(structuredClone(graph), { layoutOptions });
 
   // The file appears atomically, because another process may be drawing the same chart.
   mkdirSync(CACHE, { recursive: true });

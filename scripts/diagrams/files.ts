@@ -1,7 +1,7 @@
 /**
- * Generates all files of `npm run diagrams`. A view is a chart, or one role of the peer chart; each
- * gets an overview and a detailed picture. Each chart is also exported for other tools, and one
- * page has the interactive viewer, whose data is called the atlas.
+ * Generates all files of `npm run diagrams`. Two pictures introduce Zab. A view is a chart, or one
+ * role of the peer chart; each gets an overview and a detailed picture. Each chart is also exported
+ * for other tools, and one page has the interactive viewer, whose data is called the atlas.
  *
  * The output depends only on the sources and the coverage data.
  */
@@ -24,12 +24,15 @@ import { gallery } from "./gallery.ts";
 import { type Placed, place } from "./layout.ts";
 import { legendMachine, legendSources } from "./legend.ts";
 import { MESSAGES } from "./messages.ts";
-import { placeView } from "./overview.ts";
-import { overviewSvg } from "./overview-svg.tsx";
+import { layoutsOf } from "./overview/layouts.ts";
+import { overviewSvg } from "./overview/svg.tsx";
 import { mermaidSource, scxmlSource, statelySource } from "./portable.ts";
 import { SpecPlaces } from "./spec-places.ts";
 import { detailSvg } from "./svg.tsx";
 import { figureOfView, VIEWS } from "./views.ts";
+import { simulateFailover } from "./zab/failover.ts";
+import { sequenceSvg } from "./zab/sequence.tsx";
+import { summarySvg } from "./zab/summary.tsx";
 
 /**
  * The pictures and their list are committed, for those who read the repository on the web. The rest
@@ -57,11 +60,7 @@ export async function drawnAtlas(data = readJsonFile(CoverageData, COVERAGE_FILE
   const views: View[] = [];
   for (const view of VIEWS) {
     const { name, title, chart, role } = view;
-    const standsBeside = MESSAGES.some(([from]) => from === name);
-    const placed = await placeView(figureOfView(view, { isOverview: true }), {
-      role,
-      standsBeside,
-    });
+    const placed = await layoutsOf(view);
     const drawn = placed.map((layout) =>
       atlasLayout(layout, described[charts.indexOf(chart)] as Chart),
     );
@@ -83,6 +82,10 @@ export async function drawnFiles(coverageFile = COVERAGE_FILE): Promise<DrawnFil
   const data = readJsonFile(CoverageData, coverageFile);
   const { atlas, layouts } = await drawnAtlas(data);
   const files = new Map<string, string>();
+
+  const failover = await simulateFailover();
+  files.set("zab.svg", summarySvg(failover));
+  files.set("sequence.svg", sequenceSvg(failover));
 
   for (const { name, layouts } of atlas.views) {
     files.set(`${name}.svg`, overviewSvg(layouts[0]!, name));

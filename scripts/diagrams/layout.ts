@@ -4,7 +4,7 @@
  * lines and labels. All coordinates are in px, from the top left corner of the picture.
  */
 import type { ElkExtendedEdge, ElkNode, ElkPoint } from "elkjs/lib/elk-api.js";
-import { isWithin } from "../../src/web/viewer/atlas.ts";
+import { type Emphasis, isWithin } from "../../src/web/viewer/atlas.ts";
 import { ANYWHERE } from "../../src/web/viewer/picture.tsx";
 import type { DrawnChart, DrawnEdge, DrawnState } from "./chart-model.ts";
 import { BOX_PADDING, type Content, labelContent, stateContent } from "./content.ts";
@@ -20,20 +20,23 @@ export interface Rect {
   readonly height: number;
 }
 
-export interface PlacedState extends Rect {
+export interface PlacedState extends Rect, Emphasis {
   readonly state: DrawnState;
   readonly depth: number;
   readonly content: Content;
 }
 
-export interface PlacedEdge {
+export interface PlacedEdge extends Emphasis {
   /** Undefined for the arrow from an initial dot. */
   readonly edge: DrawnEdge | undefined;
   readonly points: readonly ElkPoint[];
   readonly label: (Rect & { readonly content: Content }) | undefined;
+
+  /** Whether the arrow ends beside its state, at its label. */
+  readonly isShort?: true;
 }
 
-/** A finished layout. The overviews (overview.ts) have the same shape. */
+/** A finished layout. The overviews (overview/) have the same shape. */
 export interface Placed {
   readonly width: number;
   readonly height: number;
@@ -44,11 +47,14 @@ export interface Placed {
 
   /**
    * Start points of transitions from a state to its own descendants, which apply in any of its
-   * states.
+   * states. In an overview they have text.
    */
-  readonly anywhere: readonly Rect[];
+  readonly anywhere: readonly (Rect & { readonly content?: Content })[];
 
   readonly edges: readonly PlacedEdge[];
+
+  /** The text above an overview. */
+  readonly caption?: Rect & { readonly content: Content };
 }
 
 /** Maximum widths of text in px. */

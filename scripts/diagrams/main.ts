@@ -14,6 +14,7 @@ const command = commandLine(
 );
 
 await runTool(command, async () => {
+  console.log("Drawing the charts. Those that have changed take a few seconds each.");
   const { files } = await drawnFiles();
   writeFiles(inCheckout("build/charts"), files);
   writeFiles(

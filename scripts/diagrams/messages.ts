@@ -1,6 +1,7 @@
 /**
- * What the diagrams show about Zab but cannot read from the charts, because it happens in the code
- * of src/server/replication. These tables are kept by hand.
+ * How the charts of a leader and a follower talk to each other. The viewer cannot read that from
+ * the charts, because it happens in the code of src/server/replication, so this table is kept by
+ * hand.
  */
 import type { Message } from "../../src/web/viewer/atlas.ts";
 
@@ -54,29 +55,3 @@ export const MESSAGES: readonly Message[] = [
     "learners.close": ["LEADER_LOST"],
   }),
 ];
-
-/** What the handlers of Zab's broadcast do, by their names (LeaderBroadcast, LearnerBroadcast). */
-export const BROADCAST: Readonly<Record<string, string>> = {
-  "leader.request": "/ give a write the next zxid, append it to the log, send PROPOSAL",
-  "leader.appended": "/ count it as this server's own ACK",
-  "leader.ack":
-    "[a quorum has acknowledged the oldest uncommitted zxid] / send COMMIT to followers and " +
-    "INFORM to observers, apply it",
-  "learner.proposal": "/ append it to the log",
-  "learner.inform": "/ append it to the log, apply it",
-  "learner.appended": "[this server votes] / send ACK for each durable proposal",
-  "learner.commit": "[it names the oldest uncommitted proposal] / apply it",
-};
-
-/** The same for a synchronization, in which all states after the plan take these packets. */
-export const SYNCHRONIZATION: Readonly<Record<string, string>> = {
-  "history.proposal": "/ add it to the history",
-  "history.commit": "/ mark it as committed",
-};
-
-/** Effects whose names say too little for a reader of the pictures. */
-export const SPELLED_OUT: Readonly<Record<string, string>> = {
-  "packet.send ACKEPOCH -1": "send ACKEPOCH(-1), which is no promise",
-  "history.send": "send DIFF, TRUNC or SNAP, and the missing txns",
-  "learners.announceEpoch": "announce an epoch above all that the quorum has accepted",
-};

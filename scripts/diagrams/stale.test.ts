@@ -8,7 +8,7 @@ import { NO_COVERAGE } from "./coverage.ts";
 import { COMMITTED, type DrawnFiles, drawnFiles } from "./files.ts";
 import { place } from "./layout.ts";
 import { findFlaws } from "./legible.ts";
-import { FONT_SIZE } from "./text.ts";
+import { FONT_SIZE, NBSP } from "./text.ts";
 import { VIEWS } from "./views.ts";
 
 const REMEDY = "docs/charts is stale: run `npm run diagrams` and commit what it draws";
@@ -80,11 +80,15 @@ test.for(VIEWS)(
   "an arrow of $name begins at its transition's state, or at a closed box with the name of that state",
   ({ name }) => {
     for (const placed of drawn.layouts.get(name)!) {
-      for (const { edge, points, label } of placed.edges) {
-        if (edge === undefined || isWithin(edge.to, edge.from)) continue;
-        const { x, y, width, height, state } = placed.states.find(
-          (it) => it.state.path === edge.from,
-        )!;
+      for (const { edge, points, label, way, isShort } of placed.edges) {
+        if (edge === undefined) continue;
+
+        // What applies anywhere in a box begins at a marker inside it.
+        const box = placed.states.find((it) => it.state.path === edge.from);
+        const isOfOpenBox = box === undefined || box.state.children.length > 0;
+        if (isOfOpenBox && (isShort || isWithin(edge.to, edge.from))) continue;
+
+        const { x, y, width, height, state } = box!;
         const [start] = points as [{ x: number; y: number }];
         const outside = Math.max(
           x - start.x,
@@ -102,7 +106,8 @@ test.for(VIEWS)(
           if (ofBox.some((it) => it.key === key || (it.trigger === trigger && it.guard === ""))) {
             continue;
           }
-          expect(words, key).toMatch(new RegExp(`\\[in\\s[^\\]]*\\b${nameOf(source)}\\b`));
+          const named = new RegExp(`\\[in\\s[^\\]]*\\b${nameOf(source)}\\b`);
+          expect(words, key).toMatch(way === "givingUp" ? /not\sshown/ : named);
           expect(state.children, key).toEqual([]);
         }
       }
@@ -117,7 +122,7 @@ test("the overviews of leader and follower show the broadcast, and the way back 
   };
   for (const [name, words] of Object.entries(expected)) {
     for (const word of [...words, "SETTLED"]) {
-      expect(drawn.files.get(`${name}.svg`)).toContain(word);
+      expect(drawn.files.get(`${name}.svg`)?.replaceAll(NBSP, " ")).toContain(word);
     }
   }
 });

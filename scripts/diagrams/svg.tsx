@@ -38,6 +38,7 @@ const TEXT_COLOURS: Readonly<Record<Style, string>> = {
   hot: "#c07f1c",
   name: "#16202c",
   event: "#16202c",
+  faint: "#5b6875",
 };
 
 /** Colours of events by their source. */

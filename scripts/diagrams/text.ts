@@ -19,7 +19,8 @@ export type Style =
   | "handler"
   | "hot"
   | "name"
-  | "event";
+  | "event"
+  | "faint";
 
 /** A piece of text in one style. */
 export interface Span {
@@ -52,6 +53,7 @@ export const FONT_SIZE: Readonly<Record<Style, number>> = {
   hot: 12,
   name: TEXT_SIZE,
   event: TEXT_SIZE,
+  faint: TEXT_SIZE,
 };
 
 export const BOLD: ReadonlySet<Style> = new Set<Style>(["title", "trigger", "name"]);

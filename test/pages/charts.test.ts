@@ -2,7 +2,7 @@
  * The viewer of charts in a real browser at 1280 × 720: build/charts/index.html, and the page of a
  * counterexample.
  */
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -17,6 +17,7 @@ const executablePath = (await execa("which", ["chromium"], { reject: false })).s
 writeFiles(inCheckout("build/charts"), (await drawnFiles()).files);
 const INDEX = pathToFileURL(inCheckout("build/charts/index.html")).href;
 const SCREEN = { width: 1280, height: 720 };
+const EXPORTS = { Stately: "machine.js", Mermaid: "mmd", SCXML: "scxml" };
 
 describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", () => {
   let browser: Browser;
@@ -57,14 +58,26 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
       return { x, y, right, bottom, scale: (it as SVGGElement).getCTM()?.a ?? 0 };
     });
 
-  test("opens on a role, and shows each view legibly from its top, and whole on request", async () => {
+  test("opens on Zab's phases, and shows one run", async () => {
     await page.goto(INDEX);
-    await pane("follower").waitFor();
-    for (const { name, role } of VIEWS) {
-      if (role === "") {
-        await page.getByLabel("Other charts").selectOption(name);
-      } else {
+    const picture = page.locator("main img");
+    const widthOfPicture = () => picture.evaluate((it: HTMLImageElement) => it.naturalWidth);
+    await expect.poll(widthOfPicture).toBeGreaterThan(0);
+    const { y, height } = (await picture.boundingBox())!;
+    expect(y + height).toBeLessThan(SCREEN.height);
+
+    await page.getByRole("link", { name: "one run" }).click();
+    await page.getByAltText("An election, the handshake and one write.").waitFor();
+    await expect.poll(widthOfPicture).toBeGreaterThan(0);
+  });
+
+  test("shows each view legibly from its top, whole on request, and with its exports", async () => {
+    await page.goto(INDEX);
+    for (const { name } of VIEWS) {
+      if (["election", "leader", "follower", "observer", "session"].includes(name)) {
         await page.getByRole("link", { name, exact: true }).click();
+      } else {
+        await page.getByLabel("Other charts").selectOption(name);
       }
       await pane(name).waitFor();
       await expect
@@ -74,11 +87,39 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
       expect([x > -1, y > 0, right < SCREEN.width + 1], name).not.toContain(false);
       await button("Fit").click();
       await expect.poll(async () => (await drawing()).bottom).toBeLessThan(SCREEN.height + 1);
+
+      for (const [tool, ending] of Object.entries(EXPORTS)) {
+        const file = await page.getByRole("link", { name: tool }).getAttribute("href");
+        expect(file).toBe(`${name}.${ending}`);
+        expect(existsSync(inCheckout(`build/charts/${file}`)), file ?? "").toBe(true);
+      }
     }
   });
 
+  test("colours a chart by the model-based tests, and says why one leaves out a transition", async () => {
+    await page.goto(`${INDEX}#leader`);
+    await pane("leader").waitFor();
+    expect(await labels(".tested")).toEqual([]);
+
+    await page.getByLabel("Colour by model-based tests").check();
+    await expect.poll(() => labels(".tested")).toContain("ELECTED to leading");
+    expect(await labels(".untested")).toContain("at once to failed");
+    const stroke = (name: string) =>
+      button(name)
+        .locator(".edge")
+        .evaluate((it) => getComputedStyle(it).stroke);
+    expect(await stroke("at once to failed")).not.toBe(await stroke("ELECTED to leading"));
+
+    await page.getByText(/Real objects take \d+ of these \d+ transitions/).click();
+    await page.getByRole("link", { name: "at once in awaitingFollowers" }).click();
+    await details()
+      .getByText(/epochs/)
+      .first()
+      .waitFor();
+  });
+
   test("one click on an arrow shows its guard, effects, origin and checks, and a second one its source", async () => {
-    await page.goto(INDEX);
+    await page.goto(`${INDEX}#follower`);
     await clickArrow("LEADERINFO to following.discovery.persistingAcceptedEpoch");
     for (const text of [
       "event.epoch > context.acceptedEpoch",
@@ -100,7 +141,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
   });
 
   test("an arrow shows its action of the proof, which leads to its source and back to the chart", async () => {
-    await page.goto(INDEX);
+    await page.goto(`${INDEX}#follower`);
     await pane("follower").hover();
     await page.mouse.wheel(0, 600);
     await clickArrow("CURRENT_EPOCH_WRITTEN to following.synchronization.awaitingUpToDate");
@@ -114,9 +155,9 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
   });
 
   test("an arrow names the guards that are tried before it, and the effects that depend on the state", async () => {
-    await page.goto(INDEX);
+    await page.goto(`${INDEX}#follower`);
     await clickArrow("ELECTED to following");
-    await details().getByText("electedSelf, observer, which all must fail").waitFor();
+    await details().getByText("electedSelf, isObserver, which all must fail").waitFor();
     await page.goto(`${INDEX}#leader/leading%20QUORUM_LOST%230`);
     await expect
       .poll(() => details().textContent())
@@ -126,6 +167,8 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
   test("the wheel, dragging, buttons and keys zoom and pan, and a selection keeps the zoom", async () => {
     await page.goto(`${INDEX}#leader`);
     await pane("leader").waitFor();
+    await button("Fit").click();
+    await expect.poll(async () => (await drawing()).bottom).toBeLessThan(SCREEN.height + 1);
     const home = await drawing();
     const changes = async (action: Promise<void>) => {
       await action;
@@ -154,7 +197,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
   });
 
   test("a box closes and opens, also by keyboard, and a role opens as its own view", async () => {
-    await page.goto(INDEX);
+    await page.goto(`${INDEX}#follower`);
     const inner = button("following.synchronization.awaitingPlan");
     await button("Close following.synchronization").click();
     await inner.waitFor({ state: "detached" });
@@ -173,7 +216,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
   });
 
   test("a search leads to a state of another chart, and its address leads there again", async () => {
-    await page.goto(INDEX);
+    await page.goto(`${INDEX}#follower`);
     await pane("follower").waitFor();
     await page.keyboard.press("/");
     await page.keyboard.type("no such thing");
@@ -195,7 +238,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
   });
 
   test("a search opens the box that hides its state", async () => {
-    await page.goto(INDEX);
+    await page.goto(`${INDEX}#follower`);
     await button("Close following.synchronization").click();
     await page.getByLabel("Search").fill("awaitingUpToDate");
     await page.keyboard.press("Enter");
@@ -205,7 +248,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
   });
 
   test("events lead from an election to serving, back a step, and into another role", async () => {
-    await page.goto(INDEX);
+    await page.goto(`${INDEX}#follower`);
     await button("looking").click();
     const events = [
       "ELECTED [else]",
@@ -246,18 +289,20 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
   });
 
   test("side by side, a packet marks where it is taken, and can be followed there", async () => {
-    await page.goto(INDEX);
+    await page.goto(`${INDEX}#follower`);
     await page.getByRole("link", { name: "side by side" }).click();
     await clickArrow(/^UPTODATE to/);
     await expect
       .poll(() => labels(".marked", pane("learner-handler")))
       .toContain("ACK to awaitingStart");
 
+    await pane("leader").hover();
+    await page.mouse.wheel(0, 450);
     await clickArrow("at once to leading.broadcast");
     await expect
       .poll(() => labels(".marked", pane("learner-handler")))
       .toEqual(["at once to streaming"]);
-    await clickArrow("at once to awaitingAckEpoch");
+    await button("at once to awaitingAckEpoch").press("Enter");
     await expect
       .poll(() => labels(".marked", pane("follower")))
       .toContain("following.discovery.awaitingLeaderInfo");
@@ -277,7 +322,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
 
   test("is dark if the system is, and a button changes that", async () => {
     await page.emulateMedia({ colorScheme: "dark" });
-    await page.goto(INDEX);
+    await page.goto(`${INDEX}#follower`);
     const paper = () =>
       page
         .locator("rect.paper")

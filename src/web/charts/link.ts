@@ -13,16 +13,22 @@ export const SIDE_BY_SIDE = "side-by-side";
 /** These are the views. A leader talks to each follower through a learner handler. */
 const SIDE_BY_SIDE_VIEWS = ["leader", "learner-handler", "follower"];
 
-const DEFAULT_VIEW = "follower";
+/** The pictures that introduce Zab, by their names. They are files beside the page. */
+export const INTRODUCTIONS: Readonly<Record<string, { tab: string; title: string }>> = {
+  zab: { tab: "Zab", title: "The four phases of the protocol." },
+  sequence: { tab: "one run", title: "An election, the handshake and one write." },
+};
+
+const FIRST_PAGE = "zab";
 
 /** What the page shows. */
 export interface Shown {
-  /** The name of a view, or SIDE_BY_SIDE. */
+  /** The name of a view or of an introduction, or SIDE_BY_SIDE. */
   readonly name: string;
   readonly selection: Selection | null;
 }
 
-/** The view of each pane; empty if the name is unknown. */
+/** The view of each pane; empty for an introduction, and if the name is unknown. */
 export function viewsOf({ views }: Atlas, name: string): View[] {
   const names = name === SIDE_BY_SIDE ? SIDE_BY_SIDE_VIEWS : [name];
   return names.flatMap((viewName) => views.filter((view) => view.name === viewName));
@@ -42,7 +48,9 @@ export function linkOf({ name, selection }: Shown): string {
 export function parseLink(atlas: Atlas, link: string): Shown {
   const [name = "", ...rest] = link.replace(/^#/, "").split("/");
   const views = viewsOf(atlas, name);
-  if (views.length === 0) return { name: DEFAULT_VIEW, selection: null };
+  if (views.length === 0) {
+    return { name: Object.hasOwn(INTRODUCTIONS, name) ? name : FIRST_PAGE, selection: null };
+  }
 
   const pane = name === SIDE_BY_SIDE ? Number(rest.shift()) : 0;
   const chart = atlas.charts.find(({ id }) => id === views[pane]?.chart);

@@ -6,16 +6,16 @@ import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { type Atlas, atlasOfPage, type View, viewShowing } from "../viewer/atlas.ts";
 import { focusOf, type Selection, Viewer } from "../viewer/viewer.tsx";
-import { linkOf, parseLink, SIDE_BY_SIDE, viewsOf } from "./link.ts";
+import { INTRODUCTIONS, linkOf, parseLink, SIDE_BY_SIDE, viewsOf } from "./link.ts";
 import { Search } from "./search.tsx";
+import { Toolbar } from "./toolbar.tsx";
 
-/** The formats of other tools, by the endings of their files. */
-const FORMATS = { "machine.js": "xstate and Stately's editor", mmd: "Mermaid", scxml: "SCXML" };
+/** The charts that have a tab, in the order in which a newcomer should read them. */
+const TABS = ["election", "leader", "follower", "observer", "session"];
 
 function Charts({ atlas }: { readonly atlas: Atlas }) {
-  // The roles of the peer chart have tabs; all other charts are in a menu.
-  const roles = atlas.views.filter(({ role }) => role !== "");
-  const others = atlas.views.filter(({ role }) => role === "");
+  const others = atlas.views.filter(({ name }) => !TABS.includes(name));
+  const [showsCoverage, setShowsCoverage] = useState(false);
 
   const [{ name, selection }, show] = useState(() => parseLink(atlas, location.hash));
   useEffect(() => {
@@ -25,13 +25,13 @@ function Charts({ atlas }: { readonly atlas: Atlas }) {
   }, [atlas]);
 
   const views = viewsOf(atlas, name);
-  const first = views[0] as View;
+  const introduction = INTRODUCTIONS[name];
 
   const select = (next: Selection | null): void => {
     // A single pane changes to the view that contains the selection.
     const canChangeView = next !== null && views.length === 1;
     const shown = {
-      name: canChangeView ? viewShowing(atlas, first, focusOf(next.subject)).name : name,
+      name: canChangeView ? viewShowing(atlas, views[0] as View, focusOf(next.subject)).name : name,
       selection: next,
     };
 
@@ -64,11 +64,12 @@ function Charts({ atlas }: { readonly atlas: Atlas }) {
   return (
     <>
       <nav>
-        {roles.map((role) => tab(role.name))}
+        {Object.entries(INTRODUCTIONS).map(([target, { tab: text }]) => tab(target, text))}
+        {TABS.map((target) => tab(target))}
         {tab(SIDE_BY_SIDE, "side by side")}
         <select
           aria-label="Other charts"
-          value={others.includes(first) ? name : ""}
+          value={others.some((view) => view.name === name) ? name : ""}
           onChange={({ currentTarget }) => location.assign(`#${currentTarget.value}`)}
         >
           <option value="" disabled>
@@ -82,11 +83,6 @@ function Charts({ atlas }: { readonly atlas: Atlas }) {
             </optgroup>
           ))}
         </select>
-        <p>
-          {views.length > 1
-            ? "Select an arrow: green marks where its packet is taken."
-            : first.title}
-        </p>
         <Search atlas={atlas} near={name} />
         <button
           type="button"
@@ -100,14 +96,20 @@ function Charts({ atlas }: { readonly atlas: Atlas }) {
           ?
         </button>
       </nav>
-      <Viewer
-        key={views.length > 1 ? name : first.chart}
-        atlas={atlas}
-        views={views}
-        selection={selection}
-        select={select}
-      />
-      <Help view={first} />
+      {introduction === undefined ? (
+        <>
+          <Toolbar atlas={atlas} views={views} {...{ showsCoverage, setShowsCoverage }} />
+          <Viewer
+            key={views.length > 1 ? name : views[0]?.chart}
+            {...{ atlas, views, selection, select, showsCoverage }}
+          />
+        </>
+      ) : (
+        <main>
+          <img src={`${name}.svg`} alt={introduction.title} />
+        </main>
+      )}
+      <Help />
     </>
   );
 }
@@ -121,12 +123,7 @@ function toggleColorScheme(): void {
   style.colorScheme = isDark ? "light" : "dark";
 }
 
-function Help({ view }: { readonly view: View }) {
-  const files = Object.entries(FORMATS).map(([ending, tool]) => [
-    ", ",
-    <a href={`${view.chart}.${ending}`}>{tool}</a>,
-  ]);
-
+function Help() {
   return (
     <div id="help" popover="auto">
       <p>
@@ -135,10 +132,11 @@ function Help({ view }: { readonly view: View }) {
         details and to fire events.
       </p>
       <p>
-        Events are blue if they come from the network, purple from the disk, and red from a clock.
-        [Guards] are brown. A stacked box has states inside; dashed boxes are active together. An
-        arrow that begins at the border of a box holds in all of its states, unless its label says
-        [in …]. Most events that change no state are listed in the details.
+        An arrow reads <i>event [guard] / action</i>. Events are blue if they come from the network,
+        purple from the disk, and red from a clock. [Guards] are brown. A stacked box has states
+        inside; dashed boxes are active together. An arrow that begins at the border of a box holds
+        in all of its states, unless its label says [in …]. Most events that change no state are
+        listed in the details.
       </p>
       <p>
         Drag or use the wheel to pan. With Ctrl, the wheel zooms. Keys: Tab goes to the next arrow
@@ -147,9 +145,7 @@ function Help({ view }: { readonly view: View }) {
         selection.
       </p>
       <p>
-        Files of {view.name}: <a href={`${view.name}.svg`}>overview</a>,{" "}
-        <a href={`${view.name}.detail.svg`}>with everything</a> (
-        <a href="how-to-read.svg">legend</a>){files}.
+        The picture "with everything" has its own <a href="how-to-read.svg">legend</a>.
       </p>
     </div>
   );

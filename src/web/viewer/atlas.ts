@@ -84,6 +84,8 @@ export interface Transition {
   readonly takenBy?: readonly CoverageSource[];
   /** Why no check takes it. */
   readonly untaken?: string;
+  /** Why the model-based tests do not take it; missing if they do. */
+  readonly whyNoModelBasedTest?: string;
 }
 
 /** Stands for the event of an eventless transition. */
@@ -102,7 +104,7 @@ export type CoverageSource = (typeof COVERAGE_SOURCES)[number];
 /** The names of these checks as pages show them. */
 export const SOURCE_WORDS: Readonly<Record<CoverageSource, string>> = {
   run: "simulated runs",
-  path: "generated tests",
+  path: "model-based tests",
   model: "the model checker",
   walk: "random walks",
 };
@@ -142,12 +144,24 @@ export interface Layout {
   readonly arrows: readonly Arrow[];
   /** The dots that point to initial states. */
   readonly dots: readonly Area[];
-  /** Start points of transitions that apply in any state of a box. */
-  readonly anywhere: readonly Area[];
+  /** The markers of what applies in any state of a box. The first line of each is its heading. */
+  readonly anywhere: readonly Text[];
+  /** The text above the drawing. */
+  readonly caption?: Text;
+}
+
+/** The way through a chart when nothing fails, or a way to give up. */
+export type Way = "normal" | "givingUp";
+
+/** How a box or an arrow is set apart from the others. */
+export interface Emphasis {
+  readonly way?: Way;
+  /** Whether it differs from the view that this one is compared with. */
+  readonly differs?: true;
 }
 
 /** The drawing of a state. */
-export interface Box {
+export interface Box extends Emphasis {
   readonly path: string;
   /**
    * "open" and "closed" have states inside; "parallel" is open, and all its children are active
@@ -157,23 +171,33 @@ export interface Box {
   readonly area: Area;
   readonly nameWidth: number;
   /** Lines of text below its name. */
-  readonly rows?: readonly LabelLine[];
+  readonly rows?: readonly TextLine[];
 }
 
 /** The drawing of one or more transitions. */
-export interface Arrow {
+export interface Arrow extends Emphasis {
   /** SVG path data. */
   readonly line: string;
   /** Indexes in the chart's transitions. The arrow from an initial dot has none, and no label. */
   readonly transitions: readonly number[];
-  readonly label?: { readonly area: Area; readonly lines: readonly LabelLine[] };
+  readonly label?: Text;
+  /** Whether the arrow ends beside its state, at a label that names the targets. */
+  readonly isShort?: true;
 }
 
-/** A line of text: its measured width in px, and its parts with their CSS classes. */
-export type LabelLine = readonly [
-  width: number,
-  ...spans: (readonly [text: string, style: string])[],
-];
+/** Lines of text, and where they stand. */
+export interface Text {
+  readonly area: Area;
+  readonly lines: readonly TextLine[];
+}
+
+export interface TextLine {
+  /** The measured width and the indentation, in px. */
+  readonly width: number;
+  readonly indent?: number;
+  /** The parts of the line with their CSS classes. */
+  readonly spans: readonly (readonly [text: string, style: string])[];
+}
 
 /** Whether the state is `ancestor` itself or inside it. */
 export function isWithin(path: string, ancestor: string): boolean {

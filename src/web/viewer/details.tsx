@@ -131,6 +131,7 @@ export function TransitionDetails(props: Context & { readonly transition: Transi
         </Fact>
         <Fact name="Origin">{originOf(chart, from)}</Fact>
         <Fact name="Checked by">{untaken ? `nothing: ${untaken}` : checksOf([transition])}</Fact>
+        <Fact name="No model-based test">{!untaken && transition.whyNoModelBasedTest}</Fact>
       </dl>
       {transition.implements?.map((name) => (
         <ActionDetails key={name} {...props} name={name} />

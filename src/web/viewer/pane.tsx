@@ -49,6 +49,8 @@ export interface PaneProps {
   readonly isCramped: boolean;
   /** Whether the wheel scrolls the page instead of the chart. With Ctrl it zooms. */
   readonly scrolls: boolean;
+  /** Whether arrows and boxes are coloured by whether the model-based tests take them. */
+  readonly showsCoverage: boolean;
   choose(subject: Subject): void;
 }
 
@@ -74,6 +76,7 @@ export function Pane({
   marked,
   isCramped,
   scrolls,
+  showsCoverage,
   choose,
 }: PaneProps) {
   const svg = useRef<SVGSVGElement>(null);
@@ -96,10 +99,13 @@ export function Pane({
   const [manual, setManual] = useState<ManualChoice>();
   const newlyWanted = wanted.filter((path) => !manual?.wanted.includes(path));
   const closed = revealing(manual?.closed ?? closedIn(view.layouts[0]!), newlyWanted);
+
+  // If the wheel scrolls the chart and not the page, the chart may be longer than its pane.
+  const roomForLayout = scrolls ? room : { ...room, height: Number.POSITIVE_INFINITY };
   const layout =
     isCramped && !manual
-      ? layoutShowing(view, wanted, room)
-      : layoutWith(view, closed, isCramped ? room : null);
+      ? layoutShowing(view, wanted, roomForLayout)
+      : layoutWith(view, closed, isCramped ? roomForLayout : null);
 
   const canToggle = (box: Box): boolean =>
     box.shape === "closed" || (isOpen(box) && canClose(view, box.path));
@@ -113,19 +119,19 @@ export function Pane({
     }
   };
 
-  const { transform, keys, reveal, panBy } = useZoom(
-    svg,
-    layout,
-    room,
-    isCramped ? scaleToFit : scaleToRead,
-  );
+  const { transform, keys, reveal, panBy } = useZoom(svg, layout, room);
 
   /** A state without a box of its own is represented by the box that contains it. */
   const boxOf = (path: string) => layout.boxes.findLast((box) => isWithin(path, box.path));
 
   // Keep the most interesting state in sight.
   const followed = boxOf(
-    walked[0] ?? selectedStates[0] ?? selectedTransitions[0]?.from ?? active[0] ?? "",
+    selectedStates[0] ??
+      selectedTransitions[0]?.from ??
+      marked[0]?.from ??
+      walked[0] ??
+      active[0] ??
+      "",
   );
   useLayoutEffect(() => {
     if (followed) reveal(followed.area);
@@ -151,6 +157,11 @@ export function Pane({
     const classes = Object.entries(statesByClass)
       .filter(([, paths]) => paths.some((path) => boxOf(path) === box))
       .map(([name]) => name);
+    if (showsCoverage) {
+      const isInside = (it: Transition): boolean => !drawn.has(it) && boxOf(it.from) === box;
+      classes.push(coverageClass(chart.transitions.filter(isInside)));
+    }
+
     const onSpace = canToggle(box) ? () => toggle(box) : undefined;
 
     return {
@@ -166,6 +177,8 @@ export function Pane({
     const classes = Object.entries({ selected: selectedTransitions, marked })
       .filter(([, members]) => transitions.some((transition) => members.includes(transition)))
       .map(([name]) => name);
+    if (showsCoverage) classes.push(coverageClass(transitions));
+
     const events = [...new Set(transitions.map(({ event }) => event))].join(", ");
 
     return {
@@ -224,6 +237,15 @@ export function Pane({
   );
 }
 
+/** The CSS class that says how many of these transitions the model-based tests take. */
+function coverageClass(transitions: readonly Transition[]): string {
+  if (transitions.length === 0) return "";
+
+  const taken = transitions.filter(({ whyNoModelBasedTest }) => whyNoModelBasedTest === undefined);
+  if (taken.length === transitions.length) return "tested";
+  return taken.length === 0 ? "untested" : "partlyTested";
+}
+
 /** Chooses the scale of a layout in a pane of a given size. */
 type Scaling = typeof scaleToFit;
 
@@ -231,16 +253,11 @@ type Scaling = typeof scaleToFit;
  * Zooming and panning of the drawing, with d3-zoom. Until the reader zooms, the scale follows the
  * size of the pane. A transform of d3 has the offset `x`, `y` and the scale `k`.
  */
-function useZoom(
-  svg: { readonly current: SVGSVGElement | null },
-  layout: Layout,
-  room: Size,
-  defaultScaling: Scaling,
-) {
+function useZoom(svg: { readonly current: SVGSVGElement | null }, layout: Layout, room: Size) {
   const [transform, setTransform] = useState(zoomIdentity);
 
   /** How the scale follows the room; null once the reader has zoomed. */
-  const scaling = useRef<Scaling | null>(defaultScaling);
+  const scaling = useRef<Scaling | null>(scaleToRead);
 
   const surface = () => select(svg.current as SVGSVGElement);
   const zoomer = useMemo(
@@ -296,7 +313,7 @@ function useZoom(
   useLayoutEffect(() => {
     surface().call(zoomer).on("dblclick.zoom", null);
   }, [zoomer]);
-  useLayoutEffect(() => rescale(scaling.current ?? defaultScaling), [layout]);
+  useLayoutEffect(() => rescale(scaling.current ?? scaleToRead), [layout]);
 
   // The panel of details takes room from the pane. A reader who has zoomed in keeps that place.
   useLayoutEffect(() => {

@@ -3,7 +3,15 @@
  * interactive viewer and the files in docs/charts use this same drawing.
  */
 import type { ComponentChild } from "preact";
-import { type Area, type Arrow, type Box, type LabelLine, type Layout, nameOf } from "./atlas.ts";
+import {
+  type Area,
+  type Arrow,
+  type Box,
+  type Emphasis,
+  type Layout,
+  nameOf,
+  type TextLine,
+} from "./atlas.ts";
 
 export const FONT_FAMILY = "Arial, Helvetica, 'Liberation Sans', sans-serif";
 
@@ -15,21 +23,23 @@ export const BOX_HEIGHT = 24;
 /** Space at both sides of a state's name in px. */
 export const NAME_PADDING = 7;
 
+/** The distances from the top of a row to its baseline, and from the top of a box to its name. */
+const BASELINE = 11;
+const NAME_TOP = (BOX_HEIGHT - ROW_HEIGHT) / 2;
+
 /** The label at the start of an arrow that applies in all states of a box. */
 export const ANYWHERE = "in any\u00a0state";
 
-const ARROWHEAD = {
-  markerWidth: 7,
-  markerHeight: 7,
-  markerUnits: "userSpaceOnUse",
-  orient: "auto",
-};
+/** The size of an arrow's tip in px, by the way that the arrow belongs to. */
+const TIP_SIZES = { other: 7, normal: 10, givingUp: 6 };
 
 /** CSS for a colour in both schemes. Programs that do not know `light-dark()` use the light one. */
-const paint = (property: string, light: string, dark: string): string =>
+export const paint = (property: string, light: string, dark: string): string =>
   `${property}:${light};${property}:light-dark(${light},${dark})`;
 
 const TEXT_FILL = paint("fill", "#16202c", "#e6ebf1");
+const GREY_FILL = paint("fill", "#66717d", "#8f9ba8");
+const GREY_STROKE = paint("stroke", "#9aa5b1", "#66727f");
 const OUTLINED =
   ".overview .state,.overview .box,.overview .anywhere,.overview .edge,.overview .inner";
 
@@ -47,7 +57,13 @@ export const PICTURE_STYLE = `
 ${OUTLINED}{${paint("stroke", "#4a6178", "#93a5b8")};stroke-width:1.2}
 .overview .edge,.overview .inner,.overview .grip{fill:none}
 .overview .anywhere,.overview .region{stroke-dasharray:4 3}
-.overview .dot,.overview marker{${paint("fill", "#4a6178", "#93a5b8")}}`;
+.overview .dot,.overview marker{${paint("fill", "#4a6178", "#93a5b8")}}
+.overview .normal{${paint("stroke", "#16202c", "#e6ebf1")};stroke-width:1.8}
+.overview .edge.normal{stroke-width:2.8}
+.overview #tip-normal{${TEXT_FILL}}
+.overview .givingUp:is(.edge,.state){${GREY_STROKE}}
+.overview .faint,.overview text.givingUp tspan,.overview #tip-givingUp{${GREY_FILL}}
+.overview rect.differs{${paint("fill", "#fff0a8", "#4d4210")}}`;
 
 /** What the viewer adds to the drawing. */
 export interface Controls {
@@ -64,7 +80,7 @@ export function Picture({
   readonly layout: Layout;
   readonly controls?: Controls;
 }) {
-  const { width, height, boxes, arrows, dots, anywhere } = layout;
+  const { width, height, boxes, arrows, dots, anywhere, caption } = layout;
   const openBoxes = boxes.filter(isOpen);
 
   // The children of a parallel state are its regions, and get dashed borders.
@@ -80,10 +96,9 @@ export function Picture({
 
   return (
     <>
-      <marker id="tip" viewBox="0 0 10 10" refX="9" refY="5" {...ARROWHEAD}>
-        <path d="M0 0.8 L9.5 5 L0 9.2 z" />
-      </marker>
+      {Object.entries(TIP_SIZES).map(([way, size]) => drawTip(`tip-${way}`, size))}
       {rect([0, 0, width, height], "paper")}
+      {caption && drawLeftAligned(caption.lines, caption.area[0], caption.area[1])}
       {openBoxes.map((box) => (
         <g key={box.path} class={controls?.box(box).class}>
           {rect(box.area, `box ${shadeAt(box.area)}${isRegion(box) ? " region" : ""}`, 8)}
@@ -92,19 +107,15 @@ export function Picture({
       {arrows.map((arrow) => (
         <g key={arrow.line} {...(arrow.label && controls?.arrow(arrow))}>
           {controls && <path class="grip" d={arrow.line} />}
-          <path class="edge" marker-end="url(#tip)" d={arrow.line} />
-          {arrow.label && [
-            rect(arrow.label.area, shadeAt(arrow.label.area)),
-            drawText(arrow.label.lines, arrow.label.area),
-          ]}
+          {drawArrow(arrow, arrow.label && shadeAt(arrow.label.area))}
         </g>
       ))}
       {dots.map(([x, y, size]) => (
         <circle class="dot" cx={x + size / 2} cy={y + size / 2} r={size / 2} />
       ))}
-      {anywhere.map((area) => [
+      {anywhere.map(({ area, lines: [heading, ...rows] }) => [
         rect(area, "anywhere", 10),
-        drawText([[area[2] - 14, [ANYWHERE, "note"]]], area),
+        drawContent(area, heading as TextLine, rows),
       ])}
       {boxes.map((box) => (
         <g key={box.path} data-state={box.path} {...controls?.box(box)}>
@@ -137,51 +148,117 @@ function drawState(
   box: Box,
   { shade, isRegion }: { shade: string; isRegion: boolean },
 ): ComponentChild {
-  const { path, shape, area, nameWidth } = box;
+  const { path, shape, area, nameWidth, rows = [] } = box;
   const [x, y, width, height] = area;
-  const name = drawText(
-    [[nameWidth, [nameOf(path), "name"]]],
-    [x, y, nameWidth + 2 * NAME_PADDING, BOX_HEIGHT],
-  );
+  const name: TextLine = { width: nameWidth, spans: [[nameOf(path), "name"]] };
 
   // An arrow to an inner state may cross the heading, so the name gets a background.
   if (isOpen(box)) {
-    return [rect([x + NAME_PADDING - 2, y + 4, nameWidth + 4, BOX_HEIGHT - 8], shade), name];
+    return [
+      rect([x + NAME_PADDING - 2, y + 4, nameWidth + 4, BOX_HEIGHT - 8], shade),
+      drawLeftAligned([name], x + NAME_PADDING, y + NAME_TOP),
+    ];
   }
 
   // A closed box looks like a stack of two, and a final state has a double border.
   return [
     shape === "closed" && rect([x + 3, y + 3, width, height], "state", 8),
-    rect(area, isRegion ? "state region" : "state", 8),
+    rect(area, withEmphasis(isRegion ? "state region" : "state", box), 8),
     shape === "final" && rect([x + 3, y + 3, width - 6, height - 6], "inner", 5),
-    name,
-    box.rows?.map((row, index) =>
-      drawText(
-        [row],
-        [x + NAME_PADDING, y + BOX_HEIGHT - 4 + index * ROW_HEIGHT, row[0], ROW_HEIGHT],
-      ),
-    ),
+    drawContent(area, name, rows, box),
   ];
 }
 
-/** Centres the lines in the area. Each has its measured width, so that it fits in any font. */
-function drawText(lines: readonly LabelLine[], [x, y, width, height]: Area): ComponentChild {
-  const firstBaseline = y + (height - lines.length * ROW_HEIGHT) / 2 + 11;
-  return lines.map(([length, ...spans], index) => (
+/** The text in a box: a heading, which is centred if it stands alone, and the rows below it. */
+function drawContent(
+  area: Area,
+  heading: TextLine,
+  rows: readonly TextLine[],
+  emphasis?: Emphasis,
+): ComponentChild {
+  const [x, y] = area;
+  if (rows.length === 0) return drawCentred([heading], area, emphasis);
+
+  return [
+    drawLeftAligned([heading], x + NAME_PADDING, y + NAME_TOP, emphasis),
+    drawLeftAligned(rows, x + NAME_PADDING, y + NAME_TOP + ROW_HEIGHT + 1, emphasis),
+  ];
+}
+
+/** @param shade the CSS class of the background behind the label */
+function drawArrow(arrow: Arrow, shade = ""): ComponentChild {
+  const { line, label, way = "other", differs, isShort } = arrow;
+  const edge = (
+    <path class={withEmphasis("edge", arrow)} marker-end={`url(#tip-${way})`} d={line} />
+  );
+  if (label === undefined) return edge;
+
+  const [x, y] = label.area;
+  return [
+    edge,
+    rect(label.area, differs ? "differs" : shade),
+    isShort
+      ? drawLeftAligned(label.lines, x + 3, y + 1, arrow)
+      : drawCentred(label.lines, label.area, arrow),
+  ];
+}
+
+/** The tip of an arrow, which paths refer to by this id. `size` is in px. */
+export function drawTip(id: string, size: number): ComponentChild {
+  const dimensions = { markerWidth: size, markerHeight: size, markerUnits: "userSpaceOnUse" };
+  return (
+    <marker id={id} viewBox="0 0 10 10" refX="8" refY="5" orient="auto" {...dimensions}>
+      <path d="M0 0.8 L9.5 5 L0 9.2 z" />
+    </marker>
+  );
+}
+
+function withEmphasis(cssClass: string, { way, differs }: Emphasis): string {
+  return [cssClass, way, differs && "differs"].filter((name) => name !== undefined).join(" ");
+}
+
+/** Draws the lines in the middle of the area. */
+export function drawCentred(
+  lines: readonly TextLine[],
+  [x, y, width, height]: Area,
+  emphasis?: Emphasis,
+): ComponentChild {
+  const top = y + (height - lines.length * ROW_HEIGHT) / 2;
+  return lines.map((line, index) =>
+    drawLine(line, x + (width - line.width) / 2, top + index * ROW_HEIGHT, emphasis),
+  );
+}
+
+/** Draws the lines below and to the right of a point. */
+export function drawLeftAligned(
+  lines: readonly TextLine[],
+  left: number,
+  top: number,
+  emphasis?: Emphasis,
+): ComponentChild {
+  return lines.map((line, index) =>
+    drawLine(line, left + (line.indent ?? 0), top + index * ROW_HEIGHT, emphasis),
+  );
+}
+
+/** A line has its measured width, so that it fits in any font. */
+function drawLine({ width, spans }: TextLine, left: number, top: number, emphasis?: Emphasis) {
+  return (
     <text
-      x={tenths(x + (width - length) / 2)}
-      y={tenths(firstBaseline + index * ROW_HEIGHT)}
-      textLength={length}
+      class={emphasis?.way === "givingUp" ? "givingUp" : undefined}
+      x={tenths(left)}
+      y={tenths(top + BASELINE)}
+      textLength={width}
       lengthAdjust="spacingAndGlyphs"
     >
       {spans.map(([text, style]) => (
         <tspan class={style}>{text}</tspan>
       ))}
     </text>
-  ));
+  );
 }
 
-function rect([x, y, width, height]: Area, style: string, radius?: number): ComponentChild {
+export function rect([x, y, width, height]: Area, style: string, radius?: number): ComponentChild {
   return (
     <rect
       class={style}

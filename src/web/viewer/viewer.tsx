@@ -40,6 +40,8 @@ export interface ViewerProps {
    * is embedded in a longer page.
    */
   readonly active?: readonly string[];
+  /** Whether arrows and boxes are coloured by whether the model-based tests take them. */
+  readonly showsCoverage?: boolean;
 }
 
 /** A transition that the reader has fired, and its result. */
@@ -54,7 +56,8 @@ interface WalkStep {
 /**
  * The panes and the panel of details. The caller keeps the selection, so that it can link to it.
  */
-export function Viewer({ atlas, views, selection, select, active }: ViewerProps) {
+export function Viewer(props: ViewerProps) {
+  const { atlas, views, selection, select, active, showsCoverage = false } = props;
   const [steps, setSteps] = useState<readonly WalkStep[]>([]);
   const panel = useRef<HTMLElement>(null);
   const lastStep = selection === null ? undefined : steps.at(-1);
@@ -169,6 +172,7 @@ export function Viewer({ atlas, views, selection, select, active }: ViewerProps)
                 ...enabledBy(atlas, chartOf(pane), receiver),
               ])}
               isCramped={active !== undefined || views.length > 1}
+              showsCoverage={showsCoverage}
               scrolls={active !== undefined}
               choose={contextOf(pane).choose}
             />

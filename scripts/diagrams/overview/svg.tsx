@@ -3,9 +3,9 @@
  * viewer uses. The picture is light or dark, as the reader's system prefers.
  */
 import { renderToString } from "preact-render-to-string";
-import type { Layout } from "../../src/web/viewer/atlas.ts";
-import { PICTURE_STYLE, Picture } from "../../src/web/viewer/picture.tsx";
-import { inLines } from "./svg.tsx";
+import type { Layout } from "../../../src/web/viewer/atlas.ts";
+import { PICTURE_STYLE, Picture } from "../../../src/web/viewer/picture.tsx";
+import { inLines } from "../svg.tsx";
 
 export function overviewSvg(layout: Layout, title: string): string {
   const { width, height } = layout;

@@ -1,0 +1,238 @@
+/**
+ * What the overviews say about a chart but cannot read from it: which way through it is the normal
+ * one, which states mean that it has given up, and what the code around the chart does for its
+ * effects and hot events.
+ *
+ * These tables are kept by hand. annotations.test.ts checks each name against the charts, and the
+ * normal ways against a simulated run.
+ */
+
+/** The annotations of one view. */
+export interface Annotations {
+  /** The chart's rule in a few sentences. It stands above the picture. */
+  readonly rule?: string;
+
+  /**
+   * The paths of the innermost states that the chart goes through when nothing fails, in order.
+   * They are drawn in one column with bold arrows.
+   */
+  readonly normalWay?: readonly string[];
+
+  /** The paths of the states that are entered to give up. Arrows to them are grey. */
+  readonly givingUp?: readonly string[];
+
+  /** The names of the states whose boxes show their description. */
+  readonly described?: readonly string[];
+
+  /** Words for effects, by the effect's name. */
+  readonly effects?: Readonly<Record<string, string>>;
+
+  /** For an event that reports a packet to the chart: the packet, which is shown in its place. */
+  readonly packets?: Readonly<Record<string, string>>;
+
+  /**
+   * Words for transitions, by "state EVENT" or "state EVENT [guard]". For an arrow they are added
+   * to its label. A transition that stays in its state becomes a row in the state's box.
+   */
+  readonly remarks?: Readonly<Record<string, string>>;
+
+  /** The name of a similar view. Whatever differs from that view is marked. */
+  readonly comparedWith?: string;
+}
+
+const LEADER: Annotations = {
+  rule:
+    "The winner of the election may serve only after a quorum has promised to follow its new " +
+    "epoch, and a quorum has stored its history. A quorum is normally a majority of the voters, " +
+    "including the leader. Packets reach this chart through the learner handlers.",
+  normalWay: [
+    "looking",
+    "leading.discovery.awaitingFollowers",
+    "leading.discovery.awaitingEpochAcks",
+    "leading.synchronization",
+    "leading.broadcast",
+  ],
+  givingUp: ["settling", "failed"],
+  described: ["settling"],
+  effects: {
+    "acceptedEpoch.write": "store acceptedEpoch",
+    "currentEpoch.write": "store currentEpoch",
+    "learners.announceEpoch": "send LEADERINFO with the new epoch",
+    "learners.synchronize":
+      "send each follower what it lacks of this server's history (DIFF, TRUNC or SNAP), " +
+      "then NEWLEADER",
+    "broadcast.open": "send UPTODATE: the leader is established, and its history is committed",
+  },
+  packets: {
+    LEARNER_JOINED: "FOLLOWERINFO",
+    EPOCH_ACKED: "ACKEPOCH",
+    NEWLEADER_ACKED: "ACK of NEWLEADER",
+  },
+  remarks: {
+    "awaitingFollowers LEARNER_JOINED":
+      "/ count the follower, and choose a new epoch above the one that it has accepted",
+    "awaitingEpochAcks EPOCH_ACKED [isNewPromiseOfVoter]":
+      "/ count its promise to follow no older epoch",
+    "synchronization NEWLEADER_ACKED": "/ count the follower: it has the history on disk",
+    "broadcast REQUEST": "/ give the write the next zxid, append it to the log, send PROPOSAL",
+    "broadcast LOG_APPENDED": "/ count it as this server's own ACK",
+    "broadcast ACK":
+      "[a quorum has logged the oldest uncommitted write] / commit it: send COMMIT to followers " +
+      "and INFORM to observers, apply it",
+  },
+};
+
+/** What a follower and an observer have in common. `role` is the state of their role. */
+function learner(role: "following" | "observing") {
+  return {
+    normalWay: [
+      "looking",
+      `${role}.discovery.connecting`,
+      `${role}.discovery.awaitingLeaderInfo`,
+      `${role}.discovery.persistingAcceptedEpoch`,
+      `${role}.synchronization.awaitingPlan`,
+      `${role}.synchronization.receivingHistory`,
+      `${role}.synchronization.loggingHistory`,
+      `${role}.synchronization.persistingCurrentEpoch`,
+      `${role}.synchronization.awaitingUpToDate`,
+      `${role}.broadcast`,
+    ],
+    givingUp: ["settling", "failed"],
+    described: ["settling"],
+    effects: {
+      "acceptedEpoch.write": "store acceptedEpoch",
+      "currentEpoch.write": "store currentEpoch",
+      "log.truncate": "cut the log",
+      "snapshot.take": "store the tree",
+      "history.log": "log the missing txns",
+      "packet.send ACKEPOCH": "send ACKEPOCH with its last zxid",
+      "packet.send ACKEPOCH -1": "send ACKEPOCH(-1), which is no promise",
+    },
+    remarks: {
+      "awaitingLeaderInfo LEADERINFO [else]": "(an older epoch)",
+      "awaitingPlan DIFF": "(only txns are missing)",
+      "awaitingPlan TRUNC": "(it has txns that the leader lacks)",
+      "awaitingPlan SNAP": "(it is far behind)",
+      "receivingHistory PROPOSAL": "/ add it to the history",
+      "receivingHistory COMMIT": "/ mark it as committed",
+    },
+  } satisfies Annotations;
+}
+
+const FOLLOWER: Annotations = {
+  ...learner("following"),
+  rule:
+    "A follower acknowledges only what is on its disk: first the leader's epoch, then the " +
+    "leader's history, then each write. A txn is one write in the log, and its zxid is its " +
+    "epoch and a counter.",
+  remarks: {
+    ...learner("following").remarks,
+    "broadcast PROPOSAL": "/ append it to the log",
+    "broadcast LOG_APPENDED": "/ send ACK for each proposal that is on disk",
+    "broadcast COMMIT": "/ apply the oldest uncommitted proposal",
+  },
+};
+
+const OBSERVER: Annotations = {
+  ...learner("observing"),
+  rule:
+    "An observer joins like a follower, but no quorum counts it. It does not acknowledge " +
+    "writes, and gets each one only when it is committed (INFORM).",
+  remarks: {
+    ...learner("observing").remarks,
+    "receivingHistory INFORM": "/ add it as committed",
+    "broadcast INFORM": "/ append it to the log, apply it",
+    "broadcast LOG_APPENDED": "/ nothing: an observer sends no ACK",
+  },
+  comparedWith: "follower",
+};
+
+const ELECTION: Annotations = {
+  rule:
+    "A vote names a candidate. Votes compare by the candidate's epoch, then by its last zxid, " +
+    "then by its server id, and the larger one is better. Each server votes for itself and " +
+    "adopts every better vote that it receives (NOTIFICATION). When a quorum votes alike, the " +
+    "server has settled: it begins to lead or to follow.",
+  normalWay: [
+    "idle",
+    "looking.collecting",
+    "looking.weighing",
+    "looking.finalizing",
+    "settled.awaitingEpoch",
+    "settled.established",
+  ],
+  described: ["finalizing", "awaitingEpoch"],
+  effects: { "notification.broadcast": "send its vote to all voters" },
+  remarks: {
+    "idle LOOK": "(it votes for itself)",
+    "settled LOOK": "(the role has ended)",
+    "collecting after interval": "/ send its vote again",
+    "looking NOTIFICATION [betterVoteOfThisRound]": "(by epoch, zxid, id: adopt it)",
+    "looking NOTIFICATION [voteOfNewerRound]": "(enter that round)",
+    "looking NOTIFICATION [voteOfOlderRound]": "/ answer with its own vote",
+    "looking NOTIFICATION [voteOfThisRound]": "/ count it",
+    "looking NOTIFICATION [quorumFollowsALeader]": "(it comes late, and joins)",
+    "looking APPOINTED": "(heartbeats show who can lead)",
+    "settled NOTIFICATION [senderIsLooking]": "/ answer with the leader",
+  },
+};
+
+const LEARNER_HANDLER: Annotations = {
+  rule:
+    "The leader runs one of these charts for each follower or observer. Before each of its three " +
+    "answers, it waits until a quorum has come as far.",
+  normalWay: [
+    "awaitingInfo",
+    "awaitingEpoch",
+    "awaitingAckEpoch",
+    "awaitingSynchronization",
+    "sendingHistory",
+    "awaitingNewLeaderAck",
+    "awaitingStart",
+    "streaming",
+  ],
+  givingUp: ["closed"],
+  effects: { "history.send": "send DIFF, TRUNC or SNAP, and the missing txns" },
+  remarks: {
+    "streaming ACK": "/ pass it to the leader",
+    "streaming REQUEST": "/ pass it to the leader",
+  },
+};
+
+const SESSION: Annotations = {
+  rule:
+    "A session lives while its client is heard, through any server; an idle client sends pings. " +
+    "It ends when the client closes it, or when the leader has heard nothing for the session's " +
+    "timeout. A lost connection does not end it, and a new leader starts all timeouts again.",
+  normalWay: ["alive.opening", "alive.open", "closing", "closed"],
+  described: ["opening", "closing", "closed"],
+  effects: { "session.requestClose": "have the leader propose closeSession" },
+  remarks: {
+    "alive TOUCHED": "(a ping or a request) / start the timeout again",
+    "alive DEADLINE_PASSED": "(no ping or request for the whole timeout)",
+    "alive CLOSE_PREPARED": "(the client closes the session)",
+    "alive MOVED": "(the client connects to another server)",
+    "opening SESSION_OPENED": "(createSession is committed)",
+    "opening KEPT_LOCAL": "(with localSessionsEnabled)",
+    "local UPGRADED": "(before its first ephemeral node)",
+    "expired TOUCHED": "/ nothing: it is too late",
+    "closing SESSION_CLOSED": "(closeSession is committed)",
+  },
+};
+
+/** The annotations by the name of the view. A view that is missing here has none. */
+export const ANNOTATIONS: Readonly<Record<string, Annotations>> = {
+  leader: LEADER,
+  follower: FOLLOWER,
+  observer: OBSERVER,
+  election: ELECTION,
+  "learner-handler": LEARNER_HANDLER,
+  session: SESSION,
+  peer: { givingUp: ["settling", "failed"] },
+  login: { givingUp: ["closed"] },
+  recovery: { givingUp: ["failed"] },
+  storage: { givingUp: ["failed"] },
+  "forwarded-write": { givingUp: ["dropped", "orphaned"] },
+  "client-connection": { givingUp: ["expired", "authFailed"] },
+  contender: { givingUp: ["lost"] },
+};

@@ -1,0 +1,351 @@
+/**
+ * The text of an overview, in the notation `event [guard] / action`. Of the actions it shows those
+ * that send or write, and those that the view's annotations have words for.
+ *
+ * A narrow picture has the same words as a wide one, in shorter lines. Where a picture hides
+ * something that would change the meaning of an arrow, the arrow's label says so. A span is a piece
+ * of text in one style.
+ */
+import { isWithin, nameOf } from "../../../src/web/viewer/atlas.ts";
+import {
+  ANYWHERE,
+  BOX_HEIGHT,
+  NAME_PADDING,
+  ROW_HEIGHT,
+} from "../../../src/web/viewer/picture.tsx";
+import type { DrawnChart, DrawnState, DrawnTransition } from "../chart-model.ts";
+import type { Content } from "../content.ts";
+import { stateAt, statesIn } from "../figures.ts";
+import { type Line, NBSP, type Span, widthOf, wrap } from "../text.ts";
+import type { Annotations } from "./annotations.ts";
+import { type OverviewArrow, sourceOf } from "./arrows.ts";
+
+/** The maximum widths of text, in px. */
+export interface Widths {
+  /** A row in a state's box. */
+  readonly row: number;
+  /** The label of an arrow of the normal way, and of any other arrow. */
+  readonly normalLabel: number;
+  readonly label: number;
+}
+
+/** The effects that another server or the disk sees. */
+export const SENDS_OR_WRITES =
+  /\.(send|tell\w+|write|log|truncate|take|announceEpoch|synchronize)\b|^vote\./;
+
+/** Lines after the first of a row or of a short arrow's item are indented by this many px. */
+const INDENT = 10;
+
+const LABEL_PADDING = 3;
+
+const unbroken = (text: string): string => text.replaceAll(" ", NBSP);
+const note = (text: string): Span => ({ style: "note", text });
+
+/** Transitions with the same state and event are the alternatives of one choice. */
+const choiceOf = ({ key }: DrawnTransition): string => key.replace(/#\d+$/, "");
+
+/** The event without the length of its delay, as in "after finalizeWait". */
+const eventOf = ({ trigger }: DrawnTransition): string => trigger.replace(/ \(.*/, "");
+
+/** The key of a transition in `Annotations.remarks`. */
+export function remarkKeyOf(transition: DrawnTransition): string {
+  const guard = transition.guard === "" ? "" : ` [${transition.guard}]`;
+  return `${nameOf(sourceOf(transition))} ${eventOf(transition)}${guard}`;
+}
+
+/** Writes the texts of one picture. */
+export class Labels {
+  readonly #whole: DrawnChart;
+  readonly #annotations: Annotations;
+  readonly #widths: Widths;
+
+  /** The states that the picture shows, by their paths. */
+  readonly #shown: ReadonlyMap<string, DrawnState>;
+
+  /** The transitions that the picture has arrows for. */
+  readonly #drawn: readonly DrawnTransition[];
+
+  /** All transitions that do something, whether the picture shows them or not. */
+  readonly #all: readonly DrawnTransition[];
+
+  /**
+   * @param figure what the picture shows
+   * @param whole the same chart with the states that the picture hides in closed boxes
+   */
+  constructor(figure: DrawnChart, whole: DrawnChart, annotations: Annotations, widths: Widths) {
+    this.#whole = whole;
+    this.#annotations = annotations;
+    this.#widths = widths;
+    this.#shown = new Map(statesIn(figure.root).map((state) => [state.path, state]));
+    this.#drawn = figure.edges.flatMap(({ transitions }) => transitions);
+
+    const transitions = [
+      ...whole.edges.flatMap((edge) => edge.transitions),
+      ...statesIn(whole.root).flatMap(({ internal, hot }) => [...internal, ...hot]),
+    ];
+    this.#all = [...new Map(transitions.map((it) => [it.key, it])).values()];
+  }
+
+  /**
+   * The text in a state's box. It begins with the name. A box without boxes inside also has the
+   * state's description if that is wanted, its actions on entry, and its reactions.
+   */
+  ofState(state: DrawnState): Content {
+    const name: Span = { style: "name", text: state.title };
+    if (state.children.length > 0) return this.#box(name, []);
+
+    const rows: Span[][] = [];
+    if (this.#annotations.described?.includes(state.title)) rows.push([note(state.description)]);
+
+    const onEntry = this.#actions(state.entry);
+    if (onEntry.length > 0) rows.push([note("entry"), ...onEntry]);
+
+    return this.#box(name, [...rows, ...this.#reactions(state)]);
+  }
+
+  /** The text of the marker for what applies in any state of a box. */
+  ofAnywhere(state: DrawnState): Content {
+    return this.#box(note(ANYWHERE), this.#reactions(state));
+  }
+
+  hasReactions(state: DrawnState): boolean {
+    return this.#reactions(state).length > 0;
+  }
+
+  /** The label of an arrow, which lists the arrow's transitions. */
+  ofArrow(arrow: OverviewArrow): Content {
+    const maxWidth = arrow.way === "normal" ? this.#widths.normalLabel : this.#widths.label;
+
+    // A closed box hides the normal way of its states, so it must not show only how they fail.
+    const isLeftOut = (transition: DrawnTransition): boolean =>
+      arrow.way === "givingUp" && !this.#shown.has(sourceOf(transition));
+    const listed = arrow.transitions.filter((transition) => !isLeftOut(transition));
+
+    const items = this.#items(arrow, listed, maxWidth);
+    if (listed.length < arrow.transitions.length) {
+      const word = listed.length > 0 ? "and failures" : "failures";
+      items.push([note(`${word} of the states inside (not${NBSP}shown)`)]);
+    }
+
+    // A transition of a box that is drawn from one of its states holds in the others too.
+    const [source = ""] = listed.map(sourceOf);
+    if (arrow.way === "normal" && source !== arrow.from && isWithin(arrow.from, source)) {
+      items.push([note(`(from any state of ${nameOf(source)})`)]);
+    }
+
+    const lines = items.flatMap((item) => wrapByParts(item, maxWidth, arrow.isShort ? INDENT : 0));
+    return contentOf(lines, LABEL_PADDING, lines.length * ROW_HEIGHT + 2);
+  }
+
+  #box(heading: Span, rows: readonly Span[][]): Content {
+    // A description is a paragraph, while an indentation tells one reaction from the next.
+    const lines = rows.flatMap((row) => wrap(row, this.#widths.row, row.length > 1 ? INDENT : 0));
+    return contentOf(
+      [...wrap([heading], Number.POSITIVE_INFINITY), ...lines],
+      NAME_PADDING,
+      BOX_HEIGHT + lines.length * ROW_HEIGHT,
+    );
+  }
+
+  /** A row for each transition that stays in the state and has a remark, in the remarks' order. */
+  #reactions({ internal, hot, ignored, title }: DrawnState): Span[][] {
+    return Object.entries(this.#annotations.remarks ?? {}).flatMap(([key, remark]) => {
+      const words: Span = { style: "effect", text: remark };
+      const transition = [...internal, ...hot].find((it) => remarkKeyOf(it) === key);
+      if (transition !== undefined) {
+        return [[this.#event(transition), ...guardSpans(transition.guard), words]];
+      }
+
+      const event = ignored.find((name) => key === `${title} ${name}`);
+      if (event === undefined) return [];
+
+      const source = this.#all.find(({ trigger }) => trigger === event)?.source;
+      return [[{ style: "event", text: event, source }, words]];
+    });
+  }
+
+  /** The items of a label, each of which begins a line. */
+  #items(arrow: OverviewArrow, listed: readonly DrawnTransition[], maxWidth: number): Span[][] {
+    // Transitions with the same text are listed once, even if they begin in different states.
+    const byText = new Map<string, { spans: Span[]; sources: Set<string> }>();
+    for (const transition of listed) {
+      const spans = [this.#event(transition, maxWidth), ...this.#afterEvent(arrow, transition)];
+      const item = byText.get(JSON.stringify(spans)) ?? { spans, sources: new Set() };
+      item.sources.add(sourceOf(transition));
+      byText.set(JSON.stringify(spans), item);
+    }
+
+    // Events with nothing to tell them apart share an item.
+    const byRest = new Map<string, { events: Span[]; rest: Span[] }>();
+    for (const { spans, sources } of byText.values()) {
+      const [event, ...after] = spans as [Span, ...Span[]];
+
+      // An arrow from the border of a box holds for all states inside. If the transition belongs to
+      // only some of them, the label names those.
+      const holdsInWholeBox = [...sources].some((source) => isWithin(arrow.from, source));
+      const restriction = `[in${NBSP}${[...sources].map(nameOf).join(` or${NBSP}`)}]`;
+      const rest: Span[] = holdsInWholeBox
+        ? after
+        : [{ style: "guard", text: restriction }, ...after];
+
+      const item = byRest.get(JSON.stringify(rest)) ?? { events: [], rest };
+      item.events.push(event);
+      byRest.set(JSON.stringify(rest), item);
+    }
+
+    return [...byRest.values()].map(({ events, rest }, index) => {
+      const separated = events.map((it, at) => (at < events.length - 1 ? ending(it, ",") : it));
+      const spans = [...separated, ...rest];
+      const isLast = index === byRest.size - 1;
+      return isLast || arrow.isShort ? spans : spans.with(-1, ending(spans.at(-1)!, ";"));
+    });
+  }
+
+  #event(transition: DrawnTransition, maxWidth = Number.POSITIVE_INFINITY): Span {
+    const packet = this.#annotations.packets?.[transition.trigger];
+    if (packet !== undefined) return { style: "event", text: packet, source: "wire" };
+
+    // A name that is too wide may be broken after its last underscore.
+    const name = unbroken(eventOf(transition));
+    const text = widthOf(name, "event") > maxWidth ? name.replace(/_(?!.*_)/, "_ ") : name;
+    return { style: "event", text, source: transition.source };
+  }
+
+  /** The text of one transition of an arrow, without its event. */
+  #afterEvent(arrow: OverviewArrow, transition: DrawnTransition): Span[] {
+    const { trigger, effects, target = "" } = transition;
+
+    const spans = guardSpans(this.#condition(arrow, transition));
+    if (trigger === "" && spans.length === 0) spans.push(note(unbroken("at once")));
+
+    const remark = this.#annotations.remarks?.[remarkKeyOf(transition)];
+    if (remark !== undefined) spans.push(note(remark));
+
+    spans.push(...this.#actions([...effects, ...this.#entryOfOpenBoxes(transition)]));
+
+    // The target is named if the arrow does not lead to it: because the arrow is short, or because
+    // the target is hidden in a closed box, and not where that box begins.
+    if (arrow.isShort) {
+      spans.push(note(unbroken(`→ ${nameOf(target)}`)));
+    } else if (!this.#enters(arrow.to, target)) {
+      spans.push(note(unbroken(`(to ${nameOf(target)})`)));
+    }
+
+    return [...spans, ...this.#caveats(transition)];
+  }
+
+  /** An open box has no room for its actions on entry, so the arrows that enter it show them. */
+  #entryOfOpenBoxes(transition: DrawnTransition): string[] {
+    const { target = "" } = transition;
+    return [...this.#shown.values()]
+      .filter(({ path, children }) => children.length > 0 && isWithin(target, path))
+      .filter(({ path }) => !isWithin(sourceOf(transition), path))
+      .flatMap(({ entry }) => entry);
+  }
+
+  /** Says so if the event can also do something that the picture does not show beside this. */
+  #caveats(transition: DrawnTransition): Span[] {
+    const source = sourceOf(transition);
+    if (transition.trigger === "") return [];
+
+    // The transition of a box is taken only if the active state inside has none for the event.
+    const isOverridden = statesIn(stateAt(this.#whole.root, source))
+      .slice(1)
+      .some(
+        ({ path, ignored }) =>
+          ignored.includes(transition.trigger) ||
+          this.#all.some((it) => sourceOf(it) === path && it.trigger === transition.trigger),
+      );
+    if (isOverridden) return [note("(unless a state inside takes it)")];
+
+    const hidden = this.#alternatives(transition).filter(
+      (it) => !this.#isDrawn(it) && hasConsequences(it),
+    );
+    const hasRow = (it: DrawnTransition): boolean =>
+      this.#shown.has(source) && this.#annotations.remarks?.[remarkKeyOf(it)] !== undefined;
+    const isUnexplained = hidden.length > 0 && !hidden.some(hasRow);
+    return isUnexplained ? [note(unbroken("(or stays)"))] : [];
+  }
+
+  /** The guard that the label shows for a transition; "" if it would tell the reader nothing. */
+  #condition(arrow: OverviewArrow, transition: DrawnTransition): string {
+    const alternatives = this.#alternatives(transition);
+
+    // If this arrow has all the alternatives, and they look alike, the guards make no difference.
+    const looksAlike = ({ key, effects, target }: DrawnTransition): boolean =>
+      arrow.transitions.some((other) => other.key === key) &&
+      target === transition.target &&
+      this.#actions(effects)[0]?.text === this.#actions(transition.effects)[0]?.text;
+    const isComplete = alternatives.some(
+      ({ guard, index }) => guard === "else" && index === alternatives.length - 1,
+    );
+    if (isComplete && alternatives.every(looksAlike)) return "";
+    if (transition.guard !== "else") return transition.guard;
+
+    // "else" is written out, unless it refers to several guards that the reader can see.
+    const guarded = alternatives.filter(({ guard }) => guard !== "else");
+    if (guarded.length > 1 && guarded.every((it) => this.#isDrawn(it))) return "else";
+    return guarded.map(({ guard }) => negation(guard)).join(", ");
+  }
+
+  /** All transitions for the same state and event, including this one. */
+  #alternatives(transition: DrawnTransition): DrawnTransition[] {
+    return this.#all.filter((other) => choiceOf(other) === choiceOf(transition));
+  }
+
+  #isDrawn({ key }: DrawnTransition): boolean {
+    return this.#drawn.some((drawn) => drawn.key === key);
+  }
+
+  #actions(effects: readonly string[]): Span[] {
+    const words = effects.flatMap((effect) => {
+      const spelledOut = this.#annotations.effects?.[effect];
+      if (spelledOut !== undefined) return [spelledOut];
+      return SENDS_OR_WRITES.test(effect) ? [unbroken(effect.replace("packet.send", "send"))] : [];
+    });
+    return words.length === 0 ? [] : [{ style: "effect", text: `/${NBSP}${words.join(", ")}` }];
+  }
+
+  /** Whether an arrow to this box leads to the target by default. */
+  #enters(box: string, target: string): boolean {
+    return (
+      isWithin(box, target) ||
+      stateAt(this.#whole.root, box).initial.some((child) => this.#enters(child, target))
+    );
+  }
+}
+
+function hasConsequences({ target, effects, assigns }: DrawnTransition): boolean {
+  return target !== undefined || effects.length > 0 || assigns.length > 0;
+}
+
+/** Breaks a label between its event, guard and actions, and within them only if one is too long. */
+function wrapByParts(spans: readonly Span[], maxWidth: number, indent: number): Line[] {
+  const fits = ({ text, style }: Span): boolean => widthOf(text, style) + indent <= maxWidth;
+  const whole = spans.map((span) => (fits(span) ? { ...span, text: unbroken(span.text) } : span));
+  return wrap(whole, maxWidth, indent);
+}
+
+/** A line may break between the parts of a guard, but not after "not". */
+function guardSpans(guard: string): Span[] {
+  if (guard === "") return [];
+  return [{ style: "guard", text: `[${guard.replaceAll("not ", `not${NBSP}`)}]` }];
+}
+
+function negation(guard: string): string {
+  if (/ (and|or) /.test(guard)) return `not (${guard})`;
+  return guard.startsWith("not ") ? guard.slice("not ".length) : `not ${guard}`;
+}
+
+function ending(span: Span, punctuation: string): Span {
+  return { ...span, text: span.text + punctuation };
+}
+
+export function contentOf(lines: readonly Line[], padding: number, height: number): Content {
+  const widest = Math.max(...lines.map(({ indent, width }) => indent + width));
+  return {
+    blocks: [{ kind: "behaviour", rows: lines.map((line) => ({ line, taken: undefined })) }],
+    width: Math.ceil(widest) + 2 * padding,
+    height,
+  };
+}

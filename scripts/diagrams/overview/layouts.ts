@@ -1,0 +1,96 @@
+/**
+ * The layouts of a view's overview, which is the simplified picture of a chart. Each is the first
+ * of several arrangements that fits a page and is legible.
+ *
+ * The web viewer can close a box to hide the states inside, and it cannot compute layouts. So there
+ * is also a layout for each combination of closed boxes, and a narrow one for small panes.
+ */
+import type { DrawnChart } from "../chart-model.ts";
+import { stateAt, waysToClose, withClosedStates } from "../figures.ts";
+import type { Placed } from "../layout.ts";
+import { findFlaws } from "../legible.ts";
+import { MESSAGES } from "../messages.ts";
+import { figureOfView, VIEWS, type View } from "../views.ts";
+import { ANNOTATIONS, type Annotations } from "./annotations.ts";
+import { type Arrangement, arrange } from "./arrangement.ts";
+import { withCaption } from "./caption.ts";
+import { withDifferences } from "./differences.ts";
+
+/** In px. */
+const PAGE_WIDTH = 1100;
+
+function arrangement(direction: Arrangement["direction"], label: number): Arrangement {
+  return { direction, widths: { row: 430, normalLabel: 330, label } };
+}
+
+/** The arrangements for a whole page, in the order in which they are tried. */
+const WIDE: readonly Arrangement[] = [
+  arrangement("RIGHT", 190),
+  arrangement("DOWN", 200),
+  arrangement("DOWN", 140),
+  arrangement("RIGHT", 110),
+];
+
+/** For a chart that stands beside others, or in a column of a page. */
+const NARROW: readonly Arrangement[] = [110, 150, 200].map((label) => ({
+  direction: "DOWN",
+  widths: { row: 220, normalLabel: 230, label },
+}));
+
+/**
+ * Returns the overview, which has all states and may be longer than a screen. It is followed by the
+ * viewer's layouts for each way to close boxes.
+ */
+export async function layoutsOf(view: View): Promise<Placed[]> {
+  const whole = figureOfView(view, { isOverview: true });
+  const annotations = ANNOTATIONS[view.name] ?? {};
+  const place = (closed: readonly string[], arrangements: readonly Arrangement[]) =>
+    placeLegibly(withClosedStates(whole, closed), whole, annotations, arrangements);
+
+  // A normal way runs from the top down.
+  const downwards = WIDE.filter(({ direction }) => direction === "DOWN");
+  const overview = await place([], annotations.normalWay === undefined ? WIDE : downwards);
+
+  // A tall overview is not first tried from left to right, so that states stay near their places
+  // when a box is closed.
+  const upright = overview.height > overview.width / 2 ? WIDE.slice(1) : WIDE;
+  const similar = annotations.normalWay === undefined ? upright : downwards;
+
+  const standsBeside = MESSAGES.some(([from]) => from === view.name);
+  const needsNarrow = standsBeside || view.role !== "" || overview.width > 4 * overview.height;
+
+  // Narrow panes have no room for the rule.
+  const layouts: { placed: Placed; showsRule: boolean }[] = [];
+  for (const closed of waysToClose(stateAt(whole.root, view.role))) {
+    const placed = closed.length === 0 ? overview : await place(closed, similar);
+    layouts.push({ placed, showsRule: true });
+    if (needsNarrow) layouts.push({ placed: await place(closed, NARROW), showsRule: false });
+  }
+
+  const other = VIEWS.find(({ name }) => name === annotations.comparedWith);
+  const others = other === undefined ? [] : await layoutsOf(other);
+  return layouts.map(({ placed, showsRule }, index) => {
+    const marked = other === undefined ? placed : withDifferences(placed, others[index] as Placed);
+    return withCaption(marked, annotations, { showsRule });
+  });
+}
+
+/**
+ * Returns the first layout that fits a page and has no flaws. Otherwise it returns the narrowest of
+ * those with the fewest flaws: the build must not fail for the sake of a picture, and a test
+ * reports flaws.
+ */
+async function placeLegibly(
+  figure: DrawnChart,
+  whole: DrawnChart,
+  annotations: Annotations,
+  arrangements: readonly Arrangement[],
+): Promise<Placed> {
+  const tried: Placed[] = [];
+  for (const arrangement of arrangements) {
+    const placed = await arrange(figure, whole, annotations, arrangement);
+    if (placed.width <= PAGE_WIDTH && findFlaws(placed).length === 0) return placed;
+    tried.push(placed);
+  }
+  return tried.sort((a, b) => findFlaws(a).length - findFlaws(b).length || a.width - b.width)[0]!;
+}

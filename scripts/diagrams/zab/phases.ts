@@ -1,0 +1,65 @@
+/** Zab's phases in words, and the part of the simulated failover that belongs to each. */
+import { required } from "../../../src/common/assert.ts";
+import { type Failover, HOSTS, type Step } from "./failover.ts";
+
+export interface Phase {
+  /** After the election, this is the name of the state in the leader's and the follower's chart. */
+  readonly name: string;
+
+  /** What happens in the phase. */
+  readonly sentence: string;
+
+  /** What corresponds to the phase in Raft. */
+  readonly inRaft: string;
+
+  /** When the next phase begins. The last phase has no end but a failure. */
+  readonly endsWhen?: string;
+}
+
+export const PHASES: readonly Phase[] = [
+  {
+    name: "election",
+    sentence:
+      "Each server votes for the best candidate that it has heard of: the one with the latest " +
+      "epoch, then the largest zxid, then the largest server id.",
+    inRaft: "like RequestVote, but a server changes its vote when it hears a better one",
+    endsWhen: "a quorum votes for the same server",
+  },
+  {
+    name: "discovery",
+    sentence:
+      "The winner chooses an epoch above all that a quorum has accepted, and each follower " +
+      "promises on disk to follow no older epoch.",
+    inRaft: "an epoch is a term, but it is chosen after the election",
+    endsWhen: "a quorum has promised, and none of its servers has a more recent history",
+  },
+  {
+    name: "synchronization",
+    sentence:
+      "Each follower makes its log equal to the leader's: it adds what is missing (DIFF), cuts " +
+      "what the leader lacks (TRUNC), or takes a snapshot (SNAP).",
+    inRaft: "logs are repaired while the leader already serves",
+    endsWhen: "a quorum has the leader's history on disk: the leader is established",
+  },
+  {
+    name: "broadcast",
+    sentence:
+      "The leader gives each write the next zxid and proposes it, and commits it once a quorum " +
+      "has it on disk, in the order of the zxids.",
+    inRaft: "AppendEntries and the commit index; a zxid is like a term and an index",
+  },
+];
+
+/** The steps of the run, divided by the phase in which the future leader is. */
+export function stepsByPhase({ steps }: Failover): { phase: Phase; steps: Step[] }[] {
+  const parts = PHASES.map((phase) => ({ phase, steps: [] as Step[] }));
+
+  let current = required(parts[0], "There is a first phase.");
+  for (const step of steps) {
+    if (step.kind === "state" && step.chart === "peer" && step.host === HOSTS.leader) {
+      current = parts.find(({ phase }) => step.to.startsWith(`leading.${phase.name}`)) ?? current;
+    }
+    current.steps.push(step);
+  }
+  return parts;
+}
