@@ -11,6 +11,7 @@
  * "invalid" is found on as few znodes as possible.
  */
 import type { History } from "../../history/history.ts";
+import { counted } from "../describe.ts";
 import { ALL_RULES, Constraints, type Rules } from "./constraints.ts";
 import { isBuiltIn, problemOf } from "./entries.ts";
 import { Merger, type Solution } from "./merge.ts";
@@ -204,7 +205,7 @@ class PartitionedSearch {
       unsolved = this.#regroup(toJoin, solved);
       const replaced = new Set(unsolved.flatMap(({ partition }) => partition.paths));
       solved = solved.filter(({ partition }) => !replaced.has(partition.paths[0]!));
-      this.#options.progress?.(`${unsolved.length} groups of znodes are searched again, together`);
+      this.#options.progress?.(`searching again: ${counted(unsolved.length, "larger group")} of znodes`);
 
       // The order of a single group is one of the whole history, so it needs no merge.
       if (solved.length === 0 && unsolved.length === 1 && !unsolved[0]!.triesZxids) {
