@@ -3,6 +3,7 @@
  * web viewer draws all charts. The atlas's types are in src/web/viewer/atlas.ts.
  */
 import type { AnyStateNode } from "xstate";
+import { UNTAKEN } from "../../model-tests/model-based/untaken.ts";
 import { actionsIn } from "../../spec/abstract-actions.ts";
 import type { Chart as SpecChart } from "../../spec/charts.ts";
 import { PROTOCOL } from "../../spec/proof/protocol.ts";
@@ -80,6 +81,7 @@ export function atlasChart(
           place: places.transition(id, pathOf(node), configKeys, index),
           takenBy: coverageOf(data, id).taken(key),
           untaken: data.unfired[id]?.[key],
+          whyNoModelBasedTest: UNTAKEN[id]?.[key],
         }),
     ),
   );
