@@ -1,10 +1,12 @@
 /** A single error in a long valid history is shown by a few operations. */
 import { expect, test } from "vitest";
+import { makeZxid } from "../../spec/vocabulary.ts";
 import { checkHistory } from "../checker/check-history.ts";
 import { describeOp } from "../checker/describe.ts";
 import { LegalHistoryGenerator } from "../checker/self-test/history-generator.ts";
 import { everything } from "../checker/self-test/mixes.ts";
 import { play } from "../checker/self-test/script.ts";
+import type { Violation } from "../checker/violation.ts";
 import type { Line } from "../history/format.ts";
 import { historyOf } from "../history/read-history.ts";
 import { minimise } from "./minimise.ts";
@@ -103,6 +105,21 @@ test("answers that follow from a wrong refusal are no further anomalies", () => 
   expect(new Set(violations.map(({ ops }) => describeOp(history.operations, ops[0]!)))).toEqual(
     new Set(["p1: delete /p if version 0 → BADVERSION"]),
   );
+});
+
+test("the operations near the first txn of an epoch include the last ones of the epoch before", () => {
+  const sets = Array.from({ length: 20 }, (_, value) => `1 set /a ${value + 1}`);
+  const { lines } = play(["1 create /a 0", ...sets].join("\n"), "legal");
+  const history = historyOf(lines);
+
+  // The last ten writes become the first ten of a later epoch.
+  const { zxid, count } = history.operations;
+  const first = count - 10;
+  for (let i = first; i < count; i++) zxid[i] = makeZxid(7, i - first + 1);
+
+  const violation = { ops: [], line: -1, zxid: makeZxid(7, 1) } as unknown as Violation;
+  const { ops } = minimise(history, violation, OPTIONS);
+  expect(ops.map((i) => i - first)).toEqual([-3, -2, -1, 0, 1, 2]);
 });
 
 function planted(seed: number, plant: Plant): Line[] {

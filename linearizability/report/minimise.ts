@@ -132,9 +132,30 @@ function nearby({ operations }: History, { zxid, line, path }: Violation): numbe
     if (path === undefined || pathsOf(operations, i).includes(path)) concerned.push(i);
   }
 
-  const distance = (i: number): number =>
-    line >= 0 ? Math.abs(operations.completeLine[i]! - line) : Math.abs(operations.zxid[i]! - zxid);
+  const distance =
+    line >= 0
+      ? (i: number) => Math.abs(operations.completeLine[i]! - line)
+      : distanceInTxns(operations, concerned, zxid);
   return ascending(concerned.sort((a, b) => distance(a) - distance(b)).slice(0, NEARBY));
+}
+
+/**
+ * How far each of the operations is from a txn, counted in the zxids that they have seen. The
+ * difference of two zxids would not do, because it is billions between two epochs.
+ */
+function distanceInTxns(
+  operations: Operations,
+  concerned: readonly number[],
+  zxid: number,
+): (op: number) => number {
+  const seen = concerned.map((i) => operations.zxid[i]!).filter((other) => other > 0);
+  const places = new Map(ascending([zxid, ...seen]).map((other, place) => [other, place]));
+
+  // An operation without a zxid is further away than all others.
+  return (op) => {
+    const place = places.get(operations.zxid[op]!);
+    return place === undefined ? places.size : Math.abs(place - places.get(zxid)!);
+  };
 }
 
 /**

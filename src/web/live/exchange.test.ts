@@ -125,6 +125,20 @@ test("proposals, acks and commits between two answers of the leader are counted"
   );
 });
 
+test("after a failover, only the commits of the new epoch are counted", () => {
+  const namesBetween = (before: MessagesAnswer, after: MessagesAnswer): string[] =>
+    broadcastBetween(before, after, (atMs) => atMs).map(({ name }) => name);
+
+  // A new leader has proposed nothing, and its last txn is of the epoch before.
+  const elected = { ...answer(1000, 7, 0, 0), last_proposed: 2 * EPOCH };
+  const proposing = { ...answer(2000, EPOCH + 3, 3, 0), last_committed: EPOCH + 7 };
+  const committing = answer(3000, EPOCH + 3, 0, 0);
+
+  expect(namesBetween(elected, proposing)).toEqual(["PROPOSAL ×3"]);
+  expect(namesBetween(proposing, committing)).toEqual(["ACK ×3", "COMMIT ×3", "INFORM ×3"]);
+  expect(namesBetween(answer(500, 7, 0, 0), committing)).toEqual([]);
+});
+
 test("the last election reaches from the votes to the end of the synchronization", () => {
   const records = [
     end(1, "from", 2, "LEADERINFO", 48_000, EPOCH),

@@ -208,6 +208,11 @@ export function broadcastBetween(
     return [];
   }
 
+  // Until its first commit, a leader's last committed txn is of an earlier epoch. The counter of
+  // its own epoch begins at 0.
+  const epochStart = epochOf(proposed) * COUNTER_SPAN;
+  const commits = committed - Math.max(committedBefore, epochStart);
+
   return learners.flatMap((learner) => {
     const learnerBefore = before.learners.find(({ id }) => id === learner.id);
     if (learnerBefore === undefined) return [];
@@ -217,7 +222,6 @@ export function broadcastBetween(
     const proposals = isObserver ? 0 : proposed - proposedBefore;
     const acked = proposed - learner.unacked_txns;
     const acks = isObserver ? 0 : acked - (proposedBefore - learnerBefore.unacked_txns);
-    const commits = committed - committedBefore;
 
     const toLeader = { from: learner.id, to: server };
     const toLearner = { from: server, to: learner.id };
@@ -238,8 +242,11 @@ export function broadcastBetween(
   });
 }
 
+/** A zxid is its epoch times this, plus its counter. */
+const COUNTER_SPAN = 2 ** 32;
+
 function epochOf(zxid: number): number {
-  return Math.floor(zxid / 2 ** 32);
+  return Math.floor(zxid / COUNTER_SPAN);
 }
 
 /** The part of the diagram from the first vote to the end of the synchronization. */
