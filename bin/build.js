@@ -68,12 +68,18 @@ function isFresh(folders = SOURCES) {
   return existsSync(STAMP) && statSync(STAMP).mtimeMs + 2 >= sourcesChangedMs(folders);
 }
 
+/** A build can take a minute. Its progress goes to stderr, because programs read stdout. */
+function say(text) {
+  console.error(text);
+}
+
 /**
  * The process that creates the lock builds; the others wait. A lock whose process has ended is
  * taken over.
  */
 function takeLock() {
   const deadline = performance.now() + LOCK_TIMEOUT_MS;
+  let isWaiting = false;
   while (performance.now() < deadline) {
     try {
       writeFileSync(LOCK, String(process.pid), { flag: "wx" });
@@ -84,10 +90,14 @@ function takeLock() {
 
     if (!isLockHeld()) {
       rmSync(LOCK, { force: true });
-    } else {
-      // This is a synchronous sleep.
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, LOCK_POLL_MS);
+      continue;
     }
+
+    if (!isWaiting) say("Waiting for another process that is building Zoetrope.");
+    isWaiting = true;
+
+    // This is a synchronous sleep.
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, LOCK_POLL_MS);
   }
   throw new Error(`Another build seems to hang; remove ${LOCK} if none runs.`);
 }
@@ -159,15 +169,26 @@ function compile() {
   // The time is read first, so that a source that changes during the build makes it stale.
   const changedMs = sourcesChangedMs();
 
+  const startMs = performance.now();
+  const reason = existsSync(STAMP) ? "the sources have changed" : "there is no build yet";
+  say(`Building Zoetrope first, because ${reason}. This can take a minute.`);
+
+  say("  compiling the sources");
   run(COMPILER, "-p", join(ROOT, "tsconfig.build.json"));
   removeStaleOutput();
   bindImports();
 
-  if (!isFresh(ATLAS_SOURCES)) run(ATLAS);
+  if (!isFresh(ATLAS_SOURCES)) {
+    say("  laying out the charts");
+    run(ATLAS);
+  }
+
+  say("  bundling the web pages");
   run(PAGES);
 
   writeFileSync(STAMP, "");
   utimesSync(STAMP, changedMs / 1000, changedMs / 1000);
+  say(`Built in ${Math.ceil((performance.now() - startMs) / 1000)} s.`);
 }
 
 /**
