@@ -20,13 +20,13 @@ import type { Chart, View } from "../../src/web/viewer/atlas.ts";
 import { atlasActions, atlasChart, atlasLayout } from "./atlas.ts";
 import { drawnChart } from "./chart-model.ts";
 import { COVERAGE_FILE, CoverageData, coverageOf, NO_COVERAGE } from "./coverage.ts";
+import { exportsOf } from "./exports/exports.ts";
 import { gallery } from "./gallery.ts";
 import { type Placed, place } from "./layout.ts";
 import { legendMachine, legendSources } from "./legend.ts";
 import { MESSAGES } from "./messages.ts";
 import { layoutsOf } from "./overview/layouts.ts";
 import { overviewSvg } from "./overview/svg.tsx";
-import { mermaidSource, scxmlSource, statelySource } from "./portable.ts";
 import { SpecPlaces } from "./spec-places.ts";
 import { detailSvg } from "./svg.tsx";
 import { figureOfView, VIEWS } from "./views.ts";
@@ -91,11 +91,8 @@ export async function drawnFiles(coverageFile = COVERAGE_FILE): Promise<DrawnFil
     files.set(`${name}.svg`, overviewSvg(layouts[0]!, name));
   }
 
-  for (const { machine, sources } of charts) {
-    const drawn = drawnChart(machine, sources);
-    files.set(`${machine.id}.machine.js`, statelySource(drawn));
-    files.set(`${machine.id}.mmd`, mermaidSource(drawn));
-    files.set(`${machine.id}.scxml`, scxmlSource(drawn));
+  for (const view of VIEWS) {
+    for (const [ending, text] of exportsOf(view)) files.set(`${view.name}.${ending}`, text);
   }
 
   const details = new Map<string, Placed>();
