@@ -7,6 +7,7 @@
 
 import { createWriteStream, mkdirSync, type WriteStream } from "node:fs";
 import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
 import type { ClientRuntime } from "../../src/client/io.ts";
 import { systemRuntime } from "../../src/client/system/system-runtime.ts";
 import { Random } from "../../src/testing/random.ts";
@@ -28,7 +29,7 @@ import {
   type Role,
   type Testbed,
 } from "./testbed.ts";
-import { sleep, until } from "./until.ts";
+import { until } from "./until.ts";
 import { type Settings, serverLine, zooCfg } from "./zoo-cfg.ts";
 
 /** What the cluster reports for the history of the run. */
@@ -216,12 +217,20 @@ export class Cluster extends Ensemble implements Testbed {
     this.#options.events.ended(server, how, expected);
 
     if (expected || this.#closed) return;
-    if (server.excused === null) this.crashes.push(`server ${server.id} ended by itself (${how})`);
-    void this.#startAgain(server);
+    if (server.excused !== null) {
+      void this.#startAgain(server, RESTART_AFTER_MS);
+      return;
+    }
+
+    // The run has failed now. A server that refuses to run will do so again, so each further start
+    // waits twice as long.
+    void this.#startAgain(server, RESTART_AFTER_MS * 2 ** this.crashes.length);
+    this.crashes.push(`server ${server.id} ended by itself (${how})`);
   }
 
-  async #startAgain(server: ServerProcess): Promise<void> {
-    await sleep(RESTART_AFTER_MS);
+  async #startAgain(server: ServerProcess, afterMs: number): Promise<void> {
+    // The timer must not keep this process alive after the run.
+    await setTimeout(afterMs, undefined, { ref: false });
     if (!this.#closed && !server.running && !server.heldDown) server.start();
   }
 }
