@@ -25,8 +25,9 @@ import { VIEWS, type View } from "../views.ts";
 import { plainId } from "./exported-chart.ts";
 import { exportsOf } from "./exports.ts";
 
-// SCION's own declarations lack most of what is used here.
-const scion = createRequire(import.meta.url)("@scion-scxml/scxml");
+// SCION's own type declarations lack most of what is used here, so it is loaded without them.
+const require = createRequire(import.meta.url);
+const scion = require("@scion-scxml/scxml");
 
 const directory = mkdtempSync(join(tmpdir(), "zoetrope-exports-"));
 symlinkSync(inCheckout("node_modules"), join(directory, "node_modules"));
