@@ -103,19 +103,16 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
 
     await page.getByLabel("Colour by model-based tests").check();
     await expect.poll(() => labels(".tested")).toContain("ELECTED to leading");
-    expect(await labels(".untested")).toContain("at once to failed");
+    expect(await labels(".partlyTested")).toContain("leading.synchronization");
     const stroke = (name: string) =>
       button(name)
-        .locator(".edge")
+        .locator(".state")
         .evaluate((it) => getComputedStyle(it).stroke);
-    expect(await stroke("at once to failed")).not.toBe(await stroke("ELECTED to leading"));
+    expect(await stroke("leading.synchronization")).not.toBe(await stroke("leading.broadcast"));
 
     await page.getByText(/Real objects take \d+ of these \d+ transitions/).click();
-    await page.getByRole("link", { name: "at once in awaitingFollowers" }).click();
-    await details()
-      .getByText(/epochs/)
-      .first()
-      .waitFor();
+    await page.getByRole("link", { name: "LEARNER_PING in synchronization" }).click();
+    await details().getByText("No model-based test").waitFor();
   });
 
   test("one click on an arrow shows its guard, effects, origin and checks, and a second one its source", async () => {
