@@ -34,7 +34,13 @@ const PAGES = join(BUILD, "scripts", "web", "main.js");
 
 /** The script that lays out the charts for the pages, and the only folders that it depends on. */
 const ATLAS = join(BUILD, "scripts", "diagrams", "write-atlas.js");
-const ATLAS_SOURCES = ["spec", "scripts", "src/web", "src/common/charts", "model-tests/model-based"];
+const ATLAS_SOURCES = [
+  "spec",
+  "scripts",
+  "src/web",
+  "src/common/charts",
+  "model-tests/model-based",
+];
 
 const USAGE =
   "npm run build\n\nBrings build/ up to date with the sources, if it is not. " +

@@ -334,7 +334,7 @@ test("a leader that is stopped answers the requests that it has read before it d
   leader.input({ type: "STOP" });
   const results = await ensemble.get(Promise.all(writes));
   expect(results.at(-1)?.version).toBe(50);
-  await ensemble.until(() => !leader.running, 100);
+  await ensemble.until(() => !leader.running, 300);
 });
 
 test("a leader stops without a successor if nobody is caught up, if all servers stop, or if it is told again", async () => {
@@ -347,7 +347,7 @@ test("a leader stops without a successor if nobody is caught up, if all servers 
     prepare(ensemble, leader);
     const fromMs = ensemble.clock.nowMs;
     leader.input({ type: "STOP" });
-    await ensemble.until(() => !leader.running, 2000);
+    await ensemble.until(() => !leader.running, 3000);
     expect(leader.exit).toMatchObject({ code: 0 });
     return ensemble.clock.nowMs - fromMs;
   };
@@ -357,12 +357,12 @@ test("a leader stops without a successor if nobody is caught up, if all servers 
     await stopped((ensemble, leader) => {
       for (const server of others(ensemble, leader)) server.pause();
     }),
-  ).toBeLessThanOrEqual(1000);
+  ).toBeLessThanOrEqual(2500);
   expect(
     await stopped((ensemble, leader) => {
       for (const server of others(ensemble, leader)) server.input({ type: "STOP" });
     }),
-  ).toBeLessThan(50);
+  ).toBeLessThan(300);
   expect(await stopped((_, leader) => leader.input({ type: "STOP" }))).toBe(0);
 });
 

@@ -8,7 +8,9 @@
  * leader that failed after one follower had logged its last proposal. The others wait only 200 ms
  * for a better vote, so the successor is made to begin the election first.
  *
- * The chart has two parallel regions, `transfer` and `shutdown`. Every server runs it, in
+ * The chart has two parallel regions, `transfer` and `shutdown`. The second one lets any server
+ * that is stopped send its clients away without failing a request
+ * (docs/decisions/0020-a-stop-waits-for-a-pause.md). Every server runs the chart, in
  * src/server/leadership-transfer.ts. Diagram: docs/charts/leadership-transfer.svg.
  */
 import { assign, setup, stateIn } from "xstate";
@@ -18,8 +20,13 @@ import type { ServerId } from "../vocabulary.ts";
 /** Time limit for the election of the successor, which normally takes some milliseconds. */
 const ELECTION_LIMIT_MS = 10_000;
 
-/** Time limit from the order to stop until the end of the process. */
-const STOP_LIMIT_MS = 1000;
+/**
+ * The time limits of the three steps in which a server stops: to find a leader, for its clients to
+ * pause, and to answer the last requests of those that do not.
+ */
+const LEADER_LIMIT_MS = 1000;
+const PAUSE_LIMIT_MS = 1000;
+const LAST_ANSWERS_LIMIT_MS = 500;
 
 interface TransferInput {
   readonly self: ServerId;
@@ -71,8 +78,11 @@ export type TransferEvent =
   | { readonly type: "ELECTION_BEGUN" }
   /** This server serves, under this leader or as the leader. */
   | { readonly type: "LEADER_FOUND"; readonly leader: ServerId }
-  /** The server is told to stop. A leader with a suitable follower gets TRANSFER_ORDERED first. */
-  | { readonly type: "STOP" }
+  /**
+   * The server is told to stop. A leader with a suitable follower gets TRANSFER_ORDERED first.
+   * `hasSessions`: whether a client with a session is connected to this server.
+   */
+  | { readonly type: "STOP"; readonly hasSessions: boolean }
   | { readonly type: "QUORUM_UNREACHABLE" }
   | { readonly type: "CLIENTS_DISCONNECTED" };
 
@@ -100,8 +110,11 @@ const transferSetup = setup({
     context: {} as TransferContext,
     events: {} as TransferEvent,
     input: {} as TransferInput,
-    /** "keepsVote": the successor's vote is held back from the election chart for now. */
-    tags: {} as "underWay" | "keepsVote" | "stopping",
+    /**
+     * - "keepsVote": the successor's vote is held back from the election chart for now.
+     * - "awaitsPauses": a client is disconnected only when it pauses between two requests.
+     */
+    tags: {} as "underWay" | "keepsVote" | "stopping" | "awaitsPauses",
   },
   actions: chartActions<TransferEffect>(),
   guards: {
@@ -109,13 +122,14 @@ const transferSetup = setup({
     quorumNeedsSuccessor: ({ event }) => event.type === "SUCCESSOR_ACKED" && !event.dispensable,
     successorConnected: ({ event }) => event.type === "SUCCESSOR_ACKED" && event.connected,
     transferring: stateIn("#paused"),
-    electedSelf: ({ context, event }) =>
-      event.type === "LEADER_FOUND" && event.leader === context.self,
+    hasSessions: ({ event }) => event.type === "STOP" && event.hasSessions,
   },
   delays: {
     answerLimit: ({ context }) => context.answerLimitMs,
     electionLimit: ELECTION_LIMIT_MS,
-    stopLimit: STOP_LIMIT_MS,
+    leaderLimit: LEADER_LIMIT_MS,
+    pauseLimit: PAUSE_LIMIT_MS,
+    lastAnswersLimit: LAST_ANSWERS_LIMIT_MS,
   },
 });
 
@@ -270,45 +284,57 @@ const transfer = transferSetup.createStateConfig({
 
 const shutdown = transferSetup.createStateConfig({
   description:
-    "A leader that is stopped lets another server take over first, " +
-    "so that clients of the others do not notice.",
+    "A server that is stopped first lets another one take over its leadership and its clients.",
   initial: "notOrdered",
   states: {
     notOrdered: {
       description: "The server has not been told to stop.",
-      on: { STOP: [{ guard: "transferring", target: "stopping" }, { target: "#stopped" }] },
+      on: {
+        STOP: [
+          { guard: "transferring", target: "stopping" },
+          { guard: "hasSessions", target: "stopping" },
+          { target: "#stopped" },
+        ],
+      },
     },
 
     stopping: {
       description:
-        "The server stops at once if this takes too long, or if it is told to stop again.",
+        "The server is not ready, and admits no new client. " +
+        "It stops at once if it is told to stop again.",
       tags: "stopping",
+      entry: "clientPorts.close",
       initial: "awaitingLeader",
-      after: { stopLimit: "#stopped" },
       on: {
         STOP: "#stopped",
         QUORUM_UNREACHABLE: {
           target: "#stopped",
-          description: "Nobody can lead: all servers may be stopping.",
+          description: "No write can be committed: all servers may be stopping.",
         },
       },
       states: {
         awaitingLeader: {
           description: "This server's clients need a leader for the answers to their requests.",
-          on: {
-            LEADER_FOUND: [
-              { guard: "electedSelf", target: "#stopped", description: "Nobody has taken over." },
-              { target: "disconnecting" },
-            ],
-          },
+          on: { LEADER_FOUND: "awaitingPauses" },
+          after: { leaderLimit: "#stopped" },
+        },
+
+        // A request that crosses the end of its connection fails, and its client cannot know
+        // whether it was executed. So requests are still read, until the client sends none.
+        awaitingPauses: {
+          description:
+            "Clients are served. Each is disconnected when it has all its answers and pauses.",
+          tags: "awaitsPauses",
+          on: { CLIENTS_DISCONNECTED: "#stopped" },
+          after: { pauseLimit: "disconnecting" },
         },
 
         disconnecting: {
           description:
-            "Each client is disconnected as soon as its requests are answered. " +
-            "It cannot return to this server.",
-          entry: "clientPorts.close",
+            "The remaining clients never pause. No more of their requests are read, " +
+            "and each is disconnected when the others are answered.",
           on: { CLIENTS_DISCONNECTED: "#stopped" },
+          after: { lastAnswersLimit: "#stopped" },
         },
       },
     },

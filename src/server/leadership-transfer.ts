@@ -96,19 +96,26 @@ export class LeadershipTransfer {
     return this.chart.hasTag("underWay");
   }
 
+  get isStopping(): boolean {
+    return this.chart.hasTag("stopping");
+  }
+
   /** Begins a transfer to this server, unless there is an objection. */
   order(successor: ServerId): void {
     if (this.chart.done) return;
     this.chart.send({ type: "TRANSFER_ORDERED", successor, objection: this.#objection(successor) });
   }
 
-  /** Stops the server. A leader first lets a follower take over, if one is fit for that. */
+  /**
+   * Stops the server. A leader first lets a follower take over, if one is fit for that, and any
+   * server first sends its clients away.
+   */
   stop(): void {
     if (this.chart.done) return;
 
     const successor = this.#bestSuccessor();
     if (successor !== null) this.order(successor);
-    this.chart.send({ type: "STOP" });
+    this.chart.send({ type: "STOP", hasSessions: this.#options.service.hasSessions });
   }
 
   /**
@@ -185,7 +192,10 @@ export class LeadershipTransfer {
 
     // While the requests are paused, the established leader is still this server.
     LEADER_FOUND: () => {
-      const { peer } = this.#options.member;
+      const { member, config } = this.#options;
+      const { peer } = member;
+      if (peer.matches("standalone")) return { leader: config.serverId };
+
       const { leader } = peer.context;
       if (this.#paused !== null || leader === null || !peer.hasTag("established")) return false;
       return { leader };
@@ -197,10 +207,15 @@ export class LeadershipTransfer {
       return !isQuorum(member.quorum, (id) => id === config.serverId || member.reaches(id));
     },
 
-    // This check also does the work: it disconnects each client whose requests are answered.
+    // This check also does the work: it disconnects each client for which the time has come.
     CLIENTS_DISCONNECTED: () => {
       const { service, effects } = this.#options;
-      if (service.disconnectAnswered(effects())) return true;
+      if (this.chart.hasTag("awaitsPauses")) {
+        service.disconnectPaused(effects());
+      } else {
+        service.disconnectAnswered(effects());
+      }
+      if (service.connectionCount === 0) return true;
 
       // The connections that have just been ended are closed in this turn.
       service.flush(effects());

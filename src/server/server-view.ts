@@ -99,6 +99,7 @@ function viewOf(
     peerState: () => peerState(peer),
     diskIsFull: () => server.storage.health.diskIsFull,
     lacksFiles: () => server.storage.health.lacksFiles,
+    isStopping: () => server.transfer.isStopping,
     damage: () => server.storage.health.damage,
     troubles: () => troublesOf(server),
     suspicion: () => suspicionOf(member),

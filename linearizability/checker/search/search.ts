@@ -205,7 +205,9 @@ class PartitionedSearch {
       unsolved = this.#regroup(toJoin, solved);
       const replaced = new Set(unsolved.flatMap(({ partition }) => partition.paths));
       solved = solved.filter(({ partition }) => !replaced.has(partition.paths[0]!));
-      this.#options.progress?.(`searching again: ${counted(unsolved.length, "larger group")} of znodes`);
+      this.#options.progress?.(
+        `searching again: ${counted(unsolved.length, "larger group")} of znodes`,
+      );
 
       // The order of a single group is one of the whole history, so it needs no merge.
       if (solved.length === 0 && unsolved.length === 1 && !unsolved[0]!.triesZxids) {

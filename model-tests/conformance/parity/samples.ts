@@ -249,6 +249,7 @@ const transfer = samples(
     }),
     SUCCESSOR_ACKED: record({ dispensable: fc.boolean(), connected: fc.boolean() }),
     LEADER_FOUND: record({ leader: server }),
+    STOP: record({ hasSessions: fc.boolean() }),
   },
 );
 

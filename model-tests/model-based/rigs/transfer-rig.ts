@@ -12,13 +12,17 @@ import { MAX_COUNTER, makeZxid, type ServerId, type SessionId } from "../../../s
 import type { Effect } from "../../../src/common/io/inputs-and-effects.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { SimServer } from "../../../src/testing/host/sim-server.ts";
+import { connectFrame } from "../../../src/testing/support/raw-client.ts";
 import { ScenarioEnsemble } from "../../scenarios/scenario-ensemble.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 import type { Line } from "./isolated-server.ts";
 
 export interface TransferVariant {
-  /** Whether server 2 runs, so that the leader has a quorum without its successor. */
+  /**
+   * Whether server 2 runs, so that the leader has a quorum without its successor. If not, the leader
+   * stops without a transfer, and its client has a session so that it does not stop at once.
+   */
   readonly dispensable: boolean;
   /** Whether the successor has an election connection when it acknowledges the last txn. */
   readonly connected: boolean;
@@ -49,6 +53,7 @@ export function transferAlphabet({ dispensable, connected }: TransferVariant) {
       if (type === "LEADER_FOUND") {
         return [{ type, leader: snapshot.context.refusal === null ? SUCCESSOR : 3 } as EventObject];
       }
+      if (type === "STOP") return [{ type, hasSessions: !dispensable } as EventObject];
       if (type !== "TRANSFER_ORDERED") return [{ type }];
       return [
         { type, successor: SUCCESSOR, objection: null } as EventObject,
@@ -104,6 +109,10 @@ export class TransferRig extends RecordingRig {
       remote,
       tls: null,
     });
+    if (!dispensable) {
+      this.#leader.input({ type: "SOCKET_DATA", socket: CLIENT_SOCKET, chunk: connectFrame() });
+      this.#run([1], () => false);
+    }
 
     // The leader replaces a broken election connection within milliseconds, so the rig hides it
     // instead.
@@ -168,7 +177,7 @@ export class TransferRig extends RecordingRig {
         if (chart.matches("running.transfer.idle") && this.#dispensable && this.#isFollowed) {
           return "the leader would choose its successor itself";
         }
-        leader.input(event);
+        leader.input({ type: "STOP" });
         return null;
 
       case "LEADER_FOUND":
@@ -344,6 +353,11 @@ export class TransferRig extends RecordingRig {
       default:
         throw new Error(`The rig does not know the effect ${type}.`);
     }
+  }
+
+  /** The client may have been disconnected before the server is told to stop. */
+  override payloadIsOpen(type: string): boolean {
+    return type === "STOP";
   }
 
   override mayFollow({ type }: EventObject): boolean {

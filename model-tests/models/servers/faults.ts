@@ -167,11 +167,11 @@ export const transfer = (successor: number): Fault => ({
     ensemble.leader()?.input({ type: "TRANSFER_ORDERED", successor: successor as ServerId }),
 });
 
-/** A graceful shutdown takes up to a second. */
+/** A graceful shutdown takes up to 2.5 s. */
 export const stop = (id: number): Fault => ({
   kind: "Stop",
-  detail: `s${id}, back after 1500 ms`,
-  forMs: 1500,
+  detail: `s${id}, back after 2600 ms`,
+  forMs: 2600,
   inject: ({ ensemble }) => ensemble.server(id).input({ type: "STOP" }),
   heal: restart(id),
 });

@@ -26,7 +26,7 @@ export function healthOf(view: ServerView): Health {
   // A server whose disk is only full stays ready, because reads continue. So does a server whose
   // disk is only slow, since all servers may have that problem at once.
   const diskHangs = view.suspicion().hasDiskFailed && !view.diskIsFull();
-  const isServing = view.mode() !== null;
+  const isServing = view.mode() !== null && !view.isStopping();
 
   const why = [describeState(view), ...describeProblems(view, { diskHangs })].join(" ");
   return {
@@ -47,6 +47,8 @@ function describeState(view: ServerView): string {
 /** One sentence for each problem that the server knows of. */
 function describeProblems(view: ServerView, { diskHangs }: { diskHangs: boolean }): string[] {
   const problems: string[] = [];
+
+  if (view.isStopping()) problems.push("It is stopping, and admits no new client.");
 
   const unreachable = view
     .unreachable()

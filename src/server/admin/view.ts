@@ -53,6 +53,9 @@ export interface ServerView {
   /** Whether files that the next start needs have been removed, and are not written again yet. */
   lacksFiles(): boolean;
 
+  /** Whether the server has been told to stop, and is sending its clients away. */
+  isStopping(): boolean;
+
   /**
    * What is wrong with this server's files, until other servers have repaired them; otherwise null.
    */

@@ -49,6 +49,7 @@ import {
 import { Connections } from "./connection/connections.ts";
 import { Leases } from "./connection/leases.ts";
 import { Logins } from "./connection/logins.ts";
+import { SHORTEST_PAUSE_MS } from "./connection/pauses.ts";
 import { MAX_FIRST_FRAME_BYTES, SessionOpening } from "./connection/session-opening.ts";
 import { Notifications } from "./read/notifications.ts";
 import { Reads } from "./read/reads.ts";
@@ -380,14 +381,27 @@ export class ClientService {
     );
   }
 
+  /** Whether a client is connected that has a session, or has asked for one. */
+  get hasSessions(): boolean {
+    return this.#connections.bySession.size > 0;
+  }
+
+  /** The server will stop: closes each connection whose client pauses between two requests. */
+  disconnectPaused(effects: Effects): void {
+    this.#connections.endPaused(this.#options.environment.monotonicMs());
+    this.#connections.takeEffects(effects);
+
+    // A pause causes no turn by itself.
+    effects.push({ type: "timer.set", id: NEXT_TURN, delayMs: SHORTEST_PAUSE_MS });
+  }
+
   /**
    * The server will stop: closes each connection as soon as the requests that were read from it are
-   * answered, and reads no more. Returns whether all are closed.
+   * answered, and reads no more.
    */
-  disconnectAnswered(effects: Effects): boolean {
+  disconnectAnswered(effects: Effects): void {
     this.#connections.endAnswered();
     this.#connections.takeEffects(effects);
-    return this.#connections.all.size === 0;
   }
 
   /** The role ends: every client connection is dropped, pending requests are forgotten. */

@@ -117,6 +117,7 @@ export function exampleServer(
     authentication: { prove: () => null, admits: () => true, enforcedSchemes: [] },
     troubles: () => [],
     lacksFiles: () => false,
+    isStopping: () => false,
     damage: () => null,
     suspicion: () => ({
       isDiskStalled: false,

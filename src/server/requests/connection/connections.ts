@@ -16,6 +16,7 @@ import {
   isServed,
 } from "./connection-table.ts";
 import { Outbox } from "./outbox.ts";
+import { Pauses } from "./pauses.ts";
 
 const NO_SESSION = 0n as SessionId;
 const SWEEP_INTERVAL_MS = 1000;
@@ -58,6 +59,8 @@ export class Connections {
 
   /** Connections whose output the last `flush` has held back. */
   #heldBack: ClientConnection[] = [];
+
+  readonly #pauses = new Pauses();
 
   #effects: Effects = [];
 
@@ -226,6 +229,21 @@ export class Connections {
       const { state, handshake } = connection;
       if (awaitsSession[state] || (awaitsFirstFrame[state] && handshake.sendsFrames)) {
         this.step(connection, "ROLE_ENDED");
+      }
+    }
+  }
+
+  /**
+   * For a server that is stopping: ends the connections whose clients pause, and those that have
+   * not asked for a session yet. To be called at the end of every turn.
+   */
+  endPaused(nowMs: number): void {
+    for (const connection of this.all.values()) {
+      const { state } = connection;
+      if (awaitsFirstFrame[state]) {
+        this.step(connection, "ROLE_ENDED");
+      } else if (isServed[state] && this.#pauses.isPausing(connection, nowMs)) {
+        this.end(connection);
       }
     }
   }

@@ -1,0 +1,71 @@
+/**
+ * Finds the moment at which a server that is stopping can close a client's connection without
+ * failing a request (docs/decisions/0020-a-stop-waits-for-a-pause.md).
+ *
+ * ZooKeeper's protocol has no way to announce a close. A request that the client sends while the
+ * close is on its way ends with ConnectionLoss. So the server looks for a moment at which the next
+ * request is probably far away.
+ */
+import type { ClientConnection } from "./client-connection.ts";
+
+/** A client that goes on at once after an answer, as from a read to a write, has done so by then. */
+export const SHORTEST_PAUSE_MS = 5;
+
+/** A client that has been silent for this long sends so rarely that any moment is good. */
+const IDLE_MS = 200;
+
+/** The time in which a close reaches a client in the same data centre, with a wide margin. */
+const CLOSE_TRAVELS_MS = 8;
+
+/** When a client sends. Times are monotonic, in ms. */
+interface Rhythm {
+  lastRequestMs: number;
+
+  /** The time between its last two requests; null until a second request has been seen. */
+  intervalMs: number | null;
+}
+
+export class Pauses {
+  readonly #rhythms = new WeakMap<ClientConnection, Rhythm>();
+
+  /**
+   * Whether the client has all its answers, and will probably not send a request just now. It must
+   * be asked at the end of every turn, because that is how it learns the client's rhythm.
+   */
+  isPausing(connection: ClientConnection, nowMs: number): boolean {
+    const { lastRequestMs, intervalMs } = this.#observe(connection);
+    if (hasRequestUnderWay(connection)) return false;
+
+    const silentMs = nowMs - Math.max(connection.lastActiveMs, connection.counters.lastResponseMs);
+    if (intervalMs === null) return silentMs >= IDLE_MS;
+
+    // A client that sends by the clock does not rest after a slow answer. It is left alone from just
+    // before its next request is due, until that request is long overdue.
+    const sinceRequestMs = nowMs - lastRequestMs;
+    const isDue = sinceRequestMs > intervalMs - CLOSE_TRAVELS_MS && sinceRequestMs < 2 * intervalMs;
+    return silentMs >= SHORTEST_PAUSE_MS && !isDue;
+  }
+
+  #observe(connection: ClientConnection): Rhythm {
+    const { lastActiveMs } = connection;
+    const rhythm = this.#rhythms.get(connection) ?? {
+      lastRequestMs: lastActiveMs,
+      intervalMs: null,
+    };
+    this.#rhythms.set(connection, rhythm);
+
+    // Requests that follow each other at once count as one.
+    if (lastActiveMs >= rhythm.lastRequestMs + SHORTEST_PAUSE_MS) {
+      rhythm.intervalMs = lastActiveMs - rhythm.lastRequestMs;
+      rhythm.lastRequestMs = lastActiveMs;
+    }
+    return rhythm;
+  }
+}
+
+/** Whether a request has arrived, wholly or in part, whose answer has not been sent. */
+function hasRequestUnderWay(connection: ClientConnection): boolean {
+  const { queue, account, decoder, unflushedBytes } = connection;
+  const isArriving = decoder.pendingBytes > 0 || decoder.awaitedFrameBytes > 0;
+  return isArriving || queue.length > 0 || account.deferred !== null || unflushedBytes > 0;
+}
