@@ -66,10 +66,7 @@ export interface Chart {
   readonly origin: string;
 }
 
-/**
- * All charts. "Compiled to an integer" marks one that runs so often that it is turned into a table
- * at start-up, so that the state of an instance is one number.
- */
+/** All charts. */
 export const charts: readonly Chart[] = [
   {
     role: "Ensemble",
@@ -139,29 +136,28 @@ export const charts: readonly Chart[] = [
   },
   {
     role: "Sessions",
-    title:
-      "A write or a sync on the server of its client; one per request, compiled to an integer.",
+    title: "A write or a sync on the server of its client; one per request.",
     machine: forwardedWriteMachine,
     sources: FORWARDED_WRITE_EVENTS,
     origin: "Not in Apache ZooKeeper; decision 9",
   },
   {
     role: "Sessions",
-    title: "How a server renews the leases of its clients; one per server, compiled to an integer.",
+    title: "How a server renews the leases of its clients; one per server.",
     machine: leaseRenewalMachine,
     sources: LEASE_EVENTS,
     origin: "Not in Apache ZooKeeper; decision 9",
   },
   {
     role: "Sessions",
-    title: "One client's connection as its server sees it; one per socket, compiled to an integer.",
+    title: "One client's connection as its server sees it; one per socket.",
     machine: serverConnectionMachine,
     sources: SERVER_CONNECTION_EVENTS,
     origin: "ZooKeeper (ATC 2010), section 4.4; NIOServerCnxn.java",
   },
   {
     role: "Sessions",
-    title: "A session as its tracker sees it; one per session, compiled to an integer.",
+    title: "A session as its tracker sees it; one per session.",
     machine: sessionMachine,
     sources: SESSION_EVENTS,
     origin: "ZooKeeper (ATC 2010), sections 2.1 and 4.4; SessionTrackerImpl.java",

@@ -21,11 +21,12 @@ simulated run. The [glossary](../glossary.md) explains the words.
 
 ## 3. The charts
 
-A box is a state, and an arrow is a transition: \`event [guard] / action\`. An arrow without an
-event is taken as soon as its guard is true. Events are blue if they come from the network, purple
-from the disk, and red from a clock. A row inside a box is an event that changes no state.
+A box is a state, and an arrow is a transition: \`event [guard] / action\`. A semicolon separates
+several transitions of one arrow. An arrow without an event is taken as soon as its guard is true.
+Events are blue if they come from the network, purple from the disk, red from a clock, and black
+from the server itself. A row inside a box is an event that changes no state.
 
-The pictures show the actions that send or write, and leave out most events that change no state.
+An arrow shows the actions that send or write. Most events that change no state are left out.
 "With everything" leaves out nothing ([legend](how-to-read.svg)). In a checkout,
 \`npm run diagrams\` also builds a viewer, which shows the source and the tests of each arrow and
 lets you fire events.
@@ -33,8 +34,8 @@ lets you fire events.
 
 const OTHER_CHARTS = `## 4. The other charts
 
-A stacked box has states inside that are not shown. Dashed boxes are active together. An arrow that
-begins at the border of a box holds in all of its states, unless its label says \`[in …]\`.
+A stacked box has states inside that are not shown. Dashed states are active together. An arrow
+that begins at the border of a box holds in all of its states, unless its label says \`[in …]\`.
 `;
 
 /** Returns the Markdown: the introduction, and a section for each picture. */

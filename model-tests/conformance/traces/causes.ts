@@ -76,7 +76,9 @@ export function factCausedBy(effect: AskedEffect, sid: unknown): string | null {
   }
 }
 
-/** A server stops with these codes because it judges its history, and its storage has not failed. */
+/**
+ * A server stops with these codes because it judges its history, and its storage has not failed.
+ */
 const REFUSALS_OF_THE_PEER: readonly unknown[] = ["OTHER_ENSEMBLE", "HISTORY_AT_STAKE"];
 
 /** The cause that an event of a chart requires; null if it can come from outside at any time. */

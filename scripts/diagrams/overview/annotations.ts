@@ -31,20 +31,31 @@ export interface Annotations {
   readonly packets?: Readonly<Record<string, string>>;
 
   /**
-   * Words for transitions, by "state EVENT" or "state EVENT [guard]". For an arrow they are added
-   * to its label. A transition that stays in its state becomes a row in the state's box.
+   * Words for transitions, by "state EVENT" or "state EVENT [guard]", where "state" is the last
+   * part of the state's path. For an arrow they are added to its label. A transition that stays in
+   * its state becomes a row in the state's box.
+   *
+   * The words are drawn as they are. By convention, "(…)" explains the event, "/ …" says what is
+   * done, and "[…]" is a condition that the handler of a hot event tests.
    */
   readonly remarks?: Readonly<Record<string, string>>;
+
+  /** Whether the viewer cannot close its boxes, because that would hide the chart's rule. */
+  readonly staysOpen?: true;
 
   /** The name of a similar view. Whatever differs from that view is marked. */
   readonly comparedWith?: string;
 }
 
+const TWO_EPOCHS =
+  "A server stores two epochs: acceptedEpoch is the last one that it has promised to follow, and " +
+  "currentEpoch is the last one whose history it has.";
+
 const LEADER: Annotations = {
   rule:
     "The winner of the election may serve only after a quorum has promised to follow its new " +
-    "epoch, and a quorum has stored its history. A quorum is normally a majority of the voters, " +
-    "including the leader. Packets reach this chart through the learner handlers.",
+    "epoch, and a quorum has stored its history. The leader counts as a member of both. " +
+    TWO_EPOCHS,
   normalWay: [
     "looking",
     "leading.discovery.awaitingFollowers",
@@ -70,10 +81,12 @@ const LEADER: Annotations = {
   },
   remarks: {
     "awaitingFollowers LEARNER_JOINED":
-      "/ count the follower, and choose a new epoch above the one that it has accepted",
+      "/ count the follower, and choose a new epoch above the follower's acceptedEpoch",
     "awaitingEpochAcks EPOCH_ACKED [isNewPromiseOfVoter]":
       "/ count its promise to follow no older epoch",
     "synchronization NEWLEADER_ACKED": "/ count the follower: it has the history on disk",
+    "discovery after initLimit": "(no quorum in time)",
+    "synchronization after initLimit": "(no quorum in time)",
     "broadcast REQUEST": "/ give the write the next zxid, append it to the log, send PROPOSAL",
     "broadcast LOG_APPENDED": "/ count it as this server's own ACK",
     "broadcast ACK":
@@ -103,10 +116,11 @@ function learner(role: "following" | "observing") {
       "acceptedEpoch.write": "store acceptedEpoch",
       "currentEpoch.write": "store currentEpoch",
       "log.truncate": "cut the log",
-      "snapshot.take": "store the tree",
+      "snapshot.take": "store the snapshot",
       "history.log": "log the missing txns",
       "packet.send ACKEPOCH": "send ACKEPOCH with its last zxid",
-      "packet.send ACKEPOCH -1": "send ACKEPOCH(-1), which is no promise",
+      "packet.send ACKEPOCH -1":
+        "send ACKEPOCH without a promise, since it has given one for this epoch before",
     },
     remarks: {
       "awaitingLeaderInfo LEADERINFO [else]": "(an older epoch)",
@@ -114,7 +128,7 @@ function learner(role: "following" | "observing") {
       "awaitingPlan TRUNC": "(it has txns that the leader lacks)",
       "awaitingPlan SNAP": "(it is far behind)",
       "receivingHistory PROPOSAL": "/ add it to the history",
-      "receivingHistory COMMIT": "/ mark it as committed",
+      "receivingHistory COMMIT": "/ mark it as committed (both also in the states around)",
     },
   } satisfies Annotations;
 }
@@ -123,8 +137,8 @@ const FOLLOWER: Annotations = {
   ...learner("following"),
   rule:
     "A follower acknowledges only what is on its disk: first the leader's epoch, then the " +
-    "leader's history, then each write. A txn is one write in the log, and its zxid is its " +
-    "epoch and a counter.",
+    "leader's history, then each txn (a write). It answers reads itself, and sends its clients' " +
+    `writes to the leader. ${TWO_EPOCHS}`,
   remarks: {
     ...learner("following").remarks,
     "broadcast PROPOSAL": "/ append it to the log",
@@ -142,17 +156,20 @@ const OBSERVER: Annotations = {
     ...learner("observing").remarks,
     "receivingHistory INFORM": "/ add it as committed",
     "broadcast INFORM": "/ append it to the log, apply it",
-    "broadcast LOG_APPENDED": "/ nothing: an observer sends no ACK",
+    "broadcast LOG_APPENDED": "/ nothing: an observer acknowledges no txn",
   },
   comparedWith: "follower",
 };
 
 const ELECTION: Annotations = {
   rule:
-    "A vote names a candidate. Votes compare by the candidate's epoch, then by its last zxid, " +
-    "then by its server id, and the larger one is better. Each server votes for itself and " +
-    "adopts every better vote that it receives (NOTIFICATION). When a quorum votes alike, the " +
-    "server has settled: it begins to lead or to follow.",
+    "A vote names a candidate. Votes compare by the candidate's epoch (the last one whose " +
+    "history it has), then by its last zxid, then by its server id; the larger one is better. " +
+    "Each server votes for itself and adopts every better vote that it receives (NOTIFICATION). " +
+    "When a quorum votes alike, the server has decided: it begins to lead or to follow. A round " +
+    "is no epoch: it only numbers the elections, so that delayed votes of an earlier one do not " +
+    "count.",
+  staysOpen: true,
   normalWay: [
     "idle",
     "looking.collecting",
@@ -171,8 +188,10 @@ const ELECTION: Annotations = {
     "looking NOTIFICATION [voteOfNewerRound]": "(enter that round)",
     "looking NOTIFICATION [voteOfOlderRound]": "/ answer with its own vote",
     "looking NOTIFICATION [voteOfThisRound]": "/ count it",
-    "looking NOTIFICATION [quorumFollowsALeader]": "(it comes late, and joins)",
-    "looking APPOINTED": "(heartbeats show who can lead)",
+    "looking NOTIFICATION [quorumFollowsALeader]": "(this server has missed the election)",
+    "looking APPOINTED": "(if votes fail: chosen by heartbeats)",
+    "looking NOTIFICATION [otherConfigurationHasLeader]": "(after a reconfig)",
+    "awaitingEpoch NOTIFICATION [leaderOutvoted]": "/ give up the role",
     "settled NOTIFICATION [senderIsLooking]": "/ answer with the leader",
   },
 };
@@ -203,15 +222,17 @@ const SESSION: Annotations = {
   rule:
     "A session lives while its client is heard, through any server; an idle client sends pings. " +
     "It ends when the client closes it, or when the leader has heard nothing for the session's " +
-    "timeout. A lost connection does not end it, and a new leader starts all timeouts again.",
+    "timeout. A lost connection does not end it, and a new leader starts all timeouts again. " +
+    "Its ephemeral nodes, such as locks, are deleted when it ends.",
   normalWay: ["alive.opening", "alive.open", "closing", "closed"],
+  staysOpen: true,
   described: ["opening", "closing", "closed"],
   effects: { "session.requestClose": "have the leader propose closeSession" },
   remarks: {
     "alive TOUCHED": "(a ping or a request) / start the timeout again",
     "alive DEADLINE_PASSED": "(no ping or request for the whole timeout)",
     "alive CLOSE_PREPARED": "(the client closes the session)",
-    "alive MOVED": "(the client connects to another server)",
+    "alive MOVED": "(the session goes on at another server)",
     "opening SESSION_OPENED": "(createSession is committed)",
     "opening KEPT_LOCAL": "(with localSessionsEnabled)",
     "local UPGRADED": "(before its first ephemeral node)",
@@ -228,7 +249,10 @@ export const ANNOTATIONS: Readonly<Record<string, Annotations>> = {
   election: ELECTION,
   "learner-handler": LEARNER_HANDLER,
   session: SESSION,
-  peer: { givingUp: ["settling", "failed"] },
+  peer: {
+    givingUp: ["settling", "failed"],
+    remarks: { "voting LEADER_MISSED": "(only with readonlymode.enabled)" },
+  },
   login: { givingUp: ["closed"] },
   recovery: { givingUp: ["failed"] },
   storage: { givingUp: ["failed"] },

@@ -264,7 +264,11 @@ export class Labels {
     const hasRow = (it: DrawnTransition): boolean =>
       this.#shown.has(source) && this.#annotations.remarks?.[remarkKeyOf(it)] !== undefined;
     const isUnexplained = hidden.length > 0 && !hidden.some(hasRow);
-    return isUnexplained ? [note(unbroken("(or stays)"))] : [];
+    if (!isUnexplained) return [];
+
+    // The hidden alternative changes no state, or leads to another one in the same closed box.
+    const box = [...this.#shown.keys()].findLast((path) => isWithin(source, path)) ?? "";
+    return [note(box === "" ? unbroken("(or stays)") : `(or stays in ${nameOf(box)})`)];
   }
 
   /** The guard that the label shows for a transition; "" if it would tell the reader nothing. */

@@ -4,6 +4,14 @@
  *
  * The web viewer can close a box to hide the states inside, and it cannot compute layouts. So there
  * is also a layout for each combination of closed boxes, and a narrow one for small panes.
+ *
+ * This file is the entry to its folder. A picture is made in these steps:
+ * 1. ../views.ts and ../figures.ts cut the *figure* from the chart: the states and edges to show.
+ * 2. arrows.ts turns the edges into arrows, and labels.ts writes the text of arrows and boxes. Both
+ *    follow the handwritten annotations.ts.
+ * 3. arrangement.ts gives everything its place. The result is a *layout*, of the type `Placed`.
+ * 4. differences.ts and caption.ts add to the layout.
+ * 5. ../atlas.ts turns it into the data from which the viewer and svg.tsx draw.
  */
 import type { DrawnChart } from "../chart-model.ts";
 import { stateAt, waysToClose, withClosedStates } from "../figures.ts";
@@ -23,13 +31,10 @@ function arrangement(direction: Arrangement["direction"], label: number): Arrang
   return { direction, widths: { row: 430, normalLabel: 330, label } };
 }
 
-/** The arrangements for a whole page, in the order in which they are tried. */
-const WIDE: readonly Arrangement[] = [
-  arrangement("RIGHT", 190),
-  arrangement("DOWN", 200),
-  arrangement("DOWN", 140),
-  arrangement("RIGHT", 110),
-];
+/** The arrangements for a whole page. Each list is in the order in which they are tried. */
+const DOWN_ONLY = [arrangement("DOWN", 200), arrangement("DOWN", 140)];
+const DOWN_FIRST = [...DOWN_ONLY, arrangement("RIGHT", 110)];
+const RIGHT_FIRST = [arrangement("RIGHT", 190), ...DOWN_FIRST];
 
 /** For a chart that stands beside others, or in a column of a page. */
 const NARROW: readonly Arrangement[] = [110, 150, 200].map((label) => ({
@@ -48,25 +53,27 @@ export async function layoutsOf(view: View): Promise<Placed[]> {
     placeLegibly(withClosedStates(whole, closed), whole, annotations, arrangements);
 
   // A normal way runs from the top down.
-  const downwards = WIDE.filter(({ direction }) => direction === "DOWN");
-  const overview = await place([], annotations.normalWay === undefined ? WIDE : downwards);
+  const hasNormalWay = annotations.normalWay !== undefined;
+  const overview = await place([], hasNormalWay ? DOWN_ONLY : RIGHT_FIRST);
 
   // A tall overview is not first tried from left to right, so that states stay near their places
   // when a box is closed.
-  const upright = overview.height > overview.width / 2 ? WIDE.slice(1) : WIDE;
-  const similar = annotations.normalWay === undefined ? upright : downwards;
+  let whenClosed = overview.height > overview.width / 2 ? DOWN_FIRST : RIGHT_FIRST;
+  if (hasNormalWay) whenClosed = DOWN_ONLY;
 
   const standsBeside = MESSAGES.some(([from]) => from === view.name);
   const needsNarrow = standsBeside || view.role !== "" || overview.width > 4 * overview.height;
 
   // Narrow panes have no room for the rule.
   const layouts: { placed: Placed; showsRule: boolean }[] = [];
-  for (const closed of waysToClose(stateAt(whole.root, view.role))) {
-    const placed = closed.length === 0 ? overview : await place(closed, similar);
+  const combinations = annotations.staysOpen ? [[]] : waysToClose(stateAt(whole.root, view.role));
+  for (const closed of combinations) {
+    const placed = closed.length === 0 ? overview : await place(closed, whenClosed);
     layouts.push({ placed, showsRule: true });
     if (needsNarrow) layouts.push({ placed: await place(closed, NARROW), showsRule: false });
   }
 
+  // The two views have the same boxes, so their layouts are in the same order.
   const other = VIEWS.find(({ name }) => name === annotations.comparedWith);
   const others = other === undefined ? [] : await layoutsOf(other);
   return layouts.map(({ placed, showsRule }, index) => {

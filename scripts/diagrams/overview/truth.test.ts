@@ -106,7 +106,10 @@ function falsehoodsIn(view: View, layout: Layout): string[] {
       if (isOverridden) {
         mustSay("unless a state inside takes it", "that states inside take its event first");
       } else if (staysUnseen && !rows.includes(eventOf(transition))) {
-        mustSay("or stays", "that the event can do something else");
+        mustSay(
+          isHidden(from) ? "or stays in" : "or stays",
+          "that the event can do something else",
+        );
       }
     }
   }

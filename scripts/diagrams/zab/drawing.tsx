@@ -74,7 +74,7 @@ export function laneName(text: string, x: number, top: number) {
   return drawCentred(line({ style: "name", text }), [x - width / 2, top, width, ROW_HEIGHT]);
 }
 
-/** "1. Election". */
-export function phaseTitle(name: string, index: number): Span {
-  return { style: "title", text: `${index + 1}. ${name.charAt(0).toUpperCase()}${name.slice(1)}` };
+/** The phases have no numbers, because the Zab paper does not count the election. */
+export function phaseTitle(name: string): Span {
+  return { style: "title", text: `${name.charAt(0).toUpperCase()}${name.slice(1)}` };
 }

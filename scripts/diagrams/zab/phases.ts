@@ -20,15 +20,15 @@ export const PHASES: readonly Phase[] = [
   {
     name: "election",
     sentence:
-      "Each server votes for the best candidate that it has heard of: the one with the latest " +
-      "epoch, then the largest zxid, then the largest server id.",
+      "Each server votes for the candidate with the most recent history that it has heard of: by " +
+      "that history's epoch, then its last zxid, then the server id.",
     inRaft: "like RequestVote, but a server changes its vote when it hears a better one",
     endsWhen: "a quorum votes for the same server",
   },
   {
     name: "discovery",
     sentence:
-      "The winner chooses an epoch above all that a quorum has accepted, and each follower " +
+      "The winner asks a quorum for their epochs and chooses a larger one, and each follower " +
       "promises on disk to follow no older epoch.",
     inRaft: "an epoch is a term, but it is chosen after the election",
     endsWhen: "a quorum has promised, and none of its servers has a more recent history",
@@ -37,7 +37,7 @@ export const PHASES: readonly Phase[] = [
     name: "synchronization",
     sentence:
       "Each follower makes its log equal to the leader's: it adds what is missing (DIFF), cuts " +
-      "what the leader lacks (TRUNC), or takes a snapshot (SNAP).",
+      "what the leader lacks (TRUNC), or receives a snapshot (SNAP).",
     inRaft: "logs are repaired while the leader already serves",
     endsWhen: "a quorum has the leader's history on disk: the leader is established",
   },

@@ -35,6 +35,9 @@ const LANES: Readonly<Record<string, number>> = {
   [HOSTS.crashed]: 828,
 };
 
+/** The epoch of the leader that crashes. */
+const OLD_EPOCH = 1;
+
 const MESSAGE_HEIGHT = 23;
 const MARK_HEIGHT = 18;
 
@@ -64,7 +67,7 @@ export function sequenceSvg(failover: Failover): string {
 
     return [
       rect([0, top, WIDTH, rows.bottom - top], index % 2 === 0 ? "odd" : "paper"),
-      drawLeftAligned(line(phaseTitle(phase.name, index)), MARGIN, top + 9),
+      drawLeftAligned(line(phaseTitle(phase.name)), MARGIN, top + 9),
     ];
   });
 
@@ -202,7 +205,7 @@ function textOf(message: Message, { isRepeated }: { isRepeated: boolean }): Span
 
   if (message.kind === "call") return [named(message.text)];
   if (message.kind === "packet") {
-    const meaning = isRepeated ? "(a repetition, which is ignored)" : meaningOf(message);
+    const meaning = isRepeated ? "(the protocol repeats it; it is ignored)" : meaningOf(message);
     return [named(message.name), { style: "effect", text: meaning }];
   }
 
@@ -223,7 +226,7 @@ function meaningOf({ name, zxid }: { name: string; zxid: Zxid }): string {
     case "DIFF":
       return `(you lack writes up to ${zxidText(zxid)})`;
     case "NEWLEADER":
-      return `(that is the history of epoch ${epochOf(zxid)})`;
+      return `(epoch ${epochOf(zxid)} begins with this history)`;
     case "UPTODATE":
       return "(a quorum has it; serve clients)";
     case "REQUEST":
@@ -233,7 +236,9 @@ function meaningOf({ name, zxid }: { name: string; zxid: Zxid }): string {
         ? "(I have the history on disk)"
         : `${zxidText(zxid)} (I have it on disk)`;
     default:
-      return zxidText(zxid);
+      return epochOf(zxid) === OLD_EPOCH
+        ? `${zxidText(zxid)} (part of the history)`
+        : zxidText(zxid);
   }
 }
 

@@ -27,11 +27,12 @@ const NEXT = { x: 60, length: 30 };
 const MESSAGE_HEIGHT = 22;
 
 const INTRODUCTION =
-  "Zab keeps the servers' logs equal. An epoch is the time of one leader. Each write has a zxid, " +
+  "Zab keeps the servers' logs equal. Each leader has its own epoch. Each write has a zxid, " +
   "which is its epoch and a counter. A quorum is a majority of the voting servers, and a " +
   "server's history is all the writes in its log.";
 
-const GIVING_UP = "In any phase: a server that loses its leader or its quorum starts again.";
+const GIVING_UP =
+  "In any phase: a server that loses its leader or its quorum begins a new election.";
 
 export function summarySvg(failover: Failover): string {
   const parts: ComponentChild[] = [];
@@ -45,8 +46,8 @@ export function summarySvg(failover: Failover): string {
   );
 
   const middles: number[] = [];
-  for (const [index, { phase, steps }] of stepsByPhase(failover).entries()) {
-    const { height, drawing } = phaseBox(phase, index, exchangeIn(steps), y);
+  for (const { phase, steps } of stepsByPhase(failover)) {
+    const { height, drawing } = phaseBox(phase, exchangeIn(steps), y);
     parts.push(drawing);
     middles.push(y + height / 2);
     y += height;
@@ -79,7 +80,7 @@ function exchangeIn(steps: readonly Step[]): Turn[] {
     if (step.kind !== "vote" && step.kind !== "packet") continue;
 
     const isFromLeader = step.from === HOSTS.leader;
-    const name = step.kind === "vote" ? "vote" : step.name;
+    const name = step.kind === "vote" ? "vote" : nameOfPacket(step.name, firstCall >= 0);
     const last = turns.at(-1);
     if (last?.isFromLeader !== isFromLeader) {
       turns.push({ isFromLeader, names: [name] });
@@ -92,7 +93,12 @@ function exchangeIn(steps: readonly Step[]): Turn[] {
   return turns[0]?.names[0] === "vote" ? turns.slice(0, 2) : turns;
 }
 
-function phaseBox(phase: Phase, index: number, turns: readonly Turn[], top: number) {
+/** Before the broadcast, these packets only carry a history, and no quorum is asked about them. */
+function nameOfPacket(name: string, isBroadcast: boolean): string {
+  return !isBroadcast && ["PROPOSAL", "COMMIT"].includes(name) ? "the missing writes" : name;
+}
+
+function phaseBox(phase: Phase, turns: readonly Turn[], top: number) {
   const sentence = paragraph(TEXT_WIDTH, { style: "effect", text: phase.sentence });
   const inRaft = paragraph(TEXT_WIDTH, { style: "faint", text: `In Raft: ${phase.inRaft}.` });
 
@@ -109,7 +115,7 @@ function phaseBox(phase: Phase, index: number, turns: readonly Turn[], top: numb
 
   const drawing = [
     rect([BOX.left, top, BOX.width, height], "box odd", 8),
-    drawLeftAligned(line(phaseTitle(phase.name, index)), left, top + 11),
+    drawLeftAligned(line(phaseTitle(phase.name)), left, top + 11),
     drawLeftAligned(sentence, left, top + 31),
     drawLeftAligned(inRaft, left, top + 36 + sentence.length * ROW_HEIGHT),
     [FOLLOWER_X, LEADER_X].map((x) => lifeline(x, top + 6, top + height - 6)),

@@ -182,26 +182,28 @@ test("the last election keeps its votes if a follower's clock puts its answers b
   expect(lastElection(arrowsOf(records), [])?.messages).toHaveLength(4);
 });
 
-test("in rows, no two messages are at the same height", () => {
+test("in rows, a server receives, enters its state and then sends, each at its own height", () => {
   const records = [
-    end(1, "to", 2, "votes for 1", 10),
-    end(1, "to", 3, "votes for 1", 10),
-    end(3, "from", 1, "votes for 1", 30),
-    end(2, "from", 1, "votes for 1", 11),
-    end(1, "from", 2, "LEADERINFO", 20, EPOCH),
+    end(2, "to", 1, "LEADERINFO", 5, EPOCH),
+    end(1, "from", 2, "LEADERINFO", 6, EPOCH),
+    end(1, "to", 2, "ACK", 10, EPOCH),
+    end(2, "from", 1, "ACK", 11, EPOCH),
+    end(2, "to", 1, "UPTODATE", 11),
+    end(1, "from", 2, "UPTODATE", 12),
   ];
-  const election = lastElection(arrowsOf(records), [
-    { lane: "Server 2", atMs: 10, text: "voting" },
+  const mark = { lane: "Server 2", atMs: 11, text: "broadcast" };
+  const { messages, marks, ticks, count } = inRows(lastElection(arrowsOf(records), [mark])!);
+
+  expect(messages.map(({ name, sentMs, arrivesMs }) => [name, sentMs, arrivesMs])).toEqual([
+    ["LEADERINFO", 0, 1],
+    ["ACK", 2, 3],
+    ["UPTODATE", 5, 6],
   ]);
-  const { messages, marks, ticks, count } = inRows(election!);
-  expect(count).toBe(4);
-  expect(
-    [...messages.map(({ sentMs }) => sentMs), ...marks.map(({ atMs }) => atMs)].sort(),
-  ).toEqual([0, 1, 2, 3]);
-  // The message to server 3 arrived after the leader's.
-  expect(messages.find(({ to }) => to === "Server 3")?.arrivesMs).toBe(3);
-  expect(ticks).toEqual([
-    { atMs: 0, text: "0 ms" },
-    { atMs: 3, text: "10 ms" },
-  ]);
+  expect([marks[0]?.atMs, count]).toEqual([4, 7]);
+  expect(ticks.map(({ atMs }) => atMs)).toEqual([0, 1, 2, 3, 6]);
+});
+
+test("in rows, a message of which only one end is known arrives after it was sent", () => {
+  const election = lastElection(arrowsOf([end(1, "from", 2, "LEADERINFO", 20, EPOCH)]), []);
+  expect(inRows(election!).messages).toMatchObject([{ sentMs: 0, arrivesMs: 1 }]);
 });

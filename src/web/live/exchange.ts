@@ -328,25 +328,27 @@ export interface Rows {
 }
 
 /**
- * Gives each message and mark a row of its own in the order of time, because most of an election
- * happens within a few ms. Times in the result are row numbers.
+ * Gives each sending, arrival and mark a row of its own in the order of time, because most of an
+ * election happens within a few ms. Times in the result are row numbers.
  */
 export function inRows({ messages, marks, fromMs }: Election): Rows {
-  const times = [...messages.map(({ sentMs }) => sentMs), ...marks.map(({ atMs }) => atMs)].sort(
-    (a, b) => a - b,
-  );
+  // All that a server does in one step has the same time: it receives a message, enters a state,
+  // and then sends. But if a message seems to take no time, it arrives after it was sent.
+  const events = [
+    ...messages.map((of) => ({ of, what: "sent", atMs: of.sentMs, order: 2 })),
+    ...marks.map((of) => ({ of, what: "mark", atMs: of.atMs, order: 1 })),
+    ...messages.map((of) => {
+      const order = of.arrivesMs > of.sentMs ? 0 : 3;
+      return { of, what: "arrived", atMs: of.arrivesMs, order };
+    }),
+  ].sort((a, b) => a.atMs - b.atMs || a.order - b.order);
 
-  // Events at the same time get consecutive rows.
-  const usedRows = new Map<number, number>();
-  const takeRow = (atMs: number): number => {
-    const used = usedRows.get(atMs) ?? 0;
-    usedRows.set(atMs, used + 1);
-    return times.indexOf(atMs) + used;
-  };
+  const rowOf = (of: LaneMessage | LaneMark, what: string): number =>
+    events.findIndex((event) => event.of === of && event.what === what);
 
   // Only the first row of each millisecond is labelled.
   const labels = new Set<string>();
-  const ticks = times.flatMap((atMs, row) => {
+  const ticks = events.flatMap(({ atMs }, row) => {
     const text = `${Math.round(atMs - fromMs)} ms`;
     if (labels.has(text)) return [];
     labels.add(text);
@@ -354,13 +356,13 @@ export function inRows({ messages, marks, fromMs }: Election): Rows {
   });
 
   return {
-    messages: messages.map((message) => {
-      const row = takeRow(message.sentMs);
-      const arrivalRow = times.findLastIndex((atMs) => atMs <= message.arrivesMs);
-      return { ...message, sentMs: row, arrivesMs: Math.max(row + 0.5, arrivalRow) };
-    }),
-    marks: marks.map((mark) => ({ ...mark, atMs: takeRow(mark.atMs) })),
+    messages: messages.map((message) => ({
+      ...message,
+      sentMs: rowOf(message, "sent"),
+      arrivesMs: rowOf(message, "arrived"),
+    })),
+    marks: marks.map((mark) => ({ ...mark, atMs: rowOf(mark, "mark") })),
     ticks,
-    count: times.length,
+    count: events.length,
   };
 }

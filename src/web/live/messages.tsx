@@ -11,7 +11,7 @@ import type { Source } from "./source.ts";
 
 const REFRESH_MS = 1000;
 const WINDOW_MS = 10_000;
-const ROW_PX = 17;
+const ROW_PX = 14;
 
 /** Polls all servers for their messages, and draws them. */
 export function Messages({ sources }: { readonly sources: readonly Source[] }) {
@@ -53,8 +53,8 @@ export function Messages({ sources }: { readonly sources: readonly Source[] }) {
       {!showsElection && (
         <>
           <p>
-            The last {WINDOW_MS / 1000} seconds. Messages about transactions are counted by second.
-            Idle servers exchange only pings, which are not shown.
+            The last {WINDOW_MS / 1000} seconds. Messages about transactions are counted by second,
+            and their times are estimates. Idle servers exchange only pings, which are not shown.
           </p>
           <Lanes
             lanes={lanes}
@@ -81,6 +81,7 @@ export function Messages({ sources }: { readonly sources: readonly Source[] }) {
             messages={rows.messages}
             marks={rows.marks}
             ticks={rows.ticks}
+            labelsAtSenders
             nowMs={rows.count}
             windowMs={rows.count + 1}
             height={(rows.count + 3) * ROW_PX}

@@ -41,6 +41,11 @@ export interface LanesProps {
   readonly windowMs: number;
   /** In px. */
   readonly height?: number;
+  /**
+   * Whether a message's name stands where it is sent, and not in the middle of its line. If no two
+   * messages are sent at the same height, every name then has room.
+   */
+  readonly labelsAtSenders?: boolean;
 }
 
 // All sizes are in px.
@@ -66,6 +71,7 @@ export function Lanes({
   nowMs,
   windowMs,
   height = DEFAULT_HEIGHT,
+  labelsAtSenders = false,
   ...axis
 }: LanesProps) {
   const ticks =
@@ -150,12 +156,18 @@ export function Lanes({
         {visibleMessages.map((message) => {
           const from = { x: x(message.from), y: y(message.sentMs) };
           const to = { x: x(message.to), y: y(message.arrivesMs) };
-          const middle = { x: (from.x + to.x) / 2, y: (from.y + to.y) / 2 };
 
           const fullText =
             message.detail === undefined ? message.name : `${message.name} ${message.detail}`;
           const text = laneWidth < MIN_LANE_WIDTH_FOR_DETAILS ? message.name : fullText;
-          const left = middle.x - (text.length * CHARACTER_WIDTH) / 2;
+          const halfWidth = (text.length * CHARACTER_WIDTH) / 2;
+          const middle = labelsAtSenders
+            ? {
+                x: from.x + Math.sign(to.x - from.x) * (halfWidth + MARK_TEXT_OFFSET),
+                y: from.y + 5,
+              }
+            : { x: (from.x + to.x) / 2, y: (from.y + to.y) / 2 };
+          const left = middle.x - halfWidth;
           const caveat = message.isUnconfirmed ? "; it may not have arrived" : "";
 
           return (

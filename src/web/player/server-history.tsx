@@ -22,7 +22,7 @@ export interface ServerHistoryViewProps {
 
 const MAX_STEPS_SHOWN = 14;
 
-/** The description, the chart, and the list of transitions. */
+/** The description, the chart, and the list of its last transitions. */
 export function ServerHistoryView({
   history,
   atlas,
@@ -77,6 +77,7 @@ export function ServerHistoryView({
       {children}
       <ol class="steps" aria-label="Last transitions">
         {history.steps
+          .filter((step) => step.chart === chart)
           .slice(-MAX_STEPS_SHOWN)
           .reverse()
           .map((step) => (
@@ -84,12 +85,9 @@ export function ServerHistoryView({
               <button
                 type="button"
                 aria-pressed={step === pastStep}
-                onClick={() => {
-                  if (SHOWN_CHARTS.some((name) => name === step.chart)) setChart(step.chart);
-                  setPastStep(step);
-                }}
+                onClick={() => setPastStep(step)}
               >
-                <time>{formatTime(step.atMs)}</time> {step.chart}: <b>{step.to}</b> on{" "}
+                <time>{formatTime(step.atMs)}</time> <b>{step.to}</b> on{" "}
                 <code>{triggerText(step.event.type)}</code>
               </button>
             </li>

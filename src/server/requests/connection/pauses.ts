@@ -8,7 +8,9 @@
  */
 import type { ClientConnection } from "./client-connection.ts";
 
-/** A client that goes on at once after an answer, as from a read to a write, has done so by then. */
+/**
+ * A client that goes on at once after an answer, as from a read to a write, has done so by then.
+ */
 export const SHORTEST_PAUSE_MS = 5;
 
 /** A client that has been silent for this long sends so rarely that any moment is good. */
@@ -39,8 +41,8 @@ export class Pauses {
     const silentMs = nowMs - Math.max(connection.lastActiveMs, connection.counters.lastResponseMs);
     if (intervalMs === null) return silentMs >= IDLE_MS;
 
-    // A client that sends by the clock does not rest after a slow answer. It is left alone from just
-    // before its next request is due, until that request is long overdue.
+    // A client that sends by the clock does not rest after a slow answer. It is left alone from
+    // just before its next request is due, until that request is long overdue.
     const sinceRequestMs = nowMs - lastRequestMs;
     const isDue = sinceRequestMs > intervalMs - CLOSE_TRAVELS_MS && sinceRequestMs < 2 * intervalMs;
     return silentMs >= SHORTEST_PAUSE_MS && !isDue;
