@@ -32,6 +32,7 @@ import { hostFacts } from "./host-facts.ts";
 import { openHttpServices } from "./http/http-services.ts";
 import { type AuditLog, openAuditLog } from "./logging/audit-log.ts";
 import { warnWhileNotServing } from "./logging/not-serving.ts";
+import { setLongTimeout } from "./long-timeout.ts";
 import { Sockets } from "./net/sockets.ts";
 import { transportsFor } from "./transports.ts";
 
@@ -447,8 +448,7 @@ class ServerHost {
       const immediate = setImmediate(fire);
       this.#timers.set(id, () => clearImmediate(immediate));
     } else {
-      const timeout = setTimeout(fire, delayMs);
-      this.#timers.set(id, () => clearTimeout(timeout));
+      this.#timers.set(id, setLongTimeout(fire, delayMs));
     }
   }
 

@@ -6,7 +6,7 @@
 import type { Timers } from "../../common/io/timers.ts";
 
 /** Node's `setTimeout` fires at once if the delay is longer than this. */
-const MAX_TIMER_MS = 2 ** 31 - 1;
+export const MAX_TIMER_MS = 2 ** 31 - 1;
 
 /** One timer for all deadlines that fall into the same millisecond. */
 interface SharedDeadline {

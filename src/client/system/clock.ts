@@ -3,6 +3,7 @@
  * through its runtime (system-runtime.ts), so that tests can replace them.
  */
 import { performance } from "node:perf_hooks";
+import { MAX_TIMER_MS } from "../connection/application-timers.ts";
 import type { ClientEnvironment } from "../io.ts";
 
 /** The clocks and the randomness of this process. */
@@ -27,10 +28,14 @@ export class Timers {
   set(id: string, delayMs: number): void {
     clearTimeout(this.#running.get(id));
 
-    const timeout = setTimeout(() => {
+    const fire = (): void => {
       this.#running.delete(id);
       this.#fire(id);
-    }, delayMs);
+    };
+    const timeout =
+      delayMs > MAX_TIMER_MS
+        ? setTimeout(() => this.set(id, delayMs - MAX_TIMER_MS), MAX_TIMER_MS)
+        : setTimeout(fire, delayMs);
     this.#running.set(id, timeout);
   }
 

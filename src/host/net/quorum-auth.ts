@@ -3,6 +3,7 @@
  * happens, without I/O; this file passes it the events of a socket and performs its effects. Once
  * the login has released a connection, its bytes flow directly between the socket and the server.
  */
+
 import type { Socket } from "node:net";
 import type { TraceSink } from "../../common/charts/chart-trace.ts";
 import type { Logger } from "../../common/io/environment.ts";
@@ -12,6 +13,7 @@ import {
   QuorumLogin,
   type QuorumLoginOptions,
 } from "../../server/auth/quorum-login.ts";
+import { setLongTimeout } from "../long-timeout.ts";
 import type { OnData } from "./shared-receive-buffer.ts";
 import { closeOnError, type Transport } from "./transport.ts";
 
@@ -71,7 +73,7 @@ export function withLogins(inner: Transport, options: QuorumAuthOptions): Transp
     const login = new QuorumLogin(options);
     loginCount++;
     const name = `login.${port}.${loginCount}`;
-    let timer: NodeJS.Timeout | undefined;
+    let cancelTimer = (): void => {};
 
     const step = (input: LoginInput): void => login.step(input).forEach(perform);
 
@@ -125,9 +127,10 @@ export function withLogins(inner: Transport, options: QuorumAuthOptions): Transp
           break;
 
         case "timer":
-          clearTimeout(timer);
+          cancelTimer();
           if (effect.delayMs !== null) {
-            timer = setTimeout(step, effect.delayMs, { type: "TIMER_FIRED", id: effect.id });
+            const fire = () => step({ type: "TIMER_FIRED", id: effect.id });
+            cancelTimer = setLongTimeout(fire, effect.delayMs);
           }
           break;
       }

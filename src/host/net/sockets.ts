@@ -16,6 +16,7 @@ import type {
   TlsPeer,
 } from "../../common/io/inputs-and-effects.ts";
 import type { Slab } from "../../common/io/slab.ts";
+import { setLongTimeout } from "../long-timeout.ts";
 import { lookUpServer } from "./name-cache.ts";
 import type { OnData } from "./shared-receive-buffer.ts";
 import type { Transports } from "./transport.ts";
@@ -198,16 +199,16 @@ export class Sockets {
   /** Connects to another server, and delivers SOCKET_CONNECTED or SOCKET_CLOSED. */
   connect({ socket: id, host, port, to, timeoutMs }: ConnectEffect): void {
     const ready = (): void => {
-      clearTimeout(timer);
+      cancelTimer();
       this.#deliver({ type: "SOCKET_CONNECTED", socket: id });
     };
     const socket = this.#options.transports[to].connect(host, port, ready, this.#onData);
 
-    const timer = setTimeout(
+    const cancelTimer = setLongTimeout(
       () => socket.destroy(new Error(`no answer within ${timeoutMs} ms`)),
       timeoutMs,
     );
-    socket.once("close", () => clearTimeout(timer));
+    socket.once("close", cancelTimer);
 
     this.#adopt(id, socket, to);
   }
