@@ -9,10 +9,11 @@
  */
 
 import type { Server as HttpServer, IncomingMessage, ServerResponse } from "node:http";
-import { createServer, type Socket, type Server as TcpServer } from "node:net";
+import { createServer, type Socket } from "node:net";
 import { performance } from "node:perf_hooks";
 import { type Duplex, pipeline, Readable } from "node:stream";
 import type { Server as TlsServer } from "node:tls";
+import { Listener } from "../net/listener.ts";
 import type { LiveContext } from "../tls/live-context.ts";
 import { certificateRefusal } from "../tls/peer-certificate.ts";
 import { foreignPageRefusal, type Site } from "./callers.ts";
@@ -89,6 +90,8 @@ export interface HttpServiceOptions {
   readonly https?: HttpsOptions | null;
   /** Without this function, requests to upgrade are answered like any other. */
   readonly upgrade?: Upgrade;
+  /** Called if the port is open at one address of `host`, but not at this other one. */
+  readonly skipped?: (address: string, error: Error) => void;
   /** Called when a handler has thrown, which is a defect but must not stop the server. */
   readonly failed: (error: unknown) => void;
 }
@@ -123,7 +126,7 @@ const HEADERS = {
 
 export class HttpService {
   readonly #options: HttpServiceOptions;
-  readonly #listener: TcpServer;
+  readonly #listener: Listener;
   readonly #pacer = new Pacer();
 
   /**
@@ -145,28 +148,24 @@ export class HttpService {
 
   constructor(options: HttpServiceOptions) {
     this.#options = options;
-    this.#listener = createServer({ noDelay: true, allowHalfOpen: true }, (socket) =>
-      this.#accept(socket),
-    );
+    this.#listener = new Listener({
+      host: options.host,
+      port: options.port,
+      createServer: () =>
+        createServer({ noDelay: true, allowHalfOpen: true }, (socket) => this.#accept(socket)),
+      skipped: (address, error) => options.skipped?.(address, error),
+      // Accepting a connection can fail if there are no file descriptors left; only that connection
+      // is lost.
+      failed: options.failed,
+    });
   }
 
   /**
    * @returns the port on which the service listens
    * @throws the error of listening, such as EADDRINUSE
    */
-  async open(): Promise<number> {
-    const { host, port } = this.#options;
-    await new Promise<void>((resolve, reject) => {
-      this.#listener.once("error", reject);
-      this.#listener.listen({ port, ...(host === null ? {} : { host }) }, resolve);
-    });
-
-    // Accepting a connection can fail if there are no file descriptors left; only that connection
-    // is lost.
-    this.#listener.removeAllListeners("error").on("error", this.#options.failed);
-
-    const address = this.#listener.address();
-    return typeof address === "object" && address !== null ? address.port : port;
+  open(): Promise<number> {
+    return this.#listener.open();
   }
 
   close(): void {

@@ -184,6 +184,10 @@ function open(
     site,
     https,
     failed,
+    skipped: (address, error) => {
+      const message = `The ${name} port ${port} is not open at ${address}: ${error.message}.`;
+      logger({ level: "warn", message });
+    },
     ...(upgrade === undefined ? {} : { upgrade }),
   });
 

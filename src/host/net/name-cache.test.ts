@@ -46,3 +46,13 @@ test("a name that no longer exists is forgotten", async () => {
   questions.shift()!(Object.assign(new Error("gone"), { code: "ENOTFOUND" }), []);
   expect(await gone).toBe("gone");
 });
+
+test("the IPv4 address of a name is tried first, as by Java", () => {
+  const ipv6 = { address: "::1", family: 6 };
+  const ipv4 = { address: "127.0.0.1", family: 4 };
+  let found: unknown;
+  cachingLookup((_, done) => done(null, [ipv6, ipv4]))("zk1", { all: true }, (_, addresses) => {
+    found = addresses;
+  });
+  expect(found).toEqual([ipv4, ipv6]);
+});

@@ -58,7 +58,11 @@ export function cachingLookup(resolve: Resolve = askSystem): LookupFunction {
     resolve(host, (error, addresses) => {
       waiting.delete(host);
       if (error === null) {
-        known.set(host, addresses);
+        // Java connects to the IPv4 address, and listens there. So that one is tried first.
+        known.set(
+          host,
+          addresses.toSorted((a, b) => a.family - b.family),
+        );
       } else if (error.code === "ENOTFOUND") {
         // DNS works, and says that the name is gone. Another machine may get its address.
         known.delete(host);

@@ -5,7 +5,7 @@
  *
  * Accepted connections get odd numbers here. The server gives even numbers to those that it opens.
  */
-import { type AddressInfo, isIP, type Socket, type Server as TcpServer } from "node:net";
+import { isIP, type Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { Logger } from "../../common/io/environment.ts";
 import type {
@@ -17,6 +17,7 @@ import type {
 } from "../../common/io/inputs-and-effects.ts";
 import type { Slab } from "../../common/io/slab.ts";
 import { setLongTimeout } from "../long-timeout.ts";
+import { Listener } from "./listener.ts";
 import { lookUpServer } from "./name-cache.ts";
 import type { OnData } from "./shared-receive-buffer.ts";
 import type { Transports } from "./transport.ts";
@@ -70,15 +71,15 @@ export class Sockets {
   readonly #sockets = new Map<SocketId, Duplex>();
 
   /**
-   * For each host name, the address at which a port was opened. The next port opens there too, even
+   * For each host name, its addresses when a port was opened. The next port opens there too, even
    * if DNS is down by then.
    */
-  readonly #ownAddresses = new Map<string, string>();
+  readonly #ownAddresses = new Map<string, readonly string[]>();
 
   /** By port, host and number, because a port for other servers may have several addresses. */
   readonly #listeners = new Map<
     string,
-    { readonly port: ListenPort; readonly server: TcpServer }
+    { readonly port: ListenPort; readonly listener: Listener }
   >();
 
   // The listeners that all sockets share.
@@ -113,37 +114,43 @@ export class Sockets {
    */
   listen(effect: ListenEffect, attempt = 0): void {
     const { port, host, number } = effect;
-    const { transports, clientBacklog } = this.#options;
+    const { transports, clientBacklog, logger } = this.#options;
     const key = `${port} ${host} ${number}`;
 
-    this.#listeners.get(key)?.server.close();
-    const server = transports[port].server(
-      (socket, tls) => this.#accept(port, socket, tls),
-      this.#onData,
-    );
-    this.#listeners.set(key, { port, server });
-
     // The port may be closed, or opened anew, before this attempt has an outcome.
-    const isWanted = () => this.#listeners.get(key)?.server === server;
+    const isWanted = () => this.#listeners.get(key)?.listener === listener;
     const retry = (): void => {
       if (isWanted()) this.listen(effect, attempt + 1);
     };
-    server.on("error", (error) => {
+    const failed = (error: NodeJS.ErrnoException): void => {
       if (isWanted()) this.#listenFailed(effect, attempt, error, retry);
-    });
-    server.on("listening", () => {
-      if (isWanted()) this.#listening(effect, server);
+    };
+
+    const listener = new Listener({
+      host,
+      port: number,
+      addresses: host === null ? undefined : this.#ownAddresses.get(host),
+      backlog: isForClients(port) && clientBacklog > 0 ? clientBacklog : undefined,
+      createServer: () =>
+        transports[port].server((socket, tls) => this.#accept(port, socket, tls), this.#onData),
+      skipped: (address, error) => {
+        const message =
+          `The ${port} port ${number} is not open at ${address}, one of the addresses of ` +
+          `${host}: ${describe(error)}. It is open at the other one.`;
+        logger({ level: "warn", message });
+      },
+      failed,
     });
 
-    server.listen({
-      port: number,
-      ...(host === null ? {} : { host: this.#ownAddresses.get(host) ?? host }),
-      ...(isForClients(port) && clientBacklog > 0 ? { backlog: clientBacklog } : {}),
-    });
+    this.#listeners.get(key)?.listener.close();
+    this.#listeners.set(key, { port, listener });
+    listener.open().then(() => {
+      if (isWanted()) this.#listening(effect, listener);
+    }, failed);
   }
 
-  #listening({ port, host, number }: ListenEffect, server: TcpServer): void {
-    if (host !== null) this.#ownAddresses.set(host, (server.address() as AddressInfo).address);
+  #listening({ port, host, number }: ListenEffect, { addresses }: Listener): void {
+    if (host !== null) this.#ownAddresses.set(host, addresses);
 
     if (isForClients(port)) {
       // Testcontainers and scripts wait for these words of Apache ZooKeeper.
@@ -189,10 +196,10 @@ export class Sockets {
 
   /** Closes a port at all its addresses. Its connections stay open. */
   unlisten(port: ListenPort): void {
-    for (const [address, listener] of this.#listeners) {
-      if (listener.port !== port) continue;
-      this.#listeners.delete(address);
-      listener.server.close();
+    for (const [key, open] of this.#listeners) {
+      if (open.port !== port) continue;
+      this.#listeners.delete(key);
+      open.listener.close();
     }
   }
 
@@ -381,6 +388,9 @@ const NOTHING = Buffer.alloc(0);
 const DISCARDED = new Error("the connection was closed by this server");
 
 function describe(error: NodeJS.ErrnoException): string {
+  // If all addresses of a name have failed, Node's error has no message of its own.
+  if (error instanceof AggregateError) return error.errors.map(describe).join("; ");
+
   switch (error.code) {
     case "EADDRINUSE":
       return "the port is in use";
