@@ -1,9 +1,13 @@
 /** `zoetrope server [-Dzookeeper.KEY=VALUE …] CONFIG`: runs one server in this process. */
 import { jvmFlagsFor } from "../host/config/jvm-flags.ts";
 import { loadConfig, startFailure } from "../host/config/load-config.ts";
-import { createProcessLogger } from "../host/logging/logger.ts";
-import { runServer } from "../host/server-host.ts";
+import { createProcessLogger, formatLogMessage } from "../host/logging/logger.ts";
+import { type HostedServer, runServer } from "../host/server-host.ts";
 import { commandLine, runnable } from "./command-line.ts";
+import { handleSignals } from "./signals.ts";
+
+const IGNORED =
+  "is ignored. Changed certificates are read without a signal; other settings need a restart.";
 
 const command = commandLine(
   "zoetrope server",
@@ -26,17 +30,31 @@ export const serverCommand = runnable(command, (file, { D = [] }) => serve(file,
  */
 async function serve(file: string, flags: readonly string[]): Promise<number> {
   const logger = createProcessLogger();
+
+  // A signal may arrive during the start, which can wait for the lock of a directory.
+  let announce: (server: HostedServer) => void = () => {};
+  const started = new Promise<HostedServer>((resolve) => {
+    announce = resolve;
+  });
+
+  const stop = (reason: string): void => {
+    logger({ level: "info", message: "the server stops", data: { reason } });
+    void started.then((server) => server.stop());
+  };
+  handleSignals({
+    stop,
+    // The operator has asked for this line, so it is written whatever the level of the log.
+    showState: () =>
+      started.then((server) => process.stdout.write(formatLogMessage(server.state(), Date.now()))),
+    ignored: (signal) => logger({ level: "info", message: `${signal} ${IGNORED}` }),
+  });
+
   try {
     const { properties, warnings } = jvmFlagsFor(file, flags);
     for (const message of warnings) logger({ level: "warn", message });
 
     const server = await runServer(loadConfig(file, properties), logger);
-
-    const stop = (reason: string): void => {
-      logger({ level: "info", message: "the server stops", data: { reason } });
-      server.stop();
-    };
-    process.on("SIGTERM", stop).on("SIGINT", stop);
+    announce(server);
 
     // With an IPC channel, the parent process is `zoetrope start`. If the parent ends, even by kill
     // -9, this server must end too.

@@ -12,7 +12,7 @@ import { performance } from "node:perf_hooks";
 import type { Zxid } from "../../spec/vocabulary.ts";
 import { messageOf } from "../common/errors.ts";
 import type { Cryptography } from "../common/io/cryptography.ts";
-import type { Environment, Logger } from "../common/io/environment.ts";
+import type { Environment, Logger, LogMessage } from "../common/io/environment.ts";
 import type { Effect, Effects, Input } from "../common/io/inputs-and-effects.ts";
 import { PRODUCT_VERSION } from "../common/version.ts";
 import type { ParsedConfig, ServerConfig } from "../server/config/config.ts";
@@ -32,6 +32,7 @@ import { hostFacts } from "./host-facts.ts";
 import { openHttpServices } from "./http/http-services.ts";
 import { type AuditLog, openAuditLog } from "./logging/audit-log.ts";
 import { warnWhileNotServing } from "./logging/not-serving.ts";
+import { stateReport } from "./logging/state-report.ts";
 import { setLongTimeout } from "./long-timeout.ts";
 import { Sockets } from "./net/sockets.ts";
 import { transportsFor } from "./transports.ts";
@@ -45,6 +46,12 @@ export interface RunningServer {
    * a port or the disk failed, and 2 after an internal error. It never rejects.
    */
   readonly ended: Promise<number>;
+}
+
+/** What the command `zoetrope server` gets, beyond what a program with an embedded server does. */
+export interface HostedServer extends RunningServer {
+  /** What the server is doing at this moment. */
+  state(): LogMessage;
 }
 
 /**
@@ -92,7 +99,7 @@ const cryptography: Cryptography = {
 export async function runServer(
   { config, warnings }: ParsedConfig,
   logger: Logger,
-): Promise<RunningServer> {
+): Promise<HostedServer> {
   for (const message of warnings) logger({ level: "warn", message });
   prepareDirectories(config);
 
@@ -117,7 +124,11 @@ export async function runServer(
 
     if (config.auditEnabled) audit = openAuditLog(config, logger);
     const supervisor = new Supervisor({ config, logger, audit }, lostLog);
-    return { stop: () => supervisor.stop(), ended: supervisor.ended.finally(release) };
+    return {
+      stop: () => supervisor.stop(),
+      state: () => supervisor.state(),
+      ended: supervisor.ended.finally(release),
+    };
   } catch (error) {
     // The program may go on, and try again with the same directories.
     release();
@@ -185,6 +196,10 @@ class Supervisor {
   stop(): void {
     this.#isStopping = true;
     this.#host.input({ type: "STOP" });
+  }
+
+  state(): LogMessage {
+    return this.#host.state();
   }
 
   #startHost(): void {
@@ -309,6 +324,10 @@ class ServerHost {
 
   get lastZxid(): Zxid {
     return this.#server.database.lastProcessedZxid;
+  }
+
+  state(): LogMessage {
+    return stateReport(this.#server.view);
   }
 
   /** Opens the HTTP ports, and lets the server begin to recover its data. */

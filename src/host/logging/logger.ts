@@ -128,8 +128,11 @@ function oneLine(text: string): string {
 
 /** The log of this process. ZOETROPE_LOG_LEVEL can be debug, info (default), warn or error. */
 export function createProcessLogger(): Logger {
-  // A closed pipe (`zoetrope server … | head`) ends the log, not the server.
-  process.stdout.on("error", () => {});
+  // A closed pipe (`zoetrope server … | head`), a full disk or a terminal that has gone loses lines
+  // of the log, but must not end the server. Earlier listeners may throw for such errors.
+  for (const stream of [process.stdout, process.stderr]) {
+    stream.removeAllListeners("error").on("error", () => {});
+  }
 
   const asked = process.env["ZOETROPE_LOG_LEVEL"] ?? "info";
   return createLogger({

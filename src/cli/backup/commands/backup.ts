@@ -12,6 +12,7 @@ import type { DiskDirs } from "../../../host/disk/disk.ts";
 import { createProcessLogger } from "../../../host/logging/logger.ts";
 import { purge } from "../../../server/persistence/purge.ts";
 import { commandLine, type OptionsOf } from "../../command-line.ts";
+import { handleSignals } from "../../signals.ts";
 import { Backup, type PassResult } from "../backup.ts";
 import { runJob } from "../disk-calls.ts";
 import { DiskRefusal, Refusal } from "../refusal.ts";
@@ -48,8 +49,10 @@ export async function backup(
 
   const logger = createProcessLogger();
   const stopped = new AbortController();
-  const stop = (): void => stopped.abort();
-  process.on("SIGTERM", stop).on("SIGINT", stop);
+  handleSignals({
+    stop: () => stopped.abort(),
+    ignored: (signal) => logger({ level: "info", message: `${signal} is ignored.` }),
+  });
 
   const sourceDirs = await waitForFiles(source, { once, signal: stopped.signal, logger });
   if (sourceDirs === null) return 0;
