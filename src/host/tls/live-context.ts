@@ -10,6 +10,7 @@ import { PROTOCOLS } from "../../server/config/keys/tls-keys.ts";
 import type { TlsSettings } from "../../server/config/settings.ts";
 import { StartError } from "../start-error.ts";
 import { readCertificates, type TlsPrefix } from "./certificate-stores.ts";
+import { renewalTimeOf, trustAnchorsOf } from "./peer-certificate.ts";
 
 /**
  * Files are polled instead of watched: Kubernetes updates a secret by changing a link beside it
@@ -43,12 +44,19 @@ export class LiveContext {
   #watchedFiles: readonly string[] = [];
   #reloadTimer: NodeJS.Timeout | undefined;
 
+  /** When the next trusted authority is about to expire, in ms since 1970. */
+  #renewalTimeMs = Number.POSITIVE_INFINITY;
+  readonly #renewalPoll: NodeJS.Timeout;
+
   /** @throws StartError if the certificates cannot be used */
   constructor(settings: TlsSettings, prefix: TlsPrefix, logger: Logger) {
     this.#settings = settings;
     this.#prefix = prefix;
     this.#logger = logger;
     this.options = this.#read();
+
+    // The time is polled, because a timer would not notice that the clock has been set.
+    this.#renewalPoll = setInterval(() => this.#renewAuthorities(), POLL_INTERVAL_MS).unref();
   }
 
   /** Makes a server use the current certificates, now and after each change. */
@@ -68,6 +76,7 @@ export class LiveContext {
   }
 
   close(): void {
+    clearInterval(this.#renewalPoll);
     clearTimeout(this.#reloadTimer);
     for (const file of this.#watchedFiles) unwatchFile(file, this.#changed);
     this.#watchedFiles = [];
@@ -91,6 +100,24 @@ export class LiveContext {
 
     this.#logger({ level: "info", message: `The certificates of ${this.#prefix}* were reloaded` });
     for (const server of this.#servers) this.#configure(server);
+  }
+
+  /**
+   * Keeps trusting an authority that is about to expire, as Java does. The files are not read for
+   * this, because they may be unusable at the moment.
+   */
+  #renewAuthorities(): void {
+    if (Date.now() < this.#renewalTimeMs) return;
+
+    const ca = (this.options.ca as readonly string[]).flatMap(trustAnchorsOf);
+    this.options = { ...this.options, ca };
+    this.#renewalTimeMs = renewalTimeOf(ca);
+    for (const server of this.#servers) this.#configure(server);
+
+    const message =
+      `An authority in the trust store of ${this.#prefix}* expires. ` +
+      "This server goes on trusting it, but other programs may not: replace it.";
+    this.#logger({ level: "warn", message });
   }
 
   /** Reads and checks the files, and watches them from now on. */
@@ -122,6 +149,7 @@ export class LiveContext {
     }
 
     this.#watch(files);
+    this.#renewalTimeMs = renewalTimeOf((options.ca ?? []) as readonly string[]);
     return complete;
   }
 

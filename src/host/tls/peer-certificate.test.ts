@@ -1,10 +1,11 @@
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "node:tls";
-import { expect, onTestFinished, test } from "vitest";
+import { execaSync } from "execa";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { Authority, openssl } from "../../../linearizability/cluster/certificates.ts";
 import { DEFAULTS } from "../../server/config/keys/config-keys.ts";
 import { LiveContext } from "./live-context.ts";
@@ -78,3 +79,38 @@ test.skipIf(!openssl)(
     expect(refusals).toEqual(["CERT_HAS_EXPIRED", expect.stringMatching(/^[A-Z_]+$/)]);
   },
 );
+
+test.skipIf(!openssl)("an authority that expires while the server runs stays trusted", () => {
+  const directory = mkdtempSync(join(tmpdir(), "zoetrope-expiry-"));
+  const authority = new Authority(directory);
+  const settings = {
+    ...DEFAULTS.clientTls,
+    keyStoreLocation: authority.issue("server", "/CN=server", { days: 90 }),
+    trustStoreLocation: authority.certificate,
+  };
+  const client = authority.issue("client", "/CN=client", { days: 90 });
+
+  vi.useFakeTimers({ toFake: ["Date", "setInterval", "clearInterval"] });
+  const told: string[] = [];
+  const context = new LiveContext(settings, "ssl.", ({ message }) => told.push(message));
+  onTestFinished(() => {
+    context.close();
+    vi.useRealTimers();
+    rmSync(directory, { recursive: true });
+  });
+
+  // Node's own OpenSSL cannot be given another time, so the command judges what Node would get.
+  const laterMs = Date.now() + 60 * 86_400_000;
+  const isTrustedLater = (): boolean => {
+    const anchors = join(directory, "anchors.pem");
+    writeFileSync(anchors, (context.options.ca as string[]).join(""));
+    const args = ["verify", "-attime", String(Math.floor(laterMs / 1000)), "-CAfile", anchors];
+    return !execaSync("openssl", [...args, client], { reject: false }).failed;
+  };
+  expect(isTrustedLater()).toBe(false);
+
+  vi.setSystemTime(laterMs);
+  vi.advanceTimersByTime(5000);
+  expect(isTrustedLater()).toBe(true);
+  expect(told).toEqual([expect.stringContaining("goes on trusting it")]);
+});

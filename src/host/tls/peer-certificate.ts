@@ -33,6 +33,9 @@ const REJECTED_FOR_ANY_USE = Buffer.from("3008a0060604551d2500", "hex");
  */
 const SELF_SIGNED = "DEPTH_ZERO_SELF_SIGNED_CERT";
 
+/** An authority is replaced by a copy that does not expire this long before it would. */
+const RENEWAL_MARGIN_MS = 60_000;
+
 const parsed = (certificate: string | Buffer): X509Certificate =>
   new (process.getBuiltinModule("node:crypto").X509Certificate)(certificate);
 
@@ -139,11 +142,26 @@ function unableToSign({ raw }: X509Certificate): string {
 }
 
 /**
+ * When `trustAnchorsOf` must be applied to its own results again, because an authority among them
+ * is about to expire. In ms since 1970; infinite if there is no such time.
+ */
+export function renewalTimeOf(anchors: readonly string[]): number {
+  const authorities = anchors.map(parsed).filter(isAuthority);
+  return Math.min(...authorities.map(({ validTo }) => Date.parse(validTo))) - RENEWAL_MARGIN_MS;
+}
+
+/**
  * Java ignores the dates of a trusted authority, and OpenSSL does not. But OpenSSL does not check
- * the authority's own signature, so a copy that expires in 2049 can stand in for an expired one.
+ * the authority's own signature, so a copy that is valid from 1970 to 2049 can stand in for it.
+ *
+ * The original is kept as long as possible, because a peer may present this very certificate as its
+ * own, and OpenSSL then compares the two.
  */
 function withoutExpiry(authority: X509Certificate): string {
-  if (Date.parse(authority.validTo) > Date.now()) return authority.toString();
+  const isValid =
+    Date.parse(authority.validFrom) <= Date.now() &&
+    Date.parse(authority.validTo) - RENEWAL_MARGIN_MS > Date.now();
+  if (isValid) return authority.toString();
 
   const copy = Buffer.from(authority.raw);
   // The validity is the third sequence, after the algorithm and the issuer (RFC 5280, 4.1).
@@ -151,7 +169,10 @@ function withoutExpiry(authority: X509Certificate): string {
     ({ tag }) => tag === DerTag.sequence,
   )[2]!;
 
-  const { tag, content } = derChild(validity, 1);
-  content.write(tag === DerTag.generalizedTime ? "20491231235959Z" : "491231235959Z");
+  for (const [index, time] of ["19700101000000Z", "20491231235959Z"].entries()) {
+    // The other kind of time has a year of two digits.
+    const { tag, content } = derChild(validity, index);
+    content.write(tag === DerTag.generalizedTime ? time : time.slice(2));
+  }
   return parsed(copy).toString();
 }
