@@ -262,20 +262,20 @@ test("names with control characters are escaped, in words and in JSON", () => {
   expect(json).not.toMatch(/[\u009b\u202e]/);
 });
 
-test("cons shows the memory of a connection if it is large", () => {
+test("cons has nothing after maxlat, even for a connection that takes much memory", () => {
   const { view, acts } = exampleServer("standalone");
-  const [first] = view.connections();
-  const clientMemory = {
-    ...view.clientMemory,
-    of: (each: unknown) => (each === first ? 300_000 : 128),
-  };
-  const lines = new FourLetterWords({ view: { ...view, clientMemory }, acts })
-    .answer("cons", NOTHING)!
-    .trim()
-    .split("\n");
-  expect(lines.map((line) => /mem=\d+/.exec(line)?.[0])).toEqual([
-    "mem=300000",
-    undefined,
-    undefined,
-  ]);
+  const clientMemory = { ...view.clientMemory, of: () => 300_000 };
+  const answer = (of: typeof view) =>
+    new FourLetterWords({ view: of, acts }).answer("cons", NOTHING);
+
+  expect(answer({ ...view, clientMemory })).toBe(answer(view));
+  expect(answer(view)).toMatch(/,avglat=\d+,maxlat=\d+\)$/m);
+});
+
+test("mntr counts followers without a vote among the synced followers", () => {
+  const { view, acts } = exampleServer("leader", memberConfig);
+  const leader = () => ({ ...view.leader()!, syncedFollowers: 2, syncedNonVotingFollowers: 1 });
+  const answer = new FourLetterWords({ view: { ...view, leader }, acts }).answer("mntr", NOTHING);
+
+  expect(answer).toContain("zk_synced_followers\t3\nzk_synced_non_voting_followers\t1\n");
 });

@@ -87,12 +87,6 @@ export function wholeAverage(series: { readonly count: number; readonly sum: num
 }
 
 /**
- * `cons` shows the memory of a connection from this size in bytes on; below it, the line is the
- * same as Apache's.
- */
-export const NOTABLE_MEMORY_BYTES = 65_536;
-
-/**
  * The line for a connection in `stat` (NIOServerCnxn.dumpConnectionInfo). The number in brackets is
  * the interest set: ` /127.0.0.1:34754[1](queued=0,recved=1,sent=0)`.
  */
@@ -101,16 +95,12 @@ export function briefConnectionLine(connection: ConnectionView): string {
 }
 
 /**
- * The line for a connection in `cons`, which also describes its session.
- *
- * @param memoryBytes the memory that the server uses for this client
+ * The line for a connection in `cons`, which also describes its session. Nothing can be added
+ * to it: go-zookeeper, for one, matches the whole line.
  */
-export function fullConnectionLine(connection: ConnectionView, memoryBytes: number): string {
+export function fullConnectionLine(connection: ConnectionView): string {
   const hasSession = connection.sessionId !== (0n as SessionId);
-  const details = hasSession ? sessionDetails(connection) : [];
-  if (memoryBytes >= NOTABLE_MEMORY_BYTES) details.push(`mem=${memoryBytes}`);
-
-  return connectionLine(connection, details);
+  return connectionLine(connection, hasSession ? sessionDetails(connection) : []);
 }
 
 function connectionLine(connection: ConnectionView, details: readonly string[]): string {

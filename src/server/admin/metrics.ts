@@ -129,7 +129,8 @@ function ensembleGauges(view: ServerView): NumberMetric[] {
   return [
     quorumSize,
     gauge("learners", leader.learners),
-    gauge("synced_followers", leader.syncedFollowers),
+    // As in Apache, the followers without a vote are counted in both.
+    gauge("synced_followers", leader.syncedFollowers + leader.syncedNonVotingFollowers),
     gauge("synced_non_voting_followers", leader.syncedNonVotingFollowers),
     gauge("synced_observers", leader.syncedObservers),
     gauge("pending_syncs", leader.pendingSyncs),

@@ -5,6 +5,7 @@ import {
   NamespaceSizes,
   OTHER_NAMESPACES,
 } from "../../common/telemetry/counters.ts";
+import { exampleServer } from "../../testing/support/example-server-view.ts";
 import { exposition } from "./exposition.ts";
 import { FourLetterWords } from "./four-letter-words.ts";
 import { metricsOf } from "./metrics.ts";
@@ -60,4 +61,14 @@ test("a very long name is counted with the others", () => {
     "x".repeat(255),
     OTHER_NAMESPACES,
   ]);
+});
+
+test("Telegraf can parse every line of mntr, also that of the other namespaces", () => {
+  const { view, acts } = exampleServer("leader");
+  const sizes = view.counters.writeSizes as NamespaceSizes;
+  sizes.add(`/${"x".repeat(256)}`, 1);
+
+  const answer = new FourLetterWords({ view, acts }).answer("mntr", Buffer.alloc(0))!;
+  expect(answer).toContain("zk_cnt___other_write_per_namespace\t1\n");
+  for (const line of answer.trimEnd().split("\n")) expect(line).toMatch(/^zk_\w[\w.-]*\s+[\w.-]+/);
 });

@@ -3,6 +3,7 @@
  * flat list of keys and values (Apache's MonitorCommand). The four-letter word prints one line per
  * key, such as `zk_znode_count<tab>5`; the AdminServer prints one JSON object.
  */
+import { OTHER_NAMESPACES } from "../../../common/telemetry/counters.ts";
 import { FULL_VERSION } from "../../../common/version.ts";
 import { query } from "../command.ts";
 import { javaDouble } from "../java-format.ts";
@@ -47,8 +48,7 @@ function identity(view: ServerView): Entry[] {
  * AvgMinMaxPercentileCounter.values).
  */
 function entriesOf(metric: NumberMetric | SummaryMetric): Entry[] {
-  // mntr has no labels, so the label of a metric becomes a prefix: `app_write_per_namespace`.
-  const name = metric.labels === undefined ? metric.name : `${metric.labels["key"]}_${metric.name}`;
+  const name = keyOf(metric);
   if (metric.type !== "summary") {
     return [[name, metric.isDouble === true ? new Double(metric.value) : metric.value]];
   }
@@ -75,6 +75,14 @@ function entriesOf(metric: NumberMetric | SummaryMetric): Entry[] {
   }
 
   return entries;
+}
+
+/** mntr has no labels, so the label of a metric becomes a prefix: `app_write_per_namespace`. */
+function keyOf({ name, labels }: NumberMetric | SummaryMetric): string {
+  if (labels === undefined) return name;
+
+  // Telegraf rejects the whole answer if a key has a slash.
+  return `${labels["key"] === OTHER_NAMESPACES ? "__other" : labels["key"]}_${name}`;
 }
 
 /** The commands of this file, for the list of all commands. */

@@ -18,7 +18,6 @@ import {
   interestOps,
   javaDouble,
   lastOperation,
-  NOTABLE_MEMORY_BYTES,
   wholeAverage,
 } from "../java-format.ts";
 import { Double, type Json, type JsonObject } from "../json.ts";
@@ -162,8 +161,7 @@ const cons = query({
   names: ["connections", "cons"],
   word: "cons",
   run: (view) => ({ connections: view.connections(), memory: view.clientMemory }),
-  text: ({ connections, memory }) =>
-    connectionLines("", connections, (each) => fullConnectionLine(each, memory.of(each))),
+  text: ({ connections }) => connectionLines("", connections, fullConnectionLine),
   json: ({ connections, memory }) =>
     connectionsJson(connections, (each) => ({ ...fullJson(each), ...memoryJson(memory.of(each)) })),
 });
@@ -223,6 +221,8 @@ function fullJson(connection: ConnectionView): JsonObject {
     max_latency: counters.latency.max,
   };
 }
+
+const NOTABLE_MEMORY_BYTES = 65_536;
 
 /** Apache has no such member, so it is added only for a connection that takes much memory. */
 function memoryJson(bytes: number): JsonObject {
