@@ -1,11 +1,15 @@
 # Alerts for Prometheus. The first group has the conditions of Apache ZooKeeper's own alert rules, and one more, and works with both
 # kinds of servers; the second uses metrics that only Zoetrope has.
 # Servers with the same labels job, namespace, service and ensemble count as one ensemble. Labels may be missing.
+# Other programs have metrics of the same names, such as jvm_* and nodejs_*. `and on (job, instance) znode_count` leaves them out.
 groups:
   - name: zookeeper
     rules:
       - alert: ServerDown
-        expr: up == 0
+        # A target is a server if it has had a server's metrics in the last week, or if its job has such a name.
+        expr: >-
+          (up == 0 and on (job, instance) last_over_time({__name__=~"znode_count|looking_count"}[1w]))
+          or up{job=~"(?i)(.*[^a-z])?(zookeeper|zoetrope|zk)([^a-z].*)?"} == 0
         for: 1m
         labels: { severity: critical }
         annotations: { summary: "{{ $labels.instance }} cannot be scraped" }
@@ -41,12 +45,12 @@ groups:
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} holds {{ $value }} MiB" }
       - alert: TooManyWatches
-        expr: watch_count > 10000
+        expr: watch_count > 10000 and on (job, instance) znode_count
         for: 1m
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} has {{ $value }} watches" }
       - alert: TooManyOpenFiles
-        expr: open_file_descriptor_count > 300
+        expr: open_file_descriptor_count > 300 and on (job, instance) znode_count
         for: 1m
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} has {{ $value }} open files" }
@@ -63,12 +67,12 @@ groups:
         annotations:
           { summary: "{{ $labels.instance }} spends {{ $value }} ms of each second on snapshots" }
       - alert: SlowAnswers
-        expr: avg_latency > 100
+        expr: avg_latency > 100 and on (job, instance) znode_count
         for: 1m
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} answers in {{ $value }} ms on average" }
       - alert: MemoryFull
-        expr: jvm_memory_bytes_used / jvm_memory_bytes_max{area="heap"} > 0.8
+        expr: jvm_memory_bytes_used / jvm_memory_bytes_max{area="heap"} > 0.8 and on (job, instance) znode_count
         for: 1m
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} uses {{ $value }} of its heap" }
@@ -88,7 +92,7 @@ groups:
         labels: { severity: warning }
         annotations: { summary: "Server {{ $labels.learner }} acknowledges {{ $value }} s late" }
       - alert: EventLoopBlocked
-        expr: nodejs_eventloop_lag_p99_seconds > 0.2
+        expr: nodejs_eventloop_lag_p99_seconds > 0.2 and on (job, instance) znode_count
         for: 1m
         labels: { severity: warning }
         annotations:

@@ -16,3 +16,30 @@ tests:
         exp_samples:
           - { labels: '{alertname="NoLeader", namespace="b"}', value: 1 }
           - { labels: '{alertname="TwoLeaders", namespace="a"}', value: 1 }
+
+  # Other programs in the same Prometheus cause no alert, whatever their metrics say.
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="pods", instance="web"}', values: 1+0x5 0+0x200 }
+      - { series: 'nodejs_eventloop_lag_p99_seconds{job="pods", instance="api"}', values: 1+0x200 }
+      - { series: 'jvm_memory_bytes_used{job="pods", instance="kafka", area="heap"}', values: 9+0x200 }
+      - { series: 'jvm_memory_bytes_max{job="pods", instance="kafka", area="heap"}', values: 10+0x200 }
+      - { series: 'avg_latency{job="pods", instance="api"}', values: 500+0x200 }
+      - { series: 'watch_count{job="pods", instance="api"}', values: 50000+0x200 }
+      - { series: 'open_file_descriptor_count{job="pods", instance="kafka"}', values: 500+0x200 }
+      - { series: 'up{job="pods", instance="died"}', values: 1+0x5 0+0x200 }
+      - { series: 'znode_count{job="pods", instance="died"}', values: 5+0x5 stale }
+      - { series: 'looking_count{job="pods", instance="died"}', values: 1+0x5 stale }
+      - { series: 'up{job="prod/zookeeper", instance="never started"}', values: 0+0x200 }
+      - { series: 'znode_count{job="pods", instance="busy"}', values: 5+0x200 }
+      - { series: 'nodejs_eventloop_lag_p99_seconds{job="pods", instance="busy"}', values: 1+0x200 }
+      - { series: 'jvm_memory_bytes_used{job="pods", instance="busy", area="heap"}', values: 9+0x200 }
+      - { series: 'jvm_memory_bytes_max{job="pods", instance="busy", area="heap"}', values: 10+0x200 }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 3h
+        exp_samples:
+          - { labels: '{alertname="ServerDown", instance="died"}', value: 1 }
+          - { labels: '{alertname="ServerDown", instance="never started"}', value: 1 }
+          - { labels: '{alertname="EventLoopBlocked", instance="busy"}', value: 1 }
+          - { labels: '{alertname="MemoryFull", instance="busy"}', value: 1 }
