@@ -4,9 +4,18 @@
 ZOOBINDIR="${ZOOBINDIR:-$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")" && pwd)}"
 ZOOKEEPER_PREFIX="${ZOOBINDIR}/.."
 
+# Each command may begin with `--config DIR`. This removes it from the command's own arguments.
+if [ "$1" = "--config" ]; then
+  if [ ! -d "$2" ]; then echo "Error: $2 is not a directory" >&2; exit 1; fi
+  ZOOCFGDIR="$2"
+  shift 2
+fi
+
 if [ -z "$ZOOCFGDIR" ]; then
   if [ -e "${ZOOKEEPER_PREFIX}/conf" ]; then
     ZOOCFGDIR="${ZOOKEEPER_PREFIX}/conf"
+  elif [ -e "${ZOOKEEPER_PREFIX}/etc/zookeeper" ]; then
+    ZOOCFGDIR="${ZOOKEEPER_PREFIX}/etc/zookeeper"
   else
     ZOOCFGDIR=/etc/zookeeper
   fi
@@ -37,3 +46,9 @@ ZOETROPE="${ZOOBINDIR}/zoetrope"
 
 # Java's heap in MB becomes Node's. Trees are kept outside of it, so the default is Node's own.
 heap() { if [ -n "$1" ]; then echo "--max-old-space-size=$1"; fi; }
+
+# setting KEY [FILE] prints the value of a key. If several lines set the key, the last one counts.
+setting() {
+  sed -n "s/^[[:space:]]*$1[[:space:]]*=[[:space:]]*\(.*[^[:space:]]\)[[:space:]]*$/\1/p" \
+    "${2:-$ZOOCFG}" 2>/dev/null | tail -n 1
+}

@@ -2,11 +2,6 @@
 # Starts, stops and queries one server, with the commands, variables, messages and exit codes of
 # Apache ZooKeeper's zkServer.sh.
 
-if [ "$1" = "--config" ]; then
-  if [ ! -d "$2" ]; then echo "Error: $2 is not a directory" >&2; exit 1; fi
-  ZOOCFGDIR="$2"
-  shift 2
-fi
 . "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/zkEnv.sh"
 
 # The second argument is the name of a file in the configuration folder, or a path.
@@ -14,12 +9,6 @@ if [ -n "$2" ]; then
   case "$2" in */*) ZOOCFG="$2" ;; *) ZOOCFG="${ZOOCFGDIR}/$2" ;; esac
 fi
 echo "Using config: $ZOOCFG" >&2
-
-# setting KEY [FILE] prints the value of a key. If several lines set the key, the last one counts.
-setting() {
-  sed -n "s/^[[:space:]]*$1[[:space:]]*=[[:space:]]*\(.*[^[:space:]]\)[[:space:]]*$/\1/p" \
-    "${2:-$ZOOCFG}" 2>/dev/null | tail -n 1
-}
 
 # The server takes its properties from these, and reports what is only for a JVM.
 export JVMFLAGS SERVER_JVMFLAGS ZOO_DATADIR_AUTOCREATE_DISABLE JMXPORT ZOOMAIN ZOO_LOG4J_PROP
@@ -29,16 +18,18 @@ export NODE_OPTIONS="$NODE_OPTIONS $(heap "$ZK_SERVER_HEAP")"
 DATADIR="$(setting dataDir)"
 ZOOPIDFILE="${ZOOPIDFILE:-${DATADIR}/zookeeper_server.pid}"
 
+STOP_TIMEOUT_SECONDS=60
+
 needs_data_dir() {
   if [ -z "$DATADIR" ]; then echo "dataDir is not set in $ZOOCFG" >&2; exit 1; fi
 }
 
-# Whether the process in the pid file is a server that uses this directory. After a crash or a
-# reboot, another process may have the same pid.
+# running [PID] tells whether this process, or the one in the pid file, is a server that uses this
+# directory. After a crash or a reboot, another process may have the same pid.
 running() {
   local pid line
-  pid="$(cat "$ZOOPIDFILE" 2>/dev/null)"
-  kill -0 "$pid" 2>/dev/null || return 1
+  pid="${1:-$(cat "$ZOOPIDFILE" 2>/dev/null)}"
+  [[ "$pid" =~ ^[0-9]+$ ]] || return 1
 
   line="$({ tr '\0' ' ' <"/proc/$pid/cmdline" || ps -o args= -p "$pid"; } 2>/dev/null)"
   line="${line%"${line##*[![:space:]]}"}"
@@ -57,11 +48,25 @@ start() {
   mkdir -p "$ZOO_LOG_DIR" "$(dirname "$ZOOPIDFILE")"
   local log="$ZOO_LOG_FILE"
   log="${log:-zookeeper-${USER:-$(id -un 2>/dev/null)}-server-$(hostname).out}"
-  nohup "${COMMAND[@]}" >"${ZOO_LOG_DIR}/${log}" 2>&1 </dev/null &
-  echo $! >"$ZOOPIDFILE"
+  case "$log" in /*) ;; *) log="${ZOO_LOG_DIR}/${log}" ;; esac
+
+  # A server without a pid file could not be stopped.
+  if ! : >"$ZOOPIDFILE"; then echo "FAILED TO WRITE PID"; exit 1; fi
+
+  # Node undoes `nohup` until the server has set its own handlers, and it obeys Ctrl-C even in the
+  # background. In a session of its own, the server gets no signal from this terminal. The log is
+  # continued, because its end may explain why the server needs a start.
+  local detach=nohup
+  if command -v setsid >/dev/null; then detach=setsid; fi
+  "$detach" "${COMMAND[@]}" >>"$log" 2>&1 </dev/null &
+  printf %s $! >"$ZOOPIDFILE"
 
   sleep 1
-  if ! running; then echo "FAILED TO START"; exit 1; fi
+  if ! running; then
+    echo "FAILED TO START"
+    echo "The reason is at the end of $log" >&2
+    exit 1
+  fi
   echo STARTED
 }
 
@@ -73,7 +78,25 @@ stop() {
     return
   fi
 
-  if running; then kill "$(cat "$ZOOPIDFILE")"; fi
+  # Whoever has called this may send another SIGTERM next, as systemd does, which would cut a clean
+  # stop short. Or it may copy the files, or start a new server on them.
+  local pid deadline=$((SECONDS + STOP_TIMEOUT_SECONDS))
+  pid="$(cat "$ZOOPIDFILE")"
+  if running && ! kill "$pid" && running; then
+    echo "FAILED TO STOP"
+    echo "Run this as the user of process $pid." >&2
+    exit 1
+  fi
+
+  while running "$pid"; do
+    if [ "$SECONDS" -ge "$deadline" ]; then
+      echo "FAILED TO STOP"
+      echo "Process $pid still runs after $STOP_TIMEOUT_SECONDS s. kill -9 $pid loses no data." >&2
+      exit 1
+    fi
+    sleep 0.1
+  done
+
   rm -f "$ZOOPIDFILE"
   echo STOPPED
 }
@@ -94,7 +117,7 @@ ask() {
       timeout 5 openssl s_client -quiet -connect "$1:$2" $CLIENT_SSL_OPTIONS 2>/dev/null
   else
     timeout 5 bash -c 'exec 3<>"/dev/tcp/$0/$1" && printf %s "$2" >&3 && cat <&3' \
-      "$1" "$2" "$4" 2>/dev/null
+      "${1//[][]/}" "$2" "$4" 2>/dev/null
   fi
 }
 
@@ -133,12 +156,12 @@ case "$1" in
   stop) stop ;;
   restart)
     stop
-    sleep 3
     start
     ;;
   status) status ;;
   version) exec "$ZOETROPE" version ;;
   print-cmd) echo "JVMFLAGS='$JVMFLAGS' SERVER_JVMFLAGS='$SERVER_JVMFLAGS' ${COMMAND[*]}" ;;
+  print-classpath) echo "There is no class path: this server does not run on Java." >&2 && exit 1 ;;
   *)
     echo "Usage: $0 [--config <conf-dir>]" \
       "{start|start-foreground|stop|version|restart|status|print-cmd} [<conf-file>]" >&2

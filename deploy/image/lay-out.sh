@@ -14,9 +14,7 @@ tools() {
   done
 }
 
-for command in zkServer.sh zkCli.sh zkCleanup.sh zoetrope; do
-  ln -sfn "$package/bin/$command" "/usr/local/bin/$command"
-done
+ln -sfn "$package"/bin/zk*.sh "$package/bin/zoetrope" /usr/local/bin/
 tools keytool
 
 case "$1" in

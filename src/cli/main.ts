@@ -79,6 +79,10 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
     "continue with new voters, without a quorum of the earlier ones",
     async () => (await dataCommands()).forceNewEnsembleCommand,
   ],
+  toolkit: [
+    "read logs and snapshots like the scripts of Apache ZooKeeper",
+    async () => (await import("./toolkits/command.ts")).toolkitCommand,
+  ],
   container: [
     "prepare a server from the variables of a container",
     async () => (await import("./container/command.ts")).containerCommand,

@@ -5,6 +5,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { execa } from "execa";
 import { expect, onTestFinished, test } from "vitest";
 import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
@@ -29,6 +30,8 @@ test("zkCleanup.sh keeps the newest snapshots of a running server, and all of it
   await cleanUp("5");
   await cleanUp("4", dataDir);
   expect(snapshots()).toHaveLength(4);
+  await cleanUp("3", dataDir, dataDir);
+  expect(snapshots()).toHaveLength(3);
   await ensemble.killAll();
   ensemble.startAll();
   expect(await zk.with({ retry: true }).getChildren("/kept")).toHaveLength(created);
@@ -49,9 +52,11 @@ test("a stale pid file does not prevent a start, and stop does not kill the proc
     "admin.enableServer=false",
   ];
   writeFileSync(join(root, "zoo.cfg"), settings.join("\n"));
+  mkdirSync(join(root, "logs"));
+  writeFileSync(join(root, "logs", "server.out"), "the last words of the previous server\n");
   const other = execa("sleep", ["60"], { reject: false, stdio: "ignore" });
   const zkServer = async (command: string): Promise<string> => {
-    const env = { ZOOCFGDIR: root, ZOO_LOG_DIR: join(root, "logs") };
+    const env = { ZOOCFGDIR: root, ZOO_LOG_DIR: join(root, "logs"), ZOO_LOG_FILE: "server.out" };
     return (await execa(inCheckout("bin/zkServer.sh"), [command], { env, reject: false })).stdout;
   };
   onTestFinished(async () => {
@@ -68,7 +73,24 @@ test("a stale pid file does not prevent a start, and stop does not kill the proc
     `Starting zookeeper ... already running as process ${server}.`,
   );
 
-  expect(await zkServer("stop")).toBe("Stopping zookeeper ... STOPPED");
+  // The server is out of the terminal's reach: it leads a session of its own.
+  const statOfServer = () =>
+    readFileSync(`/proc/${server}/stat`, "utf8").split(") ")[1]!.split(" ");
+  expect(statOfServer()[3]).toBe(server);
+
+  const log = () => readFileSync(join(root, "logs", "server.out"), "utf8");
+  await expect.poll(log).toContain("binding to port");
+  expect(log()).toMatch(/^the last words of the previous server\n/);
+
+  // A stop lasts as long as the process does, which a pause makes long here.
+  process.kill(Number(server), "SIGSTOP");
+  const stopped = zkServer("stop");
+  const early = await Promise.race([stopped, sleep(1500, "still waiting")]);
+  process.kill(Number(server), "SIGCONT");
+  expect(early).toBe("still waiting");
+  expect(await stopped).toBe("Stopping zookeeper ... STOPPED");
+  expect(log()).toContain("the server stops reason=SIGTERM");
+
   writeFileSync(pidFile, `${other.pid}\n`);
   expect(await zkServer("stop")).toBe("Stopping zookeeper ... STOPPED");
   expect(() => process.kill(Number(other.pid), 0)).not.toThrow();
@@ -90,4 +112,27 @@ test("the server gets the flags for a JVM, also from a java.env that does not ex
   });
   expect(stdout).toContain("have no effect: -Xmx1g");
   expect(stdout).toContain(`Cannot use ${root}/data/version-2 (dataDir): there is no such file`);
+});
+
+test("zkServer-initialize.sh prepares a server, and deletes data only with --force", async () => {
+  const root = mkdtempSync(join(tmpdir(), "zoetrope-zk-server-"));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  writeFileSync(join(root, "zoo.cfg"), `dataDir=${root}/data\ndataLogDir=${root}/logs\n`);
+  const script = [inCheckout("bin/zkServer-initialize.sh"), "--config", root];
+  const initialize = (...args: string[]) => execa("bash", [...script, ...args]);
+
+  await initialize("--myid=7");
+  expect(readdirSync(join(root, "data")).sort()).toEqual(["initialize", "myid", "version-2"]);
+  expect(readFileSync(join(root, "data", "myid"), "utf8")).toBe("7\n");
+
+  const logs = join(root, "logs", "version-2");
+  writeFileSync(join(logs, "log.1"), "");
+  await expect(initialize()).rejects.toThrow("already exists");
+  await expect(initialize("--force", "--myid", "seven")).rejects.toThrow("takes the number");
+  const whileLocked = [join(root, "data", "zoetrope.lock"), ...script, "--force"];
+  await expect(execa("flock", whileLocked)).rejects.toThrow("Stop the server first");
+  expect(readdirSync(logs)).toEqual(["log.1"]);
+
+  await initialize("--force", "--myid", "8");
+  expect(readdirSync(logs)).toEqual([]);
 });

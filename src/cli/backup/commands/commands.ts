@@ -35,7 +35,7 @@ export const forceNewEnsembleCommand = withErrorMessages(
 export const compareCommand = withErrorMessages(runnable(compareCommandLine, compare), 2);
 
 /** Makes a command print an expected failure as one sentence, without a stack trace. */
-function withErrorMessages(command: Runnable, failureExitCode = 1): Runnable {
+export function withErrorMessages(command: Runnable, failureExitCode = 1): Runnable {
   return async (args) => {
     try {
       return await command(args);

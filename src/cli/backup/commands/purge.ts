@@ -3,11 +3,12 @@
  * is what zkCleanup.sh runs.
  */
 
-import { existsSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import type { Logger } from "../../../common/io/environment.ts";
 import { readText } from "../../../host/config/load-config.ts";
-import { diskDirs } from "../../../host/disk/disk.ts";
+import { checkLogDirectory } from "../../../host/disk/directory-marks.ts";
+import { type DiskDirs, diskDirs } from "../../../host/disk/disk.ts";
 import { withRealPaths } from "../../../server/config/operator-advice.ts";
 import { parseProperties } from "../../../server/config/properties.ts";
 import { removeOldFiles } from "../../../server/persistence/purge.ts";
@@ -21,8 +22,8 @@ export const purgeCommandLine = commandLine(
   "Removes old snapshots, and the logs that only they need, as autopurge does. " +
     "The server may be running.",
 )
-  .argument("<config>", "the server's zoo.cfg")
-  .argument("[snapshots]", "its dataDir, which some callers of zkCleanup.sh repeat")
+  .argument("<config>", "the server's zoo.cfg, or the directory of its logs")
+  .argument("[snapshots]", "its dataDir, if the logs are in another directory")
   .requiredOption("-n, --count <n>", "number of snapshots to keep, at least 3", integer(3));
 
 /** Keeps the newest `count` snapshots and their logs. Returns the exit code. */
@@ -31,6 +32,27 @@ export async function purge(
   snapshots: string | undefined,
   { count }: OptionsOf<typeof purgeCommandLine>,
 ): Promise<number> {
+  const isDirectory = statSync(config, { throwIfNoEntry: false })?.isDirectory() === true;
+  const dirs = isDirectory ? diskDirs(snapshots ?? config, config) : dirsIn(config, snapshots);
+  for (const path of [dirs.snap, dirs.log]) {
+    if (!existsSync(path)) throw new Refusal(`${path} does not exist.`);
+  }
+
+  // The snapshots of one server do not tell which logs another one needs.
+  if (isDirectory) checkLogDirectory(dirs, "Give the server's dataLogDir, and then its dataDir.");
+
+  await using open = openDirectory(dirs);
+  const printFiles: Logger = ({ data }) => {
+    for (const file of String(data?.["files"]).split(",")) {
+      process.stdout.write(`Removing ${withRealPaths(file, pathsOf(config, dirs))}\n`);
+    }
+  };
+  await runJob(removeOldFiles(open.directory.disk, count, printFiles));
+  return 0;
+}
+
+/** The directories that a zoo.cfg names. `snapshots`, if given, must be its dataDir. */
+function dirsIn(config: string, snapshots: string | undefined): DiskDirs {
   // Only the directories are read: the other settings may need flags and secrets that only the
   // server has.
   const settings = parseProperties(readText(config, "configuration"));
@@ -42,17 +64,5 @@ export async function purge(
     throw new Refusal(`${snapshots} is not the dataDir of ${config}, which is ${dataDir}.`);
   }
 
-  const dirs = diskDirs(dataDir, setting("dataLogDir") || dataDir);
-  for (const path of [dirs.snap, dirs.log]) {
-    if (!existsSync(path)) throw new Refusal(`${path} does not exist.`);
-  }
-
-  await using open = openDirectory(dirs);
-  const printFiles: Logger = ({ data }) => {
-    for (const file of String(data?.["files"]).split(",")) {
-      process.stdout.write(`Removing ${withRealPaths(file, pathsOf(config, dirs))}\n`);
-    }
-  };
-  await runJob(removeOldFiles(open.directory.disk, count, printFiles));
-  return 0;
+  return diskDirs(dataDir, setting("dataLogDir") || dataDir);
 }
