@@ -1,6 +1,6 @@
 /** zkSnapShotToolkit.sh: prints the nodes of one snapshot (Apache's SnapshotFormatter). */
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
-import { javaDate } from "../../server/admin/java-format.ts";
+import { javaDate } from "../../common/java-date.ts";
 import { type DataTree, newestChange, nodesBelow } from "../../server/tree/data-tree.ts";
 import type { Database } from "../../server/tree/database.ts";
 import { commandLine, type Runnable, runnable, UsageError } from "../command-line.ts";

@@ -1,5 +1,5 @@
 /**
- * Text formats for the operator's commands. Numbers, dates and connections are printed like the
+ * Text formats for the operator's commands. Numbers and connections are printed like the
  * toString methods of Java and Apache ZooKeeper, because monitoring scripts parse them. Text that
  * clients have chosen is escaped, because it ends up on an operator's terminal.
  */
@@ -16,16 +16,6 @@ import type { ConnectionView } from "./view.ts";
 export function javaDouble(value: number): string {
   if (Number.isNaN(value)) return "NaN";
   return Number.isInteger(value) ? `${value}.0` : String(value);
-}
-
-/** java.util.Date.toString in UTC: `Sun Nov 22 19:52:29 UTC 2026`. */
-export function javaDate(wallMs: number): string {
-  // toUTCString: `Sun, 22 Nov 2026 19:52:29 GMT`
-  const [weekday, day, month, year, time] = new Date(wallMs)
-    .toUTCString()
-    .replace(",", "")
-    .split(" ");
-  return `${weekday} ${month} ${day} ${time} UTC ${year}`;
 }
 
 /** A long in hex; negative numbers as 64-bit two's complement. */

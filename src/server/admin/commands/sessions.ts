@@ -7,8 +7,9 @@
  * expire. A learner does not track expiry, and lists the sessions with their timeouts.
  */
 import { formatSessionId, type SessionId } from "../../../../spec/vocabulary.ts";
+import { javaDate } from "../../../common/java-date.ts";
 import { query } from "../command.ts";
-import { indented, javaDate } from "../java-format.ts";
+import { indented } from "../java-format.ts";
 import { type Json, Members } from "../json.ts";
 import type { ConnectionView, ServerView } from "../view.ts";
 
