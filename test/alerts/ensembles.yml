@@ -22,8 +22,14 @@ tests:
     input_series:
       - { series: 'up{job="pods", instance="web"}', values: 1+0x5 0+0x200 }
       - { series: 'nodejs_eventloop_lag_p99_seconds{job="pods", instance="api"}', values: 1+0x200 }
-      - { series: 'jvm_memory_bytes_used{job="pods", instance="kafka", area="heap"}', values: 9+0x200 }
-      - { series: 'jvm_memory_bytes_max{job="pods", instance="kafka", area="heap"}', values: 10+0x200 }
+      - {
+          series: 'jvm_memory_bytes_used{job="pods", instance="kafka", area="heap"}',
+          values: 9+0x200,
+        }
+      - {
+          series: 'jvm_memory_bytes_max{job="pods", instance="kafka", area="heap"}',
+          values: 10+0x200,
+        }
       - { series: 'avg_latency{job="pods", instance="api"}', values: 500+0x200 }
       - { series: 'watch_count{job="pods", instance="api"}', values: 50000+0x200 }
       - { series: 'open_file_descriptor_count{job="pods", instance="kafka"}', values: 500+0x200 }
@@ -33,8 +39,14 @@ tests:
       - { series: 'up{job="prod/zookeeper", instance="never started"}', values: 0+0x200 }
       - { series: 'znode_count{job="pods", instance="busy"}', values: 5+0x200 }
       - { series: 'nodejs_eventloop_lag_p99_seconds{job="pods", instance="busy"}', values: 1+0x200 }
-      - { series: 'jvm_memory_bytes_used{job="pods", instance="busy", area="heap"}', values: 9+0x200 }
-      - { series: 'jvm_memory_bytes_max{job="pods", instance="busy", area="heap"}', values: 10+0x200 }
+      - {
+          series: 'jvm_memory_bytes_used{job="pods", instance="busy", area="heap"}',
+          values: 9+0x200,
+        }
+      - {
+          series: 'jvm_memory_bytes_max{job="pods", instance="busy", area="heap"}',
+          values: 10+0x200,
+        }
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 3h
