@@ -118,7 +118,7 @@ test("`zoetrope server` loads neither effect nor the other commands", async () =
   const { stderr } = await execa(process.execPath, ["bin/zoetrope", "server", "--help"], options);
   expect(stderr).not.toContain("node_modules/effect/");
   const loaded = new Set(stderr.match(/(?<=build\/src\/cli\/)[\w/-]+/g));
-  expect(loaded).toEqual(new Set(["main", "command-line", "table", "server"]));
+  expect(loaded).toEqual(new Set(["main", "command-line", "table", "server", "signals"]));
 });
 
 test("an invalid server id is named", async () => {
