@@ -115,7 +115,10 @@ export function monitoringDifference(
         num_alive_connections: conversations.length,
         outstanding_requests: 0,
         digest_mismatches_count: 0,
-        ...(server.view.mode() === "leader" && { synced_followers: voters - 1 }),
+        ...(server.view.mode() === "leader" && {
+          // A server that a reconfig has removed may still follow, and is counted too.
+          synced_followers: voters - 1 + (server.view.leader()?.syncedNonVotingFollowers ?? 0),
+        }),
       },
       srvr: { zxid: hex(Math.max(version.zxid, epochZxid)) },
       isro: "rw",

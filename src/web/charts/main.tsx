@@ -98,10 +98,19 @@ function Charts({ atlas }: { readonly atlas: Atlas }) {
       </nav>
       {introduction === undefined ? (
         <>
-          <Toolbar atlas={atlas} views={views} {...{ showsCoverage, setShowsCoverage }} />
+          <Toolbar
+            atlas={atlas}
+            views={views}
+            showsCoverage={showsCoverage}
+            setShowsCoverage={setShowsCoverage}
+          />
           <Viewer
             key={views.length > 1 ? name : views[0]?.chart}
-            {...{ atlas, views, selection, select, showsCoverage }}
+            atlas={atlas}
+            views={views}
+            selection={selection}
+            select={select}
+            showsCoverage={showsCoverage}
           />
         </>
       ) : (

@@ -2,7 +2,9 @@ import { expect, test } from "vitest";
 import type { ClientConnection } from "./client-connection.ts";
 import { Pauses } from "./pauses.ts";
 
-/** A client whose last request arrived at 0 ms, and the first moment at which it counts as pausing. */
+/**
+ * A client whose last request arrived at 0 ms, and the first moment at which it counts as pausing.
+ */
 function client() {
   const pauses = new Pauses();
   const connection = {
