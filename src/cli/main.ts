@@ -2,6 +2,7 @@
  * The entry point of `bin/zoetrope`, which runs the command that its first argument names. Only
  * that command's modules are loaded, so that a server stays small and starts fast.
  */
+import { closestName } from "../common/suggestion.ts";
 import { FULL_VERSION, PRODUCT_VERSION } from "../common/version.ts";
 import {
   commandLine,
@@ -123,7 +124,11 @@ const helpCommand = runnable(
 async function run(name: string | undefined, args: readonly string[]): Promise<number> {
   if (name === undefined) return program.help();
   if (!Object.hasOwn(COMMANDS, name)) {
-    throw new UsageError(`There is no command ${JSON.stringify(name)}.\nSee zoetrope --help.`);
+    const meant = closestName(name, Object.keys(COMMANDS));
+    const hint = meant === undefined ? "" : ` Did you mean ${meant}?`;
+    throw new UsageError(
+      `There is no command ${JSON.stringify(name)}.${hint}\nSee zoetrope --help.`,
+    );
   }
 
   const [, load] = COMMANDS[name]!;

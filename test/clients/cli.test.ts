@@ -260,7 +260,7 @@ test("wrong options are named", async () => {
   });
   expect(await cli(["-serve", "x"])).toMatchObject({
     code: 1,
-    errors: "Unrecognized option: -serve\n",
+    errors: "Unrecognized option: -serve\nDid you mean -server?\n",
   });
   expect(await cli(["-timeout", "soon", "ls"])).toMatchObject({
     code: 1,

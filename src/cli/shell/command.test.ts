@@ -95,3 +95,12 @@ test("a terminal gets no control characters from a node, and a pipe gets its dat
   await runCli(["-server", ensemble.connectString, "get", "/a"], io);
   expect((await output.end().toArray()).join("")).toContain("\\u001b[2J\nb\n");
 });
+
+test("a mistyped command or option is answered with the name that was meant", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { servers: 1 });
+  expect(await cli(ensemble, "craete", "/a")).toMatch(/found craete\nDid you mean create\?\n127$/);
+  expect(await cli(ensemble, "help", "getacl")).toContain("Did you mean getAcl?");
+  expect(await cli(ensemble, "--timeout", "5")).toBe(
+    "Unrecognized option: --timeout\nDid you mean -timeout?\n1",
+  );
+});

@@ -10,6 +10,7 @@ import type { Readable, Writable } from "node:stream";
 import { CliError } from "../../client/shell/line-syntax.ts";
 import { errorText } from "../../client/shell/output-format.ts";
 import { Shell } from "../../client/shell/shell.ts";
+import { closestName } from "../../common/suggestion.ts";
 import { escapeLines } from "../../common/untrusted-text.ts";
 import {
   type ClientProtection,
@@ -237,7 +238,7 @@ function parseOptions(argv: readonly string[]): CliOptions {
         configFile = argumentOf(option, rest.shift());
         break;
       default:
-        if (!option.startsWith("-D")) throw new CliError(`Unrecognized option: ${option}`);
+        if (!option.startsWith("-D")) throw unrecognized(option);
         properties.push(option);
     }
   }
@@ -252,6 +253,13 @@ function parseOptions(argv: readonly string[]): CliOptions {
     json,
     command: rest,
   };
+}
+
+/** zkCli's message, and a second line if the help has an option with a similar name. */
+function unrecognized(option: string): CliError {
+  const meant = closestName(option, HELP.match(/(?<=^ {2})-[a-z-]+(?= )/gm) ?? []);
+  const hint = meant === undefined ? "" : `\nDid you mean ${meant}?`;
+  return new CliError(`Unrecognized option: ${option}${hint}`);
 }
 
 /** Reads the settings for TLS and SASL from the client's configuration file and the `-D` flags. */

@@ -4,6 +4,7 @@
  * pages can use it. The commands that work on nodes are in commands.ts.
  */
 import { formatSessionId } from "../../../spec/vocabulary.ts";
+import { closestName } from "../../common/suggestion.ts";
 import {
   type ClientOptions,
   type ClientPhase,
@@ -147,7 +148,7 @@ export class Shell {
     const command = Object.hasOwn(COMMANDS, name) ? COMMANDS[name] : undefined;
     if (command === undefined) {
       this.#options.printError(Shell.usage);
-      throw new CliError(`Command not found: Command not found ${name}`, COMMAND_NOT_FOUND);
+      throw commandNotFound(name);
     }
 
     if (!this.#isAlive()) {
@@ -219,9 +220,7 @@ export class Shell {
 
   #help(name: string): string {
     const usage = COMMANDS[name]?.usage ?? OWN_COMMANDS[name];
-    if (usage === undefined) {
-      throw new CliError(`Command not found: Command not found ${name}`, COMMAND_NOT_FOUND);
-    }
+    if (usage === undefined) throw commandNotFound(name);
     return `${name} ${usage}\n`;
   }
 
@@ -273,6 +272,13 @@ export class Shell {
       printErrorLine: (line) => printError(`${line}\n`),
     };
   }
+}
+
+/** zkCli's message, and a second line if a command has a similar name. */
+function commandNotFound(name: string): CliError {
+  const meant = closestName(name, Shell.commandNames);
+  const hint = meant === undefined ? "" : `\nDid you mean ${meant}?`;
+  return new CliError(`Command not found: Command not found ${name}${hint}`, COMMAND_NOT_FOUND);
 }
 
 /**
