@@ -2,7 +2,8 @@
  * A client for ZooKeeper's "four-letter words": monitoring commands such as `srvr`, which are sent
  * as plain text to a server's client port. The server answers and closes the connection.
  */
-import { connect } from "node:net";
+import { connect, isIP, type Socket } from "node:net";
+import type { ConnectionOptions } from "node:tls";
 
 /** Returns the whole answer. Rejects if the connection fails, or is silent for `timeoutMs`. */
 export function askFourLetterWord(
@@ -10,19 +11,29 @@ export function askFourLetterWord(
   port: number,
   word: string,
   timeoutMs = 2000,
+  tls?: ConnectionOptions,
 ): Promise<string> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
-    const socket = connect({ host, port });
+    const socket = tls === undefined ? connect({ host, port }) : connectWithTls(host, port, tls);
     socket.setTimeout(timeoutMs, () =>
       socket.destroy(new Error(`nothing arrived within ${timeoutMs} ms`)),
     );
 
-    socket.on("connect", () => socket.write(word));
+    socket.on(tls === undefined ? "connect" : "secureConnect", () => socket.write(word));
     socket.on("data", (chunk) => chunks.push(chunk));
     socket.on("error", reject);
     socket.on("close", () => resolve(Buffer.concat(chunks).toString()));
   });
+}
+
+function connectWithTls(host: string, port: number, tls: ConnectionOptions): Socket {
+  // Server Name Indication takes only names, not addresses.
+  const servername = isIP(host) === 0 ? { servername: host } : {};
+
+  return process
+    .getBuiltinModule("node:tls")
+    .connect({ rejectUnauthorized: true, ...servername, ...tls, host, port });
 }
 
 /**

@@ -34,6 +34,10 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
     "a shell like zkCli.sh, or a single command",
     async () => (await import("./shell/command.ts")).cliCommand,
   ],
+  status: [
+    "show the role, zxid, lag, clients and alarms of running servers",
+    async () => (await import("./status/command.ts")).statusCommand,
+  ],
   lead: [
     "make another server the leader of a running ensemble",
     async () => (await import("./lead.ts")).leadCommand,

@@ -14,6 +14,7 @@ const NAMES = [
   "server",
   "start",
   "cli",
+  "status",
   "lead",
   "check-migration",
   "test",
@@ -70,6 +71,13 @@ test("`help COMMAND` prints the same as `COMMAND --help`", async () => {
     code: 2,
     errors: expect.stringMatching(/^There is no command "nonsense"/),
   });
+});
+
+test("a mistyped command or option is answered with the name that was meant", async () => {
+  expect((await run(["bin/zoetrope", "stauts"])).errors).toContain("Did you mean status?");
+  expect((await run(["bin/zoetrope", "status", "--jsno"])).errors).toContain(
+    "Did you mean --json?",
+  );
 });
 
 test("a wrong option is answered with a sentence that names it", async () => {

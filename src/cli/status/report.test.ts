@@ -1,0 +1,68 @@
+import { expect, test } from "vitest";
+import { formatReport, reportOn } from "./report.ts";
+import { alarmsIn, parseSrvr } from "./server-state.ts";
+
+const srvr = (mode: string, zxid: string) =>
+  "Zookeeper version: 3.9.4-7246445ec281f3dbf53dc54e970c914f39713903, built on 2025-08-19\n" +
+  `Connections: 3\nOutstanding: 0\nZxid: ${zxid}\nMode: ${mode}\nNode count: 5\n`;
+const NOT_SERVING = "This ZooKeeper instance is not currently serving requests\n";
+
+const finding = (answer: string, at: number) => ({
+  ...parseSrvr(answer),
+  address: `zk${at + 1}:2181`,
+  alarms: null,
+});
+const report = (...answers: string[]) => reportOn(answers.map(finding));
+
+test("the table has a row for each server, and the problems below", () => {
+  const answers = [srvr("leader", "0x20000000a"), srvr("follower", "0x200000007"), NOT_SERVING];
+  expect(formatReport(report(...answers)).split("\n")).toEqual([
+    "SERVER    ROLE         EPOCH  ZXID         LAG  CLIENTS  ALARMS  VERSION",
+    "zk1:2181  leader           2  0x20000000a    0        2  -       ZooKeeper 3.9.4",
+    "zk2:2181  follower         2  0x200000007    3        2  -       ZooKeeper 3.9.4",
+    "zk3:2181  not serving      -  -              -        -  -       -",
+    "",
+    "zk3:2181 has no leader, or has not got the leader's data yet.",
+  ]);
+});
+
+test.each([
+  ["of an earlier epoch", "0x200000001", "0x100000009", null],
+  ["of a later epoch", "0x200000001", "0x300000000", null],
+  ["that has answered later than the leader", "0x200000001", "0x200000005", 0],
+  ["with a zxid above 2^53", "0x7000000000000003", "0x7000000000000002", 1],
+])("the lag of a follower %s", (_, leader, follower, lag) => {
+  expect(report(srvr("leader", leader), srvr("follower", follower)).servers[1]!.lag).toBe(lag);
+});
+
+test.each([
+  ["a standalone server", "healthy", [srvr("standalone", "0x1")]],
+  ["a follower whose leader was not asked", "healthy", [srvr("follower", "0x1")]],
+  ["two leaders", "degraded", [srvr("leader", "0x1"), srvr("leader", "0x1")]],
+  ["a member that runs alone", "degraded", [srvr("follower", "0x1"), srvr("standalone", "0x1")]],
+  ["another program", "degraded", [srvr("leader", "0x1"), "HTTP/1.1 400 Bad Request"]],
+  ["servers without a quorum", "unavailable", [srvr("read-only", "0x1"), NOT_SERVING]],
+  ["a refusal", "unavailable", ["srvr is not executed because it is not in the whitelist.\n"]],
+])("%s: %s", (_, health, answers) => {
+  expect(report(...answers).health).toBe(health);
+});
+
+test("an alarm is a problem", () => {
+  const alarms = alarmsIn("znode_count 5\nzoetrope_disk_full 1\nzoetrope_disk_stalled 1\n");
+  expect(reportOn([{ ...finding(srvr("leader", "0x1"), 0), alarms }])).toMatchObject({
+    health: "degraded",
+    problems: [expect.stringContaining("zk1:2181 raises DiskFull:")],
+  });
+});
+
+test("alarms are read from mntr too, and are unknown if that is refused", () => {
+  expect(alarmsIn("zk_znode_count\t5\nzk_digest_mismatches_count\t0\n")).toEqual([]);
+  expect(alarmsIn("zk_znode_count\t5\nzk_digest_mismatches_count\t2\n")).toEqual([
+    "ReplicaDiverged",
+  ]);
+  expect(alarmsIn("mntr is not executed because it is not in the whitelist.\n")).toBeNull();
+});
+
+test("a server cannot send commands to the terminal", () => {
+  expect(formatReport(report(srvr("\x1b[2J", "0x1")))).toContain("\\u001b[2J");
+});

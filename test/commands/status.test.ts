@@ -1,0 +1,72 @@
+/** `zoetrope status` with real servers. start.test.ts runs it on an ensemble with an observer. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { Authority, openssl } from "../../linearizability/cluster/certificates.ts";
+import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
+import { apacheClassPath, unless } from "../../linearizability/cluster/installed.ts";
+import { zoetrope } from "../../linearizability/cluster/launch.ts";
+import { freePorts } from "../../linearizability/cluster/ports.ts";
+import { connect } from "../../src/client/index.ts";
+
+async function status(...args: readonly string[]) {
+  const { exitCode, output } = await zoetrope("status", "--json", "--timeout=30000", ...args);
+  return { exitCode, ...JSON.parse(output) };
+}
+
+const hasApache = apacheClassPath !== null;
+
+test.skipIf(!hasApache)(
+  `a server of Apache's that allows only srvr is shown${unless(hasApache, "Apache ZooKeeper")}`,
+  async () => {
+    const settings = ["4lw.commands.whitelist=srvr"];
+    await using ensemble = await startEnsemble({ servers: 1, kind: "apache", settings });
+    const zk = connect(ensemble.addresses);
+    await zk.create("/node");
+    await zk.close();
+
+    expect(await status(ensemble.addresses)).toMatchObject({
+      exitCode: 0,
+      servers: [{ role: "standalone", software: "ZooKeeper", zxid: "0x3", lag: 0, alarms: null }],
+    });
+  },
+);
+
+test.skipIf(!openssl)(
+  `a port with TLS is asked with TLS${unless(openssl, "openssl")}`,
+  async () => {
+    const directory = mkdtempSync(join(tmpdir(), "zoetrope-status-"));
+    onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+    const authority = new Authority(directory);
+    const stores = [
+      `ssl.keyStore.location=${authority.issue("zk", "/CN=zk", { hosts: "IP:127.0.0.1" })}`,
+      `ssl.trustStore.location=${authority.certificate}`,
+    ];
+    const file = join(directory, "client.cfg");
+    writeFileSync(
+      file,
+      ["client.secure=true", ...stores].map((it) => `zookeeper.${it}\n`).join(""),
+    );
+
+    const [port] = await freePorts(1);
+    const settings = [`secureClientPort=${port}`, ...stores];
+    await using _ = await startEnsemble({ servers: 1, settings });
+
+    expect(await status(`127.0.0.1:${port}`, "--client-configuration", file)).toMatchObject({
+      exitCode: 0,
+      servers: [{ role: "standalone", software: "Zoetrope" }],
+    });
+    expect(await status(`127.0.0.1:${port}`)).toMatchObject({ exitCode: 3 });
+  },
+);
+
+test("servers that do not answer are listed with the reason", async () => {
+  const [port] = await freePorts(1);
+  expect(await status(`localhost:${port},[::1]:${port}`)).toMatchObject({
+    exitCode: 3,
+    health: "unavailable",
+    problems: [expect.stringContaining("ECONNREFUSED"), expect.stringContaining("does not answer")],
+    servers: [{ role: "unreachable" }, { address: `[::1]:${port}`, role: "unreachable" }],
+  });
+});
