@@ -73,6 +73,33 @@ test("the printed command chooses the leader, with a private password", {
   expect(statSync(join(data, "super-password")).mode & 0o077).toBe(0);
 });
 
+test("an observer runs beside the voters, and the printed command shows its state", {
+  timeout: 90_000,
+}, async () => {
+  await using start = zoetropeConversation(
+    "start",
+    "--servers=1",
+    "--observers=1",
+    `--client-port=${await clientPort()}`,
+    `--data=${temporaryDirectory()}`,
+  );
+  const [, pid] = await start.waitFor(/server 2 .* observes .*\(pid (\d+)\)/);
+  const [, options] = await start.waitFor(/bin\/zoetrope status (.*)\n/);
+  const status = () => zoetrope("status", "--timeout=30000", ...options!.split(" "));
+
+  await expect.poll(status).toEqual({
+    exitCode: 0,
+    output: expect.stringMatching(/ leader .* 0 {2}none .*\n.* observer .* 0 {2}none +Zoetrope /),
+  });
+
+  process.kill(Number(pid), "SIGTERM");
+  await start.waitFor(/Server 2 has ended/);
+  expect(await status()).toEqual({
+    exitCode: 1,
+    output: expect.stringMatching(/ leader .*\n.* unreachable /),
+  });
+});
+
 test("a killed server is reported and restarted, and the others continue", {
   timeout: 60_000,
 }, async () => {

@@ -189,7 +189,7 @@ class Ensemble {
 
       if (!hasWarned && performance.now() > warnAtMs) {
         hasWarned = true;
-        say("No leader yet. An ensemble serves while more than half of its servers run.");
+        say("No leader yet. An ensemble serves while more than half of its voters run.");
       }
       await new Promise((wake) => setTimeout(wake, POLL_MS));
     }
@@ -247,6 +247,7 @@ function statusText(plan: EnsemblePlan, modes: readonly MemberMode[]): string {
 function roleText(mode: string | null): string | null {
   if (mode === "leader") return "leads";
   if (mode === "follower") return "follows";
+  if (mode === "observer") return "observes";
   return mode;
 }
 
@@ -256,7 +257,7 @@ function countText(running: number, total: number): string {
   return running === total ? `${total} servers` : `${running} of ${total} servers`;
 }
 
-/** Tells the user how to watch the ensemble, connect to it, and choose its leader. */
+/** Tells the user how to watch the ensemble, connect to it, inspect it and choose its leader. */
 function instructions(plan: EnsemblePlan): string {
   const connectString = plan.members.map((member) => `${HOST}:${member.clientPort}`).join(",");
   const adminAddresses = plan.members.map((member) => `${HOST}:${member.adminPort}`);
@@ -274,6 +275,8 @@ function instructions(plan: EnsemblePlan): string {
     `  bin/zoetrope cli -server ${connectString}`,
     `  zkCli.sh -server ${connectString}`,
     `  kazoo: KazooClient(hosts="${connectString}")`,
+    "See the state of each server:",
+    `  bin/zoetrope status ${connectString} --admin ${adminAddresses.join(",")}`,
     ...(others.length === 0 ? [] : ["Choose the leader:", `  bin/zoetrope lead 1 ${leadOptions}`]),
     "Ctrl-C stops it; the data is kept for the next start.",
   ].join("\n");

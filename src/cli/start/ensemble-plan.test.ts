@@ -55,6 +55,19 @@ test("a member's generated configuration causes no warning", () => {
   });
 });
 
+test.each([
+  ["1", "1"],
+  ["1", "2"],
+  ["3", "5"],
+])("beside %s voters and two observers, server %s starts without a warning", (servers, id) => {
+  const plan = planFor(["--servers", servers, "--observers", "2", "--data", "/tmp/d"]);
+  const text = zooCfg(plan, plan.members[Number(id) - 1]!, "password");
+  expect(text.match(/:observer$/gm)).toHaveLength(2);
+
+  const parsed = parseConfig(text, "zoo.cfg", () => "a secret of enough length");
+  expect(withMyId(parsed, id)).toMatchObject({ config: { standalone: false }, warnings: [] });
+});
+
 test("a single server is standalone", () => {
   const plan = planFor(["--servers", "1", "--data", "/tmp/d"]);
   expect(

@@ -9,6 +9,8 @@ import { commandLine, integer, type OptionsOf, UsageError } from "../command-lin
 /** One server of the ensemble. */
 export interface MemberPlan {
   readonly id: number;
+  /** An observer serves clients, but has no vote. */
+  readonly isObserver: boolean;
   readonly clientPort: number;
   readonly quorumPort: number;
   readonly electionPort: number;
@@ -31,6 +33,8 @@ const QUORUM_OFFSET = 2888 - 2181;
 const ELECTION_OFFSET = 3888 - 2181;
 const ADMIN_PORT = 8080;
 
+const MAX_OBSERVERS = 10;
+
 export const HOST = "127.0.0.1";
 
 export const startCommandLine = commandLine(
@@ -38,7 +42,13 @@ export const startCommandLine = commandLine(
   "Runs an ensemble on this machine, one process per server. " +
     "A killed server is restarted after 5 seconds.",
 )
-  .option("--servers <1|3|5>", "number of servers", integer(1), 3)
+  .option("--servers <1|3|5>", "number of servers that vote", integer(1), 3)
+  .option(
+    "--observers <n>",
+    "number of further servers, without a vote",
+    integer(0, MAX_OBSERVERS),
+    0,
+  )
   .option(
     "--client-port <port>",
     "of the first server; the others use the next ports",
@@ -53,19 +63,22 @@ export const startCommandLine = commandLine(
  */
 export function planEnsemble({
   servers,
+  observers,
   clientPort: first,
   data,
 }: OptionsOf<typeof startCommandLine>): EnsemblePlan {
   if (![1, 3, 5].includes(servers)) throw new UsageError(`--servers is 1, 3 or 5, not ${servers}.`);
 
-  const maxPort = 65_536 - servers;
+  const count = servers + observers;
+  const maxPort = 65_536 - count;
   if (first > maxPort) {
     throw new UsageError(`--client-port is a port from 1 to ${maxPort}, not ${first}.`);
   }
 
   const dataDir = resolve(data);
-  const members = Array.from({ length: servers }, (_, index) => ({
+  const members = Array.from({ length: count }, (_, index) => ({
     id: index + 1,
+    isObserver: index >= servers,
     clientPort: first + index,
     quorumPort: first + QUORUM_OFFSET + index,
     electionPort: first + ELECTION_OFFSET + index,
@@ -114,9 +127,15 @@ export function zooCfg(plan: EnsemblePlan, member: MemberPlan, superPassword: st
 
   // A single server gets no server lines, so that it runs standalone.
   if (plan.members.length > 1) {
-    for (const { id, quorumPort, electionPort } of plan.members) {
-      lines.push(`server.${id}=${HOST}:${quorumPort}:${electionPort}`);
+    for (const { id, quorumPort, electionPort, isObserver } of plan.members) {
+      const role = isObserver ? ":observer" : "";
+      lines.push(`server.${id}=${HOST}:${quorumPort}:${electionPort}${role}`);
     }
   }
+
+  // A single voter would otherwise run standalone too, and so have no observers.
+  if (plan.members.some(({ isObserver }) => isObserver)) lines.push("standaloneEnabled=false");
+  if (member.isObserver) lines.push("peerType=observer");
+
   return `${lines.join("\n")}\n`;
 }

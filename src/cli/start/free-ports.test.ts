@@ -6,7 +6,12 @@ import { choosePorts } from "./free-ports.ts";
 
 test("ports between servers are the usual ones, or others with a message if those may be in use", async () => {
   const [clientPort] = await freePorts(1);
-  const customary = planEnsemble({ servers: 3, clientPort: clientPort!, data: "data" });
+  const customary = planEnsemble({
+    servers: 3,
+    observers: 0,
+    clientPort: clientPort!,
+    data: "data",
+  });
   const busy = createServer().listen(customary.members[1]!.quorumPort, "127.0.0.1");
   onTestFinished(() => void busy.close());
   const { plan, notes } = await choosePorts(customary);
@@ -26,7 +31,7 @@ test.skipIf(process.platform !== "linux")(
   "no port is in the range for outgoing connections",
   async () => {
     const { plan, notes } = await choosePorts(
-      planEnsemble({ servers: 3, clientPort: 31_990, data: "data" }),
+      planEnsemble({ servers: 3, observers: 0, clientPort: 31_990, data: "data" }),
     );
     for (const { quorumPort, electionPort } of plan.members) {
       expect(Math.max(quorumPort, electionPort)).toBeLessThan(32_768);
