@@ -1,83 +1,110 @@
 # Three servers on three nodes. Clients connect to zoetrope:2181.
 #   kubectl create secret generic zoetrope --from-literal=session-secret="$(openssl rand -hex 32)"
 #   kubectl apply -f deploy/kubernetes.yaml
+# For a trial on fewer nodes, remove the affinity.
+#
+# Generated from the Helm chart by: UPDATE=1 npx vitest run test/deployments/helm
+---
+# Source: zoetrope/templates/disruption-budget.yaml
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: zoetrope
+  labels: { app: zoetrope }
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app: zoetrope }
+
+---
+# Source: zoetrope/templates/services.yaml
 apiVersion: v1
 kind: Service
-metadata: { name: zoetrope, labels: { app: zoetrope } }
+metadata:
+  name: zoetrope
+  labels: { app: zoetrope }
 spec:
   selector: { app: zoetrope }
   ports:
     - { name: client, port: 2181 }
 ---
+# Source: zoetrope/templates/services.yaml
 apiVersion: v1
 kind: Service
-metadata: { name: zoetrope-servers, labels: { app: zoetrope } }
+metadata:
+  name: zoetrope-servers
+  labels: { app: zoetrope }
 spec:
   clusterIP: None
-  # Also publishes pods that are not ready, because servers become ready only after they have found each other.
+  # Servers become ready only after they have found each other.
   publishNotReadyAddresses: true
   selector: { app: zoetrope }
   ports:
     - { name: quorum, port: 2888 }
     - { name: election, port: 3888 }
     - { name: metrics, port: 7000 }
+
 ---
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata: { name: zoetrope }
-spec:
-  maxUnavailable: 1
-  selector: { matchLabels: { app: zoetrope } }
----
+# Source: zoetrope/templates/stateful-set.yaml
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: { name: zoetrope }
+metadata:
+  name: zoetrope
+  labels: { app: zoetrope }
 spec:
   serviceName: zoetrope-servers
   replicas: 3
+  # The first pod cannot become ready alone. An update still replaces one pod at a time.
   podManagementPolicy: Parallel
-  selector: { matchLabels: { app: zoetrope } }
+  selector:
+    matchLabels: { app: zoetrope }
   template:
-    metadata: { labels: { app: zoetrope } }
+    metadata:
+      labels: { app: zoetrope }
     spec:
       automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 30
       securityContext:
-        {
-          runAsNonRoot: true,
-          runAsUser: 1000,
-          runAsGroup: 1000,
-          fsGroup: 1000,
-          seccompProfile: { type: RuntimeDefault },
-        }
-      # Two servers on one node would lose the quorum together. Remove this for a trial on fewer nodes.
+        fsGroup: 1000
+        runAsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
+      # Two servers on one node would fail together.
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
-            - {
-                topologyKey: kubernetes.io/hostname,
-                labelSelector: { matchLabels: { app: zoetrope } },
-              }
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: { app: zoetrope }
       volumes:
-        - { name: secret, secret: { secretName: zoetrope, defaultMode: 0440 } }
+        - name: secret
+          secret:
+            secretName: "zoetrope"
+            defaultMode: 0440
       containers:
         - name: zoetrope
-          image: zoetrope
+          image: "zoetrope:latest"
           imagePullPolicy: IfNotPresent
           securityContext:
-            {
-              allowPrivilegeEscalation: false,
-              readOnlyRootFilesystem: true,
-              capabilities: { drop: [ALL] },
-            }
-          # See docs/guide/sizing.md. A limit on the CPU would pause the server.
-          resources: { requests: { cpu: 500m, memory: 1Gi }, limits: { memory: 1Gi } }
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          resources:
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 500m
+              memory: 1Gi
           # The number of the pod, counted from 1, is the server's id.
           command:
-            [
-              bash,
-              -c,
-              "export ZOO_MY_ID=$(( ${HOSTNAME##*-} + 1 )); exec /docker-entrypoint.sh zkServer.sh start-foreground",
-            ]
+            - bash
+            - -c
+            - >-
+              export ZOO_MY_ID=$(( ${HOSTNAME##*-} + 1 ));
+              exec /docker-entrypoint.sh zkServer.sh start-foreground
           env:
             # The log must be on the persistent volume too; the image would put it into /datalog.
             - name: ZOO_DATA_LOG_DIR
@@ -91,6 +118,7 @@ spec:
               value: >-
                 quorumListenOnAllIPs=true
                 autopurge.purgeInterval=1
+                4lw.commands.whitelist=srvr,mntr,ruok
                 zoetrope.sessionSecretFile=/secret/session-secret
                 metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider
           ports:
@@ -99,19 +127,23 @@ spec:
             - { name: election, containerPort: 3888 }
             - { name: admin, containerPort: 8080 }
             - { name: metrics, containerPort: 7000 }
-          readinessProbe: { httpGet: { path: /readyz, port: admin }, periodSeconds: 5 }
+          readinessProbe:
+            httpGet: { path: /readyz, port: admin }
+            periodSeconds: 5
           livenessProbe:
-            {
-              httpGet: { path: /livez, port: admin },
-              periodSeconds: 10,
-              timeoutSeconds: 5,
-              failureThreshold: 6,
-            }
+            httpGet: { path: /livez, port: admin }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: secret, mountPath: /secret, readOnly: true }
   volumeClaimTemplates:
-    - metadata: { name: data }
+    - metadata:
+        name: data
+        # Kubernetes refuses to change this, and so refuses another size, which could lose writes.
+        annotations: { zoetrope/servers: "3" }
       spec:
         accessModes: [ReadWriteOnce]
-        resources: { requests: { storage: 10Gi } }
+        resources:
+          requests: { storage: 10Gi }

@@ -43,15 +43,28 @@ export class Deployment implements AsyncDisposable {
       "--force-recreate",
       ...(isFile ? [] : ["--renew-anon-volumes"]),
     );
+    await this.#findContainers();
+  }
 
-    const { output } = await this.#engine.podman(
-      "ps",
-      "--all",
-      "--quiet",
-      "--sort=names",
-      `--filter=label=com.docker.compose.project=${this.#name}`,
-    );
-    this.containers = output.split("\n").map((id) => new Container(this.#engine, id));
+  /**
+   * Replaces the containers as Kubernetes updates a StatefulSet: the last one first, and the next
+   * one when the new one is healthy. Calls `afterEach` with each new container.
+   */
+  async roll(
+    services: readonly Service[],
+    afterEach: (container: Container, at: number) => Promise<void>,
+  ): Promise<void> {
+    this.#file = this.#write(services);
+
+    for (const at of [...services.keys()].reverse()) {
+      const options = ["--detach", "--force-recreate", "--renew-anon-volumes"];
+      await this.#compose("up", ...options, `server${at}`);
+      await this.#findContainers();
+
+      const container = this.containers[at]!;
+      await container.healthy();
+      await afterEach(container, at);
+    }
   }
 
   /** Waits until every container serves. */
@@ -65,6 +78,17 @@ export class Deployment implements AsyncDisposable {
 
   get #name(): string {
     return basename(this.directory).toLowerCase();
+  }
+
+  async #findContainers(): Promise<void> {
+    const { output } = await this.#engine.podman(
+      "ps",
+      "--all",
+      "--quiet",
+      "--sort=names",
+      `--filter=label=com.docker.compose.project=${this.#name}`,
+    );
+    this.containers = output.split("\n").map((id) => new Container(this.#engine, id));
   }
 
   #compose(...args: string[]) {
@@ -115,24 +139,27 @@ export class Container {
 
   /** Waits until the server serves, and its health check succeeds. */
   async ready(): Promise<void> {
-    const probes = [
-      ["exec", this.#id, "zkServer.sh", "status"],
-      ["healthcheck", "run", this.#id],
-    ];
+    await this.#untilSucceeds("exec", this.#id, "zkServer.sh", "status");
+    await this.healthy();
+  }
 
-    for (const probe of probes) {
-      let last = "";
-      const succeeds = async () => {
-        const { ok, output } = await this.#engine.podman(...probe);
-        last = output;
-        return ok || output.includes("no defined healthcheck");
-      };
+  /** Waits until the health check succeeds, if there is one. */
+  async healthy(): Promise<void> {
+    await this.#untilSucceeds("healthcheck", "run", this.#id);
+  }
 
-      await until(probe.join(" "), succeeds, { timeoutMs: 60_000, everyMs: 300 }).catch(
-        async (cause) => {
-          throw new Error(`${last}\n${await this.log()}`, { cause });
-        },
-      );
-    }
+  async #untilSucceeds(...probe: readonly string[]): Promise<void> {
+    let last = "";
+    const succeeds = async () => {
+      const { ok, output } = await this.#engine.podman(...probe);
+      last = output;
+      return ok || output.includes("no defined healthcheck");
+    };
+
+    await until(probe.join(" "), succeeds, { timeoutMs: 60_000, everyMs: 300 }).catch(
+      async (cause) => {
+        throw new Error(`${last}\n${await this.log()}`, { cause });
+      },
+    );
   }
 }

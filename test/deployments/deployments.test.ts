@@ -22,6 +22,7 @@ import { connect } from "../../src/client/index.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { type Container, Deployment, type Service } from "./deployment.ts";
 import { Engine } from "./engine.ts";
+import { hasHelm, render } from "./helm.ts";
 import { buildImages, canRunContainers, type Target } from "./image.ts";
 import { statefulSet } from "./stateful-set.ts";
 
@@ -38,6 +39,29 @@ function single(
   ...volumes: string[]
 ): Service {
   return { image: `zoetrope:${target}`, environment, volumes };
+}
+
+/**
+ * Makes the folders that stand for the Secrets `certificate` and `users`. The second also has the
+ * login of a client.
+ */
+async function createSecrets(directory: string, hosts: readonly string[]): Promise<void> {
+  const certificate = join(directory, "certificate");
+  mkdirSync(certificate);
+  const authority = new Authority(certificate);
+  authority.issue("tls-combined", "/CN=zk", { hosts: hosts.map((host) => `DNS:${host}`).join() });
+  cpSync(authority.certificate, join(certificate, "ca.crt"));
+
+  const users = join(directory, "users");
+  mkdirSync(users);
+  writeFileSync(join(users, "users"), "ann=secret\n");
+  writeFileSync(
+    join(users, "client.conf"),
+    "Client { org.apache.zookeeper.server.auth.DigestLoginModule required " +
+      'username="ann" password="secret"; };',
+  );
+
+  await execa("chmod", ["-R", "a+rX", certificate, users]);
 }
 
 describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout: 180_000 }, () => {
@@ -96,6 +120,62 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
     await using deployment = new Deployment(engine);
     await survives(deployment, specs(deployment.directory));
   });
+
+  test.skipIf(!hasHelm)(
+    "our chart with TLS and logins keeps its data through a rolling update (needs conda-forge)",
+    { timeout: 360_000 },
+    async () => {
+      await using deployment = new Deployment(engine);
+      const hosts = [0, 1, 2].map((at) => `zoetrope-${at}.zoetrope-servers`);
+      await createSecrets(deployment.directory, hosts);
+
+      const podsWith = async (tls: object) => {
+        const manifest = join(deployment.directory, "manifest.yaml");
+        const values = { tls: { secret: "certificate", ...tls }, logins: { secret: "users" } };
+        writeFileSync(manifest, await render(values));
+        return statefulSet(manifest, deployment.directory);
+      };
+      const TLS = ["-Dzookeeper.client.secure=true", "-Dssl.trustStore.location=/tls/ca.crt"];
+      const CERTIFICATE = "-Dssl.keyStore.location=/tls/tls-combined.pem";
+      const LOGIN = "-Djava.security.auth.login.config=/logins/client.conf";
+      const cli = (container: Container, at: number, ...args: string[]) =>
+        container.exec("zoetrope", "cli", "-server", `${hosts[at]}:2281`, ...TLS, ...args);
+
+      await deployment.replace(await podsWith({ keepPlainPort: true }));
+      for (const container of deployment.containers) await container.healthy();
+      const first = deployment.containers[0]!;
+      expect(await anonymously(first, LOGIN, "create", "/before")).toMatchObject({ ok: true });
+      expect(await anonymously(first, "ls", "/")).toMatchObject({ ok: false });
+
+      // Clients and servers are met with TLS, and are not served without a certificate.
+      for (const port of [2281, 3888]) {
+        const probe = `echo srvr | timeout 20 openssl s_client -quiet -connect localhost:${port}`;
+        const { output } = await first.exec("sh", "-c", probe);
+        expect(output).toMatch(/CN ?= ?zk/);
+        expect(output).not.toContain("Mode");
+      }
+      expect(await cli(first, 0, CERTIFICATE, LOGIN, "create", "/tls")).toMatchObject({ ok: true });
+
+      // The update closes the plain port, and admits clients without a certificate. A pod that had
+      // lost its volume would get the nodes from the others, so the volumes are marked too.
+      for (const container of deployment.containers) await container.exec("touch", "/data/mark");
+      await deployment.roll(await podsWith({ clientAuth: "none" }), async (container, at) => {
+        expect(await container.exec("ls", "/data/mark")).toMatchObject({ ok: true });
+        expect(await cli(container, at, LOGIN, "create", `/during${at}`)).toMatchObject({
+          ok: true,
+        });
+      });
+
+      const updated = deployment.containers[0]!;
+      expect((await cli(updated, 0, LOGIN, "ls", "/")).output).toContain(
+        "[before, during0, during1, during2, tls, zookeeper]",
+      );
+      expect(await updated.exec("nc", "-z", "localhost", "2181")).toMatchObject({ ok: false });
+      expect((await updated.exec("curl", "-s", "localhost:7000/metrics")).output).toContain(
+        "znode_count",
+      );
+    },
+  );
 
   test("Bitnami's image keeps its data, and keeps out who does not log in", async () => {
     await using deployment = new Deployment(engine);

@@ -4,11 +4,14 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa, execaSync } from "execa";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { parseAllDocuments } from "yaml";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
+import { until } from "../../linearizability/cluster/until.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { CHART, render } from "./helm.ts";
 
-const installed = !execaSync("which", ["actionlint", "etcd", "kube-apiserver", "kubectl"], {
+const installed = !execaSync("which", ["actionlint", "etcd", "helm", "kube-apiserver", "kubectl"], {
   reject: false,
 }).failed;
 
@@ -16,53 +19,126 @@ describe.skipIf(!installed)("our files (needs conda-forge)", () => {
   test("actionlint accepts the workflow", async () => {
     await execa("actionlint", [inCheckout(".github/workflows/ci.yml")]);
   });
+});
 
-  test("Kubernetes accepts the manifest at the security level restricted", {
-    timeout: 180_000,
-  }, async () => {
-    const cwd = mkdtempSync(join(tmpdir(), "zoetrope-kubernetes-"));
+describe.skipIf(!installed)("Kubernetes (needs conda-forge)", { timeout: 180_000 }, () => {
+  let cwd: string;
+  let stopServers = async (): Promise<unknown> => undefined;
+
+  /** Runs kubectl or helm against the test's cluster. */
+  function run(program: string, command: readonly string[], input = "") {
+    const env = { KUBECONFIG: join(cwd, "config"), HOME: cwd };
+    return execa(program, command, { cwd, env, input, reject: false, all: true });
+  }
+  const kubectl = (command: string, input = "") =>
+    run("kubectl", ["--warnings-as-errors", ...command.split(" ")], input);
+  const install = (release: string, values: object) =>
+    run("helm", ["upgrade", "--install", release, CHART, "--values=-"], JSON.stringify(values));
+  const tryToApply = (text: string) =>
+    kubectl("apply --dry-run=server --validate=strict -f -", text);
+
+  async function succeeds(command: ReturnType<typeof run>): Promise<string> {
+    const { all, failed } = await command;
+    expect(failed, all).toBe(false);
+    return all;
+  }
+
+  beforeAll(async () => {
+    cwd = mkdtempSync(join(tmpdir(), "zoetrope-kubernetes-"));
     const [etcd, peers, api] = await freePorts(3);
     const token = randomUUID();
     writeFileSync(join(cwd, "tokens"), `${token},test,1,system:masters`);
     const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
     writeFileSync(join(cwd, "key"), privateKey.export({ type: "pkcs1", format: "pem" }));
 
-    const run = execa({ cwd, reject: false, all: true, killSignal: "SIGKILL" });
+    const cluster = { server: `https://127.0.0.1:${api}`, "insecure-skip-tls-verify": true };
+    const config = {
+      clusters: [{ name: "test", cluster }],
+      users: [{ name: "test", user: { token } }],
+      contexts: [{ name: "test", context: { cluster: "test", user: "test" } }],
+      "current-context": "test",
+    };
+    writeFileSync(join(cwd, "config"), JSON.stringify(config), { mode: 0o600 });
+
+    const start = execa({ cwd, reject: false, killSignal: "SIGKILL" });
     const servers = [
-      run`etcd --listen-client-urls=http://127.0.0.1:${etcd!}
+      start`etcd --listen-client-urls=http://127.0.0.1:${etcd!}
         --advertise-client-urls=http://127.0.0.1:${etcd!}
         --listen-peer-urls=http://127.0.0.1:${peers!}`,
-      run`kube-apiserver --etcd-servers=http://127.0.0.1:${etcd!} --bind-address=127.0.0.1
+      start`kube-apiserver --etcd-servers=http://127.0.0.1:${etcd!} --bind-address=127.0.0.1
         --secure-port=${api!} --advertise-address=192.0.2.1 --cert-dir=. --token-auth-file=tokens
         --service-cluster-ip-range=10.96.0.0/24 --service-account-issuer=test
         --service-account-key-file=key --service-account-signing-key-file=key`,
     ];
-    onTestFinished(async () => {
+    stopServers = () => {
       for (const server of servers) server.kill();
-      await Promise.all(servers);
-      rmSync(cwd, { recursive: true, force: true });
-    });
+      return Promise.all(servers);
+    };
 
-    const kubectl = (command: string, input = "") =>
-      run({
-        input,
-      })`kubectl --kubeconfig=/dev/null --cache-dir=cache
-        --server=https://127.0.0.1:${api!} --token=${token}
-        --insecure-skip-tls-verify --warnings-as-errors ${command.split(" ")}`;
-    await expect
-      .poll(async () => (await kubectl("get --raw /readyz")).all, {
-        timeout: 120_000,
-        interval: 1000,
-      })
-      .toBe("ok");
-
-    await kubectl("label namespace default pod-security.kubernetes.io/warn=restricted");
+    // The label makes Kubernetes warn of pods that are below the security level restricted.
     const manifest = readFileSync(inCheckout("deploy/kubernetes.yaml"), "utf8");
-    const apply = (text: string) => kubectl("apply --dry-run=server --validate=strict -f -", text);
-    await expect
-      .poll(async () => (await apply(manifest.replace("runAsNonRoot: true,", ""))).all)
-      .toContain("would violate PodSecurity");
-    const { all, failed } = await apply(manifest);
-    expect(failed, all).toBe(false);
+    const isReady = async () => (await kubectl("get --raw /readyz")).all === "ok";
+    const warns = async () => {
+      const { all } = await tryToApply(manifest.replace("runAsNonRoot: true", ""));
+      return all.includes("would violate PodSecurity");
+    };
+    await until("kube-apiserver", isReady, { timeoutMs: 120_000, everyMs: 1000 });
+    await kubectl("label namespace default pod-security.kubernetes.io/warn=restricted");
+    await until("a warning about a pod that may run as root", warns, { timeoutMs: 30_000 });
+  }, 180_000);
+
+  afterAll(async () => {
+    await stopServers();
+    rmSync(cwd, { recursive: true, force: true });
+  });
+
+  test("it accepts the manifest at the security level restricted", async () => {
+    await succeeds(tryToApply(readFileSync(inCheckout("deploy/kubernetes.yaml"), "utf8")));
+  });
+
+  test("it accepts the chart with its optional parts at the same level", async () => {
+    const manifest = await render({
+      servers: 5,
+      image: { pullSecrets: ["pull"] },
+      storage: { className: "ssd" },
+      tls: { secret: "certificate", keepPlainPort: true },
+      logins: { secret: "users" },
+      separateNodes: "preferred",
+      nodeSelector: { disk: "fast" },
+      tolerations: [{ key: "dedicated", operator: "Exists" }],
+      podAnnotations: { team: "data" },
+    });
+    await succeeds(tryToApply(manifest));
+  });
+
+  test("an upgrade keeps the secret of the sessions, and cannot change the size", async () => {
+    const secret = () => succeeds(kubectl("get secret a-zoetrope-sessions -o jsonpath={.data}"));
+    expect(await succeeds(install("a", {}))).toContain("a-zoetrope.default.svc:2181");
+    const before = await secret();
+
+    await succeeds(install("a", { settings: { maxClientCnxns: 200 } }));
+    expect(await secret()).toBe(before);
+
+    expect((await install("a", { servers: 5 })).all).toContain("Keep servers=3");
+
+    // `helm template` cannot look into the cluster, so Kubernetes has to refuse.
+    const larger = await succeeds(run("helm", ["template", "a", CHART, "--set=servers=5"]));
+    expect((await tryToApply(larger)).all).toContain("updates to statefulset spec");
+  });
+
+  test("the volumes of a removed release are not used for another size", async () => {
+    // No controller runs here, so the test makes the claim from the StatefulSet's template.
+    const { metadata, spec } = parseAllDocuments(await render({}))
+      .map((document) => document.toJS())
+      .find(({ kind }) => kind === "StatefulSet").spec.volumeClaimTemplates[0];
+    const claim = {
+      apiVersion: "v1",
+      kind: "PersistentVolumeClaim",
+      metadata: { ...metadata, name: "data-b-zoetrope-0" },
+      spec,
+    };
+    await succeeds(kubectl("create -f -", JSON.stringify(claim)));
+
+    expect((await install("b", { servers: 1 })).all).toContain("Keep servers=3");
   });
 });

@@ -15,7 +15,8 @@ const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`;
 
 /**
  * Returns a service for each pod of the manifest in `file`. Creates the missing volumes in
- * `directory`; they belong to root and the pod's fsGroup.
+ * `directory`; they belong to root and the pod's fsGroup. A Secret is the folder of its name in
+ * `directory`; without such a folder, it is the session secret of the tests.
  */
 export function statefulSet(file: string, directory: string): Service[] {
   const documents: Yaml[] = parseAllDocuments(readFileSync(file, "utf8")).map((document) =>
@@ -41,8 +42,10 @@ export function statefulSet(file: string, directory: string): Service[] {
 
   // The directory on the host that backs a volume of a pod.
   const sourceOf = (name: string, pod: string): string => {
-    if (volumes.some((volume: Yaml) => volume.name === name && volume.secret)) {
-      return inCheckout("test/deployments/files/secret");
+    const secret = volumes.find((volume: Yaml) => volume.name === name)?.secret;
+    if (secret !== undefined) {
+      const folder = join(directory, secret.secretName);
+      return existsSync(folder) ? folder : inCheckout("test/deployments/files/secret");
     }
 
     const source = join(directory, `${name}-${pod}`);
@@ -57,6 +60,8 @@ export function statefulSet(file: string, directory: string): Service[] {
     image: container.image,
     hostname: pod,
     networks: { default: { aliases: [`${pod}.${spec.serviceName}`] } },
+    // The engine's DNS does not answer for a pod that is being replaced; a cluster's does at once.
+    dns_opt: ["timeout:1", "attempts:1"],
     environment: Object.fromEntries(container.env.map(({ name, value }: Yaml) => [name, value])),
     user: `${security.runAsUser}:${security.runAsGroup ?? 0}`,
     group_add: [String(security.fsGroup)],

@@ -1,0 +1,144 @@
+{{- $name := include "zoetrope.name" . }}
+{{- $hasPlainPort := include "zoetrope.hasPlainPort" . -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels: { app: {{ $name }} }
+spec:
+  serviceName: {{ $name }}-servers
+  replicas: {{ .Values.servers }}
+  # The first pod cannot become ready alone. An update still replaces one pod at a time.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: { app: {{ $name }} }
+  template:
+    metadata:
+      labels: { app: {{ $name }} }
+      {{- with .Values.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
+      {{- with .Values.podSecurityContext }}
+      securityContext: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.image.pullSecrets }}
+      imagePullSecrets:
+        {{- range . }}
+        - name: {{ quote . }}
+        {{- end }}
+      {{- end }}
+      {{- with .Values.nodeSelector }}
+      nodeSelector: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.tolerations }}
+      tolerations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      # Two servers on one node would fail together.
+      affinity:
+        podAntiAffinity:
+          {{- if eq .Values.separateNodes "required" }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: { app: {{ $name }} }
+          {{- else }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: { app: {{ $name }} }
+          {{- end }}
+      volumes:
+        - name: secret
+          secret:
+            secretName: {{ .Values.sessions.secret | default (print $name "-sessions") | quote }}
+            defaultMode: 0440
+        {{- with .Values.tls.secret }}
+        - name: tls
+          secret:
+            secretName: {{ quote . }}
+            defaultMode: 0440
+        {{- end }}
+        {{- with .Values.logins.secret }}
+        - name: logins
+          secret:
+            secretName: {{ quote . }}
+            defaultMode: 0440
+        {{- end }}
+      containers:
+        - name: zoetrope
+          image: {{ printf "%s:%s" .Values.image.repository .Values.image.tag | quote }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          {{- with .Values.resources }}
+          resources: {{- toYaml . | nindent 12 }}
+          {{- end }}
+          # The number of the pod, counted from 1, is the server's id.
+          command:
+            - bash
+            - -c
+            - >-
+              export ZOO_MY_ID=$(( ${HOSTNAME##*-} + 1 ));
+              exec /docker-entrypoint.sh zkServer.sh start-foreground
+          env:
+            # The log must be on the persistent volume too; the image would put it into /datalog.
+            - name: ZOO_DATA_LOG_DIR
+              value: /data
+            - name: ZOO_SERVERS
+              value: >-
+                {{- range $pod, $host := include "zoetrope.hosts" . | splitList " " }}
+                server.{{ add1 $pod }}={{ $host }}:2888:3888{{ if $hasPlainPort }};2181{{ end }}
+                {{- end }}
+            - name: ZOO_CFG_EXTRA
+              value: >-
+                {{- include "zoetrope.settings" . | nindent 16 }}
+          ports:
+            {{- if $hasPlainPort }}
+            - { name: client, containerPort: 2181 }
+            {{- end }}
+            {{- if .Values.tls.secret }}
+            - { name: client-tls, containerPort: 2281 }
+            {{- end }}
+            - { name: quorum, containerPort: 2888 }
+            - { name: election, containerPort: 3888 }
+            - { name: admin, containerPort: 8080 }
+            {{- if .Values.monitoring.metrics }}
+            - { name: metrics, containerPort: 7000 }
+            {{- end }}
+          readinessProbe:
+            httpGet: { path: /readyz, port: admin }
+            periodSeconds: 5
+          livenessProbe:
+            httpGet: { path: /livez, port: admin }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: secret, mountPath: /secret, readOnly: true }
+            {{- if .Values.tls.secret }}
+            - { name: tls, mountPath: /tls, readOnly: true }
+            {{- end }}
+            {{- if .Values.logins.secret }}
+            - { name: logins, mountPath: /logins, readOnly: true }
+            {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+        # Kubernetes refuses to change this, and so refuses another size, which could lose writes.
+        annotations: { zoetrope/servers: {{ quote .Values.servers }} }
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: { storage: {{ .Values.storage.size }} }

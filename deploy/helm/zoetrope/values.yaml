@@ -1,0 +1,74 @@
+# The number of servers: 1, 3, 5 or 7. It cannot be changed after the installation.
+servers: 3
+
+# Built from the target `official` of deploy/Containerfile.
+image:
+  repository: zoetrope
+  tag: latest
+  pullPolicy: IfNotPresent
+  # Names of Secrets.
+  pullSecrets: []
+
+# One volume for each server, with its snapshots and its log. It stays after `helm uninstall`.
+storage:
+  size: 10Gi
+  # Empty for the cluster's default.
+  className: ""
+
+# See docs/guide/sizing.md. A limit on the CPU would pause the server.
+resources:
+  requests: { cpu: 500m, memory: 1Gi }
+  limits: { memory: 1Gi }
+
+tls:
+  # The name of a Secret with the keys `tls-combined.pem` (private key and certificate) and
+  # `ca.crt`. With it, the servers use TLS between each other, and for clients on port 2281.
+  secret: ""
+  # Whether clients must show a certificate: need, want or none.
+  clientAuth: need
+  # Whether port 2181 stays open for clients without TLS.
+  keepPlainPort: false
+
+logins:
+  # The name of a Secret whose key `users` has one line `user=password` for each SASL user.
+  secret: ""
+  # Whether clients that do not log in are refused. This applies only if there is a Secret.
+  required: true
+
+sessions:
+  # The name of a Secret with the key `session-secret`, from which the passwords of sessions are
+  # derived. If empty, the chart creates one. Name your own if you use `helm template` or Argo CD:
+  # they would create a new one each time, and that ends the sessions.
+  secret: ""
+
+monitoring:
+  # Metrics for Prometheus on port 7000.
+  metrics: true
+  # For the Prometheus operator.
+  serviceMonitor:
+    enabled: false
+    interval: 30s
+    # The labels by which your Prometheus selects its ServiceMonitors.
+    labels: {}
+
+# Lets Kubernetes evict only one server at a time.
+disruptionBudget: true
+
+# Two servers on one node would fail together. Choose `preferred` for a trial on fewer nodes.
+separateNodes: required
+
+# A server that is stopped hands over its leadership and its clients, which takes a few seconds.
+terminationGracePeriodSeconds: 30
+
+# More lines of zoo.cfg, such as `maxClientCnxns: 200`. They replace the chart's own.
+settings: {}
+
+nodeSelector: {}
+tolerations: []
+podAnnotations: {}
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  seccompProfile: { type: RuntimeDefault }

@@ -1,0 +1,118 @@
+/**
+ * What the Helm chart makes of its values. files.test.ts installs the chart in Kubernetes, and
+ * deployments.test.ts runs its pods.
+ */
+import { readFileSync, writeFileSync } from "node:fs";
+import { execa } from "execa";
+import { describe, expect, test } from "vitest";
+import { parse, parseAllDocuments } from "yaml";
+import { PRODUCT_VERSION } from "../../src/common/version.ts";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { CHART, hasHelm, render } from "./helm.ts";
+
+const objectsIn = (manifest: string) =>
+  parseAllDocuments(manifest).map((document) => document.toJS());
+
+test("the chart has the version of the package", () => {
+  expect(parse(readFileSync(`${CHART}/Chart.yaml`, "utf8"))).toMatchObject({
+    version: PRODUCT_VERSION,
+    appVersion: PRODUCT_VERSION,
+  });
+});
+
+describe.skipIf(!hasHelm)("the Helm chart (needs conda-forge)", () => {
+  test("helm lint accepts it", async () => {
+    await execa`helm lint --strict ${CHART}`;
+  });
+
+  test("it generates the plain manifest; UPDATE=1 writes that again", async () => {
+    const file = inCheckout("deploy/kubernetes.yaml");
+    const generated = await render({ sessions: { secret: "zoetrope" } });
+    if (process.env["UPDATE"] === "1") {
+      const [header] = readFileSync(file, "utf8").split(/^---$/m);
+      writeFileSync(file, `${header}${generated.trim()}\n`);
+    }
+
+    expect(objectsIn(readFileSync(file, "utf8"))).toEqual(objectsIn(generated));
+  });
+
+  test("the values for pods and volumes reach the StatefulSet", async () => {
+    const passedOn = {
+      terminationGracePeriodSeconds: 45,
+      nodeSelector: { disk: "fast" },
+      tolerations: [{ key: "dedicated", operator: "Exists" }],
+    };
+    const manifest = await render({
+      ...passedOn,
+      servers: 5,
+      image: { repository: "example.com/z", tag: "1", pullPolicy: "Always", pullSecrets: ["pull"] },
+      storage: { size: "50Gi", className: "ssd" },
+      resources: { limits: { memory: "4Gi" } },
+      separateNodes: "preferred",
+      podAnnotations: { team: "data" },
+      podSecurityContext: { runAsUser: 2000 },
+      settings: { snapCount: 10_000_000 },
+    });
+
+    const { spec } = objectsIn(manifest).find(({ kind }) => kind === "StatefulSet");
+    expect(spec).toMatchObject({
+      replicas: 5,
+      template: { metadata: { annotations: { team: "data" } } },
+      volumeClaimTemplates: [
+        { spec: { storageClassName: "ssd", resources: { requests: { storage: "50Gi" } } } },
+      ],
+    });
+    expect(spec.template.spec).toMatchObject({
+      ...passedOn,
+      imagePullSecrets: [{ name: "pull" }],
+      securityContext: { runAsUser: 2000 },
+      affinity: { podAntiAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [{}] } },
+      containers: [
+        {
+          image: "example.com/z:1",
+          imagePullPolicy: "Always",
+          resources: { limits: { memory: "4Gi" } },
+        },
+      ],
+    });
+    expect(manifest).toContain("server.5=zoetrope-4.zoetrope-servers:2888:3888;2181\n");
+    expect(manifest).toContain("snapCount=10000000\n");
+  });
+
+  test("the ServiceMonitor selects one port, which is that of the metrics", async () => {
+    const serviceMonitor = { enabled: true, interval: "5s", labels: { release: "prometheus" } };
+    const objects = objectsIn(await render({ monitoring: { serviceMonitor } }));
+
+    const { metadata, spec } = objects.find(({ kind }) => kind === "ServiceMonitor");
+    expect(metadata.labels).toMatchObject({ release: "prometheus" });
+    expect(spec.endpoints).toEqual([{ port: "metrics", interval: "5s" }]);
+
+    const ports = objects
+      .filter(({ kind }) => kind === "Service")
+      .filter((service) => service.metadata.labels.app === spec.selector.matchLabels.app)
+      .flatMap((service) => service.spec.ports);
+    expect(ports.filter(({ name }) => name === "metrics")).toMatchObject([{ port: 7000 }]);
+  });
+
+  test("what is turned off is left out", async () => {
+    const manifest = await render({
+      disruptionBudget: false,
+      monitoring: { metrics: false },
+      tls: { secret: "certificate" },
+      logins: { secret: "users", required: false },
+    });
+    expect(manifest).not.toMatch(/PodDisruptionBudget|metrics|2181|enforce\.auth/);
+  });
+
+  test.each([
+    [{ servers: 2 }, "servers"],
+    [{ replicaCount: 5 }, "replicaCount"],
+    [{ terminationGracePeriodSeconds: 1 }, "terminationGracePeriodSeconds"],
+    [{ settings: { snapCount: "1 dataDir=/tmp" } }, "snapCount"],
+    [{ settings: { dataDir: "/tmp" } }, "Remove dataDir from settings"],
+    [{ settings: { "server.4": "a:1:2" } }, "Remove server.4 from settings"],
+    [{ monitoring: { metrics: false, serviceMonitor: { enabled: true } } }, "needs monitoring"],
+  ])("%j is refused", async (values, message) => {
+    await expect(render(values)).rejects.toThrow(message);
+  });
+});
