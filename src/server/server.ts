@@ -88,8 +88,6 @@ const TRACE_CAPACITY = 1024;
 /** Number of messages kept for operators; an election takes a few dozen. */
 const MESSAGE_CAPACITY = 500;
 
-const MS_PER_HOUR = 3_600_000;
-
 /**
  * The quantiles in the metrics cover one to two of these windows, so five to ten minutes; in
  * Apache's exporter, ten.
@@ -467,7 +465,7 @@ export class Server implements OperatedServer {
   }
 
   #startTimers(): void {
-    const { tickTimeMs, containerCheckIntervalMs, purgeIntervalHours } = this.config;
+    const { tickTimeMs, containerCheckIntervalMs, purgeIntervalMs } = this.config;
     const timers = this.#timers;
 
     // These two timers only leave a mark. Their work is done at the end of the turn.
@@ -482,8 +480,8 @@ export class Server implements OperatedServer {
     timers.repeat("containers", containerCheckIntervalMs, () =>
       this.member.primary?.checkContainers(),
     );
-    if (purgeIntervalHours > 0) {
-      timers.repeat("purge", purgeIntervalHours * MS_PER_HOUR, () => this.storage.purge(), 0);
+    if (purgeIntervalMs > 0) {
+      timers.repeat("purge", purgeIntervalMs, () => this.storage.purge(), 0);
     }
   }
 

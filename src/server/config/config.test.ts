@@ -642,3 +642,23 @@ test.for([
     expect(limitsOf("zoetrope.clientMemory=2097152")[0]).toBe(2);
   },
 );
+
+describe("autopurge.purgeInterval", () => {
+  const line = (value: string) => `${ensemble}autopurge.purgeInterval=${value}`;
+
+  test.each([
+    ["2", 7_200_000],
+    ["500ms", 500],
+    ["90S", 90_000],
+    ["30m", 1_800_000],
+    ["1h", 3_600_000],
+    ["30d", 2_592_000_000],
+    ["-1d", 0],
+  ])("%s is %d ms", (value, ms) => {
+    expect(parseConfig(line(value), "zoo.cfg").config.purgeIntervalMs).toBe(ms);
+  });
+
+  test.each(["1w", "1.5h", "h", "1 h"])("%s is refused", (value) => {
+    expect(failure(line(value)).message).toContain("the unit ms, s, m, h or d");
+  });
+});

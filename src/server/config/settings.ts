@@ -103,7 +103,7 @@ export interface Settings
    */
   readonly trustEmptySnapshot: boolean;
   /** The time between two purges of old snapshots and logs; 0: no automatic purge. */
-  readonly purgeIntervalHours: number;
+  readonly purgeIntervalMs: number;
   /** The monitoring commands that the client port answers; `*` stands for all. */
   readonly fourLetterWordWhitelist: readonly string[];
   /** The maximum size of a client's request, which also limits the data of a znode. */

@@ -73,6 +73,21 @@ export function integerOrZero(min: number, unit: string): ValueKind<number> {
   };
 }
 
+const MS_PER_UNIT = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+
+/** Parses as Apache's Time.parseTimeInterval does, with hours as the default unit; else NaN. */
+function intervalMs(text: string): number {
+  const [, count = "", unit = "h"] = /^([+-]?\d+)(ms|s|m|h|d)?$/.exec(text.toLowerCase()) ?? [];
+  return javaInt(count) * MS_PER_UNIT[unit as keyof typeof MS_PER_UNIT];
+}
+
+/** A time such as `12` or `30m`, parsed as ms. A negative one means "never", like 0. */
+export const interval: ValueKind<number> = {
+  expected: "a whole number of hours, or one with the unit ms, s, m, h or d (0 = never)",
+  parse: (text) => (intervalMs(text) >= 0 ? intervalMs(text) : undefined),
+  substitute: (text) => (intervalMs(text) < 0 ? { value: 0, description: "0" } : undefined),
+};
+
 export const ratio: ValueKind<number> = {
   expected: "a number from 0 to 1",
   parse: (value) =>
