@@ -7,6 +7,7 @@
 import { ConfigError, type Place, placeText } from "./config-error.ts";
 import { isApacheOnly, ruleFor } from "./keys/config-keys.ts";
 import type { KeyRule } from "./keys/key-rule.ts";
+import { similarKey } from "./keys/similar-key.ts";
 import { parseProperties, type SettingEntry } from "./properties.ts";
 import { refuseUnsupportedProtection } from "./security/protection.ts";
 import { parseVersion, ServerLines, versionInName } from "./server-lines.ts";
@@ -110,9 +111,11 @@ export class ConfigDraft {
     } else if (this.source.isFile) {
       this.warnings.push(unknownKeyWarning(place, key, value));
     } else {
-      const problem = isApacheOnly(key)
-        ? `${key} is a setting of Apache ZooKeeper that has no effect here.`
-        : `there is no setting ${key}.`;
+      const hint = spellingHint(key);
+      const problem =
+        hint === "" && isApacheOnly(key)
+          ? `${key} is a setting of Apache ZooKeeper that has no effect here.`
+          : `there is no setting ${key}.${hint}`;
       throw new ConfigError(place, key, "…", "the name of a setting", problem);
     }
   }
@@ -211,6 +214,10 @@ function unknownKeyWarning(place: Place, key: string, value: string): string {
     );
   }
 
+  // A misspelling comes first, because Apache's keys are known by prefixes such as `ssl.`.
+  const hint = spellingHint(key);
+  if (hint !== "") return `${where}: unknown key ${key} is ignored.${hint}`;
+
   if (isApacheOnly(key)) {
     return `${where}: ${key} is a setting of Apache ZooKeeper that has no effect here.`;
   }
@@ -219,4 +226,10 @@ function unknownKeyWarning(place: Place, key: string, value: string): string {
   if (value === "") return `${where}: an unknown key without a value is ignored.`;
 
   return `${where}: unknown key ${key} is ignored.`;
+}
+
+/** A question to append to the message about an unknown key; empty if no known key is like it. */
+function spellingHint(key: string): string {
+  const similar = similarKey(key);
+  return similar === null ? "" : ` Did you mean ${similar}?`;
 }

@@ -275,9 +275,11 @@ describe("warnings are given for", () => {
     withMyId(parseConfig(`${ensemble}${line}`, "zoo.cfg"), myid).warnings;
 
   test("unknown keys, those of Apache that have no effect here, and repeated ones", () => {
-    expect(warnings("tickTimes=3")).toEqual(["zoo.cfg line 10: unknown key tickTimes is ignored."]);
+    expect(warnings("tickTimes=3")).toEqual([
+      "zoo.cfg line 10: unknown key tickTimes is ignored. Did you mean tickTime?",
+    ]);
     expect(warnings("zookeeper.tickTime=3")).toEqual([
-      "zoo.cfg line 10: unknown key zookeeper.tickTime is ignored.",
+      "zoo.cfg line 10: unknown key zookeeper.tickTime is ignored. Did you mean tickTime?",
     ]);
     expect(warnings("watchManagerName=x")).toEqual([
       "zoo.cfg line 10: watchManagerName is a setting of Apache ZooKeeper that has no effect here.",
