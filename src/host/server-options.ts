@@ -72,7 +72,7 @@ export interface ServerSettings extends Readonly<Partial<Record<SettingName, Set
   /** The ticks that a follower may lag behind its leader. An ensemble needs this. */
   readonly syncLimit?: number | undefined;
 
-  /** A member of the ensemble: `"server.1": "host:quorumPort:electionPort[;clientPort]"`. */
+  /** A member: `"server.1": "host:quorumPort:electionPort[;[clientPort][;secureClientPort]]"`. */
   readonly [member: `server.${number}`]: string | undefined;
 
   /** Whether clients can change the members. The change is stored in `dataDir`. Default: false. */

@@ -2,6 +2,7 @@
  * Chooses the transport of each of a server's ports from its settings: plain TCP or TLS, and
  * between servers perhaps a SASL login on top of that.
  */
+import { createServer } from "node:net";
 import type { TraceSink } from "../common/charts/chart-trace.ts";
 import type { Cryptography } from "../common/io/cryptography.ts";
 import type { Logger } from "../common/io/environment.ts";
@@ -9,6 +10,7 @@ import type { ServerConfig } from "../server/config/config.ts";
 import { endpointsOf, type ServerSpec } from "../server/config/ensemble/server-address.ts";
 import { withLogins } from "./net/quorum-auth.ts";
 import { plain, type Transport, type Transports } from "./net/transport.ts";
+import { StartError } from "./start-error.ts";
 import { LiveContext } from "./tls/live-context.ts";
 import { TlsTransport } from "./tls/tls-transport.ts";
 
@@ -34,21 +36,27 @@ export function transportsFor(
     return context;
   };
 
-  let client = plain;
-  let secureClient = plain;
-  if (config.secureClientPort !== null || clientPortUnification) {
-    const options = {
-      context: openContext(clientTls, "ssl.", logger),
+  let clientContext: LiveContext | undefined;
+  const forClients = (accepts: "tls" | "both", portName: string): Transport => {
+    if (clientTls.keyStoreLocation === null) {
+      throw new StartError("BAD_CERTIFICATES", "There is no ssl.keyStore.location.");
+    }
+
+    clientContext ??= openContext(clientTls, "ssl.", logger);
+    return new TlsTransport({
+      context: clientContext,
       settings: clientTls,
+      accepts,
       connects: "plain",
       acceptedHosts: clientTls.clientHostnameVerification === true ? () => [] : null,
       logger,
-    } as const;
-    secureClient = new TlsTransport({ ...options, accepts: "tls", portName: "secureClientPort" });
-    if (clientPortUnification) {
-      client = new TlsTransport({ ...options, accepts: "both", portName: "clientPort" });
-    }
-  }
+      portName,
+    });
+  };
+
+  const client = clientPortUnification ? forClients("both", "clientPort") : plain;
+  const onlyTls = () => forClients("tls", "secureClientPort");
+  const secureClient = config.secureClientPort === null ? onDemand(onlyTls, logger) : onlyTls();
 
   let quorum = plain;
   if (sslQuorum || portUnification) {
@@ -81,6 +89,29 @@ export function transportsFor(
     observerMaster: learners,
     close() {
       for (const context of contexts) context.close();
+    },
+  };
+}
+
+/**
+ * The transport of a port for TLS that only a reconfig opens. Its certificates are read at that
+ * time. If they cannot be used, the server goes on, and the port closes every connection.
+ */
+function onDemand(create: () => Transport, logger: Logger): Transport {
+  return {
+    connect: (...options) => create().connect(...options),
+    server(accepted, onData) {
+      try {
+        return create().server(accepted, onData);
+      } catch (error) {
+        if (!(error instanceof StartError)) throw error;
+
+        const message =
+          "The secureClientPort in this server's line refuses all clients until the server is " +
+          `restarted with usable certificates. ${error.message}`;
+        logger({ level: "error", message });
+        return createServer((socket) => socket.destroy());
+      }
     },
   };
 }

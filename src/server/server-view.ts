@@ -133,7 +133,8 @@ function viewOf(
     },
 
     // Clients.
-    clientAddress: () => member.ports.clientAddress,
+    clientAddress: () => member.ports.addressOf("client"),
+    secureClientAddress: () => member.ports.addressOf("secureClient"),
     connections: () => service.connections(),
     connectionCount: () => service.connectionCount,
     clientMemory: {

@@ -315,7 +315,7 @@ export class Server implements OperatedServer {
       case "TIMER":
         return this.#timers.fire(input.id);
       case "STARTED":
-        return this.#start(effects);
+        return this.#start();
       case "LISTENING":
         return;
       case "LISTEN_FAILED":
@@ -329,21 +329,13 @@ export class Server implements OperatedServer {
     }
   }
 
-  #start(effects: Effects): void {
+  #start(): void {
     if (this.#tracer !== null) this.#startTrace(this.#tracer);
     this.#startTimers();
 
     // Monitoring commands are answered on the client ports before there is a leader.
-    const { secureClientPort, secureClientPortAddress } = this.config;
     this.member.ports.open("client");
-    if (secureClientPort !== null) {
-      effects.push({
-        type: "listen",
-        port: "secureClient",
-        host: secureClientPortAddress,
-        number: secureClientPort,
-      });
-    }
+    this.member.ports.open("secureClient");
 
     this.service.chart.start();
     this.transfer.chart.start();
@@ -496,7 +488,7 @@ export class Server implements OperatedServer {
   /** A port could not be opened. That ends the process if the server cannot work without it. */
   #listenFailed(port: ListenPort, error: string, effects: Effects): void {
     // A port that a reconfig has moved goes back to its former address.
-    const wasMoved = port !== "secureClient" && this.member.ports.failed(port, error);
+    const wasMoved = this.member.ports.failed(port, error);
     if (wasMoved) return;
 
     // Without the quorum port, this server can still follow.

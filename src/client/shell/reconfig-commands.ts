@@ -25,8 +25,8 @@ export const config: Command = {
 function clientAddresses(text: string): string {
   const version = /^version=(.*)$/m.exec(text)?.[1] ?? "";
 
-  // The address for clients follows the semicolon: `server.1=host:2888:3888:participant;host:2181`.
-  const servers = [...text.matchAll(/^server\.\d+=[^;\n]*(?:;(.*))?$/gm)];
+  // The address for clients follows the first semicolon: `server.1=host:2888:3888;host:2181`.
+  const servers = [...text.matchAll(/^server\.\d+=[^;\n]*(?:;([^;\n]*))?/gm)];
   const addresses = servers.map(([, clientAddress = ""]) => clientAddress);
   return `${version} ${addresses.join(",")}`;
 }

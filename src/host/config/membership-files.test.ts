@@ -144,3 +144,22 @@ test("the client port returns to zoo.cfg when the configuration loses it", async
   await files.settled();
   expect(read("zoo.cfg")).toMatch(/^clientPort=2181$/m);
 });
+
+test.each([
+  ["moved into the line", [";0.0.0.0:2181;0.0.0.0:2281"], []],
+  ["still set beside a line with the other one", [";;0.0.0.0:2281"], ["clientPort=2181"]],
+  ["closed by a reconfig", [";0.0.0.0:2181;0.0.0.0:2281", ";;0.0.0.0:2281"], []],
+  [
+    "kept open by a line without ports",
+    [";0.0.0.0:2181;0.0.0.0:2281", ";;0.0.0.0:2281", ""],
+    ["secureClientPort=2281"],
+  ],
+])("zoo.cfg agrees with a port for clients that is %s", async (_, changes, expected) => {
+  const { files, read } = started(`${STATIC}secureClientPort=2281\nssl.keyStore.location=k\n`);
+  for (const [index, ports] of changes.entries()) {
+    files.store(`server.1=a:2888:3888:participant${ports}\nversion=10000000${index}`);
+  }
+
+  await files.settled();
+  expect(read("zoo.cfg").match(/^(secureC|c)lientPort=.*/gm) ?? []).toEqual(expected);
+});

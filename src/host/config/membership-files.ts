@@ -14,14 +14,25 @@
 import { existsSync, rmSync } from "node:fs";
 import { readFile, realpath, stat } from "node:fs/promises";
 import { join } from "node:path";
+import { assert } from "../../common/assert.ts";
 import type { Logger } from "../../common/io/environment.ts";
 import { membershipOf, type ServerConfig } from "../../server/config/config.ts";
+import {
+  CLIENT_PORTS,
+  type ClientPort,
+  ClientPorts,
+} from "../../server/config/ensemble/client-ports.ts";
 import {
   differences,
   membershipText,
   parseMembership,
   withOwnWildcard,
 } from "../../server/config/ensemble/membership.ts";
+import {
+  type ClientAddress,
+  clientAddressesOf,
+  parseServerSpec,
+} from "../../server/config/ensemble/server-address.ts";
 import type { ConfigurationHistory } from "../../server/replication/membership/ensemble-membership.ts";
 import { diskDirs } from "../disk/disk.ts";
 import { readIfThere, replaceFile } from "../disk/files.ts";
@@ -47,6 +58,7 @@ export class MembershipFiles {
   readonly history: ConfigurationHistory;
 
   readonly #config: ServerConfig;
+  readonly #clientPorts: ClientPorts;
   readonly #logger: Logger;
   readonly #recordFile: string;
 
@@ -66,6 +78,7 @@ export class MembershipFiles {
   constructor(config: ServerConfig, logger: Logger) {
     const { snap } = diskDirs(config.dataDir, config.dataLogDir);
     this.#config = config;
+    this.#clientPorts = new ClientPorts(config);
     this.#logger = logger;
     this.#recordFile = join(snap, RECORD);
     this.#configured = oneLine(membershipText(membershipOf(config)));
@@ -163,15 +176,33 @@ export class MembershipFiles {
     const dynamicFile = `${file}.dynamic.${version}`;
     const [bytes, permissions] = await Promise.all([readFile(file), stat(file)]);
     const before = bytes.toString("utf8");
-    const hasClientAddress = ownLine.includes(";");
-    const withPort = hasClientAddress ? before : withClientPort(before, this.#config);
-    const after = withDynamicFile(withPort, dynamicFile, { hasClientAddress });
+    const after = this.#rewritten(before, dynamicFile, ownLine);
 
     // zoo.cfg is replaced last, so that it never refers to a file that does not exist.
     await replaceFile(dynamicFile, lines.sort().join("\n"), permissions);
     if (SERVER_LINE.test(before)) await replaceFile(`${file}.bak`, bytes, permissions);
     if (after !== before) await replaceFile(file, after, permissions);
     return true;
+  }
+
+  /** The text of zoo.cfg with which the next start opens the same ports as are open now. */
+  #rewritten(text: string, dynamicFile: string, ownLine: string): string {
+    const config = this.#config;
+    const own = parseServerSpec(config.serverId, ownLine.slice(ownLine.indexOf("=") + 1));
+    assert(own !== null, "A configuration that is in force has valid lines.");
+    const addresses = this.#clientPorts.follow(own);
+
+    // The setting of a port goes if the line has that port, or if a reconfig has closed it.
+    const replacedPorts = CLIENT_PORTS.filter((port) => {
+      const wasClosed = addresses[port] === null && config[`${port}Port`] !== null;
+      return own[port] != null || wasClosed;
+    });
+
+    let result = withDynamicFile(text, dynamicFile, replacedPorts);
+    if (clientAddressesOf(own).length === 0) {
+      for (const port of CLIENT_PORTS) result = withPort(result, port, addresses[port]);
+    }
+    return result;
   }
 }
 
@@ -181,19 +212,19 @@ function oneLine(configuration: string): string {
 }
 
 /**
- * If a reconfig takes the client address out of the configuration, zoo.cfg needs it, or the next
- * start would open no client port.
+ * If a reconfig takes both addresses for clients out of the configuration, zoo.cfg needs them, or
+ * the next start would open no port for clients.
  */
-function withClientPort(text: string, { clientPort, clientPortAddress }: ServerConfig): string {
-  if (clientPort === null || /^\s*clientPort[=:\s]/m.test(text)) return text;
+function withPort(text: string, port: ClientPort, address: ClientAddress | null): string {
+  if (address === null || new RegExp(`^\\s*${port}Port[=:\\s]`, "m").test(text)) return text;
 
-  const addressLine = clientPortAddress === null ? "" : `clientPortAddress=${clientPortAddress}\n`;
-  return `clientPort=${clientPort}\n${addressLine}${text}`;
+  const addressLine = address.host === null ? "" : `${port}PortAddress=${address.host}\n`;
+  return `${port}Port=${address.port}\n${addressLine}${text}`;
 }
 
 const SERVER_LINE = /^\s*server\./m;
 const DYNAMIC_KEY = /^(server\.|group|weight|dynamicConfigFile|peerType)/;
-const CLIENT_ADDRESS_KEY = /^clientPort(Address)?\s*[=:\s]/;
+const CLIENT_ADDRESS_KEY = /^(client|secureClient)Port(Address)?\s*[=:\s]/;
 const COMMENT = /^\s*[#!]/;
 
 /** An odd number of backslashes at the end of a line continues it, except in a comment. */
@@ -206,7 +237,7 @@ const CONTINUED = /(^|[^\\])(\\\\)*\\\r?$/;
 function withDynamicFile(
   text: string,
   dynamicFile: string,
-  { hasClientAddress }: { readonly hasClientAddress: boolean },
+  replacedPorts: readonly string[],
 ): string {
   const kept: string[] = [];
   const lines = text.replace(/\n$/, "").split("\n");
@@ -218,8 +249,8 @@ function withDynamicFile(
     }
 
     const start = lines[first]!.trimStart();
-    const isReplaced =
-      DYNAMIC_KEY.test(start) || (hasClientAddress && CLIENT_ADDRESS_KEY.test(start));
+    const [, port = ""] = CLIENT_ADDRESS_KEY.exec(start) ?? [];
+    const isReplaced = DYNAMIC_KEY.test(start) || replacedPorts.includes(port);
     if (!isReplaced) kept.push(...lines.slice(first, index + 1));
   }
 

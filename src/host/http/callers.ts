@@ -8,6 +8,7 @@ import type { IncomingHttpHeaders } from "node:http";
 import { isIP, type Socket } from "node:net";
 import { hostname } from "node:os";
 import type { TLSSocket } from "node:tls";
+import type { ServerView } from "../../server/admin/view.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
 import { endpointsOf } from "../../server/config/ensemble/server-address.ts";
 
@@ -80,6 +81,22 @@ export function foreignPageRefusal(
     "The Host header is no name of a server here. " +
     "Use an IP address, or add this URL to zoetrope.adminOrigins"
   );
+}
+
+/**
+ * What a server asks of its clients at any moment: a reconfig can close or open its port without
+ * TLS.
+ */
+export function clientRulesOf(
+  view: ServerView,
+): Pick<ServerConfig, "adminClients" | "clientPort" | "clientTls"> {
+  return {
+    adminClients: view.config.adminClients,
+    clientTls: view.config.clientTls,
+    get clientPort() {
+      return view.clientAddress()?.port ?? null;
+    },
+  };
 }
 
 /**

@@ -15,7 +15,7 @@ import type { AuditEvent } from "../../server/requests/audit.ts";
 import type { Database } from "../../server/tree/database.ts";
 import { LiveContext } from "../tls/live-context.ts";
 import { adminRoutes } from "./admin-server.ts";
-import { type Site, siteOf } from "./callers.ts";
+import { clientRulesOf, type Site, siteOf } from "./callers.ts";
 import { type HttpRoute, HttpService, type HttpsOptions, type Upgrade } from "./http-service.ts";
 import { inspectorRoute, sendInspection } from "./inspector.ts";
 import { leadershipTransferRoute } from "./leadership-transfer-route.ts";
@@ -141,7 +141,7 @@ function adminService(
     site,
     https,
     upgrade: webClients({
-      config,
+      config: clientRulesOf(server.view),
       site,
       join: actions.join,
       inspect: (webSocket) => sendInspection(server.view, webSocket),

@@ -10,7 +10,7 @@ import { shorten } from "../../common/untrusted-text.ts";
 import type { ServerView } from "../../server/admin/view.ts";
 import { type AuditEvent, usersOf } from "../../server/requests/audit.ts";
 import { plainAddress } from "../net/sockets.ts";
-import { foreignPageRefusal, missingTlsRefusal, type Site } from "./callers.ts";
+import { clientRulesOf, foreignPageRefusal, missingTlsRefusal, type Site } from "./callers.ts";
 import { commandFailure } from "./command-answers.ts";
 import type { HttpRoute } from "./http-service.ts";
 
@@ -51,7 +51,7 @@ export function forSuperUser(
       // A password does not help on a connection that is not allowed at all.
       const connectionProblem =
         foreignPageRefusal(headers, { ...site, allowsOtherNames: false }) ??
-        missingTlsRefusal(caller.socket, view.config);
+        missingTlsRefusal(caller.socket, clientRulesOf(view));
       const refusal =
         connectionProblem === null ? login.refusal : { status: 403, reason: connectionProblem };
 

@@ -20,7 +20,7 @@ import type {
 import type { ServerMessage } from "../../common/telemetry/message-log.ts";
 import type { Authentication } from "../auth/authentication.ts";
 import type { ServerConfig } from "../config/config.ts";
-import type { ServerSpec } from "../config/ensemble/server-address.ts";
+import type { ClientAddress, ServerSpec } from "../config/ensemble/server-address.ts";
 import type { LeaderView, SyncedLearnerView } from "../replication/leader/leader-view.ts";
 
 /** The values of srvr's `Mode:` line. */
@@ -168,7 +168,10 @@ export interface ServerView {
    * Where this server listens for clients without TLS; null if it does not. `host` is null if it
    * listens on all addresses.
    */
-  clientAddress(): { readonly host: string | null; readonly port: number } | null;
+  clientAddress(): ClientAddress | null;
+
+  /** The same for clients with TLS. */
+  secureClientAddress(): ClientAddress | null;
 
   /** Voters that this server has no connection to. */
   unreachable(): readonly ServerSpec[];

@@ -140,6 +140,9 @@ describe("server addresses", () => {
       "h:2888:3888:PARTICIPANT;10.0.0.1:2181",
       { kind: "participant", client: { host: "10.0.0.1", port: 2181 } },
     ],
+    ["h:2888:3888;", { client: null }],
+    ["h:2888:3888;2181;2281", { client: { port: 2181 }, secureClient: { host: null, port: 2281 } }],
+    ["h:2888:3888;;[::1]:2281", { client: null, secureClient: { host: "::1", port: 2281 } }],
     ["h:2888:3888;[::]:2181", { client: { host: null, port: 2181 } }],
   ])("%s", (text, spec) => {
     expect(parseServerSpec(one, text)).toMatchObject(spec);
@@ -154,9 +157,9 @@ describe("server addresses", () => {
     ":1:2",
     "2001:db8::1:2888:3888",
     "[::1:1:2",
-    "h:1:2;",
     "h:1:2;x:",
-    "h:1:2;1;2",
+    "h:1:2;1;x:",
+    "h:1:2;1;2;3",
   ])("%s is refused", (text) => {
     expect(parseServerSpec(one, text)).toBe(null);
   });
@@ -184,8 +187,8 @@ describe("a wrong value prevents the start and is reported with key, line and ex
     [
       "server.4=zoo4:2888",
       "server.4",
-      "host:quorumPort:electionPort[:participant|observer][;[clientHost:]clientPort], " +
-        "IPv6 addresses in brackets",
+      "host:quorumPort:electionPort[:participant|observer]" +
+        "[;[[clientHost:]clientPort][;[clientHost:]secureClientPort]], IPv6 addresses in brackets",
     ],
     ["server.x=zoo4:2888:3888", "server.x", "server.N with N a whole number from 0 to 2147483647"],
     ["server.4=zoo4:2888:2888", "server.4", "two different ports for the quorum and the election"],
@@ -662,5 +665,33 @@ describe("autopurge.purgeInterval", () => {
 
   test.each(["1w", "1.5h", "h", "1 h"])("%s is refused", (value) => {
     expect(failure(line(value)).message).toContain("the unit ms, s, m, h or d");
+  });
+});
+
+describe("a server line with a port for TLS", () => {
+  const KEY_STORE = "ssl.keyStore.location=k\nssl.trustStore.location=t\n";
+  const start = (ports: string, more: string, myid = "1") => {
+    const members = `server.1=a:2888:3888${ports}\nserver.2=b:2888:3888\nserver.3=c:2888:3888\n`;
+    const text = `dataDir=d\ninitLimit=5\nsyncLimit=2\n${members}${more}`;
+    return withMyId(parseConfig(text, "zoo.cfg"), myid).config;
+  };
+
+  test("gives that port to its own server only", () => {
+    expect(start(";;a:2281", KEY_STORE)).toMatchObject({
+      clientPort: null,
+      secureClientPort: 2281,
+      secureClientPortAddress: "a",
+      aclSchemes: expect.arrayContaining(["x509"]),
+    });
+    expect(start(";;a:2281", "", "2").secureClientPort).toBe(null);
+  });
+
+  test.each([
+    [";2181;2281", "", "ssl.keyStore.location is missing"],
+    [";2181;2281", `${KEY_STORE}secureClientPort=2282`, "the client address of server.1"],
+    [";2181;2181", KEY_STORE, "two different ports for clients"],
+    [";;2888", KEY_STORE, "another port than server.1 uses for the quorum"],
+  ])("%s is refused if it cannot work (%#)", (ports, more, message) => {
+    expect(() => start(ports, more)).toThrow(message);
   });
 });

@@ -18,8 +18,14 @@ import type { LearnerKind, ServerId } from "../../../spec/vocabulary.ts";
 import { parseServerId } from "../../../spec/vocabulary.ts";
 import { ConfigDraft } from "./config-draft.ts";
 import { ConfigError, placeText } from "./config-error.ts";
+import { CLIENT_PORTS, type ClientPort } from "./ensemble/client-ports.ts";
 import { MAX_CONFIGURATION_CHARACTERS, type Membership, quorumOf } from "./ensemble/membership.ts";
-import { endpointsOf, type ServerSpec } from "./ensemble/server-address.ts";
+import {
+  type ClientAddress,
+  clientAddressesOf,
+  endpointsOf,
+  type ServerSpec,
+} from "./ensemble/server-address.ts";
 import { DEFAULTS } from "./keys/config-keys.ts";
 import { budgetsFor, type Memory } from "./keys/limit-keys.ts";
 import { parseProperties, type ReadFile } from "./properties.ts";
@@ -28,7 +34,12 @@ import {
   type LoadModule,
   loadAuthProviders,
 } from "./security/auth-providers.ts";
-import { aclSchemes, checkTransports, enforcedAuthSchemes } from "./security/protection.ts";
+import {
+  aclSchemes,
+  checkClientTls,
+  checkTransports,
+  enforcedAuthSchemes,
+} from "./security/protection.ts";
 import { readSaslLogins, type SaslLogins } from "./security/sasl-logins.ts";
 import { entriesText, SETTINGS_PLACE, settingEntries } from "./setting-values.ts";
 import type { Settings } from "./settings.ts";
@@ -233,7 +244,8 @@ export function problemOfConfiguration(
     draft.readDynamicConfiguration(name, text);
     checkConfiguration(draft);
     for (const server of draft.serverLines.servers) {
-      checkClientPort(name, server, server.client?.port ?? null);
+      checkClientPort(name, server, "clientPort", server.client?.port ?? null);
+      checkClientPort(name, server, "secureClientPort", server.secureClient?.port ?? null);
     }
     return null;
   } catch (error) {
@@ -254,14 +266,19 @@ function checkConfiguration(draft: ConfigDraft): void {
   }
 }
 
-/** @throws ConfigError if the server uses its client port for the quorum or the election too */
-function checkClientPort(source: string, server: ServerSpec, clientPort: number | null): void {
+/** @throws ConfigError if the server uses a client port for the quorum or the election too */
+function checkClientPort(
+  source: string,
+  server: ServerSpec,
+  key: `${ClientPort}Port`,
+  clientPort: number | null,
+): void {
   for (const { quorumPort, electionPort } of endpointsOf(server)) {
     if (clientPort !== quorumPort && clientPort !== electionPort) continue;
 
     const use = clientPort === quorumPort ? "quorum" : "election";
     const expected = `another port than server.${server.id} uses for the ${use}`;
-    throw new ConfigError({ file: source, line: null }, "clientPort", String(clientPort), expected);
+    throw new ConfigError({ file: source, line: null }, key, String(clientPort), expected);
   }
 }
 
@@ -336,14 +353,20 @@ function complete(draft: ConfigDraft, readFile: ReadFile, loadModule: LoadModule
     connectToLearnerMasterLimitTicks: settings.connectToLearnerMasterLimitTicks ?? initLimitTicks,
     sessionSecret: readSessionSecret(draft, readFile),
     authProviders,
-    aclSchemes: [...aclSchemes(settings, logins), ...addedSchemes],
-    enforcedAuthSchemes: enforcedAuthSchemes(settings, logins, addedSchemes, missing, warn),
+    aclSchemes: [...aclSchemes({ ...settings, servers }, logins), ...addedSchemes],
+    enforcedAuthSchemes: enforcedAuthSchemes(
+      { ...settings, servers },
+      logins,
+      addedSchemes,
+      missing,
+      warn,
+    ),
     snapRetainCount,
   };
 
   // The only server line of a standalone server is its own, and may have the client port.
   return standalone && servers[0] !== undefined
-    ? withClientAddress(config, servers[0], warnings)
+    ? withClientAddresses(config, servers[0], warnings)
     : config;
 }
 
@@ -351,8 +374,8 @@ function checkClientAccess(draft: ConfigDraft, { standalone }: { standalone: boo
   const { clientPort, clientPortAddress, secureClientPort } = draft.settings;
 
   // A member's port may be in its own server line, which is unknown until its id is.
-  const addressInServerLine = draft.serverLines.servers[0]?.client ?? null;
-  const hasPort = clientPort !== null || secureClientPort !== null || addressInServerLine !== null;
+  const isInServerLine = draft.serverLines.servers.flatMap(clientAddressesOf).length > 0;
+  const hasPort = clientPort !== null || secureClientPort !== null || isInServerLine;
   if (standalone && !hasPort) {
     draft.warnOrRefuse("clientPort", "there is no clientPort, so no client can connect.");
   }
@@ -506,8 +529,9 @@ export function withServerId(parsed: ParsedConfig, serverId: number): ParsedConf
   }
 
   const warnings = [...parsed.warnings];
-  const withClient = withClientAddress(config, own, warnings);
-  checkClientPort(config.source, own, withClient.clientPort);
+  const withClient = withClientAddresses(config, own, warnings);
+  checkClientPort(config.source, own, "clientPort", withClient.clientPort);
+  checkClientPort(config.source, own, "secureClientPort", withClient.secureClientPort);
 
   if (config.configuredPeerType !== null && config.configuredPeerType !== own.kind) {
     warnings.push(
@@ -523,38 +547,61 @@ export function withServerId(parsed: ParsedConfig, serverId: number): ParsedConf
 }
 
 /**
- * Takes the client address from the `;[host:]port` part of this server's own line, if it has one.
- * @throws ConfigError if clientPort or clientPortAddress contradict that part
+ * Takes the addresses for clients from this server's own line, as far as it has them.
+ * @throws ConfigError if the settings contradict that line, or lack the key store for its TLS port
  */
-function withClientAddress(
+function withClientAddresses(
   config: ServerConfig,
   own: ServerSpec,
   warnings: string[],
 ): ServerConfig {
-  if (own.client === null) return config;
+  let result = config;
 
-  const { clientPort, clientPortAddress, source } = config;
-  const { host, port } = own.client;
-  const line = `server.${own.id}`;
-  const portDiffers = clientPort !== null && clientPort !== port;
-  const hostDiffers = clientPortAddress !== null && clientPortAddress !== host;
+  for (const port of CLIENT_PORTS) {
+    const address = own[port] ?? null;
+    if (address === null) continue;
+
+    checkAgainstLine(config, `${port}Port`, { line: `server.${own.id}`, ...address }, warnings);
+    result = { ...result, [`${port}Port`]: address.port, [`${port}PortAddress`]: address.host };
+  }
+
+  // If the settings had asked for TLS too, it has been checked already.
+  const isTlsNew = config.secureClientPort === null && !config.clientPortUnification;
+  if (isTlsNew) {
+    checkClientTls(
+      result,
+      (key, expected) => new ConfigError({ file: config.source, line: null }, key, null, expected),
+      (sentence) => warnings.push(`${config.source}: ${sentence}`),
+    );
+  }
+
+  return result;
+}
+
+/** @throws ConfigError if the settings for a port contradict its address in the server's line */
+function checkAgainstLine(
+  config: ServerConfig,
+  key: `${ClientPort}Port`,
+  { line, host, port }: ClientAddress & { readonly line: string },
+  warnings: string[],
+): void {
+  const { source, [key]: setPort, [`${key}Address` as const]: setHost } = config;
+  const portDiffers = setPort !== null && setPort !== port;
+  const hostDiffers = setHost !== null && setHost !== host;
 
   // A file may name the same host in two ways, for example by its name and by its address.
   const mayBeSameHost = host !== null && config.file !== null;
 
   if (portDiffers || (hostDiffers && !mayBeSameHost)) {
     const expected = `the client address of ${line}: ${host ?? "0.0.0.0"}:${port}`;
-    const found = `${clientPortAddress ?? "0.0.0.0"}:${clientPort ?? ""}`;
-    throw new ConfigError({ file: source, line: null }, "clientPort", found, expected);
+    const found = `${setHost ?? "0.0.0.0"}:${setPort ?? ""}`;
+    throw new ConfigError({ file: source, line: null }, key, found, expected);
   }
   if (hostDiffers) {
     warnings.push(
-      `${source}: clientPortAddress=${clientPortAddress} is not written as in ${line}, ` +
-        `which is used: ${host}.`,
+      `${source}: ${key}Address=${setHost} is not written as in ${line}, which is used: ${host}.`,
     );
   }
-
-  return { ...config, clientPort: port, clientPortAddress: host };
 }
 
 /**

@@ -10,6 +10,7 @@
 import { MAX_SERVER_ID, parseServerId, type ServerId } from "../../../spec/vocabulary.ts";
 import { ConfigError, type Place, placeText } from "./config-error.ts";
 import {
+  clientAddressesOf,
   endpointsOf,
   parseServerSpec,
   SERVER_SPEC_SHAPE,
@@ -75,6 +76,15 @@ export class ServerLines {
 
     if (endpointsOf(spec).some(({ quorumPort, electionPort }) => quorumPort === electionPort)) {
       throw fail("two different ports for the quorum and the election");
+    }
+
+    const { client, secureClient } = spec;
+    if (
+      client !== null &&
+      client.port === secureClient?.port &&
+      client.host === secureClient.host
+    ) {
+      throw fail("two different ports for clients; for both on one, see client.portUnification");
     }
 
     this.#specs.set(id, spec);
@@ -183,8 +193,8 @@ export class ServerLines {
         claim(host, quorumPort, key, "quorum");
         claim(host, electionPort, key, "election");
       }
-      if (server.client !== null) {
-        claim(server.client.host ?? server.host, server.client.port, key, "client");
+      for (const { host, port } of clientAddressesOf(server)) {
+        claim(host ?? server.host, port, key, "client");
       }
     }
 

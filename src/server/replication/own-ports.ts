@@ -7,9 +7,11 @@
 import type { Logger } from "../../common/io/environment.ts";
 import type { Effect, Effects } from "../../common/io/inputs-and-effects.ts";
 import type { ServerConfig } from "../config/config.ts";
+import { type ClientPort, ClientPorts } from "../config/ensemble/client-ports.ts";
 import { withOwnWildcard } from "../config/ensemble/membership.ts";
 import {
   bracketed,
+  type ClientAddress,
   type Endpoint,
   endpointsOf,
   type ServerSpec,
@@ -17,7 +19,7 @@ import {
 import type { EnsembleMembership } from "./membership/ensemble-membership.ts";
 import type { LearnerPort } from "./role-services.ts";
 
-export type OwnPort = "client" | "election" | LearnerPort;
+export type OwnPort = ClientPort | "election" | LearnerPort;
 
 /** The effect that opens a port at one address. */
 type Listen = Extract<Effect, { type: "listen" }>;
@@ -42,12 +44,14 @@ interface OpenPort {
 export class OwnPorts {
   readonly #options: OwnPortsOptions;
   readonly #open = new Map<OwnPort, OpenPort>();
+  readonly #clientPorts: ClientPorts;
 
   /** This server's line in the latest configuration that has one. */
   #own: ServerSpec | undefined;
 
   constructor(options: OwnPortsOptions) {
     this.#options = options;
+    this.#clientPorts = new ClientPorts(options.config);
   }
 
   open(port: OwnPort): void {
@@ -61,14 +65,20 @@ export class OwnPorts {
 
   /** The configuration has changed: moves the ports that have another address in it. */
   update(): void {
-    for (const [port, { at }] of [...this.#open]) {
-      const wanted = this.#addressesOf(port);
+    const ports = [...this.#open].map(([port, { at }]) => ({
+      port,
+      at,
+      wanted: this.#addressesOf(port),
+    }));
+
+    // Ports that are closed come first, because another port may get their number.
+    ports.sort((a, b) => Math.sign(a.wanted.length) - Math.sign(b.wanted.length));
+
+    for (const { port, at, wanted } of ports) {
       if (JSON.stringify(wanted) === JSON.stringify(at)) continue;
 
-      this.#options.logger({
-        level: "info",
-        message: `the ${port} port moves to ${textOf(wanted)}`,
-      });
+      const change = wanted.length === 0 ? "is closed" : `moves to ${textOf(wanted)}`;
+      this.#options.logger({ level: "info", message: `the ${port} port ${change}` });
       this.#move(port, wanted, at);
     }
   }
@@ -96,9 +106,9 @@ export class OwnPorts {
     return true;
   }
 
-  /** Where clients can connect without TLS; null if they cannot. */
-  get clientAddress(): { readonly host: string | null; readonly port: number } | null {
-    const [at] = this.#open.get("client")?.at ?? [];
+  /** Where clients can connect to this port; null if they cannot. */
+  addressOf(port: ClientPort): ClientAddress | null {
+    const [at] = this.#open.get(port)?.at ?? [];
     return at === undefined ? null : { host: at.host, port: at.number };
   }
 
@@ -120,11 +130,8 @@ export class OwnPorts {
     this.#own = membership.current.servers.find(({ id }) => id === config.serverId) ?? this.#own;
     const own = this.#own;
 
-    if (port === "client") {
-      // If the server's line has no client address, the setting clientPort applies.
-      const { clientPort, clientPortAddress } = config;
-      const configured = clientPort === null ? null : { host: clientPortAddress, port: clientPort };
-      const at = own?.client ?? configured;
+    if (port === "client" || port === "secureClient") {
+      const at = this.#clientPorts.follow(own)[port];
       return at === null ? [] : [{ type: "listen", port, host: at.host, number: at.port }];
     }
     if (own === undefined) return [];

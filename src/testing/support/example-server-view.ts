@@ -223,6 +223,7 @@ export function exampleServer(
     observedServerId: () => null,
     members: () => config.servers,
     clientAddress: () => ({ host: config.clientPortAddress, port: config.clientPort! }),
+    secureClientAddress: () => null,
     unreachable: () => [],
     leaderId: () => (config.standalone ? null : (1 as ServerId)),
     leadershipTransfer: () => ({

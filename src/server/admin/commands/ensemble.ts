@@ -6,7 +6,12 @@
  * `json` for the AdminServer.
  */
 import { counterOf, epochOf, formatZxid } from "../../../../spec/vocabulary.ts";
-import { bracketed, endpointsOf, type ServerSpec } from "../../config/ensemble/server-address.ts";
+import {
+  bracketed,
+  endpointsOf,
+  formatClientAddress,
+  type ServerSpec,
+} from "../../config/ensemble/server-address.ts";
 import { DIGEST_VERSION } from "../../tree/digest.ts";
 import { CommandError, mutation, query } from "../command.ts";
 import { type Json, type JsonObject, Members } from "../json.ts";
@@ -128,10 +133,7 @@ function memberJson(server: ServerSpec): Json {
     election_addresses: endpoints.map(
       ({ host, electionPort }) => `${bracketed(host)}:${electionPort}`,
     ),
-    client_address:
-      server.client === null
-        ? ""
-        : `${bracketed(server.client.host ?? "0.0.0.0")}:${server.client.port}`,
+    client_address: server.client === null ? "" : formatClientAddress(server.client),
     learner_type: server.kind,
   };
 }

@@ -43,10 +43,11 @@ const conf = query({
   },
 });
 
-function generalSettings({ config, host, clientAddress }: ServerView): Setting[] {
+function generalSettings(view: ServerView): Setting[] {
+  const { config, host, clientAddress, secureClientAddress } = view;
   return [
     ["clientPort", "client_port", clientAddress()?.port ?? -1],
-    ["secureClientPort", null, config.secureClientPort ?? -1],
+    ["secureClientPort", null, secureClientAddress()?.port ?? -1],
     ["dataDir", "data_dir", `${config.dataDir}/version-2`],
     ["dataDirSize", null, host.dataDirSize()],
     ["dataLogDir", "data_log_dir", `${config.dataLogDir}/version-2`],

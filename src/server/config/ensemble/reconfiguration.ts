@@ -10,7 +10,13 @@
 import { parseServerId, type ServerId } from "../../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { MAX_CONFIGURATION_CHARACTERS, type Membership, parseMembership } from "./membership.ts";
-import { endpointsOf, parseServerSpec, type ServerSpec, wildcardAsNull } from "./server-address.ts";
+import {
+  clientAddressesOf,
+  endpointsOf,
+  parseServerSpec,
+  type ServerSpec,
+  wildcardAsNull,
+} from "./server-address.ts";
 
 /** The fields of a reconfig request. Lists have commas. A null list differs from an empty one. */
 export interface RequestedChange {
@@ -117,7 +123,7 @@ function applyIncrement(
 
     const server = parseServerSpec(id, value);
     if (server === null) return badArguments(`the address in ${entry} is invalid`);
-    if (server.client === null) {
+    if (clientAddressesOf(server).length === 0) {
       return badArguments(`${entry} has no client port: it must end with ;PORT`);
     }
 
@@ -156,7 +162,7 @@ function addressesOf(server: ServerSpec): string[] {
   for (const { host, quorumPort, electionPort } of endpointsOf(server)) {
     all.push([host, quorumPort], [host, electionPort]);
   }
-  if (server.client !== null) all.push([server.client.host, server.client.port]);
+  for (const { host, port } of clientAddressesOf(server)) all.push([host, port]);
 
   return all.filter(([host]) => namesOneMachine(host)).map(([host, port]) => `${host} ${port}`);
 }

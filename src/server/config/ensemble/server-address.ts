@@ -2,10 +2,10 @@
  * Parses and formats the line that describes one member of an ensemble, as it stands in zoo.cfg and
  * in /zookeeper/config (QuorumPeer.QuorumServer):
  *
- *     server.N=host:quorumPort:electionPort[:participant|observer][;[clientHost:]clientPort]
+ *     server.N=host:quorumPort:electionPort[:participant|observer][;[client][;secureClient]]
  *
- * IPv6 addresses are in brackets. With `multiAddress.enabled`, the part before `;` may consist of
- * several addresses, separated by `|`.
+ * `client` and `secureClient` are `[host:]port`. IPv6 addresses are in brackets. With
+ * `multiAddress.enabled`, the part before `;` may consist of several addresses, separated by `|`.
  */
 import type { LearnerKind, ServerId } from "../../../../spec/vocabulary.ts";
 
@@ -18,6 +18,12 @@ export interface Endpoint {
   readonly electionPort: number;
 }
 
+/** An address at which clients reach a server. `host` is null for "all addresses". */
+export interface ClientAddress {
+  readonly host: string | null;
+  readonly port: number;
+}
+
 /** One member of the ensemble as configured, with its first address. */
 export interface ServerSpec extends Endpoint {
   readonly id: ServerId;
@@ -25,14 +31,16 @@ export interface ServerSpec extends Endpoint {
   readonly others?: readonly Endpoint[];
   /** A participant votes, and an observer does not. */
   readonly kind: LearnerKind;
-  /** From the part after `;`; null if the line has none. `host` is null for "all addresses". */
-  readonly client: { readonly host: string | null; readonly port: number } | null;
+  /** From the part after the first `;`; null if the line has none. */
+  readonly client: ClientAddress | null;
+  /** The address for clients with TLS, if the line has a part after a second `;`. */
+  readonly secureClient?: ClientAddress;
 }
 
 /** The format of a server line, for messages. */
 export const SERVER_SPEC_SHAPE =
-  "host:quorumPort:electionPort[:participant|observer][;[clientHost:]clientPort], " +
-  "IPv6 addresses in brackets";
+  "host:quorumPort:electionPort[:participant|observer]" +
+  "[;[[clientHost:]clientPort][;[clientHost:]secureClientPort]], IPv6 addresses in brackets";
 
 /** All addresses of a server, in the order in which they are tried. */
 export function endpointsOf({
@@ -46,7 +54,9 @@ export function endpointsOf({
 
 /** Returns null if the text does not have the format above; ports are 1–65535. */
 export function parseServerSpec(id: ServerId, text: string): ServerSpec | null {
-  const [server = "", client, ...more] = text.split(";").map((part) => part.trim());
+  const [server = "", client = "", secure = "", ...more] = text
+    .split(";")
+    .map((part) => part.trim());
   if (more.length > 0) return null;
 
   const endpoints: Endpoint[] = [];
@@ -70,14 +80,27 @@ export function parseServerSpec(id: ServerId, text: string): ServerSpec | null {
   const [first, ...others] = endpoints as [Endpoint, ...Endpoint[]];
   const spec = { id, ...first, ...(others.length === 0 ? {} : { others }), kind } as const;
 
-  if (client === undefined) return { ...spec, client: null };
+  const clientAddress = parseClientAddress(client);
+  if (client !== "" && clientAddress === null) return null;
+  if (secure === "") return { ...spec, client: clientAddress };
 
-  const clientParts = splitColons(client);
-  if (clientParts === null || clientParts.length < 1 || clientParts.length > 2) return null;
-  const port = parsePort(clientParts.at(-1)!);
-  const clientHost = clientParts.length === 2 ? clientParts[0]! : null;
-  if (port === null || clientHost === "") return null;
-  return { ...spec, client: { host: wildcardAsNull(clientHost), port } };
+  const secureClient = parseClientAddress(secure);
+  return secureClient === null ? null : { ...spec, client: clientAddress, secureClient };
+}
+
+/** Parses `[host:]port`; null if the text has another form. */
+function parseClientAddress(text: string): ClientAddress | null {
+  const parts = splitColons(text);
+  if (parts === null || parts.length > 2) return null;
+
+  const port = parsePort(parts.at(-1)!);
+  const host = parts.length === 2 ? parts[0]! : null;
+  return port === null || host === "" ? null : { host: wildcardAsNull(host), port };
+}
+
+/** The addresses for clients that a server's line has: none, one or both. */
+export function clientAddressesOf({ client, secureClient }: ServerSpec): ClientAddress[] {
+  return [client, secureClient].filter((address) => address != null);
 }
 
 /** Splits `host:port`, where an IPv6 host is in brackets; null if the text has another form. */
@@ -135,11 +158,17 @@ export function formatEndpoints(server: ServerSpec): string {
 
 /** The value of a `server.N` line, with the role and the client's host spelt out. */
 export function formatServerSpec(server: ServerSpec): string {
-  const client =
-    server.client === null
-      ? ""
-      : `;${bracketed(server.client.host ?? "0.0.0.0")}:${server.client.port}`;
-  return `${formatEndpoints(server)}:${server.kind}${client}`;
+  const { kind, client, secureClient } = server;
+  const start = `${formatEndpoints(server)}:${kind}`;
+  const plain = client === null ? "" : formatClientAddress(client);
+
+  if (secureClient !== undefined) return `${start};${plain};${formatClientAddress(secureClient)}`;
+  return client === null ? start : `${start};${plain}`;
+}
+
+/** `host:port`, with 0.0.0.0 for all addresses. */
+export function formatClientAddress({ host, port }: ClientAddress): string {
+  return `${bracketed(host ?? "0.0.0.0")}:${port}`;
 }
 
 /**

@@ -4,6 +4,7 @@
  * may be one step of a rolling change.
  */
 import { ConfigError, type Place } from "../config-error.ts";
+import type { ServerSpec } from "../ensemble/server-address.ts";
 import { MEANS_OFF } from "../keys/value-kinds.ts";
 import type { Settings } from "../settings.ts";
 import type { SaslLogins } from "./sasl-logins.ts";
@@ -11,39 +12,24 @@ import type { SaslLogins } from "./sasl-logins.ts";
 /** Makes the error for a key that should be set. */
 type Missing = (key: string, expected: string) => ConfigError;
 
+/** The settings, with the lines of all members. */
+type SettingsWithMembers = Settings & { readonly servers: readonly ServerSpec[] };
+
+const KEY_STORE = "a file with the server's certificate and private key (PEM, PKCS#12 or JKS)";
+
 /** @throws ConfigError if a port would refuse every client, or would not protect anything */
 export function checkTransports(
   settings: Settings,
   missing: Missing,
   warn: (warning: string) => void,
 ): void {
-  const {
-    secureClientPort,
-    clientPortUnification,
-    clientTls,
-    sslQuorum,
-    portUnification,
-    quorumTls,
-  } = settings;
-  const certificate = "a file with the server's certificate and private key (PEM, PKCS#12 or JKS)";
-
-  if (secureClientPort !== null || clientPortUnification) {
-    const why = secureClientPort === null ? "client.portUnification" : "secureClientPort";
-    if (clientTls.keyStoreLocation === null) {
-      throw missing("ssl.keyStore.location", `${certificate}, because ${why} is set`);
-    }
-    if (clientTls.clientAuth !== "none" && clientTls.trustStoreLocation === null) {
-      warn(
-        "there is no ssl.trustStore.location, " +
-          `so no client's certificate is accepted (ssl.clientAuth=${clientTls.clientAuth}).`,
-      );
-    }
-  }
+  const { sslQuorum, portUnification, quorumTls } = settings;
+  checkClientTls(settings, missing, warn);
 
   if (sslQuorum || portUnification) {
     const why = sslQuorum ? "sslQuorum" : "portUnification";
     if (quorumTls.keyStoreLocation === null) {
-      throw missing("ssl.quorum.keyStore.location", `${certificate}, because ${why} is set`);
+      throw missing("ssl.quorum.keyStore.location", `${KEY_STORE}, because ${why} is set`);
     }
     if (quorumTls.trustStoreLocation === null) {
       throw missing(
@@ -57,6 +43,34 @@ export function checkTransports(
   if (settings.adminEnabled && settings.adminNeedClientAuth) {
     checkAdminCertificates(settings, missing, warn);
   }
+}
+
+/** @throws ConfigError if a port for clients with TLS has no certificate */
+export function checkClientTls(
+  settings: Pick<Settings, "secureClientPort" | "clientPortUnification" | "clientTls">,
+  missing: Missing,
+  warn: (warning: string) => void,
+): void {
+  const { secureClientPort, clientPortUnification, clientTls } = settings;
+  if (secureClientPort === null && !clientPortUnification) return;
+
+  const why = secureClientPort === null ? "client.portUnification" : "secureClientPort";
+  if (clientTls.keyStoreLocation === null) {
+    throw missing("ssl.keyStore.location", `${KEY_STORE}, because ${why} is set`);
+  }
+  if (clientTls.clientAuth !== "none" && clientTls.trustStoreLocation === null) {
+    warn(
+      "there is no ssl.trustStore.location, " +
+        `so no client's certificate is accepted (ssl.clientAuth=${clientTls.clientAuth}).`,
+    );
+  }
+}
+
+/** Whether clients may come with TLS, to this server or to one that a server line names. */
+function hasTlsClients(settings: SettingsWithMembers): boolean {
+  const { secureClientPort, clientPortUnification, servers } = settings;
+  const isInServerLine = servers.some(({ secureClient }) => secureClient !== undefined);
+  return secureClientPort !== null || clientPortUnification || isInServerLine;
 }
 
 /** @throws ConfigError if revocation lists are named but would not be checked */
@@ -105,7 +119,7 @@ function checkAdminCertificates(
  * @throws ConfigError if no client could use one of the required schemes
  */
 export function enforcedAuthSchemes(
-  settings: Settings,
+  settings: SettingsWithMembers,
   { saslUsers, kerberos }: SaslLogins,
   added: readonly string[],
   missing: Missing,
@@ -151,11 +165,7 @@ export function enforcedAuthSchemes(
     );
   }
 
-  if (
-    schemes.includes("x509") &&
-    settings.secureClientPort === null &&
-    !settings.clientPortUnification
-  ) {
+  if (schemes.includes("x509") && !hasTlsClients(settings)) {
     throw missing("secureClientPort", "a port for TLS, because clients have to show certificates");
   }
 
@@ -164,11 +174,15 @@ export function enforcedAuthSchemes(
 
 /** The built-in schemes by which this server can identify a client. */
 export function aclSchemes(
-  settings: Settings,
+  settings: SettingsWithMembers,
   { saslUsers, kerberos }: SaslLogins,
 ): readonly string[] {
   const schemes = settings.digestLogins ? ["digest", "ip"] : ["ip"];
-  if (settings.secureClientPort !== null || settings.clientPortUnification) schemes.push("x509");
+
+  // With a key store, a reconfig can open a port for TLS at any time.
+  const mayGetTls = settings.reconfigEnabled && settings.clientTls.keyStoreLocation !== null;
+  if (hasTlsClients(settings) || mayGetTls) schemes.push("x509");
+
   if (saslUsers !== null || kerberos !== null) schemes.push("sasl");
   return schemes;
 }
