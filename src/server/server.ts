@@ -88,12 +88,6 @@ const TRACE_CAPACITY = 1024;
 /** Number of messages kept for operators; an election takes a few dozen. */
 const MESSAGE_CAPACITY = 500;
 
-/**
- * The quantiles in the metrics cover one to two of these windows, so five to ten minutes; in
- * Apache's exporter, ten.
- */
-const QUANTILE_WINDOW_MS = 300_000;
-
 export class Server implements OperatedServer {
   readonly config: ServerConfig;
   readonly counters: ServerCounters;
@@ -481,7 +475,7 @@ export class Server implements OperatedServer {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs < this.#rotateAtMs) return;
 
-    this.#rotateAtMs = nowMs + QUANTILE_WINDOW_MS;
+    this.#rotateAtMs = nowMs + this.config.quantileWindowSeconds * 1000;
     this.counters.rotate();
   }
 

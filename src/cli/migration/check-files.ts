@@ -13,9 +13,11 @@ import { loadConfig, readText, startFailure } from "../../host/config/load-confi
 import { checkDirectories } from "../../host/disk/directory-marks.ts";
 import { diskDirs } from "../../host/disk/disk.ts";
 import { reason } from "../../host/start-error.ts";
+import type { TlsPrefix } from "../../host/tls/certificate-stores.ts";
 import { hostMismatch } from "../../host/tls/host-names.ts";
 import { LiveContext } from "../../host/tls/live-context.ts";
 import { ConfigError, type ServerConfig } from "../../server/config/config.ts";
+import { metricsPortsOf } from "../../server/config/metrics-ports.ts";
 import {
   explainFailure,
   refusalToRunStandalone,
@@ -73,6 +75,9 @@ export async function checkFiles(file: string, flags: readonly string[] = []): P
   }
   if (sslQuorum || portUnification || adminHasTls) {
     await attempt(() => readStores(config, "ssl.quorum.", found));
+  }
+  if (metricsPortsOf(config).https !== null) {
+    await attempt(() => readStores(config, "metricsProvider.ssl.", found));
   }
 
   await attempt(() => readData(config, found));
@@ -141,8 +146,12 @@ function describe(config: ServerConfig): string[] {
 }
 
 /** Opens the key store and the trust store for clients ("ssl.") or for servers ("ssl.quorum."). */
-function readStores(config: ServerConfig, prefix: "ssl." | "ssl.quorum.", found: FilesCheck): void {
-  const settings = prefix === "ssl." ? config.clientTls : config.quorumTls;
+function readStores(config: ServerConfig, prefix: TlsPrefix, found: FilesCheck): void {
+  const settings = {
+    "ssl.": config.clientTls,
+    "ssl.quorum.": config.quorumTls,
+    "metricsProvider.ssl.": config.metricsTls,
+  }[prefix];
   const context = new LiveContext(settings, prefix, ({ message }) =>
     found.differs.push(`${message}.`),
   );

@@ -67,6 +67,8 @@ export interface HttpsOptions {
   readonly required: boolean;
   /** Whether clients need a certificate that the trust store accepts. */
   readonly needsCertificate: boolean;
+  /** Whether clients are asked for one anyway. They may show none, but not an untrusted one. */
+  readonly wantsCertificate?: boolean;
 }
 
 /**
@@ -263,16 +265,22 @@ export class HttpService {
     this.#tls.emit("connection", socket);
   }
 
-  #createTlsServer({ context, needsCertificate }: HttpsOptions): TlsServer {
+  #createTlsServer({
+    context,
+    needsCertificate,
+    wantsCertificate = false,
+  }: HttpsOptions): TlsServer {
     // `certificateRefusal` judges certificates in place of Node, because it follows Java's rules.
-    const auth = { requestCert: needsCertificate, rejectUnauthorized: false };
+    const auth = { requestCert: needsCertificate || wantsCertificate, rejectUnauthorized: false };
     const tls = process.getBuiltinModule("node:tls").createServer({ ...context.options, ...auth });
 
     tls.on("secureConnection", (secure) => {
       secure.on("error", () => secure.destroy());
+
+      const isChecked = needsCertificate || secure.getPeerCertificate()?.raw !== undefined;
       secure.authorized =
-        needsCertificate && certificateRefusal(secure, context.options, "client") === null;
-      if (needsCertificate && !secure.authorized) {
+        isChecked && certificateRefusal(secure, context.options, "client") === null;
+      if (isChecked && !secure.authorized) {
         secure.destroy();
       } else {
         this.#speakHttp(secure);

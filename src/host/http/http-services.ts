@@ -1,7 +1,7 @@
 /**
  * Opens the HTTP ports that the settings ask for, and gives each its routes. The AdminServer has
- * the operator's commands, health probes and a live page. The second port has only the metrics for
- * Prometheus.
+ * the operator's commands, health probes and a live page. The ports of the exporter have only the
+ * metrics for Prometheus.
  */
 
 import type { Socket } from "node:net";
@@ -11,6 +11,7 @@ import type { ServerId, Zxid } from "../../../spec/vocabulary.ts";
 import type { Logger } from "../../common/io/environment.ts";
 import type { OperatedServer } from "../../server/admin/view.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
+import { metricsPortsOf } from "../../server/config/metrics-ports.ts";
 import type { AuditEvent } from "../../server/requests/audit.ts";
 import type { Database } from "../../server/tree/database.ts";
 import { LiveContext } from "../tls/live-context.ts";
@@ -67,18 +68,25 @@ export function openHttpServices(
   logger: Logger,
   actions: HttpActions,
 ): () => void {
-  const https = httpsFor(config, logger);
-
   const wanted: ServiceSettings[] = [];
-  if (config.adminEnabled) wanted.push(adminService(server, config, https, actions, logger));
-  if (config.metricsProviderClass?.endsWith(".PrometheusMetricsProvider") === true) {
-    wanted.push(metricsService(server, config));
+  const closeContexts = (): void => {
+    for (const { https } of wanted) https?.context.close();
+  };
+
+  try {
+    if (config.adminEnabled) {
+      wanted.push(adminService(server, config, httpsFor(config, logger), actions, logger));
+    }
+    wanted.push(...metricsServices(server, config, logger));
+  } catch (error) {
+    closeContexts();
+    throw error;
   }
 
   const services = wanted.map((service) => open(service, config.adminIdleTimeoutMs, logger));
   return () => {
     for (const service of services) service.close();
-    https?.context.close();
+    closeContexts();
   };
 }
 
@@ -87,7 +95,7 @@ export function openHttpServices(
  * @throws StartError if the certificates cannot be used
  */
 function httpsFor(config: ServerConfig, logger: Logger): HttpsOptions | null {
-  if (!config.adminEnabled || !(config.adminPortUnification || config.adminForceHttps)) return null;
+  if (!config.adminPortUnification && !config.adminForceHttps) return null;
 
   return {
     context: new LiveContext(config.quorumTls, "ssl.quorum.", logger),
@@ -149,16 +157,43 @@ function adminService(
   };
 }
 
-function metricsService(server: OperatedServer, config: ServerConfig): ServiceSettings {
-  return {
+/**
+ * The exporter's ports: none, one for HTTP or HTTPS or both, or one for each.
+ * @throws StartError if the certificates cannot be used
+ */
+function metricsServices(
+  server: OperatedServer,
+  config: ServerConfig,
+  logger: Logger,
+): ServiceSettings[] {
+  const { http, https } = metricsPortsOf(config);
+  const services: ServiceSettings[] = [];
+  const common = {
     name: "metrics",
-    portKey: "metricsProvider.httpPort",
     host: config.metricsHttpHost,
-    port: config.metricsHttpPort,
     routes: metricsRoutes(server, config.metricsExportProcess),
     site: siteOf(config, config.metricsHttpHost),
-    https: null,
   };
+
+  if (http !== null && http !== https) {
+    services.push({ ...common, portKey: "metricsProvider.httpPort", port: http, https: null });
+  }
+
+  if (https !== null) {
+    services.push({
+      ...common,
+      portKey: "metricsProvider.httpsPort",
+      port: https,
+      https: {
+        context: new LiveContext(config.metricsTls, "metricsProvider.ssl.", logger),
+        required: http !== https,
+        needsCertificate: config.metricsNeedClientAuth,
+        wantsCertificate: config.metricsWantClientAuth,
+      },
+    });
+  }
+
+  return services;
 }
 
 /** Begins to listen, and logs the outcome when it is known. */

@@ -19,7 +19,7 @@ export interface Certificates {
 }
 
 /** Prefix of the settings in messages. */
-export type TlsPrefix = "ssl." | "ssl.quorum.";
+export type TlsPrefix = "ssl." | "ssl.quorum." | "metricsProvider.ssl.";
 
 /** First byte of a PKCS#12 store. */
 const DER_SEQUENCE = 0x30;

@@ -432,8 +432,6 @@ test.each([
   ["zookeeper.ssl.ocsp=TRUE", "false"],
   ["ssl.quorum.ocsp=true", "0"],
   ["ssl.ocsp=yes", "no"],
-  ["metricsProvider.httpsPort=7443", "-1"],
-  ["metricsProvider.ssl.need.client.auth=true", "false"],
   ["ssl.authProvider=own", "x509"],
   ["ssl.quorum.context.supplier.class=com.example.Context", ""],
 ] as const)(

@@ -28,6 +28,7 @@ import {
 } from "./ensemble/server-address.ts";
 import { DEFAULTS } from "./keys/config-keys.ts";
 import { budgetsFor, type Memory } from "./keys/limit-keys.ts";
+import { checkMetricsPorts } from "./metrics-ports.ts";
 import { parseProperties, type ReadFile } from "./properties.ts";
 import {
   type AuthProvider,
@@ -302,6 +303,7 @@ function complete(draft: ConfigDraft, readFile: ReadFile, loadModule: LoadModule
   }
 
   checkTransports(settings, missing, warn);
+  checkMetricsPorts(draft);
   checkClientAccess(draft, { standalone });
   const snapRetainCount = snapRetainCountOf(draft);
 

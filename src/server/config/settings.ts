@@ -167,7 +167,16 @@ export interface AdminSettings {
    * exporter.
    */
   readonly metricsProviderClass: string | null;
-  readonly metricsHttpPort: number;
+  /** The exporter's port for HTTP; -1: none; null: not set. See `metricsPortsOf`. */
+  readonly metricsHttpPort: number | null;
+  /** Its port for HTTPS, which may be the same; -1: none. */
+  readonly metricsHttpsPort: number;
+  /** Whether a client of that port must show a trusted certificate. */
+  readonly metricsNeedClientAuth: boolean;
+  /** Whether a client of that port is asked for a certificate, if it needs none. */
+  readonly metricsWantClientAuth: boolean;
+  /** The quantiles in the metrics cover one to two windows of this length. */
+  readonly quantileWindowSeconds: number;
   readonly metricsHttpHost: string | null;
   /** Whether to export memory, CPU and event loop metrics of the process. */
   readonly metricsExportProcess: boolean;
@@ -388,4 +397,6 @@ export interface TransportSettings {
   readonly clientTls: TlsSettings;
   /** `ssl.quorum.*` */
   readonly quorumTls: TlsSettings;
+  /** `metricsProvider.ssl.*`, which has keys only for stores, protocols and cipher suites. */
+  readonly metricsTls: TlsSettings;
 }

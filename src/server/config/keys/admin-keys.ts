@@ -22,7 +22,11 @@ export const ADMIN_DEFAULTS: AdminSettings = {
   adminClients: "none",
   adminOrigins: [],
   metricsProviderClass: null,
-  metricsHttpPort: 7000,
+  metricsHttpPort: null,
+  metricsHttpsPort: -1,
+  metricsNeedClientAuth: true,
+  metricsWantClientAuth: true,
+  quantileWindowSeconds: 300,
   metricsHttpHost: null,
   metricsExportProcess: true,
 };
@@ -42,6 +46,17 @@ const origins = {
       /^https?:\/\/[^/@*]+\/?$/.test(url) && URL.canParse(url);
     return urls.every(isOrigin) ? urls.map((url) => new URL(url).origin) : undefined;
   },
+};
+
+const exporterPort = {
+  expected: `${port.expected}, or -1 for none`,
+  parse: (value: string) => (value === "-1" ? -1 : port.parse(value)),
+};
+
+/** Templates write an empty value for a port that is not used. */
+const optionalExporterPort = {
+  ...exporterPort,
+  parse: (value: string) => (value === "" ? -1 : exporterPort.parse(value)),
 };
 
 /** Apache opens the port for every value but false. Here the other usual words close it too. */
@@ -65,7 +80,14 @@ export const ADMIN_KEYS = {
   "zoetrope.adminClients": fileKey("adminClients", words("local, all or none", CLIENTS)),
   "zoetrope.adminOrigins": fileKey("adminOrigins", origins),
   "metricsProvider.className": fileKey("metricsProviderClass", text("a class name")),
-  "metricsProvider.httpPort": fileKey("metricsHttpPort", port),
+  "metricsProvider.httpPort": fileKey("metricsHttpPort", exporterPort),
+  "metricsProvider.httpsPort": fileKey("metricsHttpsPort", optionalExporterPort),
+  "metricsProvider.ssl.need.client.auth": strict(fileKey("metricsNeedClientAuth", flag), MEANS_OFF),
+  "metricsProvider.ssl.want.client.auth": fileKey("metricsWantClientAuth", flag),
+  "metricsProvider.prometheusMetricsSummaryRotateIntervalSeconds": fileKey(
+    "quantileWindowSeconds",
+    integer(1, "seconds"),
+  ),
   "metricsProvider.httpHost": fileKey("metricsHttpHost", address),
   "metricsProvider.exportJvmInfo": fileKey("metricsExportProcess", flag),
 } satisfies Record<string, KeyRule>;

@@ -1,7 +1,7 @@
 /**
  * The keys of zoo.cfg for TLS, with their defaults: which ports use it, and two equal sets of keys
- * for certificates, `ssl.*` for clients and `ssl.quorum.*` between servers. key-rule.ts explains
- * the rules.
+ * for certificates, `ssl.*` for clients and `ssl.quorum.*` between servers. The exporter of
+ * metrics has a smaller set. key-rule.ts explains the rules.
  */
 
 import type { ClientAuth, StoreType, TlsSettings, TransportSettings } from "../settings.ts";
@@ -46,6 +46,7 @@ export const TLS_DEFAULTS: TransportSettings = {
   portUnification: false,
   clientTls: DEFAULT_TLS,
   quorumTls: { ...DEFAULT_TLS, allowReverseDnsLookup: true },
+  metricsTls: DEFAULT_TLS,
 };
 
 /** The versions of TLS, oldest first. */
@@ -89,8 +90,8 @@ const password: ValueKind<string> = {
   parse: (value) => value,
 };
 
-/** Which of the two sets of TLS settings a key belongs to. */
-type Side = "clientTls" | "quorumTls";
+/** Which of the sets of TLS settings a key belongs to. */
+type Side = "clientTls" | "quorumTls" | "metricsTls";
 
 /**
  * The rule for one field of `TlsSettings`. A wrong value stops the start, because the default may
@@ -103,7 +104,7 @@ function tlsField<F extends keyof TlsSettings>(
 ): KeyRule {
   return {
     expected: kind.expected,
-    isSystemProperty: true,
+    isSystemProperty: side !== "metricsTls",
     isSecret: kind.isSecret === true,
     apply: (settings, value) => {
       // Templates write empty values for what is not set.
@@ -116,8 +117,8 @@ function tlsField<F extends keyof TlsSettings>(
   };
 }
 
-/** The keys that exist with both prefixes. */
-function tlsKeys(side: Side) {
+/** The keys that exist with every prefix. */
+function contextKeys(side: Side) {
   return {
     "keyStore.location": tlsField(side, "keyStoreLocation", file),
     "keyStore.password": tlsField(side, "keyStorePassword", password),
@@ -127,9 +128,16 @@ function tlsKeys(side: Side) {
     "trustStore.password": tlsField(side, "trustStorePassword", password),
     "trustStore.passwordPath": tlsField(side, "trustStorePasswordPath", file),
     "trustStore.type": tlsField(side, "trustStoreType", storeType),
-    protocol: tlsField(side, "protocol", protocol),
     enabledProtocols: tlsField(side, "enabledProtocols", protocols),
     ciphersuites: tlsField(side, "cipherSuites", names),
+  };
+}
+
+/** The keys that exist for clients and between servers. */
+function tlsKeys(side: Side) {
+  return {
+    ...contextKeys(side),
+    protocol: tlsField(side, "protocol", protocol),
     clientAuth: tlsField(side, "clientAuth", clientAuth),
     hostnameVerification: tlsField(side, "hostnameVerification", trueFalse),
     clientHostnameVerification: tlsField(side, "clientHostnameVerification", trueFalse),
@@ -155,6 +163,7 @@ export const TLS_KEYS = {
   portUnification: fileKey("portUnification", trueFalse),
   ...withPrefix("ssl.", tlsKeys("clientTls")),
   ...withPrefix("ssl.quorum.", tlsKeys("quorumTls")),
+  ...withPrefix("metricsProvider.ssl.", contextKeys("metricsTls")),
   // Apache ZooKeeper has no setting for a file with revocation lists: Java downloads them from the
   // addresses in the certificates.
   "zoetrope.ssl.crl.location": tlsField("clientTls", "crlLocation", file),

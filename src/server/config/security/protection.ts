@@ -199,8 +199,6 @@ const isOn = (value: string) => value.toLowerCase() !== "false" && !MEANS_OFF.te
 const isSet = (value: string) => value !== "";
 
 const CONTEXT_IGNORED = "the class of Java that it names would not decide who is trusted";
-const METRICS_EXPOSED =
-  "anybody could read the metrics over HTTP (the AdminServer has /metrics with admin.forceHttps)";
 const revokedAccepted = (crlKey: string) =>
   `revoked certificates would be accepted (${crlKey}=true checks revocation lists)`;
 
@@ -227,11 +225,6 @@ const UNSUPPORTED: ReadonlyMap<string, UnsupportedKey> = new Map(
       isRequested: isOn,
       consequence: "the TTL nodes of ZooKeeper 3.5.3 would be deleted as ephemeral ones",
     },
-    "metricsProvider.httpsPort": {
-      isRequested: (value) => isSet(value) && value !== "-1",
-      consequence: METRICS_EXPOSED,
-    },
-    "metricsProvider.ssl.need.client.auth": { isRequested: isOn, consequence: METRICS_EXPOSED },
   }),
 );
 
