@@ -336,6 +336,7 @@ class ServerHost {
     const closeHttpServices = openHttpServices(this.#server, config, this.#logger, {
       orderSnapshot: () => this.input({ type: "SNAPSHOT_ORDERED" }),
       transferLeadership: (successor) => this.input({ type: "TRANSFER_ORDERED", successor }),
+      shedConnections: (percentage) => this.input({ type: "SHED_ORDERED", percentage }),
       replaceTree: restore,
       join: (stream, carrier) => this.#sockets.join(stream, carrier),
       audit: (event) => {

@@ -316,6 +316,8 @@ export class Server implements OperatedServer {
         return this.#listenFailed(input.port, input.error, effects);
       case "SNAPSHOT_ORDERED":
         return this.#snapshotOrdered();
+      case "SHED_ORDERED":
+        return this.service.shed(input.percentage, effects);
       case "TRANSFER_ORDERED":
         return this.transfer.order(input.successor);
       case "STOP":

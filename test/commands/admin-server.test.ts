@@ -40,7 +40,14 @@ async function expectRefused(
   headers: Record<string, string>,
   status: number,
 ): Promise<void> {
-  for (const command of ["snapshot", "restore", "rest", "lead?server=2"]) {
+  for (const command of [
+    "snapshot",
+    "restore",
+    "rest",
+    "lead?server=2",
+    "shed",
+    "shed_connections",
+  ]) {
     expect(
       await statusOf(port, command === "snapshot" ? "GET" : "POST", command, headers),
       command,
@@ -141,4 +148,57 @@ test("probes, commands, metrics, and a snapshot that is restored", {
     );
   }
   await zk.close();
+});
+
+test("the super user sheds a share of the connections, and their sessions stay", {
+  timeout: 60_000,
+}, async () => {
+  const [port] = (await freePorts(1)) as [number];
+  await using ensemble = await startEnsemble({ servers: 1, settings: settingsFor(port) });
+  const shed = async (body: string) => {
+    const url = `http://127.0.0.1:${port}/commands/shed`;
+    const answer = await fetch(url, { method: "POST", headers: SUPER_HEADERS, body });
+    return { status: answer.status, ...((await answer.json()) as object) };
+  };
+
+  let disconnections = 0;
+  const clients = Array.from({ length: 4 }, () =>
+    connect(ensemble.addresses, { renewSession: false }),
+  );
+  for (const zk of clients) {
+    await zk.create("/client-", null, { ephemeral: true, sequential: true });
+    zk.onState((state) => {
+      if (state === "Disconnected") disconnections++;
+    });
+  }
+
+  const wrong = [
+    "",
+    "{",
+    "null",
+    "{}",
+    '{"percentage":101}',
+    '{"percentage":-1}',
+    '{"percentage":"all"}',
+  ];
+  for (const body of [...wrong, `{"percentage":100}${" ".repeat(100_000)}`]) {
+    expect(await shed(body), body.trim()).toMatchObject({ status: 400 });
+  }
+  expect(await statusOf(port, "GET", "shed", SUPER_HEADERS)).toBe(405);
+  expect(await shed('{"percentage":0}')).toMatchObject({ status: 200, connections_shed: 0 });
+
+  expect(await shed('{"percentage":50}')).toEqual({
+    status: 200,
+    connections_shed: 2,
+    percentage_requested: 50,
+    command: "shed_connections",
+    error: null,
+  });
+  await expect.poll(() => disconnections, { timeout: 30_000 }).toBe(2);
+
+  for (const zk of clients) {
+    await expect.poll(() => zk.getEphemerals("/"), { timeout: 30_000 }).toHaveLength(1);
+  }
+  await Promise.all(clients.map((zk) => zk.close()));
+  expect(ensemble.logs).toContain("operation=shed_connections\tresult=success");
 });

@@ -77,6 +77,8 @@ export type Input =
   | { readonly type: "SNAPSHOT_ORDERED" }
   /** An operator wants this follower to lead instead of this server. */
   | { readonly type: "TRANSFER_ORDERED"; readonly successor: ServerId }
+  /** An operator wants this share of the clients to connect elsewhere. */
+  | { readonly type: "SHED_ORDERED"; readonly percentage: number }
   /** The server is asked to shut down in order. */
   | { readonly type: "STOP" };
 

@@ -49,6 +49,8 @@ export class ServerCounters {
   connectionsRejected = 0;
   /** Connections that the server reset, or refused to give a session because of its throttle. */
   connectionsDropped = 0;
+  /** Connections that were closed because an operator asked to shed them. */
+  connectionsShed = 0;
   /** Connections that were closed because they did not open a session in time. */
   sessionlessExpired = 0;
   /** Requests refused because of largeRequestMaxBytes. */

@@ -22,6 +22,7 @@ import { inspectorRoute, sendInspection } from "./inspector.ts";
 import { leadershipTransferRoute } from "./leadership-transfer-route.ts";
 import { metricsRoutes } from "./metrics-server.ts";
 import { restoreRoutes } from "./restore-route.ts";
+import { shedRoutes } from "./shed-route.ts";
 import { snapshotRoute } from "./snapshot-route.ts";
 import { forSuperUser } from "./super-user.ts";
 import { webClients } from "./web-clients.ts";
@@ -32,6 +33,8 @@ export interface HttpActions {
   readonly orderSnapshot: () => void;
   /** Begins to transfer the leadership; `ServerView.leadershipTransfer` shows the outcome. */
   readonly transferLeadership: (successor: ServerId) => void;
+  /** Disconnects this share of the clients; `counters.connectionsShed` shows how many. */
+  readonly shedConnections: (percentage: number) => void;
   /** Restarts the server with this tree. @returns the first zxid of its history */
   readonly replaceTree: (database: Database, epoch: string | null) => Promise<Zxid>;
   /**
@@ -128,12 +131,14 @@ function adminService(
     server,
     order: actions.transferLeadership,
   });
+  const shed = shedRoutes({ commandUrl, server, order: actions.shedConnections });
 
   // The first matching route is used, so these commands come before the route for all others.
   const routes = [
     ...(config.adminSnapshotEnabled ? [restricted("snapshot", snapshot)] : []),
     ...restore.map((route) => restricted("restore", route)),
     restricted("lead", lead),
+    ...shed.map((route) => restricted("shed_connections", route)),
     inspectorRoute(),
     ...adminRoutes(server, commandUrl),
     // The metrics are also available here, in case no exporter is configured.

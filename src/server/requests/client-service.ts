@@ -503,6 +503,26 @@ export class ClientService {
     return this.#connections.all.values();
   }
 
+  /**
+   * Disconnects a share of the clients, so that they connect to other servers. Their sessions stay.
+   */
+  shed(percentage: number, effects: Effects): void {
+    const served = [...this.connections()].filter(({ state }) => isServed[state]);
+    const count = Math.round((served.length * percentage) / 100);
+
+    // The choice is spread over old and new connections, which often belong to different programs.
+    for (let i = 0; i < count; i++) {
+      this.#connections.end(served[Math.floor((i * served.length) / count)]!);
+    }
+
+    this.#options.counters.connectionsShed += count;
+    this.#options.logger({
+      level: "info",
+      message: `${count} of ${served.length} client connections are shed, as an operator asked`,
+    });
+    this.#connections.takeEffects(effects);
+  }
+
   /** Number of local sessions. */
   get localSessionCount(): number {
     return this.#localSessions?.size ?? 0;
