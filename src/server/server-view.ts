@@ -123,6 +123,7 @@ function viewOf(
       return Math.max(database.lastProcessedZxid, makeZxid(epoch, 0)) as Zxid;
     },
     nodeCount: () => database.nodeCount,
+    ttlNodes: () => database.edits.ttlNodes,
     ephemeralCount: () => database.ephemeralCount,
     approximateDataSize: () => database.approximateDataSize,
     digestHistory: () => database.digestHistory(),

@@ -202,3 +202,34 @@ test("the super user sheds a share of the connections, and their sessions stay",
   await Promise.all(clients.map((zk) => zk.close()));
   expect(ensemble.logs).toContain("operation=shed_connections\tresult=success");
 });
+
+test("requests and TTL nodes are counted under the names of ZooKeeper 3.10", {
+  timeout: 60_000,
+}, async () => {
+  const [port] = (await freePorts(1)) as [number];
+  const settings = [...settingsFor(port), "extendedTypesEnabled=true"];
+  await using ensemble = await startEnsemble({ servers: 1, settings });
+
+  const zk = connect(ensemble.addresses);
+  await zk.create("/plain", null);
+  await zk.create("/a", null, { ttlMs: 600_000 });
+  await zk.create("/b", null, { ttlMs: 600_000 });
+  await zk.getData("/a");
+  await zk.delete("/a");
+  await zk.delete("/plain");
+  await zk.close();
+
+  const answer = await fetch(`http://127.0.0.1:${port}/commands/monitor`);
+  const { op_count_total, ...metrics } = (await answer.json()) as Record<string, number>;
+  expect(metrics).toMatchObject({
+    op_count_create: 3,
+    op_count_get_data: 1,
+    op_count_delete: 2,
+    op_count_set_data: 0,
+    op_count_create_session: 1,
+    op_count_close_session: 1,
+    ttl_node_created_count: 2,
+    ttl_node_deleted_count: 1,
+  });
+  expect(op_count_total).toBe(8 + metrics["op_count_ping"]!);
+});

@@ -64,7 +64,7 @@ const QUANTILES = [0.5, 0.9, 0.99];
  */
 export function metricsOf(view: ServerView): (NumberMetric | SummaryMetric)[] {
   const gauges = view.mode() === null ? [] : [...serverGauges(view), ...ensembleGauges(view)];
-  return [...gauges, ...countersOf(view), ...summariesOf(view)];
+  return [...gauges, ...countersOf(view), ...operationCounts(view), ...summariesOf(view)];
 }
 
 function counter(name: string, value: number): NumberMetric {
@@ -141,7 +141,7 @@ function ensembleGauges(view: ServerView): NumberMetric[] {
   ];
 }
 
-function countersOf({ counters, config }: ServerView): NumberMetric[] {
+function countersOf({ counters, config, ttlNodes }: ServerView): NumberMetric[] {
   return [
     counter("connection_request_count", counters.connectionsAccepted),
     counter("connection_rejected", counters.connectionsRejected),
@@ -167,9 +167,52 @@ function countersOf({ counters, config }: ServerView): NumberMetric[] {
     counter("looking_count", counters.elections),
     counter("diff_count", counters.diffsSent),
     counter("snap_count", counters.snapsSent),
+    counter("ttl_node_created_count", ttlNodes().created),
+    counter("ttl_node_deleted_count", ttlNodes().deleted),
     // Apache does not have this: steps of the statechart interpreter, which requests should bypass.
     counter("chart_steps", counters.chartSteps),
   ];
+}
+
+/** The requests that each `op_count_*` of Apache ZooKeeper 3.10 counts (FinalRequestProcessor). */
+const COUNTED_OPERATIONS: Readonly<Record<string, readonly OpCode[]>> = {
+  add_watch: [OpCode.addWatch],
+  check: [OpCode.check],
+  check_watches: [OpCode.checkWatches],
+  close_session: [OpCode.closeSession],
+  create: [OpCode.create, OpCode.create2, OpCode.createContainer, OpCode.createTTL],
+  delete: [OpCode.delete],
+  exists: [OpCode.exists],
+  get_acl: [OpCode.getACL],
+  get_all_children_number: [OpCode.getAllChildrenNumber],
+  get_children: [OpCode.getChildren, OpCode.getChildren2],
+  get_data: [OpCode.getData],
+  get_ephemerals: [OpCode.getEphemerals],
+  multi: [OpCode.multi],
+  multi_read: [OpCode.multiRead],
+  ping: [OpCode.ping],
+  reconfig: [OpCode.reconfig],
+  remove_watches: [OpCode.removeWatches],
+  set_acl: [OpCode.setACL],
+  set_data: [OpCode.setData],
+  set_watches: [OpCode.setWatches, OpCode.setWatches2],
+  sync: [OpCode.sync],
+  who_am_i: [OpCode.whoAmI],
+};
+
+/** The answered requests of this server's clients. They are read from the histograms of times. */
+function operationCounts({ counters }: ServerView): NumberMetric[] {
+  const counts = [counter("op_count_create_session", counters.sessionsCreated)];
+  for (const [name, opCodes] of Object.entries(COUNTED_OPERATIONS)) {
+    const buckets = opCodes.flatMap((op) => Array.from(counters.operations.of(op)?.counts ?? []));
+    counts.push(counter(`op_count_${name}`, sumOf(buckets)));
+  }
+
+  return [counter("op_count_total", sumOf(counts.map(({ value }) => value))), ...counts];
+}
+
+function sumOf(numbers: readonly number[]): number {
+  return numbers.reduce((sum, number) => sum + number, 0);
 }
 
 function summariesOf({ counters, config }: ServerView): SummaryMetric[] {

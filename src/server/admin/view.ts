@@ -129,6 +129,9 @@ export interface ServerView {
   /** Number of nodes as counted by Apache: the root counts twice, so a new tree has 5. */
   nodeCount(): number;
 
+  /** How many TTL nodes were created and deleted since the start, also by a replay of the log. */
+  ttlNodes(): { readonly created: number; readonly deleted: number };
+
   /** Number of all ephemeral znodes. */
   ephemeralCount(): number;
 

@@ -64,6 +64,12 @@ export class OwnedNodes {
     return this.#bySession.get(session)?.pathBytes ?? 0;
   }
 
+  /** Whether the node has a TTL. */
+  hasTtl(node: Znode): boolean {
+    const high = this.#store.word(node, OWNER);
+    return kindOfOwner(high, this.#store.word(node, OWNER + 1), this.#extendedTypes) === "ttl";
+  }
+
   /** The next node in the same list; NO_NODE at the end. */
   next(node: Znode): Znode {
     return this.#store.word(node, NEXT_OWNED) as Znode;

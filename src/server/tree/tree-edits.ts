@@ -39,6 +39,9 @@ const NO_BYTES = Buffer.alloc(0);
 
 /** Changes the znodes of one store. */
 export class TreeEdits {
+  /** Numbers of TTL nodes that txns have created and deleted, for the metrics. */
+  readonly ttlNodes = { created: 0, deleted: 0 };
+
   /** The node that the last successful edit created or changed. */
   node: Znode = NO_NODE;
 
@@ -115,6 +118,7 @@ export class TreeEdits {
       store.setWord(node, OWNER, highHalf(owner));
       store.setWord(node, OWNER + 1, lowHalf(owner));
       this.#owned.add(node);
+      if (this.#owned.hasTtl(node)) this.ttlNodes.created++;
     }
 
     this.#updateParentOnCreate(parent, newCVersion, zxid);
@@ -276,6 +280,7 @@ export class TreeEdits {
   }
 
   #removeLeaf(node: Znode): void {
+    if (this.#owned.hasTtl(node)) this.ttlNodes.deleted++;
     this.#owned.remove(node);
     this.#acls.release(this.#store.word(node, ACL));
     this.#digest?.subtract(this.#store.word(node, DIGEST));

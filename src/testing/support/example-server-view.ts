@@ -161,6 +161,7 @@ export function exampleServer(
     lastProcessedZxid: zxid,
     shownZxid: zxid,
     nodeCount: () => 9,
+    ttlNodes: () => ({ created: 3, deleted: 1 }),
     ephemeralCount: () => 2,
     approximateDataSize: () => 60,
     digestHistory: () => [
