@@ -309,6 +309,10 @@ export interface LimitSettings extends ConnectionThrottleSettings {
   readonly largeRequestThresholdBytes: number;
   /** Maximum total size in bytes of large requests that are being received. */
   readonly largeRequestMaxBytes: number;
+  /** The most reads that one multiRead may have; 0: no limit. */
+  readonly multiReadMaxOps: number;
+  /** The most bytes of data and names of children that one multiRead may return; 0: no limit. */
+  readonly multiReadMaxBytes: number;
 }
 
 /** New connections take tokens, which are refilled over time (BlueThrottle). */

@@ -31,6 +31,8 @@ export const LIMIT_DEFAULTS: LimitSettings = {
   throttledOpWaitTimeMs: 0,
   largeRequestThresholdBytes: -1,
   largeRequestMaxBytes: 100 * 2 ** 20,
+  multiReadMaxOps: 0,
+  multiReadMaxBytes: 0,
   ...THROTTLE_DEFAULTS,
 };
 
@@ -52,6 +54,8 @@ export const LIMIT_KEYS = {
     integerFrom(-1, "bytes, -1 = none is large"),
   ),
   largeRequestMaxBytes: systemProperty("largeRequestMaxBytes", integer(1, "bytes")),
+  "multiRead.maxOps": systemProperty("multiReadMaxOps", integerFrom(0, "0 = no limit")),
+  "multiRead.maxResponseBytes": systemProperty("multiReadMaxBytes", integerFrom(0, "0 = no limit")),
   connection_throttle_tokens: systemProperty("throttleTokens", integerFrom(0, "0 = no limit")),
   connection_throttle_fill_time: systemProperty("throttleFillTimeMs", integer(1, "ms")),
   connection_throttle_fill_count: systemProperty("throttleFillCount", integer(1, "tokens")),

@@ -41,6 +41,23 @@ test("a multiRead of 300 nodes of 200 KB, as Pulsar makes them, is answered", ()
   expect(client.closed).toBe(false);
 });
 
+test.each([
+  ["multiRead.maxOps", { multiReadMaxOps: 2 }],
+  ["multiRead.maxResponseBytes", { multiReadMaxBytes: 15 }],
+])("a multiRead may reach %s, and gets BADARGUMENTS above it", (key, limits) => {
+  const server = new StandaloneServer(limits);
+  const client = server.connect();
+  client.one(...op.create("/a", { data: "0123456789" }));
+  client.one(...op.create("/a/b", { data: "x" }));
+
+  const reads = [op.getData("/a"), op.getChildren("/a")];
+  expect(client.one(...op.multi(reads, OpCode.multiRead)).err).toBe(ErrorCode.OK);
+
+  reads.push(op.getData("/a/b"));
+  expect(client.one(...op.multi(reads, OpCode.multiRead)).err).toBe(ErrorCode.BADARGUMENTS);
+  expect(server.logMessages.at(-1)?.message).toContain(key);
+});
+
 test("a list above the limit is refused without setting a watch, until it is shorter again", () => {
   const server = withLongChildren(3, new StandaloneServer({ maxListBytes: 2 * MIB }));
   expect(server.connect().one(...op.getChildren("/a", true)).err).toBe(ErrorCode.MARSHALLINGERROR);

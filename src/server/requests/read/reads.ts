@@ -33,7 +33,7 @@ import { beginReply, endReply, LENGTH_PREFIX_BYTES } from "../connection/reply.t
 import type { PendingRequest } from "../connection/request-queue.ts";
 import { WARNING_SHARE } from "../scheduler/client-memory.ts";
 import type { ServingConfig } from "../serving-options.ts";
-import { findMultiRead } from "./answer-size.ts";
+import { findMultiRead, type MultiRead } from "./answer-size.ts";
 
 /** Offsets in a frame: length, xid, op, and then often the length of a path and the path. */
 const OP_OFFSET = 8;
@@ -61,7 +61,10 @@ export interface ReadsOptions {
   refused(connection: ClientConnection, reason: string, bytes: number): void;
 }
 
-type ReadsConfig = Pick<ServingConfig, "skipAcl" | "watchMemoryBytes" | "maxListBytes">;
+type ReadsConfig = Pick<
+  ServingConfig,
+  "skipAcl" | "watchMemoryBytes" | "maxListBytes" | "multiReadMaxOps" | "multiReadMaxBytes"
+>;
 
 /**
  * Each kind of read has a private method. It reads the request's record from `#reader`, writes the
@@ -75,6 +78,8 @@ export class Reads {
   readonly #options: ReadsOptions;
   readonly #watchMemoryBytes: number;
   readonly #maxListBytes: number;
+  readonly #multiReadMaxOps: number;
+  readonly #multiReadMaxBytes: number;
   readonly #reader = new JuteReader(Buffer.alloc(0));
 
   /** The connections for which the warning about their watches has been logged. */
@@ -98,6 +103,8 @@ export class Reads {
     this.#skipAcl = config.skipAcl;
     this.#watchMemoryBytes = config.watchMemoryBytes;
     this.#maxListBytes = config.maxListBytes;
+    this.#multiReadMaxOps = config.multiReadMaxOps;
+    this.#multiReadMaxBytes = config.multiReadMaxBytes;
     this.#counters = counters;
     this.#options = options;
   }
@@ -360,12 +367,39 @@ export class Reads {
       return ErrorCode.CONNECTIONLOSS;
     }
 
+    const limit = this.#exceededLimit(connection, found);
+    if (limit !== null) {
+      this.#options.refused(connection, `its multiRead is too large (${limit})`, answerBytes);
+      return ErrorCode.BADARGUMENTS;
+    }
+
     writer.ensureCapacity(answerBytes);
     for (let i = 0; i < nodes.length; i++) {
       this.#readOfMulti(connection, writer, ops[i] as number, nodes[i]);
     }
     writeMultiEnd(writer);
     return ErrorCode.OK;
+  }
+
+  /** The key of Apache's limit that this multiRead exceeds; null if there is none. */
+  #exceededLimit(connection: ClientConnection, { ops, nodes }: MultiRead): string | null {
+    if (this.#multiReadMaxOps > 0 && ops.length > this.#multiReadMaxOps) return "multiRead.maxOps";
+    if (this.#multiReadMaxBytes === 0) return null;
+
+    // Apache counts the data, and each child's name with its length, but not the length of a list.
+    const { tree } = this.#database;
+    let bytes = 0;
+    for (const [i, node] of nodes.entries()) {
+      if (node === undefined || !this.#allows(connection, node, Perms.READ)) continue;
+
+      const isList = ops[i] === OpCode.getChildren;
+      bytes += isList
+        ? tree.childList(node).length - Int32Array.BYTES_PER_ELEMENT
+        : tree.dataLength(node);
+      if (bytes > this.#multiReadMaxBytes) return "multiRead.maxResponseBytes";
+    }
+
+    return null;
   }
 
   #readOfMulti(
