@@ -252,7 +252,7 @@ export class PrepareChange {
 
     if (enforceQuota) this.#addQuotaUsage(path, size - node.dataLength, 0, zxid);
     const next = this.#records.forUpdate(node, zxid);
-    next.version = (node.version + 1) | 0;
+    next.version = nextVersion(node.version);
     next.mzxid = zxid;
     next.mtime = timeMs;
     next.dataLength = size;
@@ -280,7 +280,7 @@ export class PrepareChange {
 
     const next = this.#records.forUpdate(node, zxid);
     next.acl = acl;
-    next.aversion = (node.aversion + 1) | 0;
+    next.aversion = nextVersion(node.aversion);
     this.#records.put(next);
 
     return { type: OpCode.setACL, path, acl, version: next.aversion };
@@ -295,7 +295,7 @@ export class PrepareChange {
     if (!this.#allows(node.acl, Perms.READ, ids)) return ErrorCode.NOAUTH;
     if (version !== ANY_VERSION && version !== node.version) return ErrorCode.BADVERSION;
 
-    const txn = { type: OpCode.check, path, version: (node.version + 1) | 0 };
+    const txn = { type: OpCode.check, path, version: nextVersion(node.version) };
     this.#records.releaseUnchanged(node);
     return txn;
   }
@@ -455,4 +455,13 @@ function sequenceSuffix(cversion: number): string {
   return cversion < 0
     ? `-${digits.padStart(SEQUENCE_DIGITS - 1, "0")}`
     : digits.padStart(SEQUENCE_DIGITS, "0");
+}
+
+/**
+ * The version after a change. It wraps round like a Java int, but skips -1, which a client could
+ * not name as the version that it expects (ZOOKEEPER-4743).
+ */
+function nextVersion(version: number): number {
+  const next = (version + 1) | 0;
+  return next === ANY_VERSION ? 0 : next;
 }

@@ -239,3 +239,13 @@ test("hard quotas are enforced only if this is enabled", () => {
     );
   }
 });
+
+test("a version that has wrapped round skips -1, which means any version", () => {
+  const server = new StandaloneServer();
+  const client = server.connect();
+  client.one(...op.create("/a"));
+  server.database.edits.setData("/a", null, -2, server.zxid, 0);
+
+  const { body } = client.one(...op.setData("/a", "x", -2));
+  expect(Stat.read(new JuteReader(body)).version).toBe(0);
+});
