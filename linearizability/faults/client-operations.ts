@@ -174,8 +174,17 @@ export const CLIENT_OPERATIONS: readonly Wrap[] = [
 
   (zk, run) => {
     const plain = zk.removeWatches.bind(zk);
-    zk.removeWatches = (path, type = "any", watcher, options) =>
-      run("removeWatches", { path, type }, () => plain(path, type, watcher, options), nothing);
+    zk.removeWatches = (path, type = "any", watcher, options) => {
+      if (type === "persistent" || type === "persistentRecursive") {
+        throw new Error(`A history cannot record removeWatches of the type ${type}.`);
+      }
+      return run(
+        "removeWatches",
+        { path, type },
+        () => plain(path, type, watcher, options),
+        nothing,
+      );
+    };
   },
 ];
 

@@ -101,14 +101,16 @@ export interface ClientInfo {
 
 /**
  * Which watches `removeWatches` removes: those of `getChildren`, those of `getData` and `exists`,
- * or all including the persistent ones.
+ * one of the two kinds of `addWatch` (servers from 3.9 on), or all of these.
  */
-export type WatchType = "children" | "data" | "any";
+export type WatchType = "children" | "data" | "persistent" | "persistentRecursive" | "any";
 
 /** For each type: its number in the protocol, and the client's own tables that it covers. */
 const WATCHES_OF_TYPE = {
   children: { code: WatcherType.children, kinds: ["child"] },
   data: { code: WatcherType.data, kinds: ["data", "exist"] },
+  persistent: { code: WatcherType.persistent, kinds: ["persistent"] },
+  persistentRecursive: { code: WatcherType.persistentRecursive, kinds: ["recursive"] },
   any: { code: WatcherType.any, kinds: WATCH_KINDS },
 } as const satisfies Record<WatchType, { code: number; kinds: readonly WatchKind[] }>;
 

@@ -238,7 +238,12 @@ for (const { kind, installed, what } of KINDS) {
           }
           const ours = await cli(["-server", `${ensemble.addresses}${sides(attempt)[0]}`], script);
           expect(comparable(ours.output)).toEqual(comparable(theirs.output));
-          expect(ours.errors).toBe(theirs.errors);
+
+          // Our usage lines also have the options that later versions have added.
+          const errors = ours.errors
+            .replace("get [-s] [-w] [-b] [-x] path", "get [-s] [-w] path")
+            .replace("set [-s] [-v version] [-b] path", "set [-s] [-v version] path");
+          expect(errors).toBe(theirs.errors);
         },
       );
     },

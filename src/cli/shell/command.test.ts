@@ -104,3 +104,52 @@ test("a mistyped command or option is answered with the name that was meant", as
     "Unrecognized option: --timeout\nDid you mean -timeout?\n1",
   );
 });
+
+test("binary data is written and read as in zkCli 3.10", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { servers: 1, tree: { "/a": "" } });
+  const base64 = Buffer.from("\x00\xff binary data, too\n", "latin1").toString("base64");
+  expect(await cli(ensemble, "set", "-b", "/a", base64)).toBe("");
+  expect(await cli(ensemble, "set", "-b", "/a", "a b")).toBe(
+    "With -b, the data must be in Base64\n1",
+  );
+
+  expect(await cli(ensemble, "get", "-b", "/a")).toBe(`${base64}\n`);
+  expect((await cli(ensemble, "get", "-x", "/a")).split("\n")).toEqual([
+    "         +-------------------------------------------------+",
+    "         |  0  1  2  3  4  5  6  7  8  9  a  b  c  d  e  f |",
+    "+--------+-------------------------------------------------+----------------+",
+    "|00000000| 00 ff 20 62 69 6e 61 72 79 20 64 61 74 61 2c 20 |.. binary data, |",
+    "|00000010| 74 6f 6f 0a                                     |too.            |",
+    "+--------+-------------------------------------------------+----------------+",
+    "",
+  ]);
+});
+
+test("removewatches removes one kind of persistent watch, and exit ends the shell", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { servers: 1, tree: { "/a/b": "" } });
+  const lines = [
+    "addWatch -m PERSISTENT /a",
+    "addWatch -m PERSISTENT_RECURSIVE /a",
+    "removewatches /a -r",
+    "set /a/b unseen",
+    "set /a seen",
+    "removewatches /a -p",
+    "set /a unseen",
+    "exit",
+    "get /missing",
+  ];
+
+  let said = "";
+  const output = new PassThrough().on("data", (chunk) => {
+    said += chunk;
+  });
+  const input = Readable.from([`${lines.join("\n")}\n`]);
+  const io = { input, output, errors: output, terminal: false };
+
+  expect(await runCli(["-server", ensemble.connectString], io)).toBe(0);
+  expect(said.match(/type:\w+ path:\/.*/g)).toEqual([
+    "type:PersistentWatchRemoved path:/a",
+    "type:NodeDataChanged path:/a",
+    "type:PersistentWatchRemoved path:/a",
+  ]);
+});

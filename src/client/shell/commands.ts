@@ -16,8 +16,8 @@ import {
   type WatchType,
 } from "../index.ts";
 import type { Command, CommandScope } from "./command.ts";
-import { type Arguments, CliError, parseInteger } from "./line-syntax.ts";
-import { aclText, listText, parseAcl, statText } from "./output-format.ts";
+import { type Arguments, CliError, parseBase64, parseInteger } from "./line-syntax.ts";
+import { aclText, hexDump, listText, parseAcl, statText } from "./output-format.ts";
 import { delquota, listquota, setquota } from "./quota-commands.ts";
 import { config, reconfig } from "./reconfig-commands.ts";
 import { deleteSubtree, visitSubtree } from "./subtree.ts";
@@ -70,18 +70,28 @@ const ls: Command = {
 };
 
 const get: Command = {
-  usage: "[-s] [-w] path",
-  options: "sw",
+  usage: "[-s] [-w] [-b] [-x] path",
+  options: "swbx",
   minWords: 1,
   async run(scope, args) {
     const [path] = args.words as [string];
     const watcher = watcherIfWanted(scope, args, "get", "[-s] [-w] path");
     const { data, stat } = await scope.zk.getData(path, watcher);
 
-    const text = data === null ? null : data.toString();
-    scope.show({ data: text, stat }, () => `${text}\n${args.has("s") ? statText(stat) : ""}`);
+    // For a node without data, zkCli formats the word "null".
+    const text = dataText(data ?? Buffer.from("null"), args);
+    scope.show(
+      { data: data === null ? null : text, stat },
+      () => `${text}\n${args.has("s") ? statText(stat) : ""}`,
+    );
   },
 };
+
+/** Data as text, or with `-x` as a hex dump, or with `-b` in Base64. */
+function dataText(data: Buffer, args: Arguments): string {
+  if (args.has("x")) return hexDump(data);
+  return data.toString(args.has("b") ? "base64" : "utf8");
+}
 
 const stat: Command = {
   usage: "[-w] path",
@@ -96,11 +106,12 @@ const stat: Command = {
 };
 
 const set: Command = {
-  usage: "[-s] [-v version] path data",
-  options: "sv:",
+  usage: "[-s] [-v version] [-b] path data",
+  options: "sv:b",
   minWords: 2,
   async run(scope, args) {
-    const [path, data] = args.words as [string, string];
+    const [path, text] = args.words as [string, string];
+    const data = args.has("b") ? parseBase64(text) : text;
     const changed = await scope.zk.setData(path, data, versionOf(args));
     if (args.has("s")) scope.print(statText(changed));
   },
@@ -258,8 +269,8 @@ const addWatch: Command = {
 };
 
 const removewatches: Command = {
-  usage: "path [-c|-d|-a] [-l]",
-  options: "cdal",
+  usage: "path [-c|-d|-p|-r|-a] [-l]",
+  options: "cdpral",
   minWords: 1,
   async run(scope, args) {
     const type = watchTypeOf(args);
@@ -270,6 +281,8 @@ const removewatches: Command = {
 function watchTypeOf(args: Arguments): WatchType {
   if (args.has("c")) return "children";
   if (args.has("d")) return "data";
+  if (args.has("p")) return "persistent";
+  if (args.has("r")) return "persistentRecursive";
   return "any";
 }
 

@@ -106,3 +106,12 @@ export function parseInteger(text: string): number {
   }
   return number;
 }
+
+/** Decodes Base64, with or without padding. Node alone would skip the characters that are wrong. */
+export function parseBase64(text: string): Buffer {
+  const digits = text.replace(/==?$/, "");
+  if (!/^[A-Za-z0-9+/]*$/.test(digits) || digits.length % 4 === 1) {
+    throw new CliError("With -b, the data must be in Base64");
+  }
+  return Buffer.from(digits, "base64");
+}

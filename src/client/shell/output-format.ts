@@ -153,3 +153,33 @@ const ERROR_TEMPLATES = new Map<number, string>([
   [ErrorCode.BADVERSION, "version No is not valid : %"],
   [ErrorCode.QUOTAEXCEEDED, "Quota has exceeded : %"],
 ]);
+
+const BYTES_PER_ROW = 16;
+const DUMP_RULE = "+--------+-------------------------------------------------+----------------+";
+const DUMP_HEAD = [
+  "         +-------------------------------------------------+",
+  "         |  0  1  2  3  4  5  6  7  8  9  a  b  c  d  e  f |",
+  DUMP_RULE,
+];
+
+/** A table of offsets, bytes and characters, as `get -x` prints it (Netty's prettyHexDump). */
+export function hexDump(data: Buffer): string {
+  if (data.length === 0) return "";
+
+  const rows: string[] = [];
+  for (let offset = 0; offset < data.length; offset += BYTES_PER_ROW) {
+    const bytes = data.subarray(offset, offset + BYTES_PER_ROW);
+    const place = offset.toString(16).padStart(8, "0");
+    const digits = bytes
+      .toString("hex")
+      .replace(/../g, " $&")
+      .padEnd(3 * BYTES_PER_ROW);
+    const characters = bytes
+      .toString("latin1")
+      .replace(/[^ -~]/g, ".")
+      .padEnd(BYTES_PER_ROW);
+    rows.push(`|${place}|${digits} |${characters}|`);
+  }
+
+  return [...DUMP_HEAD, ...rows, DUMP_RULE].join("\n");
+}

@@ -43,6 +43,7 @@ export interface ShellOptions {
 /** The commands that the shell implements itself, with their usage. */
 const OWN_COMMANDS: Readonly<Record<string, string>> = {
   connect: "host:port",
+  exit: "",
   help: "[command]",
   history: "",
   printwatches: "on|off",
@@ -165,6 +166,7 @@ export class Shell {
   async #runOwnCommand(name: string, args: readonly string[]): Promise<void> {
     const { print } = this.#options;
     switch (name) {
+      case "exit":
       case "quit":
         await this.#zk.close();
         this.ended = true;

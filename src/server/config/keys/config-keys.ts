@@ -241,6 +241,8 @@ const APACHE_ONLY_KEYS = [
   "clientTcpKeepAlive",
   "clientCnxnSocket",
   "client.secure",
+  "hostProvider.*",
+  "shuffleDnsResponse",
   "IPAuthenticationProvider.*",
   "admin.httpVersion",
   "audit.impl.class",
