@@ -20,8 +20,8 @@ import type { Line } from "./isolated-server.ts";
 
 export interface TransferVariant {
   /**
-   * Whether server 2 runs, so that the leader has a quorum without its successor. If not, the leader
-   * stops without a transfer, and its client has a session so that it does not stop at once.
+   * Whether server 2 runs, so that the leader has a quorum without its successor. If not, the
+   * leader stops without a transfer, and its client has a session so that it does not stop at once.
    */
   readonly dispensable: boolean;
   /** Whether the successor has an election connection when it acknowledges the last txn. */
