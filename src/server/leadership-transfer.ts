@@ -327,9 +327,9 @@ export class LeadershipTransfer {
 
   /** A client that is disconnected must not come back to this server, which is about to end. */
   #closeClientPorts(): void {
-    const { member, effects } = this.#options;
-    member.ports.close("client");
-    effects().push({ type: "unlisten", port: "secureClient" });
+    const { ports } = this.#options.member;
+    ports.close("client");
+    ports.close("secureClient");
   }
 
   /** Why the leadership cannot be transferred to this server, as a clause; null if it can. */
