@@ -14,6 +14,7 @@ const FILES = {
   "spec/chart.ts": "",
   "scripts/script.ts": "",
   "src/web/page.ts": "",
+  "model-tests/model-based/untaken.ts": "",
   "src/common/charts/table.ts": "",
   "node_modules/@typescript/native/bin/tsc": "",
   "build/src/common/.keep": "",

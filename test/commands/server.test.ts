@@ -90,7 +90,12 @@ test("unknown keys cause a warning that names them", async () => {
     settings: ["ticktime=2000", "watchManagerName=x"],
   });
   const { log } = ensemble.servers[0]!;
-  expect(log).toMatch(line("WARN", ".*/zoo.cfg line \\d+: unknown key ticktime is ignored\\."));
+  expect(log).toMatch(
+    line(
+      "WARN",
+      ".*/zoo.cfg line \\d+: unknown key ticktime is ignored\\. Did you mean tickTime\\?",
+    ),
+  );
   expect(log).toMatch(
     line(
       "WARN",

@@ -196,6 +196,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
   test("a box closes and opens, also by keyboard, and a role opens as its own view", async () => {
     await page.goto(`${INDEX}#follower`);
     const inner = button("following.synchronization.awaitingPlan");
+    await button("Fit").click();
     await button("Close following.synchronization").click();
     await inner.waitFor({ state: "detached" });
     await button("following.synchronization").press(" ");
@@ -236,7 +237,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
 
   test("a search opens the box that hides its state", async () => {
     await page.goto(`${INDEX}#follower`);
-    await button("Close following.synchronization").click();
+    await button("Close following.synchronization").press("Enter");
     await page.getByLabel("Search").fill("awaitingUpToDate");
     await page.keyboard.press("Enter");
     await expect

@@ -15,6 +15,9 @@ export interface Size {
 /** Below this scale, text is hard to read. */
 const MIN_LEGIBLE_SCALE = 0.85;
 
+/** Below this scale, even the names of states are. */
+const MIN_RECOGNIZABLE_SCALE = 0.6;
+
 /** A small chart is not enlarged further. */
 const MAX_SCALE = 1.3;
 
@@ -27,6 +30,15 @@ export function scaleToFit(layout: Layout, room: Size): number {
 export function scaleToRead(layout: Layout, room: Size): number {
   const fitting = scaleToFit(layout, room);
   return fitting >= MIN_LEGIBLE_SCALE ? fitting : Math.min(1, room.width / layout.width);
+}
+
+/**
+ * For a running chart, in which it matters more to see where the active state lies than to read
+ * every label. Like `scaleToRead`, but the whole layout is shown even if its text is small.
+ */
+export function scaleToFollow(layout: Layout, room: Size): number {
+  const fitting = scaleToFit(layout, room);
+  return fitting >= MIN_RECOGNIZABLE_SCALE ? fitting : scaleToRead(layout, room);
 }
 
 /** Whether any layout of the view shows the inside of this state. */

@@ -25,6 +25,7 @@ import {
   revealing,
   type Size,
   scaleToFit,
+  scaleToFollow,
   scaleToRead,
 } from "./layout-choice.ts";
 import { isOpen, Picture } from "./picture.tsx";
@@ -119,7 +120,12 @@ export function Pane({
     }
   };
 
-  const { transform, keys, reveal, panBy } = useZoom(svg, layout, room);
+  const { transform, keys, reveal, panBy } = useZoom(
+    svg,
+    layout,
+    room,
+    scrolls ? scaleToFollow : scaleToRead,
+  );
 
   /** A state without a box of its own is represented by the box that contains it. */
   const boxOf = (path: string) => layout.boxes.findLast((box) => isWithin(path, box.path));
@@ -253,11 +259,16 @@ type Scaling = typeof scaleToFit;
  * Zooming and panning of the drawing, with d3-zoom. Until the reader zooms, the scale follows the
  * size of the pane. A transform of d3 has the offset `x`, `y` and the scale `k`.
  */
-function useZoom(svg: { readonly current: SVGSVGElement | null }, layout: Layout, room: Size) {
+function useZoom(
+  svg: { readonly current: SVGSVGElement | null },
+  layout: Layout,
+  room: Size,
+  defaultScaling: Scaling,
+) {
   const [transform, setTransform] = useState(zoomIdentity);
 
   /** How the scale follows the room; null once the reader has zoomed. */
-  const scaling = useRef<Scaling | null>(scaleToRead);
+  const scaling = useRef<Scaling | null>(defaultScaling);
 
   const surface = () => select(svg.current as SVGSVGElement);
   const zoomer = useMemo(
@@ -313,7 +324,7 @@ function useZoom(svg: { readonly current: SVGSVGElement | null }, layout: Layout
   useLayoutEffect(() => {
     surface().call(zoomer).on("dblclick.zoom", null);
   }, [zoomer]);
-  useLayoutEffect(() => rescale(scaling.current ?? scaleToRead), [layout]);
+  useLayoutEffect(() => rescale(scaling.current ?? defaultScaling), [layout]);
 
   // The panel of details takes room from the pane. A reader who has zoomed in keeps that place.
   useLayoutEffect(() => {
