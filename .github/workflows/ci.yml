@@ -31,8 +31,8 @@ jobs:
       - if: github.event_name != 'schedule'
         run: .ci/run
       - if: github.event_name == 'schedule'
-        name: Run with a new seed
-        run: .ci/run --seed "$(shuf -i 1-1000000000 -n 1)"
+        name: Run with a new seed and the longest searches
+        run: .ci/run --nightly --seed "$(shuf -i 1-1000000000 -n 1)"
 
   bench:
     if: github.event_name == 'pull_request'

@@ -42,7 +42,7 @@ const command = commandLine(
 )
   .argument("[names...]", "searches or families of searches; default: all quick searches")
   .option("--list", "show the names")
-  .option("--except <family>", "leave out the searches of this family")
+  .option("--except <names...>", "leave out these searches or families")
   .option("--long", "the long searches of the named families too")
   .option("--seconds <n>", "stop a search, incomplete, after this time", atLeast(0))
   .option("--walks <n>", "do random walks instead of a search", integer(1))
@@ -62,9 +62,17 @@ async function main(names: readonly string[], options: OptionsOf<typeof command>
   }
 
   const show = await counterexamplePrinter(options.diagrams);
+  const { except = [] } = options;
+  const isNamed = (search: Search, name: string) => [search.name, familyOf(search)].includes(name);
+  const unknown = except.find((name) => !SEARCHES.some((search) => isNamed(search, name)));
+  if (unknown !== undefined) {
+    throw new UsageError(`No search is named ${unknown}; --list shows the names.`);
+  }
+
   const searches = SEARCHES.filter(
     (search) =>
-      isChosen(search, names, options.long === true) && familyOf(search) !== options.except,
+      isChosen(search, names, options.long === true) &&
+      !except.some((name) => isNamed(search, name)),
   );
   if (searches.length === 0) {
     throw new UsageError(`No search is named ${names.join(" ")}; --list shows the names.`);

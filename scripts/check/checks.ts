@@ -1,13 +1,14 @@
 /**
  * What `npm run check` runs. Every check is an npm script, so it can also be run by itself.
- * Together with `npm test`, these checks run every test file and every quick search once.
+ * Together with `npm test`, these checks run every test file once. With `--nightly`, they also run
+ * every quick search.
  */
 
 export interface Check {
   /** The name of the npm script. */
   readonly script: string;
   /** Arguments for the script. They give a random search a fixed amount of work and a seed. */
-  readonly args?: (seed: number) => readonly string[];
+  readonly args?: (seed: number, run: { readonly isNightly: boolean }) => readonly string[];
   /** About how long the check takes on one core. The longest checks start first. */
   readonly seconds: number;
 }
@@ -20,11 +21,28 @@ const STATIC: readonly Check[] = [
   { script: "check:diagrams", seconds: 40 },
 ];
 
+/**
+ * The searches that only the nightly run makes. Each takes more than 20 s, and has a sibling with
+ * other bounds that every run makes.
+ */
+const NIGHTLY_SEARCHES = [
+  "zab/three txns",
+  "repair/crash",
+  "repair/two damages",
+  "election/new epoch",
+  "joined/start",
+  "joined/break",
+];
+
 /** Searches, simulations, and tests with real processes and other software. */
 const DEEP: readonly Check[] = [
   { script: "check:proof", seconds: 80 },
-  { script: "check:models", seconds: 700 },
-  { script: "check:model-mutants", seconds: 250 },
+  {
+    script: "check:models",
+    seconds: 700,
+    args: (_, { isNightly }) => (isNightly ? [] : ["--except", ...NIGHTLY_SEARCHES]),
+  },
+  { script: "check:model-mutants", seconds: 70 },
   { script: "check:mutants", seconds: 600, args: () => ["rules", "--jobs=1"] },
   {
     script: "check:simulator",
@@ -33,7 +51,7 @@ const DEEP: readonly Check[] = [
   },
   { script: "check:zab", seconds: 90, args: (seed) => ["--seconds=75", `--seed=${seed}`] },
   { script: "check:scenarios", seconds: 300 },
-  { script: "check:storage", seconds: 80 },
+  { script: "check:storage", seconds: 110 },
   { script: "check:operators", seconds: 60, args: (seed) => [`--from=${seed}`, "--runs=100"] },
   { script: "check:availability", seconds: 70 },
   { script: "check:recipes", seconds: 110 },
@@ -45,11 +63,11 @@ const DEEP: readonly Check[] = [
   { script: "check:clients", seconds: 90 },
   { script: "check:commands", seconds: 100 },
   { script: "check:security", seconds: 45 },
-  { script: "check:pages", seconds: 50 },
+  { script: "check:pages", seconds: 90 },
   { script: "check:package", seconds: 75 },
-  { script: "check:guide", seconds: 75 },
+  { script: "check:guide", seconds: 300 },
   { script: "check:consumers", seconds: 120 },
-  { script: "check:deployments", seconds: 140 },
+  { script: "check:deployments", seconds: 200 },
   { script: "test:slow", seconds: 130 },
 ];
 

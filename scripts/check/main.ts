@@ -37,6 +37,7 @@ const command = commandLine(
     "first seed of the random checks (default: their fixed seeds)",
     integer(1, 1e9),
   )
+  .option("--nightly", "also the longest searches of the model checker, which CI runs at night")
   .option("--jobs <n>", "number of checks at the same time", integer(1), defaultJobs())
   .option("--results <dir>", "where vitest writes the results of each check as JSON")
   .addHelpText("after", "\nExit code: 0 all passed, 1 a check failed, 2 wrong usage.");
@@ -85,9 +86,9 @@ async function runAll(checks: readonly Check[], options: Options): Promise<Failu
 }
 
 /** Runs one check and prints its verdict. Its own output is shown only if it fails. */
-async function run(check: Check, { seed, results }: Options): Promise<Failure | null> {
+async function run(check: Check, { seed, results, nightly }: Options): Promise<Failure | null> {
   const { script } = check;
-  const args = check.args?.(seed ?? DEFAULT_SEED) ?? [];
+  const args = check.args?.(seed ?? DEFAULT_SEED, { isNightly: nightly === true }) ?? [];
   const reporters = results !== undefined && runsVitest(script) ? jsonReport(script, results) : [];
 
   const { failed, all, durationMs } = await execa(
@@ -133,6 +134,7 @@ function jsonReport(script: string, directory: string): string[] {
 
 function commandToRepeat(script: string, args: readonly string[], seed?: number): string {
   const variables = seed === undefined ? "" : `TEST_SEED=${seed} `;
-  const options = args.length === 0 ? "" : ` -- ${args.join(" ")}`;
+  const quoted = args.map((arg) => (arg.includes(" ") ? `"${arg}"` : arg));
+  const options = args.length === 0 ? "" : ` -- ${quoted.join(" ")}`;
   return `${variables}npm run ${script}${options}`;
 }
