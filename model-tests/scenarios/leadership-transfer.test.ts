@@ -6,6 +6,7 @@ import { checkTraces } from "../conformance/traces/check.ts";
 import { TraceRecorder } from "../conformance/traces/recorder.ts";
 import { SHARED, writeInPipelines } from "./pipelines.ts";
 import { ScenarioEnsemble, type ScenarioOptions } from "./scenario-ensemble.ts";
+import { untilReplaced } from "./serving-ensemble.ts";
 
 interface Load {
   readonly ensemble: ScenarioEnsemble;
@@ -306,7 +307,10 @@ test("a leader that is stopped transfers the leadership first: no client of anot
     const leader = ensemble.leader()!;
     load.lost.length = 0;
     leader.input({ type: "STOP" });
-    await ensemble.until(() => !leader.running, 100);
+    await untilReplaced(ensemble, 100);
+
+    // These clients hardly pause, so the server may wait for its whole limit.
+    await ensemble.until(() => !leader.running, 1100);
     expect(leader.exit).toMatchObject({ code: 0 });
     const before = load.answered;
     await ensemble.run(30);

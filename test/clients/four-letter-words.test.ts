@@ -92,8 +92,14 @@ async function compare(zoetrope: ServerProcess, apache: ServerProcess): Promise<
 
   const unknown = [...ours.mntr.keys()].filter((key) => !theirs.mntr.has(key));
   // The first of these keys exists in Apache ZooKeeper 3.9.
+
+  // Apache has these keys only since 3.10.
+  const isOfNewerApache = (key: string): boolean => /^(op_count|ttl_node)_/.test(key);
   expect
-    .soft(unknown, "mntr keys that Apache does not have")
+    .soft(
+      unknown.filter((key) => !isOfNewerApache(key)),
+      "mntr keys that Apache does not have",
+    )
     .toEqual([
       "client_memory_bytes",
       "client_memory_largest_bytes",

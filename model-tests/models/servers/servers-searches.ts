@@ -240,7 +240,8 @@ const TRANSFER: ServersBounds = {
     { withinMs: 1, faults: [transfer(1), stop(3)] },
     { withinMs: 30, faults: [...IDS.map((id) => crash(id, 10)), stallDisk(1, SHORT_MS)] },
   ],
-  goals: ["s1 leads", "TRUNC"],
+  // A successor that misses the election loses its extra txn with the next leader's snapshot.
+  goals: ["s1 leads", "SNAP"],
 };
 
 const reconfig = (name: string, calls: ServersBounds["B"]["calls"]): ServersBounds => ({
