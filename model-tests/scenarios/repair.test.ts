@@ -184,6 +184,51 @@ describe.for(Object.entries(DAMAGES))("%s", ([, damage]) => {
   });
 });
 
+describe("a damaged server keeps its files", () => {
+  test("if the only intact server was elected, but has no follower with a history", async () => {
+    const { ensemble } = await written();
+    for (const server of ensemble.servers) server.crash({ losesPower: false });
+    ensemble.start();
+
+    // The others fail in the moment in which the election ends. Their ports close only later.
+    const isElected = ({ server }: SimServer) => server!.member.peer.matches("leading.discovery");
+    while (!ensemble.servers.some(isElected)) await ensemble.run(0.1);
+    const others = ensemble.servers.filter((server) => !isElected(server));
+    for (const server of others) {
+      server.crash({ losesPower: true });
+      flip("log.")(server);
+    }
+    const before = others.map(historyOf);
+
+    for (const server of others) server.start();
+    await ensemble.run(5000);
+
+    expect(others.map(historyOf)).toEqual(before);
+  });
+
+  test("if it hears of a leader only with the help of a server that is being repaired", async () => {
+    const { ensemble, followers } = await written({ servers: 5 });
+    const [repairing, damaged, unreachable] = followers as [SimServer, SimServer, SimServer];
+    for (const server of [repairing, damaged]) {
+      server.crash({ losesPower: false });
+      flip("log.")(server);
+    }
+    const before = historyOf(damaged);
+
+    repairing.start();
+    while (!repairing.server!.member.peer.matches("following")) await ensemble.run(0.1);
+    repairing.isDiskStalled = true;
+    ensemble.network.cut(damaged.name, unreachable.name);
+    damaged.start();
+    await ensemble.run(1000);
+    expect(historyOf(damaged)).toEqual(before);
+
+    // With the leader's history, the first server counts again.
+    repairing.isDiskStalled = false;
+    await allServe(ensemble, 10_000);
+  });
+});
+
 test("a power failure at any moment of a repair gives the server no vote before it has the history", async () => {
   const unreached = new Set([
     "repairing",

@@ -3,7 +3,7 @@
  * all of them achieve together.
  */
 import { describe, expect, test } from "vitest";
-import type { Epoch, ServerId, Zxid } from "../vocabulary.ts";
+import { type Epoch, NO_ZXID, type ServerId, type Zxid } from "../vocabulary.ts";
 import {
   type ClusterView,
   type LocalStatus,
@@ -158,6 +158,11 @@ describe("a server that looks for a leader", () => {
     [
       "does not join such a leader if that lacks its txns",
       view(LATER, [peer(4, elected(4))]),
+      null,
+    ],
+    [
+      "does not join such a leader if it has lost its own history",
+      view({ zxid: NO_ZXID }, [peer(4, elected(4))]),
       null,
     ],
     ["leads if it reaches a quorum", view({}, [peer(1, { isElectable: true }), peer(3)]), 2],

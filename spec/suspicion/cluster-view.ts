@@ -333,6 +333,10 @@ function electionVerdict(view: ClusterView): Verdict {
   );
   const [leader] = joinable.sort(bestVoteFirst);
   if (leader?.isEstablished) return { type: "LEADER_CLAIMED", leader: leader.id };
+
+  // A damaged server gives up its files as soon as it has a leader, so one peer's word is not
+  // enough for it. Nor could it help that leader, because its promise does not count.
+  if (own.zxid === NO_ZXID) return { type: "NO_LEADER" };
   if (leader !== undefined) return { type: "CANDIDATE_FOUND", vote: voteFor(leader.id, leader) };
 
   // Otherwise this server is the candidate, if it is the best of those that could be elected.
