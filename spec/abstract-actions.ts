@@ -9,12 +9,17 @@
 /** Fast leader election (spec/proof/election.ts). */
 type ElectionAction = "stand" | "vote" | "elect";
 
-/** Zab phase 1. This and the next three are in spec/proof/zab.ts. */
-type DiscoveryAction = "acceptEpoch" | "promise" | "lead";
+/** Zab phase 1 (spec/proof/zab.ts). */
+type DiscoveryAction = "acceptEpoch" | "promise" | "win" | "lead";
 
-/** Zab phase 2. */
+/** Zab phase 2 (spec/proof/synchronization.ts, and `establish` in zab.ts). */
 type SynchronizationAction =
-  | "synchronize"
+  | "connect"
+  | "reportZxid"
+  | "askForTree"
+  | "sendDiff"
+  | "sendTrunc"
+  | "sendSnap"
   | "truncate"
   | "installSnapshot"
   | "append"
@@ -22,11 +27,14 @@ type SynchronizationAction =
   | "ackNewLeader"
   | "establish";
 
-/** Zab phase 3. */
+/** Zab phase 3 (spec/proof/zab.ts). */
 type BroadcastAction = "propose" | "ack" | "commit" | "deliver";
 
-/** The end of a role, and recovery from disk. */
-type FailureAction = "leave" | "catchUpEpoch" | "loseHistory";
+/** The end of a role, and recovery from disk (spec/proof/zab.ts). */
+type FailureAction = "leave" | "catchUpEpoch";
+
+/** Damaged files (spec/proof/repair.ts). */
+type RepairAction = "damage" | "raiseAlarm" | "withdrawAlarm" | "hearWitnesses" | "giveUpFiles";
 
 /** Sessions and their leases (spec/proof/lease.ts). */
 type LeaseAction =
@@ -46,6 +54,7 @@ export type ActionName =
   | SynchronizationAction
   | BroadcastAction
   | FailureAction
+  | RepairAction
   | LeaseAction;
 
 /**

@@ -31,14 +31,16 @@ const hierarchy = fc
     weights: Object.fromEntries(SERVERS.map((id) => [id, of[id - 1]!.weight])),
   }));
 
+const config = fc.oneof(majority, hierarchy);
+
 const add = (
   histories: Histories,
   txns: readonly (readonly [(typeof ZXIDS)[number], number])[],
 ): number => txns.reduce((before, txn) => histories.extend(before, ...txn), EMPTY);
 
-test("the axioms hold for any logs, and for majorities, groups and weights", () => {
+test("the axioms hold for any logs with reconfigs, and for majorities, groups and weights", () => {
   fc.assert(
-    fc.property(logs, fc.oneof(majority, hierarchy), (all, config: QuorumConfig) => {
+    fc.property(logs, fc.tuple(config, config), (all, configs: QuorumConfig[]) => {
       const histories = new Histories();
       for (const txns of all) add(histories, txns);
       const small = smallStructure([0, 1, 2]);
@@ -46,7 +48,8 @@ test("the axioms hold for any logs, and for majorities, groups and weights", () 
         ...small,
         servers: SERVERS,
         histories,
-        isQuorum: (set) => isQuorum(config, (id) => isIn(id, set)),
+        isReconfig: (history) => histories.checksumOf(history) === 1,
+        isQuorumOf: (reconfig, set) => isQuorum(configs[reconfig % 2]!, (id) => isIn(id, set)),
         domains: {
           ...small.domains,
           Servers: Array.from({ length: 2 ** SERVERS.length }, (_, bits) => bits << 1),

@@ -12,13 +12,7 @@ import { describeBindings, describeCell } from "./describe.ts";
 import { parse, SmallSmtWriter } from "./small-smt.ts";
 import type { Solve } from "./solver.ts";
 import { type Bindings, type Interpretation, State } from "./state.ts";
-import { affects, claimsOf, closed, freeNames } from "./terms.ts";
-
-/** A copy of the action that lacks the guard with this name. */
-export const withoutGuard = (action: Action, guard: string): Action => {
-  const { [guard]: _, ...guards } = action.guards;
-  return { ...action, guards };
-};
+import { affects, claimsOf, closed, freeNames, tuples } from "./terms.ts";
 
 /**
  * The first statement that does not hold, with the values for which it does not; null if all hold.
@@ -32,6 +26,36 @@ export function findViolation(state: State, statements: Statements): string | nu
     }
   }
   return null;
+}
+
+/**
+ * Whether the action, without this guard, breaks an invariant in one of these states. Trying all
+ * its arguments there is much faster than asking the solver.
+ */
+export function breaksInvariantWithout(
+  guard: string,
+  action: Action,
+  states: readonly State[],
+  invariants: Statements,
+): boolean {
+  const { [guard]: deleted, ...guards } = action.guards;
+  const weaker = { ...action, guards };
+  const params = Object.values(action.params);
+  const affected = Object.values(invariants)
+    .filter((invariant) => affects(action, invariant))
+    .map((invariant) => closed(invariant));
+
+  return states.some((state) => {
+    const { interpretation } = state;
+    return tuples(params.map(({ sort }) => interpretation.domain(sort))).some((values) => {
+      const args = Object.fromEntries(params.map(({ name }, at) => [name, values[at]!]));
+      if (state.evaluate(deleted!, args) || state.refusal(weaker, args) !== null) return false;
+
+      const after = new State(interpretation, state.cells);
+      after.take(weaker, args);
+      return affected.some((invariant) => !after.evaluate(invariant));
+    });
+  });
 }
 
 export class Counterexamples {

@@ -38,7 +38,8 @@ export class Histories {
    */
   extend(parent: number, zxid: Zxid, checksum = 0): number {
     const { children, branch, zxid: last } = this.#entries[parent]!;
-    if (zxid <= last) throw new RangeError(`The txn ${short(zxid)} comes after ${short(last)}.`);
+    if (zxid <= last)
+      throw new RangeError(`The txn ${showZxid(zxid)} comes after ${showZxid(last)}.`);
 
     const known = children.find(
       (child) => this.zxidOf(child) === zxid && this.#entries[child]!.checksum === checksum,
@@ -61,6 +62,18 @@ export class Histories {
   /** The zxid of the last txn. */
   zxidOf(history: number): Zxid {
     return this.#entries[history]!.zxid;
+  }
+
+  /** What tells the last txn from others with its zxid. */
+  checksumOf(history: number): number {
+    return this.#entries[history]!.checksum;
+  }
+
+  /** Whether the last txns are the same, whatever comes before them. */
+  endInSameTxn(one: number, other: number): boolean {
+    return (
+      this.zxidOf(one) === this.zxidOf(other) && this.checksumOf(one) === this.checksumOf(other)
+    );
   }
 
   /** -1 for the empty history. */
@@ -100,8 +113,8 @@ export class Histories {
 
     // Of a run of consecutive zxids, only the first and the last are written.
     const parts = zxids.map((zxid, at) => {
-      if (zxids[at - 1] !== zxid - 1) return ` ${short(zxid)}`;
-      return zxids[at + 1] === zxid + 1 ? "" : `-${short(zxid)}`;
+      if (zxids[at - 1] !== zxid - 1) return ` ${showZxid(zxid)}`;
+      return zxids[at + 1] === zxid + 1 ? "" : `-${showZxid(zxid)}`;
     });
 
     const runs = parts.join("").trim().split(" ");
@@ -109,4 +122,5 @@ export class Histories {
   }
 }
 
-const short = (zxid: Zxid): string => `${epochOf(zxid)}.${counterOf(zxid)}`;
+/** `2.5`: the epoch and the counter. */
+export const showZxid = (zxid: Zxid): string => `${epochOf(zxid)}.${counterOf(zxid)}`;

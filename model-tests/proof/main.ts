@@ -1,89 +1,124 @@
 /**
  * `npm run check:proof`: proves the invariants and theorems of spec/proof by induction, with the
- * SMT solver Z3.
+ * SMT solver Z3, and checks that production's choice of DIFF, TRUNC or SNAP is one that is proved.
  *
  * A proof about a protocol in which nothing can happen would be worthless. So the command also
- * shows that the axioms have a model, that one run has every action, that two known bugs of Apache
- * ZooKeeper break a theorem, and that the induction fails without any one guard.
+ * shows that the axioms have a model, that one run has every action, that well-known mistakes break
+ * a theorem, and that the induction fails without any one guard.
  */
-import type { Actions } from "../../spec/proof/logic.ts";
-import { PROTOCOL } from "../../spec/proof/protocol.ts";
+import { isDeepStrictEqual } from "node:util";
+import type { ActionName } from "../../spec/abstract-actions.ts";
+import type { Actions, Statements } from "../../spec/proof/logic.ts";
+import { PROTOCOL, RESULTS, ZAB_RESULTS } from "../../spec/proof/protocol.ts";
+import { ZAB_ACTIONS } from "../../spec/proof/zab.ts";
 import { commandLine, runTool, UsageError } from "../../src/cli/command-line.ts";
-import { Counterexamples, findViolation, withoutGuard } from "./counterexample.ts";
+import { breaksInvariantWithout, Counterexamples, findViolation } from "./counterexample.ts";
 import { interpret, smallStructure } from "./interpretation.ts";
-import { obligationsOf } from "./obligations.ts";
-import { KNOWN_BUGS, play, TOUR } from "./runs.ts";
+import { MISTAKES, withChanges } from "./mistakes.ts";
+import { type Obligation, obligationsOf } from "./obligations.ts";
+import { findRun } from "./random-runs.ts";
 import { type Solve, withSolver } from "./solver.ts";
 import { State } from "./state.ts";
+import { checkSyncPlans } from "./sync-plans.ts";
 import { claimsOf } from "./terms.ts";
+import { problemsOfTour, statesNearTour } from "./tour.ts";
 
 const actions: Actions = PROTOCOL.actions;
+const zabActions: Actions = ZAB_ACTIONS;
 
-// Fixed runs are evaluated with four epochs. The solver looks for counterexamples with three.
-const interpretation = interpret(smallStructure([0, 1, 2, 3]));
-const smallerInterpretation = interpret(smallStructure([0, 1, 2]));
+/** Three servers and three epochs, for the tour and for counterexamples to the induction. */
+const interpretation = interpret(smallStructure([0, 1, 2]));
+
+/** The most random runs that are tried for one counterexample. They take about half a minute. */
+const RUNS = 3000;
 
 const command = commandLine(
   "npm run check:proof --",
-  `Proves the protocol in spec/proof with Z3, for any number of servers, epochs, txns and crashes.
-  Then shows that the proof is not empty: the axioms have a model, every action can occur, and every
-  guard is needed.
+  `Proves the protocol in spec/proof with Z3, for any number of servers, epochs, txns, crashes and
+  reconfigs, and checks the plans of spec/ensemble/sync-plan.ts against it. Then shows that the
+  proof is not empty: the axioms have a model, every action can occur, well-known mistakes break a
+  theorem, and every guard is needed. If the proof fails, looks for a run that shows why.
 
   Exit code: 0 all of that holds, 1 something does not or the solver cannot tell, 2 wrong usage.`,
 )
-  .option("--quick", "do not delete the guards")
+  .option("--quick", "do not try the mistakes, and do not delete the guards")
   .option(
     "--why <name>",
-    "only print what goes wrong without each guard of this action, or in this known bug",
+    "only print what goes wrong without each guard of this action, or with this mistake",
   )
   .addHelpText(
     "after",
     `\nActions: ${Object.keys(actions).join(", ")}\n` +
-      `Known bugs: ${Object.keys(KNOWN_BUGS).join(", ")}`,
+      `Mistakes: ${Object.keys(MISTAKES).join(", ")}`,
   );
 
 let failures = 0;
 
+const INDENT = "\n          ";
+
 /** Prints the result of one check, and counts it if it has failed. */
 function printResult(isGood: boolean, text: string, details: readonly string[] = []): void {
   if (!isGood) failures++;
-  console.log([`${isGood ? "ok    " : "FAILED"}  ${text}`, ...details].join("\n          "));
+  console.log([`${isGood ? "ok    " : "FAILED"}  ${text}`, ...details].join(INDENT));
+}
+
+/** Prints lines below the last result. */
+function printDetails(lines: readonly string[]): void {
+  console.log(["", ...lines].join(INDENT).slice(1));
+}
+
+/** Checks production's plans of synchronization against the guards that the proof relies on. */
+function checkPlans(): void {
+  const { cases, counterexample } = checkSyncPlans();
+  if (counterexample === null) {
+    printResult(true, `sync-plan.ts chooses a plan that is proved right, in ${cases} small cases`);
+  } else {
+    printResult(false, "sync-plan.ts chooses a plan that the proof does not allow", counterexample);
+  }
 }
 
 /** Gives the solver every obligation of the induction. Stops at the first that is not proved. */
 async function prove(solve: Solve): Promise<void> {
   const obligations = [...obligationsOf(PROTOCOL)];
+  console.log(`        asking the solver ${obligations.length} questions`);
 
-  for (const { group, claim, commands } of obligations) {
-    const { verdict } = await solve(commands);
+  for (const obligation of obligations) {
+    const { verdict } = await solve(obligation.commands);
     if (verdict === "unsat") continue;
 
-    // If the obligation is about an action, a small counterexample shows what goes wrong.
-    const action = actions[group];
-    const lines =
-      action === undefined
-        ? null
-        : await new Counterexamples(solve, PROTOCOL, smallerInterpretation).find(
-            group,
-            action,
-            "smallest",
-          );
-    printResult(
-      false,
-      `${group}: "${claim}" is not proved; the solver says ${verdict}`,
-      lines ?? [],
-    );
+    printResult(false, `${obligation.group}: "${obligation.claim}" is not proved`);
+    await explainFailure(solve, obligation);
     return;
   }
 
   const invariants = Object.keys(claimsOf(PROTOCOL, "invariants"));
-  printResult(
-    true,
-    `${invariants.length} invariants are inductive (${obligations.length} queries)`,
-  );
-  for (const theorem of Object.keys(claimsOf(PROTOCOL, "theorems"))) {
-    printResult(true, `proved: ${theorem}`);
+  printResult(true, `${invariants.length} invariants are inductive`);
+  for (const theorem of Object.keys(RESULTS)) printResult(true, `proved: ${theorem}`);
+}
+
+/** Looks for a run that breaks a theorem, and failing that for a step that breaks an invariant. */
+async function explainFailure(solve: Solve, { group }: Obligation): Promise<void> {
+  printDetails([`Trying up to ${RUNS} random runs of three servers.`]);
+  const run = findRun(ZAB_ACTIONS, ZAB_RESULTS, RUNS);
+  if (run !== null) {
+    printDetails([
+      "The protocol is wrong. This run begins in the initial state:",
+      ...run.explain(),
+    ]);
+    return;
   }
+
+  const action = actions[group];
+  const counterexamples = new Counterexamples(solve, PROTOCOL, interpretation);
+  const step = action === undefined ? null : await counterexamples.find(group, action, "smallest");
+  printDetails(
+    step === null
+      ? ["No counterexample was found. The protocol may be right: see docs/proof.md."]
+      : [
+          "No run breaks a theorem. This step breaks the induction, if its state can occur:",
+          ...step,
+        ],
+  );
 }
 
 /** Checks that the axioms do not contradict each other, and that every action can occur. */
@@ -95,68 +130,88 @@ function checkModel(): void {
     wrong === null ? [] : [wrong],
   );
 
-  const { lines, refused, broken } = play(TOUR, interpretation);
-  const missing = Object.keys(actions).filter(
-    (name) => !TOUR.steps.some(([taken]) => taken === name),
-  );
-  const problems = [...missing, refused && `${lines.at(-1)} needs: ${refused}`, broken].filter(
-    (problem) => problem !== null,
-  );
-  printResult(
-    problems.length === 0,
-    `one run has all ${Object.keys(actions).length} actions`,
-    problems,
+  const problems = problemsOfTour(interpretation);
+  const text = `one run has all ${Object.keys(actions).length} actions`;
+  printResult(problems.length === 0, text, problems);
+}
+
+/** Checks that a well-known mistake leads to a run that breaks its theorem. */
+function checkMistake(name: string, { isVerbose }: { isVerbose: boolean }): void {
+  const { about, changes, breaks } = MISTAKES[name]!;
+  const theorems: Statements = { [breaks]: ZAB_RESULTS[breaks]! };
+  const run = findRun(withChanges(ZAB_ACTIONS, changes), theorems, RUNS);
+
+  const outcome =
+    run === null ? `None of ${RUNS} runs breaks ${breaks}.` : `Run ${run.seed} breaks ${breaks}.`;
+  printResult(run !== null, `${name}: ${about}. ${outcome}`, isVerbose ? run?.explain() : []);
+}
+
+/** Whether one of the mistakes does nothing but delete this guard. */
+function isDeletedByMistake(action: ActionName, guard: string): boolean {
+  return Object.values(MISTAKES).some(({ changes }) =>
+    isDeepStrictEqual(changes, [[action, guard]]),
   );
 }
 
-/** Checks that the run of a known bug breaks a theorem, and that the real guards prevent it. */
-function checkBug(name: string, { isVerbose }: { isVerbose: boolean }): void {
-  const run = KNOWN_BUGS[name]!;
-  const { lines, broken } = play(run, interpretation);
-  const { refused } = play({ steps: run.steps }, interpretation);
+/** Checks for each guard of every action that the induction fails without it. */
+async function checkGuards(solve: Solve): Promise<void> {
+  const counterexamples = new Counterexamples(solve, PROTOCOL, interpretation);
+  const states = statesNearTour(interpretation);
+  const invariants = claimsOf(PROTOCOL, "invariants");
 
-  const faultyActions = run.withoutDiskGuard?.join(" and ");
-  const text = `${name}: ${faultyActions} without "${refused}" breaks ${broken}`;
-  printResult(broken !== null && refused !== null, text, isVerbose ? lines : []);
-}
-
-/** Checks for each guard of these actions that the induction fails without it. */
-async function checkGuards(
-  solve: Solve,
-  names: readonly string[],
-  { isVerbose }: { isVerbose: boolean },
-): Promise<void> {
-  const counterexamples = new Counterexamples(solve, PROTOCOL, smallerInterpretation);
-  for (const name of names) {
+  for (const name of Object.keys(actions) as ActionName[]) {
     for (const guard of Object.keys(actions[name]!.guards)) {
-      const lines = await counterexamples.find(
-        name,
-        withoutGuard(actions[name]!, guard),
-        isVerbose ? "smallest" : "any",
-      );
-      printResult(lines !== null, `${name} needs "${guard}"`, isVerbose ? (lines ?? []) : []);
+      const weaker = withChanges(actions, [[name, guard]])[name]!;
+
+      // The solver comes last, because it takes seconds for each guard.
+      const isNeeded =
+        isDeletedByMistake(name, guard) ||
+        breaksInvariantWithout(guard, actions[name]!, states, invariants) ||
+        (await counterexamples.find(name, weaker, "any")) !== null;
+      printResult(isNeeded, `${name} needs "${guard}"`);
     }
+  }
+}
+
+/** Prints for each guard of the action a run that goes wrong without it, or else a single step. */
+async function explainGuards(solve: Solve, name: ActionName): Promise<void> {
+  const counterexamples = new Counterexamples(solve, PROTOCOL, interpretation);
+
+  for (const guard of Object.keys(actions[name]!.guards)) {
+    const changes = [[name, guard]] as const;
+    // Random runs have neither elections nor sessions.
+    const isOfZab = zabActions[name]?.guards[guard] !== undefined;
+    const run = isOfZab ? findRun(withChanges(ZAB_ACTIONS, changes), ZAB_RESULTS, RUNS / 10) : null;
+
+    const weaker = withChanges(actions, changes)[name]!;
+    const lines = run?.explain() ?? (await counterexamples.find(name, weaker, "smallest"));
+    printResult(lines !== null, `${name} needs "${guard}"`, lines ?? []);
   }
 }
 
 await runTool(command, async ({ quick, why }) => {
   if (why === undefined) {
+    checkPlans();
+    if (failures > 0) return 1;
+
     await withSolver(async (solve) => {
       await prove(solve);
       if (failures > 0) return;
 
       checkModel();
-      for (const name of Object.keys(KNOWN_BUGS)) checkBug(name, { isVerbose: false });
-      if (!quick) await checkGuards(solve, Object.keys(actions), { isVerbose: false });
+      if (quick) return;
+
+      for (const name of Object.keys(MISTAKES)) checkMistake(name, { isVerbose: false });
+      if (failures === 0) await checkGuards(solve);
     });
-  } else if (Object.hasOwn(KNOWN_BUGS, why)) {
-    checkBug(why, { isVerbose: true });
+  } else if (Object.hasOwn(MISTAKES, why)) {
+    checkMistake(why, { isVerbose: true });
   } else if (!Object.hasOwn(actions, why)) {
-    throw new UsageError(`There is no action or known bug ${why}; --help lists them.`);
+    throw new UsageError(`There is no action or mistake ${why}; --help lists them.`);
   } else if (Object.keys(actions[why]!.guards).length === 0) {
     console.log(`${why} has no guard: it can happen at any time.`);
   } else {
-    await withSolver((solve) => checkGuards(solve, [why], { isVerbose: true }));
+    await withSolver((solve) => explainGuards(solve, why as ActionName));
   }
 
   return failures === 0 ? 0 : 1;

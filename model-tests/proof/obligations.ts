@@ -1,18 +1,25 @@
 /**
- * Turns the proof in spec/proof into questions for the SMT solver. The proof is a list of lemmas,
- * each an induction: its invariants hold at the start, every action preserves them, and they imply
- * its theorems. Each question (an "obligation") asks for a counterexample to one of these claims,
- * so the claim is proved if the solver answers "unsat".
+ * Turns the proof in spec/proof into questions for the SMT solver. Each question (an "obligation")
+ * asks for a counterexample to one claim, so the claim is proved if the solver answers "unsat".
+ *
+ * The invariants of all lemmas form one induction: they hold at the start, and if all of them hold
+ * before a step, then each holds after it. Theorems follow from the invariants and from earlier
+ * theorems, within one state. The division into lemmas only keeps each question small.
  */
+import { below } from "../../spec/proof/axioms.ts";
 import {
+  equal,
   type Formula,
+  given,
   type Lemma,
+  type Name,
+  named,
   not,
   type Protocol,
   type Statements,
 } from "../../spec/proof/logic.ts";
 import { SmtWriter } from "./smt.ts";
-import { affects, closed, declarationsIn, isVariable } from "./terms.ts";
+import { affects, claimsOf, closed, declarationsIn, isVariable } from "./terms.ts";
 
 export interface Obligation {
   /** "start", the name of an action, or "theorems". */
@@ -26,7 +33,7 @@ export interface Obligation {
 /**
  * All obligations, lemma by lemma.
  *
- * @throws Error if the proof assumes something about the state, or uses what it has not proved yet
+ * @throws Error if the proof assumes something about the state, or uses what it does not prove
  */
 export function* obligationsOf(protocol: Protocol): Generator<Obligation> {
   const known = new Set(Object.values(protocol.axioms));
@@ -42,59 +49,96 @@ export function* obligationsOf(protocol: Protocol): Generator<Obligation> {
       throw new Error(`"${Object.keys(claims)[0]}" uses something that is not proved before it.`);
     }
 
-    yield* obligationsOfLemma(protocol, lemma, uses);
+    yield* obligationsOfInvariants(protocol, lemma, uses);
+    yield* obligationsOfTheorems(protocol, lemma, uses);
     for (const claim of Object.values(claims)) known.add(claim);
   }
 }
 
 const isFormula = (used: Formula | Statements): used is Formula => typeof used["kind"] === "string";
 
-function* obligationsOfLemma(
+/** The commands that declare any state in which `facts` and the lemma's invariants hold. */
+function stateWith(smt: SmtWriter, lemma: Lemma, facts: readonly Formula[]): string[] {
+  const { fixes = [], invariants = {} } = lemma;
+
+  // The names that the lemma fixes keep one arbitrary value throughout; all others are quantified.
+  return [
+    ...smt.anyState(),
+    ...smt.choose(fixes),
+    ...facts.map((fact) => smt.assert(closed(fact))),
+    ...Object.values(invariants).map((invariant) => smt.assert(closed(invariant, fixes))),
+  ];
+}
+
+function* obligationsOfInvariants(
   protocol: Protocol,
   lemma: Lemma,
   uses: readonly Formula[],
 ): Generator<Obligation> {
-  const { fixes = [], invariants = {}, theorems = {} } = lemma;
+  const { fixes = [], invariants = {}, usesBeforeStep = [] } = lemma;
   const smt = new SmtWriter(protocol);
 
-  // The names that the lemma fixes keep one arbitrary value throughout; all others are quantified.
-  const given = [...smt.choose(fixes), ...uses.map((formula) => smt.assert(closed(formula)))];
+  const claims = { ...claimsOf(protocol, "invariants"), ...claimsOf(protocol, "theorems") };
+  const later = usesBeforeStep.map((name) => {
+    if (!Object.hasOwn(claims, name)) throw new Error(`No lemma proves "${name}".`);
+    return claims[name]!;
+  });
 
-  // The induction hypothesis: any state in which the lemma's invariants hold.
-  const before = [
-    ...smt.anyState(),
-    ...given,
-    ...Object.values(invariants).map((invariant) => smt.assert(closed(invariant, fixes))),
+  // What earlier lemmas say of the initial state is proved from the axioms, and from nothing later.
+  const start = [
+    ...smt.initialState(),
+    ...smt.choose(fixes),
+    ...uses.map((fact) => smt.assert(closed(fact))),
   ];
+  const beforeStep = stateWith(smt, lemma, [...uses, ...later]);
 
   for (const [claim, invariant] of Object.entries(invariants)) {
     const broken = not(closed(invariant, fixes));
+    yield { group: "start", claim, commands: [...start, smt.assert(broken)] };
 
-    // The base case.
-    yield {
-      group: "start",
-      claim,
-      commands: [...smt.initialState(), ...given, smt.assert(broken)],
-    };
-
-    // The inductive step. An action cannot break an invariant whose variables it does not write.
+    // An action cannot break an invariant whose variables it does not write.
     for (const [group, action] of Object.entries(protocol.actions)) {
-      if (affects(action, invariant)) {
-        yield {
-          group,
-          claim,
-          commands: [...before, ...smt.step(action), smt.assert(broken, { afterStep: true })],
-        };
-      }
+      if (!affects(action, invariant)) continue;
+
+      const afterStep = smt.assert(broken, { afterStep: true });
+      yield { group, claim, commands: [...beforeStep, ...smt.step(action), afterStep] };
     }
   }
+}
 
-  // A theorem must follow from the invariants in the same state.
-  for (const [claim, theorem] of Object.entries(theorems)) {
-    yield {
-      group: "theorems",
-      claim,
-      commands: [...before, smt.assert(not(closed(theorem, fixes)))],
-    };
+function* obligationsOfTheorems(
+  protocol: Protocol,
+  lemma: Lemma,
+  uses: readonly Formula[],
+): Generator<Obligation> {
+  const { fixes = [], theorems = {}, inductionOver } = lemma;
+  const smt = new SmtWriter(protocol);
+
+  const known = stateWith(smt, lemma, uses);
+  const fixed = inductionOver === undefined ? fixes : [...fixes, inductionOver];
+  if (inductionOver !== undefined) {
+    known.push(...inductionHypothesis(smt, Object.values(theorems).at(-1)!, inductionOver));
   }
+
+  for (const [claim, theorem] of Object.entries(theorems)) {
+    const statement = closed(theorem, fixed);
+    yield { group: "theorems", claim, commands: [...known, smt.assert(not(statement))] };
+    known.push(smt.assert(statement));
+  }
+}
+
+/**
+ * The commands that choose any value for the name `epoch`, and assume the theorem for all earlier
+ * epochs. That is sound because epochs are natural numbers: if the theorem failed at all, there
+ * would be a first epoch for which it fails.
+ */
+function inductionHypothesis(smt: SmtWriter, theorem: Formula, epoch: Name<"Epoch">): string[] {
+  // Inside the hypothesis, a quantifier binds `epoch` anew. So the chosen value needs a second
+  // name.
+  const chosen = named("Epoch", "chosenEpoch");
+  return [
+    ...smt.choose([epoch, chosen]),
+    smt.assert(equal(epoch, chosen)),
+    smt.assert(closed(given(below(epoch, chosen)).holds(theorem), [chosen])),
+  ];
 }

@@ -15,8 +15,9 @@ interface Answer {
 export type Solve = (commands: readonly string[], soft?: readonly string[]) => Promise<Answer>;
 
 const SETTINGS = {
-  /** A limit in Z3's own units of work, so that the verdict is the same on every machine. */
-  rlimit: "100000000",
+  /** A limit in Z3's own units of work, so that the verdict is the same on every machine. A
+   * question that reaches it takes 10 to 20 s. */
+  rlimit: "5000000",
   // Axioms are applied to terms of limited depth first. Otherwise each new term would lead to
   // another one.
   "smt.qi.eager_threshold": "3.5",
@@ -33,6 +34,10 @@ export async function withSolver<T>(use: (solve: Solve) => Promise<T>): Promise<
 
   // Each question gets a context of its own, so nothing is left of an earlier one.
   const solve: Solve = async (commands, soft = []) => {
+    // Z3's filter for relevant terms tames quantifiers. Without any, it only costs time.
+    const hasQuantifiers = commands.some((command) => command.includes("(forall "));
+    Z3.global_param_set("smt.relevancy", hasQuantifiers ? "2" : "0");
+
     const context = Z3.mk_context(config);
     try {
       const load = soft.length === 0 ? solverFor : optimizerFor;

@@ -63,15 +63,23 @@ export class State {
     if (refusal !== null) return refusal;
 
     // The effects are simultaneous, so all are evaluated before the first is written.
-    const cells = action.effects.map(
-      ({ target, value }): Cell => [
-        target.of,
-        target.args.map((arg) => this.evaluate(arg, args) as number),
-        this.evaluate(value, args),
-      ],
-    );
-    for (const cell of cells) this.write(...cell);
+    for (const cell of this.#writtenBy(action, args)) this.write(...cell);
     return null;
+  }
+
+  /** Whether the effects of the step would change anything. Its guards are not evaluated. */
+  changes(action: Action, args: Bindings): boolean {
+    return this.#writtenBy(action, args).some(
+      ([variable, indices, value]) => this.read(variable, indices) !== value,
+    );
+  }
+
+  #writtenBy({ effects }: Action, args: Bindings): Cell[] {
+    return effects.map(({ target, value }) => [
+      target.of,
+      target.args.map((arg) => this.evaluate(arg, args) as number),
+      this.evaluate(value, args),
+    ]);
   }
 
   #initial({ initially, params }: Declaration, args: readonly number[]): Value {

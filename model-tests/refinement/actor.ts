@@ -9,8 +9,8 @@ import type { Action, Declaration } from "../../spec/proof/logic.ts";
 import { PROTOCOL } from "../../spec/proof/protocol.ts";
 import { describeBindings, describeReads } from "../proof/describe.ts";
 import { setOf } from "../proof/interpretation.ts";
-import type { ArgumentsOf } from "../proof/runs.ts";
-import type { State, Value } from "../proof/state.ts";
+import type { Bindings, State, Value } from "../proof/state.ts";
+import type { ArgumentsOf } from "../proof/tour.ts";
 
 /** The name of the property under which a wrong step is reported. */
 export const REFINEMENT = "Refinement";
@@ -43,18 +43,32 @@ export class Actor {
     const refusal = this.#state.take(action, args);
     if (refusal === null) {
       this.#judge.taken(name);
-      return;
+    } else {
+      this.#refuse(name, args, refusal);
     }
+  }
 
+  /**
+   * Like `take`, for a step that changes nothing. Only one of the action's guards applies to it.
+   */
+  expect<Name extends ActionName>(name: Name, args: ArgumentsOf<Name>, guard: string): void {
+    const action: Action = PROTOCOL.actions[name];
+    if (!this.#state.evaluate(action.guards[guard]!, args)) this.#refuse(name, args, guard);
+  }
+
+  #refuse(name: ActionName, args: Bindings, refusal: string): void {
+    const action: Action = PROTOCOL.actions[name];
     const params = Object.values(action.params);
     const guards = Object.values(action.guards);
     const guard = action.guards[refusal]!;
     const readBy = (formulas: typeof guards) =>
       describeReads(this.#state, formulas, params, args).join("; ");
 
-    // If the guard reads no state, it says that a set of servers is too small. The set was chosen
-    // to meet the guards that follow, so what those read is the explanation.
-    const facts = readBy([guard]) || readBy(guards.slice(guards.indexOf(guard)));
+    // A set q that is too small was chosen to meet the guards that follow, so what those read is
+    // part of the explanation.
+    const isTooSmall = refusal.startsWith("q is a quorum");
+    const facts =
+      readBy(isTooSmall ? guards.slice(guards.indexOf(guard)) : [guard]) || readBy(guards);
     const step = `${name}(${describeBindings(this.#state.interpretation, params, args)})`;
     this.#judge.wrong(name, `${step} needs "${refusal}". But: ${facts}.`);
   }

@@ -6,9 +6,11 @@
  * A history is a number in `Histories`, and a `tree` is the history that a data tree has applied.
  */
 import type { ElectionContext, ElectionEvent } from "../../spec/election/counting.ts";
+import { sameSettledVote } from "../../spec/election/vote-order.ts";
 import { peerStates } from "../../spec/peer/peer.machine.ts";
+import { reportedZxid } from "../../spec/peer/setup.ts";
 import type { QuorumConfig } from "../../spec/quorum.ts";
-import type { Zxid } from "../../spec/vocabulary.ts";
+import { epochOf, NO_ZXID, type Zxid } from "../../spec/vocabulary.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import { PacketType } from "../../src/common/protocol/quorum/quorum-packet.ts";
 import { decodeTxn } from "../../src/common/protocol/txn.ts";
@@ -16,11 +18,11 @@ import { parseMembership, quorumOf } from "../../src/server/config/ensemble/memb
 import { ADLER_START, adler32 } from "../../src/server/persistence/adler32.ts";
 import type { LearnerHandler } from "../../src/server/replication/leader/learner-handler.ts";
 import type { PacketLink } from "../../src/server/replication/packet-link.ts";
-import type { Histories } from "../proof/histories.ts";
+import { EMPTY, type Histories } from "../proof/histories.ts";
+import type { Configurations } from "./configurations.ts";
 import { ElectionMapping } from "./election-mapping.ts";
 import { before } from "./intercept.ts";
 import { LeaseMapping, type LeaseMappingOptions } from "./lease-mapping.ts";
-import type { QuorumRules } from "./quorum-rules.ts";
 import type { TheoremWatch } from "./theorem-watch.ts";
 import type { ZabMapping } from "./zab-mapping.ts";
 
@@ -29,7 +31,7 @@ const ROLES = ["looking", "leading", "following", "observing"] as const;
 export interface ProbeOptions extends LeaseMappingOptions {
   readonly zab: ZabMapping;
   readonly histories: Histories;
-  readonly rules: QuorumRules;
+  readonly configurations: Configurations;
   readonly theorems: TheoremWatch;
 
   /** The newest epoch that any server has established. All probes share this object. */
@@ -58,7 +60,7 @@ export class ProcessProbe {
 
   /** The process must not have read its disk yet. */
   constructor(options: ProbeOptions) {
-    const { server, actor, zab, claims, rules } = options;
+    const { server, actor, zab, claims } = options;
     const election = new ElectionMapping(actor, zab, claims);
     this.#options = options;
     this.#leases = new LeaseMapping(options);
@@ -66,13 +68,16 @@ export class ProcessProbe {
     this.#listed = server.config.reconfigEnabled
       ? null
       : quorumOf(server.member.membership.current);
-    if (this.#listed !== null) rules.list(this.#listed);
+    this.#useListedConfiguration();
     claims.processStarts();
 
     server.trace.watchers.add((chart, to, { context }, event) => {
       const from = claims.chartStepped(chart, to, event.type);
       if (chart === "election") {
         election.stepped(from, event as ElectionEvent, to, context as ElectionContext);
+        if (from.startsWith("looking") && to.startsWith("settled")) {
+          this.#electionEnded(context as ElectionContext);
+        }
       } else if (chart === "peer") {
         this.#peerStepped(from, event.type);
       } else if (chart === "serving") {
@@ -122,7 +127,12 @@ export class ProcessProbe {
       peer.hasTag(tag) && !peerStates.hasTag(from, tag);
 
     for (const state of ROLES) if (enters(state)) entered(state);
-    if (enters("looking")) zab.looks();
+    if (enters("observing")) zab.assumeUnconnected();
+    if (enters("looking")) {
+      zab.looks();
+      zab.judgesFiles({ hasHistory: reportedZxid(peer.context) !== NO_ZXID });
+    }
+
     // A damaged server leaves its files alone, so they may have writes of an earlier process that
     // are not synced.
     if (enters("looking") && !peer.context.damaged) claims.settled();
@@ -134,20 +144,36 @@ export class ProcessProbe {
 
     // A quorum has promised to follow this leader: discovery is complete.
     if (gains("epochAccepted")) {
-      this.#decides(this.#tree, { commits: false }, () =>
-        zab.leads(e, peer.context.epochAcked, this.#tree),
-      );
+      this.#useListedConfiguration();
+      zab.leads(e, peer.context.epochAcked, this.#tree);
       theorems.led(claims, server.config.serverId, e);
     }
 
     // Synchronization is complete: the history is committed, and clients may see it.
     if (!gains("established")) return;
     if (peer.matches("leading")) {
-      this.#decides(this.#tree, { commits: true }, () => zab.establishes(e));
+      this.#useListedConfiguration();
+      zab.establishes(e);
     }
     latest.establishedEpoch = Math.max(latest.establishedEpoch, e);
     this.#shows(this.#tree);
     this.#leases.serves(e, { isLeader: peer.matches("leading") });
+  }
+
+  /** Tells the mapping on whose word a damaged server will give up its files. */
+  #electionEnded({ proposal, ballots, outOfElection }: ElectionContext): void {
+    const { zab, configurations } = this.#options;
+
+    // The proof has this rule only for an ensemble that keeps its configuration.
+    if (configurations.haveChanged) {
+      zab.assumeWitnesses();
+      return;
+    }
+
+    const senders = [...Object.entries(ballots), ...Object.entries(outOfElection)]
+      .filter(([, { vote }]) => sameSettledVote(vote, proposal))
+      .map(([id]) => Number(id));
+    zab.hearsOfLeader(senders);
   }
 
   /** Observes the packets that this follower sends to its leader. */
@@ -156,6 +182,7 @@ export class ProcessProbe {
     const { leader } = this.#peer.context;
 
     before(link, "send", (type, zxid, data) => {
+      if (type === PacketType.FOLLOWERINFO) zab.sendsInfo(leader!, epochOf(zxid as Zxid));
       if (type === PacketType.ACKEPOCH) {
         const isPromise = zab.sendsAckEpoch(
           leader!,
@@ -181,13 +208,14 @@ export class ProcessProbe {
     /** What the learner has after the txns of a DIFF so far. */
     let afterDiff: number | null = null;
     const endsHistory = (): void => {
-      if (afterDiff !== null) zab.offers(e, handler.sid, afterDiff);
+      if (afterDiff !== null) zab.sendsPlan("DIFF", e, handler.sid, afterDiff);
       afterDiff = null;
     };
 
     before(handler.link, "sendBulk", (type, zxid, data) => {
       if (type === PacketType.TRUNC || type === PacketType.SNAP) {
-        zab.offers(e, handler.sid, zab.historyAt(zxid as Zxid));
+        const plan = type === PacketType.TRUNC ? "TRUNC" : "SNAP";
+        zab.sendsPlan(plan, e, handler.sid, zab.historyAt(zxid as Zxid));
       } else if (type === PacketType.DIFF) {
         afterDiff = zab.historyAt(handler.chart.context.learnerZxid);
       } else if (type === PacketType.NEWLEADER) {
@@ -214,13 +242,13 @@ export class ProcessProbe {
 
   /** The leader logs or sends a txn. Only the first time is the action `propose`. */
   #proposes(zxid: Zxid, entry: Buffer): void {
-    const { zab, rules } = this.#options;
+    const { zab, configurations } = this.#options;
     const history = zab.newProposal(this.#epoch, zxid, () => checksumOf(entry));
     if (history === null) return;
 
     const txn = decodeTxn(entry);
     if (txn.body.type === OpCode.reconfig) {
-      rules.proposed(history, quorumOf(parseMembership(String(txn.body.data))!));
+      configurations.add(history, quorumOf(parseMembership(String(txn.body.data))!));
     }
 
     this.#leases.proposes(history, txn);
@@ -228,9 +256,8 @@ export class ProcessProbe {
   }
 
   #commits(history: number): void {
-    this.#decides(history, { commits: true }, () =>
-      this.#options.zab.commits(this.#epoch, history),
-    );
+    this.#useListedConfiguration();
+    this.#options.zab.commits(this.#epoch, history);
   }
 
   /**
@@ -253,12 +280,8 @@ export class ProcessProbe {
     theorems.delivered(claims, this.#epoch, tree);
   }
 
-  /**
-   * Runs a step that needs a quorum, with the configurations that are in force for this history.
-   */
-  #decides(history: number, { commits }: { readonly commits: boolean }, step: () => void): void {
-    const { rules } = this.#options;
-    if (this.#listed !== null) rules.list(this.#listed);
-    rules.decide(history, step, { commits });
+  /** Without `reconfigEnabled`, a step needs a quorum of the members in this server's own files. */
+  #useListedConfiguration(): void {
+    if (this.#listed !== null) this.#options.configurations.add(EMPTY, this.#listed);
   }
 }

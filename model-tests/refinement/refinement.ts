@@ -15,10 +15,10 @@ import { interpret } from "../proof/interpretation.ts";
 import { State } from "../proof/state.ts";
 import { Actor } from "./actor.ts";
 import { ChartClaims } from "./chart-claims.ts";
+import { Configurations } from "./configurations.ts";
 import { DurableFiles } from "./durable-files.ts";
 import { Sessions } from "./lease-mapping.ts";
 import { ProcessProbe } from "./process-probe.ts";
-import { QuorumRules } from "./quorum-rules.ts";
 import { TheoremWatch } from "./theorem-watch.ts";
 import { ZabMapping } from "./zab-mapping.ts";
 
@@ -47,22 +47,32 @@ export class Refinement {
   readonly #histories = new Histories();
   readonly #sessions = new Sessions();
   readonly #latest = { establishedEpoch: 0 };
-  readonly #rules: QuorumRules;
+  readonly #configurations: Configurations;
   readonly #state: State;
   readonly #theorems: TheoremWatch;
   #isStopped = false;
 
   constructor(options: RefinementOptions) {
     const { timeoutsMs, expiries } = this.#sessions;
-    const rules = new QuorumRules({ voters: options.voters as ServerId[] }, this.#histories);
-    const isQuorum = (set: number) => rules.isQuorum(set);
+    const configurations = new Configurations({ voters: options.voters as ServerId[] });
+    const epochs: number[] = [];
     this.#options = options;
+    this.#configurations = configurations;
 
-    this.#rules = rules;
     this.#state = new State(
-      interpret({ servers: this.#ids, histories: this.#histories, isQuorum, timeoutsMs, expiries }),
+      interpret({
+        servers: this.#ids,
+        histories: this.#histories,
+        isReconfig: (history) => configurations.isReconfig(history),
+        isQuorumOf: (reconfig, set) => configurations.isQuorumOf(reconfig, set),
+        isQuorum: (set) => configurations.isQuorumOfAny(set),
+        showConfig: (reconfig) => configurations.show(reconfig),
+        timeoutsMs,
+        expiries,
+        domains: { Epoch: epochs },
+      }),
     );
-    this.#theorems = new TheoremWatch(this.#state);
+    this.#theorems = new TheoremWatch(this.#state, epochs);
   }
 
   /** To be called for each new process, before it reads its disk. */
@@ -79,7 +89,7 @@ export class Refinement {
       theorems: this.#theorems,
       nowMs: this.#options.nowMs,
       histories: this.#histories,
-      rules: this.#rules,
+      configurations: this.#configurations,
       sessions: this.#sessions,
       latest: this.#latest,
       // An observer has no vote, may keep no log, and may get its history from a follower.
@@ -140,8 +150,9 @@ export class Refinement {
 
       const cause = files.read(area, name);
 
-      // A repair has begun. The server gives up its history, so its files count with their damage.
-      if (name === "currentEpoch" && files.currentEpoch === NO_EPOCH) {
+      // Once the server has given up its history, its files count with their damage.
+      const revokesVote = name === "currentEpoch" && files.currentEpoch === NO_EPOCH;
+      if (revokesVote && (machine.isExempt || zab.revokesVote())) {
         files.readAnew({ withEpochs: false });
       }
 

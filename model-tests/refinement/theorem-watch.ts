@@ -1,27 +1,28 @@
 /**
  * Evaluates two theorems of the proof during a simulated run: an epoch has one leader, and a leader
  * has everything that earlier epochs have committed. The refinement check otherwise tests only the
- * guards of actions, and those imply the theorems only without a reconfig or an emptied disk.
+ * guards of actions, and those imply the theorems only if nobody empties a disk or edits the
+ * members.
  *
  * As in the proof, k and l are leaders, d and e are epochs, and h is a history.
  */
-import { ZAB_PROOF } from "../../spec/proof/zab.proof.ts";
-import { committed } from "../../spec/proof/zab.ts";
+import { ZAB_RESULTS } from "../../spec/proof/protocol.ts";
+import { committed } from "../../spec/proof/zab-state.ts";
 import { describeBindings, describeReads } from "../proof/describe.ts";
 import type { Bindings, State } from "../proof/state.ts";
 import { freeNames } from "../proof/terms.ts";
 import type { Judge } from "./actor.ts";
 
-const THEOREMS = { ...ZAB_PROOF.oneLeader.theorems, ...ZAB_PROOF.nothingIsLost.theorems };
-
 export class TheoremWatch {
   readonly #state: State;
 
   /** The epochs that have had a leader so far. */
-  readonly #begun: number[] = [];
+  readonly #begun: number[];
 
-  constructor(state: State) {
+  /** @param begun gets each epoch that begins */
+  constructor(state: State, begun: number[]) {
     this.#state = state;
+    this.#begun = begun;
   }
 
   /** To be called when l has begun to lead epoch e. */
@@ -51,11 +52,11 @@ export class TheoremWatch {
   #expect(
     judge: Judge,
     action: "lead" | "deliver",
-    name: keyof typeof THEOREMS,
+    name: "OneLeaderPerEpoch" | "LeaderCompleteness",
     bindings: Bindings,
   ): void {
     const state = this.#state;
-    const theorem = THEOREMS[name];
+    const theorem = ZAB_RESULTS[name]!;
     if (state.evaluate(theorem, bindings)) return;
 
     const names = freeNames(theorem);

@@ -68,9 +68,16 @@ export class SpecPlaces {
 
   /** An action of spec/proof, where it is first defined. */
   action(name: string): Place {
-    const tables = ["ZAB_ACTIONS", "ELECTION_ACTIONS", "LEASE_ACTIONS"].map(
-      (table) => this.#declarations.find((declaration) => declaration.name?.getText() === table)!,
+    const tables = this.#declarations.filter(
+      (declaration) =>
+        declaration.name?.getText().endsWith("_ACTIONS") &&
+        declaration.getSourceFile().fileName.startsWith("spec/proof/"),
     );
+
+    // Leases only add a guard to one of Zab's actions, so their table comes last.
+    const isOfLeases = (table: ts.Node) => Number(table.getSourceFile().fileName.includes("lease"));
+    tables.sort((one, other) => isOfLeases(one) - isOfLeases(other));
+
     const table = tables.find((candidate) => this.#property(candidate, name)) ?? tables[0]!;
     return placeOf(this.#at(table, [name]));
   }

@@ -230,7 +230,13 @@ const rootState = handlerSetup.createStateConfig({
     sendingHistory: {
       description:
         "Sending DIFF, TRUNC or SNAP with the missing txns; new proposals follow after them.",
-      meta: inZab("steps ℓ.2.1 and ℓ.3.3", "LearnerHandler.syncFollower", "synchronize"),
+      meta: inZab(
+        "steps ℓ.2.1 and ℓ.3.3",
+        "LearnerHandler.syncFollower",
+        "sendDiff",
+        "sendTrunc",
+        "sendSnap",
+      ),
       entry: {
         type: "history.send",
         params: ({ context }) => ({ learnerZxid: context.learnerZxid }),

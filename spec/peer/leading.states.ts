@@ -103,7 +103,7 @@ export const leading = peerSetup.createStateConfig({
           always: {
             guard: "quorumAcceptedEpoch",
             target: "#peer.leading.synchronization",
-            meta: implementing("lead"),
+            meta: implementing("win", "lead"),
           },
           on: {
             ACCEPTED_EPOCH_WRITTEN: {

@@ -65,6 +65,7 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
         },
         on: {
           LEADER_CONNECTED: {
+            meta: info === "FOLLOWERINFO" ? implementing("connect") : {},
             target: "awaitingLeaderInfo",
             actions: {
               type: "packet.send",
@@ -91,7 +92,7 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
       awaitingLeaderInfo: {
         description: "The leader waits for a quorum before it sends the new epoch.",
         tags: "unanswered",
-        meta: inZab("step f.1.2", "Learner.registerWithLeader"),
+        meta: inZab("step f.1.2", "Learner.registerWithLeader", "reportZxid", "askForTree"),
         on: {
           LEADERINFO: [
             {

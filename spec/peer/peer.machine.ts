@@ -84,7 +84,7 @@ const rootState = peerSetup.createStateConfig({
 
     looking: {
       description: "LOOKING: fast leader election is running (see the election chart).",
-      meta: implementing("leave"),
+      meta: implementing("leave", "raiseAlarm", "withdrawAlarm", "hearWitnesses"),
       entry: [
         forgetRole,
         {

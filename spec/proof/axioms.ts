@@ -1,5 +1,6 @@
 /**
- * The vocabulary of the proofs, and all that they assume about epochs, histories and quorums.
+ * The vocabulary of the proofs, and all that they assume about epochs, histories, configurations
+ * and quorums.
  *
  * These are uninterpreted sorts: the solver knows no integers and no sequences, only the axioms
  * below, and no sort has a size ("Paxos Made EPR", OOPSLA 2017). So the proofs hold for any number
@@ -52,6 +53,8 @@ export const e = named("Epoch", "e");
 export const g = named("History", "g");
 /** A history or txn. */
 export const h = named("History", "h");
+/** A configuration, which is named by the reconfig txn that has introduced it. */
+export const c = named("History", "c");
 
 /** A set of servers, usually a quorum. */
 export const q = named("Servers", "q");
@@ -91,10 +94,17 @@ export const prefix = constant("prefix", [g, h], "Bool");
 /** h is g and one more txn. */
 export const oneMore = constant("oneMore", [g, h], "Bool");
 
+/** g and h end in the same txn: one zxid and one content, perhaps after different txns. */
+export const sameLastTxn = constant("sameLastTxn", [g, h], "Bool");
+
 /**
  * The last zxid of g is at most that of h. Servers tell each other no more about their histories.
  */
 export const zxidAtMost = constant("zxidAtMost", [g, h], "Bool");
+
+/** The two histories end with the same zxid. */
+export const sameZxid = (a: History, b: History): Formula =>
+  and(zxidAtMost(a, b), zxidAtMost(b, a));
 
 /** The epoch in the last zxid of h. */
 export const lastEpoch = constant("lastEpoch", [h], "Epoch");
@@ -114,6 +124,15 @@ export const PREFIX_AXIOMS = {
   ),
 };
 
+/** What makes two logs equal. */
+export const APPEND_AXIOMS = {
+  "the same txn after the same history makes the same history": given(
+    oneMore(i, g),
+    oneMore(i, h),
+    sameLastTxn(g, h),
+  ).holds(equal(g, h)),
+};
+
 /** How the order of zxids relates to prefixes and to epochs. */
 export const ZXID_AXIOMS = {
   "the order of zxids is transitive": given(zxidAtMost(g, h), zxidAtMost(h, i)).holds(
@@ -128,16 +147,51 @@ export const ZXID_AXIOMS = {
   ),
 };
 
+// --- Configurations
+
+/** The last txn of c is a reconfig. The empty history stands for the first configuration. */
+export const isReconfig = constant("isReconfig", [c], "Bool");
+
+/** The last reconfig in h, whether it is committed or not. */
+export const configOf = constant("configOf", [h], "History");
+
+/** The reconfig before the last one in h. If h has no reconfig, this is the empty history too. */
+export const previousConfigOf = constant("previousConfigOf", [h], "History");
+
+/** The definitions of `configOf` and `previousConfigOf`. */
+export const CONFIGURATION_AXIOMS = {
+  "there is a first configuration": isReconfig(empty),
+  "configOf is a reconfig in the history": and(isReconfig(configOf(h)), prefix(configOf(h), h)),
+  "no reconfig follows configOf": given(isReconfig(c), prefix(c, h)).holds(prefix(c, configOf(h))),
+  "previousConfigOf is an earlier reconfig, if there is one": and(
+    isReconfig(previousConfigOf(h)),
+    prefix(previousConfigOf(h), configOf(h)),
+    or(not(equal(previousConfigOf(h), configOf(h))), equal(configOf(h), empty)),
+  ),
+  "only one reconfig follows previousConfigOf": given(isReconfig(c), prefix(c, h)).holds(
+    or(prefix(c, previousConfigOf(h)), equal(c, configOf(h))),
+  ),
+};
+
 // --- Quorums
 
 /** s is in the set q. */
 export const member = constant("member", [s, q], "Bool");
 
-/** The set q is a quorum. */
+/** The set q is a quorum of the configuration c. */
+export const quorumOf = constant("quorumOf", [c, q], "Bool");
+
+/**
+ * The set q is a quorum of the first configuration. Elections, leases and the giving up of files
+ * are described only for an ensemble that keeps this configuration.
+ */
 export const quorum = constant("quorum", [q], "Bool");
 
-/** The set of all servers. The proofs need only that it is a quorum. */
+/** The set of all servers. */
 export const everybody = constant("everybody", [], "Servers")();
+
+/** The empty set. */
+export const nobody = constant("nobody", [], "Servers")();
 
 /** The formula holds for each server of the set. */
 export const each = (servers: Servers, holds: (server: Server) => Formula): Formula =>
@@ -147,10 +201,47 @@ export const each = (servers: Servers, holds: (server: Server) => Formula): Form
 export const some = (servers: Servers, holds: (server: Server) => Formula): Formula =>
   not(each(servers, (server) => not(holds(server))));
 
-/** Quorums need only intersect, so the proofs cover majorities, weights and groups alike. */
+/**
+ * The quorums of one configuration need only intersect, so the proofs cover majorities, weights and
+ * groups alike. Two configurations need not have any server in common.
+ */
 export const QUORUM_AXIOMS = {
   "there is a quorum": quorum(everybody),
-  "two quorums share a server": given(quorum(p), quorum(q)).holds(
+  "the empty set has no member": not(member(s, nobody)),
+  "the empty history names the first configuration": equal(quorum(q), quorumOf(empty, q)),
+  "two quorums of a configuration share a server": given(quorumOf(c, p), quorumOf(c, q)).holds(
     some(p, (server) => member(server, q)),
+  ),
+};
+
+// --- The phases of a learner's connection to its leader
+
+const phase = (name: string) => constant(name, [], "Phase")();
+
+/** Names for the steps of synchronization, in their order. synchronization.ts uses them. */
+export const PHASES = {
+  /** The learner has no connection. */
+  unconnected: phase("unconnected"),
+  /** It has sent FOLLOWERINFO. */
+  introduced: phase("introduced"),
+  /** It has sent ACKEPOCH with its last zxid, and waits for DIFF, TRUNC or SNAP. */
+  awaitingPlan: phase("awaitingPlan"),
+  /** It has sent ACKEPOCH without a zxid, because it has given up its files. */
+  awaitingTree: phase("awaitingTree"),
+  /** It was sent TRUNC, and still has txns to remove. */
+  truncating: phase("truncating"),
+  /** It was sent SNAP, and the tree is not on its disk yet. */
+  installing: phase("installing"),
+  /** It logs the leader's txns, and has not acknowledged NEWLEADER. */
+  catchingUp: phase("catchingUp"),
+  /** It has acknowledged NEWLEADER. */
+  following: phase("following"),
+};
+
+export const PHASE_AXIOMS = {
+  "the phases differ": and(
+    ...Object.values(PHASES).flatMap((one, index, all) =>
+      all.slice(0, index).map((other) => not(equal(one, other))),
+    ),
   ),
 };

@@ -3,7 +3,7 @@
  * not behind its voters.
  *
  * No theorem about Zab rests on this, because a leader compares histories again in the action
- * `lead`. The election only makes that comparison succeed. So a server may also join a leader, or
+ * `win`. The election only makes that comparison succeed. So a server may also join a leader, or
  * appoint one, without these actions.
  *
  * An action can happen whenever its guards hold. `given(a).holds(b)` reads "if a, then b". The
@@ -21,12 +21,13 @@ import {
   given,
   type Lemma,
   named,
+  not,
   or,
   set,
   TRUE,
   variable,
 } from "./logic.ts";
-import { currentEpoch, history, intact, notMoreRecent, recencyOf } from "./zab.ts";
+import { alarmed, currentEpoch, history, NO_ALARM, notMoreRecent, recencyOf } from "./zab-state.ts";
 
 const r = named("Round", "r");
 
@@ -43,10 +44,10 @@ const elected = variable("elected", [r, l, d, h], FALSE);
 
 // --- Records for the proof, which no guard reads
 
-/** s was intact (not damaged) and had d and h on its disk when it proposed itself. */
+/** s trusted its files and had d and h on its disk when it proposed itself. */
 const hadAsCandidate = variable("hadAsCandidate", [s, d, h], FALSE);
 
-/** s was intact and had d and h on its disk when it voted in round r. */
+/** s trusted its files and had d and h on its disk when it voted in round r. */
 const hadAsVoter = variable("hadAsVoter", [s, r, d, h], FALSE);
 
 // The entries of these records for what s has on its disk now.
@@ -61,22 +62,22 @@ export const ELECTION_ACTIONS = {
       "and proposes itself with the currentEpoch d and the history h.",
     params: { s, d, h },
     guards: {
-      "s is not damaged": intact(s),
+      ...NO_ALARM,
       "d is the currentEpoch on the disk": equal(d, currentEpoch(s)),
       "h is the history on the disk": equal(h, history(s)),
     },
-    effects: [set(stood(s, d, h), TRUE), set(asCandidate, or(asCandidate, intact(s)))],
+    effects: [set(stood(s, d, h), TRUE), set(asCandidate, or(asCandidate, not(alarmed(s))))],
   },
 
   vote: {
     about: "s votes in round r for l, with the currentEpoch d and the history h.",
     params: { s, r, l, d, h },
     guards: {
-      "s is not damaged": intact(s),
+      ...NO_ALARM,
       "l has proposed itself so": stood(l, d, h),
       "s has no more recent history": notMoreRecent(recencyOf(s), [d, h]),
     },
-    effects: [set(voted(s, r, l, d, h), TRUE), set(asVoter, or(asVoter, intact(s)))],
+    effects: [set(voted(s, r, l, d, h), TRUE), set(asVoter, or(asVoter, not(alarmed(s))))],
   },
 
   elect: {

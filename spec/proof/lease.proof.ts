@@ -13,9 +13,11 @@
  * histories (or their last txns), and x is a session.
  */
 import { ANSWER_UNTIL } from "../serving/lease-renewal.machine.ts";
+import { oneBeginning } from "./across-epochs.proof.ts";
 import {
   atMost,
   below,
+  CONFIGURATION_AXIOMS,
   d,
   EPOCH_AXIOMS,
   e,
@@ -51,7 +53,17 @@ import {
   x,
 } from "./lease.ts";
 import { equal, given, type Lemma, minus, not, notAfter, or } from "./logic.ts";
-import { ZAB_PROOF } from "./zab.proof.ts";
+import {
+  BEGINS_ONCE,
+  GROWS,
+  HAS_BEGUN,
+  leaders,
+  promises,
+  proposals,
+  reconfigs,
+  winners,
+} from "./within-epoch.proof.ts";
+import { droppedTxns } from "./zab.proof.ts";
 import {
   acceptedEpoch,
   begun,
@@ -60,24 +72,25 @@ import {
   established,
   initial,
   leadQuorum,
-} from "./zab.ts";
+  reconfigured,
+} from "./zab-state.ts";
 
-const { oneLeader, withinEpoch, commits, proposals, nothingReturns } = ZAB_PROOF;
-
-const EPOCHS = [
-  oneLeader.theorems["an epoch begins once"],
-  withinEpoch.invariants["an established epoch has begun"],
-];
+const EPOCHS = [oneBeginning.theorems[BEGINS_ONCE], HAS_BEGUN];
 
 /** Once an epoch has begun, a quorum has promised not to follow earlier leaders. */
 const deposed = {
   uses: [
     EPOCH_AXIOMS,
-    QUORUM_AXIOMS["there is a quorum"],
-    oneLeader.invariants["a promise is on the disk"],
+    CONFIGURATION_AXIOMS["configOf is a reconfig in the history"],
+    QUORUM_AXIOMS,
+    promises.invariants,
+    proposals.invariants,
+    reconfigs.invariants["a reconfig is recorded"],
+    winners.invariants,
+    PREFIX_AXIOMS["prefix is transitive"],
   ],
   invariants: {
-    "an epoch begins with a quorum": quorum(leadQuorum(e)),
+    "an epoch begins with a quorum": or(reconfigured, quorum(leadQuorum(e))),
     "that quorum follows no earlier leader": given(begun(e), member(s, leadQuorum(e))).holds(
       atMost(e, acceptedEpoch(s)),
     ),
@@ -126,6 +139,7 @@ const leases = {
       notAfter(leaseFrom(s, x), now),
     ),
     "that leader and all later ones count the timeout from no earlier time": given(
+      not(reconfigured),
       hasLease(s, x),
       tracks(e, x),
       atMost(leaseEpoch(s, x), e),
@@ -145,14 +159,19 @@ const belief = {
     tracker.invariants,
     expiries.invariants,
     leases.invariants,
-    withinEpoch.invariants["a leader's history only grows"],
-    commits.invariants["what is delivered is committed"],
+    GROWS,
+    leaders.invariants["what is delivered is committed"],
     proposals.invariants["a leader proposes txns of its epoch"],
-    nothingReturns.theorems,
+    droppedTxns.theorems.NoTxnReturns,
   ],
   theorems: {
-    /** While a client believes in its session, no client anywhere has seen that session expire. */
-    ConnectedMeansAlive: given(believes, delivered(e, h), prefix(g, h)).holds(not(expires(g))),
+    /**
+     * While a client believes in its session, no client anywhere has seen that session expire. This
+     * is proved for an ensemble that keeps its configuration.
+     */
+    ConnectedMeansAlive: given(not(reconfigured), believes, delivered(e, h), prefix(g, h)).holds(
+      not(expires(g)),
+    ),
   },
 } satisfies Lemma;
 

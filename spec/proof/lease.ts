@@ -50,7 +50,8 @@ import {
   times,
   variable,
 } from "./logic.ts";
-import { acceptedEpoch, established, initial, ZAB_ACTIONS } from "./zab.ts";
+import { ZAB_ACTIONS } from "./zab.ts";
+import { acceptedEpoch, established, initial } from "./zab-state.ts";
 
 /**
  * Assumed: no clock of a server or a client is faster or slower by more than this. NTP slews a
@@ -60,6 +61,8 @@ const MAX_DRIFT = 1 / 1000;
 
 /**
  * Assumed: an answer reaches its client within this fraction of the session's timeout, or never.
+ * That is 27 ms of a timeout of 4 s, and 200 ms of 30 s. A later answer extends the client's belief
+ * by as much as it is later (docs/proof.md).
  */
 const MAX_DELAY = 1 / 150;
 

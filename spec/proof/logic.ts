@@ -20,6 +20,7 @@ export type Sort =
   | "Servers"
   | "Epoch"
   | "History"
+  | "Phase"
   | "Round"
   | "Session";
 
@@ -104,7 +105,7 @@ export interface Protocol<A extends Actions = Actions> {
   /** All that is assumed. No axiom may mention a state variable. */
   readonly axioms: Statements;
   readonly actions: A;
-  /** The lemmas in order; each may use the earlier ones. */
+  /** The lemmas in order. A theorem rests only on what comes before it. */
   readonly proof: readonly Lemma[];
 }
 
@@ -112,6 +113,13 @@ export interface Protocol<A extends Actions = Actions> {
 export interface Lemma {
   /** Axioms, and what earlier lemmas have proved. */
   readonly uses: readonly (Formula | Statements)[];
+
+  /**
+   * The names of invariants and theorems of later lemmas, which may be assumed in the state before
+   * a step. That is no circle, because the invariants of all lemmas form one induction: if all hold
+   * before a step, then all hold after it.
+   */
+  readonly usesBeforeStep?: readonly string[];
 
   /**
    * Logical variables that stand for the same arbitrary value in all invariants, and throughout the
@@ -122,8 +130,17 @@ export interface Lemma {
   /** Proved by induction: together they hold at the start, and every action preserves them. */
   readonly invariants?: Statements;
 
-  /** Proved without induction, from the invariants and from what the lemma uses. */
+  /**
+   * Proved within one state: from the invariants, from what the lemma uses, and from the theorems
+   * that precede each one.
+   */
   readonly theorems?: Statements;
+
+  /**
+   * An epoch over which the theorems are proved by induction: the proof for this epoch may assume
+   * the last theorem of the lemma for all earlier epochs.
+   */
+  readonly inductionOver?: Name<"Epoch">;
 }
 
 /** Creates a logical variable. */

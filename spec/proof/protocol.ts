@@ -1,26 +1,66 @@
 /**
- * The whole abstract protocol: Zab, leader election and session leases as one state machine in
- * first-order logic (docs/proof.md).
+ * The whole abstract protocol: Zab with reconfiguration and repair, leader election and session
+ * leases, as one state machine in first-order logic (docs/proof.md).
  *
  * It is used twice. The proof check has an SMT solver prove its lemmas, for any number of servers.
  * The refinement check verifies that each step of a simulated server is one of its actions.
  */
 
 import type { ActionName } from "../abstract-actions.ts";
-import { EPOCH_AXIOMS, PREFIX_AXIOMS, QUORUM_AXIOMS, ZXID_AXIOMS } from "./axioms.ts";
+import { ACROSS_EPOCHS_PROOF } from "./across-epochs.proof.ts";
+import {
+  APPEND_AXIOMS,
+  CONFIGURATION_AXIOMS,
+  EPOCH_AXIOMS,
+  PHASE_AXIOMS,
+  PREFIX_AXIOMS,
+  QUORUM_AXIOMS,
+  ZXID_AXIOMS,
+} from "./axioms.ts";
 import { ELECTION_ACTIONS, ELECTION_PROOF } from "./election.ts";
 import { LEASE_PROOF } from "./lease.proof.ts";
 import { LEASE_ACTIONS, LEASE_AXIOMS } from "./lease.ts";
-import type { Action, Protocol } from "./logic.ts";
+import type { Action, Lemma, Protocol, Statements } from "./logic.ts";
+import { REPAIR_PROOF } from "./repair.proof.ts";
+import { SYNCHRONIZATION_PROOF } from "./synchronization.proof.ts";
+import { WITHIN_EPOCH_PROOF } from "./within-epoch.proof.ts";
 import { ZAB_PROOF } from "./zab.proof.ts";
 import { ZAB_ACTIONS } from "./zab.ts";
+
+/** The lemmas about Zab, in the order in which they are proved. */
+const ABOUT_ZAB: readonly Lemma[] = [
+  ...WITHIN_EPOCH_PROOF,
+  ...ACROSS_EPOCHS_PROOF,
+  ...SYNCHRONIZATION_PROOF,
+  ...ZAB_PROOF,
+  ...REPAIR_PROOF,
+];
 
 /**
  * Axioms, actions and lemmas. The type ensures that each action that a statechart can name exists.
  */
 export const PROTOCOL = {
-  axioms: { ...EPOCH_AXIOMS, ...PREFIX_AXIOMS, ...ZXID_AXIOMS, ...QUORUM_AXIOMS, ...LEASE_AXIOMS },
+  axioms: {
+    ...EPOCH_AXIOMS,
+    ...PREFIX_AXIOMS,
+    ...APPEND_AXIOMS,
+    ...ZXID_AXIOMS,
+    ...CONFIGURATION_AXIOMS,
+    ...PHASE_AXIOMS,
+    ...QUORUM_AXIOMS,
+    ...LEASE_AXIOMS,
+  },
   // LEASE_ACTIONS replaces Zab's `propose` with a version that has one more guard.
   actions: { ...ZAB_ACTIONS, ...ELECTION_ACTIONS, ...LEASE_ACTIONS },
-  proof: [...Object.values(ZAB_PROOF), ELECTION_PROOF, ...LEASE_PROOF],
+  proof: [...ABOUT_ZAB, ELECTION_PROOF, ...LEASE_PROOF],
 } satisfies Protocol<Record<ActionName, Action>>;
+
+/** The theorems whose names are one word. The others, named by sentences, only lead to these. */
+function resultsOf(lemmas: readonly Lemma[]): Statements {
+  const theorems = lemmas.flatMap((lemma) => Object.entries(lemma.theorems ?? {}));
+  return Object.fromEntries(theorems.filter(([name]) => !name.includes(" ")));
+}
+
+/** All that the proof shows, and the part of it that is about Zab. */
+export const RESULTS = resultsOf(PROTOCOL.proof);
+export const ZAB_RESULTS = resultsOf(ABOUT_ZAB);

@@ -389,7 +389,7 @@ export const recoveryMachine = recoverySetup.createMachine({
           description:
             "Storing that this server has no vote. This comes first, because the files that a " +
             "crash during the next step leaves in place could look like a whole history.",
-          meta: implementing("loseHistory"),
+          meta: implementing("giveUpFiles"),
           entry: "recovery.revokeVote",
           on: {
             EPOCH_WRITTEN: {

@@ -10,13 +10,14 @@ import { type History, lastZxid } from "../../../spec/invariants/zab-view.ts";
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
 import type { PeerContext } from "../../../spec/peer/setup.ts";
 import type { Declaration, Sort } from "../../../spec/proof/logic.ts";
-import * as zab from "../../../spec/proof/zab.ts";
+import { ZAB_ACTIONS } from "../../../spec/proof/zab.ts";
+import * as zab from "../../../spec/proof/zab-state.ts";
 import { isQuorum } from "../../../spec/quorum.ts";
 import { NO_EPOCH, type ServerId } from "../../../spec/vocabulary.ts";
 import { InternPool } from "../../checker/intern-pool.ts";
 import { PairMemo } from "../../checker/local-machine.ts";
 import { EMPTY, Histories } from "../../proof/histories.ts";
-import { interpret, isIn } from "../../proof/interpretation.ts";
+import { interpret, isIn, PHASE_NAMES } from "../../proof/interpretation.ts";
 import { type Cell, type Interpretation, State } from "../../proof/state.ts";
 import { declarationsIn } from "../../proof/terms.ts";
 import { Actor } from "../../refinement/actor.ts";
@@ -30,7 +31,7 @@ import type { ServerEvent, ServerState } from "./server/server-state.ts";
  * states.
  */
 const READ_BY_GUARDS = declarationsIn(
-  Object.values(zab.ZAB_ACTIONS).flatMap(({ guards }) => Object.values(guards)),
+  Object.values(ZAB_ACTIONS).flatMap(({ guards }) => Object.values(guards)),
 );
 
 /** The values of the abstract protocol's variables; after a wrong step, its description instead. */
@@ -64,6 +65,8 @@ function mayBeRead(state: State, [variable, [s = 0, e = 0, l = 0], value]: Cell)
   const isAwaited = (id: number) => Boolean(get(zab.promised, s, e, id) && mayLead(id));
   const isLed = () =>
     domain("Server").some((id) => get(zab.leading, id) && get(zab.acceptedEpoch, id) === e);
+  const isInPhase = (...phases: typeof PHASE_NAMES) =>
+    phases.includes(PHASE_NAMES[Number(get(zab.phase, s))]!);
 
   switch (variable) {
     case zab.promised.declaration:
@@ -71,11 +74,25 @@ function mayBeRead(state: State, [variable, [s = 0, e = 0, l = 0], value]: Cell)
     case zab.reportedEpoch.declaration:
     case zab.reportedHistory.declaration:
       return domain("Server").some(isAwaited);
-    case zab.synchronizing.declaration:
+    case zab.leaderOf.declaration:
+    case zab.epochInInfo.declaration:
+      return isInPhase("introduced", "awaitingPlan", "awaitingTree");
+    case zab.historyInAck.declaration:
+      return isInPhase("awaitingPlan");
+    case zab.syncEpoch.declaration:
+      return !isInPhase("unconnected", "introduced");
     case zab.offered.declaration:
-      return get(zab.acceptedEpoch, s) === e && get(zab.synchronizing, s, e) === true;
+      return isInPhase("truncating", "installing", "catchingUp");
+    case zab.position.declaration:
+      return isInPhase("truncating", "installing", "catchingUp", "following");
+    case zab.snapshot.declaration:
+    case zab.witnesses.declaration:
+      return false;
+    case zab.initial.declaration:
+      // The only argument of this variable is its epoch.
+      return !get(zab.established, s);
     case zab.joined.declaration:
-      return get(zab.acceptedEpoch, s) === e || isLed();
+      return isLed();
     case zab.acked.declaration:
       return isLed() && !constants["prefix"]!(Number(value), Number(get(zab.committed, e)));
     default:
@@ -103,7 +120,9 @@ export class AbstractSteps {
       histories: this.#histories,
       timeoutsMs: [],
       expiries: new Map(),
-      isQuorum: (set) => isQuorum(quorum, (id) => isIn(id, set)),
+      isReconfig: () => false,
+      isQuorumOf: (_, set) => isQuorum(quorum, (id) => isIn(id, set)),
+      domains: { Epoch: [] },
     });
   }
 
@@ -162,7 +181,7 @@ export class AbstractSteps {
       cells.map(([variable, args, value]) => [
         variable,
         args.map((arg, at) => rename(variable.params[at]!.sort, arg)),
-        value,
+        variable.sort === "Server" ? rename("Server", Number(value)) : value,
       ]),
     );
   }
@@ -178,6 +197,14 @@ export class AbstractSteps {
     const to = this.#pathOf(after);
     const e = (after.peer.context as PeerContext).newEpoch;
     const tree = this.#numberOf(after.tree);
+
+    if (event.type === "DAMAGE") yield (mapping) => mapping.isDamaged();
+
+    // The elections of this model are an oracle, which does not say who has named the leader.
+    if (before.disk.damaged || before.disk.currentEpoch === NO_EPOCH) {
+      yield (mapping) => mapping.assumeWitnesses();
+    }
+    if (before.disk.damaged && !after.disk.damaged) yield (mapping) => mapping.revokesVote();
 
     const durable = this.#durableOf(after);
     const cause =
@@ -208,6 +235,8 @@ export class AbstractSteps {
     switch (output.type) {
       case "looks":
       case "dies":
+        // In this model, no write of an earlier role or process is under way any more.
+        yield (mapping) => mapping.assumeUnconnected();
         return yield (mapping) => mapping.looks();
       case "established":
         return yield (mapping) => mapping.establishes(e);
@@ -218,6 +247,9 @@ export class AbstractSteps {
         return yield (mapping) => mapping.commits(e, this.#numberOf(output.history));
       case "up": {
         const { packet, leader } = output;
+        if (packet.type === "FOLLOWERINFO") {
+          yield (mapping) => mapping.sendsInfo(leader, packet.acceptedEpoch);
+        }
         if (packet.type === "ACKEPOCH") {
           yield (mapping) => mapping.sendsAckEpoch(leader, e, packet.currentEpoch, packet.lastZxid);
         }
@@ -228,7 +260,8 @@ export class AbstractSteps {
         const { packet, learner } = output;
         // A whole history is sent within one step, so a DIFF ends where it says.
         if (packet.type === "DIFF" || packet.type === "TRUNC" || packet.type === "SNAP") {
-          yield (mapping) => mapping.offers(e, learner, mapping.historyAt(packet.zxid));
+          const { type, zxid } = packet;
+          yield (mapping) => mapping.sendsPlan(type, e, learner, mapping.historyAt(zxid));
         }
       }
     }
@@ -243,7 +276,7 @@ export class AbstractSteps {
     ]);
     return {
       acceptedEpoch: disk.acceptedEpoch,
-      currentEpoch: disk.damaged ? NO_EPOCH : disk.currentEpoch,
+      currentEpoch: disk.currentEpoch,
       history,
     };
   }
