@@ -128,8 +128,8 @@ export class ProcessProbe {
 
     for (const state of ROLES) if (enters(state)) entered(state);
     if (enters("observing")) zab.assumeUnconnected();
-    if (enters("looking")) {
-      zab.looks();
+    if (enters("looking")) zab.looks();
+    if (enters("looking") && peer.context.kind !== "observer") {
       zab.judgesFiles({ hasHistory: reportedZxid(peer.context) !== NO_ZXID });
     }
 

@@ -39,6 +39,7 @@ import {
   type ElectionInput,
   expectsNoBetterVote,
   hasLostHistory,
+  isAmongNonVoters,
   isEligibleVote,
   isValidVote,
   leadsByItsOwnConfiguration,
@@ -209,6 +210,7 @@ export const electionMachine = setup({
     nonVoterAsks: ({ context, event }) =>
       isNotification(event, "LOOKING") &&
       !isEligibleVote(context, event) &&
+      !isAmongNonVoters(context, event) &&
       event.vote.electionEpoch <= context.round,
 
     // The state of the count

@@ -439,3 +439,16 @@ test("a voter without weight wins against nobody", () => {
   };
   expect(beats(quorum, vote(2, 9), vote(1))).toBe(false);
 });
+
+test("two observers do not answer each other, but a voter answers an observer", () => {
+  const observer = election({ self: 4 });
+  const voter = election({ self: 1 });
+  for (const server of [observer, voter]) {
+    server.look();
+    server.asked();
+    server.hear(5, vote(-1, -1, 0, -1));
+  }
+
+  expect(observer.said()).toEqual([]);
+  expect(voter.said()).toMatchObject([{ type: "notification.answer", to: 5 }]);
+});
