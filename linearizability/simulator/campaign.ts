@@ -5,7 +5,6 @@
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 import { STATES } from "./coverage.ts";
-import { scheduleOf } from "./generate.ts";
 import { EXCUSES, excuseName } from "./oracle/excuses.ts";
 import { REQUEST_NAMES } from "./oracle/messages.ts";
 import { RULES } from "./oracle/rules.ts";
@@ -20,11 +19,8 @@ export interface CampaignOptions {
   readonly from: number;
   readonly threads: number;
 
-  /** The name of an act that every schedule must have. */
-  readonly focus: string | undefined;
-
-  /** The seed whose steps every schedule has. */
-  readonly like?: number | undefined;
+  /** The schedule of the run with this seed. */
+  scheduleOf(seed: number): Schedule;
 
   /** Whether to begin another run. `runs` is the number of runs that have begun. */
   shouldContinue(runs: number): boolean;
@@ -44,12 +40,12 @@ export class Campaign {
   readonly #states = new Set<string>();
 
   async run(options: CampaignOptions): Promise<void> {
-    const { from, threads, focus, like, shouldContinue, failed } = options;
+    const { from, threads, scheduleOf, shouldContinue, failed } = options;
     const work = async (): Promise<void> => {
       let worker: Worker | null = null;
 
       while (shouldContinue(this.runs)) {
-        const schedule = scheduleOf(from + this.runs, { focus, like });
+        const schedule = scheduleOf(from + this.runs);
         this.runs++;
         worker ??= new Worker(new URL("./worker.js", import.meta.url), {
           resourceLimits: { maxYoungGenerationSizeMb: 96, maxOldGenerationSizeMb: 1500 },

@@ -235,9 +235,6 @@ interface ScheduleOptions {
   /** An act that the schedule must have. The ensemble then has three voters or more. */
   readonly focus?: string | undefined;
 
-  /** The seed whose settings and steps the schedule has. Its own seed then decides only delays. */
-  readonly like?: number | undefined;
-
   /** Whether the schedule must have a workload, which runs production's client. */
   readonly withWorkload?: boolean;
 }
@@ -245,10 +242,8 @@ interface ScheduleOptions {
 /** Generates a schedule. The same seed and options always give the same schedule. */
 export function scheduleOf(
   seed: number,
-  { focus, like, withWorkload = false }: ScheduleOptions = {},
+  { focus, withWorkload = false }: ScheduleOptions = {},
 ): Schedule {
-  if (like !== undefined) return { ...scheduleOf(like, { focus, withWorkload }), seed };
-
   const random = Random.of(seed, "schedule");
   const name = withWorkload ? "outages" : random.weighted(THEME_SHARES);
   const theme = THEMES[name];

@@ -63,10 +63,11 @@ const command = commandLine(
     Math.min(4, availableParallelism()),
   )
   .addOption(new Option("--focus <act>", "every run has this act or fault").choices(ACT_NAMES))
-  .option(
-    "--like <seed>",
-    "every run has the steps of this seed, with other delays",
-    integer(0, MAX_SEED),
+  .addOption(
+    new Option(
+      "--like <file>",
+      "every run has the steps of this saved schedule, with other delays",
+    ).conflicts("focus"),
   )
   .option("--keep-going", "lists all failures, and shrinks none")
   .option("--counts", "shows how often each rule, excuse, act and result has occurred")
@@ -98,8 +99,7 @@ async function main(options: Options): Promise<number> {
     return search(options);
   }
 
-  if (file !== undefined && !existsSync(file)) throw new UsageError(`There is no file ${file}.`);
-  const schedule = file === undefined ? scheduleOf(seed!, options) : readJsonFile(Schedule, file);
+  const schedule = file === undefined ? generatorOf(options)(seed!) : readSchedule(file);
   if (verbose) console.log(describeSchedule(schedule).join("\n"));
 
   const outcome = await simulate(schedule, verbose ? { tell: console.log } : {});
@@ -110,6 +110,19 @@ async function main(options: Options): Promise<number> {
     await explain(schedule, outcome, options);
   }
   return Math.sign(outcome.failures.length);
+}
+
+function readSchedule(file: string): Schedule {
+  if (!existsSync(file)) throw new UsageError(`There is no file ${file}.`);
+  return readJsonFile(Schedule, file);
+}
+
+/** Returns the function that makes the schedule of a seed under these options. */
+function generatorOf({ focus, like }: Options): (seed: number) => Schedule {
+  if (like === undefined) return (seed) => scheduleOf(seed, { focus });
+
+  const saved = readSchedule(like);
+  return (seed) => ({ ...saved, seed });
 }
 
 /** Runs one seed after the other until the budget is used up or a run fails. */
@@ -129,8 +142,7 @@ async function search(options: Options): Promise<number> {
   await campaign.run({
     from,
     threads,
-    focus,
-    like,
+    scheduleOf: generatorOf(options),
     shouldContinue: (begun) =>
       (keepGoing || failing.length === 0) &&
       (runs === undefined ? cpuSeconds() < seconds : begun < runs),

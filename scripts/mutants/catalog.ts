@@ -21,7 +21,10 @@ const SourceMutant = S.Struct({
   /** The check that must kill it (checks.ts); default: simulator. */
   check: S.optional(S.String),
 
-  /** A seed of the check that once killed it. It is tried first, and only saves time. */
+  /**
+   * A seed of the check that once killed it. It is tried first, and only saves time. The simulator
+   * has saved schedules instead (killing-schedules.ts).
+   */
   seed: S.optional(S.Int),
 
   /** In `file`, the text `before` is replaced by `after`. It must occur exactly once. */

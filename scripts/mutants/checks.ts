@@ -7,9 +7,12 @@ import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { execaNode } from "execa";
 import { scheduleOf } from "../../linearizability/simulator/generate.ts";
+import { Schedule } from "../../linearizability/simulator/schedule.ts";
 import { simulate } from "../../linearizability/simulator/simulate.ts";
+import { writeJsonFile } from "../../src/cli/json-files.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import type { SourceMutant } from "./catalog.ts";
+import { KILLING_SCHEDULES } from "./killing-schedules.ts";
 
 export interface Trial {
   /** A checkout with the mutant. */
@@ -100,44 +103,47 @@ const RETIMED_RUNS = 60;
 /**
  * Returns the rule that a simulated run violates, with the cost of finding it and its seed. A
  * change of the server shifts all delays of a run, but its steps are still the best place to look.
+ * So a saved schedule is tried first, unless the options name a first seed.
  */
 async function runSimulator({ directory, mutant, options }: Trial): Promise<string | null> {
-  const from = `--from=${mutant.seed}`;
-  if (options.includes(from)) {
-    const finding = await search(directory, [from, `--runs=${RETIMED_RUNS}`], mutant.seed);
-    if (finding !== null) return finding;
+  const saved = KILLING_SCHEDULES.get(mutant.name);
+  if (saved !== undefined && !options.some((option) => option.startsWith("--from="))) {
+    const file = join(directory, "killing-schedule.json");
+    writeJsonFile(Schedule, file, saved);
+
+    const retimed = [`--like=${file}`, `--from=${saved.seed}`, `--runs=${RETIMED_RUNS}`];
+    const finding = await search(directory, retimed, (seed) => ({ ...saved, seed }));
+    if (finding !== null) return `${finding} of its saved schedule`;
   }
 
-  return search(directory, options);
+  return search(directory, options, scheduleOf);
 }
 
-/** @param like the seed whose steps all runs have; by default, each has its own */
+/** @param scheduleOfSeed gives the schedule that the simulator runs for a seed with these options */
 async function search(
   directory: string,
   options: readonly string[],
-  like?: number,
+  scheduleOfSeed: (seed: number) => Schedule,
 ): Promise<string | null> {
-  const likeOption = like === undefined ? [] : [`--like=${like}`];
-  const args = ["--threads=1", "--no-explain", ...options, ...likeOption];
-  const text = await outputOf(directory, SIMULATE, args);
+  const text = await outputOf(directory, SIMULATE, ["--threads=1", "--no-explain", ...options]);
   const [, rule, seed] = /^VIOLATION of (.*?)$.*replay: .* --seed (\d+)/ms.exec(text) ?? [];
   if (rule === undefined) return null;
 
   // The violation is due to the mutant only if the same run passes on the unchanged code.
-  if (await failsUnchanged(Number(seed), like)) {
+  if (await failsUnchanged(scheduleOfSeed(Number(seed)))) {
     throw new Error(`This run fails without the mutant too:\n${text}`);
   }
 
   const cost = /^(.* CPU seconds).* failed$/m.exec(text)![1];
-  return `${rule}; ${cost}; ${[`seed ${seed}`, ...likeOption].join(" ")}`;
+  return `${rule}; ${cost}; seed ${seed}`;
 }
 
 /** The simulator allows a thread only one run at a time, so each waits for the one before it. */
 let lastControlRun: Promise<unknown> = Promise.resolve();
 
 /** Simulates a run in this process, which has no mutant. A new one would take ten times as long. */
-async function failsUnchanged(seed: number, like: number | undefined): Promise<boolean> {
-  const outcome = lastControlRun.then(() => simulate(scheduleOf(seed, { like })));
+async function failsUnchanged(schedule: Schedule): Promise<boolean> {
+  const outcome = lastControlRun.then(() => simulate(schedule));
   lastControlRun = outcome.catch(() => {});
   return (await outcome).failures.length > 0;
 }
