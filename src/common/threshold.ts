@@ -1,7 +1,7 @@
 /**
  * Sizes at which the server switches to its code for large inputs.
  *
- * The value of a threshold decides which code does the work, but never what a client is answered.
+ * The value of a threshold decides which code does the work and when, but every answer stays right.
  * Production always uses the default. Only the simulator and the model tests lower thresholds, so
  * that their small runs also reach the code for large inputs (like FoundationDB's knobs).
  */

@@ -5,6 +5,7 @@
  */
 
 import { formatSessionId, type SessionId } from "../../../spec/vocabulary.ts";
+import { threshold } from "../../common/threshold.ts";
 import { escapeControls } from "../../common/untrusted-text.ts";
 import { bracketed } from "../config/ensemble/server-address.ts";
 import type { ConnectionView } from "./view.ts";
@@ -135,11 +136,11 @@ export function* indented(head: string, lines: Iterable<string>): Generator<stri
  * Text is escaped in pieces of this length: a million control characters at once would take too
  * long.
  */
-const PIECE_CHARACTERS = 8192;
+const PIECE_CHARACTERS = threshold("formatted text", 8192, 8);
 
 /** Yields `text` in pieces with its control characters escaped, between `before` and `after`. */
 export function escaped(before: string, text: string, after: string): Iterable<string> {
-  return text.length <= PIECE_CHARACTERS
+  return text.length <= PIECE_CHARACTERS.value
     ? [before + escapeControls(text) + after]
     : escapedLong(before, text, after);
 }
@@ -148,7 +149,7 @@ function* escapedLong(before: string, text: string, after: string): Generator<st
   yield before;
 
   for (let from = 0, to = 0; from < text.length; from = to) {
-    to = from + PIECE_CHARACTERS;
+    to = from + PIECE_CHARACTERS.value;
     // The halves of a surrogate pair must be encoded together.
     if ((text.codePointAt(to - 1) ?? 0) > 0xffff) to++;
     yield escapeControls(text.slice(from, to));

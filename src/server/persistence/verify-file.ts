@@ -16,7 +16,7 @@ import { readChunks } from "./snapshot/snapshot-reader.ts";
 const CHUNK_BYTES = threshold("scrubbed chunk", 2 ** 20, 777);
 
 /** Smaller, because the event loop decompresses each chunk at once, and it may grow twentyfold. */
-const SNAPPY_CHUNK_BYTES = 2 ** 16;
+const SNAPPY_CHUNK_BYTES = threshold("scrubbed snappy chunk", 2 ** 16, 333);
 
 /** Whether a snapshot ends with a valid seal, which is the checksum of all bytes before it. */
 export function* isSealed(disk: Reader, file: SnapshotFile): Job<boolean> {
@@ -32,7 +32,7 @@ export function* isSealed(disk: Reader, file: SnapshotFile): Job<boolean> {
   });
 
   try {
-    const chunkBytes = file.compression === "snappy" ? SNAPPY_CHUNK_BYTES : CHUNK_BYTES.value;
+    const chunkBytes = file.compression === "snappy" ? SNAPPY_CHUNK_BYTES.value : CHUNK_BYTES.value;
     yield* readChunks(disk, file, chunkBytes, input);
     input.end();
   } catch (error) {

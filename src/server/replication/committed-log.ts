@@ -4,8 +4,10 @@
  * tree is added, also during synchronization: a gap here would become a gap in a learner's log
  * (ZOOKEEPER-4925).
  */
+
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
+import { threshold } from "../../common/threshold.ts";
 import { EntryMemory } from "./entry-memory.ts";
 
 export interface CommittedTxn {
@@ -22,7 +24,7 @@ const COMMIT_LOG_COUNT = 500;
  * Maximum size of the list: five hundred large txns would be half a gigabyte. A learner that is
  * further behind gets its txns from the log's files.
  */
-const MAX_BYTES = 64 * 2 ** 20;
+const MAX_BYTES = threshold("committed log", 64 * 2 ** 20, 1500);
 
 export class CommittedLog {
   /** Memory for entries until they are removed from this list. */
@@ -53,7 +55,7 @@ export class CommittedLog {
 
     // A learner may get the whole list at once. If that exceeded the memory that one learner may
     // use, the learner would be disconnected at each attempt.
-    this.#maxBytes = Math.min(MAX_BYTES, learnerMemoryBytes / 4);
+    this.#maxBytes = Math.min(MAX_BYTES.value, learnerMemoryBytes / 4);
   }
 
   /** Adds an applied txn, and removes the oldest ones if the list has become too long. */
@@ -77,7 +79,7 @@ export class CommittedLog {
     }
 
     // The arrays still refer to the removed entries, which keeps large ones from being collected.
-    if (this.#start > this.#maxCount || this.#removedBytes > MAX_BYTES / 4) {
+    if (this.#start > this.#maxCount || this.#removedBytes > MAX_BYTES.value / 4) {
       this.#removedBytes = 0;
       this.#zxids = zxids.slice(this.#start);
       this.#entries = this.#entries.slice(this.#start);

@@ -11,13 +11,13 @@ import { threshold } from "../../common/threshold.ts";
 const SLAB_BYTES = threshold("entry slab", 64 * 1024, 1000);
 
 /** Maximum number of free slabs that are kept for reuse: 4 MB in total. */
-const MAX_FREE_SLABS = 64;
+const MAX_FREE_SLABS = threshold("free entry slabs", 64, 1);
 
 /** A slab has room for at least this many entries. Longer ones would waste too much of its end. */
 const MIN_ENTRIES_PER_SLAB = 8;
 
 /** The list of full slabs is compacted only after this many have been released. */
-const COMPACT_AFTER_SLABS = 64;
+const COMPACT_AFTER_SLABS = threshold("released entry slabs", 64, 1);
 
 interface FullSlab {
   readonly memory: Buffer;
@@ -58,10 +58,10 @@ export class EntryMemory {
       if (slab.last > upTo) break;
 
       this.#oldest++;
-      if (this.#free.length < MAX_FREE_SLABS) this.#free.push(slab.memory);
+      if (this.#free.length < MAX_FREE_SLABS.value) this.#free.push(slab.memory);
     }
 
-    if (this.#oldest > COMPACT_AFTER_SLABS && this.#oldest * 2 > this.#full.length) {
+    if (this.#oldest > COMPACT_AFTER_SLABS.value && this.#oldest * 2 > this.#full.length) {
       this.#full = this.#full.slice(this.#oldest);
       this.#oldest = 0;
     }

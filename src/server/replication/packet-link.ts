@@ -30,7 +30,7 @@ const BULK_HIGH_WATER = threshold("link backlog", 4 * 1024 * 1024, 600);
 /** From this number of unsent bytes on, the socket is asked to report when it has sent them. */
 const drainThresholdBytes = (): number => BULK_HIGH_WATER.value / 16;
 
-const SLAB_BYTES = 64 * 1024;
+const SLAB_BYTES = threshold("link slab", 64 * 1024, 1024);
 
 /** Maximum number of free slabs that are kept for reuse: 2 MB for each learner. */
 const MAX_FREE_SLABS = 32;
@@ -66,7 +66,7 @@ export class PacketLink {
   #traced: LinkTrace | null;
 
   /** The slab that is being filled. */
-  readonly #out = new JuteWriter(new SlabPool(SLAB_BYTES, MAX_FREE_SLABS));
+  readonly #out = new JuteWriter(new SlabPool(SLAB_BYTES.value, MAX_FREE_SLABS));
 
   /** Data of this turn that precedes `#out`, in pieces of about one slab. */
   #pieces: Buffer[] = [];
@@ -155,7 +155,7 @@ export class PacketLink {
 
   /** From now on, live packets wait until `release` is called. */
   hold(): void {
-    this.#held ??= new JuteWriter(SLAB_BYTES);
+    this.#held ??= new JuteWriter(SLAB_BYTES.value);
   }
 
   /** The bulk transfer has ended: sends the live packets that were held back. */
@@ -225,7 +225,7 @@ export class PacketLink {
    */
   #makeRoom(data: Buffer | null): void {
     const size = HEAD_BYTES + (data === null ? 0 : data.length);
-    if (this.#out.offset > 0 && this.#out.offset + size > SLAB_BYTES) this.#finishPiece();
+    if (this.#out.offset > 0 && this.#out.offset + size > SLAB_BYTES.value) this.#finishPiece();
   }
 
   /** Moves what is in the current slab to the pieces that the next `flush` sends. */

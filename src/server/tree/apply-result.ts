@@ -2,9 +2,11 @@
  * What the Database records when it applies a txn: the result from which the client's reply is
  * written, and a sample of the tree's digests for operators.
  */
+
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import type { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
+import { threshold } from "../../common/threshold.ts";
 import { CLIENT_STAT_WORDS, type DataTree, writeWords } from "./data-tree.ts";
 import type { Znode } from "./store/znode-records.ts";
 
@@ -82,8 +84,8 @@ export interface ZxidDigest {
 }
 
 /** The digest is recorded at each zxid that is a multiple of this number. */
-const DIGEST_INTERVAL = 128;
-const MAX_DIGESTS = 1024;
+const DIGEST_INTERVAL = threshold("digest interval", 128, 4);
+const MAX_DIGESTS = threshold("kept digests", 1024, 3);
 
 /**
  * The recent digests that the `hash` command lists, so that an operator can compare servers
@@ -94,10 +96,10 @@ export class DigestHistory {
 
   /** Called after each txn; most calls record nothing. */
   record(zxid: Zxid, hi: number, lo: number): void {
-    if (zxid % DIGEST_INTERVAL !== 0) return;
+    if (zxid % DIGEST_INTERVAL.value !== 0) return;
 
     this.#entries.push({ zxid, hi, lo });
-    if (this.#entries.length > MAX_DIGESTS) this.#entries.shift();
+    if (this.#entries.length > MAX_DIGESTS.value) this.#entries.shift();
   }
 
   /** Oldest first. */

@@ -9,6 +9,7 @@
  *
  * Readers use `tree`. The changes of single nodes are in tree-edits.ts.
  */
+
 import {
   type Acl,
   type Id,
@@ -21,6 +22,7 @@ import type { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import { OpCode, Perms } from "../../common/protocol/opcodes.ts";
 import type { Txn, TxnBody, TxnDigest } from "../../common/protocol/txn.ts";
 import { EventType } from "../../common/protocol/watch-events.ts";
+import { threshold } from "../../common/threshold.ts";
 import { checkAcl } from "./acl/acl.ts";
 import { AclCache, OPEN_ACL, OPEN_ACL_KEY } from "./acl/acl-cache.ts";
 import { ApplyResult, DigestHistory, type ZxidDigest } from "./apply-result.ts";
@@ -47,7 +49,7 @@ export interface DatabaseOptions {
 }
 
 /** The result objects of this many sub-txns are reused. A larger multi allocates the rest. */
-const MAX_REUSED_SUB_RESULTS = 1024;
+const MAX_REUSED_SUB_RESULTS = threshold("reused results", 1024, 2);
 
 /** The znode that holds the configuration of the ensemble. */
 export const CONFIG_PATH = "/zookeeper/config";
@@ -512,7 +514,7 @@ export class Database {
     if (reused !== undefined) return reused;
 
     const added = new ApplyResult(this.tree);
-    if (index < MAX_REUSED_SUB_RESULTS) this.#subResults.push(added);
+    if (index < MAX_REUSED_SUB_RESULTS.value) this.#subResults.push(added);
     return added;
   }
 

@@ -12,10 +12,12 @@
  * The body arrives in chunks that may end anywhere. Entries are parsed in place, and only an entry
  * that spans chunks is copied.
  */
+
 import type { Acl, SessionId } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import { OperatingError } from "../../common/errors.ts";
 import { JuteReader } from "../../common/protocol/jute/jute-reader.ts";
+import { threshold } from "../../common/threshold.ts";
 import { OPEN_ACL_KEY } from "./acl/acl-cache.ts";
 import type { Database } from "./database.ts";
 import type { Znode } from "./store/znode-records.ts";
@@ -52,7 +54,7 @@ const SLASH = 0x2f;
 /**
  * To complete an entry, at least this much of the next chunk is copied. Most entries are shorter.
  */
-const MIN_BRIDGE_BYTES = 1024;
+const MIN_BRIDGE_BYTES = threshold("bridge between chunks", 1024, 8);
 
 const INT_BYTES = 4;
 const ACL_KEY_BYTES = 8;
@@ -185,7 +187,7 @@ export class TreeLoader {
     // The size of an entry shows only field by field, so each attempt borrows more of the chunk.
     while (borrowed < chunk.length) {
       const missing = at + this.#needed - earlierBytes;
-      borrowed = Math.min(chunk.length, Math.max(borrowed * 4, missing, MIN_BRIDGE_BYTES));
+      borrowed = Math.min(chunk.length, Math.max(borrowed * 4, missing, MIN_BRIDGE_BYTES.value));
 
       const pieces = [...this.#waiting, chunk.subarray(0, borrowed)];
       this.#setBuffer(Buffer.concat(pieces, earlierBytes + borrowed));

@@ -8,7 +8,9 @@
  * gap after them reveals that. The log is therefore read twice. Entries are passed on only in the
  * second pass, after the first has found the whole range to be complete.
  */
+
 import type { Zxid } from "../../../../spec/vocabulary.ts";
+import { threshold } from "../../../common/threshold.ts";
 import type { DiskClient } from "../disk-client.ts";
 import { type LogFile, logsFrom, logsOf, snapshotsOf } from "../file-names.ts";
 import { type Job, list } from "../job.ts";
@@ -21,7 +23,7 @@ import type { ActiveLog } from "./log-writer.ts";
 // Reading hundreds of small files from a slow disk can take longer than initLimit, at each attempt
 // of the learner, while a snapshot needs no disk. So if there are more than a few files, each of
 // them counts with a minimum size.
-const FEW_FILES = 16;
+const FEW_FILES = threshold("few logs", 16, 2);
 const MIN_BYTES_PER_FILE = 2 ** 20;
 
 export interface LogReaderOptions {
@@ -84,7 +86,7 @@ function isTooLarge({ logs, firstOffset }: Range, options: LogReaderOptions): bo
     -firstOffset,
   );
 
-  return bytes > maxBytes || logs.length > Math.max(FEW_FILES, maxBytes / MIN_BYTES_PER_FILE);
+  return bytes > maxBytes || logs.length > Math.max(FEW_FILES.value, maxBytes / MIN_BYTES_PER_FILE);
 }
 
 function* readRange(

@@ -8,10 +8,12 @@
  *   (google/snappy, format_description.txt), each with its length as an int before it. Snappy is
  *   fast enough to run in the event loop.
  */
+
 import { crc32 } from "node:zlib";
 import { snappyUncompressor } from "hysnappy";
 import snappy from "snappyjs";
 import { messageOf } from "../../../common/errors.ts";
+import { threshold } from "../../../common/threshold.ts";
 import type { SnapshotCompression } from "../file-names.ts";
 import type { Job } from "../job.ts";
 import { SNAPSHOT_HEADER_BYTES, SnapshotError } from "./snapshot-format.ts";
@@ -37,7 +39,7 @@ export const MAGIC = {
 const SNAPPY_HEADER = Buffer.concat([MAGIC.snappy, Buffer.from("0000000100000001", "hex")]);
 
 /** The size of a Snappy block before compression, as in snappy-java. */
-const BLOCK_BYTES = 32 * 1024;
+const BLOCK_BYTES = threshold("snappy block", 32 * 1024, 200);
 
 /** A longer block is damaged. */
 const MAX_BLOCK_BYTES = 4 * 2 ** 20;
@@ -126,8 +128,8 @@ export function decompressor(output: Output): ByteStream {
 }
 
 function* snappyChunks(bytes: Buffer): Iterable<Buffer> {
-  for (let at = 0; at < bytes.length; at += BLOCK_BYTES) {
-    const block = snappy.compress(bytes.subarray(at, at + BLOCK_BYTES));
+  for (let at = 0; at < bytes.length; at += BLOCK_BYTES.value) {
+    const block = snappy.compress(bytes.subarray(at, at + BLOCK_BYTES.value));
     const length = Buffer.alloc(LENGTH_BYTES);
     length.writeUInt32BE(block.length);
     yield Buffer.concat([length, block]);

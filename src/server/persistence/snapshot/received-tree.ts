@@ -5,7 +5,9 @@
  * they arrive need not serialise the tree again. The learner calls `push`, and the job that writes
  * the file calls `next`. The bytes between the two are the backlog.
  */
+
 import type { Zxid } from "../../../../spec/vocabulary.ts";
+import { threshold } from "../../../common/threshold.ts";
 import type { Database } from "../../tree/database.ts";
 import { TreeLoader } from "../../tree/tree-loader.ts";
 import { ADLER_START, adler32 } from "../adler32.ts";
@@ -15,8 +17,8 @@ import { snapshotHeader, snapshotTrailer } from "./snapshot-format.ts";
 import { type SnapshotContent, SYNC_EVERY_BYTES } from "./snapshot-writer.ts";
 
 // Both limits are in blocks of SYNC_EVERY_BYTES, which is a megabyte.
-const MAX_WRITE_BLOCKS = 8;
-const MAX_BACKLOG_BLOCKS = 64;
+const MAX_WRITE_BLOCKS = threshold("received blocks", 8, 1);
+const MAX_BACKLOG_BLOCKS = threshold("received backlog", 64, 1);
 
 export class ReceivedTree extends TreeLoader implements SnapshotContent {
   readonly zxid: Zxid;
@@ -57,7 +59,7 @@ export class ReceivedTree extends TreeLoader implements SnapshotContent {
 
     if (this.#takenBytes === 0) {
       this.#chart.send({ type: "TREE_ARRIVES" });
-    } else if (backlogBlocks > MAX_BACKLOG_BLOCKS) {
+    } else if (backlogBlocks > MAX_BACKLOG_BLOCKS.value) {
       this.#chart.send({ type: "COPY_LAGS" });
     } else {
       this.#wake();
@@ -87,7 +89,7 @@ export class ReceivedTree extends TreeLoader implements SnapshotContent {
       });
     }
 
-    const maxTakenBytes = this.#takenBytes + MAX_WRITE_BLOCKS * SYNC_EVERY_BYTES.value;
+    const maxTakenBytes = this.#takenBytes + MAX_WRITE_BLOCKS.value * SYNC_EVERY_BYTES.value;
     let count = 0;
     while (count < backlog.length && this.#takenBytes < maxTakenBytes) {
       this.#takenBytes += backlog[count]!.length;

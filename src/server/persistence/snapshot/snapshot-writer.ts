@@ -24,7 +24,7 @@ const SLICE_MS = 2;
  * Small enough that a slice with slow nodes does not take much too long, large enough that the
  * clock is not read for every node.
  */
-const NODES_AT_A_TIME = 64;
+const NODES_AT_A_TIME = threshold("written nodes", 64, 2);
 
 /** Snappy needs about the time of a slice to compress this many bytes. */
 const SNAPPY_SLICE_BYTES = 128 * 1024;
@@ -194,7 +194,7 @@ class SerialisedTree implements SnapshotContent {
 
   /** The next nodes, and the trailer with the last of them. */
   #serialise(): Buffer {
-    const part = this.#source.next(NODES_AT_A_TIME)!;
+    const part = this.#source.next(NODES_AT_A_TIME.value)!;
     this.#checksum = adler32(this.#checksum, part, 0, part.length);
     if (!this.#source.ended) return part;
 

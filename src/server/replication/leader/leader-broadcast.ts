@@ -6,6 +6,7 @@
  * `Primary` creates the proposals, and gets them back once they are committed. Acks are not counted
  * per proposal: connections are FIFO, so it is enough to know how far each voter has come.
  */
+
 import { commitPoint, isVoter, type QuorumConfig } from "../../../../spec/quorum.ts";
 import {
   type Epoch,
@@ -21,6 +22,7 @@ import { assert } from "../../../common/assert.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { PacketType } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { makeTxn, type Txn } from "../../../common/protocol/txn.ts";
+import { threshold } from "../../../common/threshold.ts";
 
 export interface Proposal {
   readonly zxid: Zxid;
@@ -34,7 +36,10 @@ export interface Proposal {
 }
 
 /** Committed proposals are removed from the front of the array only after this many. */
-const COMPACT_AFTER = 1024;
+const COMPACT_AFTER = threshold("committed proposals", 1024, 2);
+
+/** The counter of an epoch's last zxid. A lower one makes a leader step down after a few txns. */
+const LAST_COUNTER = threshold("zxids of an epoch", MAX_COUNTER - 1, 25);
 
 /** Takes the place of a committed proposal until then, so that a large txn is released at once. */
 const COMMITTED: Proposal = {
@@ -108,7 +113,7 @@ export class LeaderBroadcast {
     this.#quorum = quorum;
     this.#options = options;
     this.#lastProposed = lastZxid;
-    this.#lastOfEpoch = makeZxid(epochOf(lastZxid), MAX_COUNTER - 1);
+    this.#lastOfEpoch = makeZxid(epochOf(lastZxid), LAST_COUNTER.value);
     this.#lastCommitted = lastZxid;
   }
 
@@ -127,7 +132,7 @@ export class LeaderBroadcast {
     for (const [id, zxid] of state.ackedUpTo) this.#ackedUpTo.set(id, zxid);
     this.#outstanding = [...state.outstanding];
     this.#lastProposed = state.lastProposed;
-    this.#lastOfEpoch = makeZxid(epochOf(state.lastProposed), MAX_COUNTER - 1);
+    this.#lastOfEpoch = makeZxid(epochOf(state.lastProposed), LAST_COUNTER.value);
     this.#lastCommitted = state.lastCommitted;
   }
 
@@ -173,7 +178,7 @@ export class LeaderBroadcast {
   continueInEpoch(epoch: Epoch): void {
     assert(epoch > epochOf(this.#lastProposed), "Epochs only grow.");
     this.#lastProposed = makeZxid(epoch, 0);
-    this.#lastOfEpoch = makeZxid(epoch, MAX_COUNTER - 1);
+    this.#lastOfEpoch = makeZxid(epoch, LAST_COUNTER.value);
   }
 
   /**
@@ -304,7 +309,7 @@ export class LeaderBroadcast {
     // acknowledged them already, and then no further ack would come to commit them.
     if (hasCommittedReconfig) this.commitUpTo(this.#commitPoint());
 
-    if (this.#oldest > COMPACT_AFTER && this.#oldest * 2 > this.#outstanding.length) {
+    if (this.#oldest > COMPACT_AFTER.value && this.#oldest * 2 > this.#outstanding.length) {
       this.#outstanding = this.#outstanding.slice(this.#oldest);
       this.#oldest = 0;
     }

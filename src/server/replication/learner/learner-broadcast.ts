@@ -6,7 +6,9 @@
  * `LearnerRole` creates this object when the learner begins to serve, and drops it with its leader.
  * An "entry" is a serialized txn.
  */
+
 import type { Zxid } from "../../../../spec/vocabulary.ts";
+import { threshold } from "../../../common/threshold.ts";
 
 /** The state as plain data, which the model checker stores between steps instead of the object. */
 export interface LearnerBroadcastState {
@@ -40,7 +42,7 @@ export interface LearnerBroadcastOptions {
 const NOTHING = Buffer.alloc(0);
 
 /** Finished elements are removed from the front of an array only after this many. */
-const COMPACT_AFTER = 1024;
+const COMPACT_AFTER = threshold("finished proposals", 1024, 2);
 
 export class LearnerBroadcast {
   readonly #options: LearnerBroadcastOptions;
@@ -124,7 +126,8 @@ export class LearnerBroadcast {
     const entry = this.#entries[this.#oldest] as Buffer;
     this.#entries[this.#oldest] = NOTHING;
     this.#oldest++;
-    if (this.#oldest > COMPACT_AFTER && this.#oldest * 2 > this.#zxids.length) this.#compact();
+    if (this.#oldest > COMPACT_AFTER.value && this.#oldest * 2 > this.#zxids.length)
+      this.#compact();
 
     this.#options.deliver(zxid, entry);
   }
@@ -154,7 +157,7 @@ export class LearnerBroadcast {
       this.#options.ack(zxid);
     }
 
-    if (this.#unackedStart > COMPACT_AFTER && this.#unackedStart * 2 > this.#unacked.length) {
+    if (this.#unackedStart > COMPACT_AFTER.value && this.#unackedStart * 2 > this.#unacked.length) {
       // The last element is kept, because the next proposal must follow it.
       this.#unacked = this.#unacked.slice(this.#unackedStart - 1);
       this.#unackedStart = 1;

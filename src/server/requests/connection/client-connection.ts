@@ -37,10 +37,10 @@ export interface AuditedCaller {
 }
 
 /** Number of unsent bytes above which a connection is paused. */
-export const HIGH_WATER_BYTES = 4 * 1024 * 1024;
+export const HIGH_WATER_BYTES = threshold("unsent output", 4 * 1024 * 1024, 1500);
 
 /** Limit for output that cannot wait, mainly watch events; above it, the connection is closed. */
-export const OVERFLOW_BYTES = 4 * HIGH_WATER_BYTES;
+export const OVERFLOW_BYTES = 4 * HIGH_WATER_BYTES.defaultValue;
 
 /** From this many unsent bytes on, the host is asked to report when the socket has sent them. */
 const MIN_DRAIN_BYTES = threshold("client drain", 65_536, 300);
@@ -215,7 +215,8 @@ export class ClientConnection {
 
   /** Remembers the size of a very long answer, for `isOverflowing`. */
   recordAnswerSize(bytes: number): void {
-    if (bytes > HIGH_WATER_BYTES) this.longAnswerBytes = Math.max(this.longAnswerBytes, bytes);
+    if (bytes > HIGH_WATER_BYTES.value)
+      this.longAnswerBytes = Math.max(this.longAnswerBytes, bytes);
   }
 
   /**
@@ -293,7 +294,8 @@ export class ClientConnection {
   }
 
   #askForDrain(effects: Effects): void {
-    if (this.#socketBytes < MIN_DRAIN_BYTES.value) return;
+    // A paused connection is resumed below half of the high water, so a drain must come by then.
+    if (this.#socketBytes < Math.min(MIN_DRAIN_BYTES.value, HIGH_WATER_BYTES.value / 2)) return;
 
     effects.push({ type: "socket.drain", socket: this.socket });
     this.#drainingBytes = this.#socketBytes;

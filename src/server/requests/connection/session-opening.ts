@@ -11,12 +11,14 @@
  * The requests go to the *upstream*, which is this server's current role (leader, follower, ...).
  * docs/decisions/0009-clients-stay-when-a-leader-goes.md gives the reasons for moves and leases.
  */
+
 import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
 import { required } from "../../../common/assert.ts";
 import type { Charts } from "../../../common/charts/chart-runners.ts";
 import { type Cryptography, isSameSecret } from "../../../common/io/cryptography.ts";
 import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
+import { threshold } from "../../../common/threshold.ts";
 import { SessionIds, SessionPasswords } from "../../sessions/session-ids.ts";
 import type { ServingOptions } from "../serving-options.ts";
 import type { Upstream } from "../upstream.ts";
@@ -57,7 +59,7 @@ const TLS_HANDSHAKE = 0x1603;
 const SLOW_MOVE_MS = 100;
 
 /** The map of newest sockets grows by at least this many entries before it is pruned again. */
-const MIN_ENTRIES_BETWEEN_PRUNES = 1000;
+const MIN_ENTRIES_BETWEEN_PRUNES = threshold("newest sockets", 1000, 1);
 
 export interface SessionOpeningOptions extends ServingOptions {
   readonly charts: Pick<Charts, "timers">;
@@ -94,7 +96,7 @@ export class SessionOpening {
    * needed as long as an older socket may still ask for the same session.
    */
   readonly #newestSockets = new Map<SessionId, number>();
-  #pruneAtSize = MIN_ENTRIES_BETWEEN_PRUNES;
+  #pruneAtSize = MIN_ENTRIES_BETWEEN_PRUNES.value;
 
   /** null between two roles. */
   #upstream: Upstream | null = null;
@@ -483,7 +485,7 @@ export class SessionOpening {
       if (socket < oldestUnread) this.#newestSockets.delete(sessionId);
     }
 
-    this.#pruneAtSize = 2 * this.#newestSockets.size + MIN_ENTRIES_BETWEEN_PRUNES;
+    this.#pruneAtSize = 2 * this.#newestSockets.size + MIN_ENTRIES_BETWEEN_PRUNES.value;
   }
 
   /**

@@ -1,4 +1,5 @@
 import type { Logger } from "../../../common/io/environment.ts";
+import { threshold } from "../../../common/threshold.ts";
 import type { ClientConnection } from "../connection/client-connection.ts";
 import type { PendingRequest } from "../connection/request-queue.ts";
 
@@ -6,7 +7,7 @@ import type { PendingRequest } from "../connection/request-queue.ts";
  * Checking ten thousand connections takes a millisecond, so it is done only after this many bytes
  * of traffic, or an eighth of the limit.
  */
-const BYTES_BETWEEN_CHECKS = 16 * 2 ** 20;
+const BYTES_BETWEEN_CHECKS = threshold("memory check", 16 * 2 ** 20, 500);
 const MIN_CHECK_INTERVAL_MS = 20;
 
 /** Memory of a waiting request, in addition to the copy of its record. */
@@ -71,7 +72,8 @@ export class ClientMemory {
 
   /** To be called at the end of each turn of the event loop. Enforces the limit now and then. */
   check(nowMs: number): void {
-    if (this.trafficBytes < Math.min(BYTES_BETWEEN_CHECKS, this.#options.limitBytes / 8)) return;
+    if (this.trafficBytes < Math.min(BYTES_BETWEEN_CHECKS.value, this.#options.limitBytes / 8))
+      return;
     if (nowMs - this.#lastCheckMs < MIN_CHECK_INTERVAL_MS) return;
 
     this.#lastCheckMs = nowMs;

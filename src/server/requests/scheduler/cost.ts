@@ -20,7 +20,7 @@ import { STATS_NAME } from "../../tree/quota.ts";
 export const MAX_WORK_PER_CONNECTION = threshold("work of a turn", 1000, 6);
 
 /** Maximum work per turn for all paused connections together, which limits the delay for others. */
-export const MAX_WORK_PER_TURN = 8000;
+export const MAX_WORK_PER_TURN = threshold("work of all connections", 8000, 12);
 
 /**
  * The work that is counted for an ordinary write. A write really takes ten times as long. But the
@@ -33,14 +33,14 @@ export const WORK_OF_WRITE = 1;
  * waits for each single answer. A write must wait until all earlier ones are applied, whoever sent
  * them, and each takes some 15 µs.
  */
-export const MAX_QUEUED_WHILE_YIELDING = 64;
+export const MAX_QUEUED_WHILE_YIELDING = threshold("queue while yielding", 64, 2);
 
 /**
  * In one turn, paused connections are resumed until they have added this many waiting requests. If
  * a single turn used up `globalOutstandingLimit`, the event loop would be idle while the disk
  * writes that group, and the disk would be idle before.
  */
-export const MAX_RESUMED_REQUESTS = 250;
+export const MAX_RESUMED_REQUESTS = threshold("resumed requests", 250, 1);
 
 /** Work for each watch event that a write causes. */
 export const WORK_OF_EVENT = 0.25;
@@ -153,7 +153,7 @@ export function workOfWrite(
   identityBytes: number,
 ): number {
   // A new quota has its whole subtree counted, so it takes a turn of its own.
-  if (op !== OpCode.setData && maySetQuota(op, bytes, start, end)) return MAX_WORK_PER_TURN;
+  if (op !== OpCode.setData && maySetQuota(op, bytes, start, end)) return MAX_WORK_PER_TURN.value;
 
   const aclWork =
     identityBytes < LONG_RECORD_BYTES ? 0 : workOfAuthEntries(identityBytes, bytes, start, end);
@@ -202,7 +202,7 @@ function workOfAuthEntries(
 
   let work = 0;
   let at = record.indexOf(AUTH_SCHEME);
-  while (at >= 0 && work < MAX_WORK_PER_TURN) {
+  while (at >= 0 && work < MAX_WORK_PER_TURN.value) {
     work += identityBytes >>> 5;
     at = record.indexOf(AUTH_SCHEME, at + 1);
   }

@@ -28,8 +28,8 @@ test("the server stops reading from a client that does not read its answers, unt
   flood(slow, 200, op.getData("/big"));
   for (let turn = 0; turn < 10; turn++) server.endTurn();
   const first = takeBytes(slow);
-  expect(first).toBeGreaterThan(HIGH_WATER_BYTES / 2);
-  expect(first).toBeLessThan(HIGH_WATER_BYTES + 200 * KB);
+  expect(first).toBeGreaterThan(HIGH_WATER_BYTES.value / 2);
+  expect(first).toBeLessThan(HIGH_WATER_BYTES.value + 200 * KB);
   expect(slow.paused).toBe(true);
   expect(slow.drainAsked).toBe(true);
 
@@ -59,7 +59,7 @@ test("the estimated answers of reads that wait for a write count before they are
   expect(client.paused).toBe(true);
   server.commit();
   server.endTurn();
-  expect(takeBytes(client)).toBeLessThan(2 * HIGH_WATER_BYTES);
+  expect(takeBytes(client)).toBeLessThan(2 * HIGH_WATER_BYTES.value);
 });
 
 test("above the limit of pending requests, connections with pending requests are not read, others are", () => {
@@ -226,7 +226,7 @@ test("the holder of a lock gets its answers after a slow write, although its pin
   expect(client.paused).toBe(true);
   server.commit();
   server.endTurn();
-  expect(takeBytes(client)).toBeGreaterThan(HIGH_WATER_BYTES / 2);
+  expect(takeBytes(client)).toBeGreaterThan(HIGH_WATER_BYTES.value / 2);
   // If it does not accept them, nothing keeps its session alive.
   server.immediate = true;
   for (let second = 0; second < 15; second++) server.pass(1000);

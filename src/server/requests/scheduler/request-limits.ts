@@ -3,9 +3,6 @@ import type { LimitSettings } from "../../config/settings.ts";
 import { type ClientConnection, HIGH_WATER_BYTES } from "../connection/client-connection.ts";
 import { MAX_QUEUED_WHILE_YIELDING, MAX_WORK_PER_CONNECTION } from "./cost.ts";
 
-/** Number of unsent bytes below which a paused connection is resumed. */
-const LOW_WATER_BYTES = HIGH_WATER_BYTES / 2;
-
 /**
  * The limits on what clients may have in progress: unsent output, waiting requests, work, and large
  * requests (ZooKeeper's RequestThrottler and `globalOutstandingLimit`, and some of our own). The
@@ -44,7 +41,7 @@ export class RequestLimits {
   isExceededBy(connection: ClientConnection): boolean {
     const { account, queue } = connection;
 
-    if (connection.reservedBytes > HIGH_WATER_BYTES) return true;
+    if (connection.reservedBytes > HIGH_WATER_BYTES.value) return true;
 
     // Queued work counts too: reads that wait for a write are all executed when it is applied.
     if (
@@ -55,7 +52,7 @@ export class RequestLimits {
     }
 
     const yieldsToInteractive = account.weight > 1;
-    if (queue.length > MAX_QUEUED_WHILE_YIELDING && yieldsToInteractive) return true;
+    if (queue.length > MAX_QUEUED_WHILE_YIELDING.value && yieldsToInteractive) return true;
 
     // Even above the global limit, each connection may have one waiting request.
     return this.#counters.outstanding > this.#settings.globalOutstandingLimit && queue.length > 0;
@@ -65,14 +62,14 @@ export class RequestLimits {
   allowsResuming(connection: ClientConnection): boolean {
     const { account, queue } = connection;
 
-    if (connection.reservedBytes > LOW_WATER_BYTES) return false;
+    if (connection.reservedBytes > HIGH_WATER_BYTES.value / 2) return false;
     if (queue.work > MAX_WORK_PER_CONNECTION.value / 2) return false;
 
     // A deferred request has been read already, so the limit on reading does not hold it back.
     if (this.isFull && account.deferred === null) return false;
 
     const yieldsToInteractive = account.weight > 1;
-    if (queue.length > MAX_QUEUED_WHILE_YIELDING / 2 && yieldsToInteractive) return false;
+    if (queue.length > MAX_QUEUED_WHILE_YIELDING.value / 2 && yieldsToInteractive) return false;
 
     return (
       this.#counters.outstanding <= this.#settings.globalOutstandingLimit || queue.length === 0

@@ -16,6 +16,7 @@
 
 import { assert } from "../../../common/assert.ts";
 import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
+import { threshold } from "../../../common/threshold.ts";
 import type { ClientConnection } from "../connection/client-connection.ts";
 import { canBePaused, isPaused } from "../connection/connection-table.ts";
 import type { Connections } from "../connection/connections.ts";
@@ -47,7 +48,7 @@ import {
 import { RequestLimits } from "./request-limits.ts";
 
 /** Requests that take less than this count only for their connection, not for the turn. */
-const NOTABLE_WORK = 50;
+const NOTABLE_WORK = threshold("notable work", 50, 2);
 
 /**
  * A client is interactive if it caused some work in a turn, but less than this. Pings cause none.
@@ -258,7 +259,7 @@ export class Scheduler {
     connection.account.work += connection.account.weight * work;
 
     const countedAtAdmission = work >= COSTLY_WORK.value && mayBeCostly(op);
-    if (work < NOTABLE_WORK || countedAtAdmission) return;
+    if (work < NOTABLE_WORK.value || countedAtAdmission) return;
 
     // If this read has used up the turn's budget, its client must wait for a later turn.
     this.#costlyWork += work;
@@ -297,7 +298,7 @@ export class Scheduler {
    * one is prepared in a later turn, and other clients need not wait for both.
    */
   committed(write: PendingRequest): void {
-    if (isCostly(write)) this.#costlyWork = Math.max(this.#costlyWork, MAX_WORK_PER_TURN + 1);
+    if (isCostly(write)) this.#costlyWork = Math.max(this.#costlyWork, MAX_WORK_PER_TURN.value + 1);
   }
 
   /** The request leaves its connection's queue. */
@@ -307,7 +308,7 @@ export class Scheduler {
 
   /** Whether this turn's budget for costly requests is used up. */
   get #isBudgetUsed(): boolean {
-    return this.#costlyWork > MAX_WORK_PER_TURN;
+    return this.#costlyWork > MAX_WORK_PER_TURN.value;
   }
 
   /** Takes `work` from the turn's budget, unless the request must wait. `kind`: a RequestKind. */
@@ -414,7 +415,7 @@ export class Scheduler {
     this.#isCostlyWaiting = false;
 
     const { counters } = this.#options;
-    const maxOutstanding = counters.outstanding + MAX_RESUMED_REQUESTS;
+    const maxOutstanding = counters.outstanding + MAX_RESUMED_REQUESTS.value;
     const stillPaused: ClientConnection[] = [];
     let work = 0;
     let needsAnotherTurn = false;
@@ -423,7 +424,7 @@ export class Scheduler {
       if (!isPaused[connection.state]) continue;
       const { account, queue } = connection;
 
-      const isTurnFull = work > MAX_WORK_PER_TURN || counters.outstanding > maxOutstanding;
+      const isTurnFull = work > MAX_WORK_PER_TURN.value || counters.outstanding > maxOutstanding;
       const awaitsTurn = isTurnFull || this.#awaitsTurn(connection);
 
       // A costly read that `admitsQueued` has postponed comes before anything new is read.
@@ -466,6 +467,10 @@ export class Scheduler {
   }
 
   #mayResume(connection: ClientConnection): boolean {
+    // A postponed read, such as a setWatches with steps left, goes on only while its connection is
+    // paused. A request behind it would have it answered as if it were complete.
+    if (isRunnable(connection.queue.head)) return false;
+
     const { deferred } = connection.account;
     if (deferred !== null) {
       if (this.#executor.isBlocked(connection)) return false;

@@ -12,8 +12,10 @@
  *     const changed = records.forUpdate(node, zxid); // and set its fields
  *     records.put(changed);
  */
+
 import type { Acl, SessionId } from "../../../../spec/vocabulary.ts";
 import type { TxnDigest } from "../../../common/protocol/txn.ts";
+import { threshold } from "../../../common/threshold.ts";
 import type { DataTree, StoredStat } from "../../tree/data-tree.ts";
 import type { Database } from "../../tree/database.ts";
 import {
@@ -32,10 +34,10 @@ const NO_OWNER = 0n;
 const NO_ACL: readonly Acl[] = [];
 
 /** Maximum number of records that are kept for reuse: 1 MB in total. */
-const RECORDS_KEPT = 4096;
+const RECORDS_KEPT = threshold("free change records", 4096, 2);
 
 /** Applied entries are cut off the queue of changes when there are more than this. */
-const MAX_APPLIED_ENTRIES = 4096;
+const MAX_APPLIED_ENTRIES = threshold("applied changes", 4096, 2);
 
 /**
  * A node as it will be after all prepared txns are applied (PrepRequestProcessor's ChangeRecord).
@@ -371,7 +373,7 @@ export class ChangeRecords {
       queue.length = 0;
       zxids.length = 0;
       this.#first = 0;
-    } else if (this.#first > MAX_APPLIED_ENTRIES) {
+    } else if (this.#first > MAX_APPLIED_ENTRIES.value) {
       this.#queue = queue.slice(this.#first);
       this.#zxids = zxids.slice(this.#first);
       this.#first = 0;
@@ -452,7 +454,7 @@ export class ChangeRecords {
   }
 
   #release(record: ChangeRecord): void {
-    if (this.#free.length === RECORDS_KEPT) return;
+    if (this.#free.length === RECORDS_KEPT.value) return;
 
     // The record is kept for reuse, so references to other objects are removed.
     record.path = "";

@@ -9,6 +9,7 @@
  * A request that fails becomes an error txn. It has a place in the order like any other txn, so its
  * answer cannot overtake the writes that made it fail.
  */
+
 import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
 import type { Environment } from "../../../common/io/environment.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
@@ -34,6 +35,7 @@ import {
   type TxnBody,
   takeDataFrom,
 } from "../../../common/protocol/txn.ts";
+import { threshold } from "../../../common/threshold.ts";
 import type { RequestedChange } from "../../config/ensemble/reconfiguration.ts";
 import type { SessionTracker } from "../../sessions/session-tracker.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
@@ -74,7 +76,7 @@ export interface EntryKeeper {
   keep(zxid: Zxid, entry: Buffer): Buffer;
 }
 
-const WRITER_SLAB_BYTES = 65_536;
+const WRITER_SLAB_BYTES = threshold("prepared txns", 65_536, 256);
 
 /** Maximum number of closed sessions that are remembered. */
 const MAX_CLOSED_SESSIONS = 100_000;
@@ -111,7 +113,7 @@ export class Prepare {
    */
   readonly #closedSessions = new Set<SessionId>();
 
-  readonly #writer = new JuteWriter(WRITER_SLAB_BYTES);
+  readonly #writer = new JuteWriter(WRITER_SLAB_BYTES.value);
   readonly #reader = new JuteReader(Buffer.alloc(0));
 
   constructor(
@@ -171,7 +173,7 @@ export class Prepare {
     const entry = this.#entries.keep(zxid, writer.bytes());
 
     // A buffer that grew for a large entry is not kept for small ones.
-    if (writer.offset > WRITER_SLAB_BYTES) {
+    if (writer.offset > WRITER_SLAB_BYTES.value) {
       writer.take();
     } else {
       writer.reset();

@@ -11,6 +11,7 @@
 
 import type { Acl, Id } from "../../../../spec/vocabulary.ts";
 import { Perms } from "../../../common/protocol/opcodes.ts";
+import { threshold } from "../../../common/threshold.ts";
 import { grantedToIp, type IpPatterns, parseIpPatterns } from "./ip-pattern.ts";
 
 /** An index remembers its result for this many client addresses, and then starts again. */
@@ -20,7 +21,7 @@ const MAX_ADDRESSES_KEPT = 1024;
  * A list of up to this many entries or identities is short enough to be scanned in each check. The
  * number is low because the watch events of one multi can cause a million checks.
  */
-const MAX_SCANNED = 16;
+const MAX_SCANNED = threshold("scanned identities", 16, 1);
 
 /** The identities of one client, arranged for lookups. */
 interface IdentityIndex {
@@ -37,7 +38,7 @@ const identityIndexes = new WeakMap<readonly Id[], IdentityIndex>();
 
 /** The permissions (bits of `Perms`) that the ACL grants to a client with these identities. */
 export function grantedPerms(acl: readonly Acl[], ids: readonly Id[]): number {
-  const isAclShorter = acl.length <= MAX_SCANNED && ids.length > MAX_SCANNED;
+  const isAclShorter = acl.length <= MAX_SCANNED.value && ids.length > MAX_SCANNED.value;
   return indexOf(acl).grantedPerms(isAclShorter ? relevantTo(acl, ids) : ids);
 }
 
@@ -46,7 +47,7 @@ export function grantedPerms(acl: readonly Acl[], ids: readonly Id[]): number {
  * the first check, a few short reads could make the server parse millions of addresses at once.
  */
 export function indexIfCostly(acl: readonly Acl[]): void {
-  if (acl.length > MAX_SCANNED && acl.some(({ scheme }) => scheme === "ip")) indexOf(acl);
+  if (acl.length > MAX_SCANNED.value && acl.some(({ scheme }) => scheme === "ip")) indexOf(acl);
 }
 
 function indexOf(acl: readonly Acl[]): AclIndex {
@@ -140,7 +141,7 @@ class AclIndex {
       }
     }
 
-    if (ids.length > MAX_SCANNED) {
+    if (ids.length > MAX_SCANNED.value) {
       this.#byClient ??= new WeakMap();
       this.#byClient.set(ids, perms);
     }

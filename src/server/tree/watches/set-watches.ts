@@ -5,7 +5,9 @@
  * seen. If a watched node has changed since that zxid, the client gets the event that it missed.
  * Otherwise the watch is registered again.
  */
+
 import { EventType } from "../../../common/protocol/watch-events.ts";
+import { threshold } from "../../../common/threshold.ts";
 import type { DataTree } from "../data-tree.ts";
 import { type WatchKind, type WatchTable, weightOf } from "./watch-table.ts";
 
@@ -27,7 +29,7 @@ export interface SetWatchesLists {
 }
 
 /** The work is paused after this many watches, which take about a millisecond to register. */
-const WATCHES_PER_SLICE = 1000;
+const WATCHES_PER_SLICE = threshold("restored watches", 1000, 1);
 
 /**
  * Registers the watches that still apply, and calls `missedEvent` for the others. A node that was
@@ -44,7 +46,7 @@ export function* setWatches<W extends object>(
   lists: SetWatchesLists,
   missedEvent: (watcher: W, type: EventType, path: string) => void,
 ): Generator<void, void> {
-  let budget = WATCHES_PER_SLICE;
+  let budget = WATCHES_PER_SLICE.value;
 
   for (const { paths, kind, missed } of watchGroups(tree, lists)) {
     for (const path of paths ?? []) {
@@ -59,7 +61,7 @@ export function* setWatches<W extends object>(
 
       budget -= weightOf(path);
       if (budget <= 0) {
-        budget = WATCHES_PER_SLICE;
+        budget = WATCHES_PER_SLICE.value;
         yield;
       }
     }

@@ -18,6 +18,7 @@
  */
 
 import { assert } from "../../../common/assert.ts";
+import { threshold } from "../../../common/threshold.ts";
 import { TextMap } from "../store/text-map.ts";
 
 // Offsets of the fields in a record, in words. In links, record 0 means none.
@@ -51,7 +52,7 @@ const PAGE_BITS = 10;
 const PAGE_MASK = (1 << PAGE_BITS) - 1;
 
 // Compaction is worthwhile if many records were allocated, and quick if little is still in use.
-const MIN_ALLOCATED_TO_COMPACT = 65_536;
+const MIN_ALLOCATED_TO_COMPACT = threshold("watch records", 65_536, 3);
 const MAX_RECORDS_TO_COPY = 8192;
 const MAX_PATH_CHARACTERS_TO_COPY = 2 ** 21;
 
@@ -270,7 +271,7 @@ export class WatchRecords<W extends object> {
   /** Whether megabytes are unused, and the rest can be copied in a few milliseconds. */
   get isMostlyUnused(): boolean {
     return (
-      this.#records > MIN_ALLOCATED_TO_COMPACT &&
+      this.#records > MIN_ALLOCATED_TO_COMPACT.value &&
       this.count < MAX_RECORDS_TO_COPY &&
       this.#pathCharacters < MAX_PATH_CHARACTERS_TO_COPY
     );
