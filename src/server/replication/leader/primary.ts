@@ -107,6 +107,8 @@ export class Primary implements Upstream {
    */
   #lastExpiryCheck: { readonly atMs: number; isAnswered(): boolean };
 
+  #hasReportedExhaustion = false;
+
   constructor(options: PrimaryOptions, broadcast: LeaderBroadcast, leadership: Leadership) {
     const { replica, environment } = options;
     this.#options = options;
@@ -209,12 +211,7 @@ export class Primary implements Upstream {
     const held = this.#held ?? [];
     this.#held = null;
 
-    for (const submit of held) {
-      // If no zxid is left, this request ends the leader's role, and the others must not follow.
-      const endsRole = this.broadcast.exhausted && this.mode === "leader";
-      submit();
-      if (endsRole) return;
-    }
+    for (const submit of held) submit();
   }
 
   /**
@@ -299,7 +296,7 @@ export class Primary implements Upstream {
       return;
     }
     if (this.broadcast.exhausted) {
-      this.#leadership.exhausted();
+      this.#reportExhaustion();
       return;
     }
 
@@ -454,13 +451,24 @@ export class Primary implements Upstream {
   }
 
   /**
+   * The report ends the role at once, while the caller may be in the middle of a batch, such as the
+   * expired sessions of one tick. The rest of that batch is dropped without another report.
+   */
+  #reportExhaustion(): void {
+    if (this.#hasReportedExhaustion) return;
+
+    this.#hasReportedExhaustion = true;
+    this.#leadership.exhausted();
+  }
+
+  /**
    * Called when the zxids of the epoch are used up. A leader must end its role, because only an
    * election can agree on a new epoch. A standalone server continues in the next one.
    * @returns whether this server can go on proposing
    */
   #startNextEpoch(): boolean {
     if (this.mode === "leader") {
-      this.#leadership.exhausted();
+      this.#reportExhaustion();
       return false;
     }
 
