@@ -312,6 +312,8 @@ export class Life implements LinkOwner {
       }
 
       case "LEADER_FOUND":
+        // A standalone server is its own leader.
+        if (this.peer.matches("standalone")) return;
         if (!this.peer.hasTag("established") || this.peer.context["leader"] !== event["leader"]) {
           missing(`the broadcast phase of leader ${event["leader"]}`);
         }
