@@ -39,7 +39,7 @@ const PROJECTS = {
   /** The folders of the checks that run simulations, or tests generated from the charts. */
   models: [
     "model-tests/{scenarios,storage}/*.test.ts",
-    "model-tests/conformance/{parity,replay}/*.test.ts",
+    "model-tests/conformance/parity/*.test.ts",
     "linearizability/{availability,simulator/recipes}/*.test.ts",
     "scripts/diagrams/**/*.test.ts",
   ],

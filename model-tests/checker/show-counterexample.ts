@@ -1,16 +1,13 @@
-/** Shows a counterexample: in the terminal, and on request as a page and a replay file. */
+/** Shows a counterexample: in the terminal, and on request as a page. */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { writeJsonFile } from "../../src/cli/json-files.ts";
 import type { Model } from "./model.ts";
 import { printTrace } from "./print-trace.ts";
-import { ReplayFile } from "./replay-file.schema.ts";
 import type { Counterexample } from "./trace.ts";
 
 /** The help text of the option `--diagrams`, whose value is passed to `counterexamplePrinter`. */
 export const DIAGRAMS_HELP =
-  "write a replay file of each counterexample there, " +
-  "and a page with its steps and the model's charts, if it has any";
+  "write a page for each counterexample there, with its steps and the model's charts";
 
 /** Shows one counterexample. `name` is that of the search or mutant; `remark` is for the page. */
 export type ShowCounterexample = (
@@ -20,7 +17,7 @@ export type ShowCounterexample = (
   remark?: string,
 ) => void;
 
-/** @param directory where pages and replay files are written; without it, none are */
+/** @param directory where pages are written; without it, none are */
 export async function counterexamplePrinter(directory?: string): Promise<ShowCounterexample> {
   if (directory === undefined) return (_, model, counterexample) => print(model, counterexample);
 
@@ -31,19 +28,13 @@ export async function counterexamplePrinter(directory?: string): Promise<ShowCou
   return (name, model, counterexample, remark) => {
     print(model, counterexample);
 
-    const { property, kind, ordinals, trace } = counterexample;
+    const { property, trace } = counterexample;
     const title = `${name} ${property}`;
     const file = join(directory, title.replace(/[^A-Za-z0-9]+/g, "-").toLowerCase());
     mkdirSync(directory, { recursive: true });
     writeFileSync(`${file}.html`, pageOf(model, trace, title, remark));
 
-    // The first entry of a trace is the initial state, to which no action has led.
-    const actions = trace
-      .slice(1)
-      .map(({ action }) => model.storyboard.describe(action as number).text);
-    writeJsonFile(ReplayFile, `${file}.json`, { check: title, property, kind, ordinals, actions });
-
-    console.log(`  written: ${file}.html, ${file}.json`);
+    console.log(`  written: ${file}.html`);
   };
 }
 

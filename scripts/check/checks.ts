@@ -56,7 +56,6 @@ const DEEP: readonly Check[] = [
   { script: "check:availability", seconds: 70 },
   { script: "check:recipes", seconds: 110 },
   { script: "check:parity", seconds: 50 },
-  { script: "check:replay", seconds: 45 },
   { script: "check:fault-runs", seconds: 200 },
   { script: "check:ensembles", seconds: 400 },
   { script: "check:differential", seconds: 80 },

@@ -113,14 +113,6 @@ test("an option without its value does not take the next option as one", async (
   );
 });
 
-test("a replay file that is missing is wrong usage, not a violation", async () => {
-  expect(await run(["build/model-tests/conformance/replay/main.js", "no-such.json"])).toEqual({
-    code: 2,
-    output: "",
-    errors: "There is no file no-such.json.\n",
-  });
-});
-
 test("`zoetrope server` loads neither effect nor the other commands", async () => {
   const options = { cwd: inCheckout("."), env: { NODE_DEBUG: "esm" } };
   const { stderr } = await execa(process.execPath, ["bin/zoetrope", "server", "--help"], options);

@@ -86,18 +86,6 @@ test("a damaged trace is rejected", async () => {
   expect(await run({ torn }, "bin/zoetrope", "explain", "torn")).toMatch(/^2: torn:2: /);
 });
 
-test("a damaged replay file is rejected", async () => {
-  const files = {
-    "a.json": indented({ check: "a", property: "b", ordinals: [0, "1"] }),
-    "b.json": "{}",
-  };
-  const replay = (file: string) => run(files, "build/model-tests/conformance/replay/main.js", file);
-  expect(await replay("a.json")).toBe(
-    '2: a.json:6: field ordinals[1]: expected number, actual "1"',
-  );
-  expect(await replay("b.json")).toBe("2: b.json:1: field check: is missing");
-});
-
 // These commands read fixed paths in the checkout, so the test calls their functions.
 test("a damaged history of comparisons and damaged chart coverage are rejected", async () => {
   const entry = { date: "", revision: "a", against: "b", changes: {} };

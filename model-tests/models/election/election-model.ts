@@ -79,12 +79,7 @@ export class ElectionState implements ElectionView {
   }
 }
 
-/** A model whose traces can be replayed with real election roles. */
-export interface ElectionModel extends Model<ElectionState> {
-  readonly elects: ElectionBounds;
-}
-
-export function electionModel(options: ElectionModelOptions): ElectionModel {
+export function electionModel(options: ElectionModelOptions): Model<ElectionState> {
   const { name, bounds, chart = electionMachine, goals = [], liveness = true, only } = options;
   const system = new ElectionSystem(bounds, chart);
   const { size, voters } = system;
@@ -102,7 +97,6 @@ export function electionModel(options: ElectionModelOptions): ElectionModel {
   };
 
   return {
-    elects: bounds,
     name,
     width: system.width,
     initial: (emit) => system.initial(emit),

@@ -22,7 +22,6 @@ import type { QuorumConfig } from "../../../spec/quorum.ts";
 import type { Epoch, ServerId, Zxid } from "../../../spec/vocabulary.ts";
 import { coverageOf } from "../../checker/chart-coverage.ts";
 import type { Model, StateProperty, Words } from "../../checker/model.ts";
-import type { TraceStep } from "../../checker/trace.ts";
 import {
   channelsOf,
   chartsOf,
@@ -78,14 +77,7 @@ class JoinedState extends ZabState implements ElectionView {
   }
 }
 
-/** A model that can be replayed from the start of its servers. */
-export interface JoinedModel extends Model<JoinedState> {
-  readonly joined: JoinedBounds;
-  /** The steps before the search begins, as a trace to its initial state. */
-  prelude(): readonly TraceStep[];
-}
-
-export function joinedModel(options: JoinedModelOptions): JoinedModel {
+export function joinedModel(options: JoinedModelOptions): Model<JoinedState> {
   const {
     bounds,
     parts = PRODUCTION,
@@ -125,25 +117,13 @@ export function joinedModel(options: JoinedModelOptions): JoinedModel {
   const scratch = new Int32Array(width);
   const board = zabStoryboard(machines, at);
 
-  /** Computes the initial state in `scratch`. `taken` receives each state on the way there. */
-  const begin = (taken: (words: Words, action: number | null) => void): void => {
-    ensemble.start(scratch);
-    elections.start(scratch, (server) => machines.serverInfo(scratch[server] as number).vote);
-    taken(scratch, null);
-    ensemble.bringUp(scratch, taken);
-  };
-
   return {
-    joined: bounds,
-    prelude: () => {
-      const trace: TraceStep[] = [];
-      begin((words, action) => trace.push({ words: words.slice(), action }));
-      return trace;
-    },
     name: "joined",
     width,
     initial: (emit) => {
-      begin(() => {});
+      ensemble.start(scratch);
+      elections.start(scratch, (server) => machines.serverInfo(scratch[server] as number).vote);
+      ensemble.bringUp(scratch);
       emit(scratch);
     },
     successors: (words, emit) => actions.successors(words, emit),

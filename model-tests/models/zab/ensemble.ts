@@ -97,16 +97,15 @@ export class Ensemble {
 
   /**
    * Brings some servers to the broadcast phase if the bounds require it, so that the search need
-   * not explore every way to get there. `taken` receives the steps.
+   * not explore every way to get there.
    */
-  bringUp(words: Words, taken: (words: Words, action: number) => void = () => {}): void {
+  bringUp(words: Words): void {
     if (this.#bounds.serving === 0) return;
 
     servingStartState(
       words,
       this.#bounds,
       (state, emit) => this.actions.successors(state, emit),
-      taken,
     );
   }
 
@@ -147,7 +146,6 @@ function servingStartState(
   words: Words,
   { serving }: ZabBounds,
   successors: (words: Words, emit: EmitSuccessor) => void,
-  taken: (words: Words, action: number) => void,
 ): void {
   let elected = false;
   const isWanted = (action: number): boolean => {
@@ -170,6 +168,5 @@ function servingStartState(
     if (found === -1) return;
 
     words.set(next);
-    taken(words, found);
   }
 }

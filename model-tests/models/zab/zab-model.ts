@@ -114,7 +114,7 @@ export function zabModel({
   };
 }
 
-/** Describes the bounds for reports. conformance/replay parses this text. */
+/** Describes the bounds for reports. */
 export function boundsText(bounds: ZabBounds): string {
   const { servers, txns, crashes, breaks, wipes, epochs, history, serving, committedLog, oracle } =
     bounds;
