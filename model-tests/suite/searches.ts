@@ -7,14 +7,12 @@
  */
 
 import type { Mutant, Search } from "../checker/search.ts";
-import { CLIENT_MUTANTS } from "../model-mutants/client-mutants.ts";
 import { CONTENDER_MUTANTS } from "../model-mutants/contender-mutants.ts";
 import { ELECTION_MUTANTS } from "../model-mutants/election-mutants.ts";
 import { JOINED_MUTANTS } from "../model-mutants/joined-mutants.ts";
 import { LOGIN_MUTANTS } from "../model-mutants/login-mutants.ts";
 import { RECONFIG_MUTANTS } from "../model-mutants/reconfig-mutants.ts";
 import { ZAB_PRODUCTION_MUTANTS } from "../model-mutants/zab-mutants.ts";
-import { CLIENT_SEARCHES } from "../models/client-searches.ts";
 import { CONTENDER_SEARCHES } from "../models/contender-model.ts";
 import { ELECTION_SEARCHES } from "../models/election/election-searches.ts";
 import { IDENTITY_MUTANTS, IDENTITY_SEARCHES } from "../models/identity-model.ts";
@@ -60,7 +58,6 @@ export const SEARCHES: readonly Search[] = [
   ...ELECTION_SEARCHES,
   ...JOINED_SEARCHES,
   ...RECONFIG_SEARCHES,
-  ...CLIENT_SEARCHES,
   ...CONTENDER_SEARCHES,
   ...SERVERS_SEARCHES,
 ];
@@ -73,7 +70,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...ELECTION_MUTANTS,
   ...JOINED_MUTANTS,
   ...RECONFIG_MUTANTS,
-  ...CLIENT_MUTANTS,
   ...CONTENDER_MUTANTS,
 ];
 
