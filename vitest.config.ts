@@ -49,6 +49,7 @@ const PROJECTS = {
     "model-tests/**/*.test.ts",
     "linearizability/{checker/self-test,simulator}/**/*.test.ts",
     "linearizability/checker/legal.test.ts",
+    "scripts/mutants/invariants.test.ts",
   ],
 };
 

@@ -24,7 +24,6 @@ export type CounterexamplePage = <State>(
   model: Model<State>,
   trace: readonly TraceStep[],
   title: string,
-  remark?: string,
 ) => string;
 
 /** Bundles the script once for all pages. */
@@ -32,13 +31,9 @@ export async function counterexamplePages(): Promise<CounterexamplePage> {
   const script = await bundle(inCheckout("src/web/counterexample/main.tsx"));
   const style = REPORT_STYLE + SEQUENCE_STYLE + stylesOf("counterexample/style.css");
 
-  return (model, trace, title, remark) => {
+  return (model, trace, title) => {
     const steps = changesOf(model, trace);
-    const heading = (
-      <h1>
-        {`${title}: ${steps.length} steps`} <small>{remark}</small>
-      </h1>
-    );
+    const heading = <h1>{`${title}: ${steps.length} steps`}</h1>;
     const { lanes } = model.storyboard;
     const diagram = (
       <SequenceDiagram lanes={lanes.length > 0 ? lanes : [model.name]} steps={steps} />

@@ -23,20 +23,3 @@ export interface Counts {
   readonly generated: number;
   readonly depth: number;
 }
-
-/** A faulty variant of a model, and the property that must detect it. */
-export interface Mutant {
-  readonly name: string;
-  /** What was changed, and why that is wrong. */
-  readonly story: string;
-  readonly bounds: string;
-  readonly load: () => Promise<Model<unknown>>;
-  readonly symmetry?: boolean;
-  /** The invariant that must fail, or the goal that must not be reached. */
-  readonly killer: string;
-  /**
-   * Number of states in the shortest trace, including the initial one; if the killer is a goal, the
-   * number of levels searched.
-   */
-  readonly depth: number;
-}

@@ -9,12 +9,11 @@ import type { Counterexample } from "./trace.ts";
 export const DIAGRAMS_HELP =
   "write a page for each counterexample there, with its steps and the model's charts";
 
-/** Shows one counterexample. `name` is that of the search or mutant; `remark` is for the page. */
+/** Shows one counterexample. `name` is that of the search. */
 export type ShowCounterexample = (
   name: string,
   model: Model<unknown>,
   counterexample: Counterexample,
-  remark?: string,
 ) => void;
 
 /** @param directory where pages are written; without it, none are */
@@ -25,14 +24,14 @@ export async function counterexamplePrinter(directory?: string): Promise<ShowCou
   const { counterexamplePages } = await import("./counterexample-page.tsx");
   const pageOf = await counterexamplePages();
 
-  return (name, model, counterexample, remark) => {
+  return (name, model, counterexample) => {
     print(model, counterexample);
 
     const { property, trace } = counterexample;
     const title = `${name} ${property}`;
     const file = join(directory, title.replace(/[^A-Za-z0-9]+/g, "-").toLowerCase());
     mkdirSync(directory, { recursive: true });
-    writeFileSync(`${file}.html`, pageOf(model, trace, title, remark));
+    writeFileSync(`${file}.html`, pageOf(model, trace, title));
 
     console.log(`  written: ${file}.html`);
   };

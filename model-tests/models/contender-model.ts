@@ -33,10 +33,10 @@ const TIMEOUT_TICKS = 5;
 /** The first tick after 2T/3, the time for which servers promise to keep a silent session. */
 const EXPIRY_TICKS = 4;
 
-export const CONTENDER_BOUNDS =
+const CONTENDER_BOUNDS =
   "1 contender and 1 rival; any number of delays, breaks, expiries and deletions";
-export const CALLER_IS_ANSWERED = "CallerIsAnswered";
-export const CLEANS_UP = "CleansUp";
+const CALLER_IS_ANSWERED = "CallerIsAnswered";
+const CLEANS_UP = "CleansUp";
 
 /** The request that the chart has made and that is not answered yet. */
 interface Work {
@@ -83,13 +83,13 @@ export const CONTENDER_SEARCHES: readonly Search[] = [
   },
 ];
 
-export function contenderModel(machine: Machine = contenderMachine): Model<State> {
+function contenderModel(): Model<State> {
   const send = (state: State, event: { readonly type: string }): State =>
     state.chart.status === "active"
-      ? performed(state, step(machine, state.chart, event as ContenderEvent))
+      ? performed(state, step(contenderMachine, state.chart, event as ContenderEvent))
       : state;
 
-  const start = initialStep(machine);
+  const start = initialStep(contenderMachine);
   const blank: State = {
     chart: start.snapshot,
     timers: {},

@@ -1,6 +1,6 @@
 /**
  * The model of how servers agree on the id of their ensemble, by which they recognize servers of
- * another one (spec/ensemble/identity.ts), with its searches and mutants. Two different ids must
+ * another one (spec/ensemble/identity.ts), with its searches. Two different ids must
  * never be decided.
  *
  * Each step is an epoch: any server leads, any quorum accepts the epoch, any servers store the
@@ -16,11 +16,7 @@ import {
 } from "../../spec/ensemble/identity.ts";
 import type { Epoch, ServerId } from "../../spec/vocabulary.ts";
 import { type PlainStep, plainModel } from "../checker/plain-model.ts";
-import type { Mutant, Search } from "../checker/search.ts";
-
-/** Production's functions, of which a mutant replaces one. */
-const RULES = { proposalOf, accept, decide };
-type Rules = typeof RULES;
+import type { Search } from "../checker/search.ts";
 
 interface State {
   readonly epoch: number;
@@ -32,13 +28,13 @@ const subsets = <T>(items: readonly T[]): T[][] =>
   Array.from({ length: 2 ** items.length }, (_, bits) => items.filter((_, at) => (bits >> at) & 1));
 
 /** Every way in which the next epoch can go. */
-function* epochs(rules: Rules, { epoch: last, stored }: State): Iterable<PlainStep<State>> {
+function* epochs({ epoch: last, stored }: State): Iterable<PlainStep<State>> {
   const quorum = { voters: stored.map((_, id) => id as ServerId) };
   const epoch = (last + 1) as Epoch;
 
   // The empty set is left out. Fewer than a quorum promise if the others are Apache's.
   for (const promised of subsets(quorum.voters).slice(1)) {
-    const proposal = rules.proposalOf(
+    const proposal = proposalOf(
       quorum,
       new Map(promised.map((id) => [id, stored[id]!])),
       epoch,
@@ -47,7 +43,7 @@ function* epochs(rules: Rules, { epoch: last, stored }: State): Iterable<PlainSt
     if (proposal === null) continue;
 
     for (const storing of subsets(quorum.voters)) {
-      const outcome = rules.decide(quorum, proposal, (id) => storing.includes(id));
+      const outcome = decide(quorum, proposal, (id) => storing.includes(id));
       for (const learning of subsets(storing)) {
         const received = (id: ServerId) => {
           if (learning.includes(id)) return outcome;
@@ -55,7 +51,7 @@ function* epochs(rules: Rules, { epoch: last, stored }: State): Iterable<PlainSt
         };
         const next = {
           epoch,
-          stored: quorum.voters.map((id) => rules.accept(stored[id]!, received(id))),
+          stored: quorum.voters.map((id) => accept(stored[id]!, received(id))),
         };
 
         yield {
@@ -71,12 +67,12 @@ function* epochs(rules: Rules, { epoch: last, stored }: State): Iterable<PlainSt
 const decisions = ({ stored }: State) =>
   new Set(stored.flatMap((identity) => decidedId(identity) ?? []));
 
-const identityModel = (servers: number, maxEpochs: number, rules: Rules) =>
+const identityModel = (servers: number, maxEpochs: number) =>
   plainModel<State>({
     name: "identity",
     initial: [{ epoch: 0, stored: Array(servers).fill(null) }],
     actions: ["Epoch"],
-    steps: (state) => (state.epoch < maxEpochs ? epochs(rules, state) : []),
+    steps: (state) => (state.epoch < maxEpochs ? epochs(state) : []),
     properties: {
       always: [{ name: "OneIdentity", holds: (state) => decisions(state).size <= 1 }],
       sometimes: [{ name: "a later id is decided", holds: (state) => decisions(state).has("id2") }],
@@ -87,37 +83,5 @@ export const IDENTITY_SEARCHES: readonly Search[] = [3, 4].map((servers) => ({
   name: `identity/${servers} servers`,
   bounds: `${servers} servers, ${8 - servers} epochs`,
   length: "quick",
-  load: async () => identityModel(servers, 8 - servers, RULES),
+  load: async () => identityModel(servers, 8 - servers),
 }));
-
-const mutant = (name: string, story: string, depth: number, rules: Partial<Rules>): Mutant => ({
-  name,
-  story,
-  depth,
-  bounds: "3 servers, 4 epochs",
-  killer: "OneIdentity",
-  load: async () => identityModel(3, 4, { ...RULES, ...rules }),
-});
-
-export const IDENTITY_MUTANTS: readonly Mutant[] = [
-  mutant(
-    "identity: an id is proposed without a quorum of promises",
-    "The others are Apache's, and cannot tell of the id.",
-    3,
-    {
-      proposalOf: (_, promises, ...rest) =>
-        proposalOf({ voters: [...promises.keys()] }, promises, ...rest),
-    },
-  ),
-  mutant("identity: an id is decided without a quorum", "The next leader does not hear of it.", 3, {
-    decide: (quorum, proposal) => decide(quorum, proposal, () => true),
-  }),
-  mutant(
-    "identity: any earlier proposal of an id is taken up",
-    "A later one may have been decided.",
-    4,
-    {
-      proposalOf: (quorum, promises, _, newId) => proposalOf(quorum, promises, 0 as Epoch, newId),
-    },
-  ),
-];

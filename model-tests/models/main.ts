@@ -4,7 +4,6 @@
  * the bounds, and checks the model's properties in each.
  */
 import { writeFileSync } from "node:fs";
-import { charts } from "../../spec/charts.ts";
 import {
   atLeast,
   commandLine,
@@ -16,7 +15,7 @@ import {
 import { formatTable } from "../../src/cli/table.ts";
 import { addCounts, LiveCoverage } from "../checker/chart-coverage.ts";
 import { explore, type Progress } from "../checker/explorer.ts";
-import type { FiredCounts } from "../checker/model.ts";
+import type { FiredCounts, Model } from "../checker/model.ts";
 import { randomWalks } from "../checker/random-walk.ts";
 import {
   detailLines,
@@ -31,7 +30,7 @@ import {
   DIAGRAMS_HELP,
   type ShowCounterexample,
 } from "../checker/show-counterexample.ts";
-import { SEARCHES } from "../suite/searches.ts";
+import { familyOf, searchesOf } from "../suite/searches.ts";
 
 const command = commandLine(
   "npm run check:models --",
@@ -44,6 +43,7 @@ const command = commandLine(
   .option("--list", "show the names")
   .option("--except <names...>", "leave out these searches or families")
   .option("--long", "the long searches of the named families too")
+  .option("--property <name>", "check only this invariant or goal, even if another one fails first")
   .option("--seconds <n>", "stop a search, incomplete, after this time", atLeast(0))
   .option("--walks <n>", "do random walks instead of a search", integer(1))
   .option("--seed <n>", "seed of the walks", integer(0), 1)
@@ -56,27 +56,35 @@ const command = commandLine(
 
 async function main(names: readonly string[], options: OptionsOf<typeof command>): Promise<number> {
   if (options.list) {
-    const rows = SEARCHES.map(({ name, length, bounds }) => [name, length, bounds]);
+    const rows = (await searchesOf()).map(({ name, length, bounds }) => [name, length, bounds]);
     for (const line of formatTable(rows)) print(line);
     return 0;
   }
 
   const show = await counterexamplePrinter(options.diagrams);
   const { except = [] } = options;
-  const isNamed = (search: Search, name: string) => [search.name, familyOf(search)].includes(name);
-  const unknown = except.find((name) => !SEARCHES.some((search) => isNamed(search, name)));
+  const known = await searchesOf(
+    names.length === 0 ? undefined : [...names, ...except].map(familyOf),
+  );
+  const isNamed = (search: Search, name: string) =>
+    [search.name, familyOf(search.name)].includes(name);
+  const unknown = except.find((name) => !known.some((search) => isNamed(search, name)));
   if (unknown !== undefined) {
     throw new UsageError(`No search is named ${unknown}; --list shows the names.`);
   }
 
-  const searches = SEARCHES.filter(
+  const chosen = known.filter(
     (search) =>
       isChosen(search, names, options.long === true) &&
       !except.some((name) => isNamed(search, name)),
   );
-  if (searches.length === 0) {
+  if (chosen.length === 0) {
     throw new UsageError(`No search is named ${names.join(" ")}; --list shows the names.`);
   }
+
+  const { property } = options;
+  const searches =
+    property === undefined ? chosen : chosen.map((one) => checkingOnly(property, one));
 
   if (options.walks !== undefined) {
     const walk = { walks: options.walks, seed: options.seed, maxSteps: options.steps };
@@ -92,6 +100,10 @@ async function main(names: readonly string[], options: OptionsOf<typeof command>
   const lines: string[] = [];
   let allPassed = true;
   let counts: FiredCounts = {};
+
+  // Loading all charts takes longer than a short search.
+  const charts =
+    options.coverage === undefined ? [] : (await import("../../spec/charts.ts")).charts;
   for (const search of searches) {
     const live = new LiveCoverage(charts.map(({ machine }) => machine));
     const done = await live.during(() => run(search, limits, show));
@@ -109,6 +121,31 @@ async function main(names: readonly string[], options: OptionsOf<typeof command>
   print("");
   for (const line of lines) print(line);
   return allPassed ? 0 : 1;
+}
+
+/** The same search with one property. Its `load` throws a UsageError if the model lacks that. */
+function checkingOnly(property: string, search: Search): Search {
+  const isWanted = ({ name }: { readonly name: string }) => name === property;
+
+  const load = async (): Promise<Model<unknown>> => {
+    const model = await search.load();
+    const { always, neverStep, sometimes, reachable } = model.properties;
+
+    const all = [...always, ...neverStep, ...sometimes, ...reachable];
+    if (!all.some(isWanted)) {
+      const names = all.map(({ name }) => name).join(", ");
+      throw new UsageError(`${search.name} has no property ${property}. It has: ${names}.`);
+    }
+
+    const properties = {
+      always: always.filter(isWanted),
+      neverStep: neverStep.filter(isWanted),
+      sometimes: sometimes.filter(isWanted),
+      reachable: reachable.filter(isWanted),
+    };
+    return { ...model, properties };
+  };
+  return { ...search, load };
 }
 
 /** Runs one search and prints its details. Returns its line of the summary, and its coverage. */
@@ -193,15 +230,12 @@ async function walkThrough(
   return violation === null;
 }
 
-function familyOf({ name }: Search): string {
-  return name.split("/", 1)[0] as string;
-}
-
 /** A long search runs only if it is named in full, or with --long. */
 function isChosen(search: Search, names: readonly string[], long: boolean): boolean {
   if (names.includes(search.name)) return true;
   return (
-    (names.length === 0 || names.includes(familyOf(search))) && (long || search.length === "quick")
+    (names.length === 0 || names.includes(familyOf(search.name))) &&
+    (long || search.length === "quick")
   );
 }
 

@@ -1,14 +1,6 @@
 import { expect, test, vi } from "vitest";
-import {
-  ZAB_INVARIANTS,
-  ZAB_LIVENESS,
-  ZAB_STEP_INVARIANTS,
-} from "../../spec/invariants/zab.invariants.ts";
 import { explore } from "../checker/explorer.ts";
 import type { Words } from "../checker/model.ts";
-import { ZAB_PRODUCTION_MUTANTS } from "../model-mutants/zab-mutants.ts";
-import { TruncatingSender } from "../model-mutants/zab-recovery-mutants.ts";
-import { PRODUCTION } from "./zab/server/member.ts";
 import { zabModel } from "./zab/zab-model.ts";
 import { ALL_FAULTS, ONE_CRASH } from "./zab/zab-searches.ts";
 
@@ -85,9 +77,8 @@ s3 notices that s2 is gone
 
 test("after a truncation, a server votes with the epoch on its disk", () => {
   const model = zabModel({
-    bounds: ALL_FAULTS,
+    bounds: { ...ALL_FAULTS, apacheLearners: true },
     everyTake: true,
-    parts: { ...PRODUCTION, HistorySender: TruncatingSender },
   });
   let words: Words = new Int32Array(model.width);
   model.initial((start) => words.set(start));
@@ -103,12 +94,4 @@ test("after a truncation, a server votes with the epoch on its disk", () => {
   expect(
     model.properties.always.filter((property) => !property.holds(state)).map(({ name }) => name),
   ).toEqual([]);
-});
-
-test("each of Zab's invariants detects a faulty variant", () => {
-  const killers = new Set(ZAB_PRODUCTION_MUTANTS.map(({ killer }) => killer));
-  const names = [...ZAB_INVARIANTS, ...ZAB_STEP_INVARIANTS, ...ZAB_LIVENESS].map(
-    ({ id, name }) => `${id} ${name}`,
-  );
-  expect(names.filter((name) => !killers.has(name))).toEqual([]);
 });

@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
@@ -12,9 +12,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 const run = (...args: string[]) =>
   execa("node", [inCheckout("build/model-tests/models/main.js"), ...args], { reject: false });
 const runMutants = (...args: string[]) =>
-  execa("node", [inCheckout("build/model-tests/model-mutants/main.js"), ...args], {
-    reject: false,
-  });
+  execa("node", [inCheckout("build/scripts/mutants/main.js"), ...args], { reject: false });
 
 test("a search ends with its counts and its verdict", async () => {
   const { stdout, exitCode } = await run("zab-tla/2,2,1,1 authors");
@@ -26,21 +24,14 @@ test("a search ends with its counts and its verdict", async () => {
   expect(exitCode).toBe(0);
 });
 
-test("for a single mutant, the trace is printed and a sequence diagram and a replay file are written", async () => {
-  const { stdout, exitCode } = await runMutants(
-    "zab-tla: a new leader skips",
-    "--diagrams",
-    join(folder, "out"),
-  );
-  expect(stdout).toContain("Leadership1 fails after 2 steps");
-  expect(stdout).toContain("1 of 1 mutants killed");
+test("a search kills a mutant by the property that it names, and writes a page with the trace", async () => {
+  const out = join(folder, "out");
+  const name = "identity: an id is decided without a quorum";
+  const { stdout, exitCode } = await runMutants("searches", "--only", name, "--diagrams", out);
+
+  expect(stdout).toMatch(/^killed\tidentity\/3 servers\t.*\tOneIdentity$/m);
   expect(exitCode).toBe(0);
-  const files = readdirSync(join(folder, "out")).sort();
-  expect(files.map((file) => file.split(".").at(-1))).toEqual(["html", "json"]);
-  expect(JSON.parse(readFileSync(join(folder, "out", files[1]!), "utf8"))).toMatchObject({
-    property: "Leadership1",
-    actions: ["UpdateLeader s1", "UpdateLeader s2"],
-  });
+  expect(readdirSync(out)).toEqual(["identity-3-servers-oneidentity.html"]);
 });
 
 test("an incomplete search fails", async () => {
@@ -52,5 +43,6 @@ test("an incomplete search fails", async () => {
 test("unknown names and options are usage errors", async () => {
   expect((await run("zab-tla/9,9,9,9")).exitCode).toBe(2);
   expect((await runMutants("no such mutant")).exitCode).toBe(2);
+  expect((await run("identity", "--property", "NoSuch")).exitCode).toBe(2);
   expect((await run("--nosuch")).exitCode).toBe(2);
 });

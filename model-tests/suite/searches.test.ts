@@ -2,10 +2,10 @@ import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { withGenerated } from "../../src/testing/support/doc-tables.ts";
-import { SEARCHES } from "./searches.ts";
+import { searchesOf } from "./searches.ts";
 
 test("docs/evidence/models.md has the bounds of the searches", async () => {
-  const listed = SEARCHES.filter(
+  const listed = (await searchesOf()).filter(
     ({ name, length }) => length === "quick" && !/^(servers|zab-tla)\//.test(name),
   );
   const lines = listed.map(({ name, bounds }) => `- \`${name}\`: ${bounds}\n`);

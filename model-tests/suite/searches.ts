@@ -1,81 +1,48 @@
 /**
- * The lists of all searches and all mutants of the model checker. New models must be added here.
+ * All searches of the model checker. New models must be added here.
  *
- * A search is a model with its bounds, named `family/subject`. A mutant is a faulty variant of a
- * model, named `family: what is wrong`, which one of the invariants must detect. The commands
- * `check:models` and `check:model-mutants` select from these lists by family or by name.
+ * A search is a model with its bounds, named `family/subject`. A family is loaded only when it is
+ * needed, because `npm run check:mutants` starts a process for each of many short searches.
  */
 
-import type { Mutant, Search } from "../checker/search.ts";
-import { CONTENDER_MUTANTS } from "../model-mutants/contender-mutants.ts";
-import { ELECTION_MUTANTS } from "../model-mutants/election-mutants.ts";
-import { JOINED_MUTANTS } from "../model-mutants/joined-mutants.ts";
-import { LOGIN_MUTANTS } from "../model-mutants/login-mutants.ts";
-import { RECONFIG_MUTANTS } from "../model-mutants/reconfig-mutants.ts";
-import { ZAB_PRODUCTION_MUTANTS } from "../model-mutants/zab-mutants.ts";
-import { CONTENDER_SEARCHES } from "../models/contender-model.ts";
-import { ELECTION_SEARCHES } from "../models/election/election-searches.ts";
-import { IDENTITY_MUTANTS, IDENTITY_SEARCHES } from "../models/identity-model.ts";
-import { JOINED_SEARCHES } from "../models/joined/joined-searches.ts";
-import { LOGIN_SEARCHES } from "../models/login/login-model.ts";
-import { RECONFIG_SEARCHES } from "../models/reconfig/reconfig-searches.ts";
-import { SERVERS_SEARCHES } from "../models/servers/servers-searches.ts";
-import { ZAB_SEARCHES } from "../models/zab/zab-searches.ts";
-import { ZAB_COUNTS } from "../models/zab-tla/zab-counts.ts";
-import { boundsText, createModel } from "../models/zab-tla/zab-model.ts";
-import { ZAB_MUTANTS } from "../models/zab-tla/zab-mutants.ts";
-import { SPECIFIED } from "../models/zab-tla/zab-rules.ts";
+import type { Search } from "../checker/search.ts";
 
-/** Searches of ZooKeeper's protocol specification. Their known state counts verify the explorer. */
-const zabTla: Search[] = ZAB_COUNTS.map(
-  ({ bounds, epochs, text, symmetry, length, distinct, generated, depth }) => {
-    const [servers, txns, timeouts, restarts] = bounds;
-    const zabBounds = { servers, txns, timeouts, restarts, epochs };
-    const rules = { ...SPECIFIED, restartNeedsTimeoutBudget: text === "apache" };
+const zab = async () => (await import("../models/zab/zab-searches.ts")).ZAB_SEARCHES;
 
-    const variant = [
-      bounds.join(","),
-      ...(text === "both" ? [] : [text]),
-      ...(symmetry ? ["symmetry"] : []),
-    ].join(" ");
+/** By family: loads a list that has its searches. Several families may share a list. */
+const FAMILIES: Readonly<Record<string, () => Promise<readonly Search[]>>> = {
+  "zab-tla": async () => (await import("../models/zab-tla/zab-tla-searches.ts")).ZAB_TLA_SEARCHES,
+  zab,
+  repair: zab,
+  serving: zab,
+  "sync-plan": zab,
+  login: async () => (await import("../models/login/login-model.ts")).LOGIN_SEARCHES,
+  identity: async () => (await import("../models/identity-model.ts")).IDENTITY_SEARCHES,
+  election: async () => (await import("../models/election/election-searches.ts")).ELECTION_SEARCHES,
+  joined: async () => (await import("../models/joined/joined-searches.ts")).JOINED_SEARCHES,
+  reconfig: async () => (await import("../models/reconfig/reconfig-searches.ts")).RECONFIG_SEARCHES,
+  contender: async () => (await import("../models/contender-model.ts")).CONTENDER_SEARCHES,
+  servers: async () => (await import("../models/servers/servers-searches.ts")).SERVERS_SEARCHES,
+};
 
-    return {
-      name: `zab-tla/${variant}`,
-      bounds: boundsText(zabBounds),
-      length,
-      symmetry,
-      load: async () => createModel({ bounds: zabBounds, rules }),
-      expected: { distinct, generated, depth },
-    };
-  },
-);
+/** The family of a search's name. For the name of a family, that is the name itself. */
+export function familyOf(name: string): string {
+  return name.split("/", 1)[0] as string;
+}
 
-export const SEARCHES: readonly Search[] = [
-  ...zabTla,
-  ...ZAB_SEARCHES,
-  ...LOGIN_SEARCHES,
-  ...IDENTITY_SEARCHES,
-  ...ELECTION_SEARCHES,
-  ...JOINED_SEARCHES,
-  ...RECONFIG_SEARCHES,
-  ...CONTENDER_SEARCHES,
-  ...SERVERS_SEARCHES,
-];
-
-export const MUTANTS: readonly Mutant[] = [
-  ...ZAB_MUTANTS,
-  ...ZAB_PRODUCTION_MUTANTS,
-  ...LOGIN_MUTANTS,
-  ...IDENTITY_MUTANTS,
-  ...ELECTION_MUTANTS,
-  ...JOINED_MUTANTS,
-  ...RECONFIG_MUTANTS,
-  ...CONTENDER_MUTANTS,
-];
+/** The searches of these families; by default, of all. An unknown family has none. */
+export async function searchesOf(families = Object.keys(FAMILIES)): Promise<Search[]> {
+  const searches: Search[] = [];
+  for (const [family, load] of Object.entries(FAMILIES)) {
+    if (!families.includes(family)) continue;
+    searches.push(...(await load()).filter(({ name }) => familyOf(name) === family));
+  }
+  return searches;
+}
 
 /** Throws if there is no such search. */
-export function searchNamed(name: string): Search {
-  const search = SEARCHES.find((candidate) => candidate.name === name);
+export async function searchNamed(name: string): Promise<Search> {
+  const search = (await searchesOf([familyOf(name)])).find((candidate) => candidate.name === name);
   if (search === undefined) throw new Error(`There is no search named ${name}.`);
   return search;
 }

@@ -22,8 +22,9 @@ const STATIC: readonly Check[] = [
 ];
 
 /**
- * The searches that only the nightly run makes. Each takes more than 20 s, and has a sibling with
- * other bounds that every run makes.
+ * The searches that only the nightly run makes. Each has a sibling with other bounds that every run
+ * makes. The first six take more than 20 s each. The others exist for mutants, and must hold
+ * without them.
  */
 const NIGHTLY_SEARCHES = [
   "zab/three txns",
@@ -32,6 +33,9 @@ const NIGHTLY_SEARCHES = [
   "election/new epoch",
   "joined/start",
   "joined/break",
+  "serving",
+  "election/apart, new epoch",
+  "reconfig/moved",
 ];
 
 /** Searches, simulations, and tests with real processes and other software. */
@@ -42,8 +46,7 @@ const DEEP: readonly Check[] = [
     seconds: 700,
     args: (_, { isNightly }) => (isNightly ? [] : ["--except", ...NIGHTLY_SEARCHES]),
   },
-  { script: "check:model-mutants", seconds: 70 },
-  { script: "check:mutants", seconds: 600, args: () => ["rules", "--jobs=1"] },
+  { script: "check:mutants", seconds: 750, args: () => ["rules", "searches", "--jobs=1"] },
   {
     script: "check:simulator",
     seconds: 300,

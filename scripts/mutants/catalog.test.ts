@@ -1,7 +1,14 @@
 import { expect, test } from "vitest";
-import { GROUPS, mutantsOf, mutatedSource } from "./catalog.ts";
-import { compiled } from "./checkout-copy.ts";
+import { GROUPS, mutantsOf } from "./catalog.ts";
+import { plantedFiles } from "./checkout-copy.ts";
 
-test.for(GROUPS.flatMap(mutantsOf))("the mutant fits the source: $name", (mutant) => {
-  expect(() => compiled(mutant.file, mutatedSource(mutant))).not.toThrow();
+const MUTANTS = GROUPS.flatMap(mutantsOf);
+
+test.for(MUTANTS)("the mutant fits the source: $name", (mutant) => {
+  expect(() => plantedFiles(mutant)).not.toThrow();
+});
+
+test("no two mutants have the same name", () => {
+  const names = MUTANTS.map(({ name }) => name);
+  expect(names.filter((name, at) => names.indexOf(name) !== at)).toEqual([]);
 });

@@ -22,6 +22,12 @@ const SourceMutant = S.Struct({
   check: S.optional(S.String),
 
   /**
+   * If that check is a search: the invariant that must fail, or the goal that must become
+   * unreachable. The search then checks nothing else. Default: any invariant may fail.
+   */
+  breaks: S.optional(S.String),
+
+  /**
    * A seed of the check that once killed it. It is tried first, and only saves time. The simulator
    * has saved schedules instead (killing-schedules.ts).
    */
@@ -32,8 +38,13 @@ const SourceMutant = S.Struct({
   before: S.String,
   after: S.String,
 
-  /** More replacements in that file, for a fault against which several rules protect. */
-  also: S.optional(S.Array(S.Struct({ before: S.String, after: S.String }))),
+  /**
+   * More replacements, for a fault against which several rules protect. They are in the mutant's
+   * file, unless they name another one.
+   */
+  also: S.optional(
+    S.Array(S.Struct({ file: S.optional(S.String), before: S.String, after: S.String })),
+  ),
 
   /** What goes wrong. */
   how: S.optional(S.String),
@@ -70,22 +81,23 @@ export function mutantsOf(source: string): readonly SourceMutant[] {
 }
 
 /**
- * Returns the text of the mutant's file with the bug in it.
+ * Returns the texts of the mutant's files with the bug in them, by their paths in the checkout.
  * @throws UsageError if the code has changed, so that the mutant no longer fits
  */
-export function mutatedSource(mutant: SourceMutant): string {
-  const { name, file, also = [] } = mutant;
-  if (!existsSync(inCheckout(file))) {
-    throw new UsageError(`The mutant "${name}" is in ${file}, which does not exist.`);
-  }
+export function mutatedSources(mutant: SourceMutant): Map<string, string> {
+  const { name, also = [] } = mutant;
+  const sources = new Map<string, string>();
 
-  let source = readFileSync(inCheckout(file), "utf8");
-  for (const { before, after } of [mutant, ...also]) {
-    const parts = source.split(before);
+  for (const { file = mutant.file, before, after } of [mutant, ...also]) {
+    if (!existsSync(inCheckout(file))) {
+      throw new UsageError(`The mutant "${name}" is in ${file}, which does not exist.`);
+    }
+
+    const parts = (sources.get(file) ?? readFileSync(inCheckout(file), "utf8")).split(before);
     if (parts.length !== 2) {
       throw new UsageError(`The mutant "${name}" needs this exactly once in ${file}: ${before}`);
     }
-    source = parts.join(after);
+    sources.set(file, parts.join(after));
   }
-  return source;
+  return sources;
 }

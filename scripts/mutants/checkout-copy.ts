@@ -10,7 +10,7 @@ import { transformSync } from "rolldown/utils";
 import { UsageError } from "../../src/cli/command-line.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { BUNDLE, COMMAND, compiledFileOf } from "../package/entries.ts";
-import { mutatedSource, type SourceMutant } from "./catalog.ts";
+import { mutatedSources, type SourceMutant } from "./catalog.ts";
 
 const COPIED = [
   "bin",
@@ -31,7 +31,7 @@ const COPIED = [
  * Compiles one file to JavaScript, without checking its types.
  * @throws UsageError if the syntax is wrong
  */
-export function compiled(file: string, source: string): string {
+function compiled(file: string, source: string): string {
   const { code, errors } = transformSync(file, source, {
     tsconfig: false,
     typescript: { rewriteImportExtensions: true },
@@ -45,10 +45,24 @@ export function compiled(file: string, source: string): string {
 }
 
 /**
+ * The files that differ with the mutant, by their paths in the checkout: its sources, and their
+ * compiled modules.
+ * @throws UsageError if the mutant does not fit the source, or its syntax is wrong
+ */
+export function plantedFiles(mutant: SourceMutant): Map<string, string> {
+  const files = new Map<string, string>();
+  for (const [file, source] of mutatedSources(mutant)) {
+    files.set(file, source);
+    files.set(compiledFileOf(file), compiled(file, source));
+  }
+  return files;
+}
+
+/**
  * Lets `bin/zoetrope` of a copied checkout run the compiled modules, in which mutants are planted.
  * The bundle has no mutants, so it is removed: nothing can then run it unnoticed.
  */
-export function bypassBundle(copy: string): void {
+function bypassBundle(copy: string): void {
   rmSync(join(copy, BUNDLE), { recursive: true });
   mkdirSync(join(copy, BUNDLE));
   writeFileSync(join(copy, COMMAND.bundled), `import "../../${compiledFileOf(COMMAND.source)}";\n`);
@@ -64,16 +78,13 @@ export class CheckoutCopy {
     bypassBundle(this.directory);
   }
 
-  /** Plants the mutant in both its source and its compiled file for as long as `use` runs. */
+  /** Plants the mutant for as long as `use` runs. */
   async with<T>(mutant: SourceMutant, use: () => Promise<T>): Promise<T> {
-    const source = mutatedSource(mutant);
-    const built = compiledFileOf(mutant.file);
-    writeFileSync(join(this.directory, mutant.file), source);
-    writeFileSync(join(this.directory, built), compiled(mutant.file, source));
+    const files = plantedFiles(mutant);
+    for (const [file, text] of files) writeFileSync(join(this.directory, file), text);
 
     return use().finally(() => {
-      this.#restore(mutant.file);
-      this.#restore(built);
+      for (const file of files.keys()) this.#restore(file);
     });
   }
 

@@ -21,15 +21,21 @@ export interface Trial {
 
   /** The options for `npm run check:simulator`. */
   readonly options: readonly string[];
+
+  /** The absolute path of a directory in which a search writes the page of its counterexample. */
+  readonly diagrams?: string | undefined;
 }
 
 const SIMULATE = "build/linearizability/simulator/main.js";
 export const FAULTS = "build/linearizability/faults/main.js";
 const OPERATORS = "build/linearizability/operators/main.js";
 
+/** A mutant can cause an endless loop. No check takes this long otherwise. */
+const TIMEOUT_MS = 30 * 60_000;
+
 /**
  * Runs a program, and returns all its output.
- * @throws Error if the program could not run its check
+ * @throws Error if the program could not run its check, or did not end
  */
 async function outputOf(
   cwd: string,
@@ -41,6 +47,8 @@ async function outputOf(
     cwd,
     all: true,
     reject: false,
+    timeout: TIMEOUT_MS,
+    killSignal: "SIGKILL",
     env: { ...env, ZOETROPE_SKIP_BUILD: "1", NO_COLOR: "1" },
   });
 
@@ -64,11 +72,22 @@ export async function killedBy(check: string, trial: Trial): Promise<string | nu
 }
 
 /** Returns the property that the model checker finds violated. */
-async function runSearch({ directory }: Trial, search: string): Promise<string | null> {
-  const text = await outputOf(directory, "build/model-tests/models/main.js", [search]);
+async function runSearch(
+  { directory, mutant, diagrams }: Trial,
+  search: string,
+): Promise<string | null> {
+  const property = search === mutant.check ? mutant.breaks : undefined;
+  const text = await outputOf(directory, "build/model-tests/models/main.js", [
+    search,
+    ...(property === undefined ? [] : [`--property=${property}`]),
+    ...(diagrams === undefined ? [] : [`--diagrams=${diagrams}`]),
+  ]);
+
+  // A search is vacuous if it is complete, and has never reached one of its goals.
+  if (property !== undefined && / vacuous$/m.test(text)) return `never: ${property}`;
   if (!/ violated$/m.test(text)) return null;
 
-  return /(\w+) FAILS/.exec(text)?.[1] ?? "violated";
+  return /: "?(.+?)"? (?:fails after|happens in|cannot be reached)/.exec(text)?.[1] ?? "violated";
 }
 
 /** Returns the rule that a sequence of an operator's work violates, and its seed. */
@@ -89,9 +108,15 @@ async function runOperators({ directory, options }: Trial): Promise<string | nul
 
 /** Returns the start of the message with which a test fails. */
 async function runTest({ directory }: Trial, file: string, name: string): Promise<string | null> {
-  const args = ["run", "--bail=1", file, "-t", name];
+  // The cache knows modules by their content, so only the mutant's files are compiled again.
+  const cache = [
+    "--experimental.fsModuleCache",
+    `--experimental.fsModuleCachePath=${join(directory, "vitest-cache")}`,
+  ];
+  const args = ["run", "--bail=1", ...cache, file, "-t", name];
   const env = { AVAILABILITY_SEEDS: "6" };
   const text = await outputOf(directory, "node_modules/vitest/vitest.mjs", args, env);
+  if (!/ Tests .*(passed|failed)/.test(text)) throw new Error(`No test has run:\n${text}`);
   if (!/ Tests .*failed/.test(text)) return null;
 
   return /^\w*Error: (.{0,60})/m.exec(text)?.[1] ?? "failed";

@@ -4,21 +4,30 @@
  * what cost.
  */
 import { availableParallelism } from "node:os";
-import { atLeast, commandLine, integer, runTool, UsageError } from "../../src/cli/command-line.ts";
-import { GROUPS, mutantsOf, mutatedSource } from "./catalog.ts";
-import { CheckoutCopy, compiled } from "./checkout-copy.ts";
+import { resolve } from "node:path";
+import { Option } from "@commander-js/extra-typings";
+import {
+  atLeast,
+  commandLine,
+  integer,
+  type OptionsOf,
+  runTool,
+  UsageError,
+} from "../../src/cli/command-line.ts";
+import { GROUPS, mutantsOf, type SourceMutant } from "./catalog.ts";
+import { CheckoutCopy, plantedFiles } from "./checkout-copy.ts";
 import { killedBy } from "./checks.ts";
+import { cpuSecondsSoFar, measurements, record, TABLE_PAGE } from "./table.ts";
 
 const command = commandLine(
   "npm run check:mutants --",
   `Plants bugs in a copy of the source, one at a time, and runs on each the check that must kill it.
   Prints a line for each: verdict, check, seconds, mutant, finding. A file of your own has a JSON
   array of {"name", "file", "before", "after"}.
-  The wrong variants of models are run by: npm run check:model-mutants
 
   Exit code: 0 all were killed, 1 one has survived, 2 wrong usage.`,
 )
-  .argument("[sources...]", `files, or our groups: ${GROUPS.join(", ")}`, ["rules"])
+  .argument("[sources...]", `files, or our groups: ${GROUPS.join(", ")}`, ["rules", "searches"])
   .option("--only <texts...>", "only the mutants whose names or checks contain one of these")
   .option(
     "--check <names...>",
@@ -31,27 +40,34 @@ const command = commandLine(
     "its first seed (default: one that has killed the mutant before, or else a random one)",
     integer(0),
   )
+  .option("--diagrams <dir>", "write a page there for each counterexample of a search")
+  .option(
+    "--record",
+    `enter the results in the table of ${TABLE_PAGE}; ` +
+      "this runs one mutant at a time, and counts CPU seconds (needs Linux)",
+  )
+  .addOption(
+    new Option("--table", "run the checks that this table has for each mutant, and record them")
+      .conflicts("check")
+      .implies({ record: true }),
+  )
   .option("--jobs <n>", "number of mutants at the same time", integer(1), availableParallelism());
+type Options = OptionsOf<typeof command>;
 
 /** The conventional exit code after SIGINT. */
 const INTERRUPTED = 130;
 
-/** @param finding what the check has reported, null if nothing, or the error that stopped it */
-function verdictOf(finding: string | Error | null): "killed" | "SURVIVED" | "NO VERDICT" {
-  if (finding === null) return "SURVIVED";
-  return finding instanceof Error ? "NO VERDICT" : "killed";
-}
-
-await runTool(command, async (sources, { only = [""], check: checks, seconds, from, jobs }) => {
+async function main(sources: readonly string[], options: Options): Promise<number> {
+  const { only = [""] } = options;
+  const isChosen = ({ name, check = "simulator" }: SourceMutant) =>
+    only.some((text) => name.includes(text) || check.includes(text));
   const mutants = sources
     .flatMap(mutantsOf)
-    .filter(({ name, check = "simulator" }) =>
-      only.some((text) => name.includes(text) || check.includes(text)),
-    );
+    .filter((mutant) => isChosen(mutant) && checksOf(mutant, options).length > 0);
   if (mutants.length === 0) throw new UsageError("There is no such mutant.");
 
   // A mutant that no longer fits the source is reported before any check has taken its time.
-  for (const mutant of mutants) compiled(mutant.file, mutatedSource(mutant));
+  for (const mutant of mutants) plantedFiles(mutant);
 
   // A normal exit lets each copy remove its directory.
   process.once("SIGINT", () => process.exit(INTERRUPTED));
@@ -62,27 +78,63 @@ await runTool(command, async (sources, { only = [""], check: checks, seconds, fr
   const work = async (): Promise<void> => {
     const copy = new CheckoutCopy();
     for (const mutant of queue) {
-      for (const check of checks ?? [mutant.check ?? "simulator"]) {
-        const firstSeed = from ?? mutant.seed;
-        const options = [
-          `--seconds=${seconds}`,
-          ...(firstSeed === undefined ? [] : [`--from=${firstSeed}`]),
-        ];
-
-        const startMs = performance.now();
-        const finding = await copy
-          .with(mutant, () => killedBy(check, { directory: copy.directory, mutant, options }))
-          .catch((error: Error) => error);
-        const elapsedSeconds = Math.ceil((performance.now() - startMs) / 1000);
-
-        const verdict = verdictOf(finding);
-        if (verdict === "killed") survivors.delete(mutant);
-        console.log([verdict, check, elapsedSeconds, mutant.name, finding ?? ""].join("\t"));
+      for (const check of checksOf(mutant, options)) {
+        if (await kills(check, mutant, copy, options)) survivors.delete(mutant);
       }
     }
   };
-  await Promise.all(Array.from({ length: Math.min(jobs, mutants.length) }, work));
+
+  // The CPU time of checks that run together cannot be told apart.
+  const workers = options.record ? 1 : Math.min(options.jobs, mutants.length);
+  await Promise.all(Array.from({ length: workers }, work));
 
   console.log(`${mutants.length - survivors.size} of ${mutants.length} mutants are killed.`);
   return survivors.size === 0 ? 0 : 1;
-});
+}
+
+/** The checks to run on this mutant. */
+function checksOf(mutant: SourceMutant, { table, check }: Options): readonly string[] {
+  if (!table) return check ?? [mutant.check ?? "simulator"];
+
+  return measurements()
+    .filter((measured) => measured.mutant === mutant.name)
+    .map((measured) => measured.check);
+}
+
+/** Runs one check on one mutant, and prints its line. Returns whether the mutant was killed. */
+async function kills(
+  check: string,
+  mutant: SourceMutant,
+  copy: CheckoutCopy,
+  { seconds, from = mutant.seed, diagrams, record: records }: Options,
+): Promise<boolean> {
+  const trial = {
+    directory: copy.directory,
+    mutant,
+    options: [`--seconds=${seconds}`, ...(from === undefined ? [] : [`--from=${from}`])],
+    diagrams: diagrams && resolve(diagrams),
+  };
+
+  const clock = records ? cpuSecondsSoFar : () => performance.now() / 1000;
+  const startSeconds = clock();
+  const finding = await copy
+    .with(mutant, () => killedBy(check, trial))
+    .catch((error: Error) => error);
+  const tookSeconds = Number((clock() - startSeconds).toFixed(1));
+
+  const verdict = verdictOf(finding);
+  console.log([verdict, check, tookSeconds, mutant.name, finding ?? ""].join("\t"));
+
+  if (records && !(finding instanceof Error)) {
+    record({ mutant: mutant.name, check, cpuSeconds: tookSeconds, finding });
+  }
+  return verdict === "killed";
+}
+
+/** @param finding what the check has reported, null if nothing, or the error that stopped it */
+function verdictOf(finding: string | Error | null): "killed" | "SURVIVED" | "NO VERDICT" {
+  if (finding === null) return "SURVIVED";
+  return finding instanceof Error ? "NO VERDICT" : "killed";
+}
+
+await runTool(command, main);

@@ -335,7 +335,9 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     const folder = mkdtempSync(join(tmpdir(), "zoetrope-counterexample-"));
     try {
       await execa("node", [
-        inCheckout("build/model-tests/model-mutants/main.js"),
+        inCheckout("build/scripts/mutants/main.js"),
+        "searches",
+        "--only",
         "zab: a role reports an epoch as stored",
         "--diagrams",
         folder,

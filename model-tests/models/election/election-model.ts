@@ -4,7 +4,6 @@
  * with the texts for counterexamples. The joined model reuses the last two.
  */
 
-import { electionMachine } from "../../../spec/election/election.machine.ts";
 import {
   type Decision,
   ELECTION_INVARIANTS,
@@ -38,7 +37,6 @@ import {
   FAULTS,
   zxidOfWord,
 } from "./election-system.ts";
-import type { ElectionChart } from "./voter.ts";
 
 /** A situation that a search must reach in some state, or its bounds are too small. */
 export interface ElectionGoal {
@@ -50,15 +48,12 @@ export interface ElectionGoal {
 export interface ElectionModelOptions {
   readonly name: string;
   readonly bounds: ElectionBounds;
-  readonly chart?: ElectionChart;
   readonly goals?: readonly ElectionGoal[];
   /**
    * Whether to check AllServersDecide, which needs memory for every step; disabled for the largest
    * runs. Default true.
    */
   readonly liveness?: boolean;
-  /** Checks only this property. */
-  readonly only?: string | undefined;
 }
 
 /** A state, as the properties read it. */
@@ -80,8 +75,8 @@ export class ElectionState implements ElectionView {
 }
 
 export function electionModel(options: ElectionModelOptions): Model<ElectionState> {
-  const { name, bounds, chart = electionMachine, goals = [], liveness = true, only } = options;
-  const system = new ElectionSystem(bounds, chart);
+  const { name, bounds, goals = [], liveness = true } = options;
+  const system = new ElectionSystem(bounds);
   const { size, voters } = system;
   const decisionOf = (action: number): Decision | null =>
     voters.decision(actionOf(action).decision);
@@ -103,10 +98,8 @@ export function electionModel(options: ElectionModelOptions): Model<ElectionStat
     successors: (words, emit) => system.successors(words, emit),
     decode,
     properties: {
-      ...electionProperties<ElectionState>({ goals, only, decisionOf }),
-      reachable: liveness
-        ? [settles(title(EVERYONE_SETTLES), bounds)].filter(({ name }) => isWanted(name, only))
-        : [],
+      ...electionProperties<ElectionState>({ goals, decisionOf }),
+      reachable: liveness ? [settles(title(EVERYONE_SETTLES), bounds)] : [],
     },
     actionKinds: ACTIONS,
     kindOf: (action) => action & 15,
@@ -127,12 +120,9 @@ export function electionModel(options: ElectionModelOptions): Model<ElectionStat
 
 const title = ({ id, name }: { readonly id: string; readonly name: string }): string =>
   `${id} ${name}`;
-const isWanted = (name: string, only: string | undefined): boolean =>
-  only === undefined || name === only;
 
 export interface ElectionPropertyOptions {
   readonly goals: readonly ElectionGoal[];
-  readonly only?: string | undefined;
   /** The decision made by a step. */
   readonly decisionOf: (action: number) => Decision | null;
 }
@@ -140,22 +130,18 @@ export interface ElectionPropertyOptions {
 /** Properties of elections, used by all models that contain them. */
 export function electionProperties<State extends ElectionView>({
   goals,
-  only,
   decisionOf,
 }: ElectionPropertyOptions) {
-  const wanted = ({ name }: { readonly name: string }) => isWanted(name, only);
   return {
     always: ELECTION_INVARIANTS.map((one) =>
       always<State>(title(one), (state) => one.holds(state)),
-    ).filter(wanted),
+    ),
     neverStep: ELECTION_STEP_INVARIANTS.map((one) =>
       neverStep<State>(title(one), (before, after, action) =>
         one.happens({ before, after, decision: decisionOf(action) }),
       ),
-    ).filter(wanted),
-    sometimes: goals
-      .map((one) => sometimes<State>(title(one), (state) => one.holds(state)))
-      .filter(wanted),
+    ),
+    sometimes: goals.map((one) => sometimes<State>(title(one), (state) => one.holds(state))),
   };
 }
 

@@ -12,10 +12,9 @@ import type { ElectionServer } from "../../../spec/invariants/election.invariant
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import type { Epoch, ServerId, Zxid } from "../../../spec/vocabulary.ts";
 import type { Words } from "../../checker/model.ts";
-import { type ElectionChart, Voters } from "./voter.ts";
+import { Voters } from "./voter.ts";
 
 export interface ElectionNetOptions {
-  readonly chart: ElectionChart;
   readonly quorum: QuorumConfig;
   /** Servers, voters first. */
   readonly size: number;
@@ -52,9 +51,9 @@ export class ElectionNet {
   readonly #channelUp: readonly number[];
   readonly #channelDown: readonly number[];
 
-  constructor({ chart, quorum, size, at }: ElectionNetOptions) {
+  constructor({ quorum, size, at }: ElectionNetOptions) {
     this.size = size;
-    this.voters = new Voters(chart, quorum);
+    this.voters = new Voters(quorum);
 
     this.#at = at;
     this.#latest = at + size;

@@ -47,6 +47,7 @@ const CRASH: ElectionBounds = { ...ONE_ORDER, crashes: 1, timersOutlastMessages:
 const BREAK: ElectionBounds = { ...ONE_ORDER, breaks: 1, timersOutlastMessages: true };
 const APART: ElectionBounds = { ...CALM, start: "apart", timersOutlastMessages: true };
 const NEW_EPOCH: ElectionBounds = { ...CRASH, epochs: 1 };
+const APART_NEW_EPOCH: ElectionBounds = { ...APART, histories: MIXED, epochs: 1 };
 const OBSERVER: ElectionBounds = {
   ...CRASH,
   voters: 2,
@@ -92,6 +93,7 @@ export const ELECTION_SEARCHES: readonly Search[] = [
   search("break", BREAK, [quorum, again, late]),
   search("apart", APART, [quorum, withoutOne, again, late]),
   search("new epoch", NEW_EPOCH, [quorum, withoutOne, again, late, laterEpoch]),
+  search("apart, new epoch", APART_NEW_EPOCH, [quorum, withoutOne, again, late]),
   search("observer", OBSERVER, [quorum, again, late]),
   search("three of five", THREE_OF_FIVE, [quorum, withoutOne, again]),
   search("crash, any timing", CRASH_ANY_TIME, [quorum, withoutOne, again, late], {

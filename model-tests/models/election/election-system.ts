@@ -11,7 +11,7 @@ import { isQuorum, type QuorumConfig } from "../../../spec/quorum.ts";
 import type { Epoch, ServerId, Zxid } from "../../../spec/vocabulary.ts";
 import type { EmitSuccessor, Words } from "../../checker/model.ts";
 import { ElectionNet } from "./election-net.ts";
-import type { ElectionChart, Voters } from "./voter.ts";
+import type { Voters } from "./voter.ts";
 
 /** The limits of a search, which keep its states finite. */
 export interface ElectionBounds {
@@ -127,12 +127,12 @@ export class ElectionSystem {
 
   readonly #scratch: Int32Array;
 
-  constructor(bounds: ElectionBounds, chart: ElectionChart) {
+  constructor(bounds: ElectionBounds) {
     this.bounds = bounds;
     this.size = bounds.voters + bounds.observers;
     const { size } = this;
     this.quorum = { voters: Array.from({ length: bounds.voters }, (_, i) => (i + 1) as ServerId) };
-    this.net = new ElectionNet({ chart, quorum: this.quorum, size, at: 0 });
+    this.net = new ElectionNet({ quorum: this.quorum, size, at: 0 });
     this.voters = this.net.voters;
 
     this.#disks = this.net.width;

@@ -4,10 +4,10 @@
  * code runs only once for each pair of a state and an event.
  */
 
-import type { AnyStateMachine, StateValueFrom } from "xstate";
+import type { StateValueFrom } from "xstate";
 import type { ElectionContext, ElectionEvent } from "../../../spec/election/counting.ts";
 import {
-  type electionMachine,
+  electionMachine,
   MIN_NOTIFICATION_INTERVAL_MS,
 } from "../../../spec/election/election.machine.ts";
 import type { Ballot } from "../../../spec/election/vote-order.ts";
@@ -37,7 +37,7 @@ export type VoterOutput =
   | { readonly type: "decides"; readonly decision: number }
   | { readonly type: "outvoted" };
 
-export type ElectionChart = typeof electionMachine;
+type ElectionChart = typeof electionMachine;
 type VoterEvent = ElectionEvent | TimerFired;
 
 /** The machine that all servers of a model share; a server's id is part of its state. */
@@ -57,9 +57,9 @@ export class Voters {
   /** Notification events by sender and message. */
   readonly #notifications = new Map<number, number>();
 
-  constructor(machine: ElectionChart, quorum: QuorumConfig) {
+  constructor(quorum: QuorumConfig) {
     this.#quorum = quorum;
-    this.chart = new ChartMachine(machine as AnyStateMachine as ElectionChart);
+    this.chart = new ChartMachine(electionMachine);
     this.machine = new LocalMachine({
       name: "voters",
       snapshotKey: JSON.stringify,

@@ -4,7 +4,6 @@
  * finds bugs in what the two tell each other.
  */
 
-import { electionMachine } from "../../../spec/election/election.machine.ts";
 import {
   type Decision,
   ELECTION_GOALS,
@@ -21,7 +20,7 @@ import {
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import type { Epoch, ServerId, Zxid } from "../../../spec/vocabulary.ts";
 import { coverageOf } from "../../checker/chart-coverage.ts";
-import type { Model, StateProperty, Words } from "../../checker/model.ts";
+import type { Model, StateProperty } from "../../checker/model.ts";
 import {
   channelsOf,
   chartsOf,
@@ -30,7 +29,6 @@ import {
   voteText,
 } from "../election/election-model.ts";
 import { ElectionNet } from "../election/election-net.ts";
-import type { ElectionChart } from "../election/voter.ts";
 import { ZabState } from "../zab/abstract.ts";
 import { Ensemble } from "../zab/ensemble.ts";
 import {
@@ -41,7 +39,6 @@ import {
   type ZabBounds,
   ZabLayout,
 } from "../zab/layout.ts";
-import { PRODUCTION, type ZabParts } from "../zab/server/member.ts";
 import { zabStoryboard } from "../zab/trace-display.ts";
 import { boundsText } from "../zab/zab-model.ts";
 import { type VoteBounds, VotedElections } from "./voted-elections.ts";
@@ -53,8 +50,6 @@ export interface JoinedBounds extends ZabBounds, VoteBounds {
 
 export interface JoinedModelOptions {
   readonly bounds: JoinedBounds;
-  readonly parts?: ZabParts;
-  readonly chart?: ElectionChart;
   /** Names of the goals, both of Zab and of elections. */
   readonly goals?: readonly string[];
   /**
@@ -62,8 +57,6 @@ export interface JoinedModelOptions {
    * largest runs. Default true.
    */
   readonly liveness?: boolean;
-  /** Checks only this property. */
-  readonly only?: string | undefined;
 }
 
 /** A state as read by the properties of Zab and of elections. */
@@ -78,38 +71,28 @@ class JoinedState extends ZabState implements ElectionView {
 }
 
 export function joinedModel(options: JoinedModelOptions): Model<JoinedState> {
-  const {
-    bounds,
-    parts = PRODUCTION,
-    chart = electionMachine,
-    goals = [],
-    liveness = true,
-    only,
-  } = options;
+  const { bounds, goals = [], liveness = true } = options;
 
   // The words of the election follow those of the ensemble.
   const at = new ZabLayout(bounds.servers);
   const quorum: QuorumConfig = {
     voters: Array.from({ length: bounds.servers }, (_, i) => (i + 1) as ServerId),
   };
-  const net = new ElectionNet({ chart, quorum, size: bounds.servers, at: at.width });
+  const net = new ElectionNet({ quorum, size: bounds.servers, at: at.width });
   const elections = new VotedElections(net, bounds, at);
   const width = at.width + net.width;
 
-  const isWanted = ({ id, name }: { readonly id: string; readonly name: string }) =>
-    only === undefined || `${id} ${name}` === only;
   const properties = {
-    always: ZAB_INVARIANTS.filter(isWanted),
-    neverStep: ZAB_STEP_INVARIANTS.filter(isWanted),
+    always: ZAB_INVARIANTS,
+    neverStep: ZAB_STEP_INVARIANTS,
     sometimes: ZAB_GOALS.filter(({ name }) => goals.includes(name)),
   };
-  const ensemble = new Ensemble({ bounds, parts, properties, everyTake: false, elections, width });
+  const ensemble = new Ensemble({ bounds, properties, everyTake: false, elections, width });
   const { machines, states, actions } = ensemble;
   const zab = states.properties;
 
   const votes = electionProperties<JoinedState>({
     goals: ELECTION_VIEW_GOALS.filter(({ name }) => goals.includes(name)),
-    only,
     decisionOf: (action): Decision | null =>
       IS_VOTE[kindOfAction(action)] ? net.voters.decision(parameterOfAction(action)) : null,
   });
@@ -141,9 +124,7 @@ export function joinedModel(options: JoinedModelOptions): Model<JoinedState> {
       always: [...zab.always, ...votes.always],
       neverStep: [...zab.neverStep, ...votes.neverStep],
       sometimes: [...zab.sometimes, ...votes.sometimes],
-      reachable: liveness
-        ? ZAB_LIVENESS.filter(isWanted).map((goal) => caughtUp(goal, bounds))
-        : [],
+      reachable: liveness ? ZAB_LIVENESS.map((goal) => caughtUp(goal, bounds)) : [],
     },
     actionKinds: ACTION_KINDS,
     kindOf: kindOfAction,

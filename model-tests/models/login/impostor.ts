@@ -17,7 +17,7 @@ import {
   writeQuorumAuthPacket,
 } from "../../../src/common/protocol/quorum/quorum-auth-packet.ts";
 import { simCryptography } from "../../../src/testing/host/sim-cryptography.ts";
-import { bytesOf, INTRODUCTION, type LoginRules, MESSAGE, ModelEnd, textOf } from "./login-end.ts";
+import { bytesOf, INTRODUCTION, MESSAGE, ModelEnd, textOf } from "./login-end.ts";
 import { MEMBER } from "./login-settings.ts";
 
 /** Bytes by their description. */
@@ -45,14 +45,14 @@ export function answerOf(
 }
 
 /** The packets of a successful login between two members on another connection. */
-export function recordedLogin(rules: LoginRules): Forgeries {
+export function recordedLogin(): Forgeries {
   const auth = {
     login: MEMBER,
     users: new Map([[MEMBER.username, MEMBER.password]]),
     required: true,
   };
-  const caller = new ModelEnd({ side: "connecting", port: "quorum", auth, rules, connection: 0 });
-  const acceptor = new ModelEnd({ side: "accepting", port: "quorum", auth, rules, connection: 0 });
+  const caller = new ModelEnd({ side: "connecting", port: "quorum", auth, connection: 0 });
+  const acceptor = new ModelEnd({ side: "accepting", port: "quorum", auth, connection: 0 });
 
   const asking = caller.start();
   const challenging = acceptor.receive(acceptor.start(), asking.sent.join(""));

@@ -4,7 +4,6 @@
  * state holds its inputs so far, which are executed again for each step.
  */
 
-import { loginMachine } from "../../../spec/ensemble/login.machine.ts";
 import type { LoginEnd } from "../../../spec/invariants/login.invariants.ts";
 import type { Cryptography } from "../../../src/common/io/cryptography.ts";
 import {
@@ -15,20 +14,11 @@ import {
 import type { QuorumAuth } from "../../../src/server/config/security/sasl-logins.ts";
 import { simCryptography } from "../../../src/testing/host/sim-cryptography.ts";
 
-/** What mutants replace. */
-export interface LoginRules {
-  readonly machine: typeof loginMachine;
-  /** `connection`: a number that differs between connections. */
-  cryptography(side: LoginEnd["side"], connection: number): Cryptography;
-}
-
-export const PRODUCTION_LOGIN: LoginRules = {
-  machine: loginMachine,
-  cryptography: (side, connection) => ({
-    ...simCryptography,
-    randomBytes: (count) => Buffer.alloc(count, `${side} ${connection}`),
-  }),
-};
+/** Its random bytes are the same in every run, and differ between ends and between connections. */
+const cryptographyOf = (side: LoginEnd["side"], connection: number): Cryptography => ({
+  ...simCryptography,
+  randomBytes: (count) => Buffer.alloc(count, `${side} ${connection}`),
+});
 
 /** States hold bytes as Latin-1 text. */
 export const textOf = (bytes: Buffer): string => bytes.toString("latin1");
@@ -89,7 +79,6 @@ export interface EndOptions {
   readonly port: "election" | "quorum";
   /** null: the host does not use a login. */
   readonly auth: QuorumAuth | null;
-  readonly rules: LoginRules;
   readonly connection: number;
 }
 
@@ -162,13 +151,10 @@ export class ModelEnd {
   }
 
   #run(inputs: readonly EndInput[]): LoginStep {
-    const { side, port, auth, rules, connection } = this.options;
+    const { side, port, auth, connection } = this.options;
     if (auth === null) return WITHOUT_LOGIN;
 
-    const login = new QuorumLogin(
-      { auth, port, cryptography: rules.cryptography(side, connection) },
-      rules.machine,
-    );
+    const login = new QuorumLogin({ auth, port, cryptography: cryptographyOf(side, connection) });
     login.chart.start();
 
     let outputs: readonly LoginOutput[] = [];

@@ -10,29 +10,22 @@ import { always, type Model, reachable, sometimes } from "../../checker/model.ts
 import { type PlainStep, plainModel } from "../../checker/plain-model.ts";
 import type { Search } from "../../checker/search.ts";
 import { type Forgeries, forgeries, recordedLogin, tokenOf } from "./impostor.ts";
-import {
-  type EndState,
-  type LoginRules,
-  MESSAGE,
-  ModelEnd,
-  NOT_CONNECTED,
-  PRODUCTION_LOGIN,
-} from "./login-end.ts";
+import { type EndState, MESSAGE, ModelEnd, NOT_CONNECTED } from "./login-end.ts";
 import { allSettings, MEMBER, type ServerSettings } from "./login-settings.ts";
 
 const MAX_FORGERIES = 5;
 const FORGERIES_TEXT = `${MAX_FORGERIES} packets of an impostor`;
 
-export const LOGIN_BOUNDS = {
+const LOGIN_BOUNDS = {
   servers:
     "2 servers, all settings and ports, right and wrong passwords, 1 split packet, " +
     "1 timeout or break",
   impostor: `a server at either end, all settings and ports, ${FORGERIES_TEXT}`,
 } as const;
-export type LoginPeers = keyof typeof LOGIN_BOUNDS;
+type LoginPeers = keyof typeof LOGIN_BOUNDS;
 
-export const MEMBERS_GET_THROUGH = "MembersGetThrough";
-export const LOGIN_IS_INVISIBLE = "LoginIsInvisible";
+const MEMBERS_GET_THROUGH = "MembersGetThrough";
+const LOGIN_IS_INVISIBLE = "LoginIsInvisible";
 
 /** Lane 0 connects, lane 1 accepts. */
 const SIDES = ["connecting", "accepting"] as const;
@@ -79,9 +72,9 @@ export const LOGIN_SEARCHES: readonly Search[] = (["servers", "impostor"] as con
   }),
 );
 
-export function loginModel(peers: LoginPeers, rules = PRODUCTION_LOGIN): Model<LoginState> {
-  const setups = [...setupsOf(peers, rules)];
-  const recorded = recordedLogin(rules);
+function loginModel(peers: LoginPeers): Model<LoginState> {
+  const setups = [...setupsOf(peers)];
+  const recorded = recordedLogin();
   const ends = [NOT_CONNECTED, NOT_CONNECTED] as const;
 
   const invariants = LOGIN_INVARIANTS.map(({ id, name, holds }) =>
@@ -136,7 +129,7 @@ export function loginModel(peers: LoginPeers, rules = PRODUCTION_LOGIN): Model<L
 }
 
 /** Every pair of settings on both ports. A stranger is a server with wrong credentials. */
-function* setupsOf(peers: LoginPeers, rules: LoginRules): Generator<Setup> {
+function* setupsOf(peers: LoginPeers): Generator<Setup> {
   const members = allSettings(MEMBER);
   const strangers = [
     { ...MEMBER, password: "wrong" },
@@ -162,7 +155,6 @@ function* setupsOf(peers: LoginPeers, rules: LoginRules): Generator<Setup> {
           side: SIDES[lane],
           port,
           auth: settings.auth,
-          rules,
           connection: 1,
         });
         return { end, switches: settings.switches };

@@ -19,8 +19,6 @@ import {
 import type { Model } from "../../checker/model.ts";
 import type { ZabState } from "../zab/abstract.ts";
 import type { MembershipBounds, ZabBounds } from "../zab/layout.ts";
-import { PRODUCTION, type ZabParts } from "../zab/server/member.ts";
-import { ChangingMembers } from "../zab/server/members.ts";
 import { boundsText, WHOLE_LOG, zabModel } from "../zab/zab-model.ts";
 
 export interface ReconfigBounds
@@ -32,28 +30,22 @@ export interface ReconfigBounds
 
 export interface ReconfigModelOptions {
   readonly bounds: ReconfigBounds;
-  readonly parts?: Partial<ZabParts>;
   /** Names of the goals. */
   readonly goals?: readonly string[];
   /** Whether to check AllKnowTheConfiguration, which needs memory for every step. Default true. */
   readonly liveness?: boolean;
-  /** Checks only this property. */
-  readonly only?: string | undefined;
 }
 
 export function reconfigModel(options: ReconfigModelOptions): Model<ZabState> {
-  const { bounds, parts = {}, goals = [], liveness = true, only } = options;
-  const isWanted = ({ id, name }: { readonly id: string; readonly name: string }) =>
-    only === undefined || `${id} ${name}` === only;
+  const { bounds, goals = [], liveness = true } = options;
 
   const model = zabModel({
     bounds: zabBoundsOf(bounds),
-    parts: { ...PRODUCTION, Members: ChangingMembers, ...parts },
     properties: {
-      always: [...ZAB_INVARIANTS, ...MEMBERSHIP_INVARIANTS].filter(isWanted),
-      neverStep: [...ZAB_STEP_INVARIANTS, ...MEMBERSHIP_STEP_INVARIANTS].filter(isWanted),
+      always: [...ZAB_INVARIANTS, ...MEMBERSHIP_INVARIANTS],
+      neverStep: [...ZAB_STEP_INVARIANTS, ...MEMBERSHIP_STEP_INVARIANTS],
       sometimes: [...ZAB_GOALS, ...MEMBERSHIP_GOALS].filter(({ name }) => goals.includes(name)),
-      reachable: liveness ? MEMBERSHIP_LIVENESS.filter(isWanted) : [],
+      reachable: liveness ? MEMBERSHIP_LIVENESS : [],
     },
   });
 

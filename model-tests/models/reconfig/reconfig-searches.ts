@@ -32,10 +32,10 @@ export const THERE_AND_BACK: ReconfigBounds = {
   membership: { voters: [1], fresh: [2], requests: [[2], "write", [1]] },
 };
 
-/** A server moves to another machine. */
+/** A server moves to another machine, and a client writes. */
 export const MOVED: ReconfigBounds = {
   ...THERE_AND_BACK,
-  membership: { voters: [1], fresh: [2], requests: [[2]] },
+  membership: { voters: [1], fresh: [2], requests: [[2], "write"] },
 };
 
 /** Two servers get a third one, and lose it again. */
@@ -145,6 +145,7 @@ export const RECONFIG_SEARCHES: readonly Search[] = [
     "the configuration changes twice",
     "the leader is removed",
   ]),
+  search("moved", MOVED, [...CHANGED, "the leader is removed"]),
   search("two to three", TWO_TO_THREE, [...CHANGED, "the configuration changes twice"]),
   search("without leader", WITHOUT_LEADER, [...CHANGED, "the leader is removed"]),
   search("replaced", REPLACED, [

@@ -70,9 +70,6 @@ export interface Setting {
    */
   readonly sleepless?: readonly number[];
 
-  /** Only for mutants. */
-  readonly skipsRefinement?: boolean;
-
   /** The minimum duration of a run, even if the clients have nothing to do. */
   readonly lastsMs?: number;
 
@@ -179,7 +176,6 @@ class Run implements FaultTarget {
     this.#printLine = printLine;
     this.#ghost.numberOf = numberOf;
     if (setting.apacheEpoch !== undefined) this.#refinement.stopLeases();
-    if (setting.skipsRefinement) this.#refinement.stop();
 
     const ids = setting.observer ? [...VOTERS, OBSERVER] : VOTERS;
     this.#ids = ids;

@@ -39,15 +39,14 @@ const SERVERS_PROPERTIES = [
   SLEEPS_AGAIN,
 ];
 
-/** `run`: a mutant passes the function from its own copy of the code. */
-export function serversModel(bounds: ServersBounds, run = runSchedule): Model<Schedule> {
+export function serversModel(bounds: ServersBounds): Model<Schedule> {
   const { stages } = bounds;
   const placed = (schedule: Schedule) =>
     schedule.map(([fault, point], at): Placed => [stages[at]!.faults[fault]!, point]);
 
   const outcomes = new WeakMap<Schedule, Outcome>();
   const outcomeOf = (schedule: Schedule): Outcome => {
-    const outcome = outcomes.get(schedule) ?? run(bounds, placed(schedule));
+    const outcome = outcomes.get(schedule) ?? runSchedule(bounds, placed(schedule));
     // The points are needed only if a fault can follow.
     outcomes.set(
       schedule,
@@ -93,7 +92,7 @@ export function serversModel(bounds: ServersBounds, run = runSchedule): Model<Sc
     facts: () => new Map(),
     history(schedule) {
       const lines: string[] = [];
-      run(bounds, placed(schedule), (line) => lines.push(line));
+      runSchedule(bounds, placed(schedule), (line) => lines.push(line));
       return lines;
     },
   });

@@ -4,15 +4,19 @@
  * invariant is vacuous. Some are known bugs of the protocol or its description.
  */
 
-import type { Mutant } from "../../checker/search.ts";
+import type { Model } from "../../checker/model.ts";
 import { ZAB_INVARIANTS } from "./zab-invariants.ts";
-import { boundsText, createModel, MAX_EPOCH } from "./zab-model.ts";
+import { createModel, MAX_EPOCH } from "./zab-model.ts";
 import { SPECIFIED, type ZabRules } from "./zab-rules.ts";
-import type { ZabBounds } from "./zab-step.ts";
 
-export interface ZabMutant extends Mutant {
-  readonly zabBounds: ZabBounds;
-  readonly rules: ZabRules;
+export interface ZabMutant {
+  readonly name: string;
+  /** What was changed, and why that is wrong. */
+  readonly story: string;
+  readonly killer: string;
+  /** Number of states in the shortest counterexample, including the initial one. */
+  readonly depth: number;
+  readonly load: () => Model<unknown>;
 }
 
 const mutant = (
@@ -31,18 +35,8 @@ const mutant = (
   const invariants = checksKillerOnly
     ? ZAB_INVARIANTS.filter((invariant) => invariant.name === killer)
     : ZAB_INVARIANTS;
-  const load = async () => createModel({ bounds: zabBounds, rules, invariants });
-  return {
-    name,
-    story,
-    killer,
-    depth,
-    zabBounds,
-    rules,
-    load,
-    bounds: boundsText(zabBounds),
-    symmetry: true,
-  };
+  const load = () => createModel({ bounds: zabBounds, rules, invariants });
+  return { name, story, killer, depth, load };
 };
 
 export const ZAB_MUTANTS: readonly ZabMutant[] = [

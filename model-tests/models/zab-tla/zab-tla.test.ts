@@ -8,11 +8,16 @@ import { ZAB_MUTANTS } from "./zab-mutants.ts";
 import { permutations } from "./zab-symmetry.ts";
 
 test("with three servers and symmetry the counts are those of TLC, and every goal is reached", async () => {
-  const { load, expected } = searchNamed("zab-tla/3,2,1,0 symmetry");
+  const { load, expected } = await searchNamed("zab-tla/3,2,1,0 symmetry");
   const report = explore(await load(), { symmetry: true });
   expect(report).toMatchObject({ ...expected, complete: true });
   expect(report.violations).toEqual([]);
   expect(report.sometimes.filter(({ reached }) => !reached)).toEqual([]);
+});
+
+test.for(ZAB_MUTANTS)("$killer detects $name", ({ load, killer, depth }) => {
+  const { violations } = explore(load(), { symmetry: true });
+  expect(violations.find(({ property }) => property === killer)?.trace).toHaveLength(depth);
 });
 
 test("every invariant detects some mutant, so none is vacuous", () => {
@@ -20,9 +25,9 @@ test("every invariant detects some mutant, so none is vacuous", () => {
   expect(ZAB_INVARIANTS.map(({ name }) => name).filter((name) => !killers.has(name))).toEqual([]);
 });
 
-test("the trace of a missed proposal is printed in 22 lines", async () => {
+test("the trace of a missed proposal is printed in 22 lines", () => {
   const mutant = ZAB_MUTANTS[0]!;
-  const model = await mutant.load();
+  const model = mutant.load();
   const [violation] = explore(model, { symmetry: true }).violations;
   const lines = printTrace(model, violation!);
   expect(lines).toHaveLength(22);

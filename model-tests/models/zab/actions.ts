@@ -43,7 +43,6 @@ export class ZabActions implements ElectionSteps {
   readonly #events: Readonly<
     Record<
       | "sync"
-      | "lose"
       | "wipe"
       | "epoch"
       | "truncate"
@@ -88,7 +87,6 @@ export class ZabActions implements ElectionSteps {
     this.#events = {
       sync: machines.serverEvent({ type: "LOG_SYNCED" }),
       wipe: machines.serverEvent({ type: bounds.repairs ? "DAMAGE" : "WIPE" }),
-      lose: machines.serverEvent({ type: "APPEND_LOST" }),
       epoch: machines.serverEvent({ type: "EPOCH_WRITTEN" }),
       truncate: machines.serverEvent({ type: "TRUNCATED" }),
       snapshot: machines.serverEvent({ type: "SNAPSHOT_STEP" }),
@@ -228,9 +226,6 @@ export class ZabActions implements ElectionSteps {
     if (info.connectingTo !== -1) this.#connecting(server, info.connectingTo);
 
     if (wipesIn(budget) > 0) this.#paid("wipe", server, this.#events.wipe, A_WIPE);
-    if (info.mayLoseAppend && crashesIn(budget) > 0) {
-      this.#paid("append lost", server, this.#events.lose, A_CRASH);
-    }
 
     // A crash keeps any prefix of the txns that were written but not synced.
     if (crashesIn(budget) > 0) {

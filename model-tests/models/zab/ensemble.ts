@@ -23,12 +23,10 @@ import { NO_LINKS } from "./links.ts";
 import { ZabMachines } from "./machines.ts";
 import { PartialOrderReduction } from "./partial-order-reduction.ts";
 import { changeTo } from "./server/configurations.ts";
-import type { ZabParts } from "./server/member.ts";
 import { diskWith, WIPED_DISK } from "./server/model-disk.ts";
 
 export interface EnsembleOptions {
   readonly bounds: ZabBounds;
-  readonly parts: ZabParts;
   readonly properties: ZabProperties;
   /** Whether every receipt of a packet is a step of its own: turns partial-order reduction off. */
   readonly everyTake: boolean;
@@ -44,10 +42,10 @@ export class Ensemble {
   readonly actions: ZabActions;
   readonly #bounds: ZabBounds;
 
-  constructor({ bounds, parts, properties, everyTake, elections, width }: EnsembleOptions) {
+  constructor({ bounds, properties, everyTake, elections, width }: EnsembleOptions) {
     this.#bounds = bounds;
     this.at = new ZabLayout(bounds.servers);
-    this.machines = new ZabMachines(bounds, parts, this.at, elections, width);
+    this.machines = new ZabMachines(bounds, this.at, elections, width);
 
     const { ghosts, quorum } = this.machines;
     this.states = new AbstractStates(properties, quorum, bounds.epochs, (ghost) =>
@@ -102,11 +100,7 @@ export class Ensemble {
   bringUp(words: Words): void {
     if (this.#bounds.serving === 0) return;
 
-    servingStartState(
-      words,
-      this.#bounds,
-      (state, emit) => this.actions.successors(state, emit),
-    );
+    servingStartState(words, this.#bounds, (state, emit) => this.actions.successors(state, emit));
   }
 
   /** Fills `state` with what the properties read of `words`. */

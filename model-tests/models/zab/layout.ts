@@ -51,6 +51,9 @@ export interface ZabBounds {
    */
   readonly oracle: "best" | "any";
 
+  /** Whether leaders take their learners for Apache's, which get TRUNC where ours get SNAP. */
+  readonly apacheLearners?: true;
+
   /** Only set if the configuration changes during the run. */
   readonly membership?: MembershipBounds;
 }
@@ -137,7 +140,6 @@ export const ACTION_KINDS = [
   "learner notices",
   "crash",
   "cut",
-  "append lost",
   "wipe",
   // Steps of elections, for models without an oracle.
   "start",
@@ -154,7 +156,7 @@ export const ORACLE_KINDS: readonly ActionKind[] = ACTION_KINDS.slice(
   ACTION_KINDS.indexOf("start"),
 );
 
-const FAULTS: readonly ActionKind[] = ["crash", "cut", "append lost", "wipe"];
+const FAULTS: readonly ActionKind[] = ["crash", "cut", "wipe"];
 
 const kindIndex = new Map<ActionKind, number>(ACTION_KINDS.map((kind, i) => [kind, i]));
 

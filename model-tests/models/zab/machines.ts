@@ -30,7 +30,7 @@ import {
   linkMachine,
   type PairLinks,
 } from "./links.ts";
-import { Member, type ZabParts } from "./server/member.ts";
+import { Member } from "./server/member.ts";
 import {
   type ElectionOutput,
   type GhostOutput,
@@ -106,7 +106,6 @@ export interface ServerInfo {
 
   // Which operations the disk has to complete. Each completion is a step.
   readonly logSyncs: boolean;
-  readonly mayLoseAppend: boolean;
   readonly epochWrites: boolean;
   readonly truncates: boolean;
   readonly snapshots: boolean;
@@ -199,22 +198,12 @@ export class ZabMachines {
   readonly #renumbered: readonly number[];
 
   /** `width`: number of words in a state; `at` has the positions of the ensemble's words. */
-  constructor(
-    bounds: ZabBounds,
-    parts: ZabParts,
-    at: ZabLayout,
-    elections: ElectionPort,
-    width = at.width,
-  ) {
+  constructor(bounds: ZabBounds, at: ZabLayout, elections: ElectionPort, width = at.width) {
     this.width = width;
     this.#elections = elections;
 
     this.quorum = { voters: Array.from({ length: bounds.servers }, (_, i) => (i + 1) as ServerId) };
-    this.servers = new ServerMachine({
-      parts,
-      quorum: this.quorum,
-      committedLogLimit: bounds.committedLog,
-    });
+    this.servers = new ServerMachine(bounds, this.quorum);
     this.charts = this.servers.setting.charts;
     this.links = linkMachine();
     this.ghosts = ghostMachine();
@@ -477,7 +466,6 @@ export class ZabMachines {
         peerStates.matches(path, "leading") ? context.newEpoch : 0,
       ),
       logSyncs: disk.writing.length > 0 && !stopped,
-      mayLoseAppend: setting.parts.Disk.mayLoseAppends && disk.writing.length > 0 && !stopped,
       epochWrites: disk.epochWrites.length > 0 && !stopped,
       truncates: disk.truncateTo !== null && !stopped,
       snapshots: disk.snapshot !== null && !stopped,

@@ -6,7 +6,6 @@ import { Ensemble } from "./ensemble.ts";
 import type { ZabBounds } from "./layout.ts";
 import { Oracle } from "./oracle.ts";
 import { PartialOrderReduction } from "./partial-order-reduction.ts";
-import { PRODUCTION } from "./server/member.ts";
 import { zabSymmetry } from "./symmetry.ts";
 import { ALL_PROPERTIES } from "./zab-model.ts";
 import { ONE_CRASH } from "./zab-searches.ts";
@@ -27,7 +26,6 @@ function compareSearches(
   const elections = new Oracle(bounds);
   const ensemble = new Ensemble({
     bounds,
-    parts: PRODUCTION,
     properties: ALL_PROPERTIES,
     everyTake: true,
     elections,

@@ -86,22 +86,11 @@ export interface TableState {
   readonly outcome: Outcome | null;
 }
 
-/** Parts that a mutant can replace. */
-export interface TableParts {
-  readonly HistorySender: typeof HistorySender;
-  readonly Disk: typeof ModelDisk;
-}
-
-const PARTS: TableParts = { HistorySender, Disk: ModelDisk };
-
 export const tableBoundsText = ({ epochs, txnsPerEpoch, commits }: TableBounds): string =>
   `${epochs} epochs, ${txnsPerEpoch} txns in each, every window, log, hole and tail before it, ` +
   `${commits} commits meanwhile`;
 
-export function syncTable(
-  bounds: TableBounds = TABLE_BOUNDS,
-  parts: TableParts = PARTS,
-): Model<TableState> {
+export function syncTable(bounds: TableBounds = TABLE_BOUNDS): Model<TableState> {
   const planned = (name: string, plan: string) =>
     sometimes<TableState>(name, ({ outcome }) => outcome?.plan === plan && outcome.ended);
 
@@ -109,7 +98,7 @@ export function syncTable(
     name: "sync table",
     initial: [{ leader: null, learner: null, reported: ZERO_ZXID, kept: null, outcome: null }],
     actions: ["Leader has", "Learner has", "Leader keeps", "Synchronize"],
-    steps: (state) => stepsOf(bounds, parts, state),
+    steps: (state) => stepsOf(bounds, state),
     properties: {
       always: [
         always("I1 ProcessConsistency", ({ outcome }) => {
@@ -149,11 +138,7 @@ export function syncTable(
 }
 
 /** Each step fills in the first field of the state that is still null, in every possible way. */
-function* stepsOf(
-  bounds: TableBounds,
-  parts: TableParts,
-  state: TableState,
-): Generator<PlainStep<TableState>> {
+function* stepsOf(bounds: TableBounds, state: TableState): Generator<PlainStep<TableState>> {
   const { leader, learner, reported, kept, outcome } = state;
   const all = historiesOf(bounds);
 
@@ -192,7 +177,7 @@ function* stepsOf(
     for (const commits of new Set([0, bounds.commits])) {
       const next = {
         ...state,
-        outcome: synchronized(leader, learner, reported, kept, commits, bounds, parts),
+        outcome: synchronized(leader, learner, reported, kept, commits, bounds),
       };
       yield { action: "Synchronize", detail: `with ${commits} commits meanwhile`, lane: 0, next };
     }
@@ -280,9 +265,8 @@ function synchronized(
   kept: Kept,
   commits: number,
   { epochs }: TableBounds,
-  parts: TableParts,
 ): Outcome {
-  const side = new LeaderSide(leader, kept, txnsIn(epochs + 1, commits), parts);
+  const side = new LeaderSide(leader, kept, txnsIn(epochs + 1, commits));
   const { packets, ended } = side.send(reported);
   const { plan, history } = side;
 
@@ -300,19 +284,12 @@ function synchronized(
 class LeaderSide {
   history: Zxids;
   plan = "";
-  readonly #parts: TableParts;
   readonly #committedLog: CommittedLog;
   #disk: ModelDisk;
   #toCommit: Zxids;
 
-  constructor(
-    history: Zxids,
-    { window, purged, hole, tail }: Kept,
-    toCommit: Zxids,
-    parts: TableParts,
-  ) {
+  constructor(history: Zxids, { window, purged, hole, tail }: Kept, toCommit: Zxids) {
     this.history = history;
-    this.#parts = parts;
     this.#toCommit = toCommit;
 
     this.#committedLog = new CommittedLog(Math.max(window, 1));
@@ -330,7 +307,7 @@ class LeaderSide {
 
   /** Recovery is not needed here. */
   #diskWith(state: DiskState): ModelDisk {
-    return new this.#parts.Disk(state, null as unknown as RecoveryChart);
+    return new ModelDisk(state, null as unknown as RecoveryChart);
   }
 
   /** Synchronizes a learner that reports this zxid. `ended`: whether the whole history was sent. */
@@ -349,7 +326,7 @@ class LeaderSide {
 
     let ended = false;
     this.plan = "";
-    const sender = new this.#parts.HistorySender(link, {
+    const sender = new HistorySender(link, {
       committedLog: this.#committedLog,
       lastProcessed: () => lastOf(this.history),
       readLog: (from, to, visitor) => this.#readLog(from, to, visitor, pending),

@@ -1,7 +1,6 @@
 /**
  * The Zab model: production's servers, the links between them, a limited number of faults, and an
- * oracle for elections. zab-searches.ts runs it with various bounds, and the mutants run it with
- * one of its parts replaced.
+ * oracle for elections. zab-searches.ts runs it with various bounds.
  */
 
 import {
@@ -23,14 +22,11 @@ import { AbstractSteps } from "./abstract-steps.ts";
 import { Ensemble } from "./ensemble.ts";
 import { isFault, kindOfAction, ORACLE_KINDS, type ZabBounds, ZabLayout } from "./layout.ts";
 import { Oracle } from "./oracle.ts";
-import { PRODUCTION, type ZabParts } from "./server/member.ts";
 import { zabSymmetry } from "./symmetry.ts";
 import { zabStoryboard } from "./trace-display.ts";
 
 export interface ZabModelOptions {
   readonly bounds: ZabBounds;
-  /** The charts and classes of a server; default: production's. */
-  readonly parts?: ZabParts;
   readonly properties?: ZabProperties;
 
   /**
@@ -57,7 +53,6 @@ export const ALL_PROPERTIES: ZabProperties = {
 
 export function zabModel({
   bounds,
-  parts = PRODUCTION,
   properties = ALL_PROPERTIES,
   everyTake = false,
   refines = false,
@@ -66,7 +61,6 @@ export function zabModel({
   const width = new ZabLayout(bounds.servers).width + Number(refines);
   const ensemble = new Ensemble({
     bounds,
-    parts,
     properties,
     everyTake,
     width,

@@ -3,6 +3,7 @@
  * Every write to disk is a separate step, crashes lose unsynced data, and links can break.
  *
  * - `zab/…` vary the numbers of txns, faults and epochs.
+ * - `serving/…` begin with an ensemble that serves.
  * - `repair/…` let a server return with a damaged log, which it replaces by its leader's tree.
  * - `sync-plan/…` tries every choice between DIFF, TRUNC and SNAP (sync-table.ts).
  */
@@ -17,8 +18,6 @@ import {
 import type { Search } from "../../checker/search.ts";
 import type { ZabProperties } from "./abstract.ts";
 import type { ZabBounds } from "./layout.ts";
-import { PRODUCTION, type ZabParts } from "./server/member.ts";
-import { ModelDisk } from "./server/model-disk.ts";
 import { syncTable, TABLE_BOUNDS, tableBoundsText } from "./sync-table.ts";
 import { ALL_PROPERTIES, boundsText, WHOLE_LOG, zabModel } from "./zab-model.ts";
 
@@ -82,14 +81,6 @@ function search(
   return { name, bounds: boundsText(bounds), length, symmetry: true, load };
 }
 
-/**
- * With db.autocreate, the default, only the repair's own rules keep an emptied directory from
- * counting as a history.
- */
-export class AutoCreatingDisk extends ModelDisk {
-  static override readonly autoCreate = true;
-}
-
 /** While two servers serve, a link breaks and one server returns with a damaged log. */
 export const DAMAGE: ZabBounds = {
   ...ONE_CRASH,
@@ -112,11 +103,22 @@ function repairSearch(
   bounds: ZabBounds,
   properties = REPAIR_PROPERTIES,
 ): Search {
-  const parts: ZabParts = { ...PRODUCTION, Disk: AutoCreatingDisk };
   return {
     ...search(name, length, bounds),
-    load: async () => zabModel({ bounds, parts, properties, refines: true }),
+    load: async () => zabModel({ bounds, properties, refines: true }),
   };
+}
+
+/**
+ * A search that begins while two servers serve, so that a bug in a later phase shows after few
+ * steps. These searches exist for `npm run check:mutants`, whose mutants take the place of goals.
+ * They end at `maxDepth`, which is beyond the counterexamples of those mutants.
+ */
+function servingSearch(name: string, bounds: Partial<ZabBounds>, maxDepth: number): Search {
+  const all = { ...ONE_CRASH, serving: 2, ...bounds };
+  const properties = { ...ALL_PROPERTIES, sometimes: [] };
+  const load = async () => zabModel({ bounds: all, properties });
+  return { ...search(`serving/${name}`, "quick", all), load, maxDepth };
 }
 
 export const ZAB_SEARCHES: readonly Search[] = [
@@ -148,5 +150,13 @@ export const ZAB_SEARCHES: readonly Search[] = [
     length: "quick",
     load: async () => syncTable(),
   },
+  servingSearch("crash", {}, 20),
+  servingSearch("two txns", { txns: 2 }, 22),
+  servingSearch("no fault", { txns: 3, crashes: 0, epochs: 1 }, 32),
+  servingSearch("earlier txn", { history: 1, epochs: 3, apacheLearners: true }, 26),
+  servingSearch("any leader", { oracle: "any" }, 20),
+  servingSearch("break", { txns: 0, breaks: 1, epochs: 3 }, 12),
+  // A lost disk is outside Zab: a deeper search finds a lost txn (docs/evidence/models.md).
+  servingSearch("lost disk", { crashes: 0, breaks: 1, wipes: 1 }, 14),
   search("zab/five servers", "long", FIVE_SERVERS, [TWO_EPOCHS_COMMIT]),
 ];

@@ -117,7 +117,7 @@ async function firedInPaths({ reportProgress }: MeasureOptions): Promise<Fired> 
 async function firedInSearches({ searches, reportProgress }: MeasureOptions): Promise<Fired> {
   const counts: FiredCounts[] = [];
   for (const [name, maxStates] of searches) {
-    const { load, symmetry = false } = searchNamed(name);
+    const { load, symmetry = false } = await searchNamed(name);
     const model = await load();
 
     const live = new LiveCoverage(charts.map(({ machine }) => machine));

@@ -96,10 +96,10 @@ export class QuorumLogin {
   /** At the connecting end: the proof that the accepting end must send for the response. */
   #proof: Buffer | null = null;
 
-  constructor(options: QuorumLoginOptions, machine = loginMachine) {
+  constructor(options: QuorumLoginOptions) {
     const { auth, port } = options;
 
-    this.chart = new ChartRunner(machine, {
+    this.chart = new ChartRunner(loginMachine, {
       name: "login",
       input: {
         electionPort: port === "election",

@@ -45,7 +45,7 @@ import { ObservedServer } from "./observer/observed-server.ts";
 import { OwnHistory } from "./own-history.ts";
 import { OwnPorts } from "./own-ports.ts";
 import { PacketLink } from "./packet-link.ts";
-import { Peer, ROLE_PARTS } from "./peer.ts";
+import { Peer } from "./peer.ts";
 import type { PeerChart } from "./peer-chart.ts";
 import type { Replica } from "./replica.ts";
 import type { ElectionServices, RoleClients, RoleLinks, RoleServices } from "./role-services.ts";
@@ -435,7 +435,7 @@ export class EnsembleMember {
 
   // --- the services for the roles
 
-  #services(): RoleServices<typeof ROLE_PARTS> & ElectionServices {
+  #services(): RoleServices & ElectionServices {
     const { config, storage, replica, environment, counters, logger, tracer, effects } =
       this.#options;
     const member = this;
@@ -477,7 +477,6 @@ export class EnsembleMember {
           if (chart === "peer") this.observed.peerStepped(from, to);
         },
       }),
-      parts: ROLE_PARTS,
       counters,
       logger,
       tracer,

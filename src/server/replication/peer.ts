@@ -33,30 +33,15 @@ import { assert, required, unreachable } from "../../common/assert.ts";
 import type { HandlersOf } from "../../common/charts/hot-handlers.ts";
 import type { QuorumPacket } from "../../common/protocol/quorum/quorum-packet.ts";
 import type { LoggedTxn, RareFact, RecoveredFact } from "../persistence/storage-facts.ts";
-import { HistorySender } from "./leader/history-sender.ts";
 import { LeaderBroadcast } from "./leader/leader-broadcast.ts";
 import { LeaderRole } from "./leader/leader-role.ts";
-import { LearnerHandler } from "./leader/learner-handler.ts";
 import type { Primary } from "./leader/primary.ts";
-import { LearnerBroadcast } from "./learner/learner-broadcast.ts";
-import { LearnerHistory } from "./learner/learner-history.ts";
+import type { LearnerBroadcast } from "./learner/learner-broadcast.ts";
+import type { LearnerHistory } from "./learner/learner-history.ts";
 import { LearnerRole } from "./learner/learner-role.ts";
 import type { ReconfigurablePeer } from "./membership/live-reconfiguration.ts";
 import type { PeerChart, PeerFunctions } from "./peer-chart.ts";
 import type { RoleServices } from "./role-services.ts";
-
-/** The classes that roles create. The model checker's mutants replace one of them. */
-export const ROLE_PARTS = {
-  HistorySender,
-  LeaderBroadcast,
-  LeaderRole,
-  LearnerBroadcast,
-  LearnerHandler,
-  LearnerHistory,
-  LearnerRole,
-};
-
-export type RoleParts = typeof ROLE_PARTS;
 
 const LAST_OF_EPOCH_0 = makeZxid(0, 0xffffffff);
 
@@ -69,7 +54,7 @@ const KEEP_CLIENTS_MS = { participant: 1000, observer: 2000 } as const;
 export class Peer implements ReconfigurablePeer {
   readonly chart: PeerChart;
   readonly roles: Roles = { standalone: null, leader: null, learner: null };
-  readonly services: RoleServices<RoleParts>;
+  readonly services: RoleServices;
 
   /**
    * Txns that the last role has logged but not committed. They are applied only when the next role
@@ -92,13 +77,13 @@ export class Peer implements ReconfigurablePeer {
   /** Monotonic time in ms of the first attempt to connect to the elected leader. */
   #firstConnectMs = 0;
 
-  constructor(services: RoleServices<RoleParts>) {
+  constructor(services: RoleServices) {
     this.services = services;
     const { self, kind, standalone, quorum, limits } = services;
     this.chart = services.charts.run<typeof peerMachine, PeerEffect, PeerFunctions>(peerMachine, {
       name: "peer",
       input: () => ({ self, kind, standalone, quorum, initLimitMs: limits.initLimitMs }),
-      perform: (effect) => this.perform(effect),
+      perform: (effect) => this.#perform(effect),
       handlers: () => peerHandlers(this.roles),
     });
   }
@@ -262,7 +247,7 @@ export class Peer implements ReconfigurablePeer {
 
   // --- the effects of the peer chart
 
-  protected perform(effect: PeerEffect): void {
+  #perform(effect: PeerEffect): void {
     const { services, roles } = this;
 
     switch (effect.type) {
@@ -286,7 +271,7 @@ export class Peer implements ReconfigurablePeer {
       case "readOnly.close":
         return services.clients.close();
       case "uncommitted.apply":
-        return this.applyUncommitted();
+        return this.#applyUncommitted();
 
       // Leaders and learners.
       case "acceptedEpoch.write":
@@ -312,7 +297,7 @@ export class Peer implements ReconfigurablePeer {
       case "leader.connect":
         return this.#connectToLeader(effect.leader);
       case "packet.send":
-        return this.sendToLeader(effect);
+        return this.#sendToLeader(effect);
       case "log.truncate":
         return this.#truncate(effect.zxid);
       case "snapshot.receive":
@@ -465,7 +450,7 @@ export class Peer implements ReconfigurablePeer {
    * voted, so its tree must have them too, just as after a restart that replays the log
    * (ZOOKEEPER-2845). The next leader either commits them, or has them truncated.
    */
-  protected applyUncommitted(): void {
+  #applyUncommitted(): void {
     const { state } = this.services;
     state.setExact(false);
 
@@ -526,7 +511,7 @@ export class Peer implements ReconfigurablePeer {
     assert(this.uncommitted.length === 0, "A leader has applied its whole log.");
 
     // The role comes first, because the connections of learners may already be waiting.
-    roles.leader = new services.parts.LeaderRole(services, this.chart);
+    roles.leader = new LeaderRole(services, this.chart);
     services.links.listen("quorum");
   }
 
@@ -582,11 +567,11 @@ export class Peer implements ReconfigurablePeer {
     if (chart.context.connectAttempts === 0) this.#firstConnectMs = services.nowMs();
     link.markActive(this.#firstConnectMs);
 
-    roles.learner = new services.parts.LearnerRole(link, services, chart);
+    roles.learner = new LearnerRole(link, services, chart);
   }
 
   /** Sends a packet of the handshake. */
-  protected sendToLeader(effect: Extract<PeerEffect, { type: "packet.send" }>): void {
+  #sendToLeader(effect: Extract<PeerEffect, { type: "packet.send" }>): void {
     const learner = learnerOf(this.roles);
 
     switch (effect.packet) {
@@ -744,10 +729,10 @@ export class Peer implements ReconfigurablePeer {
 
   /** A standalone server works like a leader without learners: its own log is the quorum. */
   #openStandalone(): void {
-    const { parts, self, quorum, log, state, clients } = this.services;
+    const { self, quorum, log, state, clients } = this.services;
     state.setExact(true);
 
-    const broadcast = new parts.LeaderBroadcast(self, quorum, state.lastProcessed, {
+    const broadcast = new LeaderBroadcast(self, quorum, state.lastProcessed, {
       log,
       deliver: (proposal) => primary.deliver(proposal),
     });

@@ -33,8 +33,7 @@ import type { Leadership, Primary } from "./leader/primary.ts";
 import type { PacketLink } from "./packet-link.ts";
 import type { RoleState } from "./replica.ts";
 
-/** `Parts`: the classes that a role creates. The model checker's mutants replace one of them. */
-export interface RoleServices<Parts = unknown> {
+export interface RoleServices {
   readonly self: ServerId;
 
   /** Whether this server votes or observes in its next role. */
@@ -73,7 +72,6 @@ export interface RoleServices<Parts = unknown> {
   /** Runs statecharts, and has their timers. */
   readonly charts: Charts;
 
-  readonly parts: Parts;
   readonly counters: ServerCounters;
   readonly logger: Logger;
   readonly tracer: Tracer | null;

@@ -12,7 +12,6 @@ import { Timers } from "../../common/io/timers.ts";
 import { ServerCounters } from "../../common/telemetry/counters.ts";
 import { CommittedLog } from "../../server/replication/committed-log.ts";
 import { PacketLink } from "../../server/replication/packet-link.ts";
-import { ROLE_PARTS, type RoleParts } from "../../server/replication/peer.ts";
 import type { PeerChart } from "../../server/replication/peer-chart.ts";
 import { Replica } from "../../server/replication/replica.ts";
 import { FIXED_MEMBERSHIP, type RoleServices } from "../../server/replication/role-services.ts";
@@ -27,10 +26,10 @@ export class TestRoleServices {
   readonly logMessages: LogMessage[] = [];
   /** Sockets that the role has closed. */
   readonly closed: number[] = [];
-  readonly services: RoleServices<RoleParts>;
+  readonly services: RoleServices;
 
   /** `parts` are added to the defaults or replace them. What neither provides is missing. */
-  constructor(parts: Partial<RoleServices<RoleParts>> = {}) {
+  constructor(parts: Partial<RoleServices> = {}) {
     const counters = new ServerCounters(0);
     const logger = (logMessage: LogMessage): void => {
       this.logMessages.push(logMessage);
@@ -78,14 +77,13 @@ export class TestRoleServices {
         unexpected: nothing,
         stepped: nothing,
       }),
-      parts: ROLE_PARTS,
       counters,
       logger,
       tracer: null,
       nowMs: () => this.nowMs,
     };
 
-    this.services = { ...defaults, ...parts } as unknown as RoleServices<RoleParts>;
+    this.services = { ...defaults, ...parts } as unknown as RoleServices;
   }
 
   /** A link to another server, as if it had just been opened. */

@@ -8,29 +8,23 @@
  * the log, Z10 for anything that a correct server never reports.
  */
 
-import { learnerHandlerMachine } from "../../../../spec/ensemble/learner-handler.machine.ts";
-import { reconfigMachine } from "../../../../spec/ensemble/reconfig.machine.ts";
 import { lastZxid } from "../../../../spec/invariants/zab-view.ts";
-import { peerMachine } from "../../../../spec/peer/peer.machine.ts";
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
-import { recoveryMachine } from "../../../../spec/storage/recovery.machine.ts";
 import { counterOf, epochOf, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../../src/common/assert.ts";
 import { ServerCounters } from "../../../../src/common/telemetry/counters.ts";
 import { CommittedLog } from "../../../../src/server/replication/committed-log.ts";
-import type { LeaderRole } from "../../../../src/server/replication/leader/leader-role.ts";
+import { LeaderRole } from "../../../../src/server/replication/leader/leader-role.ts";
 import type { LearnerHandler } from "../../../../src/server/replication/leader/learner-handler.ts";
 import { Primary } from "../../../../src/server/replication/leader/primary.ts";
-import type { LearnerRole } from "../../../../src/server/replication/learner/learner-role.ts";
-import { EnsembleMembership } from "../../../../src/server/replication/membership/ensemble-membership.ts";
-import { JointConfiguration } from "../../../../src/server/replication/membership/joint-configuration.ts";
-import { LiveReconfiguration } from "../../../../src/server/replication/membership/live-reconfiguration.ts";
-import { Peer, ROLE_PARTS, type RoleParts } from "../../../../src/server/replication/peer.ts";
+import { LearnerRole } from "../../../../src/server/replication/learner/learner-role.ts";
+import { Peer } from "../../../../src/server/replication/peer.ts";
 import type { RoleServices } from "../../../../src/server/replication/role-services.ts";
 import type { ChartState } from "../../../checker/chart-machine.ts";
+import type { ZabBounds } from "../layout.ts";
 import { StoredCharts } from "./chart-slot.ts";
 import { isChange } from "./configurations.ts";
-import { type Members, SameMembers } from "./members.ts";
+import { ChangingMembers, type Members, SameMembers } from "./members.ts";
 import { ModelDisk } from "./model-disk.ts";
 import { LeaderLink, LearnerLink, socketOf } from "./model-links.ts";
 import { ModelLog } from "./model-log.ts";
@@ -49,10 +43,9 @@ import { entriesOf, fromLeader, fromLearner, type Packet, requestOf, txnsOf } fr
 
 /** What all servers of a model share. */
 export interface MemberSetting {
-  readonly parts: ZabParts;
+  readonly bounds: ZabBounds;
   readonly charts: Charts;
   readonly quorum: QuorumConfig;
-  readonly committedLogLimit: number;
 }
 
 const COUNTERS = new ServerCounters(0);
@@ -63,20 +56,20 @@ const FORWARDER = { sid: 0 as ServerId } as LearnerHandler;
 
 export class Member {
   readonly self: ServerId;
-  readonly parts: ZabParts;
   readonly charts: StoredCharts;
   readonly log: ModelLog;
   readonly tree: ModelState;
   readonly members: Members;
   readonly peer: Peer;
+  readonly #bounds: ZabBounds;
   readonly #outputs: ServerOutput[] = [];
   readonly #learnerLinks: LearnerLink[] = [];
   #stopped: boolean;
 
   constructor(setting: MemberSetting, state: ServerState | StartingServer) {
-    const { parts, charts } = setting;
+    const { bounds, charts, quorum } = setting;
     this.self = state.self;
-    this.parts = parts;
+    this.#bounds = bounds;
     this.#stopped = state.stopped;
 
     this.charts = new StoredCharts(
@@ -85,13 +78,10 @@ export class Member {
       (text) => this.alarm("Z10", text),
     );
 
-    this.tree = new parts.State(
-      new parts.CommittedLog(setting.committedLogLimit),
-      state,
-      this.charts,
-    );
+    this.tree = new ModelState(new CommittedLog(bounds.committedLog), state);
 
-    this.log = new parts.Log(new parts.Disk(state.disk, charts.recovery), state, {
+    const disk = new ModelDisk(state.disk, charts.recovery, { autoCreate: bounds.repairs });
+    this.log = new ModelLog(disk, state, {
       appended: (upTo) => this.peer.appended(upTo),
       fact: (fact) => this.peer.fact(fact),
       recovered: (found) => this.tree.recovered(found),
@@ -101,12 +91,15 @@ export class Member {
       lastProcessed: () => this.tree.lastProcessed,
     });
 
-    this.members = new parts.Members(this, setting, state.members);
+    this.members =
+      bounds.membership === undefined
+        ? new SameMembers(quorum)
+        : new ChangingMembers(this, quorum, state.members);
     this.tree.applied = (txn) => {
       if (isChange(txn)) this.members.changed(txn);
     };
 
-    this.peer = new parts.Peer(this.#services());
+    this.peer = new Peer(this.#services());
     this.#resume(state);
   }
 
@@ -159,7 +152,6 @@ export class Member {
     try {
       this.#handle(event);
       this.#fireTimers();
-      for (const link of this.#learnerLinks) link.turnEnded();
       this.log.flush();
 
       // A settling server only waits for its disk, and sends nothing. Its writes are completed at
@@ -210,8 +202,6 @@ export class Member {
       }
       case "LOG_SYNCED":
         return this.log.synced(this.log.disk.logSynced());
-      case "APPEND_LOST":
-        return this.log.synced(this.log.disk.appendLost());
       case "EPOCH_WRITTEN":
         return this.log.epochWritten();
       case "TRUNCATED":
@@ -251,8 +241,8 @@ export class Member {
   }
 
   /**
-   * Timers of transfers and admissions. The states between their slices are covered by the replay
-   * models.
+   * Timers of transfers and admissions. The states between their slices are left to the
+   * simulator.
    */
   #fireTimers(): void {
     const { due } = this.charts;
@@ -281,7 +271,7 @@ export class Member {
 
   // --- what the roles see of their server
 
-  #services(): RoleServices<RoleParts> {
+  #services(): RoleServices {
     const { members } = this;
     return {
       self: this.self,
@@ -330,14 +320,13 @@ export class Member {
         revalidated: nothing,
         renewed: nothing,
         primary: (broadcast, leadership) =>
-          new this.parts.Primary(primaryOptions(this, COUNTERS), broadcast, leadership),
+          new Primary(primaryOptions(this, COUNTERS), broadcast, leadership),
       },
       election: {
         look: (zxid, currentEpoch) => this.out({ type: "looks", zxid, currentEpoch }),
         established: (epoch) => this.out({ type: "serves", epoch }),
       },
       charts: this.charts,
-      parts: this.parts,
       counters: COUNTERS,
       // Among correct servers, there is no reason to report an error or to disconnect a learner
       // because of an ack.
@@ -365,22 +354,17 @@ export class Member {
   }
 
   #leaderLink(leader: ServerId): LeaderLink {
-    return new this.parts.LeaderLink(leader, (packet) => {
+    return new LeaderLink(leader, (packet) => {
       this.#checkPromise(packet);
       this.out({ type: "up", leader, packet });
     });
   }
 
   #learnerLink(from: ServerId, slot: Slot): LearnerLink {
-    const link = new this.parts.LearnerLink(
-      from,
-      slot,
-      (packet) => {
-        this.#checkPromise(packet);
-        this.out({ type: "down", learner: from, slot, packet });
-      },
-      this.charts,
-    );
+    const link = new LearnerLink(from, slot, (packet) => {
+      this.#checkPromise(packet);
+      this.out({ type: "down", learner: from, slot, packet });
+    });
     this.#learnerLinks.push(link);
     return link;
   }
@@ -424,7 +408,7 @@ export class Member {
     this.peer.uncommitted = entriesOf(uncommitted);
 
     if (leader !== null) {
-      roles.leader = new this.parts.LeaderRole(this.peer.services, chart);
+      roles.leader = new LeaderRole(this.peer.services, chart);
       roles.leader.resume({
         learners: leader.learners.map(({ from, slot, highestAck, forwarded }) => {
           return {
@@ -442,15 +426,16 @@ export class Member {
     }
 
     // The model has no ensemble ids, so each handler is as after the introduction of a learner that
-    // has none.
+    // has none. Apache's learners say nothing about ids.
+    const identity = this.#bounds.apacheLearners ? undefined : null;
     for (const { from, slot } of leader?.learners ?? []) {
-      roles.leader!.handler(socketOf(from, slot))!.identity = null;
+      roles.leader!.handler(socketOf(from, slot))!.identity = identity;
     }
 
     if (learner === null) return;
     const { history, broadcast } = learner;
     const link = this.#leaderLink(learner.leader).asPacketLink;
-    roles.learner = new this.parts.LearnerRole(link, this.peer.services, chart);
+    roles.learner = new LearnerRole(link, this.peer.services, chart);
     roles.learner.resume({
       link,
       history: history && { ...history, waiting: entriesOf(history.waiting) },
@@ -504,33 +489,3 @@ function storedCharts({
   }
   return charts;
 }
-
-/** The constructor of `SameMembers` or `ChangingMembers`. */
-type MembersOf = new (...given: ConstructorParameters<typeof SameMembers>) => Members;
-
-/**
- * The parts of a Zab model: production's charts, roles and cores, and the model's disk and links. A
- * mutant replaces one.
- */
-export const PRODUCTION = {
-  peer: peerMachine,
-  handler: learnerHandlerMachine,
-  recovery: recoveryMachine,
-  reconfig: reconfigMachine,
-  ...ROLE_PARTS,
-  Primary,
-  CommittedLog,
-  Peer,
-  JointConfiguration,
-  EnsembleMembership,
-  LiveReconfiguration,
-  Members: SameMembers as MembersOf,
-  Disk: ModelDisk,
-  Log: ModelLog,
-  State: ModelState,
-  LeaderLink,
-  LearnerLink,
-  Member,
-};
-
-export type ZabParts = typeof PRODUCTION;

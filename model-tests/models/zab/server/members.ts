@@ -9,12 +9,11 @@ import type { QuorumConfig } from "../../../../spec/quorum.ts";
 import type { LearnerKind, ServerId } from "../../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../../src/common/protocol/error-codes.ts";
 import type { PrimaryOptions } from "../../../../src/server/replication/leader/primary.ts";
-import type {
+import {
   EnsembleMembership,
-  MembershipState,
+  type MembershipState,
 } from "../../../../src/server/replication/membership/ensemble-membership.ts";
-import type { JointConfiguration } from "../../../../src/server/replication/membership/joint-configuration.ts";
-import type { LiveReconfiguration } from "../../../../src/server/replication/membership/live-reconfiguration.ts";
+import { LiveReconfiguration } from "../../../../src/server/replication/membership/live-reconfiguration.ts";
 import type { Peer } from "../../../../src/server/replication/peer.ts";
 import {
   FIXED_MEMBERSHIP,
@@ -42,15 +41,6 @@ interface MemberView {
 export interface MembersState extends MembershipState {
   /** The reconfig chart. */
   readonly chart: ChartState;
-}
-
-interface MembersSetting {
-  readonly quorum: QuorumConfig;
-  readonly parts: {
-    readonly JointConfiguration: typeof JointConfiguration;
-    readonly EnsembleMembership: typeof EnsembleMembership;
-    readonly LiveReconfiguration: typeof LiveReconfiguration;
-  };
 }
 
 /** A server's configuration, as its roles use it. */
@@ -87,7 +77,7 @@ export class SameMembers implements Members {
   readonly treeReplaced = nothing;
   readonly changed = nothing;
 
-  constructor(_member: MemberView, { quorum }: MembersSetting, _state: MembersState | null) {
+  constructor(quorum: QuorumConfig) {
     this.quorum = quorum;
   }
 }
@@ -101,13 +91,12 @@ export class ChangingMembers implements Members {
   readonly #configurations: EnsembleMembership;
   readonly #live: LiveReconfiguration;
 
-  constructor(member: MemberView, { quorum, parts }: MembersSetting, state: MembersState | null) {
+  constructor(member: MemberView, quorum: QuorumConfig, state: MembersState | null) {
     this.#member = member;
-    this.#configurations = new parts.EnsembleMembership(
+    this.#configurations = new EnsembleMembership(
       configurationOf(quorum.voters, 0),
       (decides) => this.#live.changeQuorum(decides),
       () => this.#live.next,
-      new parts.JointConfiguration(),
     );
     if (state !== null) this.#configurations.resume(state);
 
@@ -122,7 +111,7 @@ export class ChangingMembers implements Members {
       setConfigText: nothing,
     };
 
-    this.#live = new parts.LiveReconfiguration({
+    this.#live = new LiveReconfiguration({
       config: {
         serverId: member.self,
         peerType: "participant",

@@ -91,36 +91,41 @@ export interface Recovered {
 
 /** The operations on a `DiskState`. Each replaces the state, since states are shared. */
 export class ModelDisk {
-  /** In production, a failed write stops the server, which is a crash. Mutants may continue. */
-  static readonly mayLoseAppends: boolean = false;
-
-  /** db.autocreate: whether an empty directory counts as an empty history instead of none. */
-  static readonly autoCreate: boolean = false;
-
-  protected now: DiskState;
+  #now: DiskState;
   readonly #recovery: RecoveryChart;
+  readonly #autoCreate: boolean;
 
-  constructor(state: DiskState, recovery: RecoveryChart) {
-    this.now = state;
+  /**
+   * `autoCreate` is db.autocreate: whether an empty directory counts as an empty history instead of
+   * none. The searches of repairs set it, so that only the repair's own rules keep an emptied
+   * directory from counting as a history.
+   */
+  constructor(
+    state: DiskState,
+    recovery: RecoveryChart,
+    { autoCreate = false }: { readonly autoCreate?: boolean | undefined } = {},
+  ) {
+    this.#now = state;
     this.#recovery = recovery;
+    this.#autoCreate = autoCreate;
   }
 
   get state(): DiskState {
-    return this.now;
+    return this.#now;
   }
 
   get busy(): boolean {
-    const { writing, epochWrites, snapshot, truncateTo } = this.now;
+    const { writing, epochWrites, snapshot, truncateTo } = this.#now;
     return writing.length > 0 || epochWrites.length > 0 || snapshot !== null || truncateTo !== null;
   }
 
   /** Whether epoch metadata is being written, which later txns must not overtake. */
-  protected get writesEpochMetadata(): boolean {
-    return this.now.epochWrites.some(([kind]) => kind === "epochMetadata");
+  get #writesEpochMetadata(): boolean {
+    return this.#now.epochWrites.some(([kind]) => kind === "epochMetadata");
   }
 
   append(txn: History[number]): void {
-    this.#set({ gathered: [...this.now.gathered, txn] });
+    this.#set({ gathered: [...this.#now.gathered, txn] });
   }
 
   /**
@@ -128,8 +133,8 @@ export class ModelDisk {
    * the next group.
    */
   flush(): void {
-    const { writing, gathered, snapshot } = this.now;
-    const mustWait = writing.length > 0 || snapshot !== null || this.writesEpochMetadata;
+    const { writing, gathered, snapshot } = this.#now;
+    const mustWait = writing.length > 0 || snapshot !== null || this.#writesEpochMetadata;
     if (mustWait || gathered.length === 0) return;
 
     this.#set({ writing: gathered, gathered: [] });
@@ -137,25 +142,18 @@ export class ModelDisk {
 
   /** @returns the zxid up to which the log is now durable */
   logSynced(): Zxid {
-    const { log, writing } = this.now;
+    const { log, writing } = this.#now;
     this.#set({ log: [...log, ...writing], writing: [] });
     return lastZxid(writing);
   }
 
-  /** Reports the pending group as durable without writing it: see `mayLoseAppends`. */
-  appendLost(): Zxid {
-    const { writing } = this.now;
-    this.#set({ writing: [] });
-    return lastZxid(writing);
-  }
-
   writeEpoch(...write: EpochWrite): void {
-    this.#set({ epochWrites: [...this.now.epochWrites, write] });
+    this.#set({ epochWrites: [...this.#now.epochWrites, write] });
   }
 
   /** Completes the oldest pending write of an epoch file, and returns it. */
   epochWritten(): EpochWrite {
-    const [first, ...rest] = this.now.epochWrites as [EpochWrite];
+    const [first, ...rest] = this.#now.epochWrites as [EpochWrite];
     const [kind, epoch, epochMetadata] = first;
     if (kind === "acceptedEpoch") {
       this.#set({ epochWrites: rest, acceptedEpoch: epoch });
@@ -167,7 +165,7 @@ export class ModelDisk {
 
   /** Snapshots.storeReceivedTree: the tree replaces the history on disk. */
   replaceHistory(tree: History): void {
-    const { log } = this.now;
+    const { log } = this.#now;
     this.#set({
       writing: [],
       gathered: [],
@@ -181,7 +179,7 @@ export class ModelDisk {
    * @returns the snapshot's zxid when it is complete
    */
   snapshotStep(): Zxid | null {
-    const { snapshot, log, snapshots } = this.now as DiskState & {
+    const { snapshot, log, snapshots } = this.#now as DiskState & {
       snapshot: { tree: History; cutting: boolean };
     };
     const last = lastZxid(snapshot.tree);
@@ -209,7 +207,7 @@ export class ModelDisk {
    * cannot result from a crash.
    */
   recover(setsAside = false): Recovered | null {
-    const { truncateTo, snapshot } = this.now;
+    const { truncateTo, snapshot } = this.#now;
     if (snapshot?.cutting === true) this.snapshotStep();
     this.#set({ truncateTo: null, snapshot: null });
     return this.#recover(truncateTo, setsAside);
@@ -217,16 +215,16 @@ export class ModelDisk {
 
   /** The history that a restart would load now. */
   peek(): History | null {
-    const before = this.now;
+    const before = this.#now;
     const found = this.#recover(null, false);
-    this.now = before;
+    this.#now = before;
     return found?.tree ?? null;
   }
 
   /** Simulates a power failure: of the unsynced txns, the first `kept` remain. */
   crash(kept: number): void {
-    const { log, writing, gathered } = this.now;
-    const written = this.writesEpochMetadata ? writing : [...writing, ...gathered];
+    const { log, writing, gathered } = this.#now;
+    const written = this.#writesEpochMetadata ? writing : [...writing, ...gathered];
     this.#set({
       log: [...log, ...written.slice(0, kept)],
       writing: [],
@@ -243,14 +241,14 @@ export class ModelDisk {
    * makes no difference to the learner.
    */
   stretch(from: Zxid, to: Zxid): { readonly txns: History; readonly complete: boolean } {
-    const { log, writing, gathered } = this.now;
-    const txns = this.wholeUntil([...log, ...writing, ...gathered], from, to);
+    const { log, writing, gathered } = this.#now;
+    const txns = this.#wholeUntil([...log, ...writing, ...gathered], from, to);
     return lastZxid(txns) >= to ? { txns, complete: true } : { txns: [], complete: false };
   }
 
   /** From the newest txn not above `from` up to the first gap or `to`. */
-  protected wholeUntil(log: History, from: Zxid, to: Zxid): History {
-    const snapshots = this.now.snapshots.map(lastZxid);
+  #wholeUntil(log: History, from: Zxid, to: Zxid): History {
+    const snapshots = this.#now.snapshots.map(lastZxid);
     const start = log.findLastIndex(([zxid]) => zxid <= from);
     const txns: History[number][] = [];
     if (start === -1) return txns;
@@ -276,7 +274,7 @@ export class ModelDisk {
           return chart.send({ type: "WRITES_SETTLED" });
 
         case "recovery.list": {
-          const hasLogs = this.now.log.length > 0;
+          const hasLogs = this.#now.log.length > 0;
           return chart.send({
             type: "LISTED",
             snapshots: this.#names(truncateTo),
@@ -289,7 +287,7 @@ export class ModelDisk {
           return chart.send({ type: "SNAPSHOT_WHOLE" });
 
         case "recovery.loadSnapshot":
-          tree = this.now.snapshots[Number(effect.file)] as History;
+          tree = this.#now.snapshots[Number(effect.file)] as History;
           return chart.send({ type: "SNAPSHOT_LOADED" });
 
         case "recovery.startEmpty":
@@ -303,7 +301,7 @@ export class ModelDisk {
           return chart.send({ type: "SNAPSHOT_CREATED" });
 
         case "recovery.replay": {
-          const found = this.now.damaged ? null : this.#replay(tree, truncateTo);
+          const found = this.#now.damaged ? null : this.#replay(tree, truncateTo);
           if (found === null) {
             const failure = {
               code: "LOG_GAP",
@@ -322,7 +320,7 @@ export class ModelDisk {
         }
 
         case "recovery.readEpochs": {
-          const { currentEpoch, acceptedEpoch, epochMetadata } = this.now;
+          const { currentEpoch, acceptedEpoch, epochMetadata } = this.#now;
           const origin = epochMetadata === REPAIR_METADATA ? "repair" : "ensemble";
           const epochs = {
             currentEpoch,
@@ -339,8 +337,8 @@ export class ModelDisk {
           return chart.send({ type: "EPOCH_WRITTEN" });
 
         case "recovery.setAside": {
-          const { damaged: _, ...rest } = this.now;
-          this.now = { ...rest, log: [], snapshots: [] };
+          const { damaged: _, ...rest } = this.#now;
+          this.#now = { ...rest, log: [], snapshots: [] };
           return chart.send({ type: "FILES_SET_ASIDE" });
         }
 
@@ -377,11 +375,15 @@ export class ModelDisk {
       }
     };
 
-    const { autoCreate } = this.constructor as typeof ModelDisk;
     // A gap that the protocol has made must not be hidden by a repair.
-    const mayRepair = this.now.damaged === true || this.now.epochMetadata === REPAIR_METADATA;
+    const mayRepair = this.#now.damaged === true || this.#now.epochMetadata === REPAIR_METADATA;
     const task = { truncateTo, mayRepair, damage: null, setsAside };
-    const input = { ...task, epochFiles: true, autoCreate, trustEmptySnapshot: false };
+    const input = {
+      ...task,
+      epochFiles: true,
+      autoCreate: this.#autoCreate,
+      trustEmptySnapshot: false,
+    };
 
     const { state, outputs } = this.#recovery.initial(input);
     const chart = new ChartSlot(this.#recovery, state, { perform, unexpected: () => {} });
@@ -392,20 +394,20 @@ export class ModelDisk {
   /** Newest first, without snapshots after the limit of a truncation. */
   #names(truncateTo: Zxid | null): string[] {
     const limit = truncateTo ?? Number.POSITIVE_INFINITY;
-    return this.now.snapshots
+    return this.#now.snapshots
       .flatMap((tree, i) => (lastZxid(tree) <= limit ? [String(i)] : []))
       .reverse();
   }
 
   #removals(truncateTo: Zxid | null): Cut[] {
     if (truncateTo === null) return [];
-    const later = this.now.snapshots.filter((tree) => lastZxid(tree) > truncateTo);
+    const later = this.#now.snapshots.filter((tree) => lastZxid(tree) > truncateTo);
     return later.map((tree): Cut => ({ kind: "removeSnapshot", file: String(lastZxid(tree)) }));
   }
 
   /** LogReplay: applies every txn after the snapshot in order, without gaps. */
   #replay(tree: History, limit: Zxid | null): { replayed: History; cuts: Cut[] } | null {
-    const { log } = this.now;
+    const { log } = this.#now;
     const replayed: History[number][] = [];
     let last = lastZxid(tree);
 
@@ -424,7 +426,7 @@ export class ModelDisk {
   }
 
   #cut(cut: Cut): void {
-    const { log, snapshots } = this.now;
+    const { log, snapshots } = this.#now;
     if (cut.kind === "truncateLog") this.#set({ log: log.slice(0, cut.length) });
     if (cut.kind === "removeSnapshot") {
       this.#set({ snapshots: snapshots.filter((tree) => lastZxid(tree) !== Number(cut.file)) });
@@ -432,7 +434,7 @@ export class ModelDisk {
   }
 
   #set(change: Partial<DiskState>): void {
-    this.now = { ...this.now, ...change };
+    this.#now = { ...this.#now, ...change };
   }
 }
 

@@ -8,7 +8,6 @@ import { epochOf, type ServerId, type Zxid } from "../../../../spec/vocabulary.t
 import { identityLine } from "../../../../src/common/protocol/quorum/identity.ts";
 import { PacketType } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
 import type { PacketLink } from "../../../../src/server/replication/packet-link.ts";
-import type { StoredCharts } from "./chart-slot.ts";
 import type { Slot } from "./outputs.ts";
 import { type DownPacket, treeOf, txnOf, type UpPacket } from "./values.ts";
 
@@ -74,14 +73,12 @@ export class LearnerLink extends ModelLink {
   readonly from: ServerId;
   readonly slot: Slot;
   readonly #out: (packet: DownPacket) => void;
-  readonly #charts: StoredCharts;
 
   /** Live packets wait until the snapshot before them was sent (`release`). */
   #held: DownPacket[] | null = null;
 
-  constructor(from: ServerId, slot: Slot, out: (packet: DownPacket) => void, charts: StoredCharts) {
+  constructor(from: ServerId, slot: Slot, out: (packet: DownPacket) => void) {
     super(socketOf(from, slot));
-    this.#charts = charts;
     this.from = from;
     this.slot = slot;
     this.#out = out;
@@ -93,19 +90,19 @@ export class LearnerLink extends ModelLink {
 
     const packet = downPacket(type, zxid, data);
     if (this.#held === null) {
-      this.put(packet);
+      this.#out(packet);
     } else {
       this.#held.push(packet);
     }
   }
 
   sendBulk(type: number, zxid: Zxid, data: Buffer | null = null): void {
-    this.put(downPacket(type, zxid, data));
+    this.#out(downPacket(type, zxid, data));
   }
 
   sendRaw(bytes: Buffer): void {
     const tree = treeOf(bytes);
-    if (tree !== undefined) this.put({ type: "SNAPSHOT", tree });
+    if (tree !== undefined) this.#out({ type: "SNAPSHOT", tree });
   }
 
   hold(): void {
@@ -115,20 +112,8 @@ export class LearnerLink extends ModelLink {
   release(): void {
     const held = this.#held ?? [];
     this.#held = null;
-    for (const packet of held) this.put(packet);
+    for (const packet of held) this.#out(packet);
   }
-
-  protected put(packet: DownPacket): void {
-    this.#out(packet);
-  }
-
-  /** The chart of the learner's handler, for variants that depend on its state. */
-  protected get chart(): { matches(path: string): boolean } {
-    return this.#charts.slot(`learner.${this.socket}`);
-  }
-
-  /** Packets are sent at once, so nothing is left to do at the end of a turn. */
-  turnEnded(): void {}
 
   /** The output that closes this end. */
   get closing() {

@@ -63,11 +63,8 @@ export class ModelLog implements RoleLog, RoleStorage {
 
   get isQuiet(): boolean {
     const { epochWrites, truncateTo } = this.disk.state;
-    return epochWrites.length === 0 && truncateTo === null && this.isWritten;
-  }
-
-  protected get isWritten(): boolean {
-    return this.#durableUpTo >= this.#lastLogged;
+    const isWritten = this.#durableUpTo >= this.#lastLogged;
+    return epochWrites.length === 0 && truncateTo === null && isWritten;
   }
 
   append(zxid: Zxid, entry: Buffer): void {

@@ -10,7 +10,6 @@ import type { CommittedLog } from "../../../../src/server/replication/committed-
 import type { SnapshotSlices } from "../../../../src/server/replication/leader/history-sender.ts";
 import type { SnapshotSink } from "../../../../src/server/replication/leader-connection.ts";
 import type { RoleState } from "../../../../src/server/replication/replica.ts";
-import type { StoredCharts } from "./chart-slot.ts";
 import type { Recovered } from "./model-disk.ts";
 import { entryOf, snapshotBytes, txnOf, txnsOf } from "./values.ts";
 
@@ -31,7 +30,6 @@ const NO_SINK: SnapshotSink = { push: () => {}, done: false, rest: () => Buffer.
 export class ModelState implements RoleState {
   readonly committedLog: CommittedLog;
   readonly maxLogBytes = 0;
-  protected readonly charts: StoredCharts;
 
   /** Called for each txn after it was applied. */
   applied: (txn: Txn) => void = () => {};
@@ -39,14 +37,8 @@ export class ModelState implements RoleState {
   tree: History;
   #emptyAt: Zxid;
 
-  /** `charts`: for variants that depend on the phase. */
-  constructor(
-    committedLog: CommittedLog,
-    { tree, window, emptyAt }: TreeState,
-    charts: StoredCharts,
-  ) {
+  constructor(committedLog: CommittedLog, { tree, window, emptyAt }: TreeState) {
     this.committedLog = committedLog;
-    this.charts = charts;
     for (const txn of window) committedLog.add(txn[0], entryOf(txn));
     this.tree = tree;
     this.#emptyAt = emptyAt;
@@ -75,10 +67,7 @@ export class ModelState implements RoleState {
   }
 
   deliver(zxid: Zxid, entry: Buffer): void {
-    this.apply(txnOf(zxid, entry));
-  }
-
-  protected apply(txn: Txn): void {
+    const txn = txnOf(zxid, entry);
     assert(txn[0] > this.lastProcessed, "Commits come in zxid order, each once.");
 
     this.tree = [...this.tree, txn];
@@ -86,13 +75,9 @@ export class ModelState implements RoleState {
     this.applied(txn);
   }
 
-  protected get sentTree(): History {
-    return this.tree;
-  }
-
   /** A snapshot for a learner, in a single slice. */
   slices(): SnapshotSlices {
-    let bytes: Buffer | null = snapshotBytes(this.sentTree);
+    let bytes: Buffer | null = snapshotBytes(this.tree);
     return {
       next: () => {
         const slice = bytes;

@@ -5,16 +5,21 @@
  */
 
 import type { LearnerHandlerStateName } from "../../../../spec/ensemble/learner-handler.machine.ts";
+import { learnerHandlerMachine } from "../../../../spec/ensemble/learner-handler.machine.ts";
+import { reconfigMachine } from "../../../../spec/ensemble/reconfig.machine.ts";
 import type { History } from "../../../../spec/invariants/zab-view.ts";
+import { peerMachine } from "../../../../spec/peer/peer.machine.ts";
 import type { PeerContext } from "../../../../spec/peer/setup.ts";
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
+import { recoveryMachine } from "../../../../spec/storage/recovery.machine.ts";
 import { NO_ZXID, type ServerId, ZERO_ZXID } from "../../../../spec/vocabulary.ts";
 import type { PeerChart } from "../../../../src/server/replication/peer-chart.ts";
 import { ChartMachine, type ChartState } from "../../../checker/chart-machine.ts";
 import { hashOf } from "../../../checker/fingerprint.ts";
 import { LocalMachine } from "../../../checker/local-machine.ts";
-import type { MemberSetting, ZabParts } from "./member.ts";
-import { type DiskState, WIPED_DISK } from "./model-disk.ts";
+import type { ZabBounds } from "../layout.ts";
+import { Member, type MemberSetting } from "./member.ts";
+import { type DiskState, ModelDisk, WIPED_DISK } from "./model-disk.ts";
 import type { ServerOutput } from "./outputs.ts";
 import type {
   LeaderState,
@@ -24,24 +29,18 @@ import type {
   StartingServer,
 } from "./server-state.ts";
 
-export interface ServerMachineOptions {
-  readonly parts: ZabParts;
-  readonly quorum: QuorumConfig;
-  readonly committedLogLimit: number;
-}
-
 export class ServerMachine {
   readonly setting: MemberSetting;
   readonly machine: LocalMachine<ServerState, ServerEvent, ServerOutput>;
 
-  constructor({ parts, quorum, committedLogLimit }: ServerMachineOptions) {
+  constructor(bounds: ZabBounds, quorum: QuorumConfig) {
     const charts = {
-      peer: new ChartMachine(parts.peer),
-      handler: new ChartMachine(parts.handler),
-      reconfig: new ChartMachine(parts.reconfig),
-      recovery: new ChartMachine(parts.recovery),
+      peer: new ChartMachine(peerMachine),
+      handler: new ChartMachine(learnerHandlerMachine),
+      reconfig: new ChartMachine(reconfigMachine),
+      recovery: new ChartMachine(recoveryMachine),
     } as MemberSetting["charts"];
-    this.setting = { parts, charts, quorum, committedLogLimit };
+    this.setting = { bounds, charts, quorum };
     this.machine = new LocalMachine({
       name: "servers",
       snapshotKey: serverKey,
@@ -71,10 +70,9 @@ export class ServerMachine {
     state: ServerState,
     fault: Extract<ServerEvent, { type: "CRASH" | "WIPE" | "DAMAGE" }>,
   ): { next: ServerState; outputs: readonly ServerOutput[] } {
-    const { Member, Disk } = this.setting.parts;
     const { connections } = new Member(this.setting, state);
 
-    const disk = new Disk(
+    const disk = new ModelDisk(
       fault.type === "WIPE" ? WIPED_DISK : state.disk,
       this.setting.charts.recovery,
     );
@@ -93,7 +91,7 @@ export class ServerMachine {
   }
 
   #run(state: ServerState | StartingServer, event: ServerEvent) {
-    const member = new this.setting.parts.Member(this.setting, state);
+    const member = new Member(this.setting, state);
     member.run(event);
     return {
       next: this.#tidied(withoutDeadMemory(member.state, member.peer.chart.state)),

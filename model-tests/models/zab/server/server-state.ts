@@ -90,7 +90,7 @@ export type ServerEvent =
       readonly packet: UpPacket;
     }
   | {
-      readonly type: "LOG_SYNCED" | "APPEND_LOST" | "EPOCH_WRITTEN" | "TRUNCATED" | "SNAPSHOT_STEP";
+      readonly type: "LOG_SYNCED" | "EPOCH_WRITTEN" | "TRUNCATED" | "SNAPSHOT_STEP";
     }
   | { readonly type: "PROPOSE"; readonly value: number }
   | { readonly type: "QUORUM_CHECK" | "INIT_LIMIT" | "RECONFIG_TIMER" }

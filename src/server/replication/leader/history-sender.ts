@@ -123,7 +123,7 @@ export class HistorySender {
       return;
     }
 
-    const plan = this.plan(learnerZxid);
+    const plan = this.#plan(learnerZxid);
     if (plan.kind === "LOG") {
       this.#startFromLog(learnerZxid);
     } else {
@@ -131,7 +131,7 @@ export class HistorySender {
     }
   }
 
-  protected plan(learnerZxid: Zxid): SyncPlan {
+  #plan(learnerZxid: Zxid): SyncPlan {
     const { committedLog, learnerAcceptedEpoch } = this.#options;
     return planSync(learnerZxid, {
       lastProcessed: this.#options.lastProcessed(),

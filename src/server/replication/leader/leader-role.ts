@@ -32,10 +32,10 @@ import {
 } from "../../../common/protocol/quorum/quorum-packet.ts";
 import type { LoggedTxn } from "../../persistence/storage-facts.ts";
 import type { PeerFunctions } from "../peer-chart.ts";
-import type { LeaderBroadcast, LeaderBroadcastState } from "./leader-broadcast.ts";
+import { LeaderBroadcast, type LeaderBroadcastState } from "./leader-broadcast.ts";
 import type { LeaderView, SyncedLearnerView } from "./leader-view.ts";
 import type { LearnerHandler, LearnerHandlerOwner } from "./learner-handler.ts";
-import { type Learner, LearnerMaster, type MasterParts } from "./learner-master.ts";
+import { type Learner, LearnerMaster } from "./learner-master.ts";
 import type { Primary } from "./primary.ts";
 
 /**
@@ -51,9 +51,7 @@ export interface LeaderState {
 /** The id and the timeout of a session in a learner's PING. */
 const SESSION_BYTES = 12;
 
-export class LeaderRole extends LearnerMaster<
-  MasterParts & { readonly LeaderBroadcast: typeof LeaderBroadcast }
-> {
+export class LeaderRole extends LearnerMaster {
   /** A Zoetrope leader records it as a txn when a session moves to a new connection. */
   readonly recordsMoves = true;
 
@@ -443,8 +441,8 @@ export class LeaderRole extends LearnerMaster<
 
   /** Creates the broadcast and its primary, which do not serve clients yet. */
   #createBroadcast(lastZxid: Zxid): LeaderBroadcast {
-    const { parts, self, quorum, log, clients } = this.services;
-    const broadcast = new parts.LeaderBroadcast(self, quorum, lastZxid, {
+    const { self, quorum, log, clients } = this.services;
+    const broadcast = new LeaderBroadcast(self, quorum, lastZxid, {
       log,
       deliver: (proposal) => this.serving.deliver(proposal),
     });

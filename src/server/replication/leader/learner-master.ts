@@ -16,16 +16,10 @@ import type { LogVisitor } from "../../persistence/storage-facts.ts";
 import type { PacketLink } from "../packet-link.ts";
 import type { PeerChart, PeerFunctions } from "../peer-chart.ts";
 import type { RoleServices } from "../role-services.ts";
-import type { HistorySender, HistorySenderOptions, LogStretch } from "./history-sender.ts";
+import { HistorySender, type HistorySenderOptions, type LogStretch } from "./history-sender.ts";
 import type { SyncedLearnerView } from "./leader-view.ts";
 import { LearnerAdmission } from "./learner-admission.ts";
-import type { Introduction, LearnerHandler, LearnerHandlerOwner } from "./learner-handler.ts";
-
-/** The classes that a master creates. The model checker's mutants replace one of them. */
-export interface MasterParts {
-  readonly LearnerHandler: typeof LearnerHandler;
-  readonly HistorySender: typeof HistorySender;
-}
+import { type Introduction, LearnerHandler, type LearnerHandlerOwner } from "./learner-handler.ts";
 
 /** A connected learner. */
 export interface Learner {
@@ -41,10 +35,8 @@ export interface Learner {
   forwarded: boolean;
 }
 
-export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
-  implements LearnerHandlerOwner
-{
-  protected readonly services: RoleServices<Parts>;
+export abstract class LearnerMaster implements LearnerHandlerOwner {
+  protected readonly services: RoleServices;
   protected readonly chart: PeerChart;
 
   /** By the socket of the link. */
@@ -52,7 +44,7 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
 
   readonly #admission: LearnerAdmission;
 
-  constructor(services: RoleServices<Parts>, chart: PeerChart) {
+  constructor(services: RoleServices, chart: PeerChart) {
     this.services = services;
     this.chart = chart;
     this.#admission = new LearnerAdmission({
@@ -102,7 +94,7 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
     { forwarded }: Pick<Learner, "forwarded">,
   ): LearnerHandler {
     assert(!this.#learners.has(link.socket), "A link has one handler.");
-    const handler = new this.services.parts.LearnerHandler(link, from, this.services, this);
+    const handler = new LearnerHandler(link, from, this.services, this);
     this.#learners.set(link.socket, { handler, sender: null, forwarded });
     return handler;
   }
@@ -216,7 +208,7 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
   }
 
   #startTransfer(learner: Learner, learnerZxid: Zxid, relation: Relation): void {
-    const { parts, state, charts, history } = this.services;
+    const { state, charts, history } = this.services;
     const { handler } = learner;
 
     // The learner is told which of its txns this history lacks, so that it can refuse to give up
@@ -227,7 +219,7 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
     // Only Apache's learners say nothing about the id of their ensemble.
     const isApache = handler.identity === undefined;
 
-    learner.sender = new parts.HistorySender(handler.link, {
+    learner.sender = new HistorySender(handler.link, {
       committedLog: state.committedLog,
       lastProcessed: () => state.lastProcessed,
       lastShared: lastShared < learnerZxid ? lastShared : undefined,

@@ -31,20 +31,13 @@ import {
 import { threshold } from "../../../common/threshold.ts";
 import type { LoggedTxn } from "../../persistence/storage-facts.ts";
 import type { ActiveSession, Upstream, WriteRequest } from "../../requests/upstream.ts";
-import type { MasterParts } from "../leader/learner-master.ts";
 import { type HotPacket, LeaderConnection } from "../leader-connection.ts";
 import { ObserverMaster } from "../observer/observer-master.ts";
 import type { PacketLink } from "../packet-link.ts";
 import type { PeerChart } from "../peer-chart.ts";
 import type { RoleServices } from "../role-services.ts";
-import type { LearnerBroadcast, LearnerBroadcastState } from "./learner-broadcast.ts";
-import type { LearnerHistory, LearnerHistoryState } from "./learner-history.ts";
-
-/** The classes that a learner creates. The model checker's mutants replace one of them. */
-interface LearnerParts extends MasterParts {
-  readonly LearnerHistory: typeof LearnerHistory;
-  readonly LearnerBroadcast: typeof LearnerBroadcast;
-}
+import { LearnerBroadcast, type LearnerBroadcastState } from "./learner-broadcast.ts";
+import { LearnerHistory, type LearnerHistoryState } from "./learner-history.ts";
 
 /** State of the role between two steps, as stored by the model checker. */
 export interface LearnerState {
@@ -65,8 +58,8 @@ export class LearnerRole implements Upstream {
   readonly serverId: ServerId;
   readonly mode: "follower" | "observer";
   readonly connection: LeaderConnection;
-  protected readonly services: RoleServices<LearnerParts>;
-  protected readonly chart: PeerChart;
+  readonly #services: RoleServices;
+  readonly #chart: PeerChart;
   readonly #writer = new JuteWriter(4096);
 
   /** Exists from the leader's DIFF, TRUNC or SNAP until this server serves. */
@@ -84,9 +77,9 @@ export class LearnerRole implements Upstream {
   /** The callbacks of the `checkSession` calls that the leader has not answered, in order. */
   readonly #sessionChecks: ((isAlive: boolean) => void)[] = [];
 
-  constructor(link: PacketLink, services: RoleServices<LearnerParts>, chart: PeerChart) {
-    this.services = services;
-    this.chart = chart;
+  constructor(link: PacketLink, services: RoleServices, chart: PeerChart) {
+    this.#services = services;
+    this.#chart = chart;
     this.serverId = services.self;
     this.mode = chart.matches("observing") ? "observer" : "follower";
     this.connection = new LeaderConnection(link, {
@@ -96,19 +89,19 @@ export class LearnerRole implements Upstream {
         this.#configurationOfEpoch = text;
         services.membership.follows(text);
       },
-      hot: (type, packet) => this.hot(type, packet),
+      hot: (type, packet) => this.#hot(type, packet),
       nowMs: () => services.nowMs(),
     });
   }
 
   #passToChart(event: PeerEvent): void {
     // The chart leaves such a leader, and the next election would find the same one at once.
-    const { leader, acceptedEpoch, currentEpoch } = this.chart.context;
+    const { leader, acceptedEpoch, currentEpoch } = this.#chart.context;
     if (event.type === "LEADERINFO" && event.epoch < acceptedEpoch && leader !== null) {
-      this.services.history?.leaderIsOutdated(leader, event.epoch, currentEpoch);
+      this.#services.history?.leaderIsOutdated(leader, event.epoch, currentEpoch);
     }
 
-    this.chart.send(event);
+    this.#chart.send(event);
   }
 
   /** The history, for callers that rely on the synchronization phase. */
@@ -147,7 +140,7 @@ export class LearnerRole implements Upstream {
    * may differ from the leader's, while servers are restarted with another one.
    */
   get leadersConfigText(): string {
-    const { membership, configText } = this.services;
+    const { membership, configText } = this.#services;
     return membership.version > 0 ? configText : this.#configurationOfEpoch;
   }
 
@@ -161,13 +154,13 @@ export class LearnerRole implements Upstream {
     );
 
     // The txns that will be applied now may be truncated if this leader is never established.
-    this.services.state.setExact(false);
+    this.#services.state.setExact(false);
     this.history = this.#newHistory(after);
   }
 
   /** The leader has sent SNAP: the following bytes are its tree, which replaces this server's. */
   receiveSnapshot(zxid: Zxid): void {
-    const { logger, state } = this.services;
+    const { logger, state } = this.#services;
     logger({
       level: "info",
       message: "receiving the leader's tree",
@@ -178,7 +171,7 @@ export class LearnerRole implements Upstream {
 
   /** The leader has sent NEWLEADER: logs and applies the committed txns that it has sent. */
   logHistory(): void {
-    const { log, state } = this.services;
+    const { log, state } = this.#services;
 
     // After a TRUNC, recovery has loaded the tree again and has marked it as exact.
     state.setExact(false);
@@ -197,11 +190,11 @@ export class LearnerRole implements Upstream {
 
   /** The leader has sent UPTODATE, so its epoch is established: starts serving. */
   open(): void {
-    const { state, clients, servesObservers } = this.services;
+    const { state, clients, servesObservers } = this.#services;
 
     // This comes before the broadcast, which passes each committed txn on to the observers.
     if (servesObservers && this.mode === "follower") {
-      this.observers = new ObserverMaster(this, this.services, this.chart);
+      this.observers = new ObserverMaster(this, this.#services, this.#chart);
     }
 
     const broadcast = this.#newBroadcast();
@@ -213,7 +206,7 @@ export class LearnerRole implements Upstream {
     // observer from the follower that it learns from. If a client has moved to that follower, the
     // leader would still accept writes from its old connection here.
     if (this.mode === "observer" && !this.connection.recordsMoves) clients.close();
-    clients.open(this, this.chart.context.newEpoch, rest.entries.at(-1)?.zxid);
+    clients.open(this, this.#chart.context.newEpoch, rest.entries.at(-1)?.zxid);
 
     // A serving leader has gone on proposing and committing since NEWLEADER. These txns could not
     // be logged earlier, because their acks must follow that of NEWLEADER.
@@ -241,9 +234,9 @@ export class LearnerRole implements Upstream {
    * fails does not close its connections.
    */
   tick(): void {
-    const { initLimitMs, syncLimitMs } = this.services.limits;
+    const { initLimitMs, syncLimitMs } = this.#services.limits;
     const limitMs = this.broadcast === null ? initLimitMs : syncLimitMs;
-    const silentMs = this.services.nowMs() - this.connection.link.lastActivityMs;
+    const silentMs = this.#services.nowMs() - this.connection.link.lastActivityMs;
 
     if (silentMs > limitMs) {
       this.connection.lost(`nothing heard from the leader for ${Math.round(silentMs)} ms`);
@@ -261,8 +254,8 @@ export class LearnerRole implements Upstream {
     if (this.observers?.hasMoved(request.sessionId) === true) return;
 
     // With the last applied txn, the leader can refuse the write if its session has moved since.
-    const { connection, services } = this;
-    const applied = connection.recordsMoves ? services.state.lastProcessed : -1;
+    const { connection } = this;
+    const applied = connection.recordsMoves ? this.#services.state.lastProcessed : -1;
 
     // Only createSession has no identities, because the client has not authenticated yet.
     const authInfo = request.op === OpCode.createSession ? null : request.authInfo;
@@ -335,13 +328,13 @@ export class LearnerRole implements Upstream {
   // --- from the leader
 
   /** Passes a frequent packet to the function that the peer chart has for it in this state. */
-  protected hot(type: HotPacket, packet: QuorumPacket): void {
-    const perform = this.chart.hot[type];
+  #hot(type: HotPacket, packet: QuorumPacket): void {
+    const perform = this.#chart.hot[type];
     if (perform !== undefined) {
       perform(packet);
     } else {
       // The chart decides whether it ignores the packet or reports it as unexpected.
-      this.chart.send({ type });
+      this.#chart.send({ type });
     }
   }
 
@@ -350,13 +343,13 @@ export class LearnerRole implements Upstream {
    * @throws JuteError if the packet has no txn with its zxid; the connection then ends
    */
   entryOf({ zxid, data }: QuorumPacket): Buffer {
-    return this.services.state.keep(zxid, data ?? NOTHING);
+    return this.#services.state.keep(zxid, data ?? NOTHING);
   }
 
   /** Answers a ping, which confirms to the leader that this server still follows it. */
   pinged({ zxid, data }: QuorumPacket): void {
     // If the epoch began without an id for the ensemble, pings carry the proposal and the decision.
-    const { identity } = this.services;
+    const { identity } = this.#services;
     const leadersIdentity = data === null ? undefined : identityIn(String(data));
     if (leadersIdentity !== undefined) identity?.store(leadersIdentity);
 
@@ -371,7 +364,7 @@ export class LearnerRole implements Upstream {
   /** The leader has answered the oldest sync. */
   synced(): void {
     const wasForObserver = this.observers?.synced() === true;
-    if (!wasForObserver) this.services.clients.synced();
+    if (!wasForObserver) this.#services.clients.synced();
   }
 
   /** The leader has answered `checkSession`, `revalidate` or `renew`, or an observer's question. */
@@ -392,25 +385,25 @@ export class LearnerRole implements Upstream {
     if (wasForObserver) return;
 
     if (sessionId === RENEWAL_SESSION_ID) {
-      this.services.clients.renewed();
+      this.#services.clients.renewed();
     } else {
-      this.services.clients.revalidated(sessionId, valid);
+      this.#services.clients.revalidated(sessionId, valid);
     }
   }
 
   #newHistory(lastLogged: Zxid): LearnerHistory {
-    const { parts, log, state } = this.services;
-    return new parts.LearnerHistory({
+    const { log, state } = this.#services;
+    return new LearnerHistory({
       lastLogged,
       log: (zxid, entry) => log.append(zxid, entry),
       deliver: (zxid, entry) => state.deliver(zxid, entry),
-      logged: () => this.chart.send({ type: "HISTORY_LOGGED" }),
+      logged: () => this.#chart.send({ type: "HISTORY_LOGGED" }),
       broken: (reason) => this.#broken(reason),
     });
   }
 
   #newBroadcast(): LearnerBroadcast {
-    const { parts, log, state } = this.services;
+    const { log, state } = this.#services;
     const { observers } = this;
     const deliver = (zxid: Zxid, entry: Buffer): void => state.deliver(zxid, entry);
     const deliverToAll = (zxid: Zxid, entry: Buffer): void => {
@@ -418,7 +411,7 @@ export class LearnerRole implements Upstream {
       observers?.committed(zxid, entry);
     };
 
-    return new parts.LearnerBroadcast({
+    return new LearnerBroadcast({
       log: (zxid, entry) => log.append(zxid, entry),
       deliver: observers === null ? deliver : deliverToAll,
       lastDelivered: () => state.lastProcessed,
@@ -434,7 +427,7 @@ export class LearnerRole implements Upstream {
    * connection compares the histories again.
    */
   #broken(reason: string): void {
-    this.services.logger({
+    this.#services.logger({
       level: "error",
       message: "the leader's history does not match this server's",
       data: { reason },

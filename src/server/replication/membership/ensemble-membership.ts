@@ -54,7 +54,7 @@ export class EnsembleMembership {
   #quorum: QuorumConfig;
 
   /** The configurations that have decided this server's last epoch. */
-  readonly #joint: JointConfiguration;
+  readonly #joint = new JointConfiguration();
 
   /**
    * The configuration to use if the tree has no newer one. It comes from zoo.cfg or its
@@ -92,11 +92,9 @@ export class EnsembleMembership {
     current: Membership,
     changed: (quorum: QuorumConfig) => void = () => {},
     next: () => QuorumConfig | null = () => null,
-    joint: JointConfiguration = new JointConfiguration(),
   ) {
     this.#changed = changed;
     this.#next = next;
-    this.#joint = joint;
     this.#fallback = current;
     this.#current = current;
     this.#ownQuorum = quorumOf(current);

@@ -1,16 +1,14 @@
 /**
- * Prepares `npm run mutation-score`. Stryker's instrumenter lists all small mechanical changes
- * (mutants) of the protocol's code. This file draws a random sample of those that compile, and
- * builds a copy of the checkout in which each of them can be switched on at run time.
+ * Draws mechanical mutants for `npm run draw-mutants`. Stryker's instrumenter lists all small
+ * mechanical changes of the protocol's code. This file takes a random sample of those that compile.
  */
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { join } from "node:path";
 import { Instrumenter } from "@stryker-mutator/instrumenter";
-import * as S from "effect/Schema";
 import { execa } from "execa";
 import { Random } from "../../src/testing/random.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { bypassBundle, compiled } from "./checkout-copy.ts";
+import { mutatedSources, type SourceMutant } from "./catalog.ts";
 
 const MUTATED =
   /^(spec|src\/server\/(replication|requests|sessions|persistence))\/.*(?<!\.test)\.ts$/;
@@ -18,24 +16,14 @@ const MUTATED =
 /** These parts of `spec` belong to the checks, and no server runs them. */
 const OF_THE_CHECKS = /^spec\/(invariants\/|models\/|proof\/|charts\.ts|event-sources\.ts)/;
 
-/** A mutant of the sample, as it is saved between calls. */
-export const Mutant = S.Struct({
-  id: S.String,
-  file: S.String,
-  line: S.Int,
-  original: S.String,
-  replacement: S.String,
-});
-export type Mutant = typeof Mutant.Type;
-
 /** A mutant as Stryker describes it. Its lines and columns count from 0. */
 type StrykerMutant = Awaited<ReturnType<typeof instrument>>["mutants"][number];
 
 /**
- * Builds the instrumented checkout in the directory `copy`. Returns a sample of `size` mutants that
- * compile, and the number of all mutants.
+ * Returns a sample of `size` mutants that compile, and the number of all mutants.
+ * @param copy an empty directory, in which the mutants are compiled
  */
-export async function buildSample(seed: number, size: number, copy: string) {
+export async function drawMutants(seed: number, size: number, copy: string) {
   const tracked = (await execa("git", ["ls-files"], { cwd: inCheckout("."), lines: true })).stdout;
   const sources = tracked
     .filter((name) => MUTATED.test(name) && !OF_THE_CHECKS.test(name))
@@ -55,48 +43,46 @@ export async function buildSample(seed: number, size: number, copy: string) {
   const accepted: StrykerMutant[] = [];
   let untried = candidates;
   while (untried.length > 0) {
+    console.error(`Compiling: ${untried.length} of ${candidates.length} candidates are left.`);
+
     // One run of the compiler tries one mutant in each file.
     const batch = [...new Map(untried.map((mutant) => [mutant.fileName, mutant])).values()];
     accepted.push(...(await compiling(batch, copy)));
     untried = untried.filter((mutant) => !batch.includes(mutant));
   }
   const drawn = candidates.filter((mutant) => accepted.includes(mutant)).slice(0, size);
+  return { sample: drawn.map(asSourceMutant), population: all.length };
+}
 
-  // Only the places of the sample are instrumented, so that the checks keep their speed.
-  const { files, mutants } = await instrument(
-    sources
-      .map((file) => ({
-        ...file,
-        mutate: drawn
-          .filter(({ fileName }) => fileName === file.name)
-          .map(({ location }) => location),
-      }))
-      .filter(({ mutate }) => mutate.length > 0),
-  );
+/** Describes the change as the catalog does: by a piece of text that occurs only once. */
+function asSourceMutant(mutant: StrykerMutant): SourceMutant {
+  const { fileName: file, location } = mutant;
+  const code = readFileSync(inCheckout(file), "utf8");
+  const from = offsetOf(code, location.start);
+  const to = offsetOf(code, location.end);
 
-  cpSync(inCheckout("build"), join(copy, "build"), { recursive: true });
-  bypassBundle(copy);
-  for (const { name, content } of files) {
-    const source = withSwitches(name, content);
-    writeFileSync(join(copy, name), source);
-    writeFileSync(join(copy, "build", name.replace(/ts$/, "js")), compiled(name, source));
+  // The piece grows by whole lines on both sides. At the latest, the whole file is unique.
+  let start = from;
+  let end = to;
+  while (code.indexOf(code.slice(start, end)) !== code.lastIndexOf(code.slice(start, end))) {
+    start = Math.max(0, code.lastIndexOf("\n", start - 1));
+    const lineEnd = code.indexOf("\n", end + 1);
+    end = lineEnd === -1 ? code.length : lineEnd;
   }
 
-  // The second instrumentation has given the mutants new ids, which the switches use.
-  const keyOf = ({ fileName, location, replacement }: StrykerMutant) =>
-    JSON.stringify([fileName, location, replacement]);
-  const ids = new Map(mutants.map((mutant) => [keyOf(mutant), mutant.id]));
-  const sample = drawn.map((mutant): Mutant => {
-    const { fileName: file, location, replacement } = mutant;
-    const lines = sources.find(({ name }) => name === file)!.content.split("\n");
-    const { start, end } = location;
-    const original = lines[start.line]!.slice(
-      start.column,
-      start.line === end.line ? end.column : undefined,
-    );
-    return { id: ids.get(keyOf(mutant))!, file, line: start.line + 1, original, replacement };
-  });
-  return { sample, population: all.length };
+  const short = (text: string) => text.replaceAll(/\s+/g, " ").slice(0, 60);
+  const change = `\`${short(code.slice(from, to))}\` → \`${short(mutant.replacement)}\``;
+  return {
+    name: `${file}:${location.start.line + 1} ${change}`,
+    file,
+    before: code.slice(start, end),
+    after: code.slice(start, from) + replacementOf(mutant) + code.slice(to, end),
+  };
+}
+
+/** Stryker replaces nodes of the syntax tree, so an expression may need parentheses. */
+function replacementOf({ replacement }: StrykerMutant): string {
+  return /^(\{\}$|case |default:)/.test(replacement) ? replacement : `(${replacement})`;
 }
 
 /**
@@ -125,14 +111,10 @@ async function compiling(
  * Plants the batch in the copy, runs the compiler, restores the files, and lists those it blames.
  */
 async function filesWithErrors(batch: readonly StrykerMutant[], copy: string): Promise<string[]> {
-  for (const { fileName, location, replacement } of batch) {
-    const code = readFileSync(inCheckout(fileName), "utf8");
-    const from = offsetOf(code, location.start);
-    const to = offsetOf(code, location.end);
-
-    // Stryker replaces nodes of the syntax tree, so an expression may need parentheses.
-    const text = /^(\{\}$|case |default:)/.test(replacement) ? replacement : `(${replacement})`;
-    writeFileSync(join(copy, fileName), code.slice(0, from) + text + code.slice(to));
+  for (const mutant of batch) {
+    for (const [file, source] of mutatedSources(asSourceMutant(mutant))) {
+      writeFileSync(join(copy, file), source);
+    }
   }
 
   // Only types count: that a name has become unused says nothing about the behaviour.
@@ -156,17 +138,6 @@ async function filesWithErrors(batch: readonly StrykerMutant[], copy: string): P
 function offsetOf(code: string, { line, column }: StrykerMutant["location"]["start"]): number {
   const linesBefore = code.split("\n", line);
   return [...linesBefore, ""].join("\n").length + column;
-}
-
-/**
- * Replaces Stryker's switch, which holds one mutant at a time, by ours, and removes its counters.
- */
-function withSwitches(file: string, code: string): string {
-  const switches = relative(dirname(file), "scripts/mutants/switches.ts");
-  const switched = code
-    .replaceAll(/stryMutAct_\w+\("/g, 'isActive$$("')
-    .replaceAll(/stryCov_\w+\("[^)]*\)/g, "void 0");
-  return `import { isActive as isActive$ } from "${switches}";\n${switched}`;
 }
 
 function instrument(files: Parameters<Instrumenter["instrument"]>[0]) {
