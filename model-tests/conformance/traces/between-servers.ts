@@ -1,7 +1,7 @@
 /**
  * The part of the trace check (check.ts) that compares the traces of different servers: every
- * packet and vote that one received must have been sent by the other, and an epoch has only one
- * leader. Servers without a trace are ignored.
+ * packet and vote that one received must have been sent by the other. Servers without a trace are
+ * ignored.
  */
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { TraceRefused } from "./violation.ts";
@@ -26,11 +26,6 @@ export class CrossServerCheck {
   /** "from>to vote"; `to` is "any" for the vote with which a server greets every new channel. */
   readonly #votesSent = new Set<string>();
   readonly #votesReceived = new Map<string, { from: number; file: string; line: number }>();
-  /** By epoch. */
-  readonly #leaders = new Map<
-    number,
-    { readonly self: number; readonly file: string; readonly line: number }
-  >();
 
   /** Notes that this server has a trace. */
   traced(self: number): void {
@@ -74,26 +69,6 @@ export class CrossServerCheck {
   voteReceived(from: number, to: number, vote: string, file: string, line: number): void {
     const key = `${from}>${to} ${vote}`;
     if (!this.#votesReceived.has(key)) this.#votesReceived.set(key, { from, file, line });
-  }
-
-  /**
-   * The server is the established leader of an epoch (Leadership 2: there is at most one per
-   * epoch).
-   */
-  leads(self: number, epoch: number, file: string, line: number): void {
-    const known = this.#leaders.get(epoch);
-    if (known !== undefined) {
-      throw new TraceRefused({
-        rule: "one-leader",
-        file,
-        line,
-        found: `server ${self} leads epoch ${epoch}`,
-        expected:
-          `nobody but server ${known.self}, ` +
-          `which established it in ${known.file}:${known.line}`,
-      });
-    }
-    this.#leaders.set(epoch, { self, file, line });
   }
 
   /**

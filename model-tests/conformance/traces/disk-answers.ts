@@ -6,7 +6,7 @@
  */
 import { formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { TraceHeader } from "../../../src/common/telemetry/trace.schema.ts";
-import type { Refuse } from "./durable.ts";
+import type { Refuse } from "./violation.ts";
 
 /** An operation that the disk has not answered yet. */
 interface Asked {

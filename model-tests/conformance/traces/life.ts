@@ -8,7 +8,7 @@
  */
 
 import type { peerMachine } from "../../../spec/peer/peer.machine.ts";
-import { commitPoint, isVoter, type QuorumConfig, votersOf } from "../../../spec/quorum.ts";
+import { isVoter, type QuorumConfig, votersOf } from "../../../spec/quorum.ts";
 import {
   epochOf,
   formatZxid,
@@ -25,9 +25,9 @@ import type { CrossServerCheck } from "./between-servers.ts";
 import { Causes, causeNeededBy, factCausedBy, factOf } from "./causes.ts";
 import { type AskedEffect, ChartReplay, type ReplayCoverage } from "./chart-replay.ts";
 import { DiskAnswers } from "./disk-answers.ts";
-import { Durable, type Refuse } from "./durable.ts";
 import { LeaderLink, LearnerLink, type LinkOwner } from "./links.ts";
-import { TraceRefused } from "./violation.ts";
+import { LogPosition } from "./log-position.ts";
+import { type Refuse, TraceRefused } from "./violation.ts";
 
 type LineOf<K extends TraceLine[1]> = Extract<TraceLine, readonly [number, K, ...unknown[]]>;
 
@@ -45,7 +45,7 @@ export class Life implements LinkOwner {
   readonly self: ServerId;
   /** As of the last MEMBERSHIP_CHANGED. */
   quorum: QuorumConfig;
-  readonly disk: Durable;
+  readonly disk: LogPosition;
   readonly crossServer: CrossServerCheck;
   readonly #header: TraceHeader;
   readonly #answers: DiskAnswers;
@@ -63,7 +63,7 @@ export class Life implements LinkOwner {
   /** Notifications that the election chart has requested and that were not sent yet. */
   #votes: { readonly to: number; readonly vote: Vote; readonly settled: boolean }[] = [];
   /** How far the server has come as a leader, according to the effects of its peer chart. */
-  epochAnnounced: number | null = null;
+  #epochAnnounced: number | null = null;
   #synchronizing = false;
   #serving = false;
   /** The number that the last line had within this life. */
@@ -88,7 +88,7 @@ export class Life implements LinkOwner {
     this.line = line;
     this.#coverage = coverage;
     this.crossServer = crossServer;
-    this.disk = new Durable(header, (rule, found, expected) => this.refuse(rule, found, expected));
+    this.disk = new LogPosition(header, this.refuse);
     this.#answers = new DiskAnswers(header, this.refuse);
     crossServer.traced(this.self);
   }
@@ -149,25 +149,6 @@ export class Life implements LinkOwner {
     }
   }
 
-  /**
-   * The last zxid that a quorum has logged, according to the acks of streaming learners and the
-   * server's own disk.
-   */
-  committable(): Zxid {
-    if (this.peer.matches("standalone")) return this.disk.durable;
-
-    return commitPoint(this.quorum, (id) => {
-      if (id === this.self) return this.disk.durable;
-      let acked: Zxid | undefined;
-      for (const link of this.#learners.values()) {
-        if (link.sid === id && link.counts && (acked === undefined || link.acked > acked)) {
-          acked = link.acked;
-        }
-      }
-      return acked;
-    });
-  }
-
   // --- charts
 
   /** The line must be the step for the event that is due, with the data that was received. */
@@ -199,9 +180,6 @@ export class Life implements LinkOwner {
     }
 
     this.#effects(name, chart);
-    if (name === "peer" && to === "leading.broadcast" && from !== to) {
-      this.crossServer.leads(this.self, chart.context["newEpoch"] as number, this.file, this.line);
-    }
   }
 
   #start(name: string, event: TracedEvent): ChartReplay {
@@ -238,7 +216,7 @@ export class Life implements LinkOwner {
     if (id === "learner-handler") this.#checkHandlerInput(name, input);
     const chart = new ChartReplay(id, input, this.#coverage);
     this.#charts.set(name, chart);
-    if (id === "learner-handler") this.#learners.set(name, new LearnerLink(name, chart, this));
+    if (id === "learner-handler") this.#learners.set(name, new LearnerLink(chart, this));
     return chart;
   }
 
@@ -250,7 +228,7 @@ export class Life implements LinkOwner {
     const found = [input["epochAnnounced"], input["synchronizing"], input["serving"]].join(", ");
     const expected = this.#servesObservers
       ? [this.peer.context["newEpoch"], true, true].join(", ")
-      : [this.epochAnnounced, this.#synchronizing, this.#serving].join(", ");
+      : [this.#epochAnnounced, this.#synchronizing, this.#serving].join(", ");
     if (found !== expected) this.refuse("caused", `${name} starts with ${found}`, expected);
   }
 
@@ -331,7 +309,7 @@ export class Life implements LinkOwner {
       }
 
       case "EPOCH_ANNOUNCED":
-        if (event["epoch"] !== this.epochAnnounced) missing(`epoch ${this.epochAnnounced}`);
+        if (event["epoch"] !== this.#epochAnnounced) missing(`epoch ${this.#epochAnnounced}`);
         return;
       case "SYNCHRONIZE":
         if (!this.#synchronizing) missing("the leader in synchronization");
@@ -447,11 +425,11 @@ export class Life implements LinkOwner {
         this.disk.adopted = this.disk.durable;
         return;
       case "learners.listen":
-        this.epochAnnounced = null;
+        this.#epochAnnounced = null;
         this.#synchronizing = false;
         return;
       case "learners.announceEpoch":
-        this.epochAnnounced = effect["epoch"] as number;
+        this.#epochAnnounced = effect["epoch"] as number;
         return;
       case "learners.synchronize":
         this.#synchronizing = true;
@@ -466,10 +444,6 @@ export class Life implements LinkOwner {
         if (!this.peer.hot("LEARNER_CAUGHT_UP") && !this.#servesObservers) {
           this.refuse("admitted", "LEARNER_CAUGHT_UP", "the leader in broadcast");
         }
-        return;
-      case "link.close":
-        // Its acks are forgotten too.
-        this.#learners.get(name)?.close();
         return;
       case "leader.tellLinkClosed":
         this.#learners.delete(name);
@@ -550,24 +524,20 @@ export class Life implements LinkOwner {
     this.disk.log(zxid);
   }
 
-  /** A txn is applied only if it is committed, or was left in the log by the previous role. */
+  /** A txn is applied only by a role that applies txns, or if the previous role has left it. */
   #apply(zxid: Zxid): void {
     const { peer } = this;
     const what = `${formatZxid(zxid)} applied`;
-    this.disk.apply(zxid);
     if (zxid <= this.disk.adopted) return;
 
-    if (peer.matches("following") || peer.matches("observing")) {
-      const committed = this.#leader?.committed ?? (-1 as Zxid);
-      if (zxid > committed) {
-        this.refuse("commit-known", what, `a commit; the last was ${formatZxid(committed)}`);
-      }
-    } else if (peer.matches("leading.broadcast") || peer.matches("standalone")) {
-      const upTo = this.committable();
-      if (zxid > upTo) {
-        this.refuse("quorum", what, `acks of a quorum, which reach ${formatZxid(upTo)}`);
-      }
-    } else {
+    // A standalone server is outside the proved protocol, so no refinement check judges this.
+    if (peer.matches("standalone")) {
+      if (zxid > this.disk.durable) this.refuse("caused", what, "its LOG_APPENDED first");
+      return;
+    }
+
+    const isLearner = peer.matches("following") || peer.matches("observing");
+    if (!isLearner && !peer.matches("leading.broadcast")) {
       this.refuse("admitted", `${what} while ${peer.state}`, "a state that applies");
     }
   }
@@ -590,7 +560,6 @@ export class Life implements LinkOwner {
       case "EPOCH_WRITTEN":
         this.#checkAsked(factOf("disk EPOCH_WRITTEN", line[3], line[4]));
         this.#answers.named(`snap/${line[3]}`);
-        this.disk[line[3]] = line[4];
         this.#causes.happened(
           factOf(
             line[3] === "acceptedEpoch" ? "ACCEPTED_EPOCH_WRITTEN" : "CURRENT_EPOCH_WRITTEN",
@@ -603,8 +572,6 @@ export class Life implements LinkOwner {
         const [, , , lastZxid, currentEpoch, acceptedEpoch] = line;
         this.#checkAsked(factOf("disk RECOVERED", lastZxid, currentEpoch, acceptedEpoch));
         this.disk.replaced(lastZxid as Zxid);
-        this.disk.acceptedEpoch = acceptedEpoch;
-        this.disk.currentEpoch = currentEpoch;
         this.#causes.happened(factOf("RECOVERED", lastZxid, currentEpoch, acceptedEpoch));
         this.#causes.happened(factOf("LOG_TRUNCATED", lastZxid, currentEpoch));
         return;

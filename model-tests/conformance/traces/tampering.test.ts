@@ -42,11 +42,8 @@ function freshTraces(): Traces {
   return { leader, follower, other, zxid: 2 ** 32 + 11 };
 }
 
-function verdict(
-  { leader, follower, other }: Traces,
-  ...more: readonly TraceSource[]
-): Violation | null {
-  return checkTraces([leader.source(), follower.source(), other.source(), ...more]).violation;
+function verdict({ leader, follower, other }: Traces): Violation | null {
+  return checkTraces([leader.source(), follower.source(), other.source()]).violation;
 }
 
 test("unchanged traces are accepted, and reading and writing them changes nothing", () => {
@@ -55,45 +52,9 @@ test("unchanged traces are accepted, and reading and writing them changes nothin
 });
 
 /** Description of the change, the rule that must detect it, and the change itself. */
-type Tampering = readonly [
-  story: string,
-  rule: Rule,
-  tamper: (traces: Traces) => readonly TraceSource[] | undefined,
-];
+type Tampering = readonly [story: string, rule: Rule, tamper: (traces: Traces) => void];
 
 const TAMPERINGS: readonly Tampering[] = [
-  [
-    "an ack leaves before the fsync that covers it",
-    "durable-before-ack",
-    ({ follower, zxid }) => {
-      follower.move(
-        follower.find(packet("out", "ACK", zxid)),
-        follower.find(disk("LOG_APPENDED", zxid)),
-      );
-    },
-  ],
-  [
-    "the fsync never happens",
-    "durable-before-ack",
-    ({ follower, zxid }) => {
-      follower.remove(follower.find(disk("LOG_APPENDED", zxid)));
-    },
-  ],
-  [
-    "a commit without any follower's ack",
-    "quorum",
-    ({ leader, zxid }) => {
-      leader.removeAll((line) => packet("in", "ACK")(line) && (line[4] as number) >= zxid);
-    },
-  ],
-  [
-    "a commit on one follower's ack alone, before the leader's own fsync",
-    "quorum",
-    ({ leader, zxid }) => {
-      leader.remove(leader.find(disk("LOG_APPENDED", zxid)));
-      leader.remove(leader.last(packet("in", "ACK", zxid)));
-    },
-  ],
   [
     "an ack that its follower never sent",
     "sent",
@@ -109,43 +70,8 @@ const TAMPERINGS: readonly Tampering[] = [
     },
   ],
   [
-    "commits in the wrong order",
-    "zxid-order",
-    ({ leader, zxid }) => {
-      const link = leader.lines[leader.find(packet("out", "COMMIT", zxid))]?.[2];
-      const on = (at: number) => (line: readonly unknown[]) =>
-        line[1] === "out" && line[2] === link && line[4] === at;
-      const next = leader.lines.findIndex((line) => line[3] === "COMMIT" && on(zxid + 1)(line));
-      leader.move(
-        leader.lines.findIndex((line) => line[3] === "COMMIT" && on(zxid)(line)),
-        next + 1,
-      );
-    },
-  ],
-  [
-    "a txn that is never applied",
-    "zxid-order",
-    ({ follower, zxid }) => {
-      follower.remove(follower.find(txn("apply", zxid)));
-    },
-  ],
-  [
-    "a txn that is never logged",
-    "zxid-order",
-    ({ follower, zxid }) => {
-      follower.remove(follower.find(txn("log", zxid)));
-    },
-  ],
-  [
-    "a follower applies before its leader commits",
-    "commit-known",
-    ({ follower, zxid }) => {
-      follower.move(follower.find(txn("apply", zxid)), follower.find(packet("in", "COMMIT", zxid)));
-    },
-  ],
-  [
     "ACKEPOCH leaves before acceptedEpoch is written",
-    "epoch-before-ack",
+    "asked-for",
     ({ follower }) => {
       follower.move(
         follower.find(packet("out", "ACKEPOCH")),
@@ -155,7 +81,7 @@ const TAMPERINGS: readonly Tampering[] = [
   ],
   [
     "NEWLEADER is acknowledged before currentEpoch is written",
-    "epoch-before-ack",
+    "asked-for",
     ({ follower }) => {
       follower.move(
         follower.find(packet("out", "ACK", 2 ** 32)),
@@ -280,14 +206,6 @@ const TAMPERINGS: readonly Tampering[] = [
     },
   ],
   [
-    "a second leader of the epoch",
-    "one-leader",
-    ({ leader }) => {
-      const { lines } = leader.source();
-      return [{ file: "again.trace", lines }];
-    },
-  ],
-  [
     "an event that no state lists",
     "expected",
     ({ follower }) => {
@@ -345,8 +263,8 @@ describe("changed traces are refused", () => {
     "$story: $rule",
     ({ rule, tamper }) => {
       const tampered = freshTraces();
-      const more = tamper(tampered) ?? [];
-      const violation = verdict(tampered, ...more);
+      tamper(tampered);
+      const violation = verdict(tampered);
       expect(violation).toMatchObject({ rule });
       expect(violation?.line).toBeGreaterThan(1);
       expect(violation?.found).not.toBe(violation?.expected);

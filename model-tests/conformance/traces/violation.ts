@@ -1,6 +1,10 @@
 /** What the check of servers' traces (check.ts) can find wrong, and how it reports that. */
 
-/** The rules that a trace can violate, one sentence each, as printed in the report. */
+/**
+ * The rules that a trace can violate, one sentence each, as printed in the report. They say that a
+ * server has followed its charts. Whether its steps are safe by Zab is judged in simulated runs, by
+ * model-tests/refinement.
+ */
 export const RULES = {
   readable: "each line is a line of the format",
   numbered: "a life's lines are numbered from 1 without gaps",
@@ -12,16 +16,13 @@ export const RULES = {
   caused: "a fact is told only after what it tells of has happened",
   "asked-for": "packets that end a phase leave when a chart asks for them, and all of them leave",
   "disk-answered": "storage tells of nothing that the disk has not answered for",
-  "durable-before-ack": "what an ack promises is on disk before it leaves",
-  "epoch-before-ack": "an epoch is on disk before a server says that it accepted it, or acts on it",
-  quorum: "what is committed was logged by a quorum",
-  "commit-known": "a learner applies only what its leader has committed",
-  "zxid-order": "txns are logged, committed and applied in zxid order, without gaps",
-  "one-leader": "an epoch has one leader",
   sent: "what one server received from another was sent by it",
 } as const;
 
 export type Rule = keyof typeof RULES;
+
+/** Ends the check with a violation of the rule at the current line. */
+export type Refuse = (rule: Rule, found: string, expected: string) => never;
 
 export interface Violation {
   readonly rule: Rule;
