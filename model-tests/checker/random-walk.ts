@@ -6,10 +6,7 @@
 import { Random } from "../../src/testing/random.ts";
 import { Fingerprinter } from "./fingerprint.ts";
 import type { Model, StateProperty, Words } from "./model.ts";
-import { type Counterexample, counterexampleAt, type TraceStep } from "./trace.ts";
-
-/** How often `randomTrace` chooses among the steps that are not faults, if there are any. */
-const FAULT_FREE_CHANCE = 0.85;
+import { type Counterexample, counterexampleAt } from "./trace.ts";
 
 export interface WalkOptions {
   readonly seed: number;
@@ -190,28 +187,4 @@ function withoutLoops(ordinals: readonly number[], fingerprints: readonly string
     at = fingerprints.lastIndexOf(fingerprints[at] as string) + 1;
   }
   return kept;
-}
-
-/** One random run of at most `steps` steps, as a trace. No property is checked. */
-export function randomTrace(model: Model<unknown>, seed: number, steps: number): TraceStep[] {
-  const random = new Random(seed);
-  const initial: Words[] = [];
-  model.initial((words) => initial.push(words.slice()));
-  const trace: TraceStep[] = [{ action: null, words: random.pick(initial) }];
-
-  while (trace.length <= steps) {
-    const next: TraceStep[] = [];
-    model.successors((trace.at(-1) as TraceStep).words, (words, action) =>
-      next.push({ action, words: words.slice() }),
-    );
-
-    // There are many possible faults in every state, so other steps are preferred most of the time.
-    const useful = next.filter(({ action }) => model.isFault?.(action as number) !== true);
-    const pool = useful.length > 0 && random.chance(FAULT_FREE_CHANCE) ? useful : next;
-    const chosen = pool[random.below(pool.length)];
-    if (chosen === undefined) break;
-    trace.push(chosen);
-  }
-
-  return trace;
 }

@@ -37,7 +37,7 @@ export function counterexampleAt<State>(
 }
 
 /** Executes the model along `ordinals`: the index of the initial state, then of each successor. */
-export function traceOf<State>(model: Model<State>, ordinals: readonly number[]): TraceStep[] {
+function traceOf<State>(model: Model<State>, ordinals: readonly number[]): TraceStep[] {
   const trace: TraceStep[] = [];
 
   for (const ordinal of ordinals) {

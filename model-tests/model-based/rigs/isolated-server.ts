@@ -1,7 +1,7 @@
 /**
  * One production server in an environment that only does what the test requests: the test answers
  * each disk operation, opens, uses and closes each socket, and fires each timer. All outputs are
- * recorded. The peer rig and the replay of the Zab model use it.
+ * recorded. The peer rig uses it.
  */
 import type { EventObject } from "xstate";
 import type { Zxid } from "../../../spec/vocabulary.ts";

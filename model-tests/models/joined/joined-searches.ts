@@ -9,7 +9,7 @@ import { ONE_CRASH } from "../zab/zab-searches.ts";
 import { type JoinedBounds, joinedBoundsText, joinedModel } from "./joined-model.ts";
 
 /** All servers start at the same time and elect a leader. */
-export const START: JoinedBounds = {
+const START: JoinedBounds = {
   ...ONE_CRASH,
   txns: 0,
   crashes: 0,
@@ -25,25 +25,25 @@ export const START: JoinedBounds = {
 const START_WRITING: JoinedBounds = { ...START, txns: 1, rounds: 2 };
 
 /** One server starts at any time; it either joins or takes part in the election. */
-export const LATE: JoinedBounds = { ...START, late: [1], rounds: 2 };
+const LATE: JoinedBounds = { ...START, late: [1], rounds: 2 };
 
 /** The late server would win among equal ones, but follows another. */
-export const LATE_WINNER: JoinedBounds = { ...START, late: [3], rounds: 2 };
+const LATE_WINNER: JoinedBounds = { ...START, late: [3], rounds: 2 };
 
 /** A serving ensemble loses any of its servers, including unsynced data. */
-export const CRASH: JoinedBounds = { ...START, serving: 3, txns: 1, crashes: 1, rounds: 2 };
+const CRASH: JoinedBounds = { ...START, serving: 3, txns: 1, crashes: 1, rounds: 2 };
 
 /** One more round, with less freedom for messages. */
-export const CRASH_AGAIN: JoinedBounds = { ...CRASH, rounds: 3, prompt: true };
+const CRASH_AGAIN: JoinedBounds = { ...CRASH, rounds: 3, prompt: true };
 
 /** Two servers serve when their link breaks; the third one starts at any time. */
-export const BREAK: JoinedBounds = { ...CRASH, serving: 2, late: [1], crashes: 0, breaks: 1 };
+const BREAK: JoinedBounds = { ...CRASH, serving: 2, late: [1], crashes: 0, breaks: 1 };
 
 /** Crashes during the first election or before the first leader serves. */
 const START_CRASH: JoinedBounds = { ...START, txns: 1, crashes: 1, rounds: 2 };
 
 /** Crashes and broken links together. */
-export const BOTH: JoinedBounds = { ...CRASH, breaks: 1, prompt: true };
+const BOTH: JoinedBounds = { ...CRASH, breaks: 1, prompt: true };
 
 /** The same, with all orders of messages. */
 const BOTH_ANY_TIMING: JoinedBounds = { ...CRASH, breaks: 1 };

@@ -17,7 +17,7 @@ const ONE_CRASH = {
 } as const;
 
 /** A single server is joined by a second one, which then leaves again. */
-export const ONE_TO_TWO: ReconfigBounds = {
+const ONE_TO_TWO: ReconfigBounds = {
   ...ONE_CRASH,
   servers: 2,
   serving: 2,
@@ -25,7 +25,7 @@ export const ONE_TO_TWO: ReconfigBounds = {
 };
 
 /** A server moves to another machine and back, without a common server of two configurations. */
-export const THERE_AND_BACK: ReconfigBounds = {
+const THERE_AND_BACK: ReconfigBounds = {
   ...ONE_CRASH,
   servers: 2,
   serving: 2,
@@ -39,7 +39,7 @@ export const MOVED: ReconfigBounds = {
 };
 
 /** Two servers get a third one, and lose it again. */
-export const TWO_TO_THREE: ReconfigBounds = {
+const TWO_TO_THREE: ReconfigBounds = {
   ...ONE_CRASH,
   servers: 3,
   serving: 3,
@@ -62,7 +62,7 @@ const WITHOUT_LEADER: ReconfigBounds = {
 };
 
 /** One of two servers is replaced, and then the other one. */
-export const REPLACED: ReconfigBounds = {
+const REPLACED: ReconfigBounds = {
   ...ONE_CRASH,
   servers: 3,
   serving: 3,
@@ -80,7 +80,7 @@ export const REPLACED: ReconfigBounds = {
  * The log of a former leader contains a change that nobody else has, while the others change the
  * configuration without it (Raft's bug of 2015).
  */
-export const TWO_CHANGES: ReconfigBounds = {
+const TWO_CHANGES: ReconfigBounds = {
   ...ONE_CRASH,
   servers: 3,
   serving: 0,
@@ -96,7 +96,7 @@ export const TWO_CHANGES: ReconfigBounds = {
  * Three servers are replaced by one, and only the log of a leader that has died contains the
  * change.
  */
-export const ALL_REPLACED: ReconfigBounds = {
+const ALL_REPLACED: ReconfigBounds = {
   ...ONE_CRASH,
   servers: 4,
   serving: 0,
@@ -140,6 +140,8 @@ const SAFETY: Options = { liveness: false };
 
 export const RECONFIG_SEARCHES: readonly Search[] = [
   search("one to two", ONE_TO_TWO, [...CHANGED, "the configuration changes twice"]),
+  // Without a crash, the second change must be made by the leader that has made the first one.
+  search("no fault", { ...ONE_TO_TWO, crashes: 0 }, ["the configuration changes twice"]),
   search("there and back", THERE_AND_BACK, [
     ...CHANGED,
     "the configuration changes twice",

@@ -47,17 +47,17 @@ const SHORT_COMMITTED_LOG: ZabBounds = { ...TWO_TXNS, committedLog: 1 };
 const ANY_LEADER: ZabBounds = { ...TWO_TXNS, oracle: "any" };
 
 const TWO_CRASHES: ZabBounds = { ...ONE_CRASH, txns: 2, crashes: 2, epochs: 3 };
-export const CRASH_AND_BREAK: ZabBounds = { ...ONE_CRASH, txns: 2, breaks: 1 };
+const CRASH_AND_BREAK: ZabBounds = { ...ONE_CRASH, txns: 2, breaks: 1 };
 const THREE_EPOCHS: ZabBounds = { ...CRASH_AND_BREAK, epochs: 3 };
 const ALL_FAULTS_ONE_TXN: ZabBounds = { ...ONE_CRASH, crashes: 2, breaks: 1, epochs: 3 };
 export const ALL_FAULTS: ZabBounds = { ...ONE_CRASH, txns: 2, crashes: 2, breaks: 1, epochs: 3 };
-export const THREE_TXNS: ZabBounds = { ...ONE_CRASH, txns: 3, epochs: 3 };
+const THREE_TXNS: ZabBounds = { ...ONE_CRASH, txns: 3, epochs: 3 };
 const FIVE_SERVERS: ZabBounds = { ...ONE_CRASH, servers: 5 };
 
 /** After any events, all servers can be synchronized again, given one more epoch. */
-export const LIVE_CRASH: ZabBounds = { ...ONE_CRASH, epochs: 3 };
+const LIVE_CRASH: ZabBounds = { ...ONE_CRASH, epochs: 3 };
 const LIVE_BREAK: ZabBounds = { ...ONE_CRASH, crashes: 0, breaks: 1, epochs: 3 };
-export const LIVENESS: ZabProperties = {
+const LIVENESS: ZabProperties = {
   always: [],
   neverStep: [],
   sometimes: [],
@@ -82,7 +82,7 @@ function search(
 }
 
 /** While two servers serve, a link breaks and one server returns with a damaged log. */
-export const DAMAGE: ZabBounds = {
+const DAMAGE: ZabBounds = {
   ...ONE_CRASH,
   serving: 2,
   crashes: 0,
@@ -91,7 +91,7 @@ export const DAMAGE: ZabBounds = {
   repairs: true,
 };
 
-export const REPAIR_PROPERTIES: ZabProperties = {
+const REPAIR_PROPERTIES: ZabProperties = {
   always: [...ALL_PROPERTIES.always.filter(({ id }) => id !== "I4"), REPAIR_INVARIANT],
   neverStep: [REPAIR_STEP_INVARIANT],
   sometimes: [REPAIR_GOAL],
@@ -110,13 +110,22 @@ function repairSearch(
 }
 
 /**
- * A search that begins while two servers serve, so that a bug in a later phase shows after few
- * steps. These searches exist for `npm run check:mutants`, whose mutants take the place of goals.
- * They end at `maxDepth`, which is beyond the counterexamples of those mutants.
+ * A search that begins while servers serve, by default two, so that a bug in a later phase shows
+ * after few steps. These searches exist for `npm run check:mutants`, whose mutants take the place
+ * of goals. They end at `maxDepth`, which is beyond the counterexamples of those mutants.
  */
 function servingSearch(name: string, bounds: Partial<ZabBounds>, maxDepth: number): Search {
   const all = { ...ONE_CRASH, serving: 2, ...bounds };
-  const properties = { ...ALL_PROPERTIES, sometimes: [] };
+
+  // An emptied disk loses its txns and its epochs, which the invariants I4 and I5 forbid.
+  const applies = ({ id }: { readonly id: string }) =>
+    all.wipes === 0 || !["I4", "I5"].includes(id);
+  const properties = {
+    always: ALL_PROPERTIES.always.filter(applies),
+    neverStep: ALL_PROPERTIES.neverStep.filter(applies),
+    sometimes: [],
+  };
+
   const load = async () => zabModel({ bounds: all, properties });
   return { ...search(`serving/${name}`, "quick", all), load, maxDepth };
 }
@@ -156,6 +165,7 @@ export const ZAB_SEARCHES: readonly Search[] = [
   servingSearch("earlier txn", { history: 1, epochs: 3, apacheLearners: true }, 26),
   servingSearch("any leader", { oracle: "any" }, 20),
   servingSearch("break", { txns: 0, breaks: 1, epochs: 3 }, 12),
+  servingSearch("all, two faults", { serving: 3, history: 1, breaks: 1, epochs: 4 }, 25),
   // A lost disk is outside Zab: a deeper search finds a lost txn (docs/evidence/models.md).
   servingSearch("lost disk", { crashes: 0, breaks: 1, wipes: 1 }, 14),
   search("zab/five servers", "long", FIVE_SERVERS, [TWO_EPOCHS_COMMIT]),

@@ -57,7 +57,7 @@ export const CONFIG: ServingConfig = {
 };
 
 /** A clock that moves only when the test changes `ms`. */
-export class FakeTime implements Environment {
+class FakeTime implements Environment {
   ms = 1_700_000_000_000;
 
   monotonicMs(): number {
