@@ -7,6 +7,7 @@
  * A hot event is a frequent one, such as PROPOSAL, that a state admits without a step of its chart.
  */
 
+import { type ElectionContext, hasLostHistory } from "../../../spec/election/counting.ts";
 import type { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import { isVoter, type QuorumConfig, votersOf } from "../../../spec/quorum.ts";
 import {
@@ -610,7 +611,13 @@ export class Life implements LinkOwner {
     if (leader === this.self && (this.peer.matches("leading") || this.peer.matches("looking"))) {
       return "LEADING";
     }
-    return isVoter(this.quorum, this.self) ? "FOLLOWING" : "OBSERVING";
+
+    // A server without a history is no witness for a leader until it has that leader's history.
+    const election = this.#charts.get("election")!;
+    const awaitsHistory =
+      election.state === "settled.awaitingEpoch" &&
+      hasLostHistory(election.context as unknown as ElectionContext);
+    return isVoter(this.quorum, this.self) && !awaitsHistory ? "FOLLOWING" : "OBSERVING";
   }
 }
 
