@@ -40,7 +40,7 @@ const NIGHTLY_SEARCHES = [
 
 /** Searches, simulations, and tests with real processes and other software. */
 const DEEP: readonly Check[] = [
-  { script: "check:proof", seconds: 80 },
+  { script: "check:proof", seconds: 100 },
   {
     script: "check:models",
     seconds: 700,

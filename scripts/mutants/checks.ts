@@ -59,13 +59,14 @@ async function outputOf(
 
 /**
  * Returns what the check reports; null if the mutant survives.
- * @param check `simulator`, `operators`, `faults`, `test FILE NAME`, or the name of a search or of
- * a family of `npm run check:models`
+ * @param check `simulator`, `operators`, `faults`, `proof`, `test FILE NAME`, or the name of a
+ * search or of a family of `npm run check:models`
  */
 export async function killedBy(check: string, trial: Trial): Promise<string | null> {
   if (check === "simulator") return runSimulator(trial);
   if (check === "operators") return runOperators(trial);
   if (check === "faults") return runFaults(trial);
+  if (check === "proof") return runProof(trial);
 
   const [, file, name = ""] = /^test (\S+) ?(.*)/.exec(check) ?? [];
   return file === undefined ? runSearch(trial, check) : runTest(trial, file, name);
@@ -88,6 +89,14 @@ async function runSearch(
   if (!/ violated$/m.test(text)) return null;
 
   return /: "?(.+?)"? (?:fails after|happens in|cannot be reached)/.exec(text)?.[1] ?? "violated";
+}
+
+/**
+ * Returns what the counterexample of the proof breaks. A claim that is only unproved is no kill.
+ */
+async function runProof({ directory }: Trial): Promise<string | null> {
+  const text = await outputOf(directory, "build/model-tests/proof/main.js", ["--quick"]);
+  return /^ +(?:But|This breaks|breaks) +(.+?)(?: for .*|\.)$/m.exec(text)?.[1] ?? null;
 }
 
 /** Returns the rule that a sequence of an operator's work violates, and its seed. */
@@ -144,7 +153,9 @@ async function runSimulator({ directory, mutant, options }: Trial): Promise<stri
   return search(directory, options, scheduleOf);
 }
 
-/** @param scheduleOfSeed gives the schedule that the simulator runs for a seed with these options */
+/**
+ * @param scheduleOfSeed gives the schedule that the simulator runs for a seed with these options
+ */
 async function search(
   directory: string,
   options: readonly string[],

@@ -31,7 +31,7 @@ const command = commandLine(
   .option("--only <texts...>", "only the mutants whose names or checks contain one of these")
   .option(
     "--check <names...>",
-    'runs these instead: simulator, operators, faults, "test FILE NAME", ' +
+    'runs these instead: simulator, operators, faults, proof, "test FILE NAME", ' +
       "or a search of check:models",
   )
   .option("--seconds <n>", "CPU time of the simulator for each mutant", atLeast(1), 120)

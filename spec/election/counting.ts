@@ -124,9 +124,9 @@ export function isEligibleVote(context: ElectionContext, event: Notification): b
 }
 
 /**
- * Whether neither the sender nor this server votes, in the configuration of either. Two such servers
- * have nothing to tell each other, and each would answer the other's answer without end. One of them
- * can have begun that while it still took the other for a voter, before a reconfig.
+ * Whether neither the sender nor this server votes, in the configuration of either. Two such
+ * servers have nothing to tell each other, and each would answer the other's answer without end.
+ * One of them can have begun that while it still took the other for a voter, before a reconfig.
  */
 export function isAmongNonVoters({ quorum, self }: ElectionContext, event: Notification): boolean {
   const votes = (id: ServerId) => isVoter(quorum, id) || isVoter(event.quorum ?? quorum, id);
