@@ -29,13 +29,19 @@ export class State {
   /** Every entry that is not among `cells` has its initial value. */
   constructor(interpretation: Interpretation, cells: Iterable<Cell> = []) {
     this.interpretation = interpretation;
-    for (const cell of cells) this.write(...cell);
+    for (const cell of cells) this.#store(cell);
   }
 
   /** The entries that differ from the initial state. */
   get cells(): Cell[] {
-    const all = [...this.#tables.values()].flatMap((table) => [...table.values()]);
-    return all.filter(([variable, args, value]) => value !== this.#initial(variable, args));
+    // The model checker asks for this at every step, so it makes no lists in between.
+    const cells: Cell[] = [];
+    for (const table of this.#tables.values()) {
+      for (const cell of table.values()) {
+        if (cell[2] !== this.#initial(cell[0], cell[1])) cells.push(cell);
+      }
+    }
+    return cells;
   }
 
   read(variable: Declaration, args: readonly number[]): Value {
@@ -43,8 +49,17 @@ export class State {
   }
 
   write(variable: Declaration, args: readonly number[], value: Value): void {
-    if (!this.#tables.has(variable)) this.#tables.set(variable, new Map());
-    this.#tables.get(variable)!.set(keyOf(args), [variable, args, value]);
+    this.#store([variable, args, value]);
+  }
+
+  #store(cell: Cell): void {
+    const [variable, args] = cell;
+    let table = this.#tables.get(variable);
+    if (table === undefined) {
+      table = new Map();
+      this.#tables.set(variable, table);
+    }
+    table.set(keyOf(args), cell);
   }
 
   evaluate(term: Term, bindings: Bindings = {}): Value {
@@ -63,7 +78,7 @@ export class State {
     if (refusal !== null) return refusal;
 
     // The effects are simultaneous, so all are evaluated before the first is written.
-    for (const cell of this.#writtenBy(action, args)) this.write(...cell);
+    for (const cell of this.#writtenBy(action, args)) this.#store(cell);
     return null;
   }
 
@@ -83,6 +98,12 @@ export class State {
   }
 
   #initial({ initially, params }: Declaration, args: readonly number[]): Value {
+    // Most variables begin with a literal or a constant, which needs no bindings.
+    if (initially?.kind === "literal") return initially.value;
+    if (initially?.kind === "application" && initially.args.length === 0) {
+      return this.interpretation.constants[initially.of.name]!();
+    }
+
     const bindings: Bindings = {};
     for (const [at, { name }] of params.entries()) bindings[name] = args[at]!;
     return this.evaluate(initially!, bindings);

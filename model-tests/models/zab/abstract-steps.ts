@@ -38,16 +38,21 @@ const READ_BY_GUARDS = declarationsIn(
 type Abstract = readonly Cell[] | string;
 type Call = (mapping: ZabMapping) => unknown;
 
+const VARIABLE_NUMBERS = new Map(READ_BY_GUARDS.map((variable, index) => [variable, index]));
+
+/** Ids of servers and epochs are below this, and so are the numbers of variables. */
+const ARGUMENT_LIMIT = 64;
+
+/** Each entry of a variable as one number: its value, its variable, and up to three arguments. */
+function codeOf([variable, [first = 0, second = 0, third = 0], value]: Cell): number {
+  let code = Number(value) * ARGUMENT_LIMIT + VARIABLE_NUMBERS.get(variable)!;
+  code = code * ARGUMENT_LIMIT + first;
+  code = code * ARGUMENT_LIMIT + second;
+  return code * ARGUMENT_LIMIT + third;
+}
+
 const keyOf = (state: Abstract): string =>
-  typeof state === "string"
-    ? state
-    : state
-        .map(
-          ([variable, args, value]) =>
-            `${READ_BY_GUARDS.indexOf(variable)} ${args} ${Number(value)}`,
-        )
-        .sort()
-        .join();
+  typeof state === "string" ? state : Float64Array.from(state.map(codeOf)).sort().join();
 
 /**
  * Whether a later action may still read this value. Keeping messages that nobody can act on any
@@ -96,7 +101,7 @@ function mayBeRead(state: State, [variable, [s = 0, e = 0, l = 0], value]: Cell)
     case zab.acked.declaration:
       return isLed() && !constants["prefix"]!(Number(value), Number(get(zab.committed, e)));
     default:
-      return READ_BY_GUARDS.includes(variable);
+      return VARIABLE_NUMBERS.has(variable);
   }
 }
 
