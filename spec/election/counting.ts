@@ -274,12 +274,15 @@ export function leadsByItsOwnConfiguration(context: ElectionContext, event: Noti
   const { also, ...ownConfiguration } = context.quorum;
   if (leader.quorum === undefined && also === undefined) return false;
 
-  // This server counts itself, since the leader may be waiting for it.
+  // A damaged server gives up its files once it has a leader, so it counts only other servers that
+  // have a history. Any other server counts itself, since the leader may be waiting for it.
+  const needsWitnesses = hasLostHistory(context);
   return isQuorum(leader.quorum ?? ownConfiguration, (id) => {
-    if (id === context.self) return true;
+    if (id === context.self) return !needsWitnesses;
 
     const ballot = outOfElection[id];
-    return ballot !== undefined && sameSettledVote(ballot.vote, leader.vote);
+    if (ballot === undefined || (needsWitnesses && ballot.state === "OBSERVING")) return false;
+    return sameSettledVote(ballot.vote, leader.vote);
   });
 }
 

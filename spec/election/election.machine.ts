@@ -207,8 +207,10 @@ export const electionMachine = setup({
     senderHasDecided: ({ context, event }) => isSettledVote(context, event),
 
     // Looking servers whose vote is not eligible
+    /** A server without a candidate is silent, because its answer would be taken for a question. */
     nonVoterAsks: ({ context, event }) =>
       isNotification(event, "LOOKING") &&
+      context.proposal.leader !== NOBODY.leader &&
       !isEligibleVote(context, event) &&
       !isAmongNonVoters(context, event) &&
       event.vote.electionEpoch <= context.round,

@@ -445,10 +445,43 @@ test("two observers do not answer each other, but a voter answers an observer", 
   const voter = election({ self: 1 });
   for (const server of [observer, voter]) {
     server.look();
+    server.hear(2, vote(2, 9));
     server.asked();
-    server.hear(5, vote(-1, -1, 0, -1));
+    server.hear(5, vote(2, 9));
   }
 
   expect(observer.said()).toEqual([]);
   expect(voter.said()).toMatchObject([{ type: "notification.answer", to: 5 }]);
+});
+
+test("an observer without a candidate does not answer a server that takes it for a voter", () => {
+  const demoted = election({ self: 3, voters: [1, 2] });
+  demoted.look();
+  demoted.asked();
+
+  demoted.chart.send({
+    type: "NOTIFICATION",
+    from: 4 as ServerId,
+    vote: vote(-1, -1, 0, -1),
+    state: "LOOKING",
+    quorum: { voters: [1, 2, 3] as ServerId[] },
+  });
+  expect(demoted.said()).toEqual([]);
+});
+
+test.for([
+  { zxid: 7, joins: true },
+  { zxid: -1, joins: false },
+])("with the zxid $zxid, a server joins on its leader's word alone: $joins", ({ zxid, joins }) => {
+  const one = election({ voters: [1, 2, 3, 4] });
+  one.look(zxid, 1);
+
+  one.chart.send({
+    type: "NOTIFICATION",
+    from: 2 as ServerId,
+    vote: vote(2, 9),
+    state: "LEADING",
+    quorum: { voters: [1, 2, 3] as ServerId[] },
+  });
+  expect(one.chart.matches("settled")).toBe(joins);
 });
