@@ -29,8 +29,8 @@ const zabActions: Actions = ZAB_ACTIONS;
 /** Three servers and three epochs, for the tour and for counterexamples to the induction. */
 const interpretation = interpret(smallStructure([0, 1, 2]));
 
-/** The most random runs that are tried for one counterexample. They take about half a minute. */
-const RUNS = 3000;
+/** The most random runs that are tried for one counterexample. They take about a minute. */
+const RUNS = 6000;
 
 const command = commandLine(
   "npm run check:proof --",
@@ -115,7 +115,8 @@ async function explainFailure(solve: Solve, { group }: Obligation): Promise<void
     step === null
       ? ["No counterexample was found. The protocol may be right: see docs/proof.md."]
       : [
-          "No run breaks a theorem. This step breaks the induction, if its state can occur:",
+          "None of these runs breaks a theorem, but a rarer one may.",
+          "This step breaks the induction, if the state before it can occur:",
           ...step,
         ],
   );
@@ -137,9 +138,9 @@ function checkModel(): void {
 
 /** Checks that a well-known mistake leads to a run that breaks its theorem. */
 function checkMistake(name: string, { isVerbose }: { isVerbose: boolean }): void {
-  const { about, changes, breaks } = MISTAKES[name]!;
+  const { about, changes, breaks, seed: firstSeed = 1 } = MISTAKES[name]!;
   const theorems: Statements = { [breaks]: ZAB_RESULTS[breaks]! };
-  const run = findRun(withChanges(ZAB_ACTIONS, changes), theorems, RUNS);
+  const run = findRun(withChanges(ZAB_ACTIONS, changes), theorems, RUNS, { firstSeed });
 
   const outcome =
     run === null ? `None of ${RUNS} runs breaks ${breaks}.` : `Run ${run.seed} breaks ${breaks}.`;
@@ -181,7 +182,7 @@ async function explainGuards(solve: Solve, name: ActionName): Promise<void> {
     const changes = [[name, guard]] as const;
     // Random runs have neither elections nor sessions.
     const isOfZab = zabActions[name]?.guards[guard] !== undefined;
-    const run = isOfZab ? findRun(withChanges(ZAB_ACTIONS, changes), ZAB_RESULTS, RUNS / 10) : null;
+    const run = isOfZab ? findRun(withChanges(ZAB_ACTIONS, changes), ZAB_RESULTS, RUNS / 20) : null;
 
     const weaker = withChanges(actions, changes)[name]!;
     const lines = run?.explain() ?? (await counterexamples.find(name, weaker, "smallest"));

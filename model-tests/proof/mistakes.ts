@@ -19,6 +19,8 @@ export interface Mistake {
   ])[];
   /** The theorem that a run must break. */
   readonly breaks: string;
+  /** The seed of a run that has broken it. The search begins there, which only saves time. */
+  readonly seed?: number;
 }
 
 const IS_ON_DISK = "all that was sent before NEWLEADER is on the disk";
@@ -41,6 +43,7 @@ export const MISTAKES: Readonly<Record<string, Mistake>> = {
     about: "A learner writes currentEpoch before it has stored the leader's history",
     changes: [["enterEpoch", IS_ON_DISK]],
     breaks: "LeaderCompleteness",
+    seed: 695,
   },
   "ZOOKEEPER-3911": {
     about: "A learner acknowledges NEWLEADER before it has stored the leader's history",
@@ -59,6 +62,7 @@ export const MISTAKES: Readonly<Record<string, Mistake>> = {
     about: "A leader sends TRUNC to a learner that may have the unwanted txns in a snapshot",
     changes: [["sendTrunc", "s had accepted no epoch after that of its last txn"]],
     breaks: "TruncIsExact",
+    seed: 4732,
   },
   "repair-at-once": {
     about: "A server gives up its files as soon as it takes them for damaged",
@@ -69,6 +73,7 @@ export const MISTAKES: Readonly<Record<string, Mistake>> = {
     about: "A server leads with a quorum of a configuration that is not committed",
     changes: [["win", OF_PREVIOUS]],
     breaks: "LeaderCompleteness",
+    seed: 2019,
   },
   "lead-with-old-quorum": {
     about: "A server leads without a quorum of the last configuration that it has logged",
@@ -84,6 +89,7 @@ export const MISTAKES: Readonly<Record<string, Mistake>> = {
     about: "A leader proposes a reconfig while another one is not committed",
     changes: [["propose", "if it is a reconfig, the reconfig before it is committed"]],
     breaks: "NoTxnReturns",
+    seed: 743,
   },
 };
 

@@ -36,5 +36,5 @@ test("a false claim fails where it is false", async () => {
       "refuses a command",
     );
   });
-  expect(refuted).toEqual(["win", "start", "theorems", "start", "theorems", "theorems"]);
+  expect(refuted).toEqual(["win", "start", "theorems", "start", "lead", "theorems", "theorems"]);
 });

@@ -18,11 +18,15 @@ import { type Bindings, type Interpretation, State } from "./state.ts";
 import { closed, freeNames } from "./terms.ts";
 
 const SERVERS = [1, 2, 3];
-const SETS = [[], [1], [2], [3], [1, 2], [1, 3], [2, 3], SERVERS].map(setOf);
+const MAJORITIES = [[1, 2], [1, 3], [2, 3], SERVERS].map(setOf);
+const SETS = [...[[], [1], [2], [3]].map(setOf), ...MAJORITIES];
 
 /** The most terms of a run, and so the last epoch. */
 const MAX_TERMS = 6;
 const EPOCHS = Array.from({ length: MAX_TERMS + 1 }, (_, epoch) => epoch);
+
+/** How many runs are tried to find one with fewer terms than one that is known. */
+const SHORTER_RUNS = 2000;
 
 /** A term ends when nothing more can happen, or after this many steps. */
 const STEPS_OF_TERM = 60;
@@ -34,6 +38,7 @@ const RARE: Readonly<Record<string, number>> = {
   damage: 0,
   raiseAlarm: 0.08,
   withdrawAlarm: 0.02,
+  hearWitnesses: 0.3,
   catchUpEpoch: 0.03,
 };
 
@@ -52,6 +57,7 @@ const STALLS: readonly { readonly action?: string; readonly at?: "leader" | "fol
   { action: "enterEpoch", at: "followers" },
   { action: "installSnapshot", at: "followers" },
   { action: "append", at: "leader" },
+  { action: "append", at: "leader" },
 ];
 
 /** The actions of repair.ts. Only some runs have them, because alarms leave few voters. */
@@ -60,6 +66,7 @@ const OF_REPAIR = ["raiseAlarm", "withdrawAlarm", "hearWitnesses", "giveUpFiles"
 interface Step {
   readonly name: string;
   readonly args: Bindings;
+  readonly term: Pick<Term, "leader" | "epoch">;
 }
 
 /** A run that breaks a theorem. */
@@ -71,14 +78,14 @@ export interface Finding {
 }
 
 /**
- * Tries runs with the seeds 1, 2, 3 and so on, until one breaks a theorem.
+ * Tries runs with consecutive seeds, until one breaks a theorem.
  * @returns null if none of `runs` runs does
  */
 export function findRun(
   actions: Actions,
   theorems: Statements,
   runs: number,
-  maxTerms = MAX_TERMS,
+  { firstSeed = 1, maxTerms = MAX_TERMS } = {},
 ): Finding | null {
   const all = Object.entries(theorems);
   const firstBroken = (state: State, candidates: typeof all) =>
@@ -88,7 +95,7 @@ export function findRun(
   // after each term.
   const cheap = all.filter(([, theorem]) => freeNames(theorem).length === 1);
 
-  for (let seed = 1; seed <= runs; seed++) {
+  for (let seed = firstSeed; seed < firstSeed + runs; seed++) {
     const run = new RandomRun(actions, seed);
 
     for (let terms = 1; terms <= maxTerms; terms++) {
@@ -101,8 +108,9 @@ export function findRun(
       // run with fewer terms, if there is one.
       const [theorem, formula] = broken;
       const explain = () =>
-        findRun(actions, { [theorem]: formula }, runs, terms - 1)?.explain() ??
-        describeRun(run, shrink(run, formula), theorem, formula);
+        findRun(actions, { [theorem]: formula }, SHORTER_RUNS, {
+          maxTerms: terms - 1,
+        })?.explain() ?? describeRun(run, shrink(run, formula), theorem, formula);
       return { theorem, seed, explain };
     }
   }
@@ -145,9 +153,12 @@ function describeRun(
   theorem: Formula,
 ): string[] {
   const { interpretation, actions } = run;
-  const lines = steps.map(({ name, args }) => {
-    const params = Object.values(actions[name]!.params);
-    return `${name.padEnd(16)}${describeBindings(interpretation, params, args)}`;
+  const headingOf = ({ term }: Step) => `s${term.leader} tries to lead epoch ${term.epoch}:`;
+  const lines = steps.flatMap((step, at) => {
+    const params = Object.values(actions[step.name]!.params);
+    const line = `  ${step.name.padEnd(16)}${describeBindings(interpretation, params, step.args)}`;
+    const isOfSameTerm = at > 0 && headingOf(steps[at - 1]!) === headingOf(step);
+    return isOfSameTerm ? [line] : [headingOf(step), line];
   });
 
   const { state } = run.replay(steps);
@@ -189,6 +200,10 @@ interface Term {
   readonly takers: ReadonlyMap<string, readonly number[]>;
   /** How many txns the leader proposes. */
   readonly txns: number;
+  /**
+   * Whether these are reconfigs after which the leader needs nobody else, the most dangerous kind.
+   */
+  readonly goesAlone: boolean;
 }
 
 class RandomRun {
@@ -202,7 +217,9 @@ class RandomRun {
   readonly #random: Random;
   readonly #hasReconfigs: boolean;
   readonly #hasRepairs: boolean;
-  #lastLeader = 0;
+
+  /** The leader of each term so far. */
+  readonly #leaders: number[] = [];
 
   constructor(actions: Actions, seed: number) {
     const histories = this.#histories;
@@ -212,7 +229,7 @@ class RandomRun {
     this.actions = actions;
     this.#random = new Random(seed);
     this.#hasReconfigs = seed % 2 === 1;
-    this.#hasRepairs = seed % 6 === 2;
+    this.#hasRepairs = seed % 4 === 2;
     this.interpretation = interpret({
       servers: SERVERS,
       histories,
@@ -262,12 +279,14 @@ class RandomRun {
   #drawTerm(number: number, actions: readonly string[]): Term {
     const random = this.#random;
 
-    // The last leader has often crashed, so it comes last as a leader and as a follower.
-    const isLast = (id: number) => Number(id === this.#lastLeader);
+    // Most known bugs have one story: a leader fails, another one takes over without it, and then
+    // the first one comes back. So the last leader often comes last, and the one before it first.
+    const rankOf = (id: number) =>
+      Number(id === this.#leaders.at(-1)) - Number(id === this.#leaders.at(-2));
     const order = random.shuffled(SERVERS);
-    if (random.chance(0.4)) order.sort((one, other) => isLast(one) - isLast(other));
+    if (random.chance(0.6)) order.sort((one, other) => rankOf(one) - rankOf(other));
     const [leader = 0, ...others] = order;
-    this.#lastLeader = leader;
+    this.#leaders.push(leader);
 
     // After a reconfig, a server may be a quorum by itself.
     const count = random.pick(this.#hasReconfigs ? [0, 1, 1, 1, 2] : [1, 1, 1, 1, 2]);
@@ -289,6 +308,7 @@ class RandomRun {
       servers,
       takers: new Map(actions.map((action) => [action, takersOf(action)])),
       txns: random.pick([0, 1, 1, 1, 2, 2]),
+      goesAlone: this.#hasReconfigs && random.chance(0.35),
     };
   }
 
@@ -314,7 +334,7 @@ class RandomRun {
     if (!choose(0)) return false;
 
     this.state.take(action, args);
-    this.steps.push({ name, args });
+    this.steps.push({ name, args, term });
     return true;
   }
 
@@ -324,6 +344,9 @@ class RandomRun {
     if (name === "l") return [term.leader];
     if (name === "e" && action !== "catchUpEpoch") return [term.epoch];
 
+    // A follower may deliver too, but a reader would wonder how the txns got there.
+    if (name === "s" && action === "deliver") return [term.leader];
+    if (name === "q" && action === "hearWitnesses") return random.shuffled(MAJORITIES);
     if (name === "s") return random.shuffled(term.takers.get(action)!);
 
     if (name === "h" && action === "propose") return this.#nextProposal(term);
@@ -334,18 +357,16 @@ class RandomRun {
   }
 
   /** The leader's history with one more write or reconfig; nothing if it has proposed enough. */
-  #nextProposal({ leader, epoch, txns }: Term): number[] {
+  #nextProposal({ leader, epoch, txns, goesAlone }: Term): number[] {
     const histories = this.#histories;
     const last = this.state.read(zab.lastProposed.declaration, [leader]) as number;
     const zxid = histories.zxidOf(last);
     const counter = epochOf(zxid) === epoch ? counterOf(zxid) : 0;
     if (epochOf(zxid) > epoch || counter >= txns) return [];
 
-    // The most dangerous reconfig is one after which the leader needs nobody else.
-    const random = this.#random;
-    const isReconfig = this.#hasReconfigs && random.chance(0.7);
-    const newVoters = random.chance(0.5) ? setOf([leader]) : random.pick(SETS);
-    const voters = isReconfig ? newVoters : 0;
+    const isReconfig = this.#hasReconfigs && this.#random.chance(0.5);
+    const anyVoters = isReconfig ? this.#random.pick(SETS) : 0;
+    const voters = goesAlone ? setOf([leader]) : anyVoters;
     return [histories.extend(last, makeZxid(epoch, counter + 1), voters)];
   }
 

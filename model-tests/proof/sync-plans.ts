@@ -76,7 +76,7 @@ function* allCases(): Generator<Case> {
     for (const learner of [...histories, null]) {
       const lastEpoch = epochOf(lastOf(learner ?? []));
 
-      for (const learnerAcceptedEpoch of [lastEpoch, lastEpoch + 1] as Epoch[]) {
+      for (const learnerAcceptedEpoch of upTo(e).slice(lastEpoch) as Epoch[]) {
         for (const [inMemory = 0, inLog = 0] of kept) {
           if (inLog >= inMemory) yield { leader, inMemory, inLog, learner, learnerAcceptedEpoch };
         }

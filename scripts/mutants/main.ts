@@ -23,7 +23,7 @@ const command = commandLine(
   "npm run check:mutants --",
   `Plants bugs in a copy of the source, one at a time, and runs on each the check that must kill it.
   Prints a line for each: verdict, check, seconds, mutant, finding. A file of your own has a JSON
-  array of {"name", "file", "before", "after"}.
+  array of {"name", "file", "before", "after"}, or, as NAME.jsonl, one such object per line.
 
   Exit code: 0 all were killed, 1 one has survived, 2 wrong usage.`,
 )

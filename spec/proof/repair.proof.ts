@@ -63,8 +63,9 @@ export const lastCopy = {
   theorems: {
     /**
      * Some server has written each acknowledged write to its disk, and has neither removed it nor
-     * given up its files. So only damage can take the last copy. This is proved for an ensemble
-     * that keeps its configuration, because a damaged server may not know the latest one.
+     * given up its files. That server's files may be damaged: nobody can know that a witness stays
+     * whole. So alarms and repairs alone lose nothing, and real damage may. This is proved for an
+     * ensemble that keeps its configuration, because a damaged server may not know the latest one.
      */
     LastCopyIsKept: given(delivered(e, h), not(reconfigured)).holds(
       exists("Server", (server) => prefix(h, history(server))),

@@ -41,7 +41,8 @@ export const REPAIR_ACTIONS = {
   },
 
   hearWitnesses: {
-    about: "s learns that the servers q have a leader. A server with an alarm does not say that.",
+    about:
+      "s hears from the servers q that they trust their files. In production they say so by naming a leader.",
     params: { s, q },
     guards: {
       "each of them has been without an alarm since the alarm of s": each(q, (server) =>
