@@ -284,7 +284,7 @@ const unreadableEpoch: Damage = (files, random) => {
 };
 
 /** Does some damage that a server must notice before it matters, and describes it. */
-function noticedDamage(files: DataFiles, random: Random, isRunning: boolean): string {
+export function noticedDamage(files: DataFiles, random: Random, isRunning: boolean): string {
   const anyTime = [damagedLogMiddle, lostLog, damagedSnapshot, unreadableEpoch];
   return (
     random.pick(isRunning ? anyTime : [...anyTime, erasedLogEnd])(files, random) ??

@@ -5,6 +5,9 @@
  * Groce et al., ISSTA 2012). A theme decides which kinds these are. The steps of the schedule
  * repeat an episode, a short sequence of these acts, with random variations.
  *
+ * Chance alone would leave out some acts for minutes. So every second seed has the next act in turn,
+ * and any `SEEDS_PER_ROUND` consecutive seeds have them all.
+ *
  * A value that occurs several times in a list is drawn more often. Any change to the order of the
  * draws changes the run of every seed.
  */
@@ -13,8 +16,11 @@ import { Random } from "../../src/testing/random.ts";
 import { BIT_ROT } from "../nemeses/damage.ts";
 import { NEMESES } from "../nemeses/index.ts";
 import { WORKLOADS } from "../workloads/index.ts";
-import { EXACT_FAULTS, ORDINARY_ACTS } from "./acts.ts";
+import { EXACT_FAULTS, hasReconfigs, LONE_ACTS, ORDINARY_ACTS } from "./acts.ts";
+import { drawGroups } from "./groups.ts";
+import { MIXES, TOPIC_NAMES } from "./requests.ts";
 import {
+  ACT_NAMES,
   AIMABLE,
   CUES,
   ENDINGS,
@@ -22,11 +28,19 @@ import {
   FUZZY_SNAPSHOTS,
   PHASES,
   PREFERS_SNAPSHOTS,
+  REUSED_ENTRIES,
   type Schedule,
   type Step,
+  UNSYNCED_LOG,
 } from "./schedule.ts";
 
 const EXACT = Object.keys(EXACT_FAULTS);
+
+/** The order in which the acts take turns. It is mixed, because similar acts are listed together. */
+const TURNS = new Random(1).shuffled(ACT_NAMES);
+
+/** Any this many consecutive seeds have every act. */
+export const SEEDS_PER_ROUND = 2 * TURNS.length;
 
 const CRASHES = [
   "kill-one",
@@ -54,6 +68,8 @@ const UPHEAVALS = [
   "transfer",
   "links that only the others give up",
   "other roles",
+  "new members",
+  "failed transfer",
   "stop-one",
 ];
 
@@ -84,7 +100,7 @@ const THEMES = {
       ["move", "close", "close", "request"],
       ["all request"],
       REQUESTS,
-      ["snapshot", "pipeline", "pipeline", "all request", "kill-one"],
+      ["snapshot", "pipeline", "pipeline", "all request", "kill-one", "stop-one"],
     ],
   },
   sessions: {
@@ -94,7 +110,7 @@ const THEMES = {
       ["steady requests"],
       [...DELAYS, "silence"],
       REQUESTS,
-      ["silence", "forget the session", "late client", "move"],
+      ["silence", "forget the session", "late client", "move", "shorter timeout"],
       [...DELAYS, ...UPHEAVALS],
     ],
   },
@@ -136,9 +152,19 @@ const THEMES = {
     longestMs: [40, 300],
     acts: [
       [...DELAYS, "late disk", "request"],
-      ["other roles", "transfer"],
+      ["other roles", "new members", "transfer", "failed transfer"],
       ["all request"],
       ["move", "transfer", "kill-one", "kill-one", "broken links", "late disk"],
+    ],
+  },
+  observers: {
+    steps: 20,
+    longestMs: [30, 100],
+    acts: [
+      ["moves to an observer and its master"],
+      ["syncs between writes"],
+      [...DELAYS, "move", "close", "restart between writes", "observer without followers"],
+      ["all request", "several moves", ...UPHEAVALS],
     ],
   },
   minorities: {
@@ -146,7 +172,7 @@ const THEMES = {
     longestMs: [5000],
     acts: [
       REQUESTS,
-      ["kill-quorum", "kill-quorum", "partition-one"],
+      ["kill-quorum", "partition-one", "read-only minority", "read-only minority"],
       ["steady requests"],
       ["steady requests"],
     ],
@@ -157,10 +183,15 @@ const THEMES = {
     acts: [
       ["pipeline", "steady requests"],
       ["snapshot", "purge", "late disk", "late input"],
-      CRASHES,
+      [...CRASHES, "restart between writes", "restart between writes"],
       REQUESTS,
       [BIT_ROT.name, BIT_ROT.name, "fsync-error", "full-disk", "broken links", ...CRASHES],
     ],
+  },
+  rot: {
+    steps: 12,
+    longestMs: [30, 150],
+    acts: [["pipeline"], ["snapshot", "snapshot", "purge", "all request"], ["silent damage"]],
   },
   outages: {
     steps: 10,
@@ -178,14 +209,16 @@ type ThemeName = keyof typeof THEMES;
 
 /** The relative frequency of each theme. */
 const THEME_SHARES = {
-  requests: 7,
+  requests: 11,
   sessions: 2,
   moves: 3,
   failovers: 2.5,
   leaders: 2,
   members: 1.5,
+  observers: 1.2,
   minorities: 0.5,
   files: 2,
+  rot: 0.6,
   outages: 1,
 };
 
@@ -194,6 +227,8 @@ const FEATURE_SHARES: Partial<Record<ThemeName, Record<string, number>>> = {
   sessions: { "local sessions": 0.3, "syncLimit alone": 0.7 },
   moves: { "local sessions": 0.25, "sessions that stay local": 0.15 },
   leaders: { "syncLimit alone": 0.75, [PREFERS_SNAPSHOTS]: 0.6 },
+  observers: { "observers learn from followers": 0.95 },
+  files: { [FUZZY_SNAPSHOTS]: 0.7, [PREFERS_SNAPSHOTS]: 0.5 },
   minorities: { "read-only mode": 0.9, "syncLimit alone": 0.7 },
 };
 
@@ -206,6 +241,31 @@ const ENDING_SHARES = {
   restore: 0.03,
 };
 
+/** By theme, the factor for the probability of the ending "files". */
+const FILE_CHECKS: Partial<Record<ThemeName, number>> = { files: 2, rot: 2.5 };
+
+/** The features without which an act would do little. */
+const FEATURES_OF_ACTS: Readonly<Record<string, string>> = {
+  "read-only minority": "read-only mode",
+  "observer without followers": "observers learn from followers",
+  "moves to an observer and its master": "observers learn from followers",
+};
+
+/** These acts take long, so few episodes have them. */
+const SLOW_ACTS = [...LONE_ACTS, "read-only minority", "observer without followers"];
+
+/** A storm of connections costs as much in 100 ms as a whole run does. */
+const MAX_HOLDS_MS: Readonly<Record<string, number>> = { "connection-storm": 40 };
+
+/** This threshold causes an election every few txns, so it is lowered less often than others. */
+const SHORT_EPOCHS = "zxids of an epoch";
+
+/**
+ * With this threshold, a setWatches takes several turns. The oracle expects it to see one tree, so
+ * neither another client nor the removal of containers may write meanwhile.
+ */
+const SLICED_SET_WATCHES = "restored watches";
+
 /** Features with which production's client gives up, or that the history checker does not know. */
 const NOT_WITH_WORKLOADS = [
   "sessions that stay local",
@@ -215,6 +275,9 @@ const NOT_WITH_WORKLOADS = [
   "small records",
   "constant snapshots",
   "unused containers go",
+  "little room for large requests",
+  "throttled connections",
+  SHORT_EPOCHS,
 ];
 
 /**
@@ -229,98 +292,278 @@ const NOT_WITH_LARGE = [
   "link backlog",
   "sent nodes",
   "largest group",
+  "scrubbed snappy chunk",
+  "little room for large requests",
 ];
 
-interface ScheduleOptions {
-  /** An act that the schedule must have. The ensemble then has three voters or more. */
-  readonly focus?: string | undefined;
+/** Acts that cut the power or change files, after which a log without syncs may lack anything. */
+const NEED_SYNCED_LOG = [
+  "power-one",
+  "lost-writes",
+  "outage, after which only a quorum starts",
+  BIT_ROT.name,
+  "silent damage",
+  ...NEMESES.filter(({ exclusive }) => exclusive).map(({ name }) => name),
+];
 
-  /** Whether the schedule must have a workload, which runs production's client. */
-  readonly withWorkload?: boolean;
+/** Features without which servers cannot find out that a tree is wrong. */
+const NOT_WITH_WRONG_TREE = ["no digests", "syncLimit alone", SHORT_EPOCHS];
+
+/**
+ * Each of these acts relies on who the voters are, or on the files of the other servers. So a run
+ * has at most one of them.
+ */
+const RIVALS = [
+  BIT_ROT.name,
+  "silent damage",
+  "reconfig",
+  "other roles",
+  "new members",
+  "wrong leader",
+  "wrong tree",
+  "second ensemble",
+  ...NEMESES.filter(({ exclusive }) => exclusive).map(({ name }) => name),
+];
+
+const VOTER_COUNTS = [1, 2, 3, 4, 5];
+
+/**
+ * The names of all that a schedule can have, and that a focus can ask for: the acts, and names of
+ * the form `KIND:NAME`.
+ */
+export const INGREDIENTS: readonly string[] = [
+  ...ACT_NAMES,
+  ...tagged("theme", Object.keys(THEMES)),
+  ...tagged("mix", MIXES),
+  ...tagged("topic", TOPIC_NAMES),
+  ...tagged("feature", Object.keys(FEATURES)),
+  ...tagged("threshold", [...THRESHOLDS.keys()].sort()),
+  ...tagged("ending", ENDINGS),
+  ...tagged("voters", VOTER_COUNTS),
+  ...tagged("with", ["observers", "groups", "workload", "cold start", "lasting fault"]),
+];
+
+function tagged(kind: string, names: readonly (string | number)[]): string[] {
+  return names.map((name) => `${kind}:${name}`);
+}
+
+/** The `INGREDIENTS` of a schedule. */
+export function ingredientsOf(schedule: Schedule): string[] {
+  const { theme, topic } = schedule;
+  const extras = {
+    observers: schedule.observers > 0,
+    groups: schedule.groups !== undefined,
+    workload: schedule.workloads.length > 0,
+    "cold start": schedule.beginsCold,
+    "lasting fault": schedule.lasting !== null,
+  };
+
+  return [
+    ...new Set(schedule.acts),
+    ...tagged("theme", theme === undefined ? [] : [theme]),
+    `mix:${schedule.mix}`,
+    ...tagged("topic", topic === undefined ? [] : [topic]),
+    ...tagged("feature", schedule.features),
+    ...tagged("threshold", schedule.thresholds),
+    ...tagged("ending", schedule.endings),
+    `voters:${schedule.voters}`,
+    ...tagged(
+      "with",
+      Object.entries(extras).flatMap(([name, isThere]) => (isThere ? [name] : [])),
+    ),
+  ];
+}
+
+interface ScheduleOptions {
+  /**
+   * `INGREDIENTS` that the schedule has, as far as they go together. Without any, it has the act
+   * whose turn it is.
+   */
+  readonly focus?: readonly string[] | undefined;
 }
 
 /** Generates a schedule. The same seed and options always give the same schedule. */
-export function scheduleOf(
-  seed: number,
-  { focus, withWorkload = false }: ScheduleOptions = {},
-): Schedule {
+export function scheduleOf(seed: number, { focus = [] }: ScheduleOptions = {}): Schedule {
   const random = Random.of(seed, "schedule");
-  const name = withWorkload ? "outages" : random.weighted(THEME_SHARES);
+  const hasTurn = focus.length === 0 && seed % 2 === 0;
+  const wanted = hasTurn ? [TURNS[(seed / 2) % TURNS.length]!] : focus;
+  const wants = (kind: string, name: string | number) => wanted.includes(`${kind}:${name}`);
+  const wantedActs = wanted.filter((name) => ACT_NAMES.includes(name));
+  const wantsFault = wantedActs.some((act) => !(act in ORDINARY_ACTS));
+
+  const name = drawTheme(wanted, { wantsFault }, random);
   const theme = THEMES[name];
   const hasFewFaults = name === "requests";
-
-  // The ensemble, and what its clients send.
-  const voters = Math.max(
-    focus ? 3 : 1,
-    random.pick(hasFewFaults ? [1, 1, 1, 1, 3] : [...new Array<number>(14).fill(3), 5, 5, 4, 2, 1]),
-  );
-  const observers = voters === 1 ? 0 : random.pick([0, 0, 0, 0, 0, 1, 1, 1, 2]);
-  const workloads =
-    withWorkload || (name === "outages" && random.chance(0.1)) ? [random.pick(WORKLOADS).name] : [];
-  const mix = workloads.length > 0 ? "simple" : drawMix(name, random);
 
   // The episode has the theme's acts, and up to three others, so that any two acts can meet.
   const others = [random.pick(Object.keys(ORDINARY_ACTS))];
   if (!hasFewFaults && random.chance(0.3)) others.push(random.pick(EXACT));
-  if (!hasFewFaults && random.chance(0.15)) others.push(random.pick(NEMESES).name);
-  const acts = compatible(
-    [...(focus ? [focus] : []), ...theme.acts.map((list) => random.pick(list)), ...others],
-    voters,
-    observers,
+  if (!hasFewFaults && !wantsFault && random.chance(0.1)) others.push(random.pick(NEMESES).name);
+  const drawnActs = [...wantedActs, ...theme.acts.map((list) => random.pick(list)), ...others];
+
+  const { voters, observers } = drawServers(name, wanted, { wantsFault }, random);
+  const withGroups = wants("with", "groups");
+  const acts = compatible(drawnActs, voters, observers).filter(
+    (act) =>
+      !(withGroups && RIVALS.includes(act)) &&
+      !(wants("feature", UNSYNCED_LOG) && NEED_SYNCED_LOG.includes(act)),
   );
 
+  // The acts that rely on the voters assume that any majority of them is a quorum.
+  const hasRival = acts.some((act) => RIVALS.includes(act));
+  const groups =
+    voters > 2 && !hasRival && (withGroups || random.chance(0.15))
+      ? drawGroups(voters, random)
+      : undefined;
+
+  // What the clients send. Only simple requests leave the node alone that makes a tree wrong.
+  const hasWorkload =
+    wants("with", "workload") || (name === "outages" && wanted.length === 0 && random.chance(0.2));
+  const workloads = hasWorkload ? [random.pick(WORKLOADS).name] : [];
+  const hasWrongTree = acts.includes("wrong tree");
+  const wantedTopic = TOPIC_NAMES.find((topic) => wants("topic", topic));
+  const wantedMix = MIXES.find((mix) => wants("mix", mix)) ?? (wantedTopic && "varied");
+  const mix = hasWorkload || hasWrongTree ? "simple" : wantedMix || drawMix(name, random);
+
+  // A snapshot has the usage of a quota from another moment than the nodes that it counts.
+  const topics = name === "files" ? [...TOPIC_NAMES, "quotas", "quotas", "quotas"] : TOPIC_NAMES;
+  const topic = mix === "simple" ? undefined : (wantedTopic ?? random.pick(topics));
+  const featureShares = {
+    ...FEATURE_SHARES[name],
+    ...(topic === "quotas" && { [FUZZY_SNAPSHOTS]: 0.9, "constant snapshots": 0.6 }),
+  };
+
   // Some features and thresholds do not work with these acts and clients.
-  const hasLargeValues = mix === "large" || workloads.length > 0 || acts.includes("slow-readers");
+  const hasLargeValues = mix === "large" || hasWorkload || acts.includes("slow-readers");
   const hasProductionClients =
-    workloads.length > 0 ||
+    hasWorkload ||
     NEMESES.some((nemesis) => nemesis.kind === "clients" && acts.includes(nemesis.name));
+  const clients = drawClients(name, wanted, random);
   const fits = (option: string) =>
     !(hasLargeValues && NOT_WITH_LARGE.includes(option)) &&
     !(hasProductionClients && NOT_WITH_WORKLOADS.includes(option)) &&
-    (hasFewFaults || option !== "frequent removals") &&
+    !(hasWrongTree && NOT_WITH_WRONG_TREE.includes(option)) &&
+    !(option === UNSYNCED_LOG && acts.some((act) => NEED_SYNCED_LOG.includes(act))) &&
+    (option !== "frequent removals" || (hasFewFaults && clients > 1)) &&
+    (option !== SLICED_SET_WATCHES || (clients === 1 && !hasProductionClients)) &&
     !(voters < 3 && option === "the leader serves no clients");
 
+  const neededFeatures = acts.flatMap((act) => FEATURES_OF_ACTS[act] ?? []);
+  const features = Object.keys(FEATURES).filter((feature) => {
+    const share = (featureShares as Record<string, number>)[feature] ?? FEATURES[feature]![0];
+    const isNeeded = wants("feature", feature) || neededFeatures.includes(feature);
+    return (random.chance(share) || isNeeded) && fits(feature);
+  });
+
+  // Slabs of the usual size would never be full, and so never be reused.
+  const loweredShare = random.pick([0, 0.15, 0.6]);
+  const neededThresholds = features.includes(REUSED_ENTRIES) ? ["entry slab"] : [];
+  const thresholds = [...THRESHOLDS.keys()].sort().filter((threshold) => {
+    const isNeeded = wants("threshold", threshold) || neededThresholds.includes(threshold);
+    const share = threshold === SHORT_EPOCHS ? 0.05 : loweredShare;
+    return (random.chance(share) || isNeeded) && fits(threshold);
+  });
+
+  const isSynced = !features.includes(UNSYNCED_LOG);
+  const endings = ENDINGS.filter((ending) => {
+    const share = ENDING_SHARES[ending] * (ending === "files" ? (FILE_CHECKS[name] ?? 1) : 1);
+    const isPossible = isSynced || (ending !== "outage" && ending !== "restore");
+    return (random.chance(share) || wants("ending", ending)) && isPossible;
+  });
+
+  // A lasting fault shows who is a quorum, so it matters most where that is unusual.
+  const lastingShare = name === "outages" || hasReconfigs(acts) || groups ? 0.4 : 0.03;
+  const hasLasting = voters > 2 && (random.chance(lastingShare) || wants("with", "lasting fault"));
+  const lastingFaults = AIMABLE.filter((act) => isSynced || !NEED_SYNCED_LOG.includes(act));
+
+  // With a cold start, the steps may be over before an act finds the leader that it needs.
+  const mayBeginCold = !hasFewFaults && !hasWorkload && !hasTurn;
   const tickTimeMs =
     name === "sessions" ? 100 : random.pick(name === "outages" ? [200, 500, 2000] : [100, 200]);
-  const loweredShare = random.pick([0, 0.15, 0.6]);
-  const lastingShare = name === "outages" || acts.includes("other roles") ? 0.4 : 0.03;
 
   const schedule: Schedule = {
     seed,
+    theme: name,
     voters,
     observers,
+    ...(groups && { groups }),
     mix,
+    ...(topic && { topic }),
     workloads,
     acts,
     tickTimeMs,
     steps: [],
     longestMs: random.pick(theme.longestMs),
-    beginsCold: !hasFewFaults && workloads.length === 0 && random.chance(0.08),
-    lasting: voters > 2 && random.chance(lastingShare) ? random.pick(AIMABLE) : null,
-    endings: ENDINGS.filter((ending) =>
-      random.chance(ENDING_SHARES[ending] * (name === "files" && ending === "files" ? 2 : 1)),
-    ),
-    clients: name === "leaders" ? random.int(1, 2) : random.int(name === "moves" ? 1 : 2, 4),
-    features: Object.keys(FEATURES).filter(
-      (feature) =>
-        random.chance(FEATURE_SHARES[name]?.[feature] ?? FEATURES[feature]![0]) && fits(feature),
-    ),
-    thresholds: [...THRESHOLDS.keys()]
-      .sort()
-      .filter((threshold) => random.chance(loweredShare) && fits(threshold)),
+    beginsCold: mayBeginCold && (random.chance(0.15) || wants("with", "cold start")),
+    lasting: hasLasting ? random.pick(lastingFaults) : null,
+    endings,
+    clients,
+    features,
+    thresholds,
     syncLimitTicks: random.pick(name === "sessions" ? [5, 15] : [3, 5]),
     sessionMs: tickTimeMs * random.pick(name === "sessions" ? [3, 5] : [4, 10]),
     networkMs: random.pick(name === "outages" ? [0.3, 1, tickTimeMs / 100] : [0.3, 1]),
     diskMs: random.pick(diskDelaysMs(name, tickTimeMs)),
-    checksTraces: random.chance(0.05),
+    checksTraces: random.chance(0.05) && isSynced,
   };
 
   // Only additional connections can reach the limit of this feature.
-  if (schedule.features.includes("few connections")) acts.push("guests");
-  return {
-    ...schedule,
-    steps: stepsOf(schedule, random.int(theme.steps / 2, theme.steps), random),
-  };
+  if (features.includes("few connections")) acts.push("guests");
+  const count = random.int(theme.steps / 2, theme.steps);
+  return { ...schedule, steps: stepsOf(schedule, count, wantedActs, random) };
+}
+
+function drawTheme(
+  wanted: readonly string[],
+  { wantsFault }: { wantsFault: boolean },
+  random: Random,
+): ThemeName {
+  if (wanted.includes("with:workload")) return "outages";
+
+  const names = Object.keys(THEMES) as ThemeName[];
+  const needsFaults = wantsFault || wanted.includes("with:cold start");
+  return (
+    names.find((name) => wanted.includes(`theme:${name}`)) ??
+    random.weighted({ ...THEME_SHARES, ...(needsFaults && { requests: 0 }) })
+  );
+}
+
+/** Draws the size of the ensemble, such that it has what is wanted. */
+function drawServers(
+  theme: ThemeName,
+  wanted: readonly string[],
+  { wantsFault }: { wantsFault: boolean },
+  random: Random,
+): Pick<Schedule, "voters" | "observers"> {
+  const wantsObservers =
+    theme === "observers" ||
+    wanted.includes("with:observers") ||
+    wanted.includes("moves to an observer and its master") ||
+    wanted.includes("observer without followers");
+  const needsEnsemble =
+    wantsFault ||
+    wantsObservers ||
+    theme === "rot" ||
+    wanted.includes("with:groups") ||
+    wanted.includes("with:lasting fault");
+
+  const wantedActs = wanted.filter((name) => ACT_NAMES.includes(name));
+  const usual =
+    theme === "requests" ? [1, 1, 1, 1, 3] : [...new Array<number>(14).fill(3), 5, 5, 4, 2, 1];
+  const drawn = Math.max(random.pick(usual), needsEnsemble ? 3 : 1);
+  const voters =
+    VOTER_COUNTS.find((count) => wanted.includes(`voters:${count}`)) ??
+    (wantedActs.every((act) => canRun(act, drawn, 0)) ? drawn : 5);
+
+  const observers = random.pick(wantsObservers ? [1, 1, 2] : [0, 0, 0, 0, 0, 1, 1, 1, 2]);
+  const mayHaveObservers = voters > 1 && wantedActs.every((act) => canRun(act, voters, observers));
+  return { voters, observers: mayHaveObservers ? observers : 0 };
+}
+
+function drawClients(theme: ThemeName, wanted: readonly string[], random: Random): number {
+  if (wanted.includes(`threshold:${SLICED_SET_WATCHES}`)) return 1;
+  if (theme === "leaders") return random.int(1, 2);
+  return theme === "moves" || random.chance(0.3) ? random.int(1, 4) : random.int(2, 4);
 }
 
 function drawMix(theme: ThemeName, random: Random): Schedule["mix"] {
@@ -344,11 +587,12 @@ type Pace = "now" | "soon" | "later" | "turns" | "phase" | "recovery";
 /**
  * Draws episodes until there are at least `count` steps. An episode concerns one client. Most
  * episodes begin only when the ensemble has recovered from the one before, because faults on top of
- * faults would meet no requests.
+ * faults would meet no requests. The first episode has all of the `wantedActs`.
  */
 function stepsOf(
   { acts, longestMs, networkMs, diskMs, workloads }: Schedule,
   count: number,
+  wantedActs: readonly string[],
   random: Random,
 ): Step[] {
   const rounded = (ms: number) => Math.round(ms * 100) / 100;
@@ -383,12 +627,14 @@ function stepsOf(
   while (steps.length < count) {
     const client = random.below(12);
     const aim = random.weighted({ "the leader": 1, "the client's server": 2 });
-    const episode = (random.chance(0.3) ? random.shuffled(acts) : acts).filter(() =>
-      random.chance(0.8),
-    );
+    const episode = (random.chance(0.3) ? random.shuffled(acts) : acts).filter((act) => {
+      if (steps.length === 0 && wantedActs.includes(act)) return true;
+      return random.chance(SLOW_ACTS.includes(act) ? 0.3 : 0.8);
+    });
 
     for (const [index, act] of episode.entries()) {
       const pace = drawPace(act, episode.slice(0, index));
+      const maxHoldMs = Math.min(longestMs, MAX_HOLDS_MS[act] ?? longestMs);
       steps.push({
         waitMs: rounded(maxWaitsMs[pace] * (pace === "recovery" ? 1 : random.next())),
         ...(pace === "recovery" && { until: pace }),
@@ -407,7 +653,7 @@ function stepsOf(
           "any server": 1,
           [aim]: 5,
         }) as Step["server"],
-        holdMs: rounded(longestMs * Math.sqrt(random.next()) * random.pick([0.1, 1, 1, 1])),
+        holdMs: rounded(maxHoldMs * Math.sqrt(random.next()) * random.pick([0.1, 1, 1, 1])),
       });
     }
   }
@@ -415,23 +661,17 @@ function stepsOf(
   return steps;
 }
 
+/** Whether an act can run on an ensemble of this size. */
+function canRun(act: string, voters: number, observers: number): boolean {
+  if (RIVALS.includes(act) && voters === 1) return false;
+  if (["wrong tree", "silent damage"].includes(act) && voters < 3) return false;
+  if (act === "resize" && observers > 0) return false;
+  return !NEMESES.find(({ name }) => name === act)?.lacks?.({ kind: "zoetrope", servers: voters });
+}
+
 /** Leaves out the acts that cannot run on this ensemble, or together with an earlier act. */
 function compatible(acts: readonly string[], voters: number, observers: number): string[] {
-  const nemesisOf = (act: string) => NEMESES.find(({ name }) => name === act);
-
-  // Each of these acts relies on who the voters are, or on the files of the other servers. So a run
-  // has at most one of them.
-  const rivals = acts.filter(
-    (act) =>
-      nemesisOf(act)?.exclusive ||
-      [BIT_ROT.name, "reconfig", "other roles", "wrong leader"].includes(act),
-  );
-
-  return acts.filter((act) => {
-    if (rivals.includes(act) && (act !== rivals[0] || voters === 1)) return false;
-    return (
-      !nemesisOf(act)?.lacks?.({ kind: "zoetrope", servers: voters }) &&
-      (act !== "resize" || observers === 0)
-    );
-  });
+  const possible = acts.filter((act) => canRun(act, voters, observers));
+  const firstRival = possible.find((act) => RIVALS.includes(act));
+  return possible.filter((act) => !RIVALS.includes(act) || act === firstRival);
 }

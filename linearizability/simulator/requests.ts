@@ -145,8 +145,8 @@ const KINDS = {
  * Groups of request kinds and create flags (`CreateFlags`) that can show a bug only together. Each
  * run favours one such group.
  */
-const TOPICS: readonly { weights: Weights; flags: number[] }[] = [
-  {
+const TOPICS: Readonly<Record<string, { weights: Weights; flags: number[] }>> = {
+  permissions: {
     weights: {
       setACL: 6,
       auth: 1,
@@ -159,8 +159,11 @@ const TOPICS: readonly { weights: Weights; flags: number[] }[] = [
     },
     flags: [],
   },
-  { weights: { setACL: 4, auth: 1, getACL: 1, multi: 3, multiRead: 1, setWatches: 1 }, flags: [] },
-  {
+  "permissions in multis": {
+    weights: { setACL: 4, auth: 1, getACL: 1, multi: 3, multiRead: 1, setWatches: 1 },
+    flags: [],
+  },
+  watches: {
     weights: {
       exists: 3,
       getData: 2,
@@ -171,11 +174,15 @@ const TOPICS: readonly { weights: Weights; flags: number[] }[] = [
     },
     flags: [],
   },
-  { weights: { multi: 10, getChildren: 1 }, flags: [] },
-  { weights: { quota: 1, multi: 3 }, flags: [1] },
-  { weights: { getEphemerals: 1, delete: 6, bulk: 0.5, multi: 2 }, flags: [1, 1, 1, 3] },
-  { weights: { setData: 5 }, flags: [4, 4, 5, 5, 5] },
-];
+  multis: { weights: { multi: 10, getChildren: 1 }, flags: [] },
+  quotas: { weights: { quota: 1, multi: 3 }, flags: [1] },
+  ephemerals: {
+    weights: { getEphemerals: 1, delete: 6, bulk: 0.5, multi: 2 },
+    flags: [1, 1, 1, 3],
+  },
+  containers: { weights: { setData: 5 }, flags: [4, 4, 5, 5, 5] },
+};
+export const TOPIC_NAMES = Object.keys(TOPICS);
 type Weights = Partial<Record<keyof typeof KINDS, number>>;
 
 /** The circumstances of an assumed write: no session or permission stands in its way. */
@@ -186,6 +193,14 @@ const ANYBODY = {
   extendedTypesEnabled: true,
   refusal: () => 0,
 };
+
+/** The fields of a schedule that decide its requests. */
+interface RequestOptions {
+  readonly seed: number;
+  readonly mix: Mix;
+  readonly topic?: string | undefined;
+  readonly acts: readonly string[];
+}
 
 /** Draws the requests of one run, for all of its clients. */
 export class RequestSource {
@@ -208,18 +223,23 @@ export class RequestSource {
   #lastPath = "/";
   #lastWatched = "/";
 
-  constructor(seed: number, mix: Mix, ledger: Ledger) {
+  /** Whether clients set quotas as soon as they connect, so that even a short run has some. */
+  readonly #beginsWithQuotas: boolean;
+
+  constructor({ seed, mix, topic: topicName, acts }: RequestOptions, ledger: Ledger) {
     const random = Random.of(seed, "requests");
     const chosen = Object.keys(KINDS).map((kind) => [
       kind,
       random.pick([0, 0, 0, 0.5, 2]) * (/bulk|quota|auth/.test(kind) ? 0.3 : 1),
     ]);
     const longName = "n".repeat(random.pick(mix === "large" ? [63, 130, 1100] : [2, 14, 63]));
-    const topic = random.pick(TOPICS);
+    const drawnTopic = random.pick(TOPIC_NAMES);
+    const topic = TOPICS[topicName ?? drawnTopic]!;
 
     this.random = random;
     this.#ledger = ledger;
     this.#mix = mix;
+    this.#beginsWithQuotas = topicName === "quotas";
 
     this.#weights =
       mix === "simple"
@@ -244,7 +264,7 @@ export class RequestSource {
       ["a", "ab"],
       ["a", "b", "é€"],
       [longName, `${longName}é`],
-      ["zookeepers", "zookeeper"],
+      acts.includes("wrong tree") ? ["zookeepers"] : ["zookeepers", "zookeeper"],
     ]);
 
     this.#flags =
@@ -268,13 +288,7 @@ export class RequestSource {
 
   /** Draws at least one request. */
   next(random: Random): Request[] {
-    this.random = random;
-
-    const { latest } = this.#ledger;
-    if (latest !== this.#base) {
-      this.#base = latest;
-      this.#tree = latest.tree;
-    }
+    this.#begin(random);
 
     const requests = [(KINDS[random.weighted(this.#weights)] as Kind)(this)].flat();
     return requests.length > 0 ? requests : this.next(random);
@@ -283,7 +297,9 @@ export class RequestSource {
   /** Draws what a client sends first on a new connection: perhaps a login, perhaps requests. */
   first(random: Random): Request[] {
     const login = { type: OpCode.auth, kind: 0, scheme: "digest", auth: Buffer.from(LOGINS[0]!) };
+    this.#begin(random);
     return [
+      ...(this.#beginsWithQuotas ? [this.quota()] : []),
       ...(this.#weights.setACL && random.chance(0.6) ? [login] : []),
       ...(random.chance(0.8) ? this.next(random) : []),
     ];
@@ -474,6 +490,17 @@ export class RequestSource {
   assume<T extends MultiOp>(op: T): T {
     this.#tree = expectedWrite(this.#tree, op as Request, ANYBODY).tree;
     return op;
+  }
+
+  /** Prepares a draw: it uses these random numbers, and the tree after the last proposed txn. */
+  #begin(random: Random): void {
+    this.random = random;
+
+    const { latest } = this.#ledger;
+    if (latest !== this.#base) {
+      this.#base = latest;
+      this.#tree = latest.tree;
+    }
   }
 
   /** Looks for a suitable path. It may give up early, so that requests fail in every way. */

@@ -16,7 +16,8 @@ import "../../src/server/server.ts";
 import { NEMESES } from "../nemeses/index.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import { ACTS } from "./acts.ts";
-import { MIXES } from "./requests.ts";
+import { Groups, settingsOfGroups } from "./groups.ts";
+import { MIXES, TOPIC_NAMES } from "./requests.ts";
 
 /**
  * A leader sends a snapshot where it would read its log, as it does if the missing txns are many.
@@ -30,6 +31,15 @@ export const FUZZY_SNAPSHOTS = "fuzzy snapshots";
 
 /** The servers begin shortly before an epoch whose number has other digits. */
 export const OLD_ENSEMBLE = "an old ensemble";
+
+/**
+ * The committed log uses production's slabs, which are reused. In other runs each txn has memory of
+ * its own, which is overwritten as soon as it is released.
+ */
+export const REUSED_ENTRIES = "reused memory for txns";
+
+/** The log is not synced, so only the end of a process must lose nothing. */
+export const UNSYNCED_LOG = "no syncs of the log";
 
 /**
  * The features, by name: optional settings and conditions of a run. Each has the share of the runs
@@ -71,6 +81,18 @@ export const FEATURES: Readonly<Record<string, readonly [share: number, ...setti
   "hard quotas": [0.7, "enforceQuota=true"],
   "no ACLs": [0.05, "skipACL=yes"],
   [OLD_ENSEMBLE]: [0.2],
+  [REUSED_ENTRIES]: [0.3],
+  [UNSYNCED_LOG]: [0.06, "forceSync=no"],
+  "little room for large requests": [0.06, "largeRequestThreshold=40", "largeRequestMaxBytes=400"],
+  "throttled connections": [
+    0.05,
+    "connection_throttle_tokens=2",
+    "connection_throttle_global_session_weight=2",
+    "connection_throttle_fill_time=10",
+    "connection_throttle_freeze_time=2",
+    "connection_throttle_drop_decrease=0.1",
+    "connection_throttle_weight_enabled=true",
+  ],
 };
 
 /** The checks that may follow when all servers serve again, in this order (endings.ts). */
@@ -136,6 +158,9 @@ export type Step = typeof Step.Type;
 export const Schedule = S.Struct({
   steps: S.Array(Step),
 
+  /** The theme from which the schedule was drawn (generate.ts). It has no effect on the run. */
+  theme: S.optional(S.String),
+
   /** The acts from which steps are drawn. The servers have the settings that they need. */
   acts: S.Array(oneOf(ACT_NAMES)),
 
@@ -153,6 +178,9 @@ export const Schedule = S.Struct({
   clients: S.Int.pipe(S.positive()),
   mix: S.Literal(...MIXES),
 
+  /** The kinds of requests that are favoured. By default, the seed decides. */
+  topic: S.optional(oneOf(TOPIC_NAMES)),
+
   /** Workloads run production's client. The history checker judges them, besides the oracle. */
   workloads: S.Array(oneOf(WORKLOADS.map(({ name }) => name))),
   features: S.Array(oneOf(Object.keys(FEATURES))),
@@ -162,6 +190,9 @@ export const Schedule = S.Struct({
 
   voters: S.Int.pipe(S.positive()),
   observers: Natural,
+
+  /** By default, a majority of the voters is a quorum. */
+  groups: S.optional(Groups),
   tickTimeMs: S.Int.pipe(S.positive()),
   syncLimitTicks: S.Int.pipe(S.positive()),
   sessionMs: S.Int.pipe(S.positive()),
@@ -190,6 +221,7 @@ export function describeSchedule(schedule: Schedule): string[] {
   return [
     `${voters} voters, ${observers} observers, ${clients} clients with ${mix} requests; ` +
       `tickTime ${tickTimeMs}, syncLimit ${syncLimitTicks}, sessions of ${sessionMs} ms`,
+    ...listed("Groups", settingsOfGroups(schedule.groups ?? [])),
     ...listed("Features", schedule.features),
     ...listed("Lowered thresholds", schedule.thresholds),
     ...listed("Workloads", schedule.workloads),

@@ -56,7 +56,8 @@ export async function shrink(
     if (smallest.lasting !== null) await passes({ lasting: null });
     if (smallest.observers > 0) await passes({ observers: smallest.observers - 1 });
     if (smallest.clients > 1) await passes({ clients: smallest.clients - 1 });
-    if (smallest.voters > 3) await passes({ voters: 3 });
+    if (smallest.groups !== undefined) await passes({ groups: undefined });
+    if (smallest.voters > 3 && smallest.groups === undefined) await passes({ voters: 3 });
   }
 
   return smallest;

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { WORKLOADS } from "../workloads/index.ts";
-import { scheduleOf } from "./generate.ts";
+import { INGREDIENTS, ingredientsOf, SEEDS_PER_ROUND, scheduleOf } from "./generate.ts";
 import { ACT_NAMES, FEATURES, type Schedule, type Step } from "./schedule.ts";
 import { simulate } from "./simulate.ts";
 
@@ -89,9 +89,27 @@ test("a step that is aimed at a state of the charts hits a server in that state"
   expect(between).not.toContain(": leading {");
 });
 
+test.for([0, 1, 987_654_321])("a round of seeds from %i on has a step with every act", (from) => {
+  const schedules = Array.from({ length: SEEDS_PER_ROUND }, (_, at) => scheduleOf(from + at));
+  const stepped = new Set(
+    schedules
+      .filter(({ workloads }) => workloads.length === 0)
+      .flatMap(({ steps }) => steps.map(({ act }) => act)),
+  );
+  expect(ACT_NAMES.filter((act) => !stepped.has(act))).toEqual([]);
+});
+
+test("most schedules have the ingredient that their focus names", () => {
+  const isMostlyMissing = (name: string) => {
+    const schedules = Array.from({ length: 20 }, (_, seed) => scheduleOf(seed, { focus: [name] }));
+    return schedules.filter((it) => ingredientsOf(it).includes(name)).length < 5;
+  };
+  expect(INGREDIENTS.filter(isMostlyMissing)).toEqual([]);
+});
+
 test("some thousand seeds have every act, feature and workload", () => {
   const drawn = new Set(
-    Array.from({ length: 20_000 }, (_, seed) => scheduleOf(seed)).flatMap((it) => [
+    Array.from({ length: 5000 }, (_, seed) => scheduleOf(seed)).flatMap((it) => [
       ...it.acts,
       ...it.features,
       ...it.workloads,

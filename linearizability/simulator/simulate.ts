@@ -25,7 +25,7 @@ import { type Nemesis, NemesisContext } from "../nemeses/nemesis.ts";
 import { FaultAdmission } from "../nemeses/strike.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import { type Workload, WorkloadContext } from "../workloads/workload-context.ts";
-import { ACTS, ORDINARY_ACTS } from "./acts.ts";
+import { ACTS, hasReconfigs, LONE_ACTS, ORDINARY_ACTS } from "./acts.ts";
 import { Coverage } from "./coverage.ts";
 import { Disaster } from "./disaster.ts";
 import { describeServers, Endings } from "./endings.ts";
@@ -37,9 +37,11 @@ import {
   FUZZY_SNAPSHOTS,
   OLD_ENSEMBLE,
   PREFERS_SNAPSHOTS,
+  REUSED_ENTRIES,
   type Schedule,
   type Step,
 } from "./schedule.ts";
+import { SecondEnsemble } from "./second-ensemble.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
 import type { SimulatedMachine } from "./simulated-machine.ts";
 import { VirtualTime } from "./virtual-time.ts";
@@ -126,6 +128,8 @@ class Simulation {
   readonly #requests: RequestSource;
   readonly #endings: Endings;
 
+  #secondEnsemble: SecondEnsemble | null = null;
+
   /** The server whose charts or files have changed last. */
   #lastToAct = 1;
 
@@ -158,13 +162,12 @@ class Simulation {
         SUPER_SETTING,
         "znode.container.checkIntervalMs=400",
         "znode.container.maxPerMinute=1000000",
-        ...(acts.includes("other roles")
-          ? ["reconfigEnabled=true", "standaloneEnabled=false"]
-          : []),
+        ...(hasReconfigs(acts) ? ["reconfigEnabled=true", "standaloneEnabled=false"] : []),
         ...features.flatMap((name) => FEATURES[name]!.slice(1) as string[]),
         ...needed.map(([key, value]) => `${key}=${value}`),
       ],
       prefersSnapshots: features.includes(PREFERS_SNAPSHOTS),
+      reusesEntries: features.includes(REUSED_ENTRIES),
       sliceBytes: features.includes(FUZZY_SNAPSHOTS) ? SMALL_SLICE_BYTES : null,
       started: (id, server) => this.#coverage.watch(id, server),
       logged: options.tell && this.#tell,
@@ -172,7 +175,7 @@ class Simulation {
     });
 
     if (options.workloadOf) this.#workloads.push(options.workloadOf(this.#cluster));
-    this.#requests = new RequestSource(seed, schedule.mix, this.#cluster.oracle.ledger);
+    this.#requests = new RequestSource(schedule, this.#cluster.oracle.ledger);
     this.#endings = new Endings(this.#cluster, this.#clients, Random.of(seed, "endings"));
   }
 
@@ -204,13 +207,16 @@ class Simulation {
     // The files of an old ensemble, and those that a nemesis needs, must be there before the start.
     const isOld =
       features.includes(OLD_ENSEMBLE) && cluster.voters.length > 1 && !acts.includes("zxid-end");
+    const firstEpoch = isOld ? Random.of(seed, OLD_ENSEMBLE).pick(OLD_EPOCHS) : 0;
     if (isOld) {
-      const firstZxid = makeZxid(Random.of(seed, OLD_ENSEMBLE).pick(OLD_EPOCHS), 1);
-      for (const { files } of cluster.servers) seedDataDir(files, firstZxid);
+      for (const { files } of cluster.servers) seedDataDir(files, makeZxid(firstEpoch, 1));
     }
     for (const nemesis of this.#nemeses) nemesis.prepare?.(cluster, Random.of(seed, nemesis.name));
 
     for (const server of cluster.servers) server.start();
+    if (acts.includes("second ensemble")) {
+      this.#secondEnsemble = new SecondEnsemble(cluster, firstEpoch, Random.of(seed, "second"));
+    }
     if (!beginsCold) await this.#endings.recovery();
 
     // A restored ensemble has the members of its zoo.cfg, and a backup refuses a source that has
@@ -219,7 +225,8 @@ class Simulation {
       cluster.voters.length > 1 &&
       !isOld &&
       !features.includes("sessions that stay local") &&
-      !acts.includes("other roles") &&
+      !hasReconfigs(acts) &&
+      !acts.includes("silent damage") &&
       !this.#nemeses.some(({ exclusive, prepare }) => exclusive || prepare);
     const disaster =
       endings.includes("restore") && canRestore
@@ -285,6 +292,7 @@ class Simulation {
     await Promise.race([Promise.all(begun), this.#time.sleep(longestMs)]);
     end.abort();
     await Promise.all(begun);
+    this.#secondEnsemble?.end();
 
     await this.#lastingFault(context);
     await this.#endings.recovery();
@@ -356,10 +364,9 @@ class Simulation {
     }
 
     // The oracle must know of a fault, and a fault that removes data must not overlap another one.
+    const alone = nemesis?.exclusive === true || LONE_ACTS.includes(act);
     const lifts =
-      act in ORDINARY_ACTS
-        ? []
-        : [cluster.disturb(), await this.#admission.enter({ alone: nemesis?.exclusive === true })];
+      act in ORDINARY_ACTS ? [] : [cluster.disturb(), await this.#admission.enter({ alone })];
     const server = this.#target(step, client, random);
 
     if (!signal.aborted) {
@@ -372,6 +379,7 @@ class Simulation {
           cluster,
           requests: this.#requests,
           clients: this.#clients,
+          secondEnsemble: this.#secondEnsemble,
           client: client!,
           server,
           holdMs,
@@ -430,16 +438,18 @@ class Simulation {
     if (act === null) return;
 
     // A reconfig or a repair may still be under way, which would change who can be a quorum.
-    if (["reconfig", "other roles", "bit-rot"].some((name) => acts.includes(name))) {
+    const isUnsettled = ["reconfig", "bit-rot", "silent damage"].some((name) =>
+      acts.includes(name),
+    );
+    if (hasReconfigs(acts) || isUnsettled) {
       await this.#endings.recovery();
     }
 
     const random = Random.of(seed, "lasting");
-    const healthy = random
-      .shuffled(cluster.voters.filter(({ isDamaged }) => !isDamaged))
-      .slice(0, cluster.quorum);
-    const canServeClients = healthy.length >= 2 || cluster.oracle.config.leaderServes;
-    if (healthy.length < cluster.quorum || !canServeClients) return;
+    const healthy = cluster.firstQuorumOf(
+      random.shuffled(cluster.voters.filter(({ isDamaged }) => !isDamaged)),
+    );
+    if (healthy === null || (healthy.length < 2 && !cluster.oracle.config.leaderServes)) return;
 
     // After a restart, the healthy servers must know from their own files that they are a quorum.
     if (random.chance(0.4)) {

@@ -16,6 +16,7 @@ import { Random } from "../../src/testing/random.ts";
 import type { Disks, Lift, LinkKind, Machine, Role, Testbed } from "../cluster/testbed.ts";
 import { ROLE_OF_MODE } from "../cluster/testbed.ts";
 import type { Recorder } from "../faults/recorder.ts";
+import { type Groups, settingsOfGroups } from "./groups.ts";
 import { Oracle } from "./oracle/oracle.ts";
 import { SimulatedMachine } from "./simulated-machine.ts";
 import { PORTS, SimulatedRoutes } from "./simulated-routes.ts";
@@ -30,6 +31,10 @@ export interface SimulatedClusterOptions {
   readonly recorder: Recorder;
   readonly voters: number;
   readonly observers: number;
+  readonly groups?: Groups | undefined;
+
+  /** See `MachineOptions`. By default false. */
+  readonly reusesEntries?: boolean;
 
   /** Lines of zoo.cfg. */
   readonly settings: readonly string[];
@@ -85,6 +90,7 @@ export class SimulatedCluster implements Testbed {
       clock: time.clock,
       tell: logged,
       voters: this.ids.slice(0, voters),
+      groups: options.groups,
       answerMs: 60 + 60 * (networkMs + diskMs),
     });
 
@@ -110,6 +116,7 @@ export class SimulatedCluster implements Testbed {
           network: this.network,
           oracle: this.oracle,
           config: this.#configOf(id, this.ids),
+          reusesEntries: options.reusesEntries ?? false,
           diskDelayMs: upTo(diskMs),
           started: (machine, server) => this.#started(machine, server),
           ended: (_, detail, expected) => {
@@ -210,8 +217,15 @@ export class SimulatedCluster implements Testbed {
     return this.servers.filter(({ id }) => this.oracle.ledger.voters.includes(id));
   }
 
+  /** The size of a majority. With groups, other sets of servers are the quorums. */
   get quorum(): number {
     return Math.floor(this.voters.length / 2) + 1;
+  }
+
+  /** The first of these servers, as many as are needed for a quorum; null if all are too few. */
+  firstQuorumOf(servers: readonly SimulatedMachine[]): SimulatedMachine[] | null {
+    const beginnings = servers.map((_, index) => servers.slice(0, index + 1));
+    return beginnings.find((some) => this.oracle.formQuorum(some.map(({ id }) => id))) ?? null;
   }
 
   timeoutClockMs(): number {
@@ -300,8 +314,19 @@ export class SimulatedCluster implements Testbed {
     server.drift(rate);
   }
 
+  /** The configuration of a server of a second ensemble, whose hosts begin with `f`. */
+  foreignConfigOf(id: number, members: readonly number[]): ServerConfig {
+    const lines = members.map((other) => this.memberLine({ id: other }).replace("=s", "=f"));
+    return this.#parseConfig(id, lines);
+  }
+
   #configOf(id: number, members: readonly number[]): ServerConfig {
     const lines = members.length > 1 ? members.map((other) => this.memberLine({ id: other })) : [];
+    return this.#parseConfig(id, [...lines, ...settingsOfGroups(this.#options.groups ?? [])]);
+  }
+
+  /** `lines` describe the members. */
+  #parseConfig(id: number, lines: readonly string[]): ServerConfig {
     const text = [
       "dataDir=/data",
       `clientPort=${PORTS.client}`,

@@ -5,7 +5,7 @@
  * an error.
  */
 
-import type { ServerId, SessionId } from "../../spec/vocabulary.ts";
+import type { ServerId, SessionId, Zxid } from "../../spec/vocabulary.ts";
 import type { DiskArea } from "../../src/common/io/disk-io.ts";
 import type { LogMessage } from "../../src/common/io/environment.ts";
 import type { Effect, Input } from "../../src/common/io/inputs-and-effects.ts";
@@ -21,6 +21,7 @@ import { logOfFiles, type ServerLog } from "../checker/witness/server-log.ts";
 import type { DataFiles, Lift, Machine } from "../cluster/testbed.ts";
 import { MAY_NOT_NOTICE } from "../nemeses/damage.ts";
 import type { Oracle } from "./oracle/oracle.ts";
+import { SPOILED_PATH } from "./oracle/replicas.ts";
 import type { SimulatedRoutes } from "./simulated-routes.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
@@ -43,6 +44,9 @@ export interface MachineOptions {
   readonly network: SimulatedRoutes;
   readonly random: Random;
   readonly oracle: Oracle;
+
+  /** Whether the committed log has production's memory, instead of one that is overwritten. */
+  readonly reusesEntries: boolean;
 
   /** Duration of a disk operation without faults. */
   diskDelayMs(): number;
@@ -126,7 +130,7 @@ export class SimulatedMachine implements Machine {
       memory: {
         ...memory,
         created: (server) => {
-          memory.created(server);
+          if (!options.reusesEntries) memory.created(server);
           options.started(this, server);
         },
       },
@@ -180,6 +184,14 @@ export class SimulatedMachine implements Machine {
     this.#callInTurn(({ member }) =>
       member.primary?.submit({ ...request, owner: this.id as ServerId }),
     );
+  }
+
+  /** Changes a node in the memory of this server, as a flipped bit would. */
+  spoilTree(): void {
+    const { database } = this.process.server!;
+    this.isTraceable = false;
+    this.#options.oracle.spoiled(this.id);
+    database.edits.setData(SPOILED_PATH, Buffer.from("wrong"), 0, 0 as Zxid, 0);
   }
 
   /** Until the fault is lifted, every election at this server is decided for `leader`. */
@@ -430,7 +442,7 @@ export class SimulatedMachine implements Machine {
 }
 
 /** Gives nemeses access to the files of a disk. `keep` does nothing here. */
-function filesOn(disk: FakeDisk, changed = () => {}): DataFiles {
+export function filesOn(disk: FakeDisk, changed = () => {}): DataFiles {
   const areaOf = (name: string): DiskArea =>
     name.startsWith("log.") || name === COMMIT_MARK_FILE ? "log" : "snap";
   return {

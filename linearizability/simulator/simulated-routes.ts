@@ -31,6 +31,10 @@ export type Tap = (server: number, order: number, accept: Accept) => Accept;
 
 export class SimulatedRoutes extends SimNetwork implements Routes {
   readonly peerLinks: Route[] = [];
+
+  /** Wrong addresses: by `HOST ADDRESS`, where a connection of that host leads instead. */
+  readonly detours = new Map<string, string>();
+
   readonly #ids: readonly number[];
   readonly #groups = new Set<readonly Route[]>();
   readonly #tap: Tap;
@@ -78,7 +82,8 @@ export class SimulatedRoutes extends SimNetwork implements Routes {
 
   /** Drops the name of the connecting host from the address. */
   override connect(address: string, end: StreamEnd): Stream {
-    return super.connect(address.slice(address.indexOf(".") + 1), end);
+    const meant = address.slice(address.indexOf(".") + 1);
+    return super.connect(this.detours.get(`${end.host} ${meant}`) ?? meant, end);
   }
 
   protected override listenerOf(address: string): () => Accept | undefined {

@@ -57,6 +57,12 @@ interface Habits {
   readonly variesTimeout: boolean;
 }
 
+/** The server and the session timeout of a new connection. By default, the habits decide. */
+interface Wish {
+  readonly server?: number;
+  readonly timeoutMs?: number;
+}
+
 export class WireClient {
   /** The name of the client's host in the simulated network. */
   readonly host: string;
@@ -142,20 +148,20 @@ export class WireClient {
 
   /**
    * Takes the session to a new connection. The old connection is closed either at once or only
-   * after a session timeout.
+   * after a session timeout. `wish` applies to the first attempt only.
    */
-  move({ closesAtOnce }: { closesAtOnce: boolean }): void {
+  move({ closesAtOnce, ...wish }: { closesAtOnce: boolean } & Wish): void {
     const link = this.#link;
     if (link === null) return;
 
     this.#cluster.time.clock.after(closesAtOnce ? 0 : this.#timeoutMs, () => link.stream.end());
-    this.#connect();
+    this.#connect(wish);
   }
 
   /** Goes on with a new session, and leaves the old one to expire. */
-  forgetSession(): void {
+  forgetSession(wish: Wish = {}): void {
     this.#session = NO_SESSION;
-    this.move({ closesAtOnce: true });
+    this.move({ closesAtOnce: true, ...wish });
   }
 
   /** Another client asks for this client's session, with a password that is nearly right. */
@@ -195,7 +201,7 @@ export class WireClient {
     return this.#cluster.time.nowMs();
   }
 
-  #connect(): void {
+  #connect({ server, timeoutMs }: Wish = {}): void {
     const { network, time } = this.#cluster;
     this.#link = null;
     if (this.#isGone) return;
@@ -207,6 +213,7 @@ export class WireClient {
     if (this.server === 0 || !this.#habits.keepsServer || this.#failures > 3) {
       this.server = this.#random.pick(this.servers);
     }
+    this.server = server ?? this.server;
     if (this.#habits.restartsXids) this.#xid = 0;
 
     // The callbacks ignore a connection that the client has left.
@@ -216,7 +223,7 @@ export class WireClient {
       connected: () => {
         if (this.#link !== link) return;
         link.phase = "greeted";
-        this.#writeConnectRequest(this.#session);
+        this.#writeConnectRequest(this.#session, timeoutMs);
 
         const hasNothingToSend = this.#unsent.length === 0;
         this.send(hasNothingToSend ? (this.#requests?.first(this.#random) ?? []) : []);
@@ -247,8 +254,8 @@ export class WireClient {
   }
 
   /** Only writes into `writer`; the caller sends the bytes. */
-  #writeConnectRequest(session: typeof NO_SESSION): void {
-    const timeOut = this.#habits.variesTimeout
+  #writeConnectRequest(session: typeof NO_SESSION, timeoutMs?: number): void {
+    const usualMs = this.#habits.variesTimeout
       ? this.#random.pick([1, this.#askedMs, 1e6])
       : this.#askedMs;
     const lastZxidSeen = this.#lastZxidSeen as Zxid;
@@ -257,7 +264,7 @@ export class WireClient {
       ConnectRequest.write(writer, {
         protocolVersion: 0,
         lastZxidSeen,
-        timeOut,
+        timeOut: timeoutMs ?? usualMs,
         ...session,
         readOnly: this.#readOnly,
       }),

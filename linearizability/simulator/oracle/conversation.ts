@@ -61,6 +61,9 @@ export class Conversation {
   readonly watches = new Watches();
   readonly handshake: Handshake;
 
+  /** Whether its large requests and those of other connections may not have fitted together. */
+  mayLackRoom = false;
+
   /** Frames from the client, and to it. */
   readonly #in = new Frames();
   readonly #out = new Frames();
@@ -171,7 +174,16 @@ export class Conversation {
 
   /** Whether the client has given the server a reason to close the connection. */
   get mayBeClosed(): boolean {
-    return this.#hasLastRequest || this.#wasSilent || this.#isSilent || this.handshake.mayBeClosed;
+    const isSilent = this.#wasSilent || this.#isSilent;
+    return this.#hasLastRequest || isSilent || this.mayLackRoom || this.handshake.mayBeClosed;
+  }
+
+  /** The most that this connection can hold of `largeRequestMaxBytes`. */
+  get largeBytes(): number {
+    const { largeRequestThresholdBytes } = this.context.facts.config;
+    const { longestBytes } = this.#in;
+    const isLarge = largeRequestThresholdBytes >= 0 && longestBytes > largeRequestThresholdBytes;
+    return isLarge ? longestBytes : 0;
   }
 
   /** The oldest request without an answer, and since when it has been the next in line. */
@@ -305,6 +317,13 @@ export class Conversation {
     if (!isInOrder || call === undefined) return;
     this.#waiting.splice(index, 1);
     if (index === 0) this.#answeredMs = clock.nowMs;
+
+    const { largeRequestMaxBytes } = this.context.facts.config;
+    verdict.require(
+      "LargeRequestsFit",
+      call.bytes <= largeRequestMaxBytes,
+      () => `${describeCall(call)} is answered, and has ${call.bytes} bytes`,
+    );
 
     const answer = readAnswer(call.type, err, frame);
     if (xid !== Xid.ping) tell?.(`← #${xid} on ${this} at ${hex(zxid)}: ${formatValue(answer)}`);

@@ -14,6 +14,8 @@ export type Cause =
   | "slow disk"
   | "damage"
   | "stranger"
+  | "wrong address"
+  | "wrong tree"
   | "fault in the ensemble"
   | "quota under way"
   | "later epoch without heartbeats";
@@ -47,6 +49,12 @@ export const EXCUSES: readonly Excuse[] = [
 
   // A frozen server reads what a stranger has sent to its ports when it wakes.
   { code: "unreadable message", cause: "stranger", afterMs: 10_000 },
+  { code: "FOREIGN_SERVER", cause: "wrong address", afterMs: 0 },
+
+  // Digests do not tell who is wrong, so any server may report them. The logs keep the digests of a
+  // leader whose tree was wrong, and may be sent or replayed at any later time.
+  { code: "digest mismatch", cause: "wrong tree", afterMs: 0 },
+  { code: "DIGEST_MISMATCH", cause: "wrong tree", afterMs: 0 },
 
   // Partitions can leave no server that could lead. The rule Progress fails if that is not true.
   { code: "HISTORY_ELSEWHERE", cause: "fault in the ensemble", afterMs: 1000 },

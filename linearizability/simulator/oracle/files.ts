@@ -183,7 +183,8 @@ export class Files {
     this.#checkMark();
     this.#checkLogs();
     const snapshots = this.#listed("snap");
-    if (snapshots.length > 0) this.#checkSnapshot(server, random.pick(snapshots));
+    if (snapshots.length > 0 && config.forceSync)
+      this.#checkSnapshot(server, random.pick(snapshots));
   }
 
   /** The logs must be readable and in order, and hold each txn as it was proposed. */
@@ -214,6 +215,7 @@ export class Files {
     { config, database: live }: Server,
     { name, zxid }: { name: string; zxid: number },
   ): void {
+    const { excuses } = this.#facts;
     const disk = this.#disk.clone(LOSES_UNSYNCED);
     for (const later of this.#listed("snap")) {
       if (later.zxid > zxid) disk.remove("snap", later.name);
@@ -233,7 +235,10 @@ export class Files {
     harness.settle();
 
     const complaint = harness.logMessages.find(
-      ({ level }) => level !== "info" && level !== "debug",
+      ({ level, data }) =>
+        level !== "info" &&
+        level !== "debug" &&
+        !(data?.["code"] === "DIGEST_MISMATCH" && excuses.covers(this.#id, "DIGEST_MISMATCH")),
     )?.message;
     const last = database.lastProcessedZxid;
 

@@ -14,6 +14,9 @@ export class Frames {
   /** Whether the stream has an impossible length, so that no further frame can be read. */
   isBroken = false;
 
+  /** The length of the longest frame that has begun. */
+  longestBytes = 0;
+
   /** The bytes that are not part of a complete frame yet. */
   #rest: Buffer = Buffer.alloc(0);
 
@@ -26,6 +29,7 @@ export class Frames {
       const length = bytes.readInt32BE();
       const end = LENGTH_BYTES + length;
       this.isBroken = length < MIN_FRAME_BYTES || length > maxFrameBytes;
+      this.longestBytes = Math.max(this.longestBytes, length);
       if (this.isBroken || bytes.length < end) return;
 
       this.#rest = bytes.subarray(end);

@@ -124,7 +124,7 @@ export class Handshake {
       1.01 * (1 + facts.drift) * Math.max(...session.timeoutsMs) + 2 * config.tickTimeMs;
 
     return {
-      mayBeDropped: isOneTooMany || refusesClients || isBehindClient,
+      mayBeDropped: isOneTooMany || refusesClients || isBehindClient || config.throttleTokens > 0,
       hasEnded:
         ledger.committed.closedSessions.has(session.id) ||
         (isLocal && clock.nowMs > session.activeMs + maxLifeMs),

@@ -39,6 +39,12 @@ export interface Proposer {
 /** The simulated kernel may take an answer this much later than the server has decided on it. */
 export const OUTPUT_DELAY_MS = 5;
 
+/** No configuration has this version, because versions are zxids, and epochs begin at 1. */
+export const IMPOSSIBLE_VERSION = 7;
+
+/** A valid line of a simulated member, or nothing. */
+const MEMBER_LINE = /^(server\.\d+=s\d+:\d+:\d+:(participant|observer);\d+)?$/;
+
 export class Ledger {
   /** The last committed and the last proposed version. */
   committed: Version;
@@ -422,24 +428,31 @@ export class Ledger {
     const { sessionId: session, zxid, time, body } = txn;
     if (!this.#facts.config.reconfigEnabled) return refused(tree, ErrorCode.RECONFIGDISABLED);
 
-    const changedIds = `${request.joiningServers},${request.leavingServers}`
+    const { joiningServers, leavingServers, newMembers, curConfigId } = request;
+    const changedIds = `${joiningServers},${leavingServers}`
       .split(",")
       .map((server) => Number(/\d+/.exec(server)));
-    const voters = [
-      ...this.voters.filter((id) => !changedIds.includes(id)),
-      ...votersIn(request.joiningServers ?? ""),
-    ];
+    const staying = newMembers === null ? this.voters.filter((id) => !changedIds.includes(id)) : [];
+    const lines = newMembers ?? joiningServers ?? "";
+    const voters = [...staying, ...votersIn(lines)];
+    const isValid =
+      lines.split(",").every((line) => MEMBER_LINE.test(line)) &&
+      /^[\d,]*$/.test(leavingServers ?? "");
 
     // These errors depend on what the leader knows, which the oracle does not model.
     const possibleErrors: number[] = [ErrorCode.RECONFIGINPROGRESS, ErrorCode.NEWCONFIGNOQUORUM];
     if (voters.length < 2) possibleErrors.push(ErrorCode.BADARGUMENTS);
-    if (request.curConfigId !== -1) possibleErrors.push(ErrorCode.BADVERSION);
+    if (curConfigId !== -1) possibleErrors.push(ErrorCode.BADVERSION);
+    if (!isValid) possibleErrors.push(ErrorCode.BADARGUMENTS, ErrorCode.MARSHALLINGERROR);
     const [error] = errorsOf(body);
     if (possibleErrors.includes(error!)) return refused(tree, error!);
 
     if (!may(caller, "write", tree.nodes.get(CONFIG_PATH)!.acl)) {
       return refused(tree, ErrorCode.NOAUTH);
     }
+
+    if (curConfigId === IMPOSSIBLE_VERSION) return refused(tree, ErrorCode.BADVERSION);
+    if (!isValid) return refused(tree, ErrorCode.BADARGUMENTS);
 
     // The reconfig must succeed, with the voters that were asked for. Otherwise the expected body
     // is one that the txn does not match, and that says what is missing.

@@ -14,7 +14,13 @@ import { REFINEMENT } from "../../../model-tests/refinement/actor.ts";
 import { before } from "../../../model-tests/refinement/intercept.ts";
 import { Refinement } from "../../../model-tests/refinement/refinement.ts";
 import { MAX_WITHOUT_LEADER_MS } from "../../../spec/invariants/service.invariants.ts";
-import { counterOf, epochOf, type SessionId, type Zxid } from "../../../spec/vocabulary.ts";
+import {
+  counterOf,
+  epochOf,
+  type SessionId,
+  ZERO_ZXID,
+  type Zxid,
+} from "../../../spec/vocabulary.ts";
 import type { LogMessage } from "../../../src/common/io/environment.ts";
 import { decodeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
 import type { ServerConfig } from "../../../src/server/config/config.ts";
@@ -22,6 +28,7 @@ import { isServed } from "../../../src/server/requests/connection/connection-tab
 import type { Server } from "../../../src/server/server.ts";
 import type { VirtualClock } from "../../../src/testing/host/clock.ts";
 import type { FakeDisk } from "../../../src/testing/host/fake-disk.ts";
+import { formQuorum, type Groups } from "../groups.ts";
 import type { Tap } from "../simulated-routes.ts";
 import { Conversation } from "./conversation.ts";
 import { Deadlines } from "./deadlines.ts";
@@ -29,6 +36,7 @@ import { Excuses } from "./excuses.ts";
 import { type Call, describeCall, describeVersion, type Facts, hex, Session } from "./facts.ts";
 import { Files } from "./files.ts";
 import { Ledger } from "./ledger.ts";
+import { unlessMalformed } from "./messages.ts";
 import { monitoringDifference, nodeDifference, treeDifference } from "./replicas.ts";
 import { Verdict } from "./rules.ts";
 
@@ -45,12 +53,19 @@ const PATIENT_STOP_MS = 1000;
 const UNREADABLE =
   /unreadable packet|invalid data|invalid election message|configuration that cannot be read/;
 
+/** A committed log of up to this many txns is read at each txn. */
+const SHORT_COMMITTED_LOG = 2;
+
+/** What stands for the code in the log messages that have none. */
+const CODE_IN_MESSAGE = /(?<=^the server stops: )\w+|digest mismatch$/;
+
 /** Warnings that a client's request can cause, even without a fault. */
 const ABOUT_A_REQUEST = /^a (client's|request is refused|reconfig is refused)/i;
 
 export interface OracleOptions extends Pick<Facts, "config" | "clock" | "tell"> {
   /** The ids of the first voters. */
   readonly voters: readonly number[];
+  readonly groups: Groups | undefined;
 
   /** The longest time for a request without faults. */
   readonly answerMs: number;
@@ -69,6 +84,12 @@ interface Watched {
 
   /** When a voter has stopped serving, by its own clock; null while it serves. */
   lostLeaderMs: number | null;
+
+  /** The server's latest broadcast as a leader. It may have ended within the last step. */
+  broadcast: { readonly exhausted: boolean } | null;
+
+  /** How many large requests the server had refused at its last step. */
+  largeRequestsRejected: number;
 }
 
 /** What is known of one epoch. */
@@ -108,6 +129,18 @@ export class Oracle implements Facts {
   readonly #sessions = new Map<SessionId, Session>();
   readonly #watched = new Map<number, Watched>();
   readonly #epochs = new Map<number, EpochRecord>();
+  readonly #groups: Groups | undefined;
+
+  /** With groups: by zxid, the servers that have begun to log the txn. */
+  readonly #loggers = new Map<number, number[]>();
+
+  /** The servers whose trees were made wrong, until they have right ones again. */
+  readonly #wrongTrees = new Set<number>();
+  #hadWrongTree = false;
+
+  /** The txns that a leader with a wrong tree has made. They carry the digests of that tree. */
+  readonly #wrongDigests = new Set<number>();
+
   #aftermathMs = 0;
   #isStopped = false;
 
@@ -117,7 +150,8 @@ export class Oracle implements Facts {
   /** The server that has been told to stop, for as long as that is the only fault. */
   #plannedStop: { readonly id: number; readonly sinceMs: number } | null = null;
 
-  constructor({ config, clock, tell, voters, answerMs }: OracleOptions) {
+  constructor({ config, clock, tell, voters, groups, answerMs }: OracleOptions) {
+    this.#groups = groups;
     this.config = config;
     this.clock = clock;
     this.tell = tell;
@@ -128,6 +162,29 @@ export class Oracle implements Facts {
       nowMs: () => clock.nowMs,
       failed: (detail) => this.verdict.fail(REFINEMENT, detail),
     });
+
+    // The proof is about servers that acknowledge only what is durable.
+    if (!config.forceSync) this.refinement.stop();
+  }
+
+  /** Whether these servers are a quorum of the current voters. */
+  formQuorum(ids: readonly number[]): boolean {
+    return formQuorum(ids, this.ledger.voters, this.#groups);
+  }
+
+  /** To be called when the tree of a server is made wrong. It must then repair itself. */
+  spoiled(id: number): void {
+    this.#wrongTrees.add(id);
+    this.#hadWrongTree = true;
+    this.excuses.record(id, "damage", Number.POSITIVE_INFINITY);
+    for (const other of this.files.keys()) {
+      this.excuses.record(other, "wrong tree", Number.POSITIVE_INFINITY);
+    }
+  }
+
+  /** Whether the tree of this server was made wrong, and has not been replaced yet. */
+  hasWrongTree(id: number): boolean {
+    return this.#wrongTrees.has(id);
   }
 
   session(id: SessionId): Session {
@@ -175,6 +232,8 @@ export class Oracle implements Facts {
       mode: null,
       epoch: 0,
       lostLeaderMs: null,
+      broadcast: null,
+      largeRequestsRejected: 0,
     };
     const files = this.files.get(id) ?? new Files(this, this.ledger, id, disk);
     this.#watched.set(id, watched);
@@ -182,6 +241,8 @@ export class Oracle implements Facts {
     files.watch(server);
 
     before(server.storage.log, "append", (zxid, entry) => {
+      if (this.#groups) this.#loggers.set(zxid, [...(this.#loggers.get(zxid) ?? []), id]);
+
       // A standalone server uses the zxids again that a crash has lost.
       if (this.config.standalone || this.ledger.at(zxid) === undefined) {
         this.#proposed(id, decodeTxn(Buffer.from(entry)));
@@ -191,7 +252,10 @@ export class Oracle implements Facts {
     before(server.replica, "deliverTxn", ({ zxid }) => {
       const isLeader = server.member.primary !== null;
       if (isLeader) this.#committed(id, zxid);
+      if (isLeader && watched.mode !== null) this.#checkGroups(id, zxid);
+      this.#checkCommittedLog(id, server);
     });
+    before(server.replica, "receive", () => this.#wrongTrees.delete(id));
     before(server.service, "committed", (txn) => {
       // While a fuzzy snapshot is being completed, the tree need not match any zxid.
       if (watched.mode !== null && server.database.exact) this.#applied(id, server, txn);
@@ -219,8 +283,15 @@ export class Oracle implements Facts {
     const watched = this.#watched.get(id);
     if (watched === undefined) return;
 
+    this.#checkLargeRequests(id, watched);
+
     const { server, mode: previousMode } = watched;
     const mode = server.view.mode();
+
+    // A leader without zxids steps down at the next write, which clients see as a fault.
+    watched.broadcast = server.member.primary?.broadcast ?? watched.broadcast;
+    if (previousMode === "leader" && watched.broadcast?.exhausted) this.disturbed();
+
     if (previousMode !== null && previousMode !== "read-only") {
       this.#epoch(watched.epoch).workedMs[id] = this.clock.nowMs;
     }
@@ -230,7 +301,7 @@ export class Oracle implements Facts {
 
     if (mode === null) {
       if (previousMode !== "observer") {
-        this.verdict.require("Calm", !this.#isCalm, () => `s${id} is no longer a ${previousMode}`);
+        this.verdict.require("Calm", !this.isCalm, () => `s${id} is no longer a ${previousMode}`);
       }
       return;
     }
@@ -270,9 +341,7 @@ export class Oracle implements Facts {
   logged(id: number, { level, message, data }: LogMessage): void {
     const isUnreadable = UNREADABLE.test(`${message} ${data?.["reason"]}`);
     const code = String(
-      isUnreadable
-        ? "unreadable message"
-        : (data?.["code"] ?? /^the server stops: (\w+)/.exec(message)?.[1]),
+      isUnreadable ? "unreadable message" : (data?.["code"] ?? CODE_IN_MESSAGE.exec(message)?.[0]),
     );
 
     if (code === "PURGE" && !this.#isStopped) {
@@ -285,7 +354,7 @@ export class Oracle implements Facts {
 
     // The first election has an aftermath too: until the next heartbeat, an observer knows only the
     // heartbeats from before that election.
-    const isSettled = this.#isCalm && this.clock.nowMs > AFTERMATH_MS && !this.#isStopped;
+    const isSettled = this.isCalm && this.clock.nowMs > AFTERMATH_MS && !this.#isStopped;
     const isNeedless = level === "warn" && isSettled && !ABOUT_A_REQUEST.test(message);
     const isComplaint =
       level === "error" ||
@@ -315,7 +384,10 @@ export class Oracle implements Facts {
 
       const version = this.ledger.at(server.database.lastProcessedZxid)!;
       for (const conversation of open) conversation.advance(version);
-      const wrong = monitoringDifference(server, version, open, this.ledger.voters.length);
+      const wrong = monitoringDifference(server, version, open, {
+        voters: this.ledger.voters.length,
+        hadWrongTree: this.#hadWrongTree,
+      });
       this.verdict.require("MonitoringFollowsModel", wrong === null, () => `on s${id}, ${wrong}`);
     }
   }
@@ -340,7 +412,7 @@ export class Oracle implements Facts {
     const isOpen = () => this.#watched.get(server) === watched && conversations.has(conversation);
     const closes = (): void => {
       if (isOpen()) this.tell?.(`← s${server} closes connection ${connection}`);
-      if (isOpen() && this.#isCalm) {
+      if (isOpen() && this.isCalm) {
         this.verdict.require(
           "NoLossWithoutFault",
           conversation.mayBeClosed,
@@ -360,11 +432,58 @@ export class Oracle implements Facts {
     before(stream, "destroy", closes);
     const end = accept(peer, stream);
     before(end, "data", (chunk) => {
-      if (isOpen()) conversation.received(chunk);
+      if (!isOpen()) return;
+      conversation.received(chunk);
+
+      const large = [...conversations].filter(({ largeBytes }) => largeBytes > 0);
+      const totalBytes = large.reduce((sum, { largeBytes }) => sum + largeBytes, 0);
+      for (const other of large)
+        other.mayLackRoom ||= totalBytes > this.config.largeRequestMaxBytes;
     });
     before(end, "closed", () => conversations.delete(conversation));
     return end;
   };
+
+  /** If the server has just refused a large request, there must have been no room for it. */
+  #checkLargeRequests(id: number, watched: Watched): void {
+    const { largeRequestsRejected } = watched.server.counters;
+    const hasRefused = largeRequestsRejected > watched.largeRequestsRejected;
+    watched.largeRequestsRejected = largeRequestsRejected;
+
+    // A server that has been paused may read requests from connections that have ended since.
+    if (!hasRefused || this.quietSinceMs > this.clock.nowMs) return;
+    this.verdict.require(
+      "LargeRequestsFit",
+      [...watched.conversations].some(({ mayLackRoom }) => mayLackRoom),
+      () => `s${id} refuses one`,
+    );
+  }
+
+  /** A short committed log releases memory all the time, and must not lose its own txns by that. */
+  #checkCommittedLog(id: number, { replica }: Server): void {
+    if (this.config.commitLogCount > SHORT_COMMITTED_LOG) return;
+
+    for (const { zxid, entry } of replica.committedLog.after(ZERO_ZXID)) {
+      this.verdict.require(
+        "LogsAreWhole",
+        unlessMalformed(() => decodeTxn(entry))?.zxid === zxid,
+        () => `s${id} has other bytes in its memory of ${hex(zxid)}`,
+      );
+    }
+  }
+
+  /** The leader `id` commits one of its own proposals. */
+  #checkGroups(id: number, zxid: Zxid): void {
+    if (this.#groups === undefined) return;
+
+    const loggers = this.#loggers.get(zxid) ?? [];
+    const hasWeight = this.#groups.flat().some((it) => it.id === id && it.weight > 0);
+    this.verdict.require(
+      "GroupsDecide",
+      hasWeight && this.formQuorum(loggers),
+      () => `s${id} commits ${hex(zxid)}, which the servers ${loggers.join(", ")} have logged`,
+    );
+  }
 
   /** Server `id` ends a connection. If that is for a planned stop, it must fail no request. */
   #checkPlannedStop(id: number, conversation: Conversation): void {
@@ -384,7 +503,8 @@ export class Oracle implements Facts {
     );
   }
 
-  get #isCalm(): boolean {
+  /** Whether the last fault is so long ago that no server can still be reacting to it. */
+  get isCalm(): boolean {
     return this.clock.nowMs >= this.quietSinceMs + this.#aftermathMs;
   }
 
@@ -449,6 +569,7 @@ export class Oracle implements Facts {
       () => `nobody has logged the txn before ${hex(txn.zxid)}`,
     );
     if (!hasPrevious) return;
+    if (this.hasWrongTree(leader!.server.config.serverId)) this.#wrongDigests.add(txn.zxid);
 
     ledger.proposed(txn, previous!, {
       id: leader!.server.config.serverId || id,
@@ -473,12 +594,13 @@ export class Oracle implements Facts {
   /** Compares a server's digest, and the node that a txn has changed, with the reference tree. */
   #applied(id: number, { database }: Server, { zxid, body, digest }: Txn): void {
     const version = this.ledger.at(zxid);
-    if (version === undefined) return;
+    if (version === undefined || this.hasWrongTree(id)) return;
 
-    let wrong = database.agreesWith(digest)
-      ? null
-      : (treeDifference(database, version.tree) ??
-        "all nodes are right, and the digest in the txn is not theirs");
+    let wrong =
+      database.agreesWith(digest) || this.#wrongDigests.has(zxid)
+        ? null
+        : (treeDifference(database, version.tree) ??
+          "all nodes are right, and the digest in the txn is not theirs");
     if ("path" in body) wrong ??= nodeDifference(database, version.tree, body.path);
 
     this.verdict.require(
@@ -489,6 +611,8 @@ export class Oracle implements Facts {
   }
 
   #checkTree(id: number, { database }: Server, when: string): void {
+    if (this.hasWrongTree(id)) return;
+
     const version = this.ledger.at(database.lastProcessedZxid);
     // Only a read-only server can be ahead of the first leader.
     const wrong = treeDifference(database, (version ?? this.ledger.committed).tree);
@@ -515,7 +639,7 @@ export class Oracle implements Facts {
 
     const isConfirmed = [...this.#epochs.values()].some(({ workedMs }) => {
       const worked = (id: number) => (workedMs[id] ?? -1) >= arrivedMs;
-      return worked(server) && 2 * call.voters.filter(worked).length > call.voters.length;
+      return worked(server) && formQuorum(call.voters.filter(worked), call.voters, this.#groups);
     });
 
     // With a reconfig in between, it is not known whose quorum was asked.

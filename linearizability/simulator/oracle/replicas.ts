@@ -14,6 +14,9 @@ import type { Conversation } from "./conversation.ts";
 import { hex, type Version } from "./facts.ts";
 import { difference } from "./messages.ts";
 
+/** The node that the act "wrong tree" changes. The clients of such a run leave it alone. */
+export const SPOILED_PATH = "/zookeeper";
+
 /** Compares one znode. The configuration is skipped, because each server writes its own. */
 export function nodeDifference({ tree }: Database, model: ZnodeTree, path: string): string | null {
   const node = tree.get(path);
@@ -61,7 +64,7 @@ export function monitoringDifference(
   server: Server,
   version: Version,
   conversations: readonly Conversation[],
-  voters: number,
+  { voters, hadWrongTree }: { voters: number; hadWrongTree: boolean },
 ): string | null {
   const { nodes, sessions } = version.tree;
   const words = new FourLetterWords(server);
@@ -114,7 +117,7 @@ export function monitoringDifference(
         watch_count: ofData.flat().length + watched("children", "persistent").flat().length,
         num_alive_connections: conversations.length,
         outstanding_requests: 0,
-        digest_mismatches_count: 0,
+        ...(!hadWrongTree && { digest_mismatches_count: 0 }),
         ...(server.view.mode() === "leader" && {
           // A server that a reconfig has removed may still follow, and is counted too.
           synced_followers: voters - 1 + (server.view.leader()?.syncedNonVotingFollowers ?? 0),

@@ -16,7 +16,8 @@ export const RULES = {
     "A connection gets exactly the events of its watches, in order, and before any later answer.",
   TreeFollowsModel: "A server's tree is the reference tree at its zxid.",
   MonitoringFollowsModel:
-    "The four-letter words show the nodes, sessions and watches of the reference tree.",
+    "The four-letter words show the nodes, sessions and watches of the reference tree, " +
+    "and the probes show whether a server serves.",
   RepliesInOrder: "A connection's requests are answered once and in their order.",
   WritesInOrder:
     "A write takes effect at most once, in its session's order, and never without those before it.",
@@ -30,6 +31,10 @@ export const RULES = {
   SyncAsksQuorum:
     "Between a sync and its answer, a quorum has been at work in the epoch of its server.",
   OnlyVotersPropose: "A leader makes no txn after the reconfig that takes its vote.",
+  GroupsDecide: "With groups, a leader has a weight, and commits only what a quorum has logged.",
+  EnsemblesStayApart: "A wrong address neither ends a server of another ensemble, nor changes it.",
+  LargeRequestsFit:
+    "A server takes no request above largeRequestMaxBytes, and refuses none while all fit in there.",
   HandshakeFollowsModel:
     "A client gets the session, timeout and mode that its request and the settings decide.",
   SessionIdsAreNew: "No session is opened twice.",
@@ -61,6 +66,9 @@ export const RULES = {
   SnapshotsAreTaken: "Without faults, a snapshot begins at least every snapCount txns.",
   PurgeKeepsEnough: "A purge keeps the newest snapshots with their logs, and nothing older.",
   DamageIsMended: "The scrubber replaces a damaged file, and then finds all files whole.",
+  WrongTreeIsReplaced:
+    "Without other faults, a server whose tree differs from a quorum's gets a right one.",
+  HungDiskIsReported: "A server logs an error if a txn has waited for its disk for seconds.",
   MarksAreTrue:
     "The epoch files name the epoch of a serving voter, and lastCommitted names a committed txn.",
   RestoreBeginsAnew:

@@ -128,7 +128,7 @@ function commandsOf(): fc.Arbitrary<Command>[] {
 
 /** A schedule with this number of strikes by nemeses, at even intervals. */
 function scheduleFor(seed: number, strikes: number): Schedule {
-  const drawn = scheduleOf(seed, { withWorkload: true });
+  const drawn = scheduleOf(seed, { focus: ["with:workload"] });
   const random = new Random(seed);
 
   // The last step is no fault. It only keeps the load running for one more interval.

@@ -81,7 +81,7 @@ async function firedInRuns({ seeds, reportProgress }: MeasureOptions): Promise<F
     const recorder = new TraceRecorder();
 
     const schedule = {
-      ...scheduleOf(seed, { withWorkload: seed % 20 === 0 }),
+      ...scheduleOf(seed, { focus: seed % 20 === 0 ? ["with:workload"] : [] }),
       endings: [],
       checksTraces: false,
     };
