@@ -48,7 +48,8 @@ const ATLAS_SOURCES = [
 
 const USAGE =
   "npm run build\n\nBrings build/ up to date with the sources, if it is not. " +
-  "The commands do so by themselves.";
+  "The commands do so by themselves.\n" +
+  "With --modules, it only compiles the sources, and leaves bundles and pages as they are.";
 
 const LOCK_POLL_MS = 100;
 const LOCK_TIMEOUT_MS = 120_000;
@@ -188,6 +189,12 @@ function bindExports(code) {
   });
 }
 
+function compileModules() {
+  run(COMPILER, "-p", join(ROOT, "tsconfig.build.json"));
+  removeStaleOutput();
+  for (const folder of ["src/common", "src/server"]) rewrite(folder, bindImports);
+}
+
 function compile() {
   // The time is read first, so that a source that changes during the build makes it stale.
   const changedMs = sourcesChangedMs();
@@ -197,9 +204,7 @@ function compile() {
   say(`Building Zoetrope first, because ${reason}. This can take a minute.`);
 
   say("  compiling the sources");
-  run(COMPILER, "-p", join(ROOT, "tsconfig.build.json"));
-  removeStaleOutput();
-  for (const folder of ["src/common", "src/server"]) rewrite(folder, bindImports);
+  compileModules();
 
   if (!isFresh(BUNDLE_SOURCES)) {
     say("  bundling the command and the exports");
@@ -223,9 +228,10 @@ function compile() {
 /**
  * Returns when `build/` is up to date. Without a compiler (in a production installation), the
  * existing build is used.
+ * @param build `compileModules` leaves the build stale, so that the next command completes it
  * @throws Error if there is neither a build nor a compiler
  */
-function ensureBuilt() {
+function ensureBuilt(build) {
   if (process.env.ZOETROPE_SKIP_BUILD === "1") return;
   if (!existsSync(COMPILER)) {
     if (existsSync(STAMP)) return;
@@ -237,16 +243,16 @@ function ensureBuilt() {
   // Another process may finish the build while this one waits for the lock.
   takeLock();
   try {
-    if (!isFresh()) compile();
+    if (!isFresh()) build();
   } finally {
     rmSync(LOCK, { force: true });
   }
 }
 
 /** Prints errors as a sentence instead of a stack trace. */
-function ensureBuiltOrExit() {
+function ensureBuiltOrExit(build = compile) {
   try {
-    ensureBuilt();
+    ensureBuilt(build);
   } catch (error) {
     console.error(error.message);
     process.exit(1);
@@ -259,10 +265,12 @@ if (require.main === module) {
   const [option] = process.argv.slice(2);
   if (option === undefined) {
     ensureBuiltOrExit();
+  } else if (option === "--modules") {
+    ensureBuiltOrExit(compileModules);
   } else if (option === "--help" || option === "-h") {
     console.log(USAGE);
   } else {
-    console.error(`There is no option ${option}: it takes none.`);
+    console.error(`There is no option ${option}: it takes only --modules.`);
     process.exitCode = 2;
   }
 }

@@ -14,10 +14,42 @@ import type { Outcome } from "./simulate.ts";
 /** Real time after which a run is given up. Most runs take 50 ms, and few more than 2 s. */
 const MAX_RUN_MS = 60_000;
 
+/** The module that a worker thread runs, and its `workerData`. */
+export interface WorkerScript {
+  readonly url: URL;
+  readonly data?: unknown;
+}
+
+/** What a run has executed, as counted by reach/counting-worker.ts. */
+export interface Reach {
+  /** How often it has reached each place. */
+  readonly counts: Uint32Array;
+
+  /** The real time that it has taken. */
+  readonly costMs: number;
+}
+
+/** Follows what the runs of a search execute, and may direct the search by it (reach/). */
+export interface Steering {
+  readonly worker: WorkerScript;
+
+  /** The ingredients that the run with this seed should have. */
+  focusOf?(seed: number): readonly string[];
+
+  ended(schedule: Schedule, reach: Reach): void;
+
+  /** Prints what the search has reached. Returns false if the search must fail for it. */
+  report(): boolean;
+}
+
+const PLAIN_WORKER: WorkerScript = { url: new URL("./worker.js", import.meta.url) };
+
 export interface CampaignOptions {
   /** The first seed. */
   readonly from: number;
   readonly threads: number;
+
+  readonly steering: Steering | null;
 
   /** The schedule of the run with this seed. */
   scheduleOf(seed: number): Schedule;
@@ -40,14 +72,16 @@ export class Campaign {
   readonly #states = new Set<string>();
 
   async run(options: CampaignOptions): Promise<void> {
-    const { from, threads, scheduleOf, shouldContinue, failed } = options;
+    const { from, threads, steering, scheduleOf, shouldContinue, failed } = options;
+    const { url, data } = steering?.worker ?? PLAIN_WORKER;
     const work = async (): Promise<void> => {
       let worker: Worker | null = null;
 
       while (shouldContinue(this.runs)) {
         const schedule = scheduleOf(from + this.runs);
         this.runs++;
-        worker ??= new Worker(new URL("./worker.js", import.meta.url), {
+        worker ??= new Worker(url, {
+          workerData: data,
           resourceLimits: { maxYoungGenerationSizeMb: 96, maxOldGenerationSizeMb: 1500 },
         });
 
@@ -59,9 +93,10 @@ export class Campaign {
           void worker!.terminate();
           worker = null;
           return [brokenOff(error)];
-        })) as [Outcome];
+        })) as [Outcome & { reach?: Reach }];
 
         this.#add(outcome);
+        if (outcome.reach !== undefined) steering?.ended(schedule, outcome.reach);
         if (outcome.failures.length > 0) failed(schedule, outcome);
       }
 

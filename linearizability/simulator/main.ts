@@ -1,15 +1,15 @@
 /**
- * The command `npm run check:simulator`. It runs whole ensembles with clients and faults in virtual
- * time, either for many seeds (a search) or for one seed or saved schedule. It shrinks the first
- * failure, and saves it with its story (a log of all that happened) and a film (a page that replays
- * the servers' traces).
+ * The command `npm run check:simulator`, or `npm run simulate`, which builds only what it needs. It
+ * runs whole ensembles with clients and faults in virtual time, either for many seeds (a search) or
+ * for one seed or saved schedule. It shrinks the first failure, and saves it with its story (a log
+ * of all that happened) and a film (a page that replays the servers' traces).
  */
 import { randomInt } from "node:crypto";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join, relative } from "node:path";
 import { setFlagsFromString } from "node:v8";
-import { Option } from "@commander-js/extra-typings";
+import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import { execa } from "execa";
 import { TraceRecorder } from "../../model-tests/conformance/traces/recorder.ts";
 import {
@@ -24,9 +24,9 @@ import { readJsonFile, writeJsonFile } from "../../src/cli/json-files.ts";
 import { formatTable } from "../../src/cli/table.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { argsOf, quoted } from "../cluster/shell.ts";
-import { BROKEN_OFF, Campaign } from "./campaign.ts";
-import { scheduleOf } from "./generate.ts";
-import { ACT_NAMES, describeSchedule, Schedule } from "./schedule.ts";
+import { BROKEN_OFF, Campaign, type Steering } from "./campaign.ts";
+import { INGREDIENTS, scheduleOf } from "./generate.ts";
+import { describeSchedule, Schedule } from "./schedule.ts";
 import { shrink } from "./shrink.ts";
 import { type Outcome, simulate } from "./simulate.ts";
 
@@ -39,7 +39,18 @@ const MAX_LISTED = 12;
 const MAX_SEED = 2 ** 31 - 1;
 
 /** The options that make no sense for a single run. */
-const SEARCH_OPTIONS = ["seconds", "runs", "from", "keepGoing"];
+const SEARCH_OPTIONS = ["seconds", "runs", "from", "keepGoing", "changed", "reach"];
+
+/** The CPU seconds of a search, of one with --changed, and the runs of one with --reach. */
+const DEFAULT_SECONDS = 240;
+const CHANGED_SECONDS = 60;
+const REACH_RUNS = 2400;
+
+/** Adds the value of a `--focus` to the earlier ones. */
+function addIngredient(name: string, earlier: readonly string[] = []): string[] {
+  if (INGREDIENTS.includes(name)) return [...earlier, name];
+  throw new InvalidArgumentError(`It must be one of: ${INGREDIENTS.join("; ")}.`);
+}
 
 const command = commandLine(
   "npm run check:simulator --",
@@ -47,9 +58,14 @@ const command = commandLine(
     "It generates settings, requests, faults and delays, and\n" +
     "  aims faults at the states of the charts. A reference model judges every answer and txn.\n" +
     "  The first failure is shrunk to a few steps, and saved with its story and a film.\n\n" +
-    "  Exit code: 0 nothing failed, 1 a run did, 2 wrong usage.",
+    "  Exit code: 0 nothing failed, 1 a run or --reach did, 2 wrong usage.",
 )
-  .option("--seconds <n>", "how much CPU time to use, in all threads together", atLeast(1), 240)
+  .option(
+    "--seconds <n>",
+    "how much CPU time to use, in all threads together " +
+      `(default: ${DEFAULT_SECONDS}, with --changed ${CHANGED_SECONDS})`,
+    atLeast(1),
+  )
   .addOption(
     new Option("--runs <n>", "makes so many runs instead")
       .argParser(integer(1))
@@ -62,7 +78,17 @@ const command = commandLine(
     integer(1),
     Math.min(4, availableParallelism()),
   )
-  .addOption(new Option("--focus <act>", "every run has this act or fault").choices(ACT_NAMES))
+  .addOption(
+    new Option(
+      "--changed [commit]",
+      "aims at the code of spec and src/server that differs from this commit (default: HEAD)",
+    ).conflicts(["focus", "like", "reach"]),
+  )
+  .option(
+    "--focus <name>",
+    "every run has this act, or for example theme:files; may be repeated; ? lists the names",
+    addIngredient,
+  )
   .addOption(
     new Option(
       "--like <file>",
@@ -70,6 +96,17 @@ const command = commandLine(
     ).conflicts("focus"),
   )
   .option("--keep-going", "lists all failures, and shrinks none")
+  .addOption(
+    new Option(
+      "--reach",
+      `fails if code is never executed, unless that has a reason (default: ${REACH_RUNS} runs)`,
+    ).conflicts(["focus", "like"]),
+  )
+  .addOption(
+    new Option("--record", "saves what --reach finds, for --changed and the next --reach")
+      .implies({ reach: true })
+      .conflicts(["changed", "focus", "like"]),
+  )
   .option("--counts", "shows how often each rule, excuse, act and result has occurred")
   .optionsGroup("One run:")
   .addOption(
@@ -93,13 +130,13 @@ type Options = OptionsOf<typeof command>;
 
 /** Returns the exit code. */
 async function main(options: Options): Promise<number> {
-  const { seed, schedule: file, verbose } = options;
+  const { seed, schedule: file, like, focus, verbose } = options;
   if (seed === undefined && file === undefined) {
     if (verbose) throw new UsageError("--verbose shows one run, so it needs --seed or --schedule.");
     return search(options);
   }
 
-  const schedule = file === undefined ? generatorOf(options)(seed!) : readSchedule(file);
+  const schedule = file === undefined ? generatorOf(like)(seed!, focus) : readSchedule(file);
   if (verbose) console.log(describeSchedule(schedule).join("\n"));
 
   const outcome = await simulate(schedule, verbose ? { tell: console.log } : {});
@@ -117,9 +154,9 @@ function readSchedule(file: string): Schedule {
   return readJsonFile(Schedule, file);
 }
 
-/** Returns the function that makes the schedule of a seed under these options. */
-function generatorOf({ focus, like }: Options): (seed: number) => Schedule {
-  if (like === undefined) return (seed) => scheduleOf(seed, { focus });
+/** Returns the function that makes the schedule of a seed. `like` is the value of `--like`. */
+function generatorOf(like?: string): (seed: number, focus?: readonly string[]) => Schedule {
+  if (like === undefined) return (seed, focus) => scheduleOf(seed, { focus });
 
   const saved = readSchedule(like);
   return (seed) => ({ ...saved, seed });
@@ -127,8 +164,15 @@ function generatorOf({ focus, like }: Options): (seed: number) => Schedule {
 
 /** Runs one seed after the other until the budget is used up or a run fails. */
 async function search(options: Options): Promise<number> {
-  const { from = randomInt(1e9), runs, seconds, threads, keepGoing = false } = options;
-  const { focus, like } = options;
+  const { from = randomInt(1e9), threads, like, keepGoing = false, changed, reach } = options;
+  const seconds = options.seconds ?? (changed ? CHANGED_SECONDS : DEFAULT_SECONDS);
+  const runs = options.runs ?? (reach && options.seconds === undefined ? REACH_RUNS : undefined);
+
+  // The aims may change during the search, so the focus of each run is kept for its replay.
+  const steering = await steeringOf(options);
+  const focuses = new Map<number, readonly string[]>();
+  const generate = generatorOf(like);
+
   const campaign = new Campaign();
   const failing: [Schedule, Outcome][] = [];
   const totals = () =>
@@ -142,13 +186,18 @@ async function search(options: Options): Promise<number> {
   await campaign.run({
     from,
     threads,
-    scheduleOf: generatorOf(options),
+    steering,
+    scheduleOf: (seed) => {
+      focuses.set(seed, steering?.focusOf?.(seed) ?? options.focus ?? []);
+      return generate(seed, focuses.get(seed));
+    },
     shouldContinue: (begun) =>
       (keepGoing || failing.length === 0) &&
       (runs === undefined ? cpuSeconds() < seconds : begun < runs),
     failed: (schedule, outcome) => {
       failing.push([schedule, outcome]);
-      const args = quoted(...argsOf({ seed: schedule.seed, focus, like }));
+      const focus = focuses.get(schedule.seed)!.flatMap((name) => ["--focus", name]);
+      const args = quoted(...argsOf({ seed: schedule.seed, like }), ...focus);
       const replay = `npm run check:simulator -- ${args} --verbose`;
       console.log(`\n${verdictOf(outcome)}\n  replay: ${replay}\n`);
     },
@@ -156,7 +205,9 @@ async function search(options: Options): Promise<number> {
   clearInterval(progress);
 
   if (options.counts) printCounts(campaign.counts);
-  if (failing.length === 0 || keepGoing) printMissing(campaign, options);
+  const isComplete = failing.length === 0 || keepGoing;
+  if (isComplete && !changed) printMissing(campaign, options);
+  const isReachWrong = isComplete && steering?.report() === false;
   console.log(`${totals()}; ${failing.length} failed`);
 
   const [first] = failing;
@@ -164,7 +215,19 @@ async function search(options: Options): Promise<number> {
   if (first && !keepGoing && options.explain && first[1].failures[0]!.name !== BROKEN_OFF) {
     await explain(...first, options);
   }
-  return Math.sign(failing.length);
+  return failing.length > 0 || isReachWrong ? 1 : 0;
+}
+
+/** The modules are loaded only if they are needed, because other searches may be very short. */
+async function steeringOf({ changed, reach, record }: Options): Promise<Steering | null> {
+  if (changed) {
+    const { ChangedCode } = await import("./reach/changed.ts");
+    return new ChangedCode(changed === true ? "HEAD" : changed);
+  }
+  if (!reach) return null;
+
+  const { Survey } = await import("./reach/survey.ts");
+  return new Survey({ records: record === true });
 }
 
 /** Prints the rules, acts, states and so on that no run of the search has reached. */

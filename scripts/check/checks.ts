@@ -50,7 +50,12 @@ const DEEP: readonly Check[] = [
   {
     script: "check:simulator",
     seconds: 300,
-    args: (seed) => ["--threads=1", `--from=${seed}`, "--runs=1200"],
+    // The nightly run is twice as long, and also fails on code that it never executes.
+    args: (seed, { isNightly }) => [
+      "--threads=1",
+      `--from=${seed}`,
+      isNightly ? "--reach" : "--runs=1200",
+    ],
   },
   { script: "check:zab", seconds: 90, args: (seed) => ["--seconds=75", `--seed=${seed}`] },
   { script: "check:scenarios", seconds: 300 },

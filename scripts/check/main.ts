@@ -37,7 +37,7 @@ const command = commandLine(
     "first seed of the random checks (default: their fixed seeds)",
     integer(1, 1e9),
   )
-  .option("--nightly", "also the longest searches of the model checker, which CI runs at night")
+  .option("--nightly", "also the longest searches, which CI runs at night")
   .option("--jobs <n>", "number of checks at the same time", integer(1), defaultJobs())
   .option("--results <dir>", "where vitest writes the results of each check as JSON")
   .addHelpText("after", "\nExit code: 0 all passed, 1 a check failed, 2 wrong usage.");

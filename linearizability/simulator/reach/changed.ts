@@ -1,0 +1,189 @@
+/**
+ * `npm run simulate -- --changed`: aims a search at the code that differs from a commit.
+ *
+ * The first aims come from the record. But the record knows no new code, and may be old. So the
+ * search also counts what it executes of the changed code, learns further aims from that, and says
+ * in the end what it has not reached.
+ */
+import { existsSync } from "node:fs";
+import { dirname } from "node:path";
+import { execaSync } from "execa";
+import { UsageError } from "../../../src/cli/command-line.ts";
+import { inCheckout } from "../../../src/testing/support/checkout.ts";
+import type { Reach, Steering } from "../campaign.ts";
+import type { Schedule } from "../schedule.ts";
+import { aimAt, type CountedRun, countedRun } from "./aim.ts";
+import { countingBuild, sourceOf } from "./counting-build.ts";
+import { changedPieces, changedTransitions, type Side, sidesOf } from "./diff.ts";
+import type { Place } from "./pieces.ts";
+import { reasonFor } from "./reasons.ts";
+import { readRecord } from "./record.ts";
+import { describePlace, isSource, RECORD_COMMAND, SURVEYED } from "./survey.ts";
+import { TRANSITIONS, type Transition } from "./transitions.ts";
+
+/** One of this many runs has no aim, because a change can also break something far away. */
+const UNAIMED_EVERY = 5;
+
+/** Aims are learned anew after this many runs. */
+const LEARN_EVERY = 25;
+
+/** Longer lists are cut. */
+const MAX_LISTED = 12;
+
+export class ChangedCode implements Steering {
+  readonly worker: Steering["worker"];
+
+  /** The changed places of the working tree. The runs have their counts in this order. */
+  readonly #places: readonly Place[];
+  readonly #runs: CountedRun[] = [];
+
+  /** For each of these places, its index among all that the worker counts. */
+  readonly #indexes: readonly number[];
+
+  readonly #recordedAims: readonly (readonly string[])[];
+  #aims: readonly (readonly string[])[];
+
+  /**
+   * Compares the working tree with a commit, and prints what the search will aim at.
+   * @throws UsageError if git cannot compare them
+   */
+  constructor(commit: string) {
+    const changes = changesSince(commit);
+    const transitions = [...new Set(changes.flat().flatMap(transitionsOn))];
+    const oldPlaces = [...changes.flatMap(([before]) => changedPieces(before)), ...transitions];
+    this.#places = [...changes.flatMap(([, after]) => changedPieces(after)), ...transitions];
+
+    const files = changes.filter(([, { source }]) => source !== "").map(([{ file }]) => file);
+    const { places, worker } = countingBuild(files, { withTransitions: transitions.length > 0 });
+    this.worker = worker;
+    this.#indexes = this.#places.map(({ file, key }) =>
+      places.findIndex((place) => place.file === file && place.key === key),
+    );
+
+    const record = readRecord();
+    const entries = oldPlaces.map(({ file, key }) => record.get(file)?.get(key));
+    this.#recordedAims = distinct(entries.map((entry) => entry?.aim ?? []));
+    this.#aims = this.#recordedAims;
+
+    if (this.#places.length === 0) {
+      console.log(
+        `No function or transition of ${SURVEYED.join(" or ")} differs from ${commit}, ` +
+          "so the search has no aim.",
+      );
+      return;
+    }
+
+    printList(`Changed since ${commit}:`, this.#places.map(describePlace));
+    printList(
+      "The search aims at runs with:",
+      this.#aims.map((aim) => aim.join(" + ")),
+    );
+    if (this.#aims.length === 0) {
+      console.log("The record knows no kind of run that reaches this code more often than others.");
+    }
+
+    const unknown = entries.filter((entry) => entry === undefined).length;
+    if (unknown > 0) {
+      console.log(
+        `The record lacks ${unknown} of these places, so the search learns its way there. ` +
+          `This renews the record: ${RECORD_COMMAND}`,
+      );
+    }
+  }
+
+  /** The aims take turns. */
+  focusOf(seed: number): readonly string[] {
+    if (this.#aims.length === 0 || seed % UNAIMED_EVERY === 0) return [];
+    return this.#aims[(seed - Math.ceil(seed / UNAIMED_EVERY)) % this.#aims.length]!;
+  }
+
+  ended(schedule: Schedule, { counts, costMs }: Reach): void {
+    const ofChanges = Uint32Array.from(this.#indexes, (index) => counts[index]!);
+    this.#runs.push(countedRun(schedule, { counts: ofChanges, costMs }));
+    if (this.#runs.length % LEARN_EVERY !== 0) return;
+
+    const isRare = (place: number) => this.#runsAt(place) < this.#runs.length / 4;
+    const learned = this.#places.map((_, place) => (isRare(place) ? aimAt(place, this.#runs) : []));
+    this.#aims = distinct([...this.#recordedAims, ...learned]);
+  }
+
+  report(): boolean {
+    const reached = this.#places.flatMap((place, index) => {
+      const runs = this.#runsAt(index);
+      return runs > 0 ? [`${runs} runs: ${describePlace(place)}`] : [];
+    });
+    const missed = this.#places.filter((_, index) => this.#runsAt(index) === 0);
+
+    printList("These changes were executed:", reached);
+    printList(
+      reached.length === 0
+        ? "The simulator HAS NOT REACHED the changed code, so this search says nothing about it:"
+        : "NO RUN has executed these changes, so this search says nothing about them:",
+      missed.map(describePlace),
+    );
+
+    for (const file of new Set(missed.map(({ file }) => file))) {
+      const reason = reasonFor(file);
+      if (reason !== undefined) console.log(`Known gaps in ${file}: ${reason}`);
+    }
+    return true;
+  }
+
+  #runsAt(place: number): number {
+    return this.#runs.filter(({ counts }) => counts[place]! > 0).length;
+  }
+}
+
+/** Both sides of each source file that is changed, new or removed. */
+function changesSince(commit: string): [before: Side, after: Side][] {
+  const git = (...args: string[]) =>
+    execaSync("git", args, { cwd: inCheckout("."), reject: false, stripFinalNewline: false });
+  const diff = (...args: string[]) =>
+    git("diff", "--no-ext-diff", "--no-color", "--no-renames", "--relative", ...args);
+
+  const changed = diff("--name-only", commit, "--", ...SURVEYED);
+  if (changed.failed) {
+    const [reason] = `${changed.stderr || changed.message}`.split("\n");
+    throw new UsageError(`git cannot compare the working tree with ${commit}: ${reason}`);
+  }
+  const added = git("ls-files", "--others", "--exclude-standard", "--", ...SURVEYED);
+
+  return `${changed.stdout}${added.stdout}`
+    .split("\n")
+    .filter(isSource)
+    .map((file) => {
+      const before = git("show", `${commit}:./${file}`).stdout;
+      const after = existsSync(inCheckout(file)) ? sourceOf(file) : "";
+      const versions = before === "" ? ["--no-index", "/dev/null"] : [commit, "--"];
+      return sidesOf(file, diff("--unified=0", ...versions, file).stdout, before, after);
+    });
+}
+
+/** The changed transitions of the chart to which this file belongs, if it belongs to one. */
+function transitionsOn(side: Side): Transition[] {
+  const { file, source } = side;
+  if (!/^spec\/.*(\.machine|\.states|setup)\.ts$/.test(file)) return [];
+
+  // A part of a chart is named after the chart, or lies in a folder that is.
+  const names = [/^ {2}id: "(.*)"/m.exec(source)?.[1], /(\w+)-setup/.exec(file)?.[1]];
+  const chart = names.find((name) => name !== undefined) ?? dirname(file).replace("spec/", "");
+  return changedTransitions(
+    side,
+    TRANSITIONS.filter((transition) => transition.file === `chart ${chart}`),
+  );
+}
+
+/** Leaves out the empty aims, and those that are there already. */
+function distinct(aims: readonly (readonly string[])[]): (readonly string[])[] {
+  const byText = new Map(aims.map((aim) => [aim.toSorted().join(), aim]));
+  return [...byText.values()].filter((aim) => aim.length > 0);
+}
+
+/** Prints nothing if there are no lines. */
+function printList(title: string, lines: readonly string[]): void {
+  if (lines.length === 0) return;
+
+  console.log(title);
+  for (const line of lines.slice(0, MAX_LISTED)) console.log(`  ${line}`);
+  if (lines.length > MAX_LISTED) console.log(`  and ${lines.length - MAX_LISTED} more`);
+}

@@ -1,0 +1,231 @@
+/**
+ * Why the simulator does not reach some code. docs/evidence/unreached.txt lists the places, and
+ * `npm run simulate -- --reach` fails for a place that is not in the record yet.
+ *
+ * A key is the beginning of a path, or `chart ID`. The first key that fits a file applies to it.
+ */
+
+/** What is not simulated. Code in these files may be added without being reached. */
+const LEFT_OUT: Readonly<Record<string, string>> = {
+  "spec/proof/": "It is a part of the checks.",
+  "spec/invariants/": "It is a part of the checks.",
+  "spec/models/": "It is a part of the checks.",
+  "spec/recipes/": "It belongs to the client; check:recipes runs it.",
+  "spec/connection/client-connection": "It belongs to the client, which few runs use.",
+  "spec/ensemble/login": "Logins between servers are run by the host; check:security tests them.",
+  "chart login": "Logins between servers are run by the host; check:security tests them.",
+  "src/server/auth/": "TLS, SASL and Kerberos are not simulated; check:security tests them.",
+  "src/server/config/": "A run has a valid zoo.cfg with few of the keys; unit tests try the rest.",
+  "src/server/requests/audit.ts": "The audit log is not simulated.",
+};
+
+const DEFENSIVE =
+  "Checks for what correct callers never do, or for an input that comes after the end.";
+const OPERATORS =
+  "Files that an operator has copied, restored or edited; check:operators makes those.";
+const BAD_PEER = "Packets that a correct server never sends; check:zab and unit tests send such.";
+const APACHE = "Apache's servers and files are not simulated.";
+const MODELS = "Only the model checker saves and restores a role.";
+const DAMAGE = "Kinds and places of damage that the faults do not hit; check:storage tries more.";
+const READ_ERRORS = "The simulated disk fails only writes.";
+const MEMORY = "No run reaches the limits on memory, lists and unread output.";
+const PORTS = "A simulated port can always be opened, and never moves.";
+const NULL_PATHS = "No request has a null path or a frame without a header.";
+const LATER_EPOCH =
+  "No fault leaves a server with a later epoch or history outside for long enough.";
+const TIMING = "Orders of events that the generator allows, but that are too rare for this search.";
+const LONG_STOP = "No client stays busy for so long that a stopping server gives up waiting.";
+const SECRETS = "Sessions with zoetrope.sessionSecretFile are not simulated.";
+const AUDIT = "The audit log is not simulated.";
+const TOOLS = "Functions that only commands, pages or tests call.";
+
+/** The reasons for the unreached places of other files. Each place has one of those of its file. */
+const GAPS: Readonly<Record<string, readonly string[]>> = {
+  "spec/election/election.machine.ts": ["A check of the event's type, which always holds.", TIMING],
+  "spec/ensemble/histories.ts": [OPERATORS],
+  "spec/ensemble/identity.ts": [APACHE, TIMING],
+  "spec/ensemble/leadership-transfer.machine.ts": [TIMING],
+  "spec/ensemble/learner-handler.machine.ts": [BAD_PEER],
+  "spec/peer/leading.states.ts": [LATER_EPOCH],
+  "spec/peer/learner.states.ts": ["NEWLEADER has always arrived before the log was truncated."],
+  "spec/peer/peer.machine.ts": ["A check of the event's type, which always holds."],
+  "spec/storage/recovery-setup.ts": [OPERATORS, READ_ERRORS],
+  "spec/storage/recovery.machine.ts": [OPERATORS, READ_ERRORS],
+  "spec/storage/storage.machine.ts": ["No disk is damaged so often that the scrubber gives up."],
+  "spec/suspicion/cluster-view.ts": [LATER_EPOCH],
+  "spec/suspicion/suspicion.machine.ts": [LATER_EPOCH],
+  "src/server/admin/": [
+    "Unknown or disabled commands, unusual characters, and probes during rare troubles.",
+  ],
+  "src/server/leadership-transfer.ts": [LONG_STOP, DEFENSIVE],
+  "src/server/persistence/adler32": [
+    "The fallback for a Node.js without WebAssembly's vector instructions.",
+  ],
+  "src/server/persistence/commit-mark.ts": [OPERATORS],
+  "src/server/persistence/disk-client.ts": [DEFENSIVE],
+  "src/server/persistence/epoch-files.ts": [READ_ERRORS],
+  "src/server/persistence/epoch-metadata.ts": [DAMAGE, TIMING],
+  "src/server/persistence/epoch-store.ts": [DEFENSIVE],
+  "src/server/persistence/file-names.ts": ["Only the real host calls this."],
+  "src/server/persistence/history-end.ts": [OPERATORS],
+  "src/server/persistence/job.ts": [DEFENSIVE],
+  "src/server/persistence/log/": [DAMAGE, DEFENSIVE, READ_ERRORS, TIMING],
+  "src/server/persistence/new-history.ts": ["Every restore has a valid epoch."],
+  "src/server/persistence/purge.ts": ["The simulated disk never fails to list or remove a file."],
+  "src/server/persistence/recovery.ts": [OPERATORS, READ_ERRORS, DAMAGE, DEFENSIVE],
+  "src/server/persistence/scrubber.ts": [
+    "No fault removes the files in use, and the scrubber runs without its pause.",
+    READ_ERRORS,
+    TIMING,
+  ],
+  "src/server/persistence/snapshot/": [DAMAGE, APACHE, "No log takes long to replay.", TIMING],
+  "src/server/persistence/storage": [
+    "No server is damaged so often that it gives up.",
+    OPERATORS,
+    DEFENSIVE,
+    TIMING,
+  ],
+  "src/server/replication/election/": [
+    BAD_PEER,
+    DEFENSIVE,
+    "Each server has one address, and none leads to another member.",
+    TIMING,
+  ],
+  "src/server/replication/ensemble-member.ts": [PORTS, OPERATORS],
+  "src/server/replication/leader-connection.ts": [BAD_PEER, DEFENSIVE, TIMING],
+  "src/server/replication/leader/early-learners.ts": [BAD_PEER, DEFENSIVE],
+  "src/server/replication/leader/history-sender.ts": [
+    "No log vanishes or is damaged while it is sent to a learner.",
+  ],
+  "src/server/replication/leader/leader-broadcast.ts": [MODELS],
+  "src/server/replication/leader/leader-role.ts": [MODELS, BAD_PEER],
+  "src/server/replication/leader/learner-handler.ts": [BAD_PEER, APACHE, TIMING],
+  "src/server/replication/leader/learner-master.ts": [MEMORY, APACHE, TOOLS, TIMING],
+  "src/server/replication/leader/primary.ts": [
+    MEMORY,
+    DEFENSIVE,
+    "No snapshot has lost a session.",
+    TIMING,
+  ],
+  "src/server/replication/learner/": [MODELS, BAD_PEER, APACHE],
+  "src/server/replication/membership/address-book.ts": [BAD_PEER],
+  "src/server/replication/membership/ensemble-identity.ts": [APACHE],
+  "src/server/replication/membership/": [
+    MODELS,
+    BAD_PEER,
+    "No run edits the list of servers after a reconfig, or has one with bad ports or turned off.",
+    TIMING,
+  ],
+  "src/server/replication/observer/observed-server.ts": [
+    "No other program has a follower's port.",
+    TIMING,
+  ],
+  "src/server/replication/observer/observer-master.ts": [BAD_PEER, APACHE],
+  "src/server/replication/own-history.ts": [OPERATORS],
+  "src/server/replication/own-ports.ts": [PORTS],
+  "src/server/replication/peer.ts": [OPERATORS, "No standalone server ends its role.", TIMING],
+  "src/server/replication/plausibility-checks.ts": [BAD_PEER],
+  "src/server/replication/replica.ts": [BAD_PEER],
+  "src/server/replication/role-services.ts": ["A default that a real server replaces."],
+  "src/server/replication/suspicion/suspicion.ts": [LATER_EPOCH, MEMORY],
+  "src/server/requests/client-service.ts": [
+    MEMORY,
+    LONG_STOP,
+    AUDIT,
+    "maxCnxns is never set.",
+    DEFENSIVE,
+    TIMING,
+  ],
+  "src/server/requests/connection/": [
+    MEMORY,
+    LONG_STOP,
+    SECRETS,
+    "SASL is not simulated, and no connection is silent for ten seconds.",
+    DEFENSIVE,
+    TIMING,
+  ],
+  "src/server/requests/read/": [
+    MEMORY,
+    NULL_PATHS,
+    "The limits of multiRead are never set.",
+    DEFENSIVE,
+  ],
+  "src/server/requests/requests.ts": [MEMORY, TIMING],
+  "src/server/requests/scheduler/": [
+    MEMORY,
+    NULL_PATHS,
+    "No client has SASL or a kilobyte of identities.",
+    DEFENSIVE,
+  ],
+  "src/server/requests/write/": [
+    MEMORY,
+    "The limits of quotas and the paths of setACL are always valid.",
+    DEFENSIVE,
+    TIMING,
+  ],
+  "src/server/server-view.ts": [TOOLS, TIMING],
+  "src/server/server.ts": [PORTS, AUDIT, DEFENSIVE],
+  "src/server/sessions/session-ids.ts": [SECRETS],
+  "src/server/sessions/session-tracker.ts": [DEFENSIVE],
+  "src/server/tree/acl/": [
+    "All clients have one IPv4 address, and ACLs name no IPv6, SASL or x509 identity.",
+    MEMORY,
+  ],
+  "src/server/tree/data-tree.ts": [TOOLS],
+  "src/server/tree/database.ts": [
+    APACHE,
+    "No session owns more paths than its closeSession can list.",
+  ],
+  "src/server/tree/lineage.ts": ["No run has a thousand epochs."],
+  "src/server/tree/owned-nodes.ts": [
+    "No node vanishes while a list of owned nodes is read in steps.",
+  ],
+  "src/server/tree/quota.ts": [
+    "Quotas are always set and removed whole, as zkCli does.",
+    "No session owns more paths than its closeSession can list.",
+  ],
+  "src/server/tree/store/": ["Trees are small, and no two paths have the same CRC.", TOOLS],
+  "src/server/tree/tree-edits.ts": [
+    "No session owns more paths than its closeSession can list.",
+    "Txns that no leader makes.",
+    TIMING,
+  ],
+  "src/server/tree/tree-loader.ts": [DAMAGE, TOOLS],
+  "src/server/tree/watches/": [NULL_PATHS, "No run has a thousand watches.", TOOLS],
+  "chart peer": [
+    "Packets between SNAP or TRUNC and NEWLEADER, which our leaders do not send there.",
+    LATER_EPOCH,
+    PORTS,
+    TIMING,
+  ],
+  "chart election": [TIMING],
+  "chart suspicion": [LATER_EPOCH, TIMING],
+  "chart learner-handler": [BAD_PEER, TIMING],
+  "chart observed-server": [
+    "No follower refuses an observer's inquiry, or leaves it unanswered.",
+    TIMING,
+  ],
+  "chart reconfig": [TIMING],
+  "chart leadership-transfer": [LONG_STOP, TIMING],
+  "chart serving": [TIMING],
+  "chart forwarded-write": ["No sync has reached a read-only server while it was next in line."],
+  "chart server-connection": [
+    MEMORY,
+    "SASL is not simulated, and no connection is silent for ten seconds.",
+    TIMING,
+  ],
+  "chart session": ["The tracker refuses a touch of an ending session without a step.", TIMING],
+  "chart recovery": [OPERATORS, READ_ERRORS],
+  "chart storage": ["No disk is damaged so often that the scrubber gives up.", TIMING],
+};
+
+function lookUp<T>(table: Readonly<Record<string, T>>, file: string): T | undefined {
+  return Object.entries(table).find(([beginning]) => file.startsWith(beginning))?.[1];
+}
+
+/** Whether the simulator makes no attempt to reach all of this file or chart. */
+export const isLeftOut = (file: string): boolean => lookUp(LEFT_OUT, file) !== undefined;
+
+/** Why places of this file or chart are not reached; undefined if no reason is known. */
+export const reasonFor = (file: string): string | undefined =>
+  lookUp(LEFT_OUT, file) ?? lookUp(GAPS, file)?.join(" ");
