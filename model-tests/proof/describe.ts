@@ -13,7 +13,7 @@ export const describeBindings = (
   bindings: Bindings,
 ): string => names.map(({ name, sort }) => `${name} = ${show(sort, bindings[name]!)}`).join(", ");
 
-/** One entry of a state variable, such as `acceptedEpoch(s1) = 2` or `not intact(s2)`. */
+/** One entry of a state variable, such as `acceptedEpoch(s1) = 2` or `not alarmed(s2)`. */
 export function describeCell(
   { show }: Interpretation,
   [{ name, params, sort }, args, value]: Cell,
