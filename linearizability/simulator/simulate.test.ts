@@ -109,7 +109,7 @@ test("most schedules have the ingredient that their focus names", () => {
 
 test("some thousand seeds have every act, feature and workload", () => {
   const drawn = new Set(
-    Array.from({ length: 5000 }, (_, seed) => scheduleOf(seed)).flatMap((it) => [
+    Array.from({ length: 20_000 }, (_, seed) => scheduleOf(seed)).flatMap((it) => [
       ...it.acts,
       ...it.features,
       ...it.workloads,

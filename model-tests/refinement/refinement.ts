@@ -7,7 +7,7 @@
  * every server's disk itself, and every process through a `ProcessProbe`. docs/proof.md lists what
  * the check leaves out.
  */
-import { NO_EPOCH, type ServerId } from "../../spec/vocabulary.ts";
+import { NO_EPOCH, type ServerId, type SessionId } from "../../spec/vocabulary.ts";
 import type { Server } from "../../src/server/server.ts";
 import type { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import { EMPTY, Histories } from "../proof/histories.ts";
@@ -120,6 +120,15 @@ export class Refinement {
    */
   stopLeases(): void {
     this.#sessions.stop();
+  }
+
+  /**
+   * A client asks for its session with this timeout. A server passes that on even if it turns the
+   * client away. The proof does not cover a shorter timeout, so the session is then left out.
+   */
+  timeoutAsked(id: SessionId, timeoutMs: number): void {
+    const { numbers, timeoutsMs } = this.#sessions;
+    if (timeoutMs < (timeoutsMs[numbers.get(id) ?? -1] ?? 0)) numbers.delete(id);
   }
 
   /** Nothing is checked from now on. */

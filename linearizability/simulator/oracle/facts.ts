@@ -3,6 +3,7 @@
  * (`Call`), the reference tree after each txn (`Version`), and what is known of each session. All
  * times are virtual, in milliseconds.
  */
+import type { Refinement } from "../../../model-tests/refinement/refinement.ts";
 import type { Caller } from "../../../spec/models/permissions.ts";
 import {
   formatSessionId,
@@ -26,6 +27,7 @@ export interface Facts {
   readonly clock: VirtualClock;
   readonly verdict: Verdict;
   readonly excuses: Excuses;
+  readonly refinement: Refinement;
 
   /** Since when there has been no fault or effect of one, and all servers serve; else infinity. */
   readonly quietSinceMs: number;

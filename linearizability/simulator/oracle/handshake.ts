@@ -268,6 +268,7 @@ export class Handshake {
     // opened with.
     const knownMs = facts.config.standalone ? undefined : process.database.sessions.get(session.id);
     session.timeoutsMs.push(Math.min(this.timeoutMs, knownMs ?? this.timeoutMs));
+    facts.refinement.timeoutAsked(session.id, this.timeoutMs);
 
     session.believedUntilMs = 0;
     session.activeMs = facts.clock.nowMs;

@@ -62,7 +62,11 @@ export function changedPieces(side: Side): Piece[] {
     const [name] = namesAt(program, source, to - 2);
     return usesOf(name, source).map(innermostAt);
   });
-  return [...new Set(found)].filter((piece) => piece !== undefined);
+
+  // A function that builds states runs only once, when its chart is loaded.
+  return [...new Set(found)]
+    .filter((piece) => piece !== undefined)
+    .filter(({ start, end }) => !source.slice(start, end).includes(".createStateConfig("));
 }
 
 /**

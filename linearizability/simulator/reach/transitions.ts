@@ -104,9 +104,7 @@ function transitionIn(
   event: string,
 ): AnyTransitionDefinition | undefined {
   const innermostFirst = states.toSorted((a, b) => b.path.length - a.path.length);
-  return innermostFirst
-    .find(({ transitions }) => transitions.has(event))
-    ?.transitions.get(event)![0];
+  return innermostFirst.flatMap(({ transitions }) => transitions.get(event) ?? [])[0];
 }
 
 /** The transition of each cell, by state and event. A table does not name its chart. */
