@@ -5,8 +5,8 @@
  * Groce et al., ISSTA 2012). A theme decides which kinds these are. The steps of the schedule
  * repeat an episode, a short sequence of these acts, with random variations.
  *
- * Chance alone would leave out some acts for minutes. So every second seed has the next act in turn,
- * and any `SEEDS_PER_ROUND` consecutive seeds have them all.
+ * Chance alone would leave out some acts for minutes. So every second seed has the next act in
+ * turn, and any `SEEDS_PER_ROUND` consecutive seeds have them all.
  *
  * A value that occurs several times in a list is drawn more often. Any change to the order of the
  * draws changes the run of every seed.
@@ -36,7 +36,7 @@ import {
 
 const EXACT = Object.keys(EXACT_FAULTS);
 
-/** The order in which the acts take turns. It is mixed, because similar acts are listed together. */
+/** The order in which the acts take turns. It is mixed, to keep similar acts apart. */
 const TURNS = new Random(1).shuffled(ACT_NAMES);
 
 /** Any this many consecutive seeds have every act. */

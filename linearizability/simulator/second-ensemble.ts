@@ -21,7 +21,7 @@ export class SecondEnsemble {
   readonly #servers: readonly SimServer[];
   readonly #firstEpoch: number;
 
-  /** Starts the servers, on the hosts `f1`, `f2`, and so on. `ourEpoch`: at the start of the run. */
+  /** Starts the servers on the hosts `f1` to `f3`. `ourEpoch` is that at the start of the run. */
   constructor(cluster: SimulatedCluster, ourEpoch: number, random: Random) {
     const { network, time, diskMs, oracle } = cluster;
     const ids = oracle.ledger.voters.slice(0, 3);

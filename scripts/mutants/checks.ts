@@ -153,9 +153,7 @@ async function runSimulator({ directory, mutant, options }: Trial): Promise<stri
   return search(directory, options, scheduleOf);
 }
 
-/**
- * @param scheduleOfSeed gives the schedule that the simulator runs for a seed with these options
- */
+/** @param scheduleOfSeed gives the schedule of a seed under these options */
 async function search(
   directory: string,
   options: readonly string[],

@@ -34,7 +34,7 @@ export const RULES = {
   GroupsDecide: "With groups, a leader has a weight, and commits only what a quorum has logged.",
   EnsemblesStayApart: "A wrong address neither ends a server of another ensemble, nor changes it.",
   LargeRequestsFit:
-    "A server takes no request above largeRequestMaxBytes, and refuses none while all fit in there.",
+    "A server takes no request above largeRequestMaxBytes, and refuses none while all fit.",
   HandshakeFollowsModel:
     "A client gets the session, timeout and mode that its request and the settings decide.",
   SessionIdsAreNew: "No session is opened twice.",

@@ -10,7 +10,7 @@ import { inCheckout } from "../../../src/testing/support/checkout.ts";
 import { aimAt, type CountedRun } from "./aim.ts";
 import type { Place } from "./pieces.ts";
 
-export const RECORD_FILE = "linearizability/simulator/reach/record.json";
+const RECORD_FILE = "linearizability/simulator/reach/record.json";
 
 /** A place that fewer runs have reached is rare: the next search may miss it by chance. */
 const FEW_RUNS = 20;
