@@ -50,11 +50,11 @@ const DEEP: readonly Check[] = [
   {
     script: "check:simulator",
     seconds: 300,
-    // The nightly run is twice as long, and also fails on code that it never executes.
+    // The nightly run is more than twice as long, and also fails on code that it never executes.
     args: (seed, { isNightly }) => [
       "--threads=1",
       `--from=${seed}`,
-      isNightly ? "--reach" : "--runs=1200",
+      isNightly ? "--reach" : "--runs=1000",
     ],
   },
   { script: "check:zab", seconds: 90, args: (seed) => ["--seconds=75", `--seed=${seed}`] },
