@@ -214,7 +214,7 @@ const LAST_CONFIG = configOf(WINNERS_HISTORY);
  * c has decided all that was committed, or it has handed over to a later configuration. Then the
  * winner has that one too, has a quorum of it, and the same argument applies once more.
  */
-export const completeness = {
+const completeness = {
   uses: [
     EPOCH_AXIOMS,
     PREFIX_AXIOMS["a history begins with itself and with the empty one"],
@@ -350,7 +350,7 @@ const winnersQuorums = {
 } satisfies Lemma;
 
 /** Two winners of an epoch have quorums of one configuration, so one server has promised both. */
-export const oneLeader = {
+const oneLeader = {
   uses: [
     PREFIX_AXIOMS["a history begins with itself and with the empty one"],
     PREFIX_AXIOMS["two prefixes of a history are ordered"],
@@ -417,7 +417,7 @@ const isBeforeEstablished = and(established(E), isOlder);
  * The winner's quorum meets the one that has established E. Or else the winner has a configuration
  * that was committed after E, and so has a txn of E or of a later epoch.
  */
-export const nothingReturns = {
+const nothingReturns = {
   uses: [
     EPOCH_AXIOMS,
     PREFIX_AXIOMS["a history begins with itself and with the empty one"],

@@ -45,7 +45,7 @@ const holdingOut = {
   },
 } satisfies Lemma;
 
-export const lastCopy = {
+const lastCopy = {
   uses: [
     PREFIX_AXIOMS["prefix is transitive"],
     CONFIGURATION_AXIOMS["configOf is a reconfig in the history"],

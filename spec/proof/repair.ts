@@ -42,7 +42,8 @@ export const REPAIR_ACTIONS = {
 
   hearWitnesses: {
     about:
-      "s hears from the servers q that they trust their files. In production they say so by naming a leader.",
+      "s hears from the servers q that they trust their files. " +
+      "In production they say so by naming a leader.",
     params: { s, q },
     guards: {
       "each of them has been without an alarm since the alarm of s": each(q, (server) =>

@@ -80,7 +80,7 @@ const mayTruncate = and(
 );
 
 /** What the steps sendDiff and sendTrunc rely on, and what follows from them. */
-export const plans = {
+const plans = {
   uses: [
     EPOCH_AXIOMS,
     PREFIX_AXIOMS,

@@ -279,7 +279,7 @@ export const proposals = {
   },
 } satisfies Lemma;
 
-export const IS_OF_ITS_EPOCH = proposals.invariants["a proposal is in the history of its epoch"];
+const IS_OF_ITS_EPOCH = proposals.invariants["a proposal is in the history of its epoch"];
 
 /** How the epochs on a server's disk relate to each other, and to what the server has sent. */
 export const epochFiles = {

@@ -77,7 +77,7 @@ export const nothingIsLost = {
 } satisfies Lemma;
 
 /** The properties of atomic broadcast, as the paper names them. */
-export const oneHistory = {
+const oneHistory = {
   uses: [
     EPOCH_AXIOMS,
     PREFIX_AXIOMS,
