@@ -11,7 +11,7 @@ import { RULES } from "./oracle/rules.ts";
 import { ACT_NAMES, type Schedule } from "./schedule.ts";
 import type { Outcome } from "./simulate.ts";
 
-/** Real time after which a run is given up. Most runs take 50 ms, and few more than 2 s. */
+/** Real time after which a run is given up. The average run takes half a second. */
 const MAX_RUN_MS = 60_000;
 
 /** The module that a worker thread runs, and its `workerData`. */

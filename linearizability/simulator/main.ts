@@ -122,7 +122,7 @@ const command = commandLine(
   )
   .option("--verbose", "shows its faults, requests, answers and logs, and shrinks nothing")
   .optionsGroup("After a failure:")
-  .option("--no-explain", "only says how to repeat it")
+  .option("--no-explain", "does not shrink it, and only says how to repeat it")
   .option("--shrink-seconds <n>", "how long to look for a smaller schedule", atLeast(0), 30)
   .option("--out <dir>", "directory for its files", "runs");
 

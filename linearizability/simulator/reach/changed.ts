@@ -65,6 +65,14 @@ export class ChangedCode implements Steering {
     this.#recordedAims = distinct(entries.map((entry) => entry?.aim ?? []));
     this.#aims = this.#recordedAims;
 
+    const hasNoPlace = (sides: readonly Side[]) =>
+      sides.some(({ lines }) => lines.length > 0) &&
+      sides.every((side) => changedPieces(side).length + transitionsOn(side).length === 0);
+    printList(
+      "The search cannot aim at the changes in these files, such as a constant that others use:",
+      changes.filter(hasNoPlace).map(([{ file }]) => file),
+    );
+
     if (this.#places.length === 0) {
       console.log(
         `No function or transition of ${SURVEYED.join(" or ")} differs from ${commit}, ` +
@@ -73,7 +81,10 @@ export class ChangedCode implements Steering {
       return;
     }
 
-    printList(`Changed since ${commit}:`, this.#places.map(describePlace));
+    printList(
+      `Code and transitions at the lines that differ from ${commit}:`,
+      this.#places.map(describePlace),
+    );
     printList(
       "The search aims at runs with:",
       this.#aims.map((aim) => aim.join(" + ")),
@@ -114,11 +125,11 @@ export class ChangedCode implements Steering {
     });
     const missed = this.#places.filter((_, index) => this.#runsAt(index) === 0);
 
-    printList("These changes were executed:", reached);
+    printList("These were executed, though perhaps not in the case that has changed:", reached);
     printList(
       reached.length === 0
         ? "The simulator HAS NOT REACHED the changed code, so this search says nothing about it:"
-        : "NO RUN has executed these changes, so this search says nothing about them:",
+        : "NO RUN has executed these, so this search says nothing about them:",
       missed.map(describePlace),
     );
 
@@ -173,8 +184,11 @@ function transitionsOn(side: Side): Transition[] {
   );
 }
 
-/** Leaves out the empty aims, and those that are there already. */
-function distinct(aims: readonly (readonly string[])[]): (readonly string[])[] {
+/** Leaves out the empty aims, those that are there already, and the aim at a standalone server. */
+function distinct(allAims: readonly (readonly string[])[]): (readonly string[])[] {
+  // A standalone server executes much code most cheaply, but most bugs in it need an ensemble.
+  const aims = allAims.map((aim) => aim.filter((ingredient) => ingredient !== "voters:1"));
+
   const byText = new Map(aims.map((aim) => [aim.toSorted().join(), aim]));
   return [...byText.values()].filter((aim) => aim.length > 0);
 }

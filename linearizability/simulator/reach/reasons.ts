@@ -193,7 +193,7 @@ const GAPS: Readonly<Record<string, readonly string[]>> = {
   "src/server/tree/tree-loader.ts": [DAMAGE, TOOLS],
   "src/server/tree/watches/": [NULL_PATHS, "No run has a thousand watches.", TOOLS],
   "chart peer": [
-    "Packets between SNAP or TRUNC and NEWLEADER, which our leaders do not send there.",
+    "Packets that arrive in the few states of a synchronization in which no run has had one.",
     LATER_EPOCH,
     PORTS,
     TIMING,

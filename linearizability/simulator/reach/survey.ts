@@ -21,6 +21,9 @@ const LIST_FILE = "docs/evidence/unreached.txt";
 /** The record is out of date if it lacks more than this share of the places. */
 const MAX_UNKNOWN_SHARE = 0.1;
 
+/** After fewer runs, a record would list much as unreached that the simulator does reach. */
+const MIN_RECORDED_RUNS = 1000;
+
 export const isSource = (file: string): boolean => /(?<!\.test)\.ts$/.test(file);
 
 export class Survey implements Steering {
@@ -43,6 +46,11 @@ export class Survey implements Steering {
     const unreached = places.filter((_, index) => frequencyOf(index, this.#runs) === "never");
     const summary = summaryOf(places, unreached, this.#runs.length);
     console.log(summary);
+
+    if (this.#records && this.#runs.length < MIN_RECORDED_RUNS) {
+      console.log(`The record is kept, because a new one needs ${MIN_RECORDED_RUNS} runs or more.`);
+      return false;
+    }
 
     if (this.#records) {
       console.log("Looking for the ingredients that lead to each place.");
