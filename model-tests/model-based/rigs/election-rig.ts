@@ -4,7 +4,11 @@
  * connections between the servers' election ports.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
-import type { ElectionContext, ElectionEvent } from "../../../spec/election/counting.ts";
+import {
+  type ElectionContext,
+  type ElectionEvent,
+  hasLostHistory,
+} from "../../../spec/election/counting.ts";
 import {
   type Epoch,
   NO_ZXID,
@@ -344,7 +348,13 @@ export class ElectionRig extends RecordingRig {
       case "notification.answer": {
         const answer = effect["vote"] as Vote;
         const state = effect["settled"] === true ? this.#settledState(answer) : "LOOKING";
-        return this.#sends(effect["to"] as number, answer, state);
+
+        // A follower without a history is no witness for its leader until it has that leader's.
+        const awaitsHistory =
+          state === "FOLLOWING" &&
+          chart.matches("settled.awaitingEpoch") &&
+          hasLostHistory(chart.context as unknown as ElectionContext);
+        return this.#sends(effect["to"] as number, answer, awaitsHistory ? "OBSERVING" : state);
       }
 
       case "election.decided":
