@@ -143,9 +143,9 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     await page.mouse.wheel(0, 600);
     await clickArrow("CURRENT_EPOCH_WRITTEN to following.synchronization.awaitingUpToDate");
     await details().getByText("Implements ackNewLeader of the proof").click();
-    await details().getByText("the leader's history is on the disk").waitFor();
+    await details().getByText("all that was sent before NEWLEADER is on the disk").waitFor();
     await button("following › persistingCurrentEpoch: CURRENT_EPOCH_WRITTEN").waitFor();
-    await button(/^spec\/proof\/zab.ts:\d+$/).click();
+    await button(/^spec\/proof\/synchronization.ts:\d+$/).click();
     expect(await page.getByRole("dialog").locator("mark").first().textContent()).toContain(
       "ackNewLeader: {",
     );
