@@ -362,6 +362,22 @@ export const EXACT_FAULTS = {
     return holdThenLift(context, lifts);
   },
 
+  /** The client moves while its writes wait for the disks, and goes on with the same nodes. */
+  "move between writes": async (context) => {
+    const { cluster, client, requests, random, sleep } = context;
+    const writes = () => Array.from({ length: random.int(1, 2) }, () => requests.write(random));
+    await cluster.untilOrTimeout(() => client.isIdle, 20, 0.5);
+
+    const lifts = cluster.servers.map((server) => server.stallDisk());
+    client.send(writes());
+    await sleep(2);
+
+    client.move({ closesAtOnce: random.chance(0.5) });
+    client.send(writes());
+    await sleep(random.next() * 8);
+    for (const lift of lifts) lift();
+  },
+
   /** A leader logs a txn and crashes while the proposal is still held back on its links. */
   "txn that nobody gets": async (context) => {
     const { server, sleep, cluster } = context;
@@ -385,6 +401,60 @@ export const EXACT_FAULTS = {
     for (const server of servers) server.cutPower();
     for (const start of starts.slice(0, quorum)) start();
     return holdThenLift(context, starts);
+  },
+
+  /** The power of all servers fails just when a txn is committed, which they must then have. */
+  "outage right after a commit": async (context) => {
+    const { cluster, random } = context;
+    const { ledger } = cluster.oracle;
+    const lifts = cluster.servers.map((server) => server.slowDisk(random.int(1, 4)));
+
+    const before = ledger.committed;
+    sendFromAll(context);
+    await cluster.untilOrTimeout(() => ledger.committed !== before, 40, 0.1);
+
+    for (const server of cluster.servers) server.cutPower();
+    for (const lift of lifts) lift();
+    for (const server of cluster.servers) restart(server);
+  },
+
+  /**
+   * A learner loses its link while writes that it has forwarded are still on their way. It joins the
+   * same epoch again, and its client goes on there, before these writes arrive or are committed.
+   */
+  "link breaks behind writes": async (context) => {
+    const { cluster, client, random, holdMs, sleep } = context;
+    const inRole = (role: string) =>
+      random.shuffled(cluster.servers).find((it) => cluster.role(it) === role);
+    const leader = inRole("leading");
+    const learner = (random.chance(0.8) && inRole("observing")) || inRole("following");
+    if (leader === undefined || learner === undefined) return;
+
+    // A new session is still local, if sessions begin that way.
+    client.servers = [learner.id];
+    if (random.chance(0.5)) client.forgetSession();
+    if (client.server !== learner.id) client.move({ closesAtOnce: true });
+    await cluster.untilOrTimeout(() => client.isIdle, holdMs, 0.5);
+
+    // The writes wait in the link from an observer's master to the leader, or for the disks.
+    const quorumLinksFrom = (id: number) =>
+      cluster.network.peerLinks.filter(({ from, kind }) => from === id && kind === "quorum");
+    const master = learner.process.server?.member.learnsFrom ?? leader.id;
+    const lifts =
+      master === leader.id
+        ? cluster.servers.filter((it) => it !== learner).map((other) => other.stallDisk())
+        : quorumLinksFrom(master).map(({ forth }) => forth.disturb({ hold: true }));
+    sendRequests(context, client, random.int(1, 4));
+    await sleep(3);
+
+    for (const link of quorumLinksFrom(learner.id)) link.reset();
+    await sleep(3);
+    await cluster.untilOrTimeout(() => client.isIdle, 150);
+    sendRequests(context, client, random.int(1, 3));
+    await sleep(5);
+
+    for (const lift of lifts) lift();
+    client.servers = cluster.ids;
   },
 
   /** Overrides the result of elections. Zab must be safe whichever server an election chooses. */
@@ -462,6 +532,31 @@ export const EXACT_FAULTS = {
     sendReconfig(context, random.pick<object>(random.chance(0.2) ? invalid : valid));
     sendRequests(context, context.client, random.int(0, 3));
     if (random.chance(0.5)) sendFromAll(context);
+  },
+
+  /** The leader loses its followers when some have logged a reconfig, and none has applied it. */
+  "interrupted reconfig": async (context) => {
+    const { cluster, random, sleep } = context;
+    const { ledger } = cluster.oracle;
+    const isProposed = () => ledger.latest.txn?.type === OpCode.reconfig;
+
+    sendReconfig(context, { joiningServers: changeRoles(context).changed.join() });
+    if (!(await cluster.untilOrTimeout(isProposed, 20, 0.1))) return;
+
+    // The acknowledgements do not arrive, so writes queue up behind the reconfig.
+    const leader = cluster.servers[ledger.latest.leader - 1]!;
+    const links = cluster.network.peerLinks.filter(
+      ({ to, kind }) => to === leader.id && kind === "quorum",
+    );
+    const lifts = links.map(({ forth }) => forth.disturb({ hold: true }));
+    if (random.chance(0.5)) sendFromAll(context);
+    await sleep(random.next() * 4);
+
+    const ending = random.pick(["crash", "broken links", "delay"]);
+    if (ending === "crash") await leader.kill();
+    if (ending !== "delay") for (const link of links) link.reset();
+    for (const lift of lifts) lift();
+    await holdThenLift(context, [() => restart(leader)]);
   },
 
   /** A server misses some writes, and joins its leader while more are outstanding. */
@@ -635,9 +730,11 @@ export const EXACT_FAULTS = {
 /** These acts require something of the servers that holds only while there is no other fault. */
 export const LONE_ACTS: readonly string[] = ["hung disk", "wrong tree"];
 
-/** Whether one of these acts sends a reconfig from a client of the simulator. */
+/** The acts that send a reconfig from a client of the simulator. */
+export const RECONFIGS: readonly string[] = ["other roles", "new members", "interrupted reconfig"];
+
 export const hasReconfigs = (acts: readonly string[]): boolean =>
-  acts.includes("other roles") || acts.includes("new members");
+  acts.some((act) => RECONFIGS.includes(act));
 
 /** All acts by name. */
 export const ACTS: Readonly<Record<string, Act>> = { ...ORDINARY_ACTS, ...EXACT_FAULTS };

@@ -16,7 +16,7 @@ import { Random } from "../../src/testing/random.ts";
 import { BIT_ROT } from "../nemeses/damage.ts";
 import { NEMESES } from "../nemeses/index.ts";
 import { WORKLOADS } from "../workloads/index.ts";
-import { EXACT_FAULTS, hasReconfigs, LONE_ACTS, ORDINARY_ACTS } from "./acts.ts";
+import { EXACT_FAULTS, hasReconfigs, LONE_ACTS, ORDINARY_ACTS, RECONFIGS } from "./acts.ts";
 import { drawGroups } from "./groups.ts";
 import { MIXES, TOPIC_NAMES } from "./requests.ts";
 import {
@@ -46,6 +46,7 @@ const CRASHES = [
   "kill-one",
   "power-one",
   "outage, after which only a quorum starts",
+  "outage right after a commit",
   "txn that nobody gets",
 ];
 
@@ -73,6 +74,9 @@ const UPHEAVALS = [
   "stop-one",
 ];
 
+/** These faults are over at once, and concern a standalone server as much as an ensemble. */
+const BRIEF_FAULTS = ["move between writes", "outage right after a commit"];
+
 const REQUESTS = ["request", "all request", "pipeline"];
 const ANY_NEMESIS = [...AIMABLE, ...NEMESES.map(({ name }) => name)];
 
@@ -97,7 +101,7 @@ const THEMES = {
     acts: [
       ["pipeline"],
       ["all request"],
-      ["move", "close", "close", "request"],
+      ["move", "move between writes", "close", "close", "request"],
       ["all request"],
       REQUESTS,
       ["snapshot", "pipeline", "pipeline", "all request", "kill-one", "stop-one"],
@@ -120,7 +124,7 @@ const THEMES = {
     acts: [
       [...DELAYS, "all request"],
       ["request"],
-      ["move", "several moves"],
+      ["move", "several moves", "move between writes", "link breaks behind writes"],
       [...DELAYS, "move", "move", "close", ...UPHEAVALS],
       ["request", "close", "close", "close", "kill-leader", "broken links"],
     ],
@@ -152,7 +156,7 @@ const THEMES = {
     longestMs: [40, 300],
     acts: [
       [...DELAYS, "late disk", "request"],
-      ["other roles", "new members", "transfer", "failed transfer"],
+      [...RECONFIGS, "transfer", "failed transfer"],
       ["all request"],
       ["move", "transfer", "kill-one", "kill-one", "broken links", "late disk"],
     ],
@@ -164,6 +168,7 @@ const THEMES = {
       ["moves to an observer and its master"],
       ["syncs between writes"],
       [...DELAYS, "move", "close", "restart between writes", "observer without followers"],
+      ["link breaks behind writes", "all request"],
       ["all request", "several moves", ...UPHEAVALS],
     ],
   },
@@ -227,7 +232,7 @@ const FEATURE_SHARES: Partial<Record<ThemeName, Record<string, number>>> = {
   sessions: { "local sessions": 0.3, "syncLimit alone": 0.7 },
   moves: { "local sessions": 0.25, "sessions that stay local": 0.15 },
   leaders: { "syncLimit alone": 0.75, [PREFERS_SNAPSHOTS]: 0.6 },
-  observers: { "observers learn from followers": 0.95 },
+  observers: { "observers learn from followers": 0.95, "local sessions": 0.5 },
   files: { [FUZZY_SNAPSHOTS]: 0.7, [PREFERS_SNAPSHOTS]: 0.5 },
   minorities: { "read-only mode": 0.9, "syncLimit alone": 0.7 },
 };
@@ -301,6 +306,7 @@ const NEED_SYNCED_LOG = [
   "power-one",
   "lost-writes",
   "outage, after which only a quorum starts",
+  "outage right after a commit",
   BIT_ROT.name,
   "silent damage",
   ...NEMESES.filter(({ exclusive }) => exclusive).map(({ name }) => name),
@@ -317,8 +323,7 @@ const RIVALS = [
   BIT_ROT.name,
   "silent damage",
   "reconfig",
-  "other roles",
-  "new members",
+  ...RECONFIGS,
   "wrong leader",
   "wrong tree",
   "second ensemble",
@@ -389,7 +394,9 @@ export function scheduleOf(seed: number, { focus = [] }: ScheduleOptions = {}): 
   const wanted = hasTurn ? [TURNS[(seed / 2) % TURNS.length]!] : focus;
   const wants = (kind: string, name: string | number) => wanted.includes(`${kind}:${name}`);
   const wantedActs = wanted.filter((name) => ACT_NAMES.includes(name));
-  const wantsFault = wantedActs.some((act) => !(act in ORDINARY_ACTS));
+  const wantsFault = wantedActs.some(
+    (act) => !(act in ORDINARY_ACTS || BRIEF_FAULTS.includes(act)),
+  );
 
   const name = drawTheme(wanted, { wantsFault }, random);
   const theme = THEMES[name];
@@ -397,6 +404,7 @@ export function scheduleOf(seed: number, { focus = [] }: ScheduleOptions = {}): 
 
   // The episode has the theme's acts, and up to three others, so that any two acts can meet.
   const others = [random.pick(Object.keys(ORDINARY_ACTS))];
+  if (hasFewFaults && random.chance(0.15)) others.push(random.pick(BRIEF_FAULTS));
   if (!hasFewFaults && random.chance(0.3)) others.push(random.pick(EXACT));
   if (!hasFewFaults && !wantsFault && random.chance(0.1)) others.push(random.pick(NEMESES).name);
   const drawnActs = [...wantedActs, ...theme.acts.map((list) => random.pick(list)), ...others];

@@ -77,7 +77,7 @@ type Kind = (draw: RequestSource) => Request | Request[];
 const KINDS = {
   create: (draw) => draw.assume(draw.create()),
   delete: (draw) => draw.assume(draw.delete()),
-  setData: (draw) => draw.setData(),
+  setData: (draw) => draw.assume(draw.setData()),
   getData: (draw) => draw.read(OpCode.getData),
   sync: (draw) => ({ type: OpCode.sync, path: draw.path() }),
   addWatch: (draw) => ({
@@ -194,6 +194,9 @@ const ANYBODY = {
   refusal: () => 0,
 };
 
+/** The sender of an assumed write that only a quota can stop. */
+const WITHIN_QUOTAS = { ids: [], skipAcl: true, enforceQuota: true };
+
 /** The fields of a schedule that decide its requests. */
 interface RequestOptions {
   readonly seed: number;
@@ -294,12 +297,21 @@ export class RequestSource {
     return requests.length > 0 ? requests : this.next(random);
   }
 
+  /** Draws a create, a delete or a setData. */
+  write(random: Random): Request {
+    this.#begin(random);
+    return this.assume(this[random.pick(["create", "delete", "setData"] as const)]());
+  }
+
   /** Draws what a client sends first on a new connection: perhaps a login, perhaps requests. */
   first(random: Random): Request[] {
     const login = { type: OpCode.auth, kind: 0, scheme: "digest", auth: Buffer.from(LOGINS[0]!) };
     this.#begin(random);
+
+    // Each part is left out at times. A client that always began with a request that is too large
+    // for the server's settings would never keep a connection.
     return [
-      ...(this.#beginsWithQuotas ? [this.quota()] : []),
+      ...(this.#beginsWithQuotas && random.chance(0.7) ? [this.quota()] : []),
       ...(this.#weights.setACL && random.chance(0.6) ? [login] : []),
       ...(random.chance(0.8) ? this.next(random) : []),
     ];
@@ -400,7 +412,7 @@ export class RequestSource {
     const acl = random.chance(0.5) ? OPEN : this.acl();
     const fields = {
       path,
-      data: this.#data(),
+      data: this.#data(path),
       acl,
       flags: this.rarely ? random.pick([-1, 0, 1, 5, 7]) : flags,
     };
@@ -424,7 +436,7 @@ export class RequestSource {
 
   setData(): Op<typeof OpCode.setData> {
     const path = this.#rarelyInvalid(this.existing());
-    return { type: OpCode.setData, path, data: this.#data(), version: this.version(path) };
+    return { type: OpCode.setData, path, data: this.#data(path), version: this.version(path) };
   }
 
   /** Draws operations that create many sequential children of one node, or delete many of them. */
@@ -459,7 +471,7 @@ export class RequestSource {
     const top = `${QUOTAS}/${random.pick(this.#names.filter((name) => name !== "zookeeper"))}`;
     const paths = [top, `${top}/zookeeper_limits`, `${top}/zookeeper_stats`];
     const count = random.pick([-1, random.int(0, 6)]);
-    const bytes = random.pick([-1, random.int(0, 60)]);
+    const bytes = random.pick([-1, random.int(0, 60), random.int(20, 200)]);
     const limits = Buffer.from(`count=1,bytes=1=;byteHardLimit=${bytes};countHardLimit=${count}`);
     const data = [null, limits, Buffer.from("count=0,bytes=0")];
 
@@ -488,7 +500,8 @@ export class RequestSource {
 
   /** Returns the operation. Later requests are drawn as if it had been executed. */
   assume<T extends MultiOp>(op: T): T {
-    this.#tree = expectedWrite(this.#tree, op as Request, ANYBODY).tree;
+    const caller = this.#beginsWithQuotas ? WITHIN_QUOTAS : undefined;
+    this.#tree = expectedWrite(this.#tree, op as Request, { ...ANYBODY, caller }).tree;
     return op;
   }
 
@@ -522,9 +535,27 @@ export class RequestSource {
     return this.rarely ? path + this.random.pick(INVALID_ENDS) : path;
   }
 
-  #data(): Buffer | null {
+  /** The largest value that the quota of this path allows there; null without such a limit. */
+  #bytesWithinQuota(path: string): number | null {
+    const textAt = (at: string) => this.#tree.nodes.get(at)?.data ?? "";
+    const quota = `${QUOTAS}/${path.split("/")[1]}`;
+    const limit = /byteHardLimit=(\d+)/.exec(textAt(`${quota}/zookeeper_limits`));
+    const used = /bytes=(\d+)/.exec(textAt(`${quota}/zookeeper_stats`));
+    if (limit === null || used === null) return null;
+
+    return Math.max(0, Number(limit[1]) - Number(used[1]) + textAt(path).length);
+  }
+
+  #data(path: string): Buffer | null {
     const { random } = this;
     if (this.#mix === "simple") return this.#text(8);
+
+    // A wrong count shows only in a write that just fits, or just does not.
+    const fittingBytes = this.#bytesWithinQuota(path);
+    if (fittingBytes !== null && random.chance(0.6)) {
+      return this.#text(fittingBytes + random.below(2));
+    }
+
     if (this.#mix === "large" && random.chance(0.3)) {
       return this.#text(random.pick(LARGE_SIZES) + random.pick([0, random.below(99)]));
     }

@@ -453,7 +453,9 @@ class Simulation {
 
     // After a restart, the healthy servers must know from their own files that they are a quorum.
     if (random.chance(0.4)) {
+      const lift = cluster.disturb();
       for (const server of cluster.servers) await server.kill().then(() => server.start());
+      lift();
     }
 
     const end = new AbortController();

@@ -6,9 +6,8 @@
  * the same txn. When it is committed, the ledger requires that it extends the committed history and
  * keeps its session's order. `verdict.require` names the rules, which rules.ts explains.
  */
-import { may } from "../../../spec/models/permissions.ts";
+import { type Caller, may, storedAcl } from "../../../spec/models/permissions.ts";
 import { QUOTAS, ZnodeTree } from "../../../spec/models/znode-tree.ts";
-import type { Acl } from "../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { MOVE_CXID, type Txn } from "../../../src/common/protocol/txn.ts";
@@ -92,6 +91,15 @@ export class Ledger {
   /** The version after this txn; undefined if nobody has proposed it. */
   at(zxid: number): Version | undefined {
     return this.#versions.get(zxid);
+  }
+
+  /** The last reconfig in the history that ends at this zxid, whether committed or not. */
+  lastReconfigUpTo(zxid: number): { readonly zxid: number; readonly voters: number[] } | null {
+    for (let at = this.at(zxid) ?? null; at?.txn; at = at.previous) {
+      const { body } = at.txn;
+      if (body.type === OpCode.reconfig) return { zxid: at.zxid, voters: votersIn(`${body.data}`) };
+    }
+    return null;
   }
 
   /** The committed txns, oldest first. */
@@ -400,7 +408,8 @@ export class Ledger {
 
     // In an ACL, the scheme `auth` stands for all logins of the client, which can make a txn too
     // long.
-    if (errors.includes(ErrorCode.INVALIDACL) && aclBytes(exact.body) > config.juteMaxBuffer / 2) {
+    const mayBeTooLong = () => storedAclBytes(request, caller) > config.juteMaxBuffer / 2;
+    if (errors.includes(ErrorCode.INVALIDACL) && mayBeTooLong()) {
       const refusal = (at: number) => (errors[at] === ErrorCode.INVALIDACL ? errors[at] : 0);
       return expectedWrite(tree, request, { ...circumstances, refusal });
     }
@@ -509,13 +518,13 @@ export const errorsOf = (body: Txn["body"]): number[] =>
     op.type === OpCode.error ? op.err : 0,
   );
 
-/** The encoded size of all ACL entries in the body of a txn, or in the operations of a multi. */
-function aclBytes(body: { acl?: readonly Acl[]; txns?: readonly object[] }): number {
+/** The encoded size of the ACL entries that a write, or the operations of a multi, would store. */
+function storedAclBytes(request: Request, caller: Caller): number {
+  const ops = request.type === OpCode.multi ? request.ops : [request];
+  const entries = ops.flatMap((op) => ("acl" in op ? (storedAcl(caller, op.acl) ?? []) : []));
+
   // Each entry has its permissions and two lengths, of four bytes each.
-  let bytes = 0;
-  for (const { scheme, id } of body.acl ?? []) bytes += 12 + scheme.length + id.length;
-  for (const txn of body.txns ?? []) bytes += aclBytes(txn);
-  return bytes;
+  return entries.reduce((bytes, { scheme, id }) => bytes + 12 + scheme.length + id.length, 0);
 }
 
 /** The ids of the voters in a list of `server.N=…` lines. */

@@ -13,6 +13,7 @@
 import { REFINEMENT } from "../../../model-tests/refinement/actor.ts";
 import { before } from "../../../model-tests/refinement/intercept.ts";
 import { Refinement } from "../../../model-tests/refinement/refinement.ts";
+import type { ElectionContext } from "../../../spec/election/counting.ts";
 import { MAX_WITHOUT_LEADER_MS } from "../../../spec/invariants/service.invariants.ts";
 import {
   counterOf,
@@ -255,6 +256,7 @@ export class Oracle implements Facts {
       if (isLeader && watched.mode !== null) this.#checkGroups(id, zxid);
       this.#checkCommittedLog(id, server);
     });
+    if (this.config.reconfigEnabled) this.#watchElections(server);
     before(server.replica, "receive", () => this.#wrongTrees.delete(id));
     before(server.service, "committed", (txn) => {
       // While a fuzzy snapshot is being completed, the tree need not match any zxid.
@@ -470,6 +472,37 @@ export class Oracle implements Facts {
         () => `s${id} has other bytes in its memory of ${hex(zxid)}`,
       );
     }
+  }
+
+  /**
+   * Zab is safe whoever wins an election, so the refinement check accepts a quorum of any
+   * configuration. But a leader that the new voters have not elected may be unable to lead.
+   */
+  #watchElections({ trace, member }: Server): void {
+    let wasLooking = false;
+
+    trace.watchers.add((chart, state, { context }, event) => {
+      if (chart !== "election") return;
+      const hasEnded = wasLooking && state.startsWith("settled");
+      wasLooking = state.startsWith("looking");
+
+      // The successor of a leadership transfer is appointed without an election.
+      const { self, proposal, ballots, outOfElection } = context as ElectionContext;
+      if (!hasEnded || proposal.leader !== self || event.type === "APPOINTED") return;
+
+      // The server may have heard of a configuration that replaces the one in its log.
+      const reconfig = this.ledger.lastReconfigUpTo(proposal.zxid);
+      if (reconfig === null || member.membership.current.version > reconfig.zxid) return;
+
+      const electors = [...Object.entries(ballots), ...Object.entries(outOfElection)]
+        .filter(([, { vote }]) => vote.leader === self)
+        .map(([id]) => Number(id));
+      this.verdict.require(
+        "NewVotersElect",
+        formQuorum([self, ...electors], reconfig.voters, undefined),
+        () => `the servers ${electors.join(", ")} elect s${self} after ${hex(reconfig.zxid)}`,
+      );
+    });
   }
 
   /** The leader `id` commits one of its own proposals. */

@@ -31,6 +31,8 @@ export const RULES = {
   SyncAsksQuorum:
     "Between a sync and its answer, a quorum has been at work in the epoch of its server.",
   OnlyVotersPropose: "A leader makes no txn after the reconfig that takes its vote.",
+  NewVotersElect:
+    "A server that has logged a reconfig wins an election only with a quorum of its voters.",
   GroupsDecide: "With groups, a leader has a weight, and commits only what a quorum has logged.",
   EnsemblesStayApart: "A wrong address neither ends a server of another ensemble, nor changes it.",
   LargeRequestsFit:

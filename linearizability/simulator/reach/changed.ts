@@ -184,10 +184,13 @@ function transitionsOn(side: Side): Transition[] {
   );
 }
 
-/** Leaves out the empty aims, those that are there already, and the aim at a standalone server. */
+/** Leaves out the empty aims, and those that are there already. */
 function distinct(allAims: readonly (readonly string[])[]): (readonly string[])[] {
-  // A standalone server executes much code most cheaply, but most bugs in it need an ensemble.
-  const aims = allAims.map((aim) => aim.filter((ingredient) => ingredient !== "voters:1"));
+  // A standalone server executes much code most cheaply, but many bugs in it need an ensemble. So
+  // such an aim is tried with both.
+  const withEnsemble = (aim: readonly string[]) =>
+    aim.map((ingredient) => (ingredient === "voters:1" ? "voters:3" : ingredient));
+  const aims = allAims.flatMap((aim) => [withEnsemble(aim), aim]);
 
   const byText = new Map(aims.map((aim) => [aim.toSorted().join(), aim]));
   return [...byText.values()].filter((aim) => aim.length > 0);

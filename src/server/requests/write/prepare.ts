@@ -50,7 +50,7 @@ import { maxTxnBytes } from "./txn-size.ts";
 /**
  * Returns the text of the configuration that a reconfig requests, as it will be from this zxid on,
  * or why it is refused. The reason is logged only if the client `mayChange` the configuration,
- * because other clients could fill the log. fill the log.
+ * because other clients could fill the log.
  */
 export type Reconfigure = (
   ask: RequestedChange,
