@@ -1,5 +1,6 @@
 /** Observers that learn from followers instead of the leader (`observerMasterPort`). */
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { ObserverMaster } from "../../src/server/replication/observer/observer-master.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { checkTraces } from "../conformance/traces/check.ts";
 import { TraceRecorder } from "../conformance/traces/recorder.ts";
@@ -313,7 +314,8 @@ test("an observer hears of a reconfig from its master, and becomes a voter by it
   expect(ensemble.complaints()).toEqual([]);
 });
 
-test("an observer is not damaged when a master that lags truncates the snapshot from another one", async () => {
+/** The observer s4 gets the tree from s2, and then has to learn from s1, which lacks a txn. */
+async function moveToMasterThatLags(prepare: (observer: SimServer) => void): Promise<SimServer> {
   const ensemble = new ScenarioEnsemble({
     seed: 1,
     servers: 3,
@@ -333,12 +335,29 @@ test("an observer is not damaged when a master that lags truncates the snapshot 
   ensemble.network.cut("s4", "s1");
   observer.start();
   await ensemble.until(() => ensemble.serving().includes(observer), 5000);
+  prepare(observer);
 
   ensemble.network.join("s4", "s1");
   ensemble.server(2).crash({ losesPower: false });
   await ensemble.run(15_000);
 
-  expect(observer.logMessages.map(({ data }) => data?.["code"])).toContain("TRUNC_BEYOND_LOG");
   expect(observer.server!.counters.repairs).toBe(0);
   expect(observer.server!.database.tree.get("/b")).toBeDefined();
+  return observer;
+}
+
+test("an observer with only one snapshot is not damaged by a master that lags", async () => {
+  await moveToMasterThatLags(({ disk }) => {
+    // After a repair, too, the tree that was received is the only snapshot.
+    expect([...disk.files("snap").keys()]).toContain("snapshot.0");
+    disk.remove("snap", "snapshot.0");
+  });
+});
+
+test("an observer is not damaged when a master that lags truncates, as Apache's does", async () => {
+  const mayLag = vi.spyOn(ObserverMaster.prototype, "mayLag", "get").mockReturnValue(false);
+  onTestFinished(() => mayLag.mockRestore());
+
+  const { logMessages } = await moveToMasterThatLags(() => {});
+  expect(logMessages.map(({ data }) => data?.["code"])).toContain("TRUNC_BEYOND_LOG");
 });

@@ -54,7 +54,7 @@ export interface HistorySenderOptions {
   /** Set if the ensemble is known to have none of the learner's txns after this one. */
   readonly lastShared?: Zxid | undefined;
 
-  /** Whether the learner's zxids may name other txns than this server's, so that no plan holds. */
+  /** Whether the learner must get a SNAP, for example as its zxids may name other txns. */
   readonly needsTree?: boolean;
 
   /**

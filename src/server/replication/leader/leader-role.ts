@@ -55,6 +55,8 @@ export class LeaderRole extends LearnerMaster {
   /** A Zoetrope leader records it as a txn when a session moves to a new connection. */
   readonly recordsMoves = true;
 
+  readonly mayLag = false;
+
   /** Reused for all forwarded requests. */
   readonly #reader = new JuteReader(Buffer.alloc(0));
 

@@ -65,6 +65,10 @@ export abstract class LearnerMaster implements LearnerHandlerOwner {
 
   abstract get progress(): LearnerHandlerOwner["progress"];
   abstract get recordsMoves(): boolean;
+
+  /** Whether a learner may have committed txns that this server has not applied yet. */
+  abstract get mayLag(): boolean;
+
   abstract get hot(): HotFunctions<PeerFunctions>;
   abstract joined(handler: LearnerHandler, acceptedEpoch: Epoch): void;
   abstract epochAcked(handler: LearnerHandler, currentEpoch: number, lastZxid: Zxid): void;
@@ -219,11 +223,15 @@ export abstract class LearnerMaster implements LearnerHandlerOwner {
     // Only Apache's learners say nothing about the id of their ensemble.
     const isApache = handler.identity === undefined;
 
+    // An observer that is ahead of its master may have committed txns only in its one snapshot. A
+    // TRUNC would remove that snapshot, and leave the observer with files that it cannot load.
+    const isAhead = this.mayLag && learnerZxid > state.lastProcessed;
+
     learner.sender = new HistorySender(handler.link, {
       committedLog: state.committedLog,
       lastProcessed: () => state.lastProcessed,
       lastShared: lastShared < learnerZxid ? lastShared : undefined,
-      needsTree: relation !== "shared",
+      needsTree: relation !== "shared" || (isAhead && !isApache),
       comparison: (truncatedTo) => {
         if (handler.historyEnd === null) return null;
 

@@ -98,6 +98,10 @@ export class ObserverMaster extends LearnerMaster {
     return this.#follower.connection.recordsMoves;
   }
 
+  get mayLag(): boolean {
+    return true;
+  }
+
   override get configText(): string {
     return this.#follower.leadersConfigText;
   }
