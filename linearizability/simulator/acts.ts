@@ -6,7 +6,7 @@
  * Saved schedules refer to acts by name, so the names must not change.
  */
 import { INQUIRY_INTERVAL_MS } from "../../spec/ensemble/observed-server.machine.ts";
-import type { ServerId } from "../../spec/vocabulary.ts";
+import { counterOf, type ServerId, type Zxid } from "../../spec/vocabulary.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import { ADMIN_COMMAND_NAMES, answerCommand } from "../../src/server/admin/admin-commands.ts";
 import { COMMANDS } from "../../src/server/admin/commands/index.ts";
@@ -17,7 +17,6 @@ import type { Random } from "../../src/testing/random.ts";
 import { SUPER_LOGIN } from "../cluster/super-user.ts";
 import type { Lift, Route } from "../cluster/testbed.ts";
 import { noticedDamage } from "../nemeses/damage.ts";
-import { IMPOSSIBLE_VERSION } from "./oracle/ledger.ts";
 import type { Request } from "./oracle/messages.ts";
 import type { RequestSource } from "./requests.ts";
 import type { SecondEnsemble } from "./second-ensemble.ts";
@@ -403,7 +402,7 @@ export const EXACT_FAULTS = {
     return holdThenLift(context, starts);
   },
 
-  /** The power of all servers fails just when a txn is committed, which they must then have. */
+  /** The power of all servers fails just when a txn is committed. That txn must survive. */
   "outage right after a commit": async (context) => {
     const { cluster, random } = context;
     const { ledger } = cluster.oracle;
@@ -419,8 +418,8 @@ export const EXACT_FAULTS = {
   },
 
   /**
-   * A learner loses its link while writes that it has forwarded are still on their way. It joins the
-   * same epoch again, and its client goes on there, before these writes arrive or are committed.
+   * A learner loses its link while writes that it has forwarded are still on their way. It tries to
+   * join again, and its client to go on there, before these writes arrive or are committed.
    */
   "link breaks behind writes": async (context) => {
     const { cluster, client, random, holdMs, sleep } = context;
@@ -430,7 +429,7 @@ export const EXACT_FAULTS = {
     const learner = (random.chance(0.8) && inRole("observing")) || inRole("following");
     if (leader === undefined || learner === undefined) return;
 
-    // A new session is still local, if sessions begin that way.
+    // With local sessions, a new session is local, and so has no txn that records its moves.
     client.servers = [learner.id];
     if (random.chance(0.5)) client.forgetSession();
     if (client.server !== learner.id) client.move({ closesAtOnce: true });
@@ -455,6 +454,23 @@ export const EXACT_FAULTS = {
 
     for (const lift of lifts) lift();
     client.servers = cluster.ids;
+  },
+
+  /** Syncs from several servers wait behind one link, with commits between their answers. */
+  "syncs behind a late link": async (context) => {
+    const { cluster, clients, random, sleep } = context;
+    ORDINARY_ACTS["moves to an observer and its master"](context);
+    await cluster.untilOrTimeout(() => clients.every(({ isIdle }) => isIdle), 30, 0.5);
+
+    const server = cluster.servers[clients.at(1 % clients.length)!.server - 1]!;
+    const lifts = holdTraffic({ ...context, server }, "incoming");
+    for (const client of random.shuffled([...clients, ...clients])) {
+      client.send([{ type: OpCode.sync, path: "/" }]);
+      await sleep(2);
+      for (const other of cluster.servers) other.propose();
+      await sleep(2 + 2 * cluster.diskMs);
+    }
+    for (const lift of lifts) lift();
   },
 
   /** Overrides the result of elections. Zab must be safe whichever server an election chooses. */
@@ -509,10 +525,17 @@ export const EXACT_FAULTS = {
 
   /** Like "other roles", in the other forms of a reconfig, valid or not, with writes behind it. */
   "new members": (context) => {
-    const { random, server } = context;
+    const { cluster, random, server } = context;
     const { all, changed } = changeRoles(context);
+
+    // Before the first reconfig, the version is the start of some epoch.
+    const { ledger } = cluster.oracle;
+    const { zxid } = ledger.committed;
+    const version = ledger.lastReconfigUpTo(zxid)?.zxid ?? zxid - counterOf(zxid as Zxid);
+
     const invalid = [
-      { newMembers: all.join(), curConfigId: IMPOSSIBLE_VERSION },
+      { newMembers: all.join(), curConfigId: version - 1 },
+      { newMembers: all.join(), curConfigId: version + 1 },
       { newMembers: `${all.join()},server.9` },
       {
         joiningServers: random.pick([
@@ -525,16 +548,19 @@ export const EXACT_FAULTS = {
       { leavingServers: "first" },
     ];
     const valid = [
-      { newMembers: all.join() },
+      { newMembers: all.join(), curConfigId: random.pick([-1, version]) },
       { leavingServers: `${server.id}`, joiningServers: changed.join() },
     ];
 
-    sendReconfig(context, random.pick<object>(random.chance(0.2) ? invalid : valid));
+    sendReconfig(context, random.pick<object>(random.chance(0.3) ? invalid : valid));
     sendRequests(context, context.client, random.int(0, 3));
     if (random.chance(0.5)) sendFromAll(context);
   },
 
-  /** The leader loses its followers when some have logged a reconfig, and none has applied it. */
+  /**
+   * The acknowledgements of a reconfig are held back. Then the leader crashes, or its links break,
+   * or the acknowledgements arrive from one follower after the other.
+   */
   "interrupted reconfig": async (context) => {
     const { cluster, random, sleep } = context;
     const { ledger } = cluster.oracle;
@@ -543,19 +569,27 @@ export const EXACT_FAULTS = {
     sendReconfig(context, { joiningServers: changeRoles(context).changed.join() });
     if (!(await cluster.untilOrTimeout(isProposed, 20, 0.1))) return;
 
-    // The acknowledgements do not arrive, so writes queue up behind the reconfig.
     const leader = cluster.servers[ledger.latest.leader - 1]!;
     const links = cluster.network.peerLinks.filter(
       ({ to, kind }) => to === leader.id && kind === "quorum",
     );
     const lifts = links.map(({ forth }) => forth.disturb({ hold: true }));
-    if (random.chance(0.5)) sendFromAll(context);
+
+    // Some followers get only the reconfig, and the others also the txns behind it.
+    await sleep(random.next() * 2);
+    const late = links.filter(() => random.chance(0.5));
+    const outputLifts = late.map(({ back }) => back.disturb({ hold: true }));
+    for (let left = random.int(0, 2); left > 0; left--) leader.propose();
     await sleep(random.next() * 4);
 
     const ending = random.pick(["crash", "broken links", "delay"]);
     if (ending === "crash") await leader.kill();
     if (ending !== "delay") for (const link of links) link.reset();
-    for (const lift of lifts) lift();
+    for (const lift of random.shuffled(lifts)) {
+      lift();
+      if (ending === "delay") await sleep(2);
+    }
+    for (const lift of outputLifts) lift();
     await holdThenLift(context, [() => restart(leader)]);
   },
 

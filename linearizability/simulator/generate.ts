@@ -166,7 +166,7 @@ const THEMES = {
     longestMs: [30, 100],
     acts: [
       ["moves to an observer and its master"],
-      ["syncs between writes"],
+      ["syncs between writes", "syncs behind a late link"],
       [...DELAYS, "move", "close", "restart between writes", "observer without followers"],
       ["link breaks behind writes", "all request"],
       ["all request", "several moves", ...UPHEAVALS],
@@ -254,6 +254,7 @@ const FEATURES_OF_ACTS: Readonly<Record<string, string>> = {
   "read-only minority": "read-only mode",
   "observer without followers": "observers learn from followers",
   "moves to an observer and its master": "observers learn from followers",
+  "syncs behind a late link": "observers learn from followers",
 };
 
 /** These acts take long, so few episodes have them. */
@@ -547,6 +548,7 @@ function drawServers(
     theme === "observers" ||
     wanted.includes("with:observers") ||
     wanted.includes("moves to an observer and its master") ||
+    wanted.includes("syncs behind a late link") ||
     wanted.includes("observer without followers");
   const needsEnsemble =
     wantsFault ||

@@ -194,7 +194,7 @@ const ANYBODY = {
   refusal: () => 0,
 };
 
-/** The sender of an assumed write that only a quota can stop. */
+/** A caller for assumed writes: ACLs do not apply to it, but quotas do. */
 const WITHIN_QUOTAS = { ids: [], skipAcl: true, enforceQuota: true };
 
 /** The fields of a schedule that decide its requests. */

@@ -8,6 +8,7 @@
  */
 import { type Caller, may, storedAcl } from "../../../spec/models/permissions.ts";
 import { QUOTAS, ZnodeTree } from "../../../spec/models/znode-tree.ts";
+import { counterOf, type Zxid } from "../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { MOVE_CXID, type Txn } from "../../../src/common/protocol/txn.ts";
@@ -37,9 +38,6 @@ export interface Proposer {
 
 /** The simulated kernel may take an answer this much later than the server has decided on it. */
 export const OUTPUT_DELAY_MS = 5;
-
-/** No configuration has this version, because versions are zxids, and epochs begin at 1. */
-export const IMPOSSIBLE_VERSION = 7;
 
 /** A valid line of a simulated member, or nothing. */
 const MEMBER_LINE = /^(server\.\d+=s\d+:\d+:\d+:(participant|observer);\d+)?$/;
@@ -391,7 +389,7 @@ export class Ledger {
     }
     if (request.type === OpCode.reconfig) {
       if (sessionError(false) !== 0) return refused(tree, sessionError(false));
-      return this.#expectedReconfig(request, call, txn, tree);
+      return this.#expectedReconfig(request, call, txn, previous);
     }
 
     const circumstances = {
@@ -432,9 +430,10 @@ export class Ledger {
     request: Extract<Request, { type: typeof OpCode.reconfig }>,
     { caller }: Call,
     txn: Txn,
-    tree: ZnodeTree,
+    previous: Version,
   ): Expectation {
     const { sessionId: session, zxid, time, body } = txn;
+    const { tree } = previous;
     if (!this.#facts.config.reconfigEnabled) return refused(tree, ErrorCode.RECONFIGDISABLED);
 
     const { joiningServers, leavingServers, newMembers, curConfigId } = request;
@@ -448,19 +447,21 @@ export class Ledger {
       lines.split(",").every((line) => MEMBER_LINE.test(line)) &&
       /^[\d,]*$/.test(leavingServers ?? "");
 
+    const isRightVersion = this.#isVersionAfter(previous, curConfigId);
+
     // These errors depend on what the leader knows, which the oracle does not model.
     const possibleErrors: number[] = [ErrorCode.RECONFIGINPROGRESS, ErrorCode.NEWCONFIGNOQUORUM];
     if (voters.length < 2) possibleErrors.push(ErrorCode.BADARGUMENTS);
-    if (curConfigId !== -1) possibleErrors.push(ErrorCode.BADVERSION);
+    if (isRightVersion === null) possibleErrors.push(ErrorCode.BADVERSION);
     if (!isValid) possibleErrors.push(ErrorCode.BADARGUMENTS, ErrorCode.MARSHALLINGERROR);
     const [error] = errorsOf(body);
     if (possibleErrors.includes(error!)) return refused(tree, error!);
 
+    if (isRightVersion === false) return refused(tree, ErrorCode.BADVERSION);
     if (!may(caller, "write", tree.nodes.get(CONFIG_PATH)!.acl)) {
       return refused(tree, ErrorCode.NOAUTH);
     }
 
-    if (curConfigId === IMPOSSIBLE_VERSION) return refused(tree, ErrorCode.BADVERSION);
     if (!isValid) return refused(tree, ErrorCode.BADARGUMENTS);
 
     // The reconfig must succeed, with the voters that were asked for. Otherwise the expected body
@@ -473,6 +474,17 @@ export class Ledger {
       ...applied(tree, writeOf(txn)!, { session, zxid, time }, { data: body.data }),
       body: hasAskedVoters ? {} : { voters },
     };
+  }
+
+  /** Whether a reconfig that expects this version may follow a txn; null if that is not known. */
+  #isVersionAfter({ zxid }: Version, expected: number): boolean | null {
+    if (expected === -1) return true;
+
+    const reconfig = this.lastReconfigUpTo(zxid);
+    if (reconfig !== null) return expected === reconfig.zxid;
+
+    // Some leader has given the first configuration the start of its epoch as a version.
+    return counterOf(expected as Zxid) === 0 ? null : false;
   }
 
   /** The error that a write must or may get because of its session; 0 if there is none. */

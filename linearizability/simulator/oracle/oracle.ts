@@ -15,6 +15,7 @@ import { before } from "../../../model-tests/refinement/intercept.ts";
 import { Refinement } from "../../../model-tests/refinement/refinement.ts";
 import type { ElectionContext } from "../../../spec/election/counting.ts";
 import { MAX_WITHOUT_LEADER_MS } from "../../../spec/invariants/service.invariants.ts";
+import { commitPoint } from "../../../spec/quorum.ts";
 import {
   counterOf,
   epochOf,
@@ -293,6 +294,7 @@ export class Oracle implements Facts {
     // A leader without zxids steps down at the next write, which clients see as a fault.
     watched.broadcast = server.member.primary?.broadcast ?? watched.broadcast;
     if (previousMode === "leader" && watched.broadcast?.exhausted) this.disturbed();
+    if (mode === "leader" && this.config.reconfigEnabled) this.#checkCommitPoint(id, server);
 
     if (previousMode !== null && previousMode !== "read-only") {
       this.#epoch(watched.epoch).workedMs[id] = this.clock.nowMs;
@@ -497,12 +499,28 @@ export class Oracle implements Facts {
       const electors = [...Object.entries(ballots), ...Object.entries(outOfElection)]
         .filter(([, { vote }]) => vote.leader === self)
         .map(([id]) => Number(id));
+
+      // No run has both groups and reconfigs, so a quorum is a majority.
       this.verdict.require(
         "NewVotersElect",
         formQuorum([self, ...electors], reconfig.voters, undefined),
         () => `the servers ${electors.join(", ")} elect s${self} after ${hex(reconfig.zxid)}`,
       );
     });
+  }
+
+  /** When the quorum changes, a txn can become committed without a new acknowledgement. */
+  #checkCommitPoint(id: number, { member }: Server): void {
+    const broadcast = member.primary?.broadcast;
+    if (broadcast === undefined || broadcast.outstandingCount === 0) return;
+
+    const acked = new Map(broadcast.state.ackedUpTo);
+    const reached = commitPoint(broadcast.quorum, (voter) => acked.get(voter));
+    this.verdict.require(
+      "CommitNotLate",
+      reached <= broadcast.lastCommitted,
+      () => `s${id} has not committed ${hex(reached)}`,
+    );
   }
 
   /** The leader `id` commits one of its own proposals. */

@@ -32,7 +32,8 @@ export const RULES = {
     "Between a sync and its answer, a quorum has been at work in the epoch of its server.",
   OnlyVotersPropose: "A leader makes no txn after the reconfig that takes its vote.",
   NewVotersElect:
-    "A server that has logged a reconfig wins an election only with a quorum of its voters.",
+    "A server that has logged a reconfig wins an election only with a quorum of the new voters.",
+  CommitNotLate: "A leader commits a txn in the step in which a quorum has acknowledged it.",
   GroupsDecide: "With groups, a leader has a weight, and commits only what a quorum has logged.",
   EnsemblesStayApart: "A wrong address neither ends a server of another ensemble, nor changes it.",
   LargeRequestsFit:
