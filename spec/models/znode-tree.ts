@@ -138,7 +138,7 @@ const READ_ONLY: readonly Acl[] = [{ perms: 1, scheme: "world", id: "anyone" }];
 export const QUOTAS = "/zookeeper/quota";
 
 /** The nodes that every tree has, and that cannot be deleted. */
-const PROTECTED = new Set(["/", "/zookeeper", "/zookeeper/config", "/zookeeper/quota"]);
+export const PROTECTED = new Set(["/", "/zookeeper", "/zookeeper/config", "/zookeeper/quota"]);
 
 /** A sequential node's name ends with a number of this many digits. */
 const SEQUENCE_DIGITS = 10;
@@ -559,7 +559,7 @@ function hasParent(path: string): boolean {
 }
 
 /** Whether the path is valid (PathUtils.validatePath). */
-function isPath(path: string): boolean {
+export function isPath(path: string): boolean {
   if (path === "/") return true;
 
   const [first, ...names] = path.split("/");

@@ -134,6 +134,7 @@ function viewOf(
     },
 
     // Clients.
+    keeperFeatures: () => service.keeper?.offered ?? [],
     clientAddress: () => member.ports.addressOf("client"),
     secureClientAddress: () => member.ports.addressOf("secureClient"),
     connections: () => service.connections(),

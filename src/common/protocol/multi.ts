@@ -9,7 +9,7 @@ import { type Field, tag, ustring } from "./jute/fields.ts";
 import { JuteError, type JuteReader } from "./jute/jute-reader.ts";
 import type { JuteWriter } from "./jute/jute-writer.ts";
 import { type RecordOf, record } from "./jute/record.ts";
-import { OpCode } from "./opcodes.ts";
+import { KeeperOpCode, OpCode } from "./opcodes.ts";
 import {
   CheckVersionRequest,
   Create2Response,
@@ -87,6 +87,8 @@ export const multiResultTypes: ReadonlyMap<number, Field<MultiResult>> = byType<
   results,
 );
 
+export const MULTI_HEADER_BYTES = 9;
+
 /** Header of one op or result. A request's `err` is -1. */
 export function writeMultiHeader(writer: JuteWriter, type: number, err: number): void {
   writer.int(type);
@@ -106,19 +108,28 @@ export function writeMultiEnd(writer: JuteWriter): void {
  * @throws JuteError, with the code UNKNOWN_TYPE for an op of an unknown type
  */
 export function readMultiRequest(reader: JuteReader): MultiOp[] {
-  return readAll(reader, multiOpTypes);
+  return readParts(reader, multiOpTypes);
 }
 
 export function writeMultiRequest(writer: JuteWriter, ops: readonly MultiOp[]): void {
+  writeOps(writer, ops, multiOpTypes);
+}
+
+/** Writes the body of a request, given the record of each type that may occur. */
+export function writeOps<T extends { readonly type: number }>(
+  writer: JuteWriter,
+  ops: readonly T[],
+  types: ReadonlyMap<number, Field<T>>,
+): void {
   for (const op of ops) {
     writeMultiHeader(writer, op.type, -1);
-    recordTypeOf(multiOpTypes, op.type).write(writer, op);
+    recordTypeOf(types, op.type).write(writer, op);
   }
   writeMultiEnd(writer);
 }
 
 export function readMultiResponse(reader: JuteReader): MultiResult[] {
-  return readAll(reader, multiResultTypes);
+  return readParts(reader, multiResultTypes);
 }
 
 export function writeMultiResponse(writer: JuteWriter, results: readonly MultiResult[]): void {
@@ -129,29 +140,92 @@ export function writeMultiResponse(writer: JuteWriter, results: readonly MultiRe
   writeMultiEnd(writer);
 }
 
-function readAll<T>(reader: JuteReader, types: ReadonlyMap<number, Field<T>>): T[] {
+/** Reads the parts of a body, given the record of each type that may occur. */
+export function readParts<T>(reader: JuteReader, types: ReadonlyMap<number, Field<T>>): T[] {
   const values: T[] = [];
-  for (;;) {
-    const type = reader.int();
-    const done = reader.bool();
-    // The header's `err` is skipped: an error result repeats it in its record.
-    reader.int();
-    if (done) return values;
-
+  for (let type = readOpType(reader); type !== null; type = readOpType(reader)) {
     values.push(recordTypeOf(types, type).read(reader));
   }
+  return values;
+}
+
+/** Reads the header of a part, and returns its type; null if the header ends the sequence. */
+export function readOpType(reader: JuteReader): number | null {
+  const type = reader.int();
+  const done = reader.bool();
+
+  // The header's `err` is skipped: an error result repeats it in its record.
+  reader.int();
+  return done ? null : type;
+}
+
+const STAT_BYTES = 68;
+
+/**
+ * Skips the record of an op of a multi without creating any object, and returns the length of the
+ * node's data in it.
+ * @throws JuteError if the record is incomplete, or if a multi cannot have this type
+ */
+export function skipChange(reader: JuteReader, type: number): number {
+  reader.skip(); // path
+
+  switch (type) {
+    case OpCode.delete:
+    case OpCode.check:
+    case KeeperOpCode.checkNotExists:
+    case KeeperOpCode.removeRecursive:
+    case KeeperOpCode.tryRemove:
+      reader.int(); // version or limit
+      return 0;
+
+    case KeeperOpCode.checkStat:
+      reader.int(); // version
+      for (let bytes = 0; bytes < STAT_BYTES; bytes += 4) reader.int();
+      return 0;
+
+    case OpCode.setData: {
+      const dataBytes = Math.max(0, reader.skip());
+      reader.int(); // version
+      return dataBytes;
+    }
+
+    case OpCode.create:
+    case OpCode.create2:
+    case OpCode.createContainer:
+    case OpCode.createTTL:
+    case KeeperOpCode.createIfNotExists: {
+      const dataBytes = Math.max(0, reader.skip());
+      skipAcl(reader);
+      reader.int(); // flags
+      if (type === OpCode.createTTL) reader.clampedLong();
+      return dataBytes;
+    }
+
+    default:
+      throw unknownType(type);
+  }
+}
+
+function skipAcl(reader: JuteReader): void {
+  for (let entries = reader.vectorCount(); entries > 0; entries--) {
+    reader.int(); // permissions
+    reader.skip(); // scheme
+    reader.skip(); // id
+  }
+}
+
+function unknownType(type: number): JuteError {
+  return new JuteError("UNKNOWN_TYPE", `A part of type ${type} in a multi`, type);
 }
 
 function recordTypeOf<T>(types: ReadonlyMap<number, Field<T>>, type: number): Field<T> {
   const found = types.get(type);
-  if (found === undefined) {
-    throw new JuteError("UNKNOWN_TYPE", `A part of type ${type} in a multi`, type);
-  }
+  if (found === undefined) throw unknownType(type);
   return found;
 }
 
 /** Indexes records by the constant in their `type` tag. */
-function byType<T>(
+export function byType<T>(
   records: readonly (Field<T> & { fields: { type: Field<number> } })[],
 ): Map<number, Field<T>> {
   return new Map(records.map((recordType) => [recordType.fields.type.value!, recordType]));

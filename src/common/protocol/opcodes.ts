@@ -44,6 +44,22 @@ export const OpCode = {
 } as const;
 export type OpCode = (typeof OpCode)[keyof typeof OpCode];
 
+/** The requests that ClickHouse Keeper adds (keeper.ts). None of them is a type of txn. */
+export const KeeperOpCode = {
+  filteredList: 500,
+  checkNotExists: 501,
+  createIfNotExists: 502,
+  removeRecursive: 503,
+  checkStat: 504,
+  tryRemove: 505,
+  /** Keeper's name is FilteredListWithStatsAndData. */
+  listWithData: 506,
+  listRecursive: 507,
+} as const;
+
+/** All opcodes are below this number. */
+export const OP_CODE_LIMIT = 512;
+
 /**
  * An xid is the number that a client gives its request, and that the reply repeats. Ordinary
  * requests count up from 1; these values are reserved.
@@ -98,7 +114,9 @@ export const WatcherType = {
 } as const;
 export type WatcherType = (typeof WatcherType)[keyof typeof WatcherType];
 
-const names = new Map<number, string>(Object.entries(OpCode).map(([name, code]) => [code, name]));
+const names = new Map<number, string>(
+  Object.entries({ ...OpCode, ...KeeperOpCode }).map(([name, code]) => [code, name]),
+);
 
 /** The name of an op code for logs and traces: `getData`, or else `unknown(55)`. */
 export function opName(code: number): string {

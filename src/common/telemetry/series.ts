@@ -148,8 +148,8 @@ export class Histogram {
   }
 }
 
-/** Op codes can be negative, but their low seven bits are unique and serve as an array index. */
-const OP_MASK = 0x7f;
+/** Op codes can be negative, but their low ten bits are unique and serve as an array index. */
+const OP_MASK = 0x3ff;
 
 /** A histogram for each kind of request, by op code. */
 export class OperationTimes {

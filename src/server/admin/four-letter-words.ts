@@ -16,6 +16,9 @@ const NOT_SERVING = "This ZooKeeper instance is not currently serving requests\n
 /** Sent by telnet on Ctrl-C; the connection is closed without an answer. */
 const TELNET_CLOSE = "\xff\xf4\xff\xfd";
 
+/** Without `zoetrope.keeperExtensions`, this word is unknown, as it is to Apache ZooKeeper. */
+const KEEPER_WORD = "ftfl";
+
 const WORDS: ReadonlyMap<string, Command> = new Map(
   COMMANDS.flatMap((command) => (command.word === null ? [] : [[command.word, command] as const])),
 );
@@ -33,6 +36,9 @@ export class FourLetterWords {
 
     // Clients use isro to find a read-write server.
     if (readOnlyModeEnabled) enabled.add("isro");
+
+    // Any client can read the same from /keeper/feature_flags, so the word needs no whitelist.
+    enabled.add(KEEPER_WORD);
     this.#enabled = enabled;
   }
 
@@ -48,6 +54,7 @@ export class FourLetterWords {
 
     const command = WORDS.get(word);
     if (command === undefined) return null;
+    if (word === KEEPER_WORD && !this.#server.view.config.keeperExtensions) return null;
 
     if (!this.#enabled.has(word)) {
       return [`${word} is not executed because it is not in the whitelist.\n`];

@@ -7,7 +7,7 @@
  * for.
  */
 
-import { OpCode } from "../../common/protocol/opcodes.ts";
+import { KeeperOpCode, OpCode } from "../../common/protocol/opcodes.ts";
 import type { ReadonlyCounters } from "../../common/telemetry/counters.ts";
 import { BOUNDS_MS, type Distribution } from "../../common/telemetry/series.ts";
 import type { ServerView } from "./view.ts";
@@ -174,18 +174,33 @@ function countersOf({ counters, config, ttlNodes }: ServerView): NumberMetric[] 
   ];
 }
 
-/** The requests that each `op_count_*` of Apache ZooKeeper 3.10 counts (FinalRequestProcessor). */
-const COUNTED_OPERATIONS: Readonly<Record<string, readonly OpCode[]>> = {
+/**
+ * The requests that each `op_count_*` of Apache ZooKeeper 3.10 counts (FinalRequestProcessor).
+ * Those of ClickHouse Keeper count as the ones that they extend.
+ */
+const COUNTED_OPERATIONS: Readonly<Record<string, readonly number[]>> = {
   add_watch: [OpCode.addWatch],
-  check: [OpCode.check],
+  check: [OpCode.check, KeeperOpCode.checkNotExists, KeeperOpCode.checkStat],
   check_watches: [OpCode.checkWatches],
   close_session: [OpCode.closeSession],
-  create: [OpCode.create, OpCode.create2, OpCode.createContainer, OpCode.createTTL],
-  delete: [OpCode.delete],
+  create: [
+    OpCode.create,
+    OpCode.create2,
+    OpCode.createContainer,
+    OpCode.createTTL,
+    KeeperOpCode.createIfNotExists,
+  ],
+  delete: [OpCode.delete, KeeperOpCode.removeRecursive, KeeperOpCode.tryRemove],
   exists: [OpCode.exists],
   get_acl: [OpCode.getACL],
   get_all_children_number: [OpCode.getAllChildrenNumber],
-  get_children: [OpCode.getChildren, OpCode.getChildren2],
+  get_children: [
+    OpCode.getChildren,
+    OpCode.getChildren2,
+    KeeperOpCode.filteredList,
+    KeeperOpCode.listWithData,
+    KeeperOpCode.listRecursive,
+  ],
   get_data: [OpCode.getData],
   get_ephemerals: [OpCode.getEphemerals],
   multi: [OpCode.multi],
@@ -306,7 +321,7 @@ export function* exportedMetrics(view: ServerView): Generator<Metric> {
 
 /** Time from the arrival of a request to its answer. */
 function* operationTimes({ counters: { operations } }: ServerView): Generator<Metric> {
-  for (const [operation, opCode] of Object.entries(OpCode)) {
+  for (const [operation, opCode] of Object.entries({ ...OpCode, ...KeeperOpCode })) {
     const times = operations.of(opCode);
     if (times === undefined) continue;
 

@@ -152,6 +152,9 @@ export interface ServerView {
   readonly sessions: SessionsView;
   readonly watches: WatchesView;
 
+  /** The features of ClickHouse Keeper that a new session is offered; none without the setting. */
+  keeperFeatures(): readonly string[];
+
   /** Text of /zookeeper/config; "" on a standalone server. */
   ensembleConfigText(): string;
 

@@ -116,6 +116,8 @@ export interface Settings
   readonly enforceQuota: boolean;
   /** Whether clients can create nodes with a time to live (TTL). */
   readonly extendedTypesEnabled: boolean;
+  /** Whether clients can use the requests that ClickHouse Keeper adds to the protocol. */
+  readonly keeperExtensions: boolean;
   /** Whether servers keep a digest of the tree, by which they notice that replicas differ. */
   readonly digestEnabled: boolean;
   /** Whether ACLs are ignored, so that every client may do everything. */

@@ -33,6 +33,7 @@ import {
   type ForwardedRequest,
   LEARNER_PROTOCOL_VERSION,
   PacketType,
+  PREPARES_KEEPER_WRITES,
   packetName,
   type QuorumPacket,
   RECORDS_MOVES,
@@ -106,6 +107,9 @@ export class LeaderConnection {
    * leaders do, and say so in UPTODATE.
    */
   recordsMoves = false;
+
+  /** Whether the leader understands the ops that ClickHouse Keeper adds to a multi. */
+  preparesKeeperWrites = false;
 
   /** Whether the leader answers a REVALIDATE that only asks whether a session lives. */
   checksSessions = false;
@@ -282,6 +286,7 @@ export class LeaderConnection {
         // Apache's leaders send no data here.
         const identity = identityIn(String(data));
         this.recordsMoves = data?.indexOf(RECORDS_MOVES) === 0;
+        this.preparesKeeperWrites = data?.includes(PREPARES_KEEPER_WRITES) ?? false;
         this.checksSessions = identity !== undefined;
         this.identity = identity ?? null;
         this.#options.event({ type: "UPTODATE" });

@@ -8,7 +8,7 @@
  */
 
 import { type Acl, formatSessionId, type Id, type SessionId } from "../../../spec/vocabulary.ts";
-import { OpCode } from "../../common/protocol/opcodes.ts";
+import { KeeperOpCode, OpCode } from "../../common/protocol/opcodes.ts";
 import type { Txn } from "../../common/protocol/txn.ts";
 import { escapeControls, shorten } from "../../common/untrusted-text.ts";
 import type { ApplyResult } from "../tree/apply-result.ts";
@@ -53,6 +53,9 @@ const OPERATIONS: ReadonlyMap<number, string> = new Map<number, string>([
   [OpCode.setACL, "setAcl"],
   [OpCode.multi, "multiOperation"],
   [OpCode.reconfig, "reconfig"],
+  [KeeperOpCode.createIfNotExists, "create"],
+  [KeeperOpCode.removeRecursive, "delete"],
+  [KeeperOpCode.tryRemove, "delete"],
 ]);
 
 /** The name of each CreateMode, by its flags. */

@@ -51,6 +51,7 @@ import { Leases } from "./connection/leases.ts";
 import { Logins } from "./connection/logins.ts";
 import { SHORTEST_PAUSE_MS } from "./connection/pauses.ts";
 import { MAX_FIRST_FRAME_BYTES, SessionOpening } from "./connection/session-opening.ts";
+import { KeeperFeatures } from "./keeper/features.ts";
 import { Notifications } from "./read/notifications.ts";
 import { Reads } from "./read/reads.ts";
 import { Requests } from "./requests.ts";
@@ -85,6 +86,9 @@ export class ClientService {
   readonly watches: WatchTable<ClientConnection>;
   readonly memory: ClientMemory;
   readonly leases: Leases;
+
+  /** null without `zoetrope.keeperExtensions`. */
+  readonly keeper: KeeperFeatures | null;
 
   /** Must be started before anything else is called. */
   readonly chart: RunningChart<typeof servingMachine, ServingFunctions>;
@@ -162,7 +166,9 @@ export class ClientService {
     });
 
     // Requests and sessions.
-    this.#requests = new Requests(options, this.#connections, this.#createReads(), this.#logins);
+    this.keeper = config.keeperExtensions ? new KeeperFeatures(config) : null;
+    const reads = this.#createReads();
+    this.#requests = new Requests(options, this.#connections, reads, this.#logins, this.keeper);
     this.leases = new Leases(options, this.#connections);
 
     const confirmBeforeMove = (connection: ClientConnection): void => {
@@ -569,6 +575,8 @@ export class ClientService {
     const connections = this.#connections;
 
     return new Reads(database, this.watches, config, counters, {
+      keeper: this.keeper,
+      visited: (connection, nodes) => this.#requests.scheduler.visited(connection, nodes),
       missedEvent: (watcher, type, path) => notifications.missed(watcher, type, path),
       watchLimitExceeded: (watcher) => {
         const reason = "its watches take too much memory (zoetrope.watchMemory)";

@@ -1,7 +1,7 @@
 /**
  * Classifies the requests of clients by their opcodes, for the code that orders and schedules them.
  */
-import { OpCode } from "../../common/protocol/opcodes.ts";
+import { KeeperOpCode, OP_CODE_LIMIT, OpCode } from "../../common/protocol/opcodes.ts";
 
 /** A request begins with a RequestHeader: the xid and the opcode, of four bytes each. */
 export const REQUEST_HEADER_BYTES = 8;
@@ -61,22 +61,48 @@ const WRITE_OPS = [
   OpCode.reconfig,
 ];
 
+/** Keeper also takes a check outside a multi. */
+const KEEPER_READ_OPS = [
+  OpCode.check,
+  KeeperOpCode.checkNotExists,
+  KeeperOpCode.checkStat,
+  KeeperOpCode.filteredList,
+  KeeperOpCode.listWithData,
+  KeeperOpCode.listRecursive,
+];
+
+const KEEPER_WRITE_OPS = [
+  KeeperOpCode.createIfNotExists,
+  KeeperOpCode.removeRecursive,
+  KeeperOpCode.tryRemove,
+];
+
 /** The RequestKind of each opcode from 0 on. The opcode of closeSession is negative. */
-const KINDS = new Uint8Array(128);
-for (const op of READ_OPS) KINDS[op] = RequestKind.read;
-for (const op of WRITE_OPS) KINDS[op] = RequestKind.write;
+const KINDS = new Uint8Array(OP_CODE_LIMIT);
+for (const op of [...READ_OPS, ...KEEPER_READ_OPS]) KINDS[op] = RequestKind.read;
+for (const op of [...WRITE_OPS, ...KEEPER_WRITE_OPS]) KINDS[op] = RequestKind.write;
 KINDS[OpCode.sync] = RequestKind.sync;
 KINDS[OpCode.auth] = RequestKind.auth;
 KINDS[OpCode.sasl] = RequestKind.sasl;
 
 /**
- * Returns the RequestKind of any opcode. Three opcodes are `unknown` on purpose: createSession,
- * deleteContainer, and a check outside a multi. Apache ZooKeeper 3.8.0 accepts them from clients,
- * but cannot read its own log after such a check.
+ * Returns the RequestKind of any opcode. Two opcodes are `unknown` on purpose, although Apache
+ * ZooKeeper 3.8.0 accepts them from clients: createSession and deleteContainer.
  */
 export function kindOf(op: number): number {
   if (op >= 0 && op < KINDS.length) return KINDS[op] as number;
   return op === OpCode.closeSession ? RequestKind.write : RequestKind.unknown;
+}
+
+/** Stands for the opcode of a request that this server does not take. It is `unknown`. */
+export const REFUSED_OP = OP_CODE_LIMIT - 1;
+
+/**
+ * Whether a request with this opcode is taken only with `zoetrope.keeperExtensions`. One of them is
+ * a check outside a multi: Apache ZooKeeper 3.8.0 accepts it, and then cannot read its own log.
+ */
+export function needsKeeperExtensions(op: number): boolean {
+  return op >= KeeperOpCode.filteredList || op === OpCode.check;
 }
 
 /**

@@ -18,6 +18,7 @@ import { UNEXPECTED } from "../../common/charts/compiled-table.ts";
 import type { HandlersOf } from "../../common/charts/hot-handlers.ts";
 import { confirmSync } from "../../common/protocol/confirmed-sync.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
+import { FEATURE_FLAGS_PATH } from "../../common/protocol/keeper.ts";
 import { OpCode, Xid } from "../../common/protocol/opcodes.ts";
 import type { Txn } from "../../common/protocol/txn.ts";
 import type { ApplyResult } from "../tree/database.ts";
@@ -33,8 +34,17 @@ import {
   RecordCopies,
   writeTable,
 } from "./connection/request-queue.ts";
+import { asksForFeatures, type KeeperFeatures } from "./keeper/features.ts";
+import { KeeperWrite } from "./keeper/keeper-write.ts";
 import type { Reads } from "./read/reads.ts";
-import { kindOf, OP_OFFSET, REQUEST_HEADER_BYTES, RequestKind } from "./request-kinds.ts";
+import {
+  kindOf,
+  needsKeeperExtensions,
+  OP_OFFSET,
+  REFUSED_OP,
+  REQUEST_HEADER_BYTES,
+  RequestKind,
+} from "./request-kinds.ts";
 import { type Executor, Scheduler } from "./scheduler/scheduler.ts";
 import type { ServingOptions } from "./serving-options.ts";
 import type { Upstream } from "./upstream.ts";
@@ -66,6 +76,10 @@ export class Requests implements Executor {
   readonly #connections: Connections;
   readonly #reads: Reads;
   readonly #logins: Logins;
+
+  /** null without `zoetrope.keeperExtensions`. */
+  readonly #keeper: KeeperFeatures | null;
+
   readonly #copies = new RecordCopies();
 
   /** The handler of a request for each state of a connection; undefined if it accepts none. */
@@ -83,11 +97,18 @@ export class Requests implements Executor {
   /** Syncs that wait for the ensemble, oldest first. Their connections may have ended. */
   #syncs: { readonly connection: ClientConnection; readonly request: PendingRequest }[] = [];
 
-  constructor(options: ServingOptions, connections: Connections, reads: Reads, logins: Logins) {
+  constructor(
+    options: ServingOptions,
+    connections: Connections,
+    reads: Reads,
+    logins: Logins,
+    keeper: KeeperFeatures | null,
+  ) {
     this.#options = options;
     this.#connections = connections;
     this.#reads = reads;
     this.#logins = logins;
+    this.#keeper = keeper;
     this.scheduler = new Scheduler(options, connections, reads, this);
 
     const handlers: HandlersOf<ServerConnectionHot, ConnectionFunctions> = {
@@ -111,6 +132,7 @@ export class Requests implements Executor {
 
     this.#upstream = upstream;
     this.#keepsWrites = upstream.mode !== "standalone";
+    if (this.#keeper !== null) this.#keeper.hasCapableLeader = upstream.preparesKeeperWrites;
     this.nowMs = this.#options.environment.monotonicMs();
 
     // In a new epoch, an unanswered write is not in the leader's history, and is submitted again.
@@ -140,6 +162,11 @@ export class Requests implements Executor {
 
   accepts(connection: ClientConnection): boolean {
     return this.#onRequest[connection.state] !== undefined;
+  }
+
+  opOf(bytes: Buffer, start: number): number {
+    const op = bytes.readInt32BE(start + OP_OFFSET);
+    return this.#keeper === null && needsKeeperExtensions(op) ? REFUSED_OP : op;
   }
 
   received(connection: ClientConnection, bytes: Buffer, start: number, end: number): void {
@@ -283,9 +310,38 @@ export class Requests implements Executor {
       return;
     }
 
-    const size = writeTxnReply(connection.output(), txn, result, this.#options.database);
+    const { keeperWrite } = head;
+    if (keeperWrite !== null && this.#isUnknownToLeader(txn)) {
+      this.#refuseKeeperWrite(connection, head, txn);
+      return;
+    }
+
+    const size =
+      keeperWrite === null
+        ? writeTxnReply(connection.output(), txn, result, this.#options.database)
+        : keeperWrite.writeReply(connection.output(), txn, result);
     this.replied(connection, head.op, head.xid, txn.zxid, size, head.receivedMs);
     this.advance(connection);
+  }
+
+  /** Whether this txn is what a leader without Keeper's extensions makes of such a write. */
+  #isUnknownToLeader({ body }: Txn): boolean {
+    const isMalformed = body.type === OpCode.error && body.err === ErrorCode.MARSHALLINGERROR;
+    return isMalformed && this.#keeper?.hasCapableLeader === false;
+  }
+
+  /**
+   * ClickHouse reads the feature flags only at the start of a session. So its connection is closed
+   * after the error, and its next session is offered only what this leader can do.
+   */
+  #refuseKeeperWrite(connection: ClientConnection, request: PendingRequest, { zxid }: Txn): void {
+    this.#connections.warn(
+      connection,
+      "A request is refused, and its client is disconnected: the leader does not support " +
+        "the writes of ClickHouse Keeper. Set zoetrope.keeperExtensions=true on all servers",
+    );
+    this.#answerWithCode(connection, request, ErrorCode.UNIMPLEMENTED, zxid);
+    this.#connections.end(connection);
   }
 
   /**
@@ -348,8 +404,9 @@ export class Requests implements Executor {
   /** Handles the request whose header and record are `bytes[start, end)`. */
   #handleRequest(connection: ClientConnection, bytes: Buffer, start: number, end: number): void {
     const xid = bytes.readInt32BE(start);
-    const op = bytes.readInt32BE(start + OP_OFFSET);
+    const op = this.opOf(bytes, start);
     const recordStart = start + REQUEST_HEADER_BYTES;
+    connection.dialect ??= this.#dialectOf(connection, op, bytes, recordStart, end);
 
     switch (kindOf(op)) {
       case RequestKind.read:
@@ -377,6 +434,27 @@ export class Requests implements Executor {
         this.#push(connection, new PendingRequest(xid, op, this.nowMs));
         this.advance(connection);
     }
+  }
+
+  /** Tells ClickHouse from other clients by its first request; null if this one shows nothing. */
+  #dialectOf(
+    connection: ClientConnection,
+    op: number,
+    bytes: Buffer,
+    start: number,
+    end: number,
+  ): ClientConnection["dialect"] {
+    if (op === OpCode.ping || op === OpCode.auth || op === OpCode.sasl) return null;
+    if (this.#keeper === null || !asksForFeatures(op, bytes, start, end)) return "zookeeper";
+    if (this.#options.database.tree.get(FEATURE_FLAGS_PATH) === undefined) return "keeper";
+
+    // The node may belong to an application, which must go on working as before.
+    this.#connections.warn(
+      connection,
+      `A client gets the data of the real node ${FEATURE_FLAGS_PATH} instead of this server's ` +
+        "feature flags. If the client is ClickHouse, delete that node",
+    );
+    return "zookeeper";
   }
 
   #read(
@@ -425,6 +503,10 @@ export class Requests implements Executor {
       this.#connections.step(connection, "LAST_REQUEST");
       this.#refuse(connection, request.xid, request.op, ErrorCode.CONNECTIONLOSS);
       return;
+    }
+
+    if (this.#keeper !== null) {
+      request.keeperWrite = KeeperWrite.of(request.op, request.bytes, request.start, request.end);
     }
 
     if (!this.scheduler.admitsWrite(connection, request) || this.isBlocked(connection)) {
@@ -608,7 +690,15 @@ export class Requests implements Executor {
       owner: upstream.serverId,
     };
 
-    if (upstream.mode !== "read-only") this.#options.audit?.submitted(connection, forwarded);
+    // A read-only server refuses the request as it is.
+    if (upstream.mode !== "read-only") {
+      this.#options.audit?.submitted(connection, forwarded);
+
+      if (request.keeperWrite !== null) {
+        forwarded.op = OpCode.multi;
+        forwarded.body = request.keeperWrite.asMulti(forwarded.body);
+      }
+    }
 
     if (op === OpCode.sync) {
       this.#syncs.push({ connection, request });

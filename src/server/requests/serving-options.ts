@@ -65,6 +65,9 @@ export interface ServingConfig extends AuthConfig, BudgetSettings, LimitSettings
   /** Whether znodes with a TTL may be created. */
   readonly extendedTypesEnabled: boolean;
 
+  /** Whether clients can use the requests that ClickHouse Keeper adds to the protocol. */
+  readonly keeperExtensions: boolean;
+
   /** Whether txns carry a digest of the tree, by which servers notice that their trees differ. */
   readonly digestEnabled: boolean;
 

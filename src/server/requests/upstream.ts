@@ -53,6 +53,12 @@ export interface Upstream {
   readonly asksQuorum: boolean;
 
   /**
+   * Whether the leader understands the ops that ClickHouse Keeper adds to a multi. Any other leader
+   * refuses such a multi as malformed.
+   */
+  readonly preparesKeeperWrites: boolean;
+
+  /**
    * Submits a write. It is answered by `ClientService.committed`, in the order of the calls. A
    * read-only server refuses it at once.
    */

@@ -70,6 +70,10 @@ export function cut(stream: Buffer, sizes: readonly number[]): Buffer[] {
 
 function anyOf(field: Field<unknown>): fc.Arbitrary<unknown> {
   switch (field.kind) {
+    case "byte":
+      return fc.nat(0xff);
+    case "uint32":
+      return fc.integer({ min: 0, max: 2 ** 32 - 1 });
     case "int":
       return int32;
     case "bool":

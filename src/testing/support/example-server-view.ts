@@ -170,6 +170,7 @@ export function exampleServer(
     ],
     ephemerals: () => [[A, ["/a/e", "/a/f"]]],
     connections: () => connections.map((each) => each.view),
+    keeperFeatures: () => [],
     connectionCount: () => connections.length,
     clientMemory: {
       limitBytes: 2 ** 29,

@@ -4,9 +4,11 @@
  * can be made too.
  */
 import type { Acl, Zxid } from "../../../spec/vocabulary.ts";
+import type { Field } from "../../common/protocol/jute/fields.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
+import { KeeperRequests } from "../../common/protocol/keeper.ts";
 import { writeMultiEnd, writeMultiHeader } from "../../common/protocol/multi.ts";
-import { OpCode } from "../../common/protocol/opcodes.ts";
+import { KeeperOpCode, OpCode } from "../../common/protocol/opcodes.ts";
 import {
   AddWatchRequest,
   AuthPacket,
@@ -19,6 +21,7 @@ import {
   GetChildrenRequest,
   GetDataRequest,
   ReconfigRequest,
+  type RecordOf,
   SetACLRequest,
   SetDataRequest,
   SetWatches,
@@ -187,6 +190,15 @@ export const reconfig = (joiningServers: string): RawRequest => [
       curConfigId: -1,
     }),
 ];
+
+/** A request of ClickHouse Keeper, by its name in `KeeperRequests` and the fields of its record. */
+export function keeper<Name extends keyof typeof KeeperRequests>(
+  name: Name,
+  fields: Omit<RecordOf<(typeof KeeperRequests)[Name]>, "type">,
+): RawRequest {
+  const record: Field<object> = KeeperRequests[name];
+  return [KeeperOpCode[name], (writer) => record.write(writer, fields)];
+}
 
 /** A multi (or a multiRead, by `type`) of any requests. */
 export const multi = (ops: readonly RawRequest[], type: number = OpCode.multi): RawRequest => [

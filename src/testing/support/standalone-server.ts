@@ -40,6 +40,7 @@ export const CONFIG: ServingConfig = {
   juteMaxBufferExtra: null,
   enforceQuota: false,
   extendedTypesEnabled: false,
+  keeperExtensions: false,
   digestEnabled: true,
   skipAcl: false,
   digestLogins: true,
@@ -158,6 +159,10 @@ export class StandaloneServer implements Upstream {
   }
 
   // ---- Upstream: what the service asks of the ensemble
+
+  get preparesKeeperWrites(): boolean {
+    return this.prepare.takesKeeperOps;
+  }
 
   submit(request: WriteRequest): void {
     this.zxid = (this.zxid + 1) as Zxid;

@@ -9,7 +9,9 @@ import type { JuteReader } from "./jute-reader.ts";
 import type { JuteWriter } from "./jute-writer.ts";
 
 type FieldKind =
+  | "byte"
   | "int"
+  | "uint32"
   | "bool"
   | "long"
   | "clampedLong"
@@ -47,6 +49,20 @@ export const int: Field<number> = {
   kind: "int",
   read: (reader) => reader.int(),
   write: (writer, value) => writer.int(value),
+};
+
+/** 32 bits, unsigned. Only Keeper's extensions have such fields. */
+export const uint32: Field<number> = {
+  kind: "uint32",
+  read: (reader) => reader.uint32(),
+  write: (writer, value) => writer.int(value | 0),
+};
+
+/** 8 bits, unsigned. */
+export const byte: Field<number> = {
+  kind: "byte",
+  read: (reader) => reader.byte() & 0xff,
+  write: (writer, value) => writer.byte(value),
 };
 
 export const bool: Field<boolean> = {

@@ -81,6 +81,12 @@ export const LEARNER_PROTOCOL_VERSION = 0x10000;
 export const RECORDS_MOVES = Buffer.from([1]);
 
 /**
+ * In the data of UPTODATE, this line follows RECORDS_MOVES if the leader understands the ops that
+ * ClickHouse Keeper adds to a multi (`zoetrope.keeperExtensions`). Older versions ignore it.
+ */
+export const PREPARES_KEEPER_WRITES = Buffer.from("\n#keeper");
+
+/**
  * A REVALIDATE for this session, which never exists, asks the leader to confirm that it has
  * received the learner's earlier reports of active sessions. The learner thereby renews its lease:
  * the time in which it knows that these sessions cannot expire.

@@ -5,7 +5,9 @@
  * Each command computes a record in `run`, which `text` formats for the four-letter `word` and
  * `json` for the AdminServer.
  */
+
 import { counterOf, epochOf, formatZxid } from "../../../../spec/vocabulary.ts";
+import { KEEPER_FEATURES } from "../../../common/protocol/keeper.ts";
 import {
   bracketed,
   endpointsOf,
@@ -189,5 +191,23 @@ function addressJson(host: string, port: number): JsonObject {
   };
 }
 
+/** ClickHouse Keeper's word for its feature flags. It exists only with `zoetrope.keeperExtensions`. */
+const ftfl = query({
+  word: "ftfl",
+  run: (view) => view.keeperFeatures(),
+  text: (offered) =>
+    KEEPER_FEATURES.map((name) => `${name}\t${Number(offered.includes(name))}\n`).join(""),
+});
+
 /** The commands of this file, for the list of all commands. */
-export const ENSEMBLE_COMMANDS = [ruok, isro, hash, leader, observers, orst, votingView, zabstate];
+export const ENSEMBLE_COMMANDS = [
+  ruok,
+  isro,
+  ftfl,
+  hash,
+  leader,
+  observers,
+  orst,
+  votingView,
+  zabstate,
+];

@@ -64,6 +64,11 @@ export class LeaderRole extends LearnerMaster {
   broadcast: LeaderBroadcast | null = null;
   primary: Primary | null = null;
 
+  /** Learners are told this in the broadcast phase, in which there is a primary. */
+  get preparesKeeperWrites(): boolean {
+    return this.primary?.preparesKeeperWrites ?? false;
+  }
+
   /** The primary, for callers that rely on the broadcast phase. */
   get serving(): Primary {
     return required(this.primary, "The leader is in the broadcast phase.");

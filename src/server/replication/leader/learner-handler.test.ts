@@ -23,6 +23,7 @@ function connected(unexpected: (message: string) => void) {
 
   const handler = new LearnerHandler(test.link(1), "10.0.0.2:40000", test.services, {
     recordsMoves: true,
+    preparesKeeperWrites: false,
     configText: "",
     progress: { epochAnnounced: EPOCH, synchronizing: true, serving: false },
     introduced: (learner, introduction) => learner.admit(introduction),

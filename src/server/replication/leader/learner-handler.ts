@@ -36,6 +36,7 @@ import { identityIn, identityLine } from "../../../common/protocol/quorum/identi
 import {
   LEARNER_PROTOCOL_VERSION,
   PacketType,
+  PREPARES_KEEPER_WRITES,
   packetName,
   type QuorumPacket,
   RECORDS_MOVES,
@@ -69,6 +70,9 @@ export interface LearnerHandlerOwner {
 
   /** Whether the leader records it as a txn when a session moves to a new connection. */
   readonly recordsMoves: boolean;
+
+  /** Whether the leader understands the ops that ClickHouse Keeper adds to a multi. */
+  readonly preparesKeeperWrites: boolean;
 
   /** The leader's current phase, for a learner that connects late. */
   readonly progress: Pick<LearnerHandlerInput, "epochAnnounced" | "synchronizing" | "serving">;
@@ -486,7 +490,10 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
         this.pingsSent = 0;
         this.pingsAnswered = 0;
 
-        const data = leader.recordsMoves ? this.#withIdentity(RECORDS_MOVES) : null;
+        const abilities = leader.preparesKeeperWrites
+          ? Buffer.concat([RECORDS_MOVES, PREPARES_KEEPER_WRITES])
+          : RECORDS_MOVES;
+        const data = leader.recordsMoves ? this.#withIdentity(abilities) : null;
         this.link.send(PacketType.UPTODATE, NO_ZXID, data);
         leader.served?.(this);
         return;

@@ -65,6 +65,7 @@ export abstract class LearnerMaster implements LearnerHandlerOwner {
 
   abstract get progress(): LearnerHandlerOwner["progress"];
   abstract get recordsMoves(): boolean;
+  abstract get preparesKeeperWrites(): boolean;
 
   /** Whether a learner may have committed txns that this server has not applied yet. */
   abstract get mayLag(): boolean;

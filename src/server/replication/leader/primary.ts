@@ -132,6 +132,10 @@ export class Primary implements Upstream {
     this.proof = new LeadershipProof(options.self, broadcast, leadership.voters, leadership.ping);
   }
 
+  get preparesKeeperWrites(): boolean {
+    return this.#prepare.takesKeeperOps;
+  }
+
   /**
    * Closes sessions that own ephemeral nodes but are missing in the list of sessions, because they
    * were lost with an old snapshot. Nothing else would ever delete their nodes.

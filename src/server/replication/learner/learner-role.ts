@@ -307,6 +307,10 @@ export class LearnerRole implements Upstream {
     return this.connection.recordsMoves;
   }
 
+  get preparesKeeperWrites(): boolean {
+    return this.connection.preparesKeeperWrites;
+  }
+
   /**
    * Reports active sessions, and asks for a confirmation that the leader has the report. Then this
    * server knows that these sessions cannot expire for a while (their lease). The question is a

@@ -98,6 +98,10 @@ export class ObserverMaster extends LearnerMaster {
     return this.#follower.connection.recordsMoves;
   }
 
+  get preparesKeeperWrites(): boolean {
+    return this.#follower.connection.preparesKeeperWrites;
+  }
+
   get mayLag(): boolean {
     return true;
   }

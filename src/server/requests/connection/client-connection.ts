@@ -85,6 +85,12 @@ export class ClientConnection {
   sessionId = 0n as SessionId;
   timeoutMs = 0;
 
+  /**
+   * Whose form of answer to a multiRead the client expects. It is Keeper's if the client's first
+   * request, apart from pings and logins, has read Keeper's feature flags. null before that request.
+   */
+  dialect: "zookeeper" | "keeper" | null = null;
+
   /** The client's fields for the audit log, if it is enabled. */
   auditedCaller: AuditedCaller | null = null;
 

@@ -160,12 +160,17 @@ export class Connections {
     connection.output();
   }
 
-  /** Logs which client has reached a limit, and with how many bytes. */
-  warn({ remote, socket, sessionId }: ClientConnection, message: string, bytes: number): void {
+  /** Logs a warning about a client. `bytes`: its size, if it has reached a limit. */
+  warn({ remote, socket, sessionId }: ClientConnection, message: string, bytes?: number): void {
     this.#logger({
       level: "warn",
       message,
-      data: { remote, socket, session: formatSessionId(sessionId), bytes },
+      data: {
+        remote,
+        socket,
+        session: formatSessionId(sessionId),
+        ...(bytes !== undefined && { bytes }),
+      },
     });
   }
 

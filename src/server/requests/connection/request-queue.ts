@@ -9,6 +9,7 @@ import { assert, required } from "../../../common/assert.ts";
 import { compileTable, UNEXPECTED } from "../../../common/charts/compiled-table.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { threshold } from "../../../common/threshold.ts";
+import type { KeeperWrite } from "../keeper/keeper-write.ts";
 
 /**
  * The chart that says what becomes of a write or a sync, compiled so that a state is an integer.
@@ -89,6 +90,9 @@ export class PendingRequest {
 
   /** The client's identities at the time of the request. */
   authInfo: readonly Id[] = NO_IDENTITIES;
+
+  /** Set for a write that uses Keeper's extensions. */
+  keeperWrite: KeeperWrite | null = null;
 
   /** The following request in the queue. */
   next: PendingRequest | null = null;

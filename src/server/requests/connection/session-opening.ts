@@ -20,6 +20,7 @@ import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { threshold } from "../../../common/threshold.ts";
 import { SessionIds, SessionPasswords } from "../../sessions/session-ids.ts";
+import { unsupportedFraming } from "../keeper/features.ts";
 import type { ServingOptions } from "../serving-options.ts";
 import type { Upstream } from "../upstream.ts";
 import type { ClientConnection } from "./client-connection.ts";
@@ -303,6 +304,15 @@ export class SessionOpening {
   #handleConnectRequest(connection: ClientConnection, upstream: Upstream): void {
     const { config, counters, database } = this.#options;
     const { bytes, start, end } = connection.decoder;
+
+    const advice = unsupportedFraming(bytes, start, end);
+    if (advice !== null && config.keeperExtensions) {
+      this.#connections.drop(connection, advice);
+      return;
+    }
+
+    // Like Apache ZooKeeper, this server then ignores the version, and ClickHouse disconnects.
+    if (advice !== null) this.#connections.warn(connection, advice);
 
     const decision = judgeConnectRequest(bytes, start, end, database.lastProcessedZxid, config);
     if (decision.verdict === "drop") {

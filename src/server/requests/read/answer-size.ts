@@ -4,7 +4,9 @@
  * `Reads` to refuse a multiRead that is too large.
  */
 import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
-import { OpCode } from "../../../common/protocol/opcodes.ts";
+import { keeperReadTypes } from "../../../common/protocol/keeper.ts";
+import { readOpType } from "../../../common/protocol/multi.ts";
+import { KeeperOpCode, OpCode } from "../../../common/protocol/opcodes.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
 import type { Znode } from "../../tree/store/znode-records.ts";
 
@@ -14,6 +16,18 @@ const SMALL_REPLY_BYTES = 128;
 /** Counted for each ACL entry besides its strings: an entry takes longer than its bytes suggest. */
 const ACL_ENTRY_BYTES = 48;
 
+/** Counted for each child in a listWithData besides its name and data: a Stat and a length. */
+const CHILD_DETAILS_BYTES = 72;
+
+/** Counted for each node in a recursive list, whose paths are not measured. */
+const LISTED_PATH_BYTES = 128;
+
+/**
+ * An answer of this size uses up a turn in any case. Beyond it, an estimate visits no more nodes,
+ * since that would cost nearly as much as the answer.
+ */
+const MAX_MEASURED_BYTES = 2 ** 20;
+
 /** Size of the length that precedes a path. */
 const LENGTH_BYTES = 4;
 
@@ -21,8 +35,11 @@ const LENGTH_BYTES = 4;
  * The reads of a multiRead. There may be tens of thousands, so their paths do not become strings.
  */
 export interface MultiRead {
-  /** The opcode of each read: getData or getChildren. */
+  /** The opcode of each read. */
   readonly ops: readonly number[];
+
+  /** Whether there is another op than getData and getChildren, which only Keeper allows. */
+  readonly hasKeeperOps: boolean;
 
   /** The node of each read; undefined if it does not exist. */
   readonly nodes: readonly (Znode | undefined)[];
@@ -56,7 +73,14 @@ export function answerBytes(
   const pathEnd = pathStart + bytes.readInt32BE(at);
   if (pathEnd < pathStart || pathEnd > end) return SMALL_REPLY_BYTES;
 
-  return nodeAnswerBytes(tree, op, tree.getByBytes(bytes, pathStart, pathEnd));
+  const node = tree.getByBytes(bytes, pathStart, pathEnd);
+  if (op === KeeperOpCode.listWithData) return listWithDataBytes(tree, node, 0);
+  if (op !== KeeperOpCode.listRecursive || node === undefined) {
+    return nodeAnswerBytes(tree, op, node);
+  }
+
+  const listed = tree.descendantCount(node, MAX_MEASURED_BYTES / LISTED_PATH_BYTES);
+  return SMALL_REPLY_BYTES + listed * LISTED_PATH_BYTES;
 }
 
 /**
@@ -71,36 +95,61 @@ export function findMultiRead(
   const ops: number[] = [];
   const nodes: (Znode | undefined)[] = [];
   let answerBytes = 0;
+  let hasKeeperOps = false;
 
   reader.reset(bytes, at, end);
   try {
-    for (;;) {
-      // Each read begins with a header: its opcode, whether the list ends, and an error code.
-      const op = reader.int();
-      const isEnd = reader.bool();
-      reader.int();
-      if (isEnd) break;
-      if (op !== OpCode.getData && op !== OpCode.getChildren) return null;
+    for (let op = readOpType(reader); op !== null; op = readOpType(reader)) {
+      if (op !== OpCode.getData && op !== OpCode.getChildren) {
+        if (!keeperReadTypes.has(op)) return null;
+        hasKeeperOps = true;
+      }
 
       const pathBytes = Math.max(0, reader.skip());
       const node = tree.getByBytes(bytes, reader.offset - pathBytes, reader.offset);
-      reader.bool(); // `watch`, which a multiRead ignores
+      reader.bool(); // watch
+      if (op >= KeeperOpCode.filteredList) reader.byte(); // kind
 
       ops.push(op);
       nodes.push(node);
-      answerBytes += nodeAnswerBytes(tree, op, node);
+      if (op === KeeperOpCode.listWithData) {
+        reader.bool(); // withStat
+        reader.bool(); // withData
+        answerBytes += listWithDataBytes(tree, node, answerBytes);
+      } else {
+        answerBytes += nodeAnswerBytes(tree, op, node);
+      }
     }
   } catch (error) {
     if (!(error instanceof JuteError)) throw error;
     return null;
   }
 
-  return { ops, nodes, answerBytes };
+  return { ops, nodes, answerBytes, hasKeeperOps };
 }
 
-/** Estimated size of the answer to a getData, a getACL or a getChildren of this node. */
-function nodeAnswerBytes(tree: DataTree, op: number, node: Znode | undefined): number {
+/**
+ * Estimated size of the answer to a listWithData, as if it asked for everything.
+ * @param earlierBytes the estimate for the reads before it in the same request
+ */
+function listWithDataBytes(tree: DataTree, node: Znode | undefined, earlierBytes: number): number {
   if (node === undefined) return SMALL_REPLY_BYTES;
+
+  const namesBytes = SMALL_REPLY_BYTES + tree.childListBytes(node);
+  let bytes = namesBytes + tree.numChildren(node) * CHILD_DETAILS_BYTES;
+  if (earlierBytes + bytes > MAX_MEASURED_BYTES) return bytes;
+
+  tree.forEachChild(node, (child) => {
+    bytes += tree.dataLength(child);
+  });
+
+  // The request may not want the data, so the estimate must not be a reason to refuse it.
+  return Math.min(bytes, MAX_MEASURED_BYTES);
+}
+
+/** Estimated size of the answer to a read of this node, of its ACL or of its children's names. */
+function nodeAnswerBytes(tree: DataTree, op: number, node: Znode | undefined): number {
+  if (node === undefined || op === OpCode.exists) return SMALL_REPLY_BYTES;
   if (op === OpCode.getData) return SMALL_REPLY_BYTES + tree.dataLength(node);
   if (op === OpCode.getACL) {
     return SMALL_REPLY_BYTES + ACL_ENTRY_BYTES * tree.acl(node).length + tree.aclBytes(node);
@@ -114,6 +163,9 @@ function dependsOnNode(op: number): boolean {
     op === OpCode.getData ||
     op === OpCode.getChildren ||
     op === OpCode.getChildren2 ||
-    op === OpCode.getACL
+    op === OpCode.getACL ||
+    op === KeeperOpCode.filteredList ||
+    op === KeeperOpCode.listWithData ||
+    op === KeeperOpCode.listRecursive
   );
 }

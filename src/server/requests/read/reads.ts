@@ -10,13 +10,22 @@
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import type { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
+import { KeeperRequests, ListKind } from "../../../common/protocol/keeper.ts";
 import { writeMultiEnd, writeMultiHeader } from "../../../common/protocol/multi.ts";
-import { AddWatchMode, OpCode, Perms, WatcherType } from "../../../common/protocol/opcodes.ts";
+import {
+  AddWatchMode,
+  KeeperOpCode,
+  OpCode,
+  Perms,
+  WatcherType,
+} from "../../../common/protocol/opcodes.ts";
 import {
   AclRecord,
+  GetDataResponse,
   GetEphemeralsRequest,
   SetWatches,
   SetWatches2,
+  Stat,
 } from "../../../common/protocol/records.ts";
 import type { EventType } from "../../../common/protocol/watch-events.ts";
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
@@ -31,6 +40,8 @@ import type { WatchKind, WatchSelection, WatchTable } from "../../tree/watches/w
 import type { ClientConnection } from "../connection/client-connection.ts";
 import { beginReply, endReply, LENGTH_PREFIX_BYTES } from "../connection/reply.ts";
 import type { PendingRequest } from "../connection/request-queue.ts";
+import type { KeeperFeatures } from "../keeper/features.ts";
+import { KeeperReads } from "../keeper/keeper-reads.ts";
 import { WARNING_SHARE } from "../scheduler/client-memory.ts";
 import type { ServingConfig } from "../serving-options.ts";
 import { findMultiRead, type MultiRead } from "./answer-size.ts";
@@ -43,11 +54,20 @@ const PATH_OFFSET = 16;
 /** Size of a Stat in a reply. */
 const STAT_BYTES = CLIENT_STAT_WORDS * 4;
 
+/** The Stat of a node that no txn has created. */
+const EMPTY_STAT = Stat.read(new JuteReader(Buffer.alloc(STAT_BYTES)));
+
 /** Prefetching does not pay off for fewer bytes of unread requests than this. */
 export const MIN_PREFETCH_BYTES = 128;
 
 /** What `Reads` has its owner do. */
 export interface ReadsOptions {
+  /** null without `zoetrope.keeperExtensions`. */
+  readonly keeper: KeeperFeatures | null;
+
+  /** Called with the number of nodes that a read has looked at, which its answer may not show. */
+  visited(connection: ClientConnection, nodes: number): void;
+
   /** Writes a watch event for a change that setWatches has found. */
   missedEvent(watcher: ClientConnection, type: EventType, path: string): void;
 
@@ -63,7 +83,12 @@ export interface ReadsOptions {
 
 type ReadsConfig = Pick<
   ServingConfig,
-  "skipAcl" | "watchMemoryBytes" | "maxListBytes" | "multiReadMaxOps" | "multiReadMaxBytes"
+  | "skipAcl"
+  | "watchMemoryBytes"
+  | "maxListBytes"
+  | "multiReadMaxOps"
+  | "multiReadMaxBytes"
+  | "extendedTypesEnabled"
 >;
 
 /**
@@ -81,6 +106,7 @@ export class Reads {
   readonly #multiReadMaxOps: number;
   readonly #multiReadMaxBytes: number;
   readonly #reader = new JuteReader(Buffer.alloc(0));
+  readonly #keeperReads: KeeperReads;
 
   /** The connections for which the warning about their watches has been logged. */
   readonly #warned = new WeakSet<ClientConnection>();
@@ -107,6 +133,15 @@ export class Reads {
     this.#multiReadMaxBytes = config.multiReadMaxBytes;
     this.#counters = counters;
     this.#options = options;
+
+    this.#keeperReads = new KeeperReads({
+      tree: database.tree,
+      config,
+      mayRead: (connection, node) => this.#allows(connection, node, Perms.READ),
+      watch: (connection, path, kind) => this.#watch(connection, path, kind),
+      refused: options.refused,
+      visited: options.visited,
+    });
   }
 
   /**
@@ -242,6 +277,19 @@ export class Reads {
       case OpCode.checkWatches:
       case OpCode.removeWatches:
         return this.#checkOrRemoveWatches(connection, op);
+
+      // These arrive only with `zoetrope.keeperExtensions`.
+      case KeeperOpCode.filteredList:
+        return this.#filteredList(connection, writer, bytes);
+      case KeeperOpCode.listWithData:
+        return this.#keeperReads.list(connection, op, this.#reader, writer);
+      case KeeperOpCode.listRecursive:
+        return this.#keeperReads.listRecursive(connection, this.#reader, writer);
+      case OpCode.check:
+      case KeeperOpCode.checkNotExists:
+      case KeeperOpCode.checkStat:
+        return this.#keeperReads.check(connection, op, this.#reader);
+
       default:
         return ErrorCode.UNIMPLEMENTED;
     }
@@ -256,7 +304,18 @@ export class Reads {
 
     const { tree } = this.#database;
     const node = tree.getByBytes(bytes, pathEnd - length, pathEnd);
-    if (node === undefined) return ErrorCode.NONODE;
+    if (node === undefined) {
+      if (this.#options.keeper === null) return ErrorCode.NONODE;
+
+      const path = bytes.toString("utf8", pathEnd - length, pathEnd);
+      const data = this.#options.keeper.dataOf(path);
+      if (data === null) return ErrorCode.NONODE;
+
+      // The watch fires if somebody creates a real node with this path.
+      if (watch) this.#watch(connection, path, "data");
+      GetDataResponse.write(writer, { data, stat: { ...EMPTY_STAT, dataLength: data.length } });
+      return ErrorCode.OK;
+    }
     if (!this.#allows(connection, node, Perms.READ)) return ErrorCode.NOAUTH;
 
     if (watch) this.#watch(connection, bytes.toString("utf8", pathEnd - length, pathEnd), "data");
@@ -324,6 +383,21 @@ export class Reads {
     return ErrorCode.OK;
   }
 
+  /**
+   * Some versions of ClickHouse send every list in this form. Without a filter it is a
+   * getChildren2, whose long answers share their memory.
+   */
+  #filteredList(connection: ClientConnection, writer: JuteWriter, bytes: Buffer): number {
+    const reader = this.#reader;
+    const start = reader.offset;
+    const { type, kind } = KeeperRequests.filteredList.read(reader);
+    reader.seek(start);
+
+    return kind === ListKind.all
+      ? this.#getChildren(connection, writer, bytes, OpCode.getChildren2)
+      : this.#keeperReads.list(connection, type, reader, writer);
+  }
+
   /** Requires READ or ADMIN. Without ADMIN, the password hashes of digest identities are hidden. */
   #getAcl(connection: ClientConnection, writer: JuteWriter, bytes: Buffer): number {
     const node = this.#nodeOfPath(bytes);
@@ -357,14 +431,18 @@ export class Reads {
     const found = findMultiRead(this.#database.tree, bytes, this.#reader.offset, this.#reader.end);
     if (found === null) return ErrorCode.MARSHALLINGERROR;
 
-    const { ops, nodes, answerBytes } = found;
+    // No client but ClickHouse sends the ops that Apache ZooKeeper lacks.
+    const { ops, nodes, answerBytes, hasKeeperOps } = found;
+    if (hasKeeperOps && this.#options.keeper === null) return ErrorCode.MARSHALLINGERROR;
+    const isForKeeper = hasKeeperOps || connection.dialect === "keeper";
+
     if (answerBytes > this.#maxListBytes) {
       const reason = "the answer to its multiRead is too long (zoetrope.maxListBytes)";
       this.#options.refused(connection, reason, answerBytes);
 
       // Java's client reports this error too if an answer is too long for it. Pulsar then repeats
-      // the reads one by one.
-      return ErrorCode.CONNECTIONLOSS;
+      // the reads one by one. ClickHouse would give up its session.
+      return isForKeeper ? ErrorCode.BADARGUMENTS : ErrorCode.CONNECTIONLOSS;
     }
 
     const limit = this.#exceededLimit(connection, found);
@@ -374,6 +452,8 @@ export class Reads {
     }
 
     writer.ensureCapacity(answerBytes);
+    if (isForKeeper) return this.#keeperReads.multiRead(connection, this.#reader, writer);
+
     for (let i = 0; i < nodes.length; i++) {
       this.#readOfMulti(connection, writer, ops[i] as number, nodes[i]);
     }
@@ -392,7 +472,9 @@ export class Reads {
     for (const [i, node] of nodes.entries()) {
       if (node === undefined || !this.#allows(connection, node, Perms.READ)) continue;
 
-      const isList = ops[i] === OpCode.getChildren;
+      if (ops[i] === OpCode.exists) continue;
+
+      const isList = ops[i] !== OpCode.getData;
       bytes += isList
         ? tree.childList(node).length - Int32Array.BYTES_PER_ELEMENT
         : tree.dataLength(node);
@@ -592,7 +674,7 @@ function endWithLongList(
 ): number {
   const writer = connection.output();
   const list = tree.childList(node);
-  const hasStat = op === OpCode.getChildren2;
+  const hasStat = op !== OpCode.getChildren;
 
   const headerBytes = writer.offset - start - LENGTH_PREFIX_BYTES;
   const length = headerBytes + list.length + (hasStat ? STAT_BYTES : 0);

@@ -9,7 +9,8 @@
  */
 
 import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
-import { OpCode } from "../../../common/protocol/opcodes.ts";
+import { readOpType, skipChange } from "../../../common/protocol/multi.ts";
+import { KeeperOpCode, OP_CODE_LIMIT, OpCode } from "../../../common/protocol/opcodes.ts";
 import { threshold } from "../../../common/threshold.ts";
 import { STATS_NAME } from "../../tree/quota.ts";
 
@@ -45,6 +46,12 @@ export const MAX_RESUMED_REQUESTS = threshold("resumed requests", 250, 1);
 /** Work for each watch event that a write causes. */
 export const WORK_OF_EVENT = 0.25;
 
+/** Work for each node that a recursive remove deletes. */
+export const WORK_OF_REMOVED_NODE = 5;
+
+/** Work for each child that a filtered or recursive list looks at. */
+export const WORK_OF_VISITED_NODE = 0.125;
+
 /** Work for one token of a SASL login, whether it is right or not. */
 const WORK_OF_SASL_TOKEN = 100;
 
@@ -63,7 +70,7 @@ export function isCostly(request: { readonly work: number } | null): boolean {
 }
 
 /** 1 for each opcode of which a single request may take milliseconds. */
-const MAY_BE_COSTLY = new Uint8Array(128);
+const MAY_BE_COSTLY = new Uint8Array(OP_CODE_LIMIT);
 for (const op of [
   OpCode.getChildren,
   OpCode.getChildren2,
@@ -79,6 +86,11 @@ for (const op of [
   OpCode.create2,
   OpCode.createContainer,
   OpCode.createTTL,
+  KeeperOpCode.filteredList,
+  KeeperOpCode.listWithData,
+  KeeperOpCode.listRecursive,
+  KeeperOpCode.createIfNotExists,
+  KeeperOpCode.removeRecursive,
 ]) {
   MAY_BE_COSTLY[op] = 1;
 }
@@ -118,6 +130,9 @@ export function workOfRead(
     case OpCode.getChildren2:
     case OpCode.getACL:
     case OpCode.whoAmI:
+    case KeeperOpCode.filteredList:
+    case KeeperOpCode.listWithData:
+    case KeeperOpCode.listRecursive:
       return 1 + (answerBytes >>> 6);
 
     // These may visit many nodes for a short answer.
@@ -258,18 +273,9 @@ function bytesWithoutData(bytes: Buffer, start: number, end: number): number {
 
   try {
     while (reader.offset - start - dataBytes < costlyBytes) {
-      // Each op begins with a header: its type, whether the list ends, and an error code.
-      const type = reader.int();
-      const isEnd = reader.bool();
-      if (isEnd) break;
-      reader.int();
-
-      const isCreate = type !== OpCode.delete && type !== OpCode.check && type !== OpCode.setData;
-      reader.skip(); // path
-      if (isCreate || type === OpCode.setData) dataBytes += Math.max(0, reader.skip());
-      if (isCreate) skipAcl();
-      reader.int(); // flags or version
-      if (type === OpCode.createTTL) reader.long();
+      const type = readOpType(reader);
+      if (type === null) break;
+      dataBytes += skipChange(reader, type);
     }
   } catch (error) {
     // An invalid record is refused later. Until then, its rest counts in full.
@@ -277,12 +283,4 @@ function bytesWithoutData(bytes: Buffer, start: number, end: number): number {
   }
 
   return end - start - dataBytes;
-}
-
-function skipAcl(): void {
-  for (let entries = reader.int(); entries > 0; entries--) {
-    reader.int(); // permissions
-    reader.skip(); // scheme
-    reader.skip(); // id
-  }
 }

@@ -39,6 +39,8 @@ import {
   MAX_WORK_PER_TURN,
   mayBeCostly,
   WORK_OF_EVENT,
+  WORK_OF_REMOVED_NODE,
+  WORK_OF_VISITED_NODE,
   WORK_OF_WRITE,
   workOfIdentities,
   workOfLogin,
@@ -68,6 +70,9 @@ export interface Executor {
 
   /** Whether the connection takes requests in its current state. */
   accepts(connection: ClientConnection): boolean;
+
+  /** The opcode of the request that begins at `start`; an unknown one if the server refuses it. */
+  opOf(bytes: Buffer, start: number): number;
 
   /** Handles the next request, whose header and record are `bytes[start, end)`. */
   received(connection: ClientConnection, bytes: Buffer, start: number, end: number): void;
@@ -227,7 +232,8 @@ export class Scheduler {
     const { op, bytes, start, end } = request;
     const { account, login } = connection;
 
-    const ownWork = workOfWrite(op, bytes, start, end, login.identityBytes);
+    const ownWork =
+      workOfWrite(op, bytes, start, end, login.identityBytes) + this.#workOfRemovals(request);
     request.work = ownWork + account.workOfEvents + workOfIdentities(login);
 
     const needsBudget = ownWork >= COSTLY_WORK.value && mayBeCostly(op);
@@ -237,7 +243,20 @@ export class Scheduler {
     return !(isCostly(request) && this.#isCostlyWaiting);
   }
 
+  /** A request of a few bytes can remove a large subtree, so the tree decides what it costs. */
+  #workOfRemovals({ keeperWrite }: PendingRequest): number {
+    if (keeperWrite === null) return 0;
+
+    const maxNodes = Math.ceil(MAX_WORK_PER_TURN.value / WORK_OF_REMOVED_NODE);
+    return keeperWrite.removedNodes(this.#options.database.tree, maxNodes) * WORK_OF_REMOVED_NODE;
+  }
+
   // ---- cost accounting
+
+  /** Counts the work for nodes that a read has looked at, which its answer may leave out. */
+  visited({ account }: ClientConnection, nodes: number): void {
+    account.work += account.weight * nodes * WORK_OF_VISITED_NODE;
+  }
 
   /** Estimates the cost of a read that will be queued or deferred. */
   estimateRead(request: PendingRequest): void {
@@ -386,7 +405,7 @@ export class Scheduler {
         throw new JuteError("TRUNCATED", `A request of ${end - start} bytes`, end - start);
       }
 
-      if (isLate && isThrottlable(bytes.readInt32BE(start + OP_OFFSET))) {
+      if (isLate && isThrottlable(executor.opOf(bytes, start))) {
         const xid = bytes.readInt32BE(start);
         executor.throttle(connection, xid, bytes.readInt32BE(start + OP_OFFSET));
       } else {

@@ -14,6 +14,7 @@
  */
 
 import type { Acl, SessionId } from "../../../../spec/vocabulary.ts";
+import { parentOf } from "../../../common/protocol/path.ts";
 import type { TxnDigest } from "../../../common/protocol/txn.ts";
 import { threshold } from "../../../common/threshold.ts";
 import type { DataTree, StoredStat } from "../../tree/data-tree.ts";
@@ -136,6 +137,12 @@ export class ChangeRecords {
   readonly #byPath = new TextMap<ChangeRecord>();
 
   /**
+   * The paths in `#byPath`, by the path of their parent. Only a recursive remove needs this, so it
+   * is null until one asks, and again as soon as no change is pending.
+   */
+  #byParent: Map<string, Set<string>> | null = null;
+
+  /**
    * The records with pending changes that have an `ephemeralOwner`, including those that later
    * records have replaced.
    */
@@ -194,6 +201,31 @@ export class ChangeRecords {
       this.#closingSessions.size > 0 &&
       this.#closingSessions.has(tree.ephemeralOwner(node) as SessionId);
     return isOfClosingSession ? undefined : this.#fromTree(tree, node, path);
+  }
+
+  /** The children that a result of `get` will have, in no particular order. Not for the root. */
+  childrenOf({ path, czxid, childCount }: ChangeRecord): ChangeRecord[] {
+    if (childCount === 0) return [];
+
+    // If the node will be deleted and created again, no child in the tree is one of the new node.
+    const { tree } = this.#database;
+    const node = tree.get(path);
+    const names = node !== undefined && tree.czxid(node) === czxid ? tree.childNames(node) : [];
+
+    const paths = new Set(names.map((name) => `${path}/${name}`));
+    for (const changed of this.#changedChildren().get(path) ?? []) paths.add(changed);
+
+    return [...paths].flatMap((child) => this.get(child) ?? []);
+  }
+
+  /** `#byParent`, which is built if there is none. */
+  #changedChildren(): Map<string, Set<string>> {
+    if (this.#byParent !== null) return this.#byParent;
+
+    const byParent = new Map<string, Set<string>>();
+    for (const { path } of this.#queue.slice(this.#first)) addChild(byParent, path);
+    this.#byParent = byParent;
+    return byParent;
   }
 
   /**
@@ -363,7 +395,7 @@ export class ChangeRecords {
 
       // The map may contain another record if the node was deleted and created again, or changed by
       // a multi.
-      if (this.#byPath.get(record.path) === record) this.#byPath.delete(record.path);
+      if (this.#byPath.get(record.path) === record) this.#forgetPath(record.path);
       if (record.ephemeralOwner !== NO_OWNER) this.#disown(record);
       this.#release(record);
     }
@@ -373,6 +405,7 @@ export class ChangeRecords {
       queue.length = 0;
       zxids.length = 0;
       this.#first = 0;
+      this.#byParent = null;
     } else if (this.#first > MAX_APPLIED_ENTRIES.value) {
       this.#queue = queue.slice(this.#first);
       this.#zxids = zxids.slice(this.#first);
@@ -385,6 +418,7 @@ export class ChangeRecords {
     this.usage.reset();
     this.#closingSessions.clear();
     this.#byPath.clear();
+    this.#byParent = null;
     this.#byOwner.clear();
     this.#queue = [];
     this.#zxids = [];
@@ -414,7 +448,7 @@ export class ChangeRecords {
 
     this.usage.rollBack();
     for (const record of this.#queue.splice(checkpoint.length)) {
-      this.#byPath.delete(record.path);
+      this.#forgetPath(record.path);
       this.#disown(record);
     }
     this.#zxids.length = checkpoint.length;
@@ -422,7 +456,24 @@ export class ChangeRecords {
     this.#digest.hi = checkpoint.hi;
     this.#digest.lo = checkpoint.lo;
 
-    for (const record of checkpoint.replaced) this.#byPath.set(record.path, record);
+    for (const record of checkpoint.replaced) this.#setNewest(record);
+  }
+
+  /** Makes the record the one that is found by its path. */
+  #setNewest(record: ChangeRecord): void {
+    this.#byPath.set(record.path, record);
+    if (this.#byParent !== null) addChild(this.#byParent, record.path);
+  }
+
+  /** The node with this path has no pending change any more. */
+  #forgetPath(path: string): void {
+    this.#byPath.delete(path);
+    if (this.#byParent === null) return;
+
+    const parent = parentOf(path);
+    const siblings = this.#byParent.get(parent);
+    siblings?.delete(path);
+    if (siblings?.size === 0) this.#byParent.delete(parent);
   }
 
   /** Removes the record from `#byOwner`. */
@@ -480,7 +531,7 @@ export class ChangeRecords {
     if (replaced !== undefined && replaced.zxid !== record.zxid) {
       this.#checkpoint?.replaced.push(replaced);
     }
-    this.#byPath.set(path, record);
+    this.#setNewest(record);
 
     if (owner === NO_OWNER) return;
 
@@ -519,6 +570,11 @@ export class ChangeRecords {
 
     return record;
   }
+}
+
+function addChild(byParent: Map<string, Set<string>>, path: string): void {
+  const parent = parentOf(path);
+  byParent.set(parent, (byParent.get(parent) ?? new Set<string>()).add(path));
 }
 
 /** By how many bytes and nodes pending txns change the usage of a quota. */

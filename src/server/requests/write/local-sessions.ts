@@ -1,8 +1,9 @@
 import type { ServerId, SessionId } from "../../../../spec/vocabulary.ts";
 import type { Environment } from "../../../common/io/environment.ts";
 import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
-import { readMultiRequest } from "../../../common/protocol/multi.ts";
-import { CreateFlags, OpCode } from "../../../common/protocol/opcodes.ts";
+import { keeperMultiTypes } from "../../../common/protocol/keeper.ts";
+import { readParts } from "../../../common/protocol/multi.ts";
+import { CreateFlags, KeeperOpCode, OpCode } from "../../../common/protocol/opcodes.ts";
 import { SessionTracker } from "../../sessions/session-tracker.ts";
 import type { ActiveSession, Upstream, WriteRequest } from "../upstream.ts";
 
@@ -162,6 +163,10 @@ export class LocalSessions implements Upstream {
     return this.#role.asksQuorum;
   }
 
+  get preparesKeeperWrites(): boolean {
+    return this.#role.preparesKeeperWrites;
+  }
+
   checkSession(session: ActiveSession, answer: (isAlive: boolean) => void): void {
     this.#role.checkSession(session, (isAlive) => answer(isAlive || this.has(session.sessionId)));
   }
@@ -232,6 +237,13 @@ export function isEphemeral(flags: number): boolean {
   return flags === CreateFlags.ephemeral || flags === CreateFlags.ephemeralSequential;
 }
 
+/** The ops of a multi that can create an ephemeral znode. */
+const MAY_BE_EPHEMERAL: readonly number[] = [
+  OpCode.create,
+  OpCode.create2,
+  KeeperOpCode.createIfNotExists,
+];
+
 /** Whether the write would create an ephemeral znode. An invalid record creates none. */
 function createsEphemeral({ op, body }: WriteRequest): boolean {
   // The flags are at the end of the record.
@@ -242,10 +254,9 @@ function createsEphemeral({ op, body }: WriteRequest): boolean {
   if (op !== OpCode.multi) return false;
 
   try {
-    const ops = readMultiRequest(new JuteReader(body, 0, body.length));
+    const ops = readParts(new JuteReader(body, 0, body.length), keeperMultiTypes);
     return ops.some(
-      (part) =>
-        (part.type === OpCode.create || part.type === OpCode.create2) && isEphemeral(part.flags),
+      (part) => "flags" in part && MAY_BE_EPHEMERAL.includes(part.type) && isEphemeral(part.flags),
     );
   } catch (error) {
     if (error instanceof JuteError) return false;

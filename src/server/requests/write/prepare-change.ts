@@ -1,16 +1,18 @@
 /**
  * The rules for changing one znode: create, delete, setData, setACL and check (ZooKeeper's
  * PrepRequestProcessor.pRequest2Txn). `Prepare` calls them on the leader, for a write or for each
- * op of a multi.
+ * op of a multi. The ops that ClickHouse Keeper adds to a multi are here too; they become the same
+ * kinds of txns.
  *
  * A change is checked against the *change records*, which show the tree as it will be when all
  * earlier txns are applied. If it passes, it is added to those records, so that later writes see
  * it. The tree itself changes only when the txn is committed.
  */
 import type { Acl, Id, SessionId } from "../../../../spec/vocabulary.ts";
+import { required } from "../../../common/assert.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { CreateFlags, OpCode, Perms } from "../../../common/protocol/opcodes.ts";
-import { isSystemPath, validatePath } from "../../../common/protocol/path.ts";
+import { isSystemPath, parentOf, validatePath } from "../../../common/protocol/path.ts";
 import type { SubTxn, TxnBody } from "../../../common/protocol/txn.ts";
 import { type AclGrowth, checkAcl, fixupAcl } from "../../tree/acl/acl.ts";
 import { OPEN_ACL } from "../../tree/acl/acl-cache.ts";
@@ -25,6 +27,7 @@ import {
 } from "../../tree/ephemeral-owner.ts";
 import { isValidLimitsText, STATS_NAME } from "../../tree/quota.ts";
 import { NO_NODE } from "../../tree/store/znode-records.ts";
+import { type Check, resultOfCheck } from "../keeper/checks.ts";
 import type { ServingConfig } from "../serving-options.ts";
 import type { ChangeRecord, ChangeRecords, OwnedNodes } from "./change-records.ts";
 
@@ -57,6 +60,9 @@ const SEQUENCE_DIGITS = 10;
 /** The expected version with which a client accepts any version. */
 const ANY_VERSION = -1;
 
+/** Size of a delete in the txn of a multi, without its path: its type and two lengths. */
+const DELETE_TXN_BYTES = 12;
+
 /**
  * For each new quota, up to the whole tree is counted. The quotas of a multi after its first one
  * may together count this many nodes.
@@ -74,8 +80,11 @@ export class PrepareChange {
   readonly #records: ChangeRecords;
   readonly #config: ServingConfig;
 
-  /** How many more bytes the request may grow by, as `auth` entries of ACLs become identities. */
-  readonly #aclGrowth: AclGrowth = { left: 0 };
+  /**
+   * By how many more bytes the txn may exceed its request. It grows when `auth` entries of ACLs
+   * become identities, and when a recursive remove becomes deletes.
+   */
+  readonly #growth: AclGrowth = { left: 0 };
 
   /** Number of quotas that the current request has set. */
   #newQuotas = 0;
@@ -91,7 +100,7 @@ export class PrepareChange {
 
   /** To be called before each request. Its txn may be `spareBytes` longer than the request. */
   begin(spareBytes: number): void {
-    this.#aclGrowth.left = spareBytes;
+    this.#growth.left = spareBytes;
     this.#newQuotas = 0;
     this.exceededLimit = null;
   }
@@ -120,7 +129,7 @@ export class PrepareChange {
     if (sessionError !== ErrorCode.OK) return sessionError;
     const slash = op.path.lastIndexOf("/");
     if (slash === -1 || op.path.includes("\0")) return ErrorCode.BADARGUMENTS;
-    const acl = fixupAcl(op.acl, ids, this.#aclGrowth, this.#config.aclSchemes);
+    const acl = fixupAcl(op.acl, ids, this.#growth, this.#config.aclSchemes);
     if (acl === null) return ErrorCode.INVALIDACL;
 
     // The parent.
@@ -270,7 +279,7 @@ export class PrepareChange {
     zxid: number,
   ): TxnBody | ErrorCode {
     if (validatePath(path) !== null) return ErrorCode.BADARGUMENTS;
-    const acl = fixupAcl(requestedAcl, ids, this.#aclGrowth, this.#config.aclSchemes);
+    const acl = fixupAcl(requestedAcl, ids, this.#growth, this.#config.aclSchemes);
     if (acl === null) return ErrorCode.INVALIDACL;
 
     const node = this.#records.get(path);
@@ -298,6 +307,111 @@ export class PrepareChange {
     const txn = { type: OpCode.check, path, version: nextVersion(node.version) };
     this.#records.releaseUnchanged(node);
     return txn;
+  }
+
+  /** Keeper's checkNotExists or checkStat. */
+  keeperCheck(check: Check, ids: readonly Id[]): SubTxn | ErrorCode {
+    if (validatePath(check.path) !== null) return ErrorCode.BADARGUMENTS;
+
+    const node = this.#records.get(check.path);
+    if (node !== undefined && !this.#allows(node.acl, Perms.READ, ids)) return ErrorCode.NOAUTH;
+
+    const result = resultOfCheck(check, node, this.#config.extendedTypesEnabled);
+    return result === ErrorCode.OK ? noChange(check.path) : result;
+  }
+
+  /** Keeper's create for which a node that exists is a success. The arguments are as for `create`. */
+  createIfNotExists(
+    op: CreateOp,
+    sessionId: SessionId,
+    ids: readonly Id[],
+    zxid: number,
+    timeMs: number,
+  ): SubTxn | ErrorCode {
+    if (isSequential(op.flags)) return ErrorCode.BADARGUMENTS;
+
+    const outcome = this.create(
+      OpCode.create,
+      op,
+      null,
+      sessionId,
+      ErrorCode.OK,
+      ids,
+      zxid,
+      timeMs,
+    );
+    return outcome === ErrorCode.NODEEXISTS ? noChange(op.path) : outcome;
+  }
+
+  /** Keeper's delete that succeeds without an effect if the node is missing, changed or not empty. */
+  tryRemove(path: string, version: number, ids: readonly Id[], zxid: number): SubTxn | ErrorCode {
+    if (validatePath(path) !== null) return ErrorCode.BADARGUMENTS;
+
+    const outcome = this.delete(path, version, ids, zxid);
+    const isLeftAlone =
+      outcome === ErrorCode.NONODE ||
+      outcome === ErrorCode.BADVERSION ||
+      outcome === ErrorCode.NOTEMPTY;
+    return isLeftAlone ? noChange(path) : outcome;
+  }
+
+  /**
+   * Keeper's removal of a node with all its descendants, which must be at most `limit` nodes in
+   * all. It becomes one delete for each node, of which that of `path` is the last. A missing node
+   * is a success.
+   */
+  removeRecursive(
+    path: string,
+    limit: number,
+    ids: readonly Id[],
+    zxid: number,
+  ): SubTxn[] | ErrorCode {
+    if (validatePath(path) !== null || SPECIAL_PATHS.has(path)) return ErrorCode.BADARGUMENTS;
+
+    const parent = this.#records.get(parentOf(path));
+    if (parent !== undefined && !this.#allows(parent.acl, Perms.DELETE, ids)) {
+      return ErrorCode.NOAUTH;
+    }
+
+    const top = this.#records.get(path);
+    if (top === undefined) return [noChange(path)];
+
+    // After NOTEMPTY, ClickHouse removes the subtree in smaller parts.
+    const nodes = this.#subtreeWithin(top, limit);
+    if (nodes === null) return ErrorCode.NOTEMPTY;
+
+    // As in Keeper, even a node without children must allow DELETE itself.
+    if (!nodes.every(({ acl }) => this.#allows(acl, Perms.DELETE, ids))) return ErrorCode.NOAUTH;
+
+    // In descending order, each path comes before that of its parent.
+    const paths = nodes.map((node) => node.path).sort();
+    return paths.reverse().map((removed) => {
+      const itsParent = required(this.#records.get(parentOf(removed)), "A node has a parent.");
+      this.#remove(itsParent, required(this.#records.get(removed), "It was just found."), zxid);
+      return { type: OpCode.delete, path: removed };
+    });
+  }
+
+  /** A node and its descendants; null if they are more than `limit`, or too many for one txn. */
+  #subtreeWithin(top: ChangeRecord, limit: number): ChangeRecord[] | null {
+    // The list grows while it is read.
+    const nodes = [top];
+    for (const node of nodes) {
+      // Both limits are tested before the children are listed, because these may be millions.
+      const count = nodes.length + node.childCount;
+      if (count > limit) return null;
+
+      const pathBytes = Buffer.byteLength(node.path);
+      this.#growth.left -= DELETE_TXN_BYTES + pathBytes;
+      if (this.#growth.left < node.childCount * (DELETE_TXN_BYTES + pathBytes)) {
+        this.exceededLimit = "its recursive remove needs too long a txn (jute.maxbuffer)";
+        return null;
+      }
+
+      for (const child of this.#records.childrenOf(node)) nodes.push(child);
+    }
+
+    return nodes;
   }
 
   /**
@@ -421,6 +535,14 @@ export class PrepareChange {
   #allows(acl: readonly Acl[], perms: number, ids: readonly Id[]): boolean {
     return this.#config.skipAcl || acl === OPEN_ACL || checkAcl(acl, perms, ids);
   }
+}
+
+/**
+ * The txn for an op of Keeper's that succeeds without an effect. No server looks at the node when
+ * it applies a check, so the node need not exist.
+ */
+function noChange(path: string): SubTxn {
+  return { type: OpCode.check, path, version: ANY_VERSION };
 }
 
 /**

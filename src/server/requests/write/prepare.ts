@@ -15,8 +15,9 @@ import type { Environment } from "../../../common/io/environment.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
-import { type MultiOp, readMultiRequest } from "../../../common/protocol/multi.ts";
-import { OpCode } from "../../../common/protocol/opcodes.ts";
+import { type KeeperChange, keeperMultiTypes } from "../../../common/protocol/keeper.ts";
+import { type MultiOp, multiOpTypes, readParts } from "../../../common/protocol/multi.ts";
+import { KeeperOpCode, OpCode } from "../../../common/protocol/opcodes.ts";
 import {
   CreateRequest,
   CreateSessionRequest,
@@ -100,6 +101,9 @@ export class Prepare {
   /** The tree as it will be. The caller tells it which txns have been applied. */
   readonly records: ChangeRecords;
 
+  /** Whether a multi may have the ops of ClickHouse Keeper (`zoetrope.keeperExtensions`). */
+  readonly takesKeeperOps: boolean;
+
   readonly #change: PrepareChange;
   readonly #maxTxnBytes: number;
   /** Limit for the list of paths in a closeSession txn. */
@@ -130,6 +134,7 @@ export class Prepare {
     this.#entries = entries;
     this.#reconfigure = reconfigure;
     this.#localSessionsEnabled = config.localSessionsEnabled;
+    this.takesKeeperOps = config.keeperExtensions;
 
     this.records = new ChangeRecords(database, config.digestEnabled);
     this.#change = new PrepareChange(database, this.records, config);
@@ -352,7 +357,13 @@ export class Prepare {
     return isEphemeral(flags) ? ErrorCode.EPHEMERALONLOCALSESSION : ErrorCode.OK;
   }
 
-  #opOfMulti(request: WriteRequest, op: ChangeOp, zxid: Zxid, timeMs: number): SubTxn | ErrorCode {
+  /** Only a recursive remove becomes several txns. */
+  #opOfMulti(
+    request: WriteRequest,
+    op: ChangeOp,
+    zxid: Zxid,
+    timeMs: number,
+  ): SubTxn | SubTxn[] | ErrorCode {
     const { sessionId, authInfo } = request;
     const change = this.#change;
     const sessionError = this.#checkSession(request, "flags" in op ? op.flags : 0);
@@ -376,6 +387,16 @@ export class Prepare {
         return change.setData(op.path, op.data, op.version, authInfo, zxid, timeMs);
       case OpCode.check:
         return change.check(op.path, op.version, authInfo);
+
+      case KeeperOpCode.checkNotExists:
+      case KeeperOpCode.checkStat:
+        return change.keeperCheck(op, authInfo);
+      case KeeperOpCode.createIfNotExists:
+        return change.createIfNotExists(op, sessionId, authInfo, zxid, timeMs);
+      case KeeperOpCode.tryRemove:
+        return change.tryRemove(op.path, op.version, authInfo, zxid);
+      case KeeperOpCode.removeRecursive:
+        return change.removeRecursive(op.path, op.limit, authInfo, zxid);
     }
   }
 
@@ -384,20 +405,24 @@ export class Prepare {
    * caller must still keep or roll back the changes.
    */
   #multi(request: WriteRequest, zxid: Zxid, timeMs: number): TxnBody | ErrorCode {
-    const ops = readMultiRequest(this.#reader);
+    const ops = readParts(this.#reader, this.takesKeeperOps ? keeperMultiTypes : multiOpTypes);
     if (ops.some(isRead)) return ErrorCode.MARSHALLINGERROR;
 
     const txns: SubTxn[] = [];
     this.records.begin();
 
-    for (const op of ops as readonly ChangeOp[]) {
-      const outcome = this.#opOfMulti(request, op, zxid, timeMs);
+    for (let index = 0; index < ops.length; index++) {
+      const outcome = this.#opOfMulti(request, ops[index] as ChangeOp, zxid, timeMs);
       if (typeof outcome === "number") {
         this.records.rollBack();
-        return { type: OpCode.multi, txns: failedMulti(ops.length, txns.length, outcome) };
+        return { type: OpCode.multi, txns: failedMulti(ops.length, index, outcome) };
       }
 
-      txns.push(outcome);
+      if (Array.isArray(outcome)) {
+        for (const txn of outcome) txns.push(txn);
+      } else {
+        txns.push(outcome);
+      }
     }
 
     return { type: OpCode.multi, txns };
@@ -433,11 +458,11 @@ export class Prepare {
 
 /** An op that a multi may contain. The others belong to multiRead, which has the same encoding. */
 type ChangeOp = Exclude<
-  MultiOp,
+  MultiOp | KeeperChange,
   { readonly type: typeof OpCode.getData | typeof OpCode.getChildren }
 >;
 
-function isRead(op: MultiOp): boolean {
+function isRead(op: MultiOp | KeeperChange): boolean {
   return op.type === OpCode.getData || op.type === OpCode.getChildren;
 }
 

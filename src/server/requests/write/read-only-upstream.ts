@@ -21,6 +21,7 @@ export interface ReadOnlyOptions {
  */
 export class ReadOnlyUpstream implements Upstream {
   readonly asksQuorum = false;
+  readonly preparesKeeperWrites = false;
   readonly mode = "read-only";
   readonly serverId: ServerId;
   readonly #options: ReadOnlyOptions;

@@ -87,7 +87,8 @@ function writeMultiResults(writer: JuteWriter, results: readonly ApplyResult[]):
   writeMultiEnd(writer);
 }
 
-function writeOpResult(writer: JuteWriter, result: ApplyResult): void {
+/** Writes the result of one op of a multi, with its header. */
+export function writeOpResult(writer: JuteWriter, result: ApplyResult): void {
   switch (result.type) {
     case OpCode.create:
       writeMultiHeader(writer, result.type, ErrorCode.OK);

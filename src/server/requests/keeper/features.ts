@@ -1,0 +1,107 @@
+/**
+ * What this server tells ClickHouse about Keeper's extensions (`zoetrope.keeperExtensions`).
+ * ClickHouse asks once, at the start of each session, and then uses only what it was offered.
+ */
+import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
+import {
+  encodeFeatureFlags,
+  FEATURE_FLAGS_PATH,
+  type KeeperFeature,
+  MAX_REQUEST_SIZE_PATH,
+} from "../../../common/protocol/keeper.ts";
+import { OpCode } from "../../../common/protocol/opcodes.ts";
+import type { ServingConfig } from "../serving-options.ts";
+
+/**
+ * A server answers these by itself, or they are other names for requests of ZooKeeper.
+ *
+ * `get_children_recursive` is not offered. Keeper cuts such a list off at its limit, and ClickHouse
+ * may rely on that; this server answers with an error instead.
+ */
+const FEATURES_WITH_ANY_LEADER: readonly KeeperFeature[] = [
+  "filtered_list",
+  "multi_read",
+  "multi_watches",
+  "persistent_watches",
+  "create_with_stats",
+  "list_with_stat_and_data",
+  "create_container",
+  "max_request_size",
+];
+
+/** These are ops of a multi, which the leader must understand. */
+const FEATURES_OF_THE_LEADER: readonly KeeperFeature[] = [
+  "check_not_exists",
+  "create_if_not_exists",
+  "remove_recursive",
+  "check_stat",
+  "try_remove",
+];
+
+type FeatureConfig = Pick<ServingConfig, "extendedTypesEnabled" | "juteMaxBuffer">;
+
+/** The features of one server. They depend on its leader. */
+export class KeeperFeatures {
+  /** Whether the leader of the current or last role prepares Keeper's writes. */
+  hasCapableLeader = false;
+
+  readonly #config: FeatureConfig;
+
+  constructor(config: FeatureConfig) {
+    this.#config = config;
+  }
+
+  /** The features that a new session is offered. */
+  get offered(): KeeperFeature[] {
+    return [
+      ...FEATURES_WITH_ANY_LEADER,
+      ...(this.hasCapableLeader ? FEATURES_OF_THE_LEADER : []),
+      ...(this.#config.extendedTypesEnabled ? (["create_ttl"] as const) : []),
+    ];
+  }
+
+  /**
+   * The answer to a getData of one of Keeper's own nodes; null for any other path. These nodes are
+   * not in the tree, and a real node with the same path takes precedence.
+   */
+  dataOf(path: string): Buffer | null {
+    if (path === FEATURE_FLAGS_PATH) return encodeFeatureFlags(this.offered);
+    if (path === MAX_REQUEST_SIZE_PATH) return Buffer.from(String(this.#config.juteMaxBuffer));
+    return null;
+  }
+}
+
+/** Whether the request with the record `bytes[start, end)` reads the feature flags. */
+export function asksForFeatures(op: number, bytes: Buffer, start: number, end: number): boolean {
+  if (op !== OpCode.getData) return false;
+
+  try {
+    return new JuteReader(bytes, start, end).ustring() === FEATURE_FLAGS_PATH;
+  } catch (error) {
+    if (!(error instanceof JuteError)) throw error;
+    return false;
+  }
+}
+
+/** By the protocolVersion with which ClickHouse asks for it: a setting that is not supported. */
+const SETTINGS_BY_PROTOCOL_VERSION: Readonly<Record<number, string>> = {
+  10: "use_compression",
+  11: "use_xid_64",
+  12: "pass_opentelemetry_tracing_context",
+};
+
+/**
+ * For the log: what to change in ClickHouse if the ConnectRequest in `bytes[start, end)` asks for
+ * another framing of the requests. Otherwise null.
+ */
+export function unsupportedFraming(bytes: Buffer, start: number, end: number): string | null {
+  if (end - start < Int32Array.BYTES_PER_ELEMENT) return null;
+
+  const setting = SETTINGS_BY_PROTOCOL_VERSION[bytes.readInt32BE(start)];
+  if (setting === undefined) return null;
+
+  return (
+    `ClickHouse asks for ${setting}, which Zoetrope does not support. ` +
+    `Set <${setting}> to false in the section <zookeeper> of ClickHouse's configuration`
+  );
+}
