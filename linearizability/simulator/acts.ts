@@ -175,10 +175,10 @@ export const ORDINARY_ACTS = {
 
   impostor: ({ client }) => client.impersonate(),
 
-  /** The opcode is either one that clients may not send by itself, or one that does not exist. */
+  /** The opcode is one that clients may not send, one that needs a setting, or an unknown one. */
   "unknown request": ({ client, random }) => {
-    const types = [OpCode.check, OpCode.deleteContainer, OpCode.createSession, 55, 999];
-    client.send([{ type: random.pick<number>(types) } as Request]);
+    const types = [OpCode.check, OpCode.deleteContainer, OpCode.createSession, 55, 501, 999];
+    client.send([{ type: random.pick<number>(types), path: "/", version: -1 } as Request]);
   },
 
   "four-letter word": ({ cluster, server, random }) =>

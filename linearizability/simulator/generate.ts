@@ -18,7 +18,7 @@ import { NEMESES } from "../nemeses/index.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import { EXACT_FAULTS, hasReconfigs, LONE_ACTS, ORDINARY_ACTS, RECONFIGS } from "./acts.ts";
 import { drawGroups } from "./groups.ts";
-import { MIXES, TOPIC_NAMES } from "./requests.ts";
+import { KEEPER, MIXES, TOPIC_NAMES } from "./requests.ts";
 import {
   ACT_NAMES,
   AIMABLE,
@@ -431,7 +431,8 @@ export function scheduleOf(seed: number, { focus = [] }: ScheduleOptions = {}): 
   const workloads = hasWorkload ? [random.pick(WORKLOADS).name] : [];
   const hasWrongTree = acts.includes("wrong tree");
   const wantedTopic = TOPIC_NAMES.find((topic) => wants("topic", topic));
-  const wantedMix = MIXES.find((mix) => wants("mix", mix)) ?? (wantedTopic && "varied");
+  const needsVariety = wantedTopic !== undefined || wants("feature", KEEPER);
+  const wantedMix = MIXES.find((mix) => wants("mix", mix)) ?? (needsVariety ? "varied" : undefined);
   const mix = hasWorkload || hasWrongTree ? "simple" : wantedMix || drawMix(name, random);
 
   // A snapshot has the usage of a quota from another moment than the nodes that it counts.

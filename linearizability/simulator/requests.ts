@@ -8,16 +8,18 @@
  */
 import { parentOf, QUOTAS, ZnodeTree } from "../../spec/models/znode-tree.ts";
 import type { Acl, SessionId, Zxid } from "../../spec/vocabulary.ts";
+import { FEATURE_FLAGS_PATH } from "../../src/common/protocol/keeper.ts";
 import type { MultiOp } from "../../src/common/protocol/multi.ts";
 import { CreateFlags, OpCode } from "../../src/common/protocol/opcodes.ts";
 import { Random } from "../../src/testing/random.ts";
 import { OPEN } from "../checker/witness/requests.ts";
 import { SUPER_LOGIN } from "../cluster/super-user.ts";
+import { keeperRequest } from "./keeper-requests.ts";
 import { digestOf } from "./oracle/conversation.ts";
 import { expectedWrite } from "./oracle/expected-writes.ts";
 import type { Version } from "./oracle/facts.ts";
 import type { Ledger } from "./oracle/ledger.ts";
-import type { Request } from "./oracle/messages.ts";
+import type { Op, Request } from "./oracle/messages.ts";
 
 /**
  * The mixes of requests. "simple" has mostly writes that succeed; "varied" has every kind of
@@ -25,6 +27,9 @@ import type { Request } from "./oracle/messages.ts";
  */
 export const MIXES = ["simple", "varied", "large"] as const;
 export type Mix = (typeof MIXES)[number];
+
+/** The feature (schedule.ts) with which clients also send the requests of ClickHouse Keeper. */
+export const KEEPER = "Keeper's extensions";
 
 /** Credentials for the digest scheme, as `user:password`. */
 const LOGINS = ["ann:1", "ann:2", "bob:a:b", "super:guess", "eve"];
@@ -70,7 +75,7 @@ const SEQUENTIAL_FLAGS: readonly number[] = [
   CreateFlags.persistentSequentialWithTTL,
 ];
 
-type Op<Type> = Extract<MultiOp, { type: Type }>;
+type OpOf<Type> = Extract<MultiOp, { type: Type }>;
 type Kind = (draw: RequestSource) => Request | Request[];
 
 /** How to draw each kind of request. A kind may yield no request, or several. */
@@ -203,6 +208,7 @@ interface RequestOptions {
   readonly mix: Mix;
   readonly topic?: string | undefined;
   readonly acts: readonly string[];
+  readonly features: readonly string[];
 }
 
 /** Draws the requests of one run, for all of its clients. */
@@ -229,7 +235,10 @@ export class RequestSource {
   /** Whether clients set quotas as soon as they connect, so that even a short run has some. */
   readonly #beginsWithQuotas: boolean;
 
-  constructor({ seed, mix, topic: topicName, acts }: RequestOptions, ledger: Ledger) {
+  /** The share of the requests that are Keeper's. */
+  readonly #keeperShare: number;
+
+  constructor({ seed, mix, topic: topicName, acts, features }: RequestOptions, ledger: Ledger) {
     const random = Random.of(seed, "requests");
     const chosen = Object.keys(KINDS).map((kind) => [
       kind,
@@ -287,11 +296,21 @@ export class RequestSource {
         ]
       : [];
     this.#depth = random.int(2, 4);
+
+    const usesKeeper = features.includes(KEEPER) && mix !== "simple";
+    this.#keeperShare = usesKeeper ? random.pick([0.2, 0.6]) : 0;
+  }
+
+  /** The tree as it will probably be when the next request arrives. */
+  get tree(): ZnodeTree {
+    return this.#tree;
   }
 
   /** Draws at least one request. */
   next(random: Random): Request[] {
     this.#begin(random);
+
+    if (this.#keeperShare > 0 && random.chance(this.#keeperShare)) return [keeperRequest(this)];
 
     const requests = [(KINDS[random.weighted(this.#weights)] as Kind)(this)].flat();
     return requests.length > 0 ? requests : this.next(random);
@@ -310,7 +329,9 @@ export class RequestSource {
 
     // Each part is left out at times. A client that always began with a request that is too large
     // for the server's settings would never keep a connection.
+    const flags = { type: OpCode.getData, path: FEATURE_FLAGS_PATH, watch: false };
     return [
+      ...(this.#keeperShare > 0 && random.chance(0.6) ? [flags] : []),
       ...(this.#beginsWithQuotas && random.chance(0.7) ? [this.quota()] : []),
       ...(this.#weights.setACL && random.chance(0.6) ? [login] : []),
       ...(random.chance(0.8) ? this.next(random) : []),
@@ -428,13 +449,13 @@ export class RequestSource {
     };
   }
 
-  delete(): Op<typeof OpCode.delete> {
+  delete(): OpOf<typeof OpCode.delete> {
     const isLeaf = (path: string) => this.#tree.nodes.get(path)?.children.size === 0;
     const path = this.#rarelyInvalid(this.#prefer(isLeaf));
     return { type: OpCode.delete, path: this.rarely ? QUOTAS : path, version: this.version(path) };
   }
 
-  setData(): Op<typeof OpCode.setData> {
+  setData(): OpOf<typeof OpCode.setData> {
     const path = this.#rarelyInvalid(this.existing());
     return { type: OpCode.setData, path, data: this.#data(path), version: this.version(path) };
   }
@@ -499,7 +520,7 @@ export class RequestSource {
   }
 
   /** Returns the operation. Later requests are drawn as if it had been executed. */
-  assume<T extends MultiOp>(op: T): T {
+  assume<T extends Op>(op: T): T {
     const caller = this.#beginsWithQuotas ? WITHIN_QUOTAS : undefined;
     this.#tree = expectedWrite(this.#tree, op as Request, { ...ANYBODY, caller }).tree;
     return op;

@@ -17,7 +17,7 @@ import { NEMESES } from "../nemeses/index.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import { ACTS } from "./acts.ts";
 import { Groups, settingsOfGroups } from "./groups.ts";
-import { MIXES, TOPIC_NAMES } from "./requests.ts";
+import { KEEPER, MIXES, TOPIC_NAMES } from "./requests.ts";
 
 /**
  * A leader sends a snapshot where it would read its log, as it does if the missing txns are many.
@@ -79,6 +79,7 @@ export const FEATURES: Readonly<Record<string, readonly [share: number, ...setti
   "frequent removals": [0.7, "znode.container.checkIntervalMs=4"],
   "unused containers go": [0.3, "znode.container.maxNeverUsedIntervalMs=60"],
   "hard quotas": [0.7, "enforceQuota=true"],
+  [KEEPER]: [0.25, "zoetrope.keeperExtensions=true"],
   "no ACLs": [0.05, "skipACL=yes"],
   [OLD_ENSEMBLE]: [0.2],
   [REUSED_ENTRIES]: [0.3],

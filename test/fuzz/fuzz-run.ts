@@ -61,6 +61,7 @@ class FuzzRun {
     clientMemoryBytes: MEMORY_BYTES,
     watchMemoryBytes: 4 * MIB,
     maxIdentities: 200,
+    keeperExtensions: true,
   });
   readonly #witness = this.#server.connect(40_000);
   readonly #clients: StandaloneClient[] = [];

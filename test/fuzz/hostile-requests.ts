@@ -4,6 +4,7 @@
  */
 import type { Acl } from "../../spec/vocabulary.ts";
 import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
+import { FEATURE_FLAGS_PATH } from "../../src/common/protocol/keeper.ts";
 import { AddWatchMode, OpCode } from "../../src/common/protocol/opcodes.ts";
 import type { Random } from "../../src/testing/random.ts";
 import * as op from "../../src/testing/support/raw-requests.ts";
@@ -44,7 +45,9 @@ export class HostileRequests {
 
   #request(): op.RawRequest {
     const path = this.#path();
-    switch (this.#random.below(16)) {
+    const isKeepers = this.#random.chance(0.5);
+
+    switch (this.#random.below(19)) {
       case 0:
         return op.create(path, {
           data: Buffer.alloc(this.#length()),
@@ -62,7 +65,7 @@ export class HostileRequests {
         return op.multi(this.#changes());
       case 6:
         return op.multi(
-          this.#many(() => this.#read(this.#path())),
+          this.#many(() => (isKeepers ? this.#keeperRead(this.#path()) : this.#read(this.#path()))),
           OpCode.multiRead,
         );
       case 7:
@@ -87,6 +90,17 @@ export class HostileRequests {
         return op.removeWatches(path, this.#random.below(5));
       case 14:
         return op.ping;
+      case 15:
+        return this.#keeperChange(path);
+      case 16:
+        return op.multi(this.#many(() => this.#keeperChange(this.#path())));
+      case 17:
+        return isKeepers
+          ? this.#keeperRead(path)
+          : op.keeper("listRecursive", {
+              path: this.#random.pick([path, "/"]),
+              limit: 2 ** 32 - 1,
+            });
       default:
         return this.#read(path);
     }
@@ -98,6 +112,34 @@ export class HostileRequests {
       op.getData(path, watch),
       op.exists(path, watch),
       op.getChildren(path, watch),
+    ]);
+  }
+
+  /** A read of ClickHouse Keeper that can be part of a multiRead. */
+  #keeperRead(given: string): op.RawRequest {
+    const random = this.#random;
+    const path = random.pick([given, "/"]);
+    const list = { path, watch: random.chance(0.5), kind: random.below(4) };
+
+    return random.pick([
+      op.keeper("filteredList", list),
+      op.keeper("listWithData", { ...list, withStat: true, withData: random.chance(0.5) }),
+      op.getData(FEATURE_FLAGS_PATH),
+      op.exists(path),
+    ]);
+  }
+
+  /** An op that ClickHouse Keeper adds to a multi. Most succeed, whatever the tree is. */
+  #keeperChange(path: string): op.RawRequest {
+    const random = this.#random;
+    const flags = random.below(2);
+
+    return random.pick([
+      op.keeper("createIfNotExists", { path, data: null, acl: op.OPEN, flags }),
+      op.keeper("removeRecursive", { path, limit: random.pick([1, 1000, 2 ** 32 - 1]) }),
+      op.keeper("tryRemove", { path, version: -1 }),
+      op.keeper("checkNotExists", { path, version: 7 }),
+      op.keeper("checkStat", { path, version: -1, stat: op.ANY_STAT }),
     ]);
   }
 

@@ -13,6 +13,7 @@ import type { Change } from "../../../spec/models/znode-tree.ts";
 import { REPORT_WITHIN } from "../../../spec/serving/lease-renewal.machine.ts";
 import { ErrorCode, errorName } from "../../../src/common/protocol/error-codes.ts";
 import type { JuteReader } from "../../../src/common/protocol/jute/jute-reader.ts";
+import { FEATURE_FLAGS_PATH } from "../../../src/common/protocol/keeper.ts";
 import { OpCode, opName, Xid } from "../../../src/common/protocol/opcodes.ts";
 import { ReplyHeader, WatcherEvent } from "../../../src/common/protocol/records.ts";
 import { EventType, KeeperState } from "../../../src/common/protocol/watch-events.ts";
@@ -33,7 +34,7 @@ import {
   type Answer,
   difference,
   formatValue,
-  isKnown,
+  isTaken,
   isWrite,
   type Request,
   readAnswer,
@@ -78,6 +79,9 @@ export class Conversation {
    * those that it has answered, and with those that it had answered at the last `advance`.
    */
   readonly #callers: Record<"received" | "answered" | "seen", Caller>;
+
+  /** Whether the first request has read Keeper's feature flags; null before its answer. */
+  #isClickHouse: boolean | null = null;
 
   /** The zxid of the last answer or event. */
   #shownZxid: number | null = null;
@@ -279,7 +283,8 @@ export class Conversation {
     };
 
     this.#callers.received = call.caller;
-    this.#hasLastRequest = caller === null || type === OpCode.closeSession || !isKnown(type);
+    this.#hasLastRequest =
+      caller === null || type === OpCode.closeSession || !isTaken(type, facts.config);
     if (isWrite(type)) this.#lastWrite = call;
     this.#waiting.push(call);
     this.#register(call);
@@ -367,7 +372,7 @@ export class Conversation {
   #expected(call: Call, zxid: number, err: number, session: Session): Answer {
     const { verdict, config } = this.context.facts;
     const { type, request } = call;
-    if (!isKnown(type)) return ErrorCode.UNIMPLEMENTED;
+    if (!isTaken(type, config)) return ErrorCode.UNIMPLEMENTED;
     if (type === OpCode.auth) {
       this.#callers.answered = call.caller;
       return call.isRefused ? ErrorCode.AUTHFAILED : {};
@@ -387,6 +392,13 @@ export class Conversation {
     );
 
     if (type === OpCode.ping) return {};
+
+    // A server does not look at a request that it throttles.
+    if (err !== ErrorCode.THROTTLEDOP) {
+      this.#isClickHouse ??=
+        request?.type === OpCode.getData && request.path === FEATURE_FLAGS_PATH;
+    }
+
     const refusal = this.#refusal(call, err);
     if (refusal !== 0) {
       call.isRefused = true;
@@ -471,6 +483,7 @@ export class Conversation {
 
   /** The right answer to a read. It also checks the events that a setWatches has caused. */
   #read(call: Call, request: Request, { tree }: Version, session: Session): Answer {
+    const { config } = this.context.facts;
     const caller = this.#callers.answered;
     const events: string[] = [];
     const missed = ({ kind, path, acl }: Change): void => {
@@ -482,6 +495,13 @@ export class Conversation {
       caller,
       session: session.id,
       watches: this.watches,
+      keeper: config.keeperExtensions
+        ? {
+            isClickHouse: this.#isClickHouse === true,
+            isReadOnly: this.handshake.response!.readOnly === true,
+            hasTtls: config.extendedTypesEnabled,
+          }
+        : null,
       missed,
     });
 

@@ -3,15 +3,18 @@
  * watches. The simulator's oracle compares the servers' answers with it. The source is the
  * reference tree (spec/models), a simple model of the znodes.
  */
+import { filteredChildren, readableDescendants, writesFor } from "../../../spec/models/keeper.ts";
 import { type Caller, may, shownAcl } from "../../../spec/models/permissions.ts";
 import type { Watches, WatchKind } from "../../../spec/models/watches.ts";
 import type { Change, ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import type { SessionId } from "../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
-import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import { FEATURE_FLAGS_PATH, type KeeperRead } from "../../../src/common/protocol/keeper.ts";
+import { KeeperOpCode, OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { CONFIG_PATH } from "../../../src/server/tree/database.ts";
 import { bytesOf } from "../../../src/testing/support/model-txns.ts";
-import { ANYTHING, type Answer, type Request } from "./messages.ts";
+import { keeperChangeOf } from "./expected-writes.ts";
+import { ANYTHING, type Answer, type Op, type Request } from "./messages.ts";
 
 /** The state in which a request is answered. */
 export interface Reader {
@@ -21,6 +24,14 @@ export interface Reader {
 
   /** The watches of the connection. A request may add or remove some. */
   readonly watches: Watches;
+
+  /** null without `zoetrope.keeperExtensions`. */
+  readonly keeper: {
+    /** Whether the connection began by reading the feature flags. */
+    readonly isClickHouse: boolean;
+    readonly isReadOnly: boolean;
+    readonly hasTtls: boolean;
+  } | null;
 
   /** Called for each change that a setWatches has missed. Its event must precede the answer. */
   missed(change: Change): void;
@@ -64,14 +75,43 @@ export function expectedRead(request: Request, reader: Reader): Answer {
       };
 
     case OpCode.multiRead: {
-      if (!request.ops.every((op) => "watch" in op)) return ErrorCode.MARSHALLINGERROR;
-      const results = request.ops.map(({ type, path }) => {
+      const { ops } = request;
+      if (!ops.every(isRead)) return ErrorCode.MARSHALLINGERROR;
+
+      const isOfApache = ({ type }: Op) => type === OpCode.getData || type === OpCode.getChildren;
+      if (reader.keeper?.isClickHouse || !ops.every(isOfApache))
+        return keeperMultiRead(ops, reader);
+
+      const results = ops.map(({ type, path }) => {
         const answer = readNode({ type, path, watch: false }, reader);
         return typeof answer === "number"
           ? { type: OpCode.error, err: answer }
           : { type, ...answer };
       });
       return { results };
+    }
+
+    case OpCode.check:
+    case KeeperOpCode.checkNotExists:
+    case KeeperOpCode.checkStat: {
+      const stamp = { session, caller, zxid: 0, time: 0 };
+      const outcome =
+        request.type === OpCode.check
+          ? tree.clone().write({ ...request, op: "check" }, stamp).err
+          : writesFor(tree, keeperChangeOf(request), stamp);
+      return typeof outcome === "string" ? ErrorCode[outcome] : {};
+    }
+
+    case KeeperOpCode.filteredList:
+    case KeeperOpCode.listWithData:
+      return keeperRead(request, reader);
+
+    case KeeperOpCode.listRecursive: {
+      const top = readNode({ ...request, type: OpCode.getData, watch: false }, reader);
+      if (typeof top === "number") return top;
+
+      const paths = readableDescendants(tree, request.path, reader);
+      return paths.length > request.limit ? ErrorCode.BADARGUMENTS : { paths };
     }
 
     case OpCode.addWatch: {
@@ -97,10 +137,72 @@ export function expectedRead(request: Request, reader: Reader): Answer {
 
     default: {
       if (!("path" in request)) return {};
+      if (request.path === FEATURE_FLAGS_PATH && reader.keeper !== null) {
+        return { data: featureFlags(reader.keeper) };
+      }
+
       const watch = "watch" in request && request.watch;
       return readNode({ type: request.type, path: request.path, watch }, reader);
     }
   }
+}
+
+const isRead = (op: Op): op is KeeperRead => "watch" in op;
+
+/**
+ * The flags 0 to 10, 13 and 14, and with TTLs also 12. A server without a leader lacks those for
+ * writes: 2, 3, 4, 6 and 9.
+ */
+function featureFlags({ isReadOnly, hasTtls }: NonNullable<Reader["keeper"]>): Buffer {
+  const [first, second] = isReadOnly ? [0b1100_0101, 0b1010_0110] : [0b1111_1111, 0b1110_0110];
+  return Buffer.from([first, hasTtls ? second | 0b1000 : second]);
+}
+
+/** In Keeper's form, a failed op keeps its type, and ops can set watches. */
+function keeperMultiRead(ops: readonly KeeperRead[], reader: Reader): Answer {
+  if (reader.keeper === null) return ErrorCode.MARSHALLINGERROR;
+
+  const results = ops.map((op) => {
+    const answer = keeperRead(op, reader);
+    return typeof answer === "number"
+      ? { type: op.type, err: answer }
+      : { type: op.type, ...answer };
+  });
+  return { results };
+}
+
+/** Answers one of Keeper's lists, or any other op of a multiRead in Keeper's form. */
+function keeperRead(read: KeeperRead, reader: Reader): Answer {
+  if (!("kind" in read)) return readNode(read, reader);
+
+  const kind = (["all", "persistent", "ephemeral"] as const)[read.kind];
+  if (kind === undefined) return ErrorCode.BADARGUMENTS;
+
+  const { path, watch, withStat, withData } = { withStat: false, withData: false, ...read };
+  const parent = readNode({ type: OpCode.getChildren2, path, watch: false }, reader);
+  if (typeof parent === "number") return parent;
+
+  const showsDetails = withStat || withData;
+  const paths = filteredChildren(reader.tree, path, { kind, showsDetails }, reader);
+  if (paths === "NOAUTH") return ErrorCode.NOAUTH;
+  if (watch) reader.watches.paths.children.add(path);
+
+  const children = paths.map((child) => child.slice(child.lastIndexOf("/") + 1));
+  if (read.type === KeeperOpCode.filteredList) return { ...parent, children };
+
+  const details = paths.toSorted().map((child) => contentOf(reader.tree, child));
+  return {
+    ...parent,
+    children,
+    stats: withStat ? details.map(({ stat }) => stat) : [],
+    data: withData ? details.map(({ data }) => data) : [],
+  };
+}
+
+/** Each server writes the configuration by itself, so the model cannot predict that node. */
+function contentOf(tree: ZnodeTree, path: string): { data: unknown; stat: unknown } {
+  if (path === CONFIG_PATH) return { data: ANYTHING, stat: ANYTHING };
+  return { data: bytesOf(tree.nodes.get(path)!.data), stat: tree.stat(path) };
 }
 
 /** A client restores its watches. Those whose node has changed since `relativeZxid` fire. */
@@ -143,10 +245,7 @@ function readNode(
     return ErrorCode.NONODE;
   }
 
-  // Each server writes the configuration by itself, so the model cannot predict that node.
-  const data = path === CONFIG_PATH ? ANYTHING : bytesOf(node.data);
-  const stat = path === CONFIG_PATH ? ANYTHING : tree.stat(path);
-
+  const { data, stat } = contentOf(tree, path);
   if (type === OpCode.getACL) {
     const acl = shownAcl(caller, node.acl);
     return acl === null ? ErrorCode.NOAUTH : { acl, stat };

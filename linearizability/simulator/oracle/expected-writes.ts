@@ -3,6 +3,7 @@
  * compares each proposed txn with this. The source is the reference tree (spec/models), a simple
  * model of the znodes.
  */
+import { type KeeperChange as ModelChange, writesFor } from "../../../spec/models/keeper.ts";
 import type {
   Change,
   CreateMode,
@@ -13,10 +14,11 @@ import type {
 } from "../../../spec/models/znode-tree.ts";
 import { parentOf } from "../../../spec/models/znode-tree.ts";
 import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
+import { isKeeperChange, type KeeperChange } from "../../../src/common/protocol/keeper.ts";
 import type { MultiOp } from "../../../src/common/protocol/multi.ts";
-import { CreateFlags, OpCode } from "../../../src/common/protocol/opcodes.ts";
+import { CreateFlags, KeeperOpCode, OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { textOf } from "../../checker/witness/requests.ts";
-import type { Answer, Request } from "./messages.ts";
+import type { Answer, Op, Request } from "./messages.ts";
 
 export interface Expectation {
   /** The tree after the write. */
@@ -45,7 +47,8 @@ type Create = Extract<MultiOp, { flags: number }>;
 
 /** What one successful operation adds to the txn and to the answer. */
 interface Executed {
-  readonly body: object;
+  readonly bodies: readonly object[];
+  readonly changes: readonly Change[];
   readonly answer: object;
 }
 
@@ -89,27 +92,78 @@ export function expectedWrite(
   const ops = isMulti ? request.ops : [request];
   if (ops.some((op) => "watch" in op)) return refused(before, ErrorCode.MARSHALLINGERROR);
 
+  // A write of Keeper's is a multi in the log, even if the client has sent it alone.
+  const makesMulti = isMulti || isKeeperChange(request.type);
+
   const tree = before.clone();
-  const changes: Change[] = [];
   const done: Executed[] = [];
   for (const op of ops) {
-    const result = execute(tree, op, done.length, circumstances);
+    const result = isKeeperChange(op.type)
+      ? executeKeeperChange(tree, op as KeeperChange, done.length, circumstances)
+      : execute(tree, op, done.length, circumstances);
     if (typeof result === "number") {
-      if (!isMulti) return refused(before, result);
-      return failedMulti(before, ops.length, done.length, result);
+      if (!makesMulti) return refused(before, result);
+
+      const failed = failedMulti(before, ops.length, done.length, result);
+      return isMulti ? failed : { ...failed, answer: result };
     }
 
-    changes.push(...tree.changes);
-    const type = "flags" in op && op.type !== OpCode.create ? OpCode.create2 : op.type;
+    const answersWithStat = "flags" in op && op.type !== OpCode.create && !isKeeperChange(op.type);
+    const type = answersWithStat ? OpCode.create2 : op.type;
     done.push(isMulti ? { ...result, answer: { type, ...result.answer } } : result);
   }
 
-  if (!isMulti) return { tree, changes, ...done[0]! };
+  const txns = done.flatMap(({ bodies }) => bodies);
   return {
     tree,
-    changes,
-    body: { type: OpCode.multi, txns: done.map(({ body }) => body) },
-    answer: { results: done.map(({ answer }) => answer) },
+    changes: done.flatMap(({ changes }) => changes),
+    body: makesMulti ? { type: OpCode.multi, txns } : txns[0]!,
+    answer: isMulti ? { results: done.map(({ answer }) => answer) } : done[0]!.answer,
+  };
+}
+
+/** Translates an op of Keeper's for the reference model. The flags of a create must be valid. */
+export function keeperChangeOf(op: KeeperChange): ModelChange {
+  switch (op.type) {
+    case KeeperOpCode.createIfNotExists:
+      return { ...op, op: "createIfNotExists", data: textOf(op.data), mode: MODES[op.flags]! };
+    case KeeperOpCode.checkNotExists:
+      return { ...op, op: "checkNotExists" };
+    case KeeperOpCode.checkStat:
+      return { ...op, op: "checkStat" };
+    case KeeperOpCode.tryRemove:
+      return { ...op, op: "tryRemove" };
+    case KeeperOpCode.removeRecursive:
+      return { ...op, op: "removeRecursive" };
+  }
+}
+
+/** Executes the ordinary writes that an op of Keeper's amounts to. Without any, it logs a check. */
+function executeKeeperChange(
+  tree: ZnodeTree,
+  op: KeeperChange,
+  index: number,
+  circumstances: Circumstances,
+): Executed | number {
+  const isCreate = op.type === KeeperOpCode.createIfNotExists;
+  const refusal = circumstances.refusal(index, isCreate && /^ephemeral/.test(`${MODES[op.flags]}`));
+  if (refusal !== 0) return refusal;
+
+  const writes = writesFor(tree, keeperChangeOf(op), circumstances);
+  if (typeof writes === "string") return ErrorCode[writes];
+
+  const steps = writes.map(({ path }) => {
+    const plain = isCreate
+      ? { ...op, type: OpCode.create }
+      : { type: OpCode.delete, path, version: -1 };
+    return execute(tree, plain, index, circumstances) as Executed;
+  });
+
+  const noChange = { type: OpCode.check, path: op.path };
+  return {
+    bodies: steps.length > 0 ? steps.flatMap(({ bodies }) => bodies) : [noChange],
+    changes: steps.flatMap(({ changes }) => changes),
+    answer: isCreate ? { path: op.path } : {},
   };
 }
 
@@ -125,7 +179,7 @@ function failedMulti(tree: ZnodeTree, count: number, failedAt: number, err: numb
 /** Executes one operation on the tree. Returns an error code if the operation fails. */
 function execute(
   tree: ZnodeTree,
-  op: Request | MultiOp,
+  op: Request | Op,
   index: number,
   circumstances: Circumstances,
 ): Executed | number {
@@ -140,12 +194,13 @@ function execute(
   if (err !== null) return ErrorCode[err];
 
   const { type } = op;
+  const { changes } = tree;
   const { acl, version, aversion } = tree.nodes.get(path) ?? {};
-  if (type === OpCode.setData) return { body: { ...op, version }, answer: { stat } };
+  if (type === OpCode.setData) return { bodies: [{ ...op, version }], changes, answer: { stat } };
   if (type === OpCode.setACL) {
-    return { body: { type, path, acl, version: aversion }, answer: { stat } };
+    return { bodies: [{ type, path, acl, version: aversion }], changes, answer: { stat } };
   }
-  if (!("flags" in op)) return { body: { type, path }, answer: {} };
+  if (!("flags" in op)) return { bodies: [{ type, path }], changes, answer: {} };
 
   const body = {
     type,
@@ -153,9 +208,9 @@ function execute(
     data: op.data,
     acl,
     parentCVersion: tree.nodes.get(parentOf(path))!.cversion,
-    ...createFieldsOf(op, { ephemeral }),
+    ...createFieldsOf(op as Create, { ephemeral }),
   };
-  return { body, answer: type === OpCode.create ? { path } : { path, stat } };
+  return { bodies: [body], changes, answer: type === OpCode.create ? { path } : { path, stat } };
 }
 
 /** The fields of a create txn that say which kind of node it makes. */
@@ -167,7 +222,7 @@ function createFieldsOf(op: Create, { ephemeral }: { ephemeral: boolean }): obje
 
 /** Translates an operation for the reference tree. Returns an error code if it is invalid. */
 function writeOf(
-  op: Request | MultiOp,
+  op: Request | Op,
   circumstances: Circumstances,
 ): SubWrite | (Write & { op: "setACL" }) | number {
   switch (op.type) {

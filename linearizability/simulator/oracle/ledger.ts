@@ -10,7 +10,7 @@ import { type Caller, may, storedAcl } from "../../../spec/models/permissions.ts
 import { QUOTAS, ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import { counterOf, type Zxid } from "../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
-import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import { KeeperOpCode, OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { MOVE_CXID, type Txn } from "../../../src/common/protocol/txn.ts";
 import { CONFIG_PATH } from "../../../src/server/tree/database.ts";
 import { listsOwned } from "../../checker/witness/lists.ts";
@@ -412,6 +412,15 @@ export class Ledger {
       return expectedWrite(tree, request, { ...circumstances, refusal });
     }
 
+    // A recursive remove is refused if its deletes would make the txn too long.
+    const isLongRemoval = () => call.bytes + removedBytes(request, tree) > config.juteMaxBuffer / 2;
+    if (errors.includes(ErrorCode.NOTEMPTY) && isLongRemoval()) {
+      const isRemoval = (at: number) => opsOf(request)[at]!.type === KeeperOpCode.removeRecursive;
+      const refusal = (at: number) =>
+        errors[at] === ErrorCode.NOTEMPTY && isRemoval(at) ? errors[at] : 0;
+      return expectedWrite(tree, request, { ...circumstances, refusal });
+    }
+
     // While the change of a quota is under way, the leader may count differently from the model.
     const hasExactQuotas = proposer.appliedZxid >= previous.quota.uncountedAt;
     if (hasExactQuotas || difference(body, exact.body) === null) return exact;
@@ -530,10 +539,21 @@ export const errorsOf = (body: Txn["body"]): number[] =>
     op.type === OpCode.error ? op.err : 0,
   );
 
+const opsOf = (request: Request) => (request.type === OpCode.multi ? request.ops : [request]);
+
+/** The size of the paths that the recursive removes of a request would delete in this tree. */
+function removedBytes(request: Request, tree: ZnodeTree): number {
+  const paths = opsOf(request).flatMap((op) =>
+    op.type === KeeperOpCode.removeRecursive ? tree.subtree(op.path) : [],
+  );
+  return Buffer.byteLength(paths.join(""));
+}
+
 /** The encoded size of the ACL entries that a write, or the operations of a multi, would store. */
 function storedAclBytes(request: Request, caller: Caller): number {
-  const ops = request.type === OpCode.multi ? request.ops : [request];
-  const entries = ops.flatMap((op) => ("acl" in op ? (storedAcl(caller, op.acl) ?? []) : []));
+  const entries = opsOf(request).flatMap((op) =>
+    "acl" in op ? (storedAcl(caller, op.acl) ?? []) : [],
+  );
 
   // Each entry has its permissions and two lengths, of four bytes each.
   return entries.reduce((bytes, { scheme, id }) => bytes + 12 + scheme.length + id.length, 0);

@@ -9,12 +9,21 @@ import { JuteError, type JuteReader } from "../../../src/common/protocol/jute/ju
 import type { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
 import { record } from "../../../src/common/protocol/jute/record.ts";
 import {
+  type KeeperChange,
+  type KeeperRead,
+  KeeperRequests,
+  keeperMultiTypes,
+  keeperReadTypes,
+  ListRecursiveResponse,
+  ListWithDataResponse,
+} from "../../../src/common/protocol/keeper.ts";
+import {
   type MultiOp,
-  readMultiRequest,
-  readMultiResponse,
-  writeMultiRequest,
+  multiResultTypes,
+  readParts,
+  writeOps,
 } from "../../../src/common/protocol/multi.ts";
-import { OpCode, opName } from "../../../src/common/protocol/opcodes.ts";
+import { KeeperOpCode, OpCode, opName } from "../../../src/common/protocol/opcodes.ts";
 import * as R from "../../../src/common/protocol/records.ts";
 
 const MAX_SHOWN_ITEMS = 8;
@@ -25,13 +34,30 @@ const NOTHING = record({});
 const WATCHES = record({ path: ustring, kind: int });
 const AUTH = record({ kind: int, scheme: ustring, auth: buffer });
 
+/** An op of a multi or of a multiRead. */
+export type Op = MultiOp | KeeperChange | KeeperRead;
+
+const OP_TYPES = new Map<number, Field<Op>>([...keeperMultiTypes, ...keeperReadTypes]);
+
 const MULTI = [
   {
-    read: (reader: JuteReader) => ({ ops: readMultiRequest(reader) }),
-    write: (writer: JuteWriter, { ops }: { ops: MultiOp[] }) => writeMultiRequest(writer, ops),
+    read: (reader: JuteReader) => ({ ops: readParts(reader, OP_TYPES) }),
+    write: (writer: JuteWriter, { ops }: { ops: Op[] }) => writeOps(writer, ops, OP_TYPES),
   },
-  { read: (reader: JuteReader) => ({ results: readMultiResponse(reader) }) },
+  { read: (reader: JuteReader) => ({ results: readResults(reader) }) },
 ] as const;
+
+/** The children come in any order, so they are sorted together with their Stats and data. */
+const SORTED_LIST = {
+  read(reader: JuteReader): object {
+    const { children, stat, stats, data } = ListWithDataResponse.read(reader);
+    const sorted = <T>(values: readonly T[]) =>
+      values.length === children.length
+        ? children.toSorted().map((name) => values[children.indexOf(name)])
+        : values;
+    return { children, stat, stats: sorted(stats), data: sorted(data) };
+  },
+};
 
 /** By opcode: the record of the request, and that of its answer. */
 const WRITES = {
@@ -45,6 +71,9 @@ const WRITES = {
   [OpCode.multi]: MULTI,
   [OpCode.reconfig]: [R.ReconfigRequest, R.GetDataResponse],
   [OpCode.closeSession]: [NOTHING, NOTHING],
+  [KeeperOpCode.createIfNotExists]: [KeeperRequests.createIfNotExists, R.CreateResponse],
+  [KeeperOpCode.removeRecursive]: [KeeperRequests.removeRecursive, NOTHING],
+  [KeeperOpCode.tryRemove]: [KeeperRequests.tryRemove, NOTHING],
 } as const;
 
 const RECORDS = {
@@ -66,6 +95,12 @@ const RECORDS = {
   [OpCode.removeWatches]: [WATCHES, NOTHING],
   [OpCode.setWatches]: [R.SetWatches, NOTHING],
   [OpCode.setWatches2]: [R.SetWatches2, NOTHING],
+  [OpCode.check]: [R.CheckVersionRequest, NOTHING],
+  [KeeperOpCode.checkNotExists]: [KeeperRequests.checkNotExists, NOTHING],
+  [KeeperOpCode.checkStat]: [KeeperRequests.checkStat, NOTHING],
+  [KeeperOpCode.filteredList]: [KeeperRequests.filteredList, R.GetChildren2Response],
+  [KeeperOpCode.listWithData]: [KeeperRequests.listWithData, SORTED_LIST],
+  [KeeperOpCode.listRecursive]: [KeeperRequests.listRecursive, ListRecursiveResponse],
 } as const;
 type Type = keyof typeof RECORDS;
 
@@ -82,8 +117,13 @@ export const ANYTHING = Symbol("anything");
 
 export const REQUEST_NAMES = Object.keys(RECORDS).map((type) => opName(Number(type)));
 
-/** Whether a client may send this opcode. */
-export const isKnown = (type: number): type is Type => type in RECORDS;
+const isKnown = (type: number): type is Type => type in RECORDS;
+
+/** Whether a server with this setting takes requests with this opcode. */
+export function isTaken(type: number, config: { readonly keeperExtensions: boolean }): boolean {
+  const isKeepers = type === OpCode.check || type >= KeeperOpCode.filteredList;
+  return isKnown(type) && (config.keeperExtensions || !isKeepers);
+}
 
 /** Whether requests with this opcode make a txn. */
 export const isWrite = (type: number): boolean => type in WRITES;
@@ -105,6 +145,23 @@ export function readAnswer(type: number, err: number, reader: JuteReader): Answe
   const answer =
     err === 0 && isKnown(type) ? unlessMalformed(() => RECORDS[type][1].read(reader)) : err;
   return reader.remaining === 0 ? answer : null;
+}
+
+/**
+ * Reads the results of a multi or multiRead. A failed op is `{type: -1, err}` in Apache's form, and
+ * has the op's own type in Keeper's form of a multiRead.
+ */
+function readResults(reader: JuteReader): object[] {
+  const results: object[] = [];
+
+  for (let header = R.MultiHeader.read(reader); !header.done; header = R.MultiHeader.read(reader)) {
+    const { type, err } = header;
+    const body = multiResultTypes.get(type) ?? (isKnown(type) ? RECORDS[type][1] : NOTHING);
+    const hasBody = err === 0 || type === OpCode.error;
+    results.push(hasBody ? { type, ...body.read(reader) } : { type, err });
+  }
+
+  return results;
 }
 
 /** Returns null in place of a decoding error. */

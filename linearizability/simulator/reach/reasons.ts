@@ -144,13 +144,22 @@ const GAPS: Readonly<Record<string, readonly string[]>> = {
     DEFENSIVE,
     TIMING,
   ],
+  "src/server/requests/keeper/": [
+    MEMORY,
+    "No client asks for another framing or for the largest request size.",
+    DEFENSIVE,
+  ],
   "src/server/requests/read/": [
     MEMORY,
     NULL_PATHS,
     "The limits of multiRead are never set.",
     DEFENSIVE,
   ],
-  "src/server/requests/requests.ts": [MEMORY, TIMING],
+  "src/server/requests/requests.ts": [
+    MEMORY,
+    "All servers of a run have Keeper's extensions or none, and no tree has a node /keeper.",
+    TIMING,
+  ],
   "src/server/requests/scheduler/": [
     MEMORY,
     NULL_PATHS,

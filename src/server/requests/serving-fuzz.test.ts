@@ -41,6 +41,15 @@ const sane: fc.Arbitrary<op.RawRequest> = fc.oneof(
   path.chain((p) =>
     fc.constantFrom(op.setWatches(0, [p], [p], [p]), op.plain(OpCode.getEphemerals, p), op.ping),
   ),
+  path.chain((p) =>
+    fc.constantFrom(
+      op.keeper("createIfNotExists", { path: p, data: null, acl: op.OPEN, flags: 1 }),
+      op.keeper("removeRecursive", { path: p, limit: 2 }),
+      op.multi([op.keeper("tryRemove", { path: p, version: -1 }), op.create(p)]),
+      op.keeper("filteredList", { path: p, watch: true, kind: 1 }),
+      op.multi([op.exists(p, true)], OpCode.multiRead),
+    ),
+  ),
   fc.constantFrom(
     op.whoAmI,
     op.auth("digest", "u:p"),
@@ -51,7 +60,10 @@ const rude: fc.Arbitrary<op.RawRequest> = fc.oneof(
   fc.tuple(sane, fc.integer({ min: 1, max: 9 })).map(([good, by]) => op.cut(good, by)),
   int32.map((type) => op.empty(type)),
   fc
-    .tuple(fc.integer({ min: -12, max: 110 }), fc.uint8Array({ maxLength: 40 }))
+    .tuple(
+      fc.oneof(fc.integer({ min: -12, max: 110 }), fc.integer({ min: 499, max: 512 })),
+      fc.uint8Array({ maxLength: 40 }),
+    )
     .map(([type, bytes]): op.RawRequest => [type, (w) => w.raw(bytes)]),
   fc.constant(op.closeSession),
 );
@@ -152,55 +164,59 @@ class Player {
 test("random requests, chunk sizes and times of commits violate no rule", () => {
   let answered = 0;
   fc.assert(
-    fc.property(fc.array(event, { minLength: 40, maxLength: 80 }), (events) => {
-      const server = new StandaloneServer({ globalOutstandingLimit: 6 });
-      const players = Array.from({ length: 4 }, () => new Player(server));
-      server.immediate = false;
+    fc.property(
+      fc.array(event, { minLength: 40, maxLength: 80 }),
+      fc.boolean(),
+      (events, keeperExtensions) => {
+        const server = new StandaloneServer({ globalOutstandingLimit: 6, keeperExtensions });
+        const players = Array.from({ length: 4 }, () => new Player(server));
+        server.immediate = false;
 
-      for (const happens of events) {
-        if ("asks" in happens) {
-          players[happens.client]?.ask(happens.asks, happens.cut);
-        } else if ("hangsUp" in happens) {
-          players[happens.client]?.hangUp();
-        } else if ("comesBack" in happens) {
-          players[happens.client]?.comeBack(happens.comesBack);
-        } else if ("garbage" in happens) {
-          players[happens.client]?.garbage(happens.garbage);
-        } else if ("commits" in happens) {
-          server.commit(happens.commits);
-        } else if ("passes" in happens) {
-          server.pass(happens.passes);
-        } else {
-          server.restartRole();
+        for (const happens of events) {
+          if ("asks" in happens) {
+            players[happens.client]?.ask(happens.asks, happens.cut);
+          } else if ("hangsUp" in happens) {
+            players[happens.client]?.hangUp();
+          } else if ("comesBack" in happens) {
+            players[happens.client]?.comeBack(happens.comesBack);
+          } else if ("garbage" in happens) {
+            players[happens.client]?.garbage(happens.garbage);
+          } else if ("commits" in happens) {
+            server.commit(happens.commits);
+          } else if ("passes" in happens) {
+            server.pass(happens.passes);
+          } else {
+            server.restartRole();
+          }
+
+          server.endTurn();
+          for (const player of players) player.listen();
         }
 
-        server.endTurn();
-        for (const player of players) player.listen();
-      }
+        for (let turn = 0; turn < 50; turn++) {
+          server.commit();
+          server.endTurn();
+        }
+        for (const player of players) {
+          player.listen();
+          player.hangUp();
+          answered += player.answered;
+        }
 
-      for (let turn = 0; turn < 50; turn++) {
+        server.pass(100_000);
         server.commit();
         server.endTurn();
-      }
-      for (const player of players) {
-        player.listen();
-        player.hangUp();
-        answered += player.answered;
-      }
 
-      server.pass(100_000);
-      server.commit();
-      server.endTurn();
-
-      expect(server.unexpected).toEqual([]);
-      expect(server.logMessages.filter(({ level }) => level === "error")).toEqual([]);
-      expect(server.counters.outstanding).toBe(0);
-      expect([...server.service.connections()]).toEqual([]);
-      expect(server.service.watches.watchCount).toBe(0);
-      expect(server.database.sessions.size).toBe(0);
-      expect(server.database.ephemeralCount).toBe(0);
-      expect(server.tracker.size).toBe(0);
-    }),
+        expect(server.unexpected).toEqual([]);
+        expect(server.logMessages.filter(({ level }) => level === "error")).toEqual([]);
+        expect(server.counters.outstanding).toBe(0);
+        expect([...server.service.connections()]).toEqual([]);
+        expect(server.service.watches.watchCount).toBe(0);
+        expect(server.database.sessions.size).toBe(0);
+        expect(server.database.ephemeralCount).toBe(0);
+        expect(server.tracker.size).toBe(0);
+      },
+    ),
     { numRuns: 150 },
   );
   expect(answered).toBeGreaterThan(1500);

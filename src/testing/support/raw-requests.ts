@@ -3,10 +3,10 @@
  * after its opcode, and takes the fields of the record. Nothing is validated, so invalid requests
  * can be made too.
  */
-import type { Acl, Zxid } from "../../../spec/vocabulary.ts";
+import type { Acl, SessionId, Zxid } from "../../../spec/vocabulary.ts";
 import type { Field } from "../../common/protocol/jute/fields.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
-import { KeeperRequests } from "../../common/protocol/keeper.ts";
+import { type ExpectedStat, KeeperRequests } from "../../common/protocol/keeper.ts";
 import { writeMultiEnd, writeMultiHeader } from "../../common/protocol/multi.ts";
 import { KeeperOpCode, OpCode } from "../../common/protocol/opcodes.ts";
 import {
@@ -190,6 +190,21 @@ export const reconfig = (joiningServers: string): RawRequest => [
       curConfigId: -1,
     }),
 ];
+
+/** The Stat of a checkStat that matches any node. */
+export const ANY_STAT: ExpectedStat = {
+  czxid: -1,
+  mzxid: -1,
+  ctime: -1,
+  mtime: -1,
+  version: -1,
+  cversion: -1,
+  aversion: -1,
+  ephemeralOwner: -1n as SessionId,
+  dataLength: -1,
+  numChildren: -1,
+  pzxid: -1,
+};
 
 /** A request of ClickHouse Keeper, by its name in `KeeperRequests` and the fields of its record. */
 export function keeper<Name extends keyof typeof KeeperRequests>(
