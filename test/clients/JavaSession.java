@@ -102,6 +102,10 @@ public final class JavaSession {
         }
         String value = new String(zk.getData("/j", false, null), StandardCharsets.UTF_8);
         check(value.equals("two"), "rolled back");
+
+        List<OpResult> reads = zk.multi(Arrays.asList(Op.getData("/j/gone"), Op.getData("/j")));
+        check(((OpResult.ErrorResult) reads.get(0)).getErr() == -101, reads);
+        check(((OpResult.GetDataResult) reads.get(1)).getStat().getVersion() == 1, reads);
         ok("multi");
     }
 

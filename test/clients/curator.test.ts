@@ -22,6 +22,7 @@ import {
   registerService,
 } from "../../src/client/recipes/index.ts";
 import { TestEnsemble } from "../../src/testing/index.ts";
+import { KEEPER_EXTENSIONS } from "./kinds.ts";
 
 const installed = curatorClassPath !== null && javaCompiler;
 
@@ -29,7 +30,12 @@ test.skipIf(!installed)(
   `Curator's recipes${unless(installed, "Curator")}`,
   { timeout: 90_000 },
   async (t) => {
-    const ensemble = await TestEnsemble.for(t, { servers: 3, ports: true, clock: "running" });
+    const ensemble = await TestEnsemble.for(t, {
+      servers: 3,
+      ports: true,
+      clock: "running",
+      config: KEEPER_EXTENSIONS,
+    });
     const zk = ensemble.connect();
     const source = join(import.meta.dirname, "CuratorSession.java");
     const command = ["-cp", curatorClassPath as string, source, ensemble.connectString];

@@ -8,7 +8,7 @@ import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ense
 import { apacheClassPath, javaCompiler, unless } from "../../linearizability/cluster/installed.ts";
 import { InteractiveProgram } from "../../linearizability/cluster/interactive-program.ts";
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
-import { KINDS } from "./kinds.ts";
+import { KEEPER_EXTENSIONS, KINDS } from "./kinds.ts";
 
 const SOURCE = fileURLToPath(new URL("JavaSession.java", import.meta.url));
 
@@ -53,7 +53,8 @@ describe.skipIf(!javaCompiler)(
       "reconnects when its server of three of %s is killed",
       { timeout: 90_000 },
       async (kind) => {
-        await using ensemble = await startEnsemble({ servers: 3, kind });
+        const settings = [KEEPER_EXTENSIONS];
+        await using ensemble = await startEnsemble({ servers: 3, kind, settings });
         await session(ensemble);
       },
     );

@@ -6,7 +6,7 @@ import { apacheClassPath, kazooPython, unless } from "../../linearizability/clus
 import { InteractiveProgram } from "../../linearizability/cluster/interactive-program.ts";
 import { apacheShell } from "../../linearizability/cluster/launch.ts";
 import { until } from "../../linearizability/cluster/until.ts";
-import { KINDS } from "./kinds.ts";
+import { KEEPER_EXTENSIONS, KINDS } from "./kinds.ts";
 
 const SCRIPT = fileURLToPath(new URL("kazoo_session.py", import.meta.url));
 const READ_ONLY = fileURLToPath(new URL("kazoo_read_only.py", import.meta.url));
@@ -62,7 +62,7 @@ describe.skipIf(kazooPython === null)(`kazoo${unless(kazooPython !== null, "kazo
     "reconnects when its server of three of %s is killed, and reads from the last one without a quorum",
     { timeout: 90_000 },
     async (kind) => {
-      const settings = ["readonlymode.enabled=true"];
+      const settings = ["readonlymode.enabled=true", KEEPER_EXTENSIONS];
       // Without these settings, Apache's answer to a new client is invalid.
       if (kind === "apache") {
         settings.push("localSessionsEnabled=true", "localSessionsUpgradingEnabled=true");

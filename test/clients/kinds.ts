@@ -16,4 +16,7 @@ function selectedKinds(): ServerKind[] {
   return oracle === "only" ? ["apache"] : ["zoetrope", "apache"];
 }
 
+/** Other clients must not notice Keeper's extensions, so some of their tests run with them. */
+export const KEEPER_EXTENSIONS = "zoetrope.keeperExtensions=true";
+
 export const KINDS: readonly ServerKind[] = selectedKinds();
