@@ -190,10 +190,13 @@ export function readReply(
     readonly op: number;
     readonly path?: string | null;
     readonly paths: readonly string[] | null;
+    readonly readBody?: ((reader: JuteReader) => unknown) | null;
   },
   reader: JuteReader,
   chroot: string,
 ): unknown {
+  if (request.readBody) return request.readBody(reader);
+
   switch (request.op) {
     case OpCode.getData:
     case OpCode.reconfig:

@@ -4,6 +4,7 @@
  * bytes of length, and then that many bytes.
  */
 
+import type { JuteReader } from "../../common/protocol/jute/jute-reader.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import type { Limit } from "../limit.ts";
 import type { Watcher, WatchKind } from "../watches.ts";
@@ -67,6 +68,9 @@ export class Request {
 
   /** Null if the call has no limit, which keeps plain calls cheap. */
   limited: Limited | null = null;
+
+  /** For tools that send a request which the client does not know: decodes the reply's body. */
+  readBody: ((reader: JuteReader) => unknown) | null = null;
 
   /** Called when a reply without an error arrives, before the next frame is read. */
   onSuccess: (() => void) | null = null;
