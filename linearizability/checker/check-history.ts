@@ -68,7 +68,11 @@ export interface Verdict {
 /** Judges a history. Whether enough happened in it to prove anything is checked in `figures.ts`. */
 export function checkHistory(history: History, options: CheckOptions): Verdict {
   const { logs, budgets = BUDGETS, progress = () => {} } = options;
-  const only = hasZxids(history) ? options.only : "search";
+
+  // Without logs, the witness takes the effects of writes from their answers. Those of Keeper's
+  // writes do not say whether anything has changed.
+  const hidesEffects = logs === null && history.operations.countOfKeeper() > 0;
+  const only = hasZxids(history) && !hidesEffects ? options.only : "search";
 
   const startedAt = performance.now();
   const witness = only === "search" ? null : checkByWitness(history, options);

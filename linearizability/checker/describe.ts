@@ -4,7 +4,7 @@
  */
 
 import { formatZxid, type Zxid } from "../../spec/vocabulary.ts";
-import type { SubOperation } from "../history/format.ts";
+import type { KeeperOperation } from "../history/format.ts";
 import { MODES } from "../history/format.ts";
 import { OPS, Op, type Operations, Outcome } from "../history/operations.ts";
 
@@ -29,6 +29,13 @@ export function describeRequest(operations: Operations, i: number): string {
       return `${name} ${path}${condition}`;
     case Op.multi:
       return `multi [${(operations.extra[i]!.ops ?? []).map(describeSub).join(", ")}]`;
+    case Op.keeperMulti:
+      return `multi [${operations.extra[i]!.keeperOps!.map(describeSub).join(", ")}]`;
+    case Op.checkNotExists:
+    case Op.checkStat:
+      return describeSub(operations.extra[i]!.keeperOps![0]!);
+    case Op.filteredList:
+      return `${name} ${path} ${operations.extra[i]!.list!.kind}`;
     case Op.closeSession:
     case Op.setWatches:
       return name;
@@ -57,6 +64,8 @@ export function describeAnswer(operations: Operations, i: number): string {
       return operations.created[i] === operations.path[i] ? "→ ok" : `→ ${operations.created[i]}`;
     case Op.getChildren:
       return `→ ${describeNames(operations.extra[i]!.children ?? [])}`;
+    case Op.filteredList:
+      return `→ ${describeNames(operations.extra[i]!.list!.children ?? [])}`;
     case Op.setData:
     case Op.exists:
       return `→ ok${version}`;
@@ -71,12 +80,18 @@ export function describeOp(operations: Operations, i: number): string {
   return `p${operations.proc[i]}: ${request} ${describeAnswer(operations, i)}`;
 }
 
-function describeSub({ op, args }: SubOperation): string {
+function describeSub({ op, args }: KeeperOperation): string {
   switch (op) {
     case "create":
       return describeCreate(args.path, args.data, args.mode);
     case "setData":
       return `setData ${args.path} ${quote(args.data)}${describeCondition(args.version)}`;
+    case "createIfNotExists":
+      return `${describeCreate(args.path, args.data, args.mode)} if it does not exist`;
+    case "removeRecursive":
+      return `${op} ${args.path} up to ${counted(args.limit, "node")}`;
+    case "checkStat":
+      return `${op} ${args.path} ${JSON.stringify(args.stat)}${describeCondition(args.version)}`;
     default:
       return `${op} ${args.path}${describeCondition(args.version)}`;
   }

@@ -62,6 +62,15 @@ export function leftOutOf(
     .map((summary): Doubt => ({ reason: "search too long", summary, concerns: OF_SEARCH }));
   if (hasLogs && witness !== null) return { doubts, caveats: [] };
 
+  const ofKeeper = history.operations.countOfKeeper();
+  if (ofKeeper > 0) {
+    const summary =
+      `Left out: ${counted(ofKeeper, "request")} of ClickHouse Keeper, the znodes that they may ` +
+      "have changed, and all zxids. Only the replay of the servers' logs can judge them.";
+    doubts.push({ reason: "not judged", summary });
+    return { doubts, caveats: [] };
+  }
+
   const skipped = [...new Set(search?.skipped)].slice(0, MAX_NAMED);
   const caveats = [...statsLeftOut(history.operations, checks), ...believedErrors(history, checks)];
 

@@ -177,7 +177,7 @@ function countsOf({ history, witness, manifest }: Judgement): Record<Unit, numbe
     operations: answered.length,
     writes: answered.filter((op) => isWrite(op) && op !== Op.closeSession).length,
     reads: answered.filter(isRead).length,
-    multis: answered.filter((op) => op === Op.multi).length,
+    multis: answered.filter((op) => op === Op.multi || op === Op.keeperMulti).length,
     syncs: syncsOf(history, { hasZxids: witness !== null }),
     "watch events": events.length,
     "ephemeral nodes": range(operations.count).filter(

@@ -226,6 +226,37 @@ const SubOperation = S.Union(
 );
 export type SubOperation = typeof SubOperation.Type;
 
+/** The fields that a checkStat compares. Those that are left out match any value. */
+const CheckStatArgs = S.Struct({ path, version, stat: S.partialWith(Stat, { exact: true }) });
+
+/** One operation within a multi that may have those of ClickHouse Keeper. */
+const KeeperOperation = S.Union(
+  SubOperation,
+  S.Struct({ op: S.Literal("createIfNotExists"), args: CreateArgs }),
+  S.Struct({ op: S.Literal("tryRemove"), args: VersionArgs }),
+  S.Struct({ op: S.Literal("removeRecursive"), args: S.Struct({ path, limit: Count }) }),
+  S.Struct({ op: S.Literal("checkNotExists"), args: VersionArgs }),
+  S.Struct({ op: S.Literal("checkStat"), args: CheckStatArgs }),
+);
+export type KeeperOperation = typeof KeeperOperation.Type;
+
+const FilteredListArgs = S.Struct({
+  path,
+  kind: S.Literal("all", "persistent", "ephemeral"),
+  withStat: optional(S.Boolean),
+  withData: optional(S.Boolean),
+});
+export type FilteredListArgs = typeof FilteredListArgs.Type;
+
+/** `childStats` and `childData` are parallel to `children`, or empty if they were not asked for. */
+const FilteredListResult = S.Struct({
+  children: Strings,
+  stat,
+  childStats: optional(S.Array(Stat)),
+  childData: optional(S.Array(data)),
+});
+export type FilteredListResult = typeof FilteredListResult.Type;
+
 /**
  * The result of one operation within a multi. A setData has a stat; a create has one only from some
  * servers.
@@ -264,6 +295,16 @@ const OPERATIONS = {
    */
   setWatches: operation(S.Struct({ relativeZxid: optional(S.Number) }), Nothing),
   closeSession: operation(Nothing, Nothing),
+
+  // The requests of ClickHouse Keeper. A write that was sent alone is recorded as a keeperMulti
+  // with one op, which is also what a server makes of it. A check that is sent alone is a read.
+  keeperMulti: operation(
+    S.Struct({ ops: S.Array(KeeperOperation) }),
+    S.Struct({ results: S.Array(SubResult) }),
+  ),
+  checkNotExists: operation(VersionArgs, Nothing),
+  checkStat: operation(CheckStatArgs, Nothing),
+  filteredList: operation(FilteredListArgs, FilteredListResult),
 };
 type Schemas = typeof OPERATIONS;
 export type OpName = keyof Schemas;

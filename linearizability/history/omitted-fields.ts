@@ -137,7 +137,7 @@ export class OmittedFields {
     if (op === "create" && !String(args["mode"]).includes("Sequential")) {
       res["path"] ??= args["path"];
     }
-    if (op === "multi") res["results"] ??= [];
+    if (op === "multi" || op === "keeperMulti") res["results"] ??= [];
 
     // A real owner cannot be compared with made-up session ids.
     const { stat } = res;

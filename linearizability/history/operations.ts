@@ -10,6 +10,9 @@
 import type {
   Arguments,
   CreateMode,
+  FilteredListArgs,
+  FilteredListResult,
+  KeeperOperation,
   Result,
   StatRecord,
   SubOperation,
@@ -24,10 +27,14 @@ export const OPS = [
   "setData",
   "setACL",
   "multi",
+  "keeperMulti",
   "closeSession",
   "getData",
   "exists",
   "getChildren",
+  "checkNotExists",
+  "checkStat",
+  "filteredList",
   "getACL",
   "sync",
   "addWatch",
@@ -42,15 +49,19 @@ export const Op = {
   setData: 2,
   setACL: 3,
   multi: 4,
-  closeSession: 5,
-  getData: 6,
-  exists: 7,
-  getChildren: 8,
-  getACL: 9,
-  sync: 10,
-  addWatch: 11,
-  removeWatches: 12,
-  setWatches: 13,
+  keeperMulti: 5,
+  closeSession: 6,
+  getData: 7,
+  exists: 8,
+  getChildren: 9,
+  checkNotExists: 10,
+  checkStat: 11,
+  filteredList: 12,
+  getACL: 13,
+  sync: 14,
+  addWatch: 15,
+  removeWatches: 16,
+  setWatches: 17,
 } as const satisfies Record<OpName, number>;
 
 export function isWrite(op: number): boolean {
@@ -59,6 +70,11 @@ export function isWrite(op: number): boolean {
 
 export function isRead(op: number): boolean {
   return op >= Op.getData && op <= Op.getACL;
+}
+
+/** Whether it is a request that only ClickHouse Keeper's extension of the protocol has. */
+export function isOfKeeper(op: number): boolean {
+  return op === Op.keeperMulti || (op >= Op.checkNotExists && op <= Op.filteredList);
 }
 
 /** How an operation ended. As in Jepsen, `info` means that the result is unknown. */
@@ -82,6 +98,12 @@ export interface Extra {
   readonly watches?: "persistent" | "persistentRecursive" | "children" | "data" | "any";
 
   readonly ttlMs?: number;
+
+  /** The ops of a keeperMulti, or the one op that a checkNotExists or checkStat is. */
+  readonly keeperOps?: readonly KeeperOperation[];
+
+  /** For a filteredList: what was asked for, and the answer if there is one. */
+  readonly list?: FilteredListArgs & Partial<FilteredListResult>;
 }
 
 /**
@@ -266,7 +288,7 @@ export class Operations {
     this.created.push(null);
     this.data.push(given.data ?? null);
     this.err.push("");
-    this.extra.push(extraOf(op, given));
+    this.extra.push(isOfKeeper(op) ? keeperExtraOf(op, args) : extraOf(op, given));
     return i;
   }
 
@@ -284,7 +306,10 @@ export class Operations {
       this.partialStats.set(i, stat);
     }
 
-    if (children !== undefined) this.extra[i] = { children };
+    const { list } = this.extra[i]!;
+    if (children !== undefined) {
+      this.extra[i] = list === undefined ? { children } : { list: { ...list, ...res } };
+    }
     if (acl !== undefined) this.extra[i] = { acl };
     if (results !== undefined) this.extra[i] = { ...this.extra[i]!, results };
   }
@@ -333,6 +358,11 @@ export class Operations {
       err: [...this.err],
       extra: [...this.extra],
     });
+  }
+
+  /** The number of requests of ClickHouse Keeper, whether they were answered or not. */
+  countOfKeeper(): number {
+    return this.op.subarray(0, this.count).filter(isOfKeeper).length;
   }
 
   /** Index of the operation with this id, for tests and tools. */
@@ -406,6 +436,11 @@ interface AllResults {
 
 function isComplete(stat: Partial<StatRecord>): stat is StatRecord {
   return STAT_FIELDS.every((field) => stat[field] !== undefined);
+}
+
+function keeperExtraOf(op: number, args: Arguments): Extra {
+  if (op === Op.filteredList) return { list: args as FilteredListArgs };
+  return { keeperOps: "ops" in args ? args.ops : [{ op: OPS[op], args } as KeeperOperation] };
 }
 
 /** Most operations have no extra data and share one object. */

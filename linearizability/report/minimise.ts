@@ -53,6 +53,9 @@ export function minimise(
   const [culprit] = named;
   if (culprit === undefined) return { proof: null, ops: nearby(history, target) };
 
+  // An excerpt is judged without logs, and only these show what ClickHouse Keeper's writes did.
+  if (operations.countOfKeeper() > 0) return { proof: null, ops: ascending(named) };
+
   const excerpts = new Excerpts(history, options.only !== "search");
   const untilMs = performance.now() + MAX_MS;
   const isSpent = () => performance.now() > untilMs;

@@ -12,6 +12,7 @@
  */
 import type { History } from "../../history/history.ts";
 import { counted } from "../describe.ts";
+import { changedByKeeper } from "./changed-by-keeper.ts";
 import { ALL_RULES, Constraints, type Rules } from "./constraints.ts";
 import { isBuiltIn, problemOf } from "./entries.ts";
 import { Merger, type Solution } from "./merge.ts";
@@ -174,7 +175,11 @@ class PartitionedSearch {
     this.#options = options;
     this.#hints = options.triesZxids ? new ZxidHints(history.operations) : null;
 
-    const groups = partition(history).map((part) => this.#groupOf(part, { triesZxids: true }));
+    // left-out.ts reports these znodes, unless the witness has judged them with the logs.
+    const isUnknown = changedByKeeper(history.operations);
+    const groups = partition(history)
+      .filter(({ paths }) => !paths.some(isUnknown))
+      .map((part) => this.#groupOf(part, { triesZxids: true }));
 
     // When the leader has removed a node is known from the logs, and hard to find by a search.
     const isLeftToLogs = ({ steps }: Problem): boolean =>

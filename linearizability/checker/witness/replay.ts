@@ -15,6 +15,7 @@ import {
   type ModelNode,
   type Outcome,
   parentOf,
+  type Stamp,
   type Write,
   ZnodeTree,
 } from "../../../spec/models/znode-tree.ts";
@@ -23,15 +24,33 @@ import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { Txn } from "../../../src/common/protocol/txn.ts";
 import type { History } from "../../history/history.ts";
-import { Outcome as Ended, Op, STAT_WIDTH, StatOffset } from "../../history/operations.ts";
+import {
+  Outcome as Ended,
+  isOfKeeper,
+  Op,
+  STAT_WIDTH,
+  StatOffset,
+} from "../../history/operations.ts";
 import { describeDifference, quote } from "../describe.ts";
 import type { Findings } from "../violation.ts";
 import { BlindReplay } from "./blind-replay.ts";
 import { effectsOf } from "./effects.ts";
+import {
+  childOf,
+  differenceOfKeeperRead,
+  differenceOfKeeperTxn,
+  planKeeperMulti,
+} from "./keeper.ts";
 import { listsOwned, sameNames } from "./lists.ts";
 import { isFailedMulti, requestOf, textOf, writeOf } from "./requests.ts";
 import { BEYOND_MODEL, Fate, type Timeline } from "./timeline.ts";
-import { blameRead, blameWrite, subjectOfWrite, type WriteFault } from "./violated-property.ts";
+import {
+  blameKeeperRead,
+  blameRead,
+  blameWrite,
+  subjectOfWrite,
+  type WriteFault,
+} from "./violated-property.ts";
 import type { WatchedChanges } from "./watched-changes.ts";
 
 /** After this many differences the replay stops, since the trees have diverged. */
@@ -166,6 +185,11 @@ class Replay {
     // The request is replayed if possible, so that the reference tree decides the result
     // independently of the server. Otherwise the logged txn is believed.
     const txn = this.#timeline.txn?.(row) ?? null;
+    if (txn !== null && operations.op[i] === Op.keeperMulti && !this.#isBeyondModel(i)) {
+      this.#replayKeeperMulti(i, txn, stamp);
+      return;
+    }
+
     let write: Write | null = null;
     if (i >= 0 && !this.#isBeyondModel(i)) {
       write = requestOf(operations, i);
@@ -207,6 +231,27 @@ class Replay {
     if (this.#wrongOp === i) this.#diverge(i, zxid);
   }
 
+  /** Applies the ordinary writes that a keeperMulti amounts to, and checks its txn and answer. */
+  #replayKeeperMulti(i: number, txn: Txn, stamp: Stamp): void {
+    const ops = this.#history.operations.extra[i]!.keeperOps!;
+    const { writes, outcome } = planKeeperMulti(this.#tree, ops, stamp);
+    const write = { op: "multi", ops: writes } as const;
+    this.#checkOwner(write, txn, stamp.session, i, stamp.zxid);
+
+    // Permissions and quotas were checked for the plan.
+    this.#tree.write(write, { ...stamp, caller: undefined });
+    if (this.#tree.changes.length > 0) this.#watched.record(stamp.zxid, this.#tree.changes);
+
+    if (!this.#checkTxn(i, txn, outcome)) return;
+
+    const difference = differenceOfKeeperTxn(writes, txn);
+    if (difference !== null) {
+      this.#reportWrongWrite(i, difference.expected, `${difference.actual} (in the log)`, "C3");
+    } else if (this.#timeline.fate[i] === Fate.ordered) {
+      this.#checkMulti(i, outcome.results ?? []);
+    }
+  }
+
   /**
    * Called when the servers have done something other than the reference tree. Marks the affected
    * znodes, so that answers that follow from what the servers did are not reported as well.
@@ -236,7 +281,7 @@ class Replay {
    * because logins are not recorded.
    */
   #callerOf(i: number): Caller | undefined {
-    const { acl, ops } = this.#history.operations.extra[i]!;
+    const { acl, keeperOps, ops = keeperOps } = this.#history.operations.extra[i]!;
     const isKnown =
       isForAnyone(acl) &&
       (ops?.every(({ args }) => !("acl" in args) || isForAnyone(args.acl)) ?? true);
@@ -399,7 +444,7 @@ class Replay {
 
     const [expected, actual] = difference;
     let hint: WriteFault = "Z1";
-    if (operations.op[i] === Op.multi) {
+    if (operations.op[i] === Op.multi || operations.op[i] === Op.keeperMulti) {
       hint = "C3";
     } else if (shouldFail !== isLoggedAsError) {
       hint = "C1";
@@ -539,6 +584,11 @@ class Replay {
   /** Compares the answer to a read with the reference tree, which is at the read's zxid. */
   #checkRead(i: number): void {
     const { operations } = this.#history;
+    if (isOfKeeper(operations.op[i]!)) {
+      this.#checkKeeperRead(i);
+      return;
+    }
+
     const err = operations.err[i]!;
     if (WRITE_ONLY_ERRORS.has(err)) {
       this.#reportWrongRead(i, "an answer that a read can have", err);
@@ -582,6 +632,25 @@ class Replay {
     if (this.#isStatOf(i, node)) return;
     const stat = this.#statDifference(i, this.#tree.stat(path));
     if (stat !== null) this.#reportWrongRead(i, stat.expected, stat.actual);
+  }
+
+  #checkKeeperRead(i: number): void {
+    const { operations } = this.#history;
+    const tree = this.#tree;
+    const path = operations.path[i]!;
+
+    // Logins are not recorded, so a refusal is believed if an ACL names identities.
+    const paths = [path, ...tree.children(path).map((name) => childOf(path, name))];
+    const isKnown = paths.every((one) => isForAnyone(tree.nodes.get(one)?.acl));
+    const caller = isKnown ? this.#settings.caller : undefined;
+
+    const difference =
+      differenceOfKeeperRead(tree, operations, i, caller) ??
+      this.#statDifference(i, tree.stat(path));
+    if (difference === null || !this.#recordWrongOp(i)) return;
+
+    const { expected, actual } = difference;
+    this.#findings.add(blameKeeperRead(this.#history, this.#timeline, i, expected, actual));
   }
 
   /**

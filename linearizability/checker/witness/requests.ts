@@ -41,7 +41,8 @@ export function requestOf(operations: Operations, i: number): Write | null {
   }
 }
 
-function subRequest({ op, args }: SubOperation): SubWrite {
+/** One op of a multi, as the reference tree takes it. */
+export function subRequest({ op, args }: SubOperation): SubWrite {
   if (op !== "create") return { op, ...args } as SubWrite;
   return {
     op,
@@ -70,12 +71,20 @@ export function writeOf(txn: Txn): Write | null {
     case OpCode.setACL:
       return { op: "setACL", path: body.path, acl: body.acl, version: -1 };
     case OpCode.multi: {
-      const ops = body.txns.map(subWriteOf);
+      const ops = body.txns.filter((part) => !isPlaceholder(part)).map(subWriteOf);
       return ops.every((op) => op !== null) ? { op: "multi", ops } : null;
     }
     default:
       return subWriteOf(body);
   }
+}
+
+/**
+ * Whether this part of a multi stands for an op of ClickHouse Keeper's that had no effect. Its node
+ * need not exist. The txn of an ordinary check has the node's next version instead of -1.
+ */
+function isPlaceholder(part: SubTxn): boolean {
+  return part.type === OpCode.check && part.version === -1;
 }
 
 function subWriteOf(body: SubTxn | TxnBody): SubWrite | null {

@@ -65,10 +65,35 @@ export function blameWrite(
 
 /** For a multi: the znode of the op that should have failed, otherwise of the first op. */
 export function subjectOfWrite({ operations }: History, i: number, expected = ""): string {
-  const subs = operations.extra[i]!.ops;
-  if (operations.op[i] !== Op.multi || subs === undefined) return operations.path[i]!;
+  const subs = operations.extra[i]!.ops ?? operations.extra[i]!.keeperOps;
+  if (subs === undefined) return operations.path[i]!;
   const culprit = expected.split(", ").findIndex((code) => code !== "OK");
   return (subs[culprit] ?? subs[0])?.args.path ?? "";
+}
+
+/** Describes one of ClickHouse Keeper's reads with a wrong answer. */
+export function blameKeeperRead(
+  { operations }: History,
+  timeline: Timeline,
+  i: number,
+  expected: string,
+  actual: string,
+): Violation {
+  const zxid = timeline.orderedAt[i]!;
+  return {
+    property: "C6 reads return only written values",
+    rule: "5 reads",
+    anomaly: "wrong answer to a filtered list or a check",
+    summary:
+      `p${operations.proc[i]} sent ${describeRequest(operations, i)} and got ${actual}. ` +
+      `The answer has the zxid ${hex(zxid)}, at which ${expected} was expected.`,
+    expected,
+    actual,
+    ops: [i],
+    line: operations.completeLine[i]!,
+    zxid,
+    path: operations.path[i]!,
+  };
 }
 
 /** Describes a read with a wrong answer. `tree` is the reference tree at the read's zxid. */
