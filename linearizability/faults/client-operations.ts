@@ -24,7 +24,7 @@ import type {
 } from "../history/format.ts";
 
 /** Performs `call` and records it as the operation `op`. `result` converts its value. */
-type Run = <T>(
+export type Run = <T>(
   op: Operation["op"],
   args: Arguments,
   call: () => Promise<T>,
@@ -228,7 +228,7 @@ function subOperation(op: TransactionOp): SubOperation {
   }
 }
 
-function subResult(result: MultiResult): SubResult {
+export function subResult(result: MultiResult): SubResult {
   switch (result.type) {
     case "create":
       return result.stat === null
@@ -241,14 +241,14 @@ function subResult(result: MultiResult): SubResult {
   }
 }
 
-function statRecord(stat: Stat): StatRecord {
+export function statRecord(stat: Stat): StatRecord {
   return {
     ...stat,
     ephemeralOwner: formatSessionId(stat.ephemeralOwner as Parameters<typeof formatSessionId>[0]),
   };
 }
 
-function text(data: Data): string | null {
+export function text(data: Data): string | null {
   if (data === null || typeof data === "string") return data;
   return Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString();
 }

@@ -31,7 +31,8 @@ import type {
   WatchEvent,
   Where,
 } from "../history/format.ts";
-import { CLIENT_OPERATIONS } from "./client-operations.ts";
+import { CLIENT_OPERATIONS, type Run } from "./client-operations.ts";
+import { KeeperRequestSender } from "./keeper-request-sender.ts";
 import type { Recorder } from "./recorder.ts";
 
 export interface RecordedClientOptions {
@@ -104,6 +105,9 @@ const BACKOFF = { firstMs: 20, maxMs: 2000 };
 export class RecordedClient {
   readonly zk: ZooKeeper;
 
+  /** Sends and records the requests of ClickHouse Keeper, which `zk` does not offer. */
+  readonly keeper: KeeperRequestSender;
+
   /** The client's number in the history. */
   readonly proc: number;
 
@@ -169,9 +173,9 @@ export class RecordedClient {
       backoff: BACKOFF,
     });
 
-    for (const wrap of CLIENT_OPERATIONS) {
-      wrap(this.zk, (op, args, call, result) => this.#run(op, args, call, result));
-    }
+    const run: Run = (op, args, call, result) => this.#run(op, args, call, result);
+    for (const wrap of CLIENT_OPERATIONS) wrap(this.zk, run);
+    this.keeper = new KeeperRequestSender(this.zk, run);
   }
 
   /** Whether the session is neither expired nor closed. */

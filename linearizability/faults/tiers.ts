@@ -69,12 +69,12 @@ const GROUPS: readonly (readonly string[])[] = [
   ["lock", "election", "bank"],
   ["watch", "pipeline", "sessions"],
   ["register", "containers", "permissions", "read-only"],
-  ["register", "limits"],
+  ["register", "limits", "keeper"],
 ];
 
 /**
  * Without the last group, whose low jute.maxbuffer would prevent some nemeses from writing what
- * they need.
+ * they need. Besides, the checker copies the tree for each of Keeper's writes, so it must be small.
  */
 const ALL = GROUPS.slice(0, -1).flat();
 

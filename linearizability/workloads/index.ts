@@ -7,6 +7,7 @@ import { bank } from "./bank.ts";
 import { containers } from "./containers.ts";
 import { election } from "./election.ts";
 import { handover } from "./handover.ts";
+import { keeper } from "./keeper.ts";
 import { limits } from "./limits.ts";
 import { lock } from "./lock.ts";
 import { permissions } from "./permissions.ts";
@@ -34,4 +35,5 @@ export const WORKLOADS: readonly Workload[] = [
   permissions,
   readOnly,
   handover,
+  keeper,
 ];
