@@ -235,16 +235,19 @@ class Replay {
   #replayKeeperMulti(i: number, txn: Txn, stamp: Stamp): void {
     const ops = this.#history.operations.extra[i]!.keeperOps!;
     const { writes, outcome } = planKeeperMulti(this.#tree, ops, stamp);
-    const write = { op: "multi", ops: writes } as const;
-    this.#checkOwner(write, txn, stamp.session, i, stamp.zxid);
+    const difference = differenceOfKeeperTxn(writes, txn);
 
+    // The tree follows even a wrong txn, so that the answers after it are not blamed as well.
     // Permissions and quotas were checked for the plan.
+    const logged = difference === null ? null : writeOf(txn);
+    const planned = difference === null ? writes : [];
+    const write: Write = logged ?? { op: "multi", ops: planned };
+    this.#checkOwner(write, txn, stamp.session, i, stamp.zxid);
     this.#tree.write(write, { ...stamp, caller: undefined });
     if (this.#tree.changes.length > 0) this.#watched.record(stamp.zxid, this.#tree.changes);
 
     if (!this.#checkTxn(i, txn, outcome)) return;
 
-    const difference = differenceOfKeeperTxn(writes, txn);
     if (difference !== null) {
       this.#reportWrongWrite(i, difference.expected, `${difference.actual} (in the log)`, "C3");
     } else if (this.#timeline.fate[i] === Fate.ordered) {
