@@ -8,7 +8,7 @@ import type { ExpectedStat, KeeperChange, KeeperRead } from "../../src/common/pr
 import type { MultiOp } from "../../src/common/protocol/multi.ts";
 import { CreateFlags, KeeperOpCode, OpCode } from "../../src/common/protocol/opcodes.ts";
 import type { Random } from "../../src/testing/random.ts";
-import { ANY_STAT } from "../../src/testing/support/raw-requests.ts";
+import { ANY_STAT, OPEN } from "../../src/testing/support/raw-requests.ts";
 import type { Op, Request } from "./oracle/messages.ts";
 
 /** What these requests need of the run's `RequestSource`, where each member is explained. */
@@ -26,7 +26,27 @@ export interface Draws {
   assume<T extends Op>(op: T): T;
 }
 
-export function keeperRequest(draw: Draws): Request {
+/** Draws at least one request. */
+export function keeperRequests(draw: Draws): Request[] {
+  if (draw.random.chance(0.93)) return [singleRequest(draw)];
+
+  const ops = draw.some(3, () => subtreeAndItsRemoval(draw)).flat();
+  return ops.length > 0 && draw.random.chance(0.5) ? ops : [{ type: OpCode.multi, ops }];
+}
+
+/** Draws ops that create a few nodes, and remove them before they are committed. */
+function subtreeAndItsRemoval(draw: Draws): KeeperChange[] {
+  const { path: top, data } = draw.create();
+  const paths = [top, `${top}/x`, `${top}/x/y`, `${top}/z`].slice(0, draw.random.int(1, 4));
+  const fields = { data, acl: OPEN, flags: CreateFlags.persistent };
+
+  return [
+    ...paths.map((path) => draw.assume({ type: KeeperOpCode.createIfNotExists, path, ...fields })),
+    draw.assume({ type: KeeperOpCode.removeRecursive, path: top, limit: limitFor(top, draw) }),
+  ];
+}
+
+function singleRequest(draw: Draws): Request {
   const { random } = draw;
 
   switch (random.weighted({ change: 5, multi: 4, list: 2, multiRead: 3, subtree: 1, check: 0.3 })) {

@@ -14,7 +14,7 @@ import { CreateFlags, OpCode } from "../../src/common/protocol/opcodes.ts";
 import { Random } from "../../src/testing/random.ts";
 import { OPEN } from "../checker/witness/requests.ts";
 import { SUPER_LOGIN } from "../cluster/super-user.ts";
-import { keeperRequest } from "./keeper-requests.ts";
+import { keeperRequests } from "./keeper-requests.ts";
 import { digestOf } from "./oracle/conversation.ts";
 import { expectedWrite } from "./oracle/expected-writes.ts";
 import type { Version } from "./oracle/facts.ts";
@@ -310,7 +310,7 @@ export class RequestSource {
   next(random: Random): Request[] {
     this.#begin(random);
 
-    if (this.#keeperShare > 0 && random.chance(this.#keeperShare)) return [keeperRequest(this)];
+    if (this.#keeperShare > 0 && random.chance(this.#keeperShare)) return keeperRequests(this);
 
     const requests = [(KINDS[random.weighted(this.#weights)] as Kind)(this)].flat();
     return requests.length > 0 ? requests : this.next(random);
