@@ -132,7 +132,7 @@ export class Requests implements Executor {
 
     this.#upstream = upstream;
     this.#keepsWrites = upstream.mode !== "standalone";
-    if (this.#keeper !== null) this.#keeper.hasCapableLeader = upstream.preparesKeeperWrites;
+    if (this.#keeper !== null) this.#keeper.leaderPreparesWrites = upstream.preparesKeeperWrites;
     this.nowMs = this.#options.environment.monotonicMs();
 
     // In a new epoch, an unanswered write is not in the leader's history, and is submitted again.
@@ -327,7 +327,7 @@ export class Requests implements Executor {
   /** Whether this txn is what a leader without Keeper's extensions makes of such a write. */
   #isUnknownToLeader({ body }: Txn): boolean {
     const isMalformed = body.type === OpCode.error && body.err === ErrorCode.MARSHALLINGERROR;
-    return isMalformed && this.#keeper?.hasCapableLeader === false;
+    return isMalformed && this.#keeper?.leaderPreparesWrites === false;
   }
 
   /**

@@ -141,6 +141,14 @@ export class DataTree {
     writer.bufferRange(bytes, 0, length);
   }
 
+  /** Writes the last component of the path, without creating a string. */
+  writeName(writer: JuteWriter, node: Znode): void {
+    const { arena } = this.#store;
+    const cell = this.#store.word(node, CELL);
+    const from = arena.offset(cell);
+    writer.bufferRange(arena.slab(cell), from, from + this.#store.word(node, NAME_LENGTH));
+  }
+
   /** Length of the path in bytes; 0 for the root. */
   pathBytes(node: Znode): number {
     return this.#store.pathBytes(node);

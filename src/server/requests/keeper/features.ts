@@ -30,7 +30,7 @@ const FEATURES_WITH_ANY_LEADER: readonly KeeperFeature[] = [
 ];
 
 /** These are ops of a multi, which the leader must understand. */
-const FEATURES_OF_THE_LEADER: readonly KeeperFeature[] = [
+const FEATURES_THAT_NEED_THE_LEADER: readonly KeeperFeature[] = [
   "check_not_exists",
   "create_if_not_exists",
   "remove_recursive",
@@ -43,7 +43,7 @@ type FeatureConfig = Pick<ServingConfig, "extendedTypesEnabled" | "juteMaxBuffer
 /** The features of one server. They depend on its leader. */
 export class KeeperFeatures {
   /** Whether the leader of the current or last role prepares Keeper's writes. */
-  hasCapableLeader = false;
+  leaderPreparesWrites = false;
 
   readonly #config: FeatureConfig;
 
@@ -55,7 +55,7 @@ export class KeeperFeatures {
   get offered(): KeeperFeature[] {
     return [
       ...FEATURES_WITH_ANY_LEADER,
-      ...(this.hasCapableLeader ? FEATURES_OF_THE_LEADER : []),
+      ...(this.leaderPreparesWrites ? FEATURES_THAT_NEED_THE_LEADER : []),
       ...(this.#config.extendedTypesEnabled ? (["create_ttl"] as const) : []),
     ];
   }

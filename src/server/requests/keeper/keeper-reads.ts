@@ -17,7 +17,7 @@ import {
 import { readParts, writeMultiEnd, writeMultiHeader } from "../../../common/protocol/multi.ts";
 import { KeeperOpCode, OpCode } from "../../../common/protocol/opcodes.ts";
 import { validatePath } from "../../../common/protocol/path.ts";
-import { CLIENT_STAT_WORDS, type DataTree } from "../../tree/data-tree.ts";
+import { type DataTree } from "../../tree/data-tree.ts";
 import type { Znode } from "../../tree/store/znode-records.ts";
 import type { WatchKind } from "../../tree/watches/watch-table.ts";
 import type { ClientConnection } from "../connection/client-connection.ts";
@@ -27,7 +27,10 @@ import { type Check, resultOfCheck } from "./checks.ts";
 /** What these reads share with ZooKeeper's own. */
 export interface KeeperReadsOptions {
   readonly tree: DataTree;
-  readonly config: Pick<ServingConfig, "maxListBytes" | "extendedTypesEnabled">;
+  readonly config: Pick<
+    ServingConfig,
+    "maxListBytes" | "multiReadMaxBytes" | "extendedTypesEnabled"
+  >;
 
   mayRead(connection: ClientConnection, node: Znode): boolean;
   watch(connection: ClientConnection, path: string, kind: WatchKind): void;
@@ -41,7 +44,12 @@ export interface KeeperReadsOptions {
 
 type List = Exclude<KeeperRead, { readonly type: typeof OpCode.exists | typeof OpCode.getData }>;
 
-const STAT_BYTES = CLIENT_STAT_WORDS * 4;
+/**
+ * Each node that a list must look at counts as this much of the answer, even if a filter leaves it
+ * out. That covers its Stat, and limits the time for which a request with a short answer can hold
+ * up other clients.
+ */
+const VISITED_NODE_BYTES = 256;
 
 /** Size of the length that precedes a string or data. */
 const LENGTH_BYTES = 4;
@@ -83,6 +91,7 @@ export class KeeperReads {
   multiRead(connection: ClientConnection, reader: JuteReader, writer: JuteWriter): number {
     const reads = readParts(reader, keeperReadTypes);
     const errors: number[] = [];
+    const answerStart = writer.offset;
     this.#answerBytes = 0;
 
     for (const read of reads) {
@@ -98,6 +107,16 @@ export class KeeperReads {
       errors.push(err);
     }
     writeMultiEnd(writer);
+
+    // `Reads` has applied this limit to the names in lists, and to the data of getData.
+    const { multiReadMaxBytes } = this.#options.config;
+    const bytes = writer.offset - answerStart;
+    const hasDetails = reads.some(({ type }) => type === KeeperOpCode.listWithData);
+    if (hasDetails && multiReadMaxBytes > 0 && bytes > multiReadMaxBytes) {
+      const reason = "its multiRead is too large (multiRead.maxResponseBytes)";
+      this.#options.refused(connection, reason, bytes);
+      return TOO_LONG;
+    }
 
     // The watches come last, so that a request that is refused sets none.
     for (const [index, read] of reads.entries())
@@ -141,8 +160,8 @@ export class KeeperReads {
     const found = [top];
     this.#answerBytes = 0;
     for (const parent of found) {
-      const prefixBytes = tree.numChildren(parent) * (tree.pathBytes(parent) + 1);
-      this.#answerBytes += prefixBytes + tree.childListBytes(parent);
+      const bytesBesideName = VISITED_NODE_BYTES + tree.pathBytes(parent);
+      this.#answerBytes += tree.childListBytes(parent) + tree.numChildren(parent) * bytesBesideName;
       if (this.#refusesLength(connection)) return TOO_LONG;
 
       for (const child of this.#childrenOf(connection, parent)) {
@@ -185,12 +204,14 @@ export class KeeperReads {
     const asked = { kind: ListKind.all, withStat: false, withData: false, ...list };
     const { kind, withStat, withData } = asked;
 
-    // All children count, also those that the filter leaves out, because each takes time.
+    const needsOnlyNames = kind === ListKind.all && !withStat && !withData;
+
     this.#answerBytes += tree.childListBytes(parent);
+    if (!needsOnlyNames) this.#answerBytes += tree.numChildren(parent) * VISITED_NODE_BYTES;
     if (this.#isTooLong) return TOO_LONG;
 
     let children: Znode[] = [];
-    if (kind === ListKind.all && !withStat && !withData) {
+    if (needsOnlyNames) {
       tree.writeChildren(writer, parent);
     } else {
       // Even the filter shows a part of each child's Stat, so each child must be readable.
@@ -199,7 +220,7 @@ export class KeeperReads {
 
       children = all.filter((child) => kind === ListKind.all || kind === this.#kindOf(child));
       writer.vectorCount(children.length);
-      for (const child of children) writer.ustring(tree.name(child));
+      for (const child of children) tree.writeName(writer, child);
     }
 
     if (list.type !== OpCode.getChildren) tree.writeStat(writer, parent);
@@ -212,7 +233,6 @@ export class KeeperReads {
   #writeDetails(withStat: Znode[], withData: Znode[], writer: JuteWriter): number {
     const tree = this.#tree;
 
-    this.#answerBytes += withStat.length * STAT_BYTES;
     for (const child of withData) this.#answerBytes += LENGTH_BYTES + tree.dataLength(child);
     if (this.#isTooLong) return TOO_LONG;
 

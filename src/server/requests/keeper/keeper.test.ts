@@ -205,6 +205,39 @@ describe("limits", () => {
     expect(server.database.nodeCount).toBe(nodeCount - 11);
   });
 
+  test("one request removes at most 50,000 nodes, however they are spread", () => {
+    const { server, clickHouse } = started({ juteMaxBuffer: 16 * MIB });
+    fill(server, "/a", 0);
+    for (const parent of ["/a/x", "/a/y"]) fill(server, parent, 25_000);
+
+    expect(clickHouse.one(...removeAll("/a", 2 ** 32 - 1)).err).toBe(ErrorCode.NOTEMPTY);
+    expect(server.prepare.records.get("/a/x")).toBeDefined();
+
+    const inTwoOps = op.multi([removeAll("/a/x", 2 ** 32 - 1), removeAll("/a/y", 2 ** 32 - 1)]);
+    const { nodeCount } = server.database;
+    clickHouse.one(...inTwoOps);
+    expect(server.database.nodeCount).toBe(nodeCount);
+  });
+
+  test("the limits of a multiRead count the children that it looks at, and their data", () => {
+    const { server, clickHouse } = started({ maxListBytes: MIB, multiReadMaxBytes: 200_000 });
+    fill(server, "/a", 1000, 300);
+    const fields = { path: "/a", watch: false, kind: 2 };
+    const errorOf = (...reads: op.RawRequest[]) => clickHouse.one(...multiRead(...reads)).err;
+
+    const ephemerals = op.keeper("filteredList", fields);
+    expect(errorOf(ephemerals)).toBe(ErrorCode.OK);
+    expect(errorOf(...new Array(5).fill(ephemerals))).toBe(ErrorCode.BADARGUMENTS);
+
+    const withData = op.keeper("listWithData", {
+      ...fields,
+      kind: 0,
+      withStat: false,
+      withData: true,
+    });
+    expect(errorOf(withData)).toBe(ErrorCode.BADARGUMENTS);
+  });
+
   test("a recursive list above its limit is an error", () => {
     const { server, clickHouse } = started();
     fill(server, "/a", 10);

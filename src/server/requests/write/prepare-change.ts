@@ -60,8 +60,15 @@ const SEQUENCE_DIGITS = 10;
 /** The expected version with which a client accepts any version. */
 const ANY_VERSION = -1;
 
-/** Size of a delete in the txn of a multi, without its path: its type and two lengths. */
-const DELETE_TXN_BYTES = 12;
+/**
+ * How many nodes one request may remove recursively. All other clients wait meanwhile, about as long
+ * as for the largest multi with the default `jute.maxbuffer`.
+ */
+const MAX_REMOVED_NODES = 50_000;
+
+const TOO_LARGE_A_REMOVAL =
+  `it would recursively remove more than ${MAX_REMOVED_NODES} nodes, ` +
+  "or paths of more than twice jute.maxbuffer in all";
 
 /**
  * For each new quota, up to the whole tree is counted. The quotas of a multi after its first one
@@ -81,13 +88,16 @@ export class PrepareChange {
   readonly #config: ServingConfig;
 
   /**
-   * By how many more bytes the txn may exceed its request. It grows when `auth` entries of ACLs
-   * become identities, and when a recursive remove becomes deletes.
+   * By how many more bytes the txn may exceed its request. They are used up when `auth` entries of
+   * ACLs become identities, and when a recursive remove becomes deletes.
    */
-  readonly #growth: AclGrowth = { left: 0 };
+  readonly #spareBytes: AclGrowth = { left: 0 };
 
   /** Number of quotas that the current request has set. */
   #newQuotas = 0;
+
+  /** Number of nodes that the current request has removed recursively. */
+  #removedNodes = 0;
 
   /** For the log: the limit of this server that made the current request fail; otherwise null. */
   exceededLimit: string | null = null;
@@ -100,8 +110,9 @@ export class PrepareChange {
 
   /** To be called before each request. Its txn may be `spareBytes` longer than the request. */
   begin(spareBytes: number): void {
-    this.#growth.left = spareBytes;
+    this.#spareBytes.left = spareBytes;
     this.#newQuotas = 0;
+    this.#removedNodes = 0;
     this.exceededLimit = null;
   }
 
@@ -129,7 +140,7 @@ export class PrepareChange {
     if (sessionError !== ErrorCode.OK) return sessionError;
     const slash = op.path.lastIndexOf("/");
     if (slash === -1 || op.path.includes("\0")) return ErrorCode.BADARGUMENTS;
-    const acl = fixupAcl(op.acl, ids, this.#growth, this.#config.aclSchemes);
+    const acl = fixupAcl(op.acl, ids, this.#spareBytes, this.#config.aclSchemes);
     if (acl === null) return ErrorCode.INVALIDACL;
 
     // The parent.
@@ -279,7 +290,7 @@ export class PrepareChange {
     zxid: number,
   ): TxnBody | ErrorCode {
     if (validatePath(path) !== null) return ErrorCode.BADARGUMENTS;
-    const acl = fixupAcl(requestedAcl, ids, this.#growth, this.#config.aclSchemes);
+    const acl = fixupAcl(requestedAcl, ids, this.#spareBytes, this.#config.aclSchemes);
     if (acl === null) return ErrorCode.INVALIDACL;
 
     const node = this.#records.get(path);
@@ -394,23 +405,26 @@ export class PrepareChange {
 
   /** A node and its descendants; null if they are more than `limit`, or too many for one txn. */
   #subtreeWithin(top: ChangeRecord, limit: number): ChangeRecord[] | null {
-    // The list grows while it is read.
+    const maxNodes = Math.min(limit, MAX_REMOVED_NODES - this.#removedNodes);
+
+    // The list grows while it is read. The delete of its first node is no longer than the request.
     const nodes = [top];
     for (const node of nodes) {
-      // Both limits are tested before the children are listed, because these may be millions.
+      // Children are counted before they are listed, because they may be millions.
       const count = nodes.length + node.childCount;
-      if (count > limit) return null;
-
-      const pathBytes = Buffer.byteLength(node.path);
-      this.#growth.left -= DELETE_TXN_BYTES + pathBytes;
-      if (this.#growth.left < node.childCount * (DELETE_TXN_BYTES + pathBytes)) {
-        this.exceededLimit = "its recursive remove needs too long a txn (jute.maxbuffer)";
+      const leastChildBytes = node.childCount * bytesOfDelete(node);
+      if (count > maxNodes || this.#spareBytes.left < leastChildBytes) {
+        if (count <= limit) this.exceededLimit = TOO_LARGE_A_REMOVAL;
         return null;
       }
 
-      for (const child of this.#records.childrenOf(node)) nodes.push(child);
+      for (const child of this.#records.childrenOf(node)) {
+        nodes.push(child);
+        this.#spareBytes.left -= bytesOfDelete(child);
+      }
     }
 
+    this.#removedNodes += nodes.length;
     return nodes;
   }
 
@@ -535,6 +549,11 @@ export class PrepareChange {
   #allows(acl: readonly Acl[], perms: number, ids: readonly Id[]): boolean {
     return this.#config.skipAcl || acl === OPEN_ACL || checkAcl(acl, perms, ids);
   }
+}
+
+/** Size of a node's delete in the txn of a multi: its type, two lengths and the path. */
+function bytesOfDelete({ path }: ChangeRecord): number {
+  return 12 + Buffer.byteLength(path);
 }
 
 /**
