@@ -100,6 +100,9 @@ export class Conversation {
   #receivedMs: number;
   #answeredMs = 0;
 
+  /** See `Call.beganMs`. */
+  #beganMs = 0;
+
   /** When an answer has last let the client believe that its session is alive. */
   #confirmedMs = 0;
 
@@ -127,6 +130,7 @@ export class Conversation {
     const { clock, config } = context.facts;
     this.#wasSilent ||= this.#isSilent;
     this.#receivedMs = clock.nowMs;
+    if (!this.#in.isWithinFrame) this.#beganMs = clock.nowMs;
 
     const frames = this.#hasLastRequest ? [] : this.#in.of(chunk, config.juteMaxBuffer);
     for (const frame of frames) {
@@ -275,6 +279,7 @@ export class Conversation {
       index: this.#calls++,
       caller: caller ?? this.#callers.received,
       arrivedMs: facts.clock.nowMs,
+      beganMs: this.#beganMs,
       after: ledger.committed,
       voters: ledger.voters,
       previousWrite: this.#lastWrite,
@@ -435,7 +440,7 @@ export class Conversation {
   }
 
   /** The error with which a server may, or must, answer without asking its leader; 0 if none. */
-  #refusal({ type, arrivedMs }: Call, err: number): number {
+  #refusal({ type, arrivedMs, beganMs }: Call, err: number): number {
     const { config, clock } = this.context.facts;
     const { response, session } = this.handshake;
 
@@ -446,7 +451,7 @@ export class Conversation {
 
     // A write right behind a ConnectRequest may be refused if the client may have opened another
     // connection since.
-    const isEarlyWrite = isWrite(type) && arrivedMs <= this.handshake.answeredMs;
+    const isEarlyWrite = isWrite(type) && beganMs <= this.handshake.answeredMs;
     if (err === ErrorCode.CONNECTIONLOSS && isEarlyWrite && session!.timeoutsMs.length > 2) {
       this.#hasLastRequest = true;
       return err;

@@ -63,6 +63,12 @@ export interface Call {
   readonly caller: Caller;
   readonly arrivedMs: number;
 
+  /**
+   * When the bytes began to arrive with which this request has come. That is before `arrivedMs` if
+   * the network has split them within frames.
+   */
+  readonly beganMs: number;
+
   /** The last committed version, and the voters, when the request arrived. */
   readonly after: Version;
   readonly voters: readonly number[];
@@ -124,6 +130,9 @@ export class Session {
 
   /** The zxid of the last committed move of the session to a new connection. */
   movedAt = 0;
+
+  /** The number of moves that leaders have proposed for the session. */
+  moves = 0;
 
   /** The session timeout of each connection that has asked for the session, in order. */
   readonly timeoutsMs: number[] = [];

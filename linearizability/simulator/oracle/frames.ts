@@ -20,6 +20,11 @@ export class Frames {
   /** The bytes that are not part of a complete frame yet. */
   #rest: Buffer = Buffer.alloc(0);
 
+  /** Whether the last chunk has ended inside a frame. */
+  get isWithinFrame(): boolean {
+    return this.#rest.length > 0;
+  }
+
   /** Adds a chunk, and yields a reader for each frame that is now complete. */
   *of(chunk: Buffer, maxFrameBytes: number): Generator<JuteReader> {
     this.#rest = Buffer.concat([this.#rest, chunk]);

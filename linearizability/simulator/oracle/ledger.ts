@@ -115,6 +115,8 @@ export class Ledger {
       ? { ...this.#judgeLeaderTxn(txn, previous, proposer), calls: [] }
       : this.#judgeClientTxn(txn, previous, proposer);
 
+    if (cxid === MOVE_CXID) this.#facts.session(sessionId).moves++;
+
     const changedAt = expectation.changes.some(({ path }) => path.startsWith(QUOTAS))
       ? zxid
       : previous.quota.changedAt;
@@ -510,9 +512,12 @@ export class Ledger {
 
     if (tree.sessions.has(sessionId)) {
       // A write may be refused as moved unless its connection certainly owns the session.
+      // An observer that changes its master asks for the move again, and its first request may be
+      // the last to arrive.
+      const hasOneMove = session.timeoutsMs.length === 2 && session.moves <= 1;
       const isOwner =
         session.newest.connection === connection &&
-        (session.newest.atMs >= this.#facts.quietSinceMs || session.timeoutsMs.length === 2);
+        (session.newest.atMs >= this.#facts.quietSinceMs || hasOneMove);
       const hasMoved = session.timeoutsMs.length > 1;
       if (error === ErrorCode.SESSIONMOVED && hasMoved && !isOwner) return error;
 
