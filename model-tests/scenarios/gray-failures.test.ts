@@ -323,7 +323,7 @@ test("if only one server reaches a quorum and it lacks txns, it says so, and lea
   await ensemble.run(100);
   for (const other of followers) ensemble.network.join(hub.name, other.name);
   await ensemble.run(25_000);
-  expect([logged(hub, "Nobody can lead"), ensemble.leader()]).toEqual([true, undefined]);
+  expect([logged(hub, "No leader can be elected"), ensemble.leader()]).toEqual([true, undefined]);
 });
 
 test("a leader that has stepped down with a hanging disk no longer says that it leads", async () => {

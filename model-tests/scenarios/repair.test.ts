@@ -180,7 +180,7 @@ describe.for(Object.entries(DAMAGES))("%s", ([, damage]) => {
     ensemble.start();
     expect(await ensemble.untilOrTimeout(() => ensemble.serving().length > 0, 12_000)).toBe(false);
     expect(followers.map(filesOf)).toEqual(before);
-    expect(healthOf(leader.server!.view).ready.why).toContain("Without a history and a vote");
+    expect(healthOf(leader.server!.view).ready.why).toContain("no usable data and cannot vote");
   });
 });
 

@@ -290,7 +290,7 @@ export function logWithoutSnapshot(file: string): StorageFailure {
   return failure(
     "LOG_WITHOUT_SNAPSHOT",
     file,
-    "The log holds txns, but there is no snapshot to apply them to. " +
+    "The log holds transactions, but there is no snapshot to apply them to. " +
       "If there never was one, set snapshot.trust.empty=true.",
   );
 }
@@ -302,7 +302,7 @@ export function logTooShort({
 }: Extract<RecoveryEvent, { type: "REPLAYED" }>): StorageFailure {
   const message =
     `The log ends at ${formatZxid(lastZxid)}, ` +
-    `but log/lastCommitted says that it had the committed txn ${formatZxid(committed)}. ` +
+    `but log/lastCommitted says that it had the committed transaction ${formatZxid(committed)}. ` +
     "If you have copied a backup over existing files, copy it into empty directories instead.";
   return failure("LOG_TOO_SHORT", "log", message);
 }
@@ -311,14 +311,14 @@ export function logTooShort({
 export function snapshotNotCut({ truncateTo }: RecoveryContext): StorageFailure {
   const message =
     `The leader wants the history cut after ${formatZxid(truncateTo ?? NO_ZXID)}, ` +
-    "but the txns up to there are only in a later snapshot.";
+    "but the transactions up to there are only in a later snapshot.";
   return failure("TRUNC_INTO_SNAPSHOT", "snap", message);
 }
 
 /** The files have valid checksums, but the tree that they give has proved wrong. */
 export function treeDiffers(zxid: Zxid): StorageFailure {
   const message =
-    `After txn ${formatZxid(zxid)}, ` +
+    `After transaction ${formatZxid(zxid)}, ` +
     "the digest of this server's tree differs from that of a quorum.";
   return failure("TREE_DIFFERS", "snap", message);
 }

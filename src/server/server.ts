@@ -275,7 +275,7 @@ export class Server implements OperatedServer {
     this.#tracer?.unexpected(chart, state, event);
     this.#log({
       level: "warn",
-      message: "an event that its chart does not expect",
+      message: "an event that its chart does not expect is ignored; this is an internal error",
       data: { chart, state, event },
     });
   };

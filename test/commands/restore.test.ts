@@ -150,6 +150,6 @@ test("cut tells how far the history of each member reaches, and advises no cut",
   for (const name of readdirSync(files)) if (name.startsWith("log.")) rmSync(join(files, name));
   const { exitCode, output } = await zoetrope("cut", directory);
   expect(exitCode).toBe(1);
-  expect(output).toContain(`lastCommitted says that it had the committed txn ${last}`);
+  expect(output).toContain(`lastCommitted says that it had the committed transaction ${last}`);
   expect(output).toMatch(/This server repairs itself .* zoetrope salvage/);
 });

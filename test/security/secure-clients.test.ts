@@ -183,7 +183,7 @@ username="bob" password="secret"; };`,
       connectPlain({ host: "127.0.0.1", port: securePort }),
     );
     for (const socket of silent) socket.on("error", () => {}).write(hello);
-    await logged("1000 newer connections have not completed theirs either");
+    await logged("the oldest unfinished one, and 1000 newer connections are waiting");
     expect((await ask(securePort, client("ann"))).answer).toBe("imok");
     for (const socket of silent) socket.destroy();
   });

@@ -35,7 +35,7 @@ const file = (name: string, text: string): string => {
 test("missing traces are listed, and an incomplete last line is accepted", async () => {
   expect(await explainCommand([file("one", `${HEADER}[2,"step","peer","rec`)])).toBe(0);
   expect(out).toBe(
-    "None of these servers has led.\n" +
+    "None of these servers has been the leader.\n" +
       "The traces or logs of servers 2, 3 are missing, so some causes may be unknown.\n",
   );
 });
@@ -131,7 +131,7 @@ test("a hanging disk and an election by heartbeats are told", async () => {
   for (const text of [
     "The disk of server 1 hangs.",
     "only server 1 reaches a quorum",
-    "took server 2 for its leader",
+    "choose server 2 as its leader",
   ]) {
     expect(out).toContain(text);
   }

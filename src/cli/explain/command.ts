@@ -37,8 +37,11 @@ const command = commandLine(
     "a server's log, of Zoetrope or of Apache ZooKeeper 3.8 and 3.9, or its trace, " +
       "written with zoetrope.traceFile=FILE in its zoo.cfg",
   )
-  .option("--json", "one JSON object per line for each incident")
-  .option("--page <page>", "also write this web page, which plays the steps in the traces or logs");
+  .option("--json", "print each incident as one line of JSON")
+  .option(
+    "--page <page>",
+    "also write a web page to this file, which replays the events in the traces or logs",
+  );
 
 export const explainCommand = runnable(command, explain);
 
@@ -194,7 +197,7 @@ function reportText(
           : "The ensemble kept its leader.",
       );
     } else if (!hasAnyoneLed && isEnsemble) {
-      lines.push("None of these servers has led.");
+      lines.push("None of these servers has been the leader.");
     }
   }
 

@@ -238,7 +238,7 @@ test.for([
       "21 writes within 20.3 s to the log of server 3 were slow; the longest took 24 ms.",
       "Server 3 expired 30 sessions.",
       "Server 1 refused 14 connections within 12.5 s: " +
-        "a client's address had 40 already (maxClientCnxns).",
+        "a client's address had reached the limit of 40 (maxClientCnxns).",
       "The disk of server 2 is full.",
     ],
   ],
@@ -247,7 +247,8 @@ test.for([
     [
       "20 writes within 7.6 s to the log of server 3 were slow; the longest took 25 ms.",
       "Server 3 expired 30 sessions.",
-      "Server 1 refused 15 connections: a client's address had 40 already (maxClientCnxns).",
+      "Server 1 refused 15 connections: " +
+        "a client's address had reached the limit of 40 (maxClientCnxns).",
       "The disk of server 2 is full.",
     ],
   ],

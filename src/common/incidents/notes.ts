@@ -154,12 +154,15 @@ export function noteSentence({ kind, server, fromMs, toMs, count, value, after }
 
     case "appointed":
       return (
-        `Votes did not decide the election of ${name}, ` +
-        `so it took server ${value} for its leader by heartbeats.`
+        `Votes did not decide the election of ${name}, so it used heartbeats to ` +
+        `choose server ${value} as its leader.`
       );
 
     case "history elsewhere":
-      return `Nobody can lead: only ${name} reaches a quorum, and others have a later history.`;
+      return (
+        `No leader can be elected: only ${name} reaches a quorum, but other servers ` +
+        "have newer transactions."
+      );
 
     case "damaged":
       return (
@@ -188,8 +191,8 @@ export function noteSentence({ kind, server, fromMs, toMs, count, value, after }
     case "connections refused": {
       const connections = count === 1 ? "a connection" : `${count} connections`;
       return (
-        `${capitalize(name)} refused ${connections}${within}: ` +
-        `a client's address had ${value} already (maxClientCnxns).`
+        `${capitalize(name)} refused ${connections}${within}: a client's address had reached ` +
+        `the limit of ${value} (maxClientCnxns).`
       );
     }
 

@@ -20,7 +20,10 @@ export const CAUSE_PHRASES: Readonly<Record<Cause, readonly [one: string, severa
     "could not write because its disk hung or was full",
     "could not write because their disks hung or were full",
   ],
-  "tree differs": ["had another tree than a quorum", "had other trees than a quorum"],
+  "tree differs": [
+    "had data that differed from a quorum's",
+    "had data that differed from a quorum's",
+  ],
   overtaken: [
     "stepped down so that a server with a later epoch could join",
     "stepped down for a later epoch",

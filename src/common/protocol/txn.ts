@@ -285,7 +285,7 @@ const subTxn: Field<SubTxn> = {
   read(reader) {
     const type = reader.int();
     const length = reader.skip();
-    if (length < 0) throw new JuteError("BAD_LENGTH", "A sub-txn without a record", length);
+    if (length < 0) throw new JuteError("BAD_LENGTH", "A part of a multi has no record", length);
 
     return subType(type).read(reader.slice(reader.offset - length, reader.offset));
   },
@@ -318,14 +318,20 @@ export const txnTypes: ReadonlyMap<number, Field<TxnBody>> = new Map<number, Fie
 function subType(type: number): Field<SubTxn> {
   const found = subTypes.get(type);
   if (found === undefined) {
-    throw new JuteError("UNKNOWN_TYPE", `A txn of type ${type} in a multi`, type);
+    throw new JuteError(
+      "UNKNOWN_TYPE",
+      `A multi contains a transaction of the unexpected type ${type}`,
+      type,
+    );
   }
   return found;
 }
 
 function bodyType(type: number): Field<TxnBody> {
   const found = txnTypes.get(type);
-  if (found === undefined) throw new JuteError("UNKNOWN_TYPE", `A txn of type ${type}`, type);
+  if (found === undefined) {
+    throw new JuteError("UNKNOWN_TYPE", `A transaction has the unknown type ${type}`, type);
+  }
   return found;
 }
 

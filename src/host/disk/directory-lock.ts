@@ -119,8 +119,8 @@ async function lock(
 
     if (performance.now() >= deadlineMs) {
       const message =
-        `${directory} is in use by ${describeHolder(file)}. ` +
-        "Stop that process first: two that write to it would destroy its data.";
+        `${directory} is in use by ${describeHolder(file)}. Stop that process first: two ` +
+        "processes that write to the same directory would destroy its data.";
       throw new StartError("EBUSY", message);
     }
     await sleep(RETRY_MS);

@@ -102,7 +102,9 @@ export class LineFile {
       closeSync(fd);
     } catch (error) {
       const reason = (error as Error).message;
-      const message = `the ${this.#description} goes on in the rotated file: ${reason}`;
+      const message =
+        `the ${this.#description} is still written to the rotated file, because a new ` +
+        `file cannot be opened: ${reason}`;
       this.#logger({ level: "warn", message, data: { file: this.#path } });
     }
 

@@ -66,8 +66,8 @@ export function foreignPageRefusal(
       : [`http://${host}`, `https://${host}`, ...origins].includes(origin);
   if (!isFromAllowedPage) {
     return (
-      "Not for pages of other sites or links on them. " +
-      "zoetrope.adminOrigins lists the pages that may ask"
+      "Requests from web pages of other sites, and from links on such pages, are refused. To " +
+      "allow a site, add it to zoetrope.adminOrigins"
     );
   }
 
@@ -78,8 +78,8 @@ export function foreignPageRefusal(
   const name = nameIn(host);
   if (isIP(name) !== 0 || names.includes(name)) return null;
   return (
-    "The Host header is no name of a server here. " +
-    "Use an IP address, or add this URL to zoetrope.adminOrigins"
+    "The Host header is not a known name of these servers. Use an IP address, or add this URL " +
+    "to zoetrope.adminOrigins"
   );
 }
 

@@ -68,7 +68,7 @@ test.each<[string, Asked, number, string]>([
     "a leader that is doing it already",
     { view: { leadershipTransfer: () => transfer({ successor: id(3), isUnderWay: true }) } },
     409,
-    "The leadership is just being transferred to server 3",
+    "The leadership is already being transferred to server 3",
   ],
 ])("refused without an order: %s", async (_, asked, status, error) => {
   expect(await ask(asked)).toEqual({ status, error, ordered: [] });

@@ -39,7 +39,10 @@ export function leadershipTransferRoute({
 
     const other = view.leadershipTransfer();
     if (other.isUnderWay) {
-      return failure(409, `The leadership is just being transferred to server ${other.successor}`);
+      return failure(
+        409,
+        `The leadership is already being transferred to server ${other.successor}`,
+      );
     }
 
     order(successor);

@@ -60,7 +60,7 @@ test.each([
     LOCAL,
     "127.0.0.1",
     { host: "example.org:8080", origin: "http://example.org:8080" },
-    /no name of a server/,
+    /not a known name of these servers/,
   ],
   [
     "another machine, let in",

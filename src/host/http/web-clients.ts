@@ -69,8 +69,12 @@ export function refusalOf(
   if (url !== CLIENT_PATH && url !== INSPECTION_PATH) {
     return `Only ${CLIENT_PATH} and ${INSPECTION_PATH} are WebSockets`;
   }
-  if (config.adminClients === "none") return "zoetrope.adminClients=none: no clients here";
-  if (headers.origin === undefined) return "Only for pages, and the Origin header is missing";
+  if (config.adminClients === "none") {
+    return "This port accepts no clients, because zoetrope.adminClients=none is set";
+  }
+  if (headers.origin === undefined) {
+    return "This WebSocket is only for web pages, and the Origin header is missing";
+  }
 
   const refusal = foreignPageRefusal(headers, site) ?? missingTlsRefusal(carrier, config);
   if (refusal !== null || config.adminClients === "all") return refusal;

@@ -44,7 +44,7 @@ test.skipIf(!openssl)(
     plain.write("hello");
     await once(silent.resume(), "close");
     expect(logMessages.map(({ message }) => message)).toContain(
-      "A connection to the port for servers did not become secure: not a word within 100 ms",
+      "A connection to the port for servers did not become secure: it sent nothing within 100 ms",
     );
     expect([taken, plain.closed]).toEqual([["hello"], false]);
 

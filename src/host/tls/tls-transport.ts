@@ -256,14 +256,17 @@ class Handshakes {
       if (oldest !== undefined) {
         this.#refuse(
           oldest,
-          `${MAX_HANDSHAKES} newer connections have not completed theirs either`,
+          `its handshake is the oldest unfinished one, and ${MAX_HANDSHAKES} ` +
+            "newer connections are waiting",
         );
       }
     }
 
     const tooLong = (): void => {
       const what =
-        (socket as UnifiedSocket).isUndecided === true ? "not a word" : "no complete handshake";
+        (socket as UnifiedSocket).isUndecided === true
+          ? "it sent nothing"
+          : "no complete handshake";
       this.#refuse(socket, `${what} within ${limitMs} ms`);
     };
     clearTimeout(this.#pending.get(socket));

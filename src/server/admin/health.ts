@@ -68,7 +68,9 @@ function describeProblems(view: ServerView, { diskHangs }: { diskHangs: boolean 
 
   const { withoutHistory } = view.suspicion();
   if (withoutHistory.length > 0) {
-    problems.push(`Without a history and a vote: server ${withoutHistory.join(", ")}.`);
+    problems.push(
+      `These servers have no usable data and cannot vote: server ${withoutHistory.join(", ")}.`,
+    );
   }
 
   if (diskHangs) problems.push("Its disk hangs.");

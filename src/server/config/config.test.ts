@@ -375,7 +375,12 @@ describe("a wrong value with which Apache ZooKeeper starts", () => {
       "0",
     ],
     ["tickTime=-5", { tickTimeMs: 3000 }, "a whole number of at least 1 (ms)", "the default"],
-    ["snapCount=many", { snapCount: null }, "a whole number of at least 2 (txns)", "the default"],
+    [
+      "snapCount=many",
+      { snapCount: null },
+      "a whole number of at least 2 (transactions)",
+      "the default",
+    ],
     [
       "preAllocSize=8",
       { preAllocSizeBytes: 65_536 },
@@ -496,7 +501,7 @@ describe("incomplete protection prevents the start", () => {
 
   test("schemes that are not enforced cause a warning", () => {
     const { warnings } = parseConfig(`${ensemble}enforce.auth.schemes=sasl`, "zoo.cfg");
-    expect(warnings).toEqual([expect.stringContaining("keeps nobody out")]);
+    expect(warnings).toEqual([expect.stringContaining("has no effect until")]);
   });
 
   test("a login between servers needs a password", () => {
@@ -520,7 +525,7 @@ describe("incomplete protection prevents the start", () => {
     expect(parseConfig(ensemble + lines, "zoo.cfg", undefined, properties).warnings).toEqual([
       expect.stringContaining("zookeeper.sslQuorum is ignored"),
       expect.stringContaining("zookeeper.ssl.CRL"),
-      expect.stringContaining("admin.needClientAuth keeps nobody out"),
+      expect.stringContaining("admin.needClientAuth protects nothing"),
     ]);
   });
 

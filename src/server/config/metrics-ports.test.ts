@@ -34,7 +34,7 @@ test.each([
 });
 
 test.each([
-  [`${EXPORTER} httpsPort=7443 httpPort=7443 ${STORES}`, "keeps nobody out"],
+  [`${EXPORTER} httpsPort=7443 httpPort=7443 ${STORES}`, "protects nothing"],
   [`${EXPORTER} ssl.keyStore.location=k`, "has no effect without metricsProvider.httpsPort"],
   ["httpsPort=7443", "has no effect without the PrometheusMetricsProvider"],
 ])("a setting that protects nothing causes a warning (%#)", (settings, message) => {

@@ -53,7 +53,10 @@ export function checkMetricsPorts(draft: ConfigDraft): void {
     throw draft.missing("metricsProvider.ssl.trustStore.location", expected);
   }
   if (http !== null) {
-    draft.warn(`${NEED_KEY} keeps nobody out until metricsProvider.httpPort is removed.`);
+    draft.warn(
+      `${NEED_KEY} protects nothing until metricsProvider.httpPort is removed, because that ` +
+        "port needs no certificate.",
+    );
   }
 }
 

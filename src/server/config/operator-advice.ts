@@ -87,8 +87,8 @@ function adviceForDamage(
     return (
       "Check that the other servers have a leader. If they have none, see " +
       '"A majority is damaged" in docs/guide/troubleshoot.md. ' +
-      "They can give this server their data. Its present files are then renamed, " +
-      "and writes that only these files have are lost. " +
+      "If they have a leader, this server can take their data. Its present files are then " +
+      "renamed, and writes that only these files have are lost. " +
       `For that, run: ${commandFor(config, "rejoin")}`
     );
   }
@@ -102,10 +102,9 @@ function adviceForDamage(
 
   const last = formatZxid(wholeUpTo);
   return (
-    `The history is whole up to ${last}. ` +
-    "If a log has only been moved or compressed, put it back. " +
-    `Otherwise continue from ${last}, which loses every later write and keeps a copy of the ` +
-    `damaged files. For that, run: ${commandFor(config, `cut --after ${last}`)}`
+    `The history is complete up to ${last}. If a log has only been moved or compressed, put it ` +
+    `back. Otherwise continue from ${last}, which loses every later write and keeps a copy of ` +
+    `the damaged files. For that, run: ${commandFor(config, `cut --after ${last}`)}`
   );
 }
 

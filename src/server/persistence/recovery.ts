@@ -546,7 +546,7 @@ export class Recovery {
 
       this.#options.logger({
         level: "warn",
-        message: `${unreadable.message} It is written again from its twin.`,
+        message: `${unreadable.message} The file is restored from its other copy.`,
         data: { code: "EPOCH_RESTORED", file: unreadable.file },
       });
     }
@@ -598,8 +598,8 @@ export class Recovery {
     if (!isHarmless) throw new StorageError(failure);
 
     const message =
-      `log/${file} cannot be written to (${failure.code}) and is left as it is; ` +
-      "new txns go to another file.";
+      `log/${file} cannot be written to (${failure.code}) and is left as it is; new ` +
+      "transactions go to another file.";
     logger({ level: "warn", message, data: { code: "LOG_NOT_WRITABLE", file: `log/${file}` } });
   }
 
@@ -682,7 +682,8 @@ export class Recovery {
     logger({
       level: "warn",
       message:
-        "The damaged history is set aside. This server gets its leader's, and then votes again.",
+        "The damaged history is set aside. This server gets the data of its " +
+        "leader, and then votes again.",
       data: { code: "SET_ASIDE", files: this.#historyFiles.length, as: `${this.#asidePrefix}*` },
     });
     return { type: "FILES_SET_ASIDE" };
@@ -733,7 +734,8 @@ export class Recovery {
 
   #logDamage({ code, message, file, offset }: StorageFailure): void {
     const { zxid } = this.#options.mark;
-    const extent = zxid === NO_ZXID ? "" : ` It had the txns up to at least ${formatZxid(zxid)}.`;
+    const extent =
+      zxid === NO_ZXID ? "" : ` It had the transactions up to at least ${formatZxid(zxid)}.`;
     const remedy =
       "This server has no vote and serves nobody until it has been repaired. " +
       "That needs a quorum of other servers that are intact; until then its snapshots and logs " +

@@ -194,7 +194,7 @@ export class Scrubber {
       if (code !== "ENOENT") {
         logger({
           level: "warn",
-          message: `The files are not verified: ${message}`,
+          message: `The background check of the data files has failed: ${message}`,
           data: { code },
         });
       }
@@ -290,7 +290,10 @@ export class Scrubber {
     }
 
     if (snapshots.every(({ zxid }) => zxid < needed)) {
-      return this.#foundMissing("log", `The log with the txn ${formatZxid(needed)} is missing.`);
+      return this.#foundMissing(
+        "log",
+        `The log with the transaction ${formatZxid(needed)} is missing.`,
+      );
     }
 
     if (counters !== undefined) counters.scrubRounds++;

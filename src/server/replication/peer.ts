@@ -194,7 +194,7 @@ export class Peer implements ReconfigurablePeer {
     this.#hasLoggedNoReadOnly = true;
 
     const reason = hasHistory
-      ? "this server's last txns may not be committed"
+      ? "this server's last transactions may not be committed"
       : "this server has lost its history";
     services.logger({
       level: "warn",
@@ -385,7 +385,7 @@ export class Peer implements ReconfigurablePeer {
       );
     } else if (this.#endsWithOtherTxn()) {
       // The next attempt names this txn, and the leader then sends its tree.
-      this.leaveLeader(`the leader has another txn at ${formatZxid(lastZxid)}`);
+      this.leaveLeader(`the leader has another transaction at ${formatZxid(lastZxid)}`);
     } else {
       chart.send({ type: "LOG_TRUNCATED", lastZxid, currentEpoch });
     }

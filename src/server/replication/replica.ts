@@ -145,7 +145,7 @@ export class Replica implements RoleState {
     if (txn.zxid !== zxid) {
       throw new JuteError(
         "OUT_OF_RANGE",
-        `txn ${formatZxid(txn.zxid)} is sent as ${formatZxid(zxid)}`,
+        `transaction ${formatZxid(txn.zxid)} is sent as ${formatZxid(zxid)}`,
         0,
       );
     }

@@ -80,7 +80,8 @@ export function checkRevocation({ clientTls, quorumTls }: Settings, missing: Mis
     if (crlLocation !== null && !crl) {
       throw missing(
         `${key}=true`,
-        `it, or the lists in zoetrope.${key}.location would not be checked`,
+        "this setting, because otherwise the revocation lists in " +
+          `zoetrope.${key}.location would not be checked`,
       );
     }
   }
@@ -102,11 +103,11 @@ function checkAdminCertificates(
 
   if (settings.adminForceHttps) return;
   if (!settings.adminPortUnification) {
-    throw missing("admin.forceHttps=true", `it, ${why} and HTTP has no certificates`);
+    throw missing("admin.forceHttps=true", `this setting, ${why} and HTTP has no certificates`);
   }
 
   warn(
-    "admin.needClientAuth keeps nobody out until admin.forceHttps=true is set: " +
+    "admin.needClientAuth protects nothing until admin.forceHttps=true is set: " +
       "admin.portUnification allows HTTP.",
   );
 }
@@ -128,7 +129,7 @@ export function enforcedAuthSchemes(
   const { sessionRequireClientSaslAuth, enforceAuth, enforceAuthSchemes } = settings;
   if (!sessionRequireClientSaslAuth && !enforceAuth) {
     if (enforceAuthSchemes.length > 0) {
-      warn("enforce.auth.schemes keeps nobody out until enforce.auth.enabled=true is set.");
+      warn("enforce.auth.schemes has no effect until enforce.auth.enabled=true is set.");
     }
     return [];
   }
@@ -147,7 +148,7 @@ export function enforcedAuthSchemes(
   if (unknown !== undefined) {
     throw missing(
       `an authProvider for "${unknown}" in enforce.auth.schemes`,
-      "one, or only digest, sasl, x509 and ip",
+      "such a provider, or only the built-in schemes digest, sasl, x509 and ip",
     );
   }
 

@@ -130,7 +130,12 @@ function quorumAuthOf(
   // Logins are introduced in three rolling restarts: servers accept them, then send them, then
   // require them. A step without the one before would cut servers off from each other.
   const demand = (key: string, needed: string) =>
-    new ConfigError(place(key), key, "true", `${needed}=true as well, set on all servers before`);
+    new ConfigError(
+      place(key),
+      key,
+      "true",
+      `${needed}=true as well, which must be set on all servers first`,
+    );
 
   if (quorumServerRequiresSasl && !quorumLearnerRequiresSasl) {
     throw demand("quorum.auth.serverRequireSasl", "quorum.auth.learnerRequireSasl");

@@ -211,7 +211,7 @@ export class LogReplay {
     if (skipsTxns || !follows(last, zxid) || leapsOver(this.#unusableZxids, last, zxid)) {
       const message =
         `log/${file.name} continues with ${formatZxid(zxid)} at offset ${offset} after ` +
-        `${formatZxid(last)}: txns are missing or out of order.`;
+        `${formatZxid(last)}: transactions are missing or out of order.`;
       throw damageIn(file, offset, "LOG_GAP", message);
     }
 
@@ -241,8 +241,8 @@ export class LogReplay {
     this.#options.logger({
       level: "error",
       message:
-        "The tree differs from what the digest in the log or snapshot says. " +
-        "Compare this server's data with the others'.",
+        "The loaded tree does not match the digest in the log or snapshot. Compare this " +
+        "server's data with that of the other servers: see `zoetrope compare --help`.",
       data: { code: "DIGEST_MISMATCH", zxid: formatZxid(zxid) },
     });
   }
@@ -350,8 +350,8 @@ export class LogReplay {
       logger({
         level: "warn",
         message:
-          "The snapshot shows parts of txns that the log has lost; " +
-          "they come back when this server synchronizes.",
+          "The snapshot contains parts of transactions that are missing from the log. This " +
+          "server gets them again when it synchronizes with a leader.",
         data: { code: "SNAPSHOT_AHEAD_OF_LOG", log: last, snapshot: formatZxid(this.#fuzzyUpTo) },
       });
     }
@@ -398,8 +398,8 @@ function decodeRecord({ zxid, file, offset }: LogCursor, entry: Buffer): Txn {
     if (!(error instanceof JuteError)) throw error;
 
     const message =
-      `Txn ${formatZxid(zxid)} in log/${file.name} at offset ${offset} cannot be read: ` +
-      messageOf(error);
+      `Transaction ${formatZxid(zxid)} in log/${file.name} at ` +
+      `offset ${offset} cannot be read: ${messageOf(error)}`;
     throw damageIn(file, offset, "BAD_TXN", message);
   }
 }
@@ -410,8 +410,8 @@ function damageIn({ name }: LogFile, offset: number, code: string, message: stri
 
 function lostHeader(file: LogFile): DamageError {
   const message =
-    `log/${file.name} has no header, though its txns were written: ` +
-    "later ones are in the log or in the snapshot.";
+    `log/${file.name} has no header, though its transactions were written: later ones are in ` +
+    "the log or in the snapshot.";
   return damageIn(file, 0, "BAD_LOG_HEADER", message);
 }
 

@@ -405,7 +405,9 @@ export class LogWriter {
       if (counters !== null) counters.slowFsyncs++;
       logger({
         level: "warn",
-        message: "Writing to the log was slow; every client waits for it.",
+        message:
+          "Writing to the log was slow; clients wait for such writes. Check the load on the " +
+          "disk that holds the transaction log.",
         data: { code: "SLOW_FSYNC", file: `log/${file}`, tookMs, bytes: group.used },
       });
     }

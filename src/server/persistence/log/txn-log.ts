@@ -246,7 +246,9 @@ export class TxnLog {
 
     logger({
       level: "warn",
-      message: "The leader's history ends before this server's log.",
+      message:
+        "This server's log has transactions that are newer than the leader's " +
+        "snapshot. They are discarded.",
       data: { code: "LOG_REPLACED", zxid: formatZxid(zxid) },
     });
 

@@ -431,7 +431,9 @@ export class ElectionChannels {
     if (this.#options.isForeign(sender, address)) return true;
     if (sender.sid === peer) return false;
 
-    const message = "the address of a server leads to another one; correct the list of servers";
+    const message =
+      "a different server answers at the address of a configured server; " +
+      "correct the server.N lines";
     this.#options.logger({
       level: "warn",
       message,

@@ -330,7 +330,7 @@ export class HistorySender {
   /** A part of the history was already sent, so only a new connection can start over. */
   #abort(): void {
     this.cancel();
-    this.#options.broken("the txn log ended before the history did");
+    this.#options.broken("the transaction log ends before the last transaction that must be sent");
   }
 
   #finish(): void {

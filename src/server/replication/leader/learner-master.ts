@@ -164,8 +164,8 @@ export abstract class LearnerMaster implements LearnerHandlerOwner {
       // slow one would pile up until the memory is full.
       if (handler.link.bufferedBytes > learnerMemoryBytes) {
         handler.closed(
-          `it has not taken ${handler.link.bufferedBytes} bytes (zoetrope.learnerMemory); ` +
-            "it can synchronize again",
+          `it reads too slowly: ${handler.link.bufferedBytes} bytes are waiting for it ` +
+            "(zoetrope.learnerMemory); it can synchronize again",
         );
       }
     }

@@ -136,7 +136,7 @@ export class LearnerBroadcast {
   inform(zxid: Zxid, entry: Buffer): void {
     const hasUncommitted = this.#oldest < this.#zxids.length;
     if (zxid <= this.#options.lastDelivered() || hasUncommitted) {
-      this.#options.broken(`txn 0x${zxid.toString(16)} is committed out of order`);
+      this.#options.broken(`transaction 0x${zxid.toString(16)} is committed out of order`);
       return;
     }
 

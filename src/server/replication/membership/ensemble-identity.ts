@@ -149,7 +149,7 @@ export class EnsembleIdentity implements RoleIdentity {
     const { config, hasLeader } = this.#options;
     return hasLeader()
       ? "The other server may have the last copy of some writes. Its log says what to do."
-      : `If this server finds a leader, it is not concerned. If not: ${lastCopyAdvice(config)}`;
+      : `If this server finds a leader, it needs no action. If not: ${lastCopyAdvice(config)}`;
   }
 
   /** 64 random bits as 16 hexadecimal digits. */

@@ -433,8 +433,8 @@ export class Suspicion {
     if (bytes <= maxBytes || !peer.hasTag("established")) return;
 
     const message =
-      "The disk does not keep up with the ensemble. " +
-      "This server leaves it until the disk has caught up.";
+      "The disk does not keep up with the ensemble's writes. This server leaves the ensemble " +
+      "until its disk has caught up.";
     logger({ level: "error", message, data: { code: "DISK_BEHIND", bytes } });
 
     if (roles.leader === null) {
@@ -578,7 +578,11 @@ export class Suspicion {
       case "suspicion.report": {
         counters.leaderSuspicions++;
         const data = { leader: effect.leader, reason: FAILURE_REASONS[effect.failing] };
-        logger({ level: "warn", message: "the leader is suspected", data });
+        logger({
+          level: "warn",
+          message: "the leader is suspected of having failed; it is replaced if a quorum agrees",
+          data,
+        });
         return;
       }
 
@@ -605,8 +609,9 @@ export class Suspicion {
       case "foreignHistory.warn": {
         const { server, epoch } = effect;
         const message =
-          `Server ${server} has the history of a later epoch, so it or this ensemble has ` +
-          "been given other files. It cannot join, and its own log says what to do.";
+          `Server ${server} has the history of a later epoch, so the data files of that ` +
+          "server or of this ensemble must have been replaced. It cannot join, and its " +
+          "own log says what to do.";
         logger({ level: "error", message, data: { code: "OTHER_HISTORY", server, epoch } });
         return;
       }
@@ -617,8 +622,8 @@ export class Suspicion {
 
       case "noPossibleLeader.warn": {
         const message =
-          "Nobody can lead: only this server reaches a quorum, " +
-          "and others have a later history. Restore the links of one of them.";
+          "No leader can be elected: only this server reaches a quorum, but other servers have " +
+          "newer transactions. Repair the network connections of one of those servers.";
         const data = { code: "HISTORY_ELSEWHERE", ahead: [...effect.ahead] };
         logger({ level: "error", message, data });
         return;
@@ -626,7 +631,12 @@ export class Suspicion {
 
       case "stall.report": {
         const data = { code: "DISK_STALLED", sinceMs: this.#waitingBeats * beatMsOf(config) };
-        logger({ level: "error", message: "The disk hangs: a write has not ended.", data });
+        logger({
+          level: "error",
+          message:
+            "The disk hangs: a write has not completed. Check the disks of dataDir and dataLogDir.",
+          data,
+        });
         return;
       }
 

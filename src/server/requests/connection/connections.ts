@@ -118,7 +118,9 @@ export class Connections {
       const state = connectionTable.states[from];
       this.#logger({
         level: "error",
-        message: "An event that a client's connection does not expect",
+        message:
+          "Internal error: a client's connection got an event that its state does not " +
+          "expect. The event is ignored",
         data: { state, type },
       });
       return;

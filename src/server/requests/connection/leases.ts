@@ -351,7 +351,7 @@ export class Leases {
 
     this.#options.logger({
       level: "warn",
-      message: "clients are sent away, because no leader with a quorum confirms their sessions",
+      message: "clients are disconnected, because no leader with a quorum confirms their sessions",
       data: { count, waitedMs: Math.round(nowMs - this.#waitBeganMs) },
     });
   }

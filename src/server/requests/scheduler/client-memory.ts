@@ -104,8 +104,8 @@ export class ClientMemory {
       logger({
         level: "warn",
         message:
-          "Clients use most of zoetrope.clientMemory. " +
-          "At the limit, the one that uses most is disconnected.",
+          "Clients use most of zoetrope.clientMemory. At the limit, the client that uses the " +
+          "most memory is disconnected.",
         data: { code: "CLIENT_MEMORY_LOW", totalBytes, largestBytes, limitBytes },
       });
     }
@@ -126,13 +126,13 @@ export class ClientMemory {
     });
     clients.sort((a, b) => b.bytes - a.bytes);
 
-    const limit = `${limitBytes} bytes that all may have (zoetrope.clientMemory)`;
+    const limit = `${limitBytes} bytes that all clients share (zoetrope.clientMemory)`;
     let freedBytes = 0;
     for (const { connection, bytes } of clients) {
       if (freedBytes >= excessBytes) return;
 
       freedBytes += bytes;
-      disconnect(connection, `it has most of the ${limit}`, bytes);
+      disconnect(connection, `it uses the largest part of the ${limit}`, bytes);
     }
   }
 
