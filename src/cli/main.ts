@@ -43,7 +43,7 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
     async () => (await import("./lead.ts")).leadCommand,
   ],
   "check-migration": [
-    "check a zoo.cfg and its data, and replace Apache's servers one by one",
+    "check a zoo.cfg and its data, and plan a move from Apache ZooKeeper",
     async () => (await import("./migration/command.ts")).checkMigrationCommand,
   ],
   test: [
@@ -59,7 +59,7 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
     async () => (await dataCommands()).backupCommand,
   ],
   restore: [
-    "restore the tree, or a part of it, at an earlier moment",
+    "restore all znodes, or a subtree, as they were at an earlier moment",
     async () => (await dataCommands()).restoreCommand,
   ],
   inspect: [
@@ -71,17 +71,20 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
     async () => (await dataCommands()).compareCommand,
   ],
   purge: ["remove old snapshots and logs", async () => (await dataCommands()).purgeCommand],
-  cut: ["remove the damaged end of a history", async () => (await dataCommands()).cutCommand],
+  cut: [
+    "remove the damaged end of a standalone server's transaction log",
+    async () => (await dataCommands()).cutCommand,
+  ],
   salvage: [
-    "bring an ensemble back from its best copy",
+    "recover an ensemble in which too few servers have intact data",
     async () => (await dataCommands()).salvageCommand,
   ],
   rejoin: [
-    "let a member give up its data, and take that of the others",
+    "make a server replace its own data with the leader's",
     async () => (await dataCommands()).rejoinCommand,
   ],
   "force-new-ensemble": [
-    "continue with new voters, without a quorum of the earlier ones",
+    "keep the data and change the voters, without a quorum of the old ones",
     async () => (await dataCommands()).forceNewEnsembleCommand,
   ],
   toolkit: [
@@ -89,7 +92,7 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
     async () => (await import("./toolkits/command.ts")).toolkitCommand,
   ],
   container: [
-    "prepare a server from the variables of a container",
+    "configure a server from a container's environment variables",
     async () => (await import("./container/command.ts")).containerCommand,
   ],
   version: ["print the version", async () => versionCommand],

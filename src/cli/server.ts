@@ -20,7 +20,7 @@ const command = commandLine(
   .argument("<config>", "its zoo.cfg")
   .option(
     "-D <key=value>",
-    "set a key as in Java: -Dzookeeper.snapCount=10000",
+    "set a system property as in Java, such as -Dzookeeper.snapCount=10000",
     (property, earlier: string[] | undefined) => [...(earlier ?? []), `-D${property}`],
   );
 

@@ -132,7 +132,7 @@ test("salvage finds the best of the damaged copies, and says what is lost", {
 
   const { output } = await zoetrope("salvage", ...directories);
   expect(output).toContain(`continues from ${directories[1]}`);
-  expect(output).toMatch(/Lost: the txns of .* after 0x\w+29, up to 0x\w+34/);
+  expect(output).toMatch(/Lost: the transactions of .* after 0x\w+29, up to 0x\w+34/);
   expect(await zoetrope("salvage", ...directories, "--apply", "--servers=3")).toMatchObject({
     exitCode: 0,
   });

@@ -106,7 +106,7 @@ describe("a backup", () => {
     expect(await stateAt(3)).toBe(treeOf(1, 2, 3));
     expect(await stateAt(9)).toBe(treeOf(...range(1, 9)));
     await expect(stateAt(6)).rejects.toThrow(
-      "There is no txn 0x6 here; the last one before it is 0x3.",
+      "There is no transaction 0x6 here; the last one before it is 0x3.",
     );
   });
 

@@ -181,7 +181,8 @@ export class Backup {
     this.#logger({
       level: "info",
       message:
-        "The source has fewer txns than the copy, which waits until the source has caught up.",
+        "The source has fewer transactions than the copy. The backup waits until " +
+        "the source has caught up.",
       data: {
         code: "SOURCE_BEHIND",
         source: formatZxid(lastInSource),
@@ -271,8 +272,8 @@ export class Backup {
     this.#logger({
       level: "warn",
       message:
-        "The ensemble continued without the last txns of the copy, so they are set aside. " +
-        "This may happen only to txns that were never acknowledged.",
+        "The ensemble continued without the last transactions of the copy, so they are set " +
+        "aside. This may happen only to transactions that were never acknowledged.",
       data: {
         code: "COPY_CUT",
         after: formatZxid(zxid),
@@ -376,7 +377,7 @@ export class Backup {
 
       this.#logger({
         level: "warn",
-        message: "Txns are missing in the source: the copy continues from a snapshot.",
+        message: "Transactions are missing in the source: the copy continues from a snapshot.",
         data: { code: "COPY_GAP", after, upTo: formatZxid(file.zxid) },
       });
       this.#lastCopied = file.zxid;
@@ -387,7 +388,7 @@ export class Backup {
 
     this.#logger({
       level: "warn",
-      message: "Txns are missing in the source: the copy waits for its next snapshot.",
+      message: "Transactions are missing in the source: the copy waits for its next snapshot.",
       data: { code: "COPY_WAITS", after, next: formatZxid(zxid) },
     });
     return false;

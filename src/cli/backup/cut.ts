@@ -35,8 +35,8 @@ export async function cutHistory({
   const voters = votersIn((await directory.standing()).epochMetadata);
   if (!isWholeEnsemble(1, voters)) {
     throw new Refusal(
-      `These files belong to an ensemble of the servers ${voters.join(", ")}, ` +
-        "which may have the txns that would be lost. See `zoetrope salvage --help`.",
+      `These files belong to an ensemble of the servers ${voters.join(", ")}, which may have ` +
+        "the transactions that would be lost. See `zoetrope salvage --help`.",
     );
   }
 

@@ -184,7 +184,7 @@ export class DataDirectory {
     if (firstMs > timeMs) {
       const begins =
         firstMs === Number.POSITIVE_INFINITY
-          ? "there is no txn in the logs"
+          ? "there is no transaction in the logs"
           : `the logs begin at ${new Date(firstMs).toISOString()}`;
       throw new Refusal(`The tree at ${moment} is unknown: ${begins}.`);
     }
@@ -208,9 +208,9 @@ export class DataDirectory {
     if (next !== NO_ZXID && !isGap(await this.snapshots(), last, next)) return last;
     throw new Refusal(
       `The logs ${next === NO_ZXID ? "end" : "have a gap that begins"} at ` +
-        `${new Date(lastMs).toISOString()}, before ${moment}: ` +
-        "later writes, if there were any, are missing. " +
-        `To use the existing data, omit the moment or give the last txn: ${formatZxid(last)}.`,
+        `${new Date(lastMs).toISOString()}, before ${moment}: later writes, if there ` +
+        "were any, are missing. To use the existing data, omit the moment or give " +
+        `the last transaction: ${formatZxid(last)}.`,
     );
   }
 
@@ -266,7 +266,7 @@ export class DataDirectory {
       // no use, because they cannot be undone.
       const showsUpTo = verdict.digest?.zxid ?? newestChange(database.tree);
       if (showsUpTo > limit) {
-        ignore(`it shows txns up to ${formatZxid(showsUpTo)}`);
+        ignore(`it shows transactions up to ${formatZxid(showsUpTo)}`);
         continue;
       }
 
@@ -279,7 +279,7 @@ export class DataDirectory {
       if (zxid !== null && database.lastProcessedZxid < zxid) {
         const before = formatZxid(database.lastProcessedZxid);
         throw new Refusal(
-          `There is no txn ${formatZxid(zxid)} here; the last one before it is ${before}.`,
+          `There is no transaction ${formatZxid(zxid)} here; the last one before it is ${before}.`,
         );
       }
 
@@ -287,7 +287,7 @@ export class DataDirectory {
       const laterTxn =
         verdict.digest === null ? await this.#laterTxnIn(database.tree, limit) : null;
       if (laterTxn !== null) {
-        ignore(`it shows txn ${formatZxid(laterTxn)}`);
+        ignore(`it shows transaction ${formatZxid(laterTxn)}`);
         continue;
       }
 
@@ -421,8 +421,8 @@ export class DataDirectory {
 
     const message =
       `The log breaks off at ${formatZxid(last)}, and ${received.name} of a later leader ` +
-      "follows. The last txns up to there may never have been committed. " +
-      "Another server's log may tell.";
+      "follows. The last transactions up to there may never have been committed. The log of " +
+      "another server may show whether they were.";
     return [{ level: "warn", message, data: { code: "MAYBE_UNCOMMITTED" } }];
   }
 

@@ -82,8 +82,8 @@ export async function forgetVoters(directory: DataDirectory): Promise<readonly S
   }
   if ((await directory.lastZxid()) <= 0) {
     throw new Refusal(
-      "This server has no txn on its disk, so the new ensemble would be empty. " +
-        "Check its dataDir. An observer stores txns only with syncEnabled=true.",
+      "This server has no transaction on its disk, so the new ensemble would be empty. Check " +
+        "its dataDir. An observer stores transactions only with syncEnabled=true.",
     );
   }
 

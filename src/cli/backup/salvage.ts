@@ -160,7 +160,7 @@ async function compare(
 
   if (relation === "shared") {
     const range = `after ${formatZxid(lastShared)}, up to ${formatZxid(lastKnown)}`;
-    const loss = lastShared < lastKnown ? `Lost: the txns of ${where} ${range}.` : null;
+    const loss = lastShared < lastKnown ? `Lost: the transactions of ${where} ${range}.` : null;
     return { isOtherHistory: false, loss };
   }
 

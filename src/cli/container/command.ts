@@ -36,7 +36,8 @@ const command = commandLine(
   )
   .option(
     "--protect <config>",
-    "instead: wait for this server, and give the root of its tree to its SASL users",
+    "write no files; wait for this server to start, and give its SASL users the " +
+      "permissions on the root znode",
   );
 
 export const containerCommand = runnable(

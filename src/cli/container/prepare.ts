@@ -254,9 +254,9 @@ function checkUnusedVariables(
   const critical = unused.filter(isCritical);
   if (critical.length > 0) {
     throw refusal(
-      `The ${image.name} image does not know these: ${critical.join(", ")}. ` +
-        "They may decide membership, the place of data, or protection. " +
-        "Remove them, or use the image that they are for: official, bitnami or confluent.",
+      `The ${image.name} image does not know these: ${critical.join(", ")}. Such variables may ` +
+        "set the members of the ensemble, the location of the data, or security. Remove them, or " +
+        "use the image that they are for: official, bitnami or confluent.",
     );
   }
 

@@ -32,14 +32,15 @@ const command = commandLine(
   )
   .option(
     "--config <file>",
-    "with servers, on the machine of the next one: its zoo.cfg, which is checked too",
+    "with a list of servers: also check this zoo.cfg of the server that is replaced next; run " +
+      "the command on that server's machine",
   )
   .option(
     "-D <key=value>",
-    "a property that the server gets besides those of JVMFLAGS and java.env",
+    "a system property that the server will get, in addition to those in JVMFLAGS and java.env",
     (property, earlier: string[] | undefined) => [...(earlier ?? []), `-D${property}`],
   )
-  .option("--back", "from Zoetrope to Apache ZooKeeper");
+  .option("--back", "plan the move back, from Zoetrope to Apache ZooKeeper");
 
 export const checkMigrationCommand = runnable(
   command,

@@ -89,7 +89,10 @@ function problemOfEnsemble({ members, listed }: Survey): string | null {
 function remarksOn(next: Member, members: readonly Member[]): string[] {
   const voters = members.filter(({ mode }) => mode !== "observer").length;
   if (next.mode !== "observer" && voters < 3) {
-    return ["Clients wait until the new server runs, because the others are no quorum without it."];
+    return [
+      "Clients wait until the new server runs, because the other servers do not " +
+        "form a quorum without it.",
+    ];
   }
 
   if (next.mode !== "leader") {

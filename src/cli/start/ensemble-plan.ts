@@ -45,17 +45,17 @@ export const startCommandLine = commandLine(
   .option("--servers <1|3|5>", "number of servers that vote", integer(1), 3)
   .option(
     "--observers <n>",
-    "number of further servers, without a vote",
+    "number of observers: additional servers that do not vote",
     integer(0, MAX_OBSERVERS),
     0,
   )
   .option(
     "--client-port <port>",
-    "of the first server; the others use the next ports",
+    "client port of the first server; the others use the next ports",
     integer(1),
     2181,
   )
-  .option("--data <dir>", "directory for their data", "./data");
+  .option("--data <dir>", "directory for the servers' data", "./data");
 
 /**
  * The plan with the preferred ports. free-ports.ts replaces those that are taken.

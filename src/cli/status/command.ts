@@ -25,8 +25,8 @@ const MAX_TIMEOUT_MS = 3_600_000;
 
 const command = commandLine(
   "zoetrope status",
-  `Shows each server's role, epoch, last zxid, lag behind the leader (in txns), clients and alarms.
-  A dash stands for what is not known. Works with Apache ZooKeeper's servers too.
+  `Shows each server's role, epoch, last zxid, lag behind the leader (in transactions), clients
+  and alarms. A dash means that a value is not known. Works with Apache ZooKeeper's servers too.
 
   Exit code: 0 if all servers serve and no alarm is seen; 1 if there is a problem, but some server
   has a leader; 3 if none has; 2 for wrong usage.`,
@@ -34,15 +34,18 @@ const command = commandLine(
   .argument("[hosts...]", "the servers' client ports: host:port,host:port", ["localhost:2181"])
   .option(
     "--admin <host:port,…>",
-    "the AdminServers, in the same order, which tell Zoetrope's alarms " +
-      "(default: port 8080 of each server whose client port is 2181 or 2281). " +
+    "the addresses of the AdminServers, in the same order as the hosts; Zoetrope's alarms are " +
+      "read from them (default: port 8080 of each server whose client port is 2181 or 2281). " +
       "With https:// in front of an address, TLS is used",
     commaList,
   )
-  .option("--client-configuration <file>", "for TLS, in the format of zkCli.sh")
+  .option(
+    "--client-configuration <file>",
+    "a file with settings for TLS, in the format of zkCli.sh",
+  )
   .option(
     "-D <key=value>",
-    "a key of that file: -Dzookeeper.client.secure=true",
+    "set one key of that file, such as -Dzookeeper.client.secure=true",
     (property, earlier: string[] | undefined) => [...(earlier ?? []), `-D${property}`],
   )
   .option("--timeout <ms>", "how long to wait for each answer", integer(1, MAX_TIMEOUT_MS), 5000)

@@ -53,7 +53,7 @@ export function reportOn(findings: readonly Finding[]): Report {
 
   const standalone = findings.find(({ role }) => role === "standalone");
   if (standalone !== undefined && leaders.length === 1 && findings.length > 1) {
-    problems.push(`${standalone.address} runs alone, and is no member of an ensemble.`);
+    problems.push(`${standalone.address} is a standalone server, not a member of an ensemble.`);
   }
 
   return { health: healthOf(findings, problems), problems, servers };

@@ -14,9 +14,12 @@ import { directoryOf, fileAmong, print } from "./files.ts";
 const VERSION_AT = 4;
 const DBID_AT = 8;
 
-const command = commandLine("zkTxnLogToolkit.sh", "Prints the txns of a log. Changes nothing.")
+const command = commandLine(
+  "zkTxnLogToolkit.sh",
+  "Prints the transactions of a log. Changes nothing.",
+)
   .argument("<log>")
-  .option("-d, --dump", "print all txns (default)")
+  .option("-d, --dump", "print all transactions (default)")
   .option("-v, --verbose", "the same")
   .option("-r, --recover", "not supported: see zoetrope cut")
   .option("-y, --yes", "belongs to --recover")
@@ -33,8 +36,8 @@ export const txnLogCommand = runnable(command, (path, { recover, yes, chop, zxid
   }
   if (chop || zxid !== undefined) {
     throw new Refusal(
-      "--chop is not supported, because a snapshot may contain the txns that it would remove. " +
-        "To go back to a zxid, see --at in: zoetrope restore --help",
+      "--chop is not supported, because a snapshot may contain the transactions that it would " +
+        "remove. To go back to a zxid, see --at in: zoetrope restore --help",
     );
   }
 
@@ -63,8 +66,8 @@ async function dump(path: string): Promise<number> {
   const rest = await runJob(log.tail());
   if (rest === null || rest.length > 0) {
     throw new Refusal(
-      `CRC ERROR or partial transaction at byte ${log.end.length}, after ${count} txns. ` +
-        "If no server is writing to this log, see: zoetrope cut --help",
+      `CRC ERROR or partial transaction at byte ${log.end.length}, after ${count} ` +
+        "transactions. If no server is writing to this log, see: zoetrope cut --help",
     );
   }
 

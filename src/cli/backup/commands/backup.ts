@@ -25,7 +25,7 @@ export const backupCommandLine = commandLine(
   with another server of the same ensemble as the source.`,
 )
   .argument("<source>", "a zoo.cfg or a data directory, of this server or Apache ZooKeeper's")
-  .argument("<target>", "a directory for the copy")
+  .argument("<target>", "the directory to which the copy is written")
   .option("--once", "copy the current data, then exit")
   .option(
     "--keep <n>",

@@ -61,14 +61,14 @@ test("inspect shows who wrote a node and when", async () => {
 exit code 0`);
   expect(await run("inspect", "@server", "--node", "/e")).toContain("deleted its session ended");
   expect(await run("inspect", "@server", "--node", "/none")).toBe(
-    "No txn in these logs wrote /none.\nexit code 1",
+    "No transaction in these logs wrote /none.\nexit code 1",
   );
 });
 
 test("inspect lists files, txns and nodes, compressed snapshots too", async () => {
   const files = await run("inspect", "@server");
   expect(files).toContain("snapshot.f  1124 bytes  10 nodes, 0 sessions, changes up to 0xf\n");
-  expect(files).toContain("log.10  1787 bytes  9 txns, 0x10 to 0x18, ");
+  expect(files).toContain("log.10  1787 bytes  9 transactions, 0x10 to 0x18, ");
   expect(await run("inspect", "@server/version-2/log.1")).toContain("multi that failed");
   expect(await run("inspect", "@server", "--txns")).toMatch(/ failed with NO[A-Z]+\n/);
   const folder = join(directory, "server", "version-2");
@@ -143,7 +143,7 @@ test("cut reports the txns after the damage and keeps a copy of them", async () 
     new RegExp(
       String.raw`^@server/version-2/log\.10 is damaged at offset \d+.* ` +
         String.raw`The history is complete up to 0x11\. ` +
-        String.raw`After that point there are 6 complete txns, 0x13 to 0x18, .*\n` +
+        String.raw`After that point there are 6 complete transactions, 0x13 to 0x18, .*\n` +
         String.raw`.*cut --after 0x11 @server\nexit code 1$`,
     ),
   );

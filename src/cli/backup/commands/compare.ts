@@ -12,8 +12,8 @@ import { historyOf, momentOf, openDirectory, type Place, placeOf } from "./place
 export const compareCommandLine = commandLine(
   "zoetrope compare",
   `Shows the nodes that differ between two data directories, backups or snapshots: data, ACLs,
-  versions, zxids and times. Exits with 0 if they are equal, 1 if not, 2 on errors. Directories are
-  compared at the last txn that both have, so the servers can be running.`,
+  versions, zxids and times. Exits with 0 if they are equal, 1 if not, 2 on errors. Directories
+  are compared at the last transaction that both have, so the servers can be running.`,
 )
   .argument("<first>")
   .argument("<second>")

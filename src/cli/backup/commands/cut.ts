@@ -27,17 +27,19 @@ import { lockStoppedServers, verdictWhileRunning } from "./running-server.ts";
 
 export const cutCommandLine = commandLine(
   "zoetrope cut",
-  `Shows where damage in a server's history prevents its start, and what would be lost by removing
-  the damaged end.
+  `For a server that does not start because its transaction log is damaged. Shows where the damage
+  is, and which transactions would be lost if the log were cut off there. Without --after,
+  nothing is changed.
 
-  Removing it is refused for a member of an ensemble, which repairs itself from the others.`,
+  --after is refused for a member of an ensemble, because a member repairs itself from the other
+  servers.`,
 )
   .argument("<directory>")
   .option(
     "--after <zxid>",
-    "remove everything after this txn; the original files are kept in " +
-      "DIRECTORY/set-aside-after-ZXID. Stop the server first. " +
-      "As after a restore, all sessions end and a new epoch begins",
+    "remove everything after this transaction; the original files are kept in " +
+      "DIRECTORY/set-aside-after-ZXID. Stop the server first. As after a restore, all sessions " +
+      "end and a new epoch begins",
   );
 
 /** Returns the exit code: 1 if damage was found and not removed, otherwise 0. */
@@ -137,15 +139,16 @@ async function damageText(
   const unreachable = await txnsAfter(directory, reach);
   const lost =
     unreachable === null
-      ? "There is no complete txn after that point."
-      : `After that point there are ${unreachable.count} complete txns, ` +
+      ? "There is no complete transaction after that point."
+      : `After that point there are ${unreachable.count} complete transactions, ` +
         `${formatZxid(unreachable.first)} to ${formatZxid(unreachable.last)}, ` +
-        `from ${new Date(unreachable.fromMs).toISOString()} ` +
-        `to ${new Date(unreachable.toMs).toISOString()}: they would be lost.`;
+        `from ${new Date(unreachable.fromMs).toISOString()} to ` +
+        `${new Date(unreachable.toMs).toISOString()}: they would be lost.`;
 
   const advice = isEnsembleMember
     ? "This server repairs itself if a quorum of the others is intact. " +
       "If not, stop all servers, and give all their directories to: zoetrope salvage"
-    : `To continue without the rest: ${commandFor(paths, `cut --after ${formatZxid(reach)}`)}`;
+    : "To continue without the later transactions, run: " +
+      commandFor(paths, `cut --after ${formatZxid(reach)}`);
   return `${damage} The history is complete up to ${formatZxid(reach)}. ${lost}\n${advice}\n`;
 }

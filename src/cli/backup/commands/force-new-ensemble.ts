@@ -12,9 +12,11 @@ import { lockStoppedServers } from "./running-server.ts";
 
 export const forceNewEnsembleCommandLine = commandLine(
   "zoetrope force-new-ensemble",
-  `Lets a stopped server continue with its data under the voters that its zoo.cfg lists now, or as a
-  standalone server. Without this command, it also waits for a quorum of its earlier voters. Use it
-  when an ensemble has moved to new hosts, or when most of its servers are lost for good.
+  `Use this command when an ensemble has moved to new hosts, or when most of its servers are lost
+  for good. A server remembers the voters of its ensemble, and waits for a quorum of them even
+  after you have changed its zoo.cfg. This command makes a stopped server forget those voters.
+  The server keeps its data, and continues with the voters that its zoo.cfg lists now, or as a
+  standalone server.
 
   The earlier voters must never run again with their old configuration. Writes that only they have
   are lost. Sessions continue. Run the command for each remaining server, before you start any.`,
@@ -34,7 +36,7 @@ export async function forceNewEnsemble(where: string): Promise<number> {
 
     const configured = votersOfConfig(where) ?? [];
     const forgotten = earlier.every((id) => configured.includes(id))
-      ? "This server has no earlier voters that its configuration lacks."
+      ? "This server was not waiting for any voters besides those in its configuration."
       : `This server no longer waits for a quorum of the servers ${earlier.join(", ")}.`;
     process.stdout.write(`${forgotten} Its history ends at ${last}. ${nextStep(where)}\n`);
     return 0;

@@ -22,22 +22,22 @@ export const inspectCommandLine = commandLine(
   `Shows the content of logs and snapshots: of a server (running or not), a backup, or Apache
   ZooKeeper. Changes nothing.
 
-  Without options: the files and the period that each covers. For a single log: its txns; for a
-  single snapshot: its nodes.`,
+  Without options, it lists the files and the period that each file covers. For a single log, it
+  lists the transactions, and for a single snapshot the nodes.`,
 )
   .argument(
     "<where>",
     "a zoo.cfg, a data directory, a backup, or one log or snapshot (compressed ones too)",
   )
-  .option("--txns", "every txn: time, zxid, session, the session's request number, what it changed")
-  .option("--node <path>", "who created, changed and deleted a node, and when")
-  .option("--nodes", "every node")
+  .option("--txns", "list every transaction: its time, zxid, session, cxid, and what it changed")
+  .option("--node <path>", "show who created, changed and deleted a node, and when")
+  .option("--nodes", "list every node")
   .option(
     "--at <moment>",
     "with --nodes: the tree at this time (2026-12-18T09:30:00Z) or zxid (0x500000012); " +
       "default: the newest",
   )
-  .option("--json", "one object per line; data in base64");
+  .option("--json", "print one JSON object per line, with data in base64");
 
 /** Prints one result, either as data for programs or as text. */
 type Print = (row: Readonly<Record<string, unknown>>, text: string) => void;
@@ -127,7 +127,8 @@ async function printLogSummary(
 
   const { name: file } = log;
   const bytes = end?.length ?? 0;
-  const contents = txns === 0 ? "no txns" : `${txns} txns, ${first} to ${last}, ${from} to ${to}`;
+  const contents =
+    txns === 0 ? "no transactions" : `${txns} transactions, ${first} to ${last}, ${from} to ${to}`;
   print({ file, bytes, txns, first, last, from, to }, `${file}  ${bytes} bytes  ${contents}`);
 }
 
@@ -166,7 +167,7 @@ async function printNodeHistory(
     return true;
   });
 
-  if (!wasWritten) process.stderr.write(`No txn in these logs wrote ${path}.\n`);
+  if (!wasWritten) process.stderr.write(`No transaction in these logs wrote ${path}.\n`);
   return wasWritten;
 }
 

@@ -15,9 +15,9 @@ import { lockStoppedServers } from "./running-server.ts";
 
 export const rejoinCommandLine = commandLine(
   "zoetrope rejoin",
-  `Lets a stopped member of an ensemble give up its own data. At its next start it has no vote. When
-  the other servers have a leader, it renames its snapshots and logs to damaged-TIME-…, gets the
-  leader's data, and votes again.
+  `Makes a stopped member of an ensemble replace its own data with the leader's. At its next
+  start, the server has no vote. When the other servers have a leader, it renames its snapshots
+  and logs to damaged-TIME-…, gets the leader's data, and votes again.
 
   Writes that only this server has are then no longer served. No file is deleted. Check first that
   the other servers have a leader: servers without a vote cannot elect one. If they find none after

@@ -20,7 +20,7 @@ import { environment, historyOf, makePrivate, momentOf, openDirectory } from "./
 
 export const restoreCommandLine = commandLine(
   "zoetrope restore",
-  "Restores the tree of an earlier moment from a backup or any data directory.",
+  "Restores the znodes as they were at an earlier moment, from a backup or any data directory.",
 )
   .usage("[options] <backup> (--to <directory> | --into <host:port,…>)")
   .argument("<backup>")
@@ -32,14 +32,15 @@ export const restoreCommandLine = commandLine(
   )
   .option(
     "--into <host:port,…>",
-    "change a running ensemble as a client; " +
-      "node versions start again, sessions and ephemeral nodes stay",
+    "connect to a running ensemble as a client, and write the nodes into it. The versions of " +
+      "nodes are not restored. Existing sessions and ephemeral nodes stay",
   )
   .option(
     "--at <moment>",
-    "the tree at this time (2026-12-18T09:30:00Z) or zxid (0x500000012); default: the newest",
+    "restore the tree as it was at this time (2026-12-18T09:30:00Z) or zxid " +
+      "(0x500000012); default: the newest",
   )
-  .option("--only <path>", "only this node and everything below it", "/")
+  .option("--only <path>", "restore only this node and everything below it", "/")
   .optionsGroup("With --to:")
   .option(
     "--epoch <n>",
@@ -53,8 +54,14 @@ export const restoreCommandLine = commandLine(
       "without it, nothing is restored if an existing node differs",
   )
   .option("--dry-run", "list what would be changed, and change nothing")
-  .option("--auth <scheme:credentials>", "such as digest:super:password")
-  .option("--client-configuration <file>", "for TLS and SASL, in the format of zkCli.sh");
+  .option(
+    "--auth <scheme:credentials>",
+    "log in with these credentials, such as digest:super:password",
+  )
+  .option(
+    "--client-configuration <file>",
+    "a file with settings for TLS and SASL, in the format of zkCli.sh",
+  );
 
 type Options = OptionsOf<typeof restoreCommandLine>;
 

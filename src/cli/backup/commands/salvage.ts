@@ -31,9 +31,10 @@ import { lockStoppedServers } from "./running-server.ts";
 
 export const salvageCommandLine = commandLine(
   "zoetrope salvage",
-  `Brings an ensemble back whose servers wait because too few of them are intact. Stop all servers,
-  and give the data directory or zoo.cfg of each. It shows which copy reaches furthest, and what is
-  lost with it.
+  `Recovers an ensemble that cannot elect a leader because too few servers have intact data. Stop
+  all servers, and give the data directory or zoo.cfg of each. The command shows which server has
+  the newest usable data, and what is lost if the ensemble continues from it. Without --apply,
+  nothing is changed.
 
   One run must see all directories: copy them to one machine, and back afterwards. A server with a
   dataLogDir needs a zoo.cfg there that names its two copied directories. For a server that has lost
@@ -42,7 +43,10 @@ export const salvageCommandLine = commandLine(
   As after a restore, all sessions end and a new epoch begins. No data is deleted.`,
 )
   .argument("<directories...>")
-  .option("--from <directory>", "use this one's copy, even if another has a later txn")
+  .option(
+    "--from <directory>",
+    "continue from this directory, even if another one has a later transaction",
+  )
   .option(
     "--servers <number>",
     "the size of the ensemble; --apply needs it, so that no server is forgotten",
@@ -50,7 +54,8 @@ export const salvageCommandLine = commandLine(
   )
   .option(
     "--apply",
-    "write that copy into all directories, and rename their snapshots and logs to damaged-TIME-…",
+    "write the chosen data into all directories, and rename their snapshots " +
+      "and logs to damaged-TIME-…",
   );
 
 /** A server's copy, and where it lies. */
@@ -144,7 +149,9 @@ async function prepareIfEmpty(where: string): Promise<void> {
 
 function printCopy({ where, dirs, end, failure }: PlacedCopy): void {
   const reach = end.lastZxid <= 0 ? "no history" : `complete up to ${formatZxid(end.lastZxid)}`;
-  const damage = hasLostLog(dirs) ? "Its log is lost, with all txns after that." : failure?.message;
+  const damage = hasLostLog(dirs)
+    ? "Its log is lost, with all transactions after that."
+    : failure?.message;
   const restored = end.origin === "restored" ? " It has been restored." : "";
 
   const state = withRealPaths(damage ?? "Nothing is damaged.", pathsOf(where, dirs));
