@@ -110,7 +110,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
         .evaluate((it) => getComputedStyle(it).stroke);
     expect(await stroke("leading.synchronization")).not.toBe(await stroke("leading.broadcast"));
 
-    await page.getByText(/Real objects take \d+ of these \d+ transitions/).click();
+    await page.getByText(/The real code takes \d+ of these \d+ transitions/).click();
     await page.getByRole("link", { name: "LEARNER_PING in synchronization" }).click();
     await details().getByText("No model-based test").waitFor();
   });

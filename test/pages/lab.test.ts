@@ -46,18 +46,18 @@ describe.skipIf(executablePath === "")("the lab (needs chromium)", () => {
   test("logs fill and commit by themselves, and a leader that was cut off gives up what only it has", async () => {
     await page.getByLabel("Pace").selectOption({ label: "real time" });
     const logs = page.getByRole("table", { name: "Logs" });
-    await logs.getByTitle("epoch 1, txn 3: committed", { exact: true }).nth(4).waitFor();
+    await logs.getByTitle("epoch 1, transaction 3: committed", { exact: true }).nth(4).waitFor();
     await page.getByRole("button", { name: "Cut off the leader" }).click();
     await logs
-      .getByTitle("epoch 2, txn 2: committed", { exact: true })
+      .getByTitle("epoch 2, transaction 2: committed", { exact: true })
       .nth(3)
       .waitFor({ timeout: 60_000 });
     const lost = await logs
       .getByTitle(/^epoch 1.*logged/)
       .last()
       .getAttribute("title");
-    await page.getByRole("button", { name: "Mend all cables" }).click();
-    await logs.getByTitle(lost!.replace("logged", "void after SNAP")).waitFor({ timeout: 60_000 });
+    await page.getByRole("button", { name: "Reconnect all cables" }).click();
+    await logs.getByTitle(lost!.replace("logged", "replaced by SNAP")).waitFor({ timeout: 60_000 });
   }, 150_000);
 
   test("a click kills the leader, and another server becomes the leader", async () => {

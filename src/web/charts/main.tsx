@@ -143,9 +143,9 @@ function Help() {
       <p>
         An arrow reads <i>event [guard] / action</i>. Events are blue if they come from the network,
         purple from the disk, and red from a clock. [Guards] are brown. A stacked box has states
-        inside; dashed boxes are active together. An arrow that begins at the border of a box holds
-        in all of its states, unless its label says [in …]. Most events that change no state are
-        listed in the details.
+        inside; dashed boxes are active together. An arrow that begins at the border of a box
+        applies to all states in that box, unless its label says [in …]. Most events that change no
+        state are listed in the details.
       </p>
       <p>
         Drag or use the wheel to pan. With Ctrl, the wheel zooms. Keys: Tab goes to the next arrow

@@ -25,7 +25,7 @@ export function Toolbar({ atlas, views, showsCoverage, setShowsCoverage }: Toolb
 
   return (
     <div class="toolbar">
-      <p>{sole?.title ?? "Select an arrow: green marks where its packet is taken."}</p>
+      <p>{sole?.title ?? "Select an arrow. The arrows that receive its packet turn green."}</p>
       <label>
         <input
           type="checkbox"
@@ -65,9 +65,10 @@ function Coverage({ atlas, views }: Pick<ToolbarProps, "atlas" | "views">) {
   return (
     <details class="coverage">
       <summary>
-        Real objects take {all.length - untaken.length} of these {all.length} transitions in the
-        model-based tests. Of the transitions of an arrow, or inside a box, they take{" "}
-        <b class="tested">all</b>, <b class="partlyTested">some</b> or <b class="untested">none</b>.
+        The real code takes {all.length - untaken.length} of these {all.length} transitions in the
+        model-based tests. The colour of an arrow or a box shows how many of its transitions are
+        tested: <b class="tested">all</b>, <b class="partlyTested">some</b> or{" "}
+        <b class="untested">none</b>.
       </summary>
       <ul>
         {untaken.length === 0 && <li>No transition is left out.</li>}

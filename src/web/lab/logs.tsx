@@ -14,7 +14,7 @@ const MEANINGS: Readonly<Record<TxnState, string>> = {
   committed: "committed",
   applied: "only in the tree",
   truncated: "cut by TRUNC",
-  replaced: "void after SNAP",
+  replaced: "replaced by SNAP",
 };
 
 /** A cell shows a zxid as "epoch.counter", and its style tells the state of the txn. */
@@ -42,7 +42,7 @@ export function Logs({ ensemble }: { readonly ensemble: LabEnsemble }) {
             return (
               <td
                 class={`${state} epoch-${epoch % 2}`}
-                title={`epoch ${epoch}, txn ${counter}: ${MEANINGS[state]}`}
+                title={`epoch ${epoch}, transaction ${counter}: ${MEANINGS[state]}`}
               >
                 {epoch}.{counter}
               </td>

@@ -102,8 +102,8 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
       <header>
         <h1>Zoetrope</h1>
         <p>
-          {session.servers} servers run in this page, with the code of production. Kill one, cut a
-          connection or slow down a disk, and watch how they recover.
+          {session.servers} servers run in this page, with the same code as in production. Kill one,
+          cut a connection or slow down a disk, and watch how they recover.
         </p>
       </header>
       <nav class="controls" aria-label="Controls">
@@ -154,7 +154,7 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
           disabled={isFullyConnected && leader === undefined}
           onClick={switchCables}
         >
-          {isFullyConnected ? "Cut off the leader" : "Mend all cables"}
+          {isFullyConnected ? "Cut off the leader" : "Reconnect all cables"}
         </button>
         <label>
           <input

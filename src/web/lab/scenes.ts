@@ -57,8 +57,9 @@ const recall = (ensemble: LabEnsemble): number => remembered.get(ensemble) ?? 1;
 
 const START: SceneStep = {
   say:
-    "Five servers start with empty disks. Each is looking for a leader: it votes for itself and " +
-    "tells the others. A better vote (a longer history, then the larger number) wins it over.",
+    "Five servers start with empty disks. Each is looking for a leader: it votes for itself " +
+    "and tells the others. A server changes its vote when it hears of a better candidate: one " +
+    "with newer data, or with the same data and a higher server id.",
   until: (ensemble) => leaders(ensemble).length > 0 && allServe(ensemble),
 };
 
@@ -106,7 +107,7 @@ export const SCENES: readonly Scene[] = [
     steps: [
       { ...START, say: "Three servers elect a leader." },
       {
-        say: "A client connects to the leader. Its session is the first txn in all logs.",
+        say: "A client connects to the leader. Its session is the first transaction in all logs.",
         act: (ensemble) => [
           { do: "type", line: `connect s${remember(ensemble, leaderOf(ensemble))}:2181` },
         ],
@@ -135,9 +136,9 @@ export const SCENES: readonly Scene[] = [
       },
       {
         say:
-          "The old leader was told to cut the proposal off its log (TRUNC), " +
-          "or got a snapshot (SNAP) if the new epoch had txns already. The proposal was never " +
-          "committed, and nobody was told that it was. `ls /` shows no /lost.",
+          "The old leader was told to cut the proposal off its log (TRUNC), or got a snapshot " +
+          "(SNAP) if the new epoch had transactions already. The proposal was never committed, " +
+          "and nobody was told that it was. `ls /` shows no /lost.",
         act: () => [
           { do: "type", line: "connect s1:2181,s2:2181,s3:2181" },
           { do: "type", line: "ls /" },
@@ -152,9 +153,9 @@ export const SCENES: readonly Scene[] = [
       START,
       {
         say:
-          "Three servers are killed, one after the other. " +
-          "As long as three of five live, writes go on; with two, nobody may lead: " +
-          "the three others could have agreed on something else.",
+          "Three servers are killed, one after the other. As long as three of the five run, " +
+          "writes continue. Two servers must not elect a leader, because the other three could " +
+          "have committed different writes.",
         act: (ensemble) =>
           [5, 4, 3]
             .filter((id) => ensemble.servers[id - 1]?.running)
@@ -189,8 +190,8 @@ export const SCENES: readonly Scene[] = [
       },
       {
         say:
-          "Now make the leader's disk slow too, in its panel, and write again: " +
-          "two slow disks of three, and every write waits.",
+          "Now make the leader's disk slow too, in its panel, and write again. With two of the " +
+          "three disks slow, every write waits.",
       },
     ],
   },

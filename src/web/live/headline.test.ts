@@ -100,7 +100,7 @@ test("a leader that was killed is named as the cause: before and after its resta
   }
   const looking = { ...survivor, status: { server: 2, mode: null } as Status };
   expect(headlineOf([looking, down])).toBe(
-    `Nobody leads: no writes are accepted. The election began ${killed}`,
+    `There is no leader, so no writes are accepted. The election began ${killed}`,
   );
   // Without a word from its machine, the page does not know that its process has ended.
   expect(headlineOf([survivor, leader])).toContain(
@@ -137,7 +137,7 @@ test("a leader that does not answer any more is not called the leader", () => {
   const looking = { ...leader, status: { server: 3, mode: null } as Status };
   expect(headlineOf([looking, notAsked])).toBe("Asking the servers …");
   expect(headlineOf([looking, stopped])).toMatch(
-    /^Nobody leads: no writes are accepted\. The election began because server 3/,
+    /^There is no leader, so no writes are accepted\. The election began because server 3/,
   );
 });
 
@@ -153,7 +153,7 @@ test("the followers that a leader has lost are named", () => {
 test("what a silent server has said about an earlier election is no cause, and a frozen leader does not lead", () => {
   const dead = { ...source(2, "follower", 0, LOST, [[1000, "UPTODATE", 4]]), problem: UNREACHABLE };
   const started = source(1, "", 60_000, [[60_100, "RECOVERED", "looking.voting"]]);
-  expect(headlineOf([dead, started])).toBe("Nobody leads: no writes are accepted.");
+  expect(headlineOf([dead, started])).toBe("There is no leader, so no writes are accepted.");
   const frozen = source(1, "leader", 0, [[100, "NEWLEADER_ACKED", "leading.broadcast"]]);
   expect(headlineOf([frozen, leader])).toMatch(/^Server 3 has led/);
   const follower = {
@@ -161,6 +161,6 @@ test("what a silent server has said about an earlier election is no cause, and a
     status: { server: 2, mode: "follower", leader: 1 } as Status,
   };
   expect(headlineOf([{ ...frozen, problem: "hangs" }, follower])).toBe(
-    "Server 1 has led, and does not answer this page.",
+    "Server 1 was the leader, but does not answer this page.",
   );
 });

@@ -15,7 +15,7 @@ import { NOT_ASKED, type Source, UNREACHABLE } from "./source.ts";
 /** Descriptions of the events that end a role. */
 const CAUSES: Readonly<Record<string, string>> = {
   LEADER_LOST: "it lost its leader",
-  QUORUM_LOST: "it led and no quorum of followers answered any more",
+  QUORUM_LOST: "it was the leader and lost its quorum of followers",
   LEADER_CONNECT_FAILED: "it could not connect to the leader that was elected",
   COUNTER_EXHAUSTED: "the epoch had used up its transaction numbers",
   LEADERSHIP_TRANSFERRED:
@@ -78,7 +78,9 @@ function headlineWithoutLeader(
 ): string {
   const leaderId = answering.find(({ status }) => status?.leader != null)?.status?.leader;
   const leader = sources.find(({ status }) => status !== null && status.server === leaderId);
-  if (leader?.problem != null) return `Server ${leaderId} has led, and does not answer this page.`;
+  if (leader?.problem != null) {
+    return `Server ${leaderId} was the leader, but does not answer this page.`;
+  }
   if (leader !== undefined) return "The leader is changing.";
   if (leaderId != null) {
     return `Server ${leaderId} leads.${reasonOf(sources, Number.POSITIVE_INFINITY)}`;
@@ -91,7 +93,7 @@ function headlineWithoutLeader(
   if (answering.length === 0) return "No server answers.";
 
   const reason = reasonOf(sources, Number.POSITIVE_INFINITY, "The election began");
-  return `Nobody leads: no writes are accepted.${reason}`;
+  return `There is no leader, so no writes are accepted.${reason}`;
 }
 
 /** When the server entered its state, by its own clock. */

@@ -151,7 +151,8 @@ function Card({ atlas, source, selected, select }: CardProps) {
       <b>{status === null ? source.url : `Server ${status.server}`}</b>{" "}
       <span class="mode">{mode}</span>
       <br />
-      {problem ?? `last txn: ${zxid % COUNTER_SPAN} of epoch ${Math.floor(zxid / COUNTER_SPAN)}`}
+      {problem ??
+        `last transaction: ${zxid % COUNTER_SPAN} of epoch ${Math.floor(zxid / COUNTER_SPAN)}`}
       {problem === null && status?.mode === null && peer !== undefined && (
         <span class="waits">{meaningOf(atlas, peer.state)}</span>
       )}

@@ -53,8 +53,8 @@ export function Messages({ sources }: { readonly sources: readonly Source[] }) {
       {!showsElection && (
         <>
           <p>
-            The last {WINDOW_MS / 1000} seconds. Messages about transactions are counted by second,
-            and their times are estimates. Idle servers exchange only pings, which are not shown.
+            The last {WINDOW_MS / 1000} seconds. Messages about transactions are counted per second,
+            so their times are estimates. Idle servers exchange only pings, which are not shown.
           </p>
           <Lanes
             lanes={lanes}

@@ -40,7 +40,10 @@ export function remoteRuntime(url: string): ClientRuntime {
         socket.onclose = () => {
           // A socket that the client has destroyed itself is no longer in the map.
           if (sockets.delete(id)) {
-            client.socketClosed(id, "The server does not take clients from this page.");
+            client.socketClosed(
+              id,
+              "The server does not accept client connections from this page.",
+            );
           }
         };
       };

@@ -8,8 +8,8 @@ import { timeText } from "../player/state-texts.ts";
 import { childOf, type Selected, Znodes } from "./znodes.ts";
 
 const NOT_ADMITTED =
-  "The server does not take this page as a client: " +
-  "see zoetrope.adminClients and zoetrope.adminOrigins in its zoo.cfg.";
+  "The server does not accept this page as a client: see zoetrope.adminClients and " +
+  "zoetrope.adminOrigins in its zoo.cfg.";
 
 /** `url` is that of the server's AdminServer. The session lasts as long as the component. */
 export function ZnodeBrowser({ url }: { readonly url: string }) {
