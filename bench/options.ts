@@ -121,7 +121,8 @@ export const command = commandLine(
   .addOption(
     new Option(
       "--record [revision]",
-      "measure HEAD or this commit for bench/baseline.json, whose newest commit is compared with",
+      "measure HEAD or this commit, and add it to bench/baseline.json as the " +
+        "baseline of later comparisons",
     ).conflicts([...MEASURING, "against", "out", "serverBuild", "plantedSlowdown"]),
   )
   .option("--reason <text>", "with --record: why the commit may cost more than earlier ones")
@@ -129,22 +130,24 @@ export const command = commandLine(
   .addOption(
     new Option(
       "--set <name>",
-      "standard takes 5 minutes; everyday has idle servers and clients that wait; " +
-        "read-heavy has curves; large has millions of znodes and watches; wide is everything",
+      "the set of scenarios. standard: takes 5 minutes. everyday: idle servers, and clients " +
+        "that wait for each answer. read-heavy: curves of throughput and latency. large: " +
+        "millions of znodes and watches. wide: everything",
     ).choices(SETS),
   )
   .addOption(
     new Option(
       "--connect <servers>",
-      "load these servers, which must all be running, to their limit, as in read-heavy, " +
-        "below one new znode that is removed afterwards",
+      "measure your own servers, which must all be running. This loads them to their limit, as " +
+        "the set read-heavy does. It writes only below one new znode, which is removed afterwards",
     ).conflicts([...OWN_SERVERS, "data", "serverBuild", "plantedSlowdown"]),
   )
-  .option("--goals", "--set goals")
+  .option("--goals", "the same as --set goals")
   .option(
     "--only <names>",
-    "only measurements with these names, or else with names that contain them (1-50x50-r100,…: " +
-      "servers, sessions x outstanding, reads)",
+    "run only the scenarios with these names, or else those whose names contain " +
+      "them. For example, 1-50x50-r100 is 1 server, 50 sessions with 50 outstanding " +
+      "requests each, and 100 % reads",
     commaList,
   )
   .option(
@@ -153,7 +156,7 @@ export const command = commandLine(
   )
   .option("--rounds <n>", "number of runs of each scenario; the median is shown", integer(1))
   .option("--seconds <s>", "length of a run, after a warm-up", positive)
-  .option("--tls", "over TLS, without client certificates")
+  .option("--tls", "connect over TLS, without client certificates")
   .option(
     "--profile",
     "write a CPU profile of every Zoetrope server and list its hottest functions",

@@ -342,7 +342,8 @@ export function generatorCheck(measurements: readonly Measurement[]): string {
   };
 
   return (
-    `Against a loop that does nothing the generator reached ${describe("50 × 1")}, ` +
-    `${describe("50 × 50")}. A system that answers less is what was measured.`
+    "Against a server that does no work, the load generator reached " +
+    `${describe("50 × 1")}, ${describe("50 × 50")}. Results below these rates show the ` +
+    "limit of the server, not of the generator."
   );
 }

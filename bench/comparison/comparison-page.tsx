@@ -85,7 +85,8 @@ function Intervals({ changes }: { readonly changes: readonly Change[] }) {
           domain: [-extent, extent],
           clamp: true,
           tickFormat: "+.0%",
-          label: "change from before to now (more is better only for throughput)",
+          label:
+            "change from before to now (higher is better for throughput, lower for all others)",
           labelAnchor: "center",
           labelArrow: "none",
         }}
@@ -127,7 +128,7 @@ function Reasons({ recorded }: { readonly recorded: Recorded }) {
       title="Why costs have grown"
       note="A commit that is worse becomes the baseline only with a reason."
     >
-      <Table head={["commit", "beside the commit before", "reason"]} rows={rows} />
+      <Table head={["commit", "change from the previous commit", "reason"]} rows={rows} />
     </Section>
   );
 }
@@ -194,8 +195,8 @@ function OverCommits({ recorded }: { readonly recorded: Recorded }) {
     <Section
       title="Earlier baselines, under a heavier load"
       note={
-        `${SPEED_LOAD} Each point is from a few seconds and varies with other work on the ` +
-        "machine, so no verdict rests on it."
+        `${SPEED_LOAD} Each point was measured for a few seconds and varies with other work on ` +
+        "the machine, so the verdicts above do not use these points."
       }
     >
       <Legend entries={series.map((name, at) => [name, colours[at] as string])} />
@@ -207,7 +208,7 @@ function OverCommits({ recorded }: { readonly recorded: Recorded }) {
             marks={[ruleY([0]), curve("operationsPerSecond")]}
           />
         </Figure>
-        <Figure caption="Latency: median, and 99th percentile (dashed)">
+        <Figure caption="Latency: p50 (solid) and p99 (dashed)">
           <Plot
             {...shared}
             y={{

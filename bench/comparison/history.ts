@@ -49,7 +49,7 @@ export function formatTrend(entries: readonly HistoryEntry[]): string {
   const first = shown[0];
   const last = shown.at(-1);
   if (first === undefined || last === undefined) {
-    return "Nothing was compared here yet: npm run bench does.";
+    return "No comparison has been made on this machine yet. To make one, run: npm run bench";
   }
 
   const names = [...new Set(shown.flatMap(({ changes }) => Object.keys(changes)))];
@@ -59,8 +59,9 @@ export function formatTrend(entries: readonly HistoryEntry[]): string {
   });
 
   return [
-    `Compared with ${against}, ${shown.length} times from ${first.date.slice(0, 16)} ` +
-      `(${first.revision}) to ${last.date.slice(0, 16)} (${last.revision}); oldest left`,
+    `Compared with ${against}, ${shown.length} times from ` +
+      `${first.date.slice(0, 16)} (${first.revision}) to ${last.date.slice(0, 16)} ` +
+      `(${last.revision}); the oldest is on the left`,
     "",
     ...formatTable(rows, { right: [1, 2] }),
   ].join("\n");

@@ -23,8 +23,8 @@ export const HEAD = [
 /** The sentences that explain the table. */
 export const COSTS_NOTE = [
   "Costs: the servers' CPU time per request, per idle second and per start, and their memory.",
-  "The light load is the one under which the p99 is measured.",
-  "A cost is called unchanged if a change of 10 % is ruled out.",
+  '"Light load" is the load at which the p99 latency is measured.',
+  "A cost is called unchanged if its confidence interval rules out a change of 10 %.",
 ];
 
 /** The whole result for a terminal. It begins with throughput and latency. */
@@ -64,7 +64,10 @@ export function detailsOf(change: Change): string {
   if (verdict !== "undecided") return values;
   if (change.passes.length === 1) return `${values} There was no time to confirm it.`;
   if (awaitsConfirmation(change)) return `${values} Repeating it has not confirmed this change.`;
-  return `${values} No change is shown, but one of ${tolerance} is not ruled out.`;
+  return (
+    `${values} The measurement shows no clear change, but a ` +
+    `change of ${tolerance} is not ruled out.`
+  );
 }
 
 /** One row of the table, in the order of `HEAD`. */

@@ -18,8 +18,9 @@ const PACED = "3-open-r90";
 
 /** Describes both loads for the page. */
 export const SPEED_LOAD =
-  "3 servers, 90 % reads, 1 KB values. Throughput: 60 sessions with 50 outstanding each. " +
-  "Latency: 20,000 requests a second, counted from when each was due.";
+  "3 servers, 90 % reads, 1 KB values. Throughput: 60 sessions with 50 outstanding " +
+  "requests each. Latency: 20,000 requests a second, measured from the time at which " +
+  "each request was scheduled.";
 
 /** Takes about 15 s. A figure that could not be measured is NaN. */
 export async function speedOf(

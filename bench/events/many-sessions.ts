@@ -53,9 +53,9 @@ export const storm: Event = (context) =>
     const { p50, p99, max } = latency.percentiles;
     return result(context, [
       figure("sessions opened", STORM_SESSIONS / seconds, "/s"),
-      figure("until a session stands, p50", p50, "µs"),
-      figure("until a session stands, p99", p99, "µs"),
-      figure("until a session stands, slowest", max, "µs"),
+      figure("time to open a session, p50", p50, "µs"),
+      figure("time to open a session, p99", p99, "µs"),
+      figure("time to open a session, slowest", max, "µs"),
       figure("server CPU per session", (cpu / STORM_SESSIONS) * 1e6, "µs"),
     ]);
   });

@@ -139,7 +139,7 @@ const GOALS: readonly Goal[] = [
     ratio("3-1x1-r0", (run) => run.latency.p99),
   ),
   atMost(
-    "p99 of reads at half of the peer's most, 10 % writes",
+    "p99 of reads at half of the peer's peak rate, 10 % writes",
     0.3,
     ratio("3-open-r90", (run) => run.readLatency?.p99 ?? Number.NaN),
   ),
@@ -175,10 +175,14 @@ const GOALS: readonly Goal[] = [
     figure("snapshot", "event-loop stall, p99.9"),
     `≤ ${STALL_MS} ms`,
   ),
-  atLeast("reads at 1 million znodes, to 1,000", 0.8, figure("large-tree", "many to few")),
+  atLeast(
+    "reads with 1 million znodes, relative to 1,000",
+    0.8,
+    figure("large-tree", "many to few"),
+  ),
   // A server uses about a millisecond per second in both cases, so the ratio is not exact.
   atMost(
-    "an idle server's CPU with 1 million znodes, to none",
+    "an idle server's CPU with 1 million znodes, relative to none",
     1.5,
     ownRatio("idle-tree", "CPU per second, 1 million znodes", "CPU per second, empty"),
   ),
@@ -193,7 +197,7 @@ const GOALS: readonly Goal[] = [
 /** The goals for millions of znodes and watches: `--set large`. */
 const LARGE_GOALS: readonly Goal[] = [
   atMost(
-    "p99 with 3 million znodes, to 1,000",
+    "p99 with 3 million znodes, relative to 1,000",
     3,
     ownRatio("big-tree", "3 million znodes: p99", "1,000 znodes: p99"),
   ),
@@ -219,12 +223,12 @@ const LARGE_GOALS: readonly Goal[] = [
     figureRatio("growth", pointName("restart after writes", 5e6)),
   ),
   atMost(
-    "a follower's start with an empty disk, to a restart",
+    "a follower's start with an empty disk, relative to a restart",
     1.5,
     ownRatio("join", "start with an empty disk", "restart without load"),
   ),
   atMost(
-    "others' p99 while it joins, to before",
+    "others' p99 while it joins, relative to before",
     3,
     ownRatio("join", "others' p99 while it joins", "others' p99 before"),
   ),

@@ -132,9 +132,10 @@ function Loads({ scenarios, systems, measurements }: Run) {
     <Section
       title="Load"
       note={
-        "Medians over the rounds. CPU/op is of all servers together, " +
-        "stall the longest of any event loop, steps/k the steps of charts per 1,000 requests, " +
-        "load CPU the generator's share of a core."
+        "Each value is the median of all rounds. CPU/op is the CPU time per operation, of all " +
+        "servers together. Stall is the longest pause of any server's event loop. Steps/k is " +
+        "the number of statechart steps per 1,000 requests. Load CPU is the share of one core " +
+        "that the load generator used."
       }
     >
       <Table head={["", "", ...COLUMNS.map(({ head }) => head)]} rows={rows} numbersFrom={2} />

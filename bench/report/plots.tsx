@@ -155,8 +155,9 @@ export function LatencyByLoad({ scenarios, systems, measurements }: Run) {
       systems={systems}
       title="Latency by offered load"
       note={
-        "An open loop with 90 % reads of 1 KB: latency counts from when a request was due. " +
-        "A ring marks overload, where latency grows for as long as the load lasts."
+        "Requests are sent at a fixed rate (open loop), with 90 % reads of 1 KB. Latency is " +
+        "measured from the time at which a request was scheduled. A ring marks overload, where " +
+        "latency grows for as long as the load lasts."
       }
     >
       <div class="columns">{figures}</div>
@@ -221,9 +222,9 @@ export function Latencies({ scenarios, systems, measurements }: Run) {
       systems={systems}
       title="Latency percentiles"
       note={
-        "Each nine takes the same space. " +
-        "A fixed load is sent on schedule whatever the server does, " +
-        "and latency counts from when a request was due."
+        "On the percentile axis, p90, p99 and p99.9 are equally far apart. A fixed load is " +
+        "sent on schedule whatever the server does, and latency is measured from the time at " +
+        "which a request was scheduled."
       }
     >
       <div class="columns">{figures.slice(0, 4)}</div>
@@ -354,8 +355,8 @@ export function Failovers({ systems, measurements }: Run) {
     <Section
       title="Through a failover"
       note={
-        "60 sessions write all the time; the leader is killed with kill -9 at 0. " +
-        "Shaded: nothing is acknowledged."
+        "60 sessions write all the time; the leader is killed with kill -9 at 0. In the shaded " +
+        "period, no write is acknowledged."
       }
     >
       {plots}
@@ -384,7 +385,7 @@ export function CpuPerOperation({ scenarios, systems, measurements }: Run) {
     <Compared
       systems={systems}
       title="CPU per operation"
-      note="CPU time of all servers together per operation; lengths grow with the square root."
+      note="CPU time of all servers together per operation. The axis has a square-root scale."
     >
       <Plot
         {...WIDE}
