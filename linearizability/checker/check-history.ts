@@ -116,7 +116,8 @@ export function checkHistory(history: History, options: CheckOptions): Verdict {
     search?.result === "invalid";
   if (checkersDisagree) {
     const summary =
-      "The search finds no order where the witness has one: one of the checkers is wrong.";
+      "The search finds no legal order, but the replay in zxid order is valid: one of " +
+      "the two checkers is wrong.";
     doubts.push({ reason: "disagreement", summary });
   }
 

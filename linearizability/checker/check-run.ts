@@ -165,15 +165,14 @@ function findMissingEvidence(
   manifest: RunManifest,
 ): Doubt | null {
   if (history.ending === "cut off") {
-    const summary =
-      "The history has no end: the run was ended by force, or the file is not all there.";
+    const summary = "The history has no end: the run was killed, or the file is incomplete.";
     return { reason: "cut off", summary };
   }
 
   if (history.ending === "lines missing") {
     return {
       reason: "lines missing",
-      summary: "The history has not as many lines as its last one counts.",
+      summary: "The number of lines in the history differs from the count in its last line.",
     };
   }
 

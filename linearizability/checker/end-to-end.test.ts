@@ -243,7 +243,7 @@ describe("a run of real processes, its leader killed", () => {
       path,
       lines.filter((line) => !("id" in line) || line.id !== id),
     );
-    expect(found(judge(path))).toContain("Z1 integrity: invented txn");
+    expect(found(judge(path))).toContain("Z1 integrity: invented transaction");
   });
 
   test("is rejected if two servers have different trees", () => {
@@ -282,7 +282,7 @@ describe("a run of real processes, its leader killed", () => {
     const silent = linesIn(original).filter((line) => line.kind !== "digest" || line.server !== 2);
     writeLines(path, silent);
     expect(judge(path).doubts.map(({ summary }) => summary)).toEqual([
-      "Without a digest of its tree at the end: server 2.",
+      "The final digest of the tree is missing for server 2.",
     ]);
     const calm = linesIn(original).filter(({ kind }) => kind !== "server");
     writeLines(path, calm);

@@ -136,13 +136,15 @@ export function doubtsOf(history: History, manifest: RunManifest, figures: Figur
     (id) => !history.digests.some(({ server }) => server === id),
   );
   if (withoutDigest.length > 0 && manifest.promises !== "zookeeper") {
-    addDoubt(`Without a digest of its tree at the end: server ${withoutDigest.join(", ")}.`);
+    addDoubt(`The final digest of the tree is missing for server ${withoutDigest.join(", ")}.`);
   }
 
   const completed = figures.ok + figures.failed;
   const minCompleted = floors.completed ?? DEFAULT_MIN_COMPLETED;
   if (completed < minCompleted) {
-    addDoubt(`Only ${completed} operations were answered; ${minCompleted} are the least.`);
+    addDoubt(
+      `Only ${completed} operations were answered; a verdict needs at least ${minCompleted}.`,
+    );
   }
   if (figures.ok === 0) addDoubt("Not one operation succeeded.");
 
@@ -150,8 +152,8 @@ export function doubtsOf(history: History, manifest: RunManifest, figures: Figur
     floors.leaderChanges ?? (manifest.nemeses.some((name) => AIMS_AT_LEADERS.test(name)) ? 1 : 0);
   if (figures.leaderChanges < minLeaderChanges) {
     addDoubt(
-      `The leader changed ${figures.leaderChanges} times; ` +
-        `${minLeaderChanges} is the least under these nemeses.`,
+      `The leader changed ${figures.leaderChanges} times; with these faults, a ` +
+        `verdict needs at least ${minLeaderChanges}.`,
     );
   }
 
@@ -163,8 +165,8 @@ export function doubtsOf(history: History, manifest: RunManifest, figures: Figur
   } = floors;
   if (figures.offeredPerSecond < offeredPerSecond) {
     addDoubt(
-      `${figures.offeredPerSecond.toFixed(0)} operations a second were offered; ` +
-        `${offeredPerSecond} are needed.`,
+      `The clients sent only ${figures.offeredPerSecond.toFixed(0)} operations per second; a ` +
+        `verdict needs at least ${offeredPerSecond}.`,
     );
   }
 

@@ -30,24 +30,29 @@ const FAULTS_PROGRAM = fileURLToPath(new URL("../faults/main.js", import.meta.ur
 
 const command = commandLine(
   "npm run check:linearizability --",
-  "Checks runs of npm run faults: the given ones, or all that its latest call has made. " +
-    "If there is no run, it starts a smoke run first. " +
-    "To see a violation, use npm run demo:violation.\n\n" +
-    "  Exit code: 0 valid, 1 violation, 2 unknown: " +
-    "the input is not understood or incomplete, too little happened, a part of the history " +
-    "could not be judged, or the search is too long.",
+  `Checks that the answers which clients got during npm run faults keep ZooKeeper's guarantees.
+  Without arguments, it checks the runs of the latest npm run faults. If there is no run yet, it
+  starts a short one first. To see what a violation looks like, use npm run demo:violation.
+
+  Exit code: 0 valid, 1 violation, 2 unknown. Unknown means that the input is not understood or is
+  incomplete, that too little happened in the run, that a part of the history could not be checked,
+  or that the search took too long.`,
 )
-  .argument("[runs...]", "run folders, folders of those, or history files (docs/history-format.md)")
+  .argument(
+    "[runs...]",
+    "run folders, folders that contain run folders, or history files (docs/history-format.md)",
+  )
   .option("--under <dir>", "directory in which the newest runs are searched", "runs")
   .option("--black-box", "use only what clients saw, not the servers' logs")
   .option(
     "--no-zxids",
-    "judge only values, for servers that number their txns otherwise than ZooKeeper",
+    "check only the values, for servers whose zxids do not follow ZooKeeper's rules",
   )
   .option("--no-traces", "do not check the servers' traces")
   .option(
     "--speed",
-    "measure the speed: a million operations for the replay, 50,000 on 250 keys for the search",
+    "measure the checker's own speed: a million operations for the replay, 50,000 " +
+      "on 250 keys for the search",
   )
   .optionsGroup("Histories of other systems; each file is checked by search:")
   .addOption(
@@ -182,9 +187,7 @@ async function judgeForeignFile(
   const started = performance.now();
   try {
     if (!statSync(file, { throwIfNoEntry: false })?.isFile()) {
-      throw new UsageError(
-        `${file} is no file. Expected was a history, such as Jepsen's history.edn.`,
-      );
+      throw new UsageError(`${file} is not a file. Give a history, such as Jepsen's history.edn.`);
     }
 
     const text = readFileSync(file, "utf8");
@@ -224,12 +227,12 @@ async function tryWriteForeignReport(
 }
 
 function smokeRun(under: string): void {
-  print(`There is no run under ${under}: making one, npm run faults -- --tier smoke.`);
+  print(`There is no run under ${under}, so one is made now with: npm run faults -- --tier smoke`);
   execaSync(process.execPath, [FAULTS_PROGRAM, "--tier", "smoke", "--out", under], {
     stdio: "inherit",
     reject: false,
   });
-  if (runsUnder(under).length === 0) throw new UsageError("No run came of it.");
+  if (runsUnder(under).length === 0) throw new UsageError("That command has not recorded a run.");
 }
 
 /** Prints why an input cannot be read. Rethrows all other errors, which are bugs of the checker. */

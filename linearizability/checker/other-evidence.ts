@@ -37,7 +37,7 @@ export function checkTracesOf(folder: string, manifest: RunManifest, history: Hi
   );
   if (files.length === 0) return notJudged("the servers wrote none");
   if (damage !== undefined) {
-    return notJudged(`${damage.nemesis} changed the files of a server behind its back`);
+    return notJudged(`${damage.nemesis} changed the files of a server from outside`);
   }
 
   const verdict = checkTraces(files.map((file) => ({ file, lines: readLines(file) })));

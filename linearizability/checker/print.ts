@@ -30,10 +30,10 @@ export function linesOf(judgement: Judgement): string[] {
     ...guarantees(judgement),
     ...broken.map(({ reason, summary }) => `NO VERDICT, ${reason}: ${summary}`),
     ...(broken.length > 0 && violations.length > 0
-      ? ["By itself, what is there already shows:"]
+      ? ["The part that was recorded already shows these violations:"]
       : []),
     ...shown.flatMap((violation) => describe(judgement, violation)),
-    ...(violations.length > shown.length ? ["The report lists more."] : []),
+    ...(violations.length > shown.length ? ["The report lists more violations."] : []),
     ...doubts
       .filter((doubt) => !isRecordBroken(doubt))
       .map(({ reason, summary }) => `In doubt, ${reason}: ${summary}`),

@@ -25,7 +25,7 @@ export type Unit =
   | "watch events"
   | "ephemeral nodes"
   | "sessions"
-  | "txns"
+  | "transactions"
   | "digests"
   | "servers";
 
@@ -72,8 +72,8 @@ export const DOCUMENTED: readonly Guarantee[] = [
     name: "consistent reads",
     unit: "reads",
     statement:
-      "A session sees states of that one order, and never an older one than before, " +
-      "on whichever server (single system image).",
+      "A session sees the writes in that same order, and never sees older data than before, " +
+      "even after it moves to another server (single system image).",
   },
   {
     ids: "C5",
@@ -120,10 +120,11 @@ export const DOCUMENTED: readonly Guarantee[] = [
   {
     ids: "Z1 Z2 Z3 I4 I8",
     name: "atomic broadcast",
-    unit: "txns",
+    unit: "transactions",
     needs: "logs",
     statement:
-      "All servers log the same txns in the same order, and only those that were requested.",
+      "All servers log the same transactions in the same order, and only " +
+      "those that were requested.",
   },
   {
     ids: "I9 I10",
@@ -136,7 +137,9 @@ export const DOCUMENTED: readonly Guarantee[] = [
     ids: "C7",
     name: "recovery",
     unit: "servers",
-    statement: "No server ends by itself, and after the faults all serve and catch up.",
+    statement:
+      "No server crashes or exits by itself. After the faults, all servers " +
+      "serve clients and catch up.",
   },
 ];
 
@@ -164,8 +167,8 @@ export const STRONGER: readonly Guarantee[] = [
     unit: "sessions",
     needs: "logs",
     statement:
-      "No answer lets the owner of an ephemeral node believe in a session that has expired, " +
-      "or any client in an expiry that is not committed.",
+      "No answer makes the owner of an ephemeral node believe that its expired session is " +
+      "alive. No client is told of an expiry that is not committed.",
   },
   {
     ids: "T1",
@@ -198,7 +201,7 @@ export function describeAlternatives(violation: Violation): string | null {
   if (names.length === 0) return null;
 
   const list = new Intl.ListFormat("en", { type: "disjunction" }).format(names);
-  return `The history cannot tell this from a violation of ${list}.`;
+  return `The history cannot tell this apart from a violation of ${list}.`;
 }
 
 /** The heading of a violation in reports: "read after sync: stale read after sync". */

@@ -184,7 +184,7 @@ function countsOf({ history, witness, manifest }: Judgement): Record<Unit, numbe
       (i) => operations.outcome[i] === Outcome.ok && createsEphemeral(operations, i),
     ).length,
     sessions: new Set(sessions).size,
-    txns: witness?.log?.count ?? 0,
+    transactions: witness?.log?.count ?? 0,
     digests: digests.length,
     servers: manifest.servers.length,
   };

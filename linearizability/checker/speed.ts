@@ -54,10 +54,9 @@ function measureWitness(folder: string, print: (line: string) => void): boolean 
 
   const resident = (process.resourceUsage().maxRSS / 1024).toFixed(0);
   print(
-    `A: ${history.operations.count} operations, ` +
-      `${log!.count} txns in ${logs.length} logs: ${done} ` +
-      `(of which reading ${read}), at most ${resident} MB resident, ` +
-      `${violations.length} violations`,
+    `A: ${history.operations.count} operations, ${log!.count} transactions in ` +
+      `${logs.length} logs: ${done} (of which reading ${read}), at most ${resident} ` +
+      `MB resident, ${violations.length} violations`,
   );
   return violations.length === 0;
 }

@@ -51,10 +51,10 @@ const VERSION = /^\d+\.\d+\.\d+$/;
 export const SYSTEM_OPTIONS = {
   peer: new Option(
     "--peer <system>",
-    "zoetrope (default); a version of Apache ZooKeeper, such as 3.9.3, which is downloaded; " +
-      "or apache: the one in ZOOKEEPER_HOME, or Debian's",
+    "the servers to test: zoetrope (default); a version of Apache ZooKeeper, such as 3.9.3, " +
+      "which is downloaded; or apache: the one in ZOOKEEPER_HOME, or Debian's",
   ).conflicts(["command", "image"]),
-  serverBuild: new Option("--server-build <dir>", "another build of Zoetrope")
+  serverBuild: new Option("--server-build <dir>", "run the servers from this build of Zoetrope")
     .argParser(buildIn)
     .conflicts(["command", "image"]),
   command: new Option(

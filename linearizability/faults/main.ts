@@ -99,14 +99,14 @@ async function runAndReport(
     progress.end();
     if (signal.aborted) return EXIT.interrupted;
     if (error instanceof UsageError) throw error;
-    process.stdout.write(`The run broke off: ${(error as Error).stack ?? error}\n`);
+    process.stdout.write(`The run failed: ${(error as Error).stack ?? error}\n`);
     return EXIT.invalid;
   }
 
   progress.end();
   const { findings, mishaps, skipped, interrupted } = result;
   if (interrupted) {
-    process.stdout.write("Interrupted: the history has no end, so it is no evidence.\n");
+    process.stdout.write("Interrupted: the history has no end, so it cannot get a verdict.\n");
     return EXIT.interrupted;
   }
 

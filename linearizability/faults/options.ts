@@ -47,20 +47,21 @@ export const command = commandLine(
     "For your own ensemble, see docs/check-your-ensemble.md.",
 )
   .addOption(
-    new Option("--tier <name>", "a set of runs")
+    new Option("--tier <name>", "a predefined set of runs; see Tiers below")
       .choices(TIER_LIST.map(({ name }) => name))
       .default("smoke")
       .conflicts(SINGLE_RUN),
   )
-  .option("--seed <n>", "repeats the schedule of an earlier run", integer(0))
+  .option("--seed <n>", "repeats the fault schedule of an earlier run with this seed", integer(0))
   .option("--load <x>", "multiplies the rate of every workload", atLeast(0.01), 1)
   .option("--out <dir>", "directory for the run folders", "runs")
-  .option("--list", "shows the names of workloads, nemeses and scenarios")
+  .option("--list", "shows the names of workloads, nemeses (kinds of faults) and scenarios")
   .addOption(
     new Option(
       "--compare [a,b]",
-      "shows how much lasting faults disturb Zoetrope and Apache ZooKeeper (ZOOKEEPER_HOME, " +
-        "or Debian's); takes --seconds and --servers; all scenarios take half an hour",
+      "measures how much these scenarios of lasting faults disturb clients, on Zoetrope and on " +
+        "Apache ZooKeeper (from ZOOKEEPER_HOME, or Debian's package). Accepts --seconds and " +
+        "--servers. All scenarios together take half an hour",
     )
       .argParser(namesOf(SCENARIOS))
       .preset("all")
@@ -77,7 +78,7 @@ export const command = commandLine(
       ]),
   )
   .optionsGroup("One run instead of a tier:")
-  .option("--workload <a,b>", "the workloads", namesOf(WORKLOADS), [
+  .option("--workload <a,b>", "what the clients do; --list shows the names", namesOf(WORKLOADS), [
     "register",
     "pipeline",
     "watch",
@@ -91,27 +92,31 @@ export const command = commandLine(
   .option("--seconds <n>", "length of the load phase", atLeast(1), 60)
   .option("--fault-seconds <n>", `how long a fault lasts (default: ${FAULT_SECONDS})`, atLeast(0.1))
   .option("--servers <n>", "number of servers, such as 3 or 5", integer(1), 3)
-  .optionsGroup("Other servers, which it configures and starts:")
+  .optionsGroup("To test other servers, which this command configures and starts:")
   .addOption(SYSTEM_OPTIONS.peer)
   .addOption(SYSTEM_OPTIONS.command)
   .addOption(SYSTEM_OPTIONS.image)
   .addOption(SYSTEM_OPTIONS.serverBuild)
   .optionsGroup(
-    "An ensemble that runs already; in commands, {id}, {host} and {port} stand for the server:",
+    "To test a running ensemble ({id}, {host} and {port} in a command stand for the server):",
   )
   .addOption(
     new Option(
       "--connect <string>",
-      "works there below one new znode, removes it, and injects faults only with --nemesis",
+      "the ensemble's connect string. The run writes only below one new znode, and removes " +
+        "that znode at the end. It injects faults only if you give --nemesis",
     ).conflicts([...Object.keys(SYSTEM_OPTIONS), "tier", "servers"]),
   )
-  .option("--stop <command>", "ends a server, best with SIGKILL")
-  .option("--start <command>", "starts it again, and returns")
-  .option("--pause <command>", "freezes a server")
-  .option("--resume <command>", "lets it go on")
-  .option("--isolate <command>", "cuts a server off from the others")
-  .option("--rejoin <command>", "connects it again")
-  .option("--adapter <file>", "a JavaScript module that exports some of these six as functions")
+  .option("--stop <command>", "shell command that stops a server, preferably with SIGKILL")
+  .option("--start <command>", "shell command that starts a server in the background")
+  .option("--pause <command>", "shell command that freezes a server")
+  .option("--resume <command>", "shell command that resumes a frozen server")
+  .option("--isolate <command>", "shell command that cuts a server off from the others")
+  .option("--rejoin <command>", "shell command that reconnects an isolated server")
+  .option(
+    "--adapter <file>",
+    "a JavaScript module that exports some of these six actions as functions",
+  )
   .option(
     "--containers <a,b>",
     "the servers' containers, which podman or docker then stops and pauses",
@@ -119,7 +124,7 @@ export const command = commandLine(
   )
   .option(
     "--data-dirs <a,b>",
-    "the servers' data, from which the logs are copied as witnesses",
+    "the servers' data directories; their transaction logs are copied for the checker",
     commaList,
   )
   .addHelpText("after", `\nTiers:\n${tableOf(TIER_LIST)}`);

@@ -90,7 +90,8 @@ const stalledLeader: Nemesis = {
 
 const failingSync: Nemesis = {
   name: "fsync-error",
-  about: "writes and syncs fail on one server, which must not acknowledge the affected txns",
+  about:
+    "writes and syncs fail on one server, which must not acknowledge the affected transactions",
   kind: "process",
   aimable: true,
   needs: "failing syncs",

@@ -10,8 +10,8 @@ import { startAll } from "./processes.ts";
 const snapshots: Nemesis = {
   name: "snapshots",
   about:
-    "frequent snapshots and few committed txns in memory, " +
-    "so that a restarted server receives the whole tree",
+    "frequent snapshots and few committed transactions in memory, so that a restarted " +
+    "server receives the whole tree",
   kind: "process",
   settings: { snapCount: "60", commitLogCount: "20" },
   strike: async (context, holdMs) => {

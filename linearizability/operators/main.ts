@@ -11,9 +11,10 @@ import type { Site } from "./site.ts";
 
 const command = commandLine(
   "npm run check:operators --",
-  `Generates sequences of what operators do: copy, restore, link, purge, remove, move, grow, shrink,
-  clone, and our commands. An oracle that knows what each directory holds fails a lost write, a
-  refusal that protects nothing, and advice that does not help.
+  `Generates sequences of what operators do: copy, restore, link, purge, remove, move, grow,
+  shrink, clone, and our commands. The check knows what each directory holds. A sequence fails if
+  a write is lost, if a server refuses to start without need, or if the advice in a message does
+  not help.
 
   Exit code: 0 all sequences have passed, 1 one has failed, 2 wrong usage.`,
 )

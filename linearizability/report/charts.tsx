@@ -22,8 +22,8 @@ const WIDTH = 1200;
 const LETTER_SHARE = 6.8 / WIDTH;
 
 const BANDS_NOTE =
-  "A fault's band lasts from its injection to its repair. " +
-  "A thin line is a fault without a duration.";
+  "A shaded band marks a fault, from its injection to its repair. A thin line marks a " +
+  "fault that has no duration.";
 
 const LABEL_LEVELS = [0, 1, 2];
 const MAX_BINS = 300;
@@ -88,7 +88,7 @@ export function Charts({ history }: { history: History }) {
 
   return (
     <Section title="The run over time" {...(bands.length > 0 && { note: BANDS_NOTE })}>
-      <Figure caption="Operations per second that were sent, by how they ended">
+      <Figure caption="Operations per second, by outcome">
         <Legend entries={[...OUTCOME_LEGEND, ...(bands.length > 0 ? [FAULT_LEGEND] : [])]} />
         <Plot
           {...shared}
@@ -129,7 +129,7 @@ export function Charts({ history }: { history: History }) {
         />
       </Figure>
       {servers.length > 0 && (
-        <Figure caption="Which server led, by the servers' own logs">
+        <Figure caption="Which server was the leader, according to the servers' logs">
           <Plot
             {...shared}
             height={42 + servers.length * 22}

@@ -40,8 +40,8 @@ const MAX_EVENTS = 12;
 const MAX_EVENT_DISTANCE_LINES = 200;
 
 const WITHOUT_OPERATIONS =
-  "No client has seen this. " +
-  "It shows in the servers' logs, digests or traces, or in how they ended.";
+  "No client has seen this violation. It was found in the servers' logs, digests or traces, or " +
+  "in the way a server exited.";
 
 /** An operation in the order that a report shows. */
 interface Placed {
@@ -220,7 +220,9 @@ function storyOf(
     violation.summary,
     ...[describeAlternatives(violation) ?? []].flat(),
     ...differenceOf(violation),
-    ...(more > 0 ? [`The proof has these operations, and ${more} more on the same znodes:`] : []),
+    ...(more > 0
+      ? [`These operations show the violation, together with ${more} more on the same znodes:`]
+      : []),
     ...happened.map(({ text }) => text),
     ...(happened.length === 0 ? [WITHOUT_OPERATIONS] : surroundingsOf(history, end)),
     ...serverOf(judgement, violation),
@@ -278,7 +280,10 @@ function serverOf(
     `Server ${server} gave the answer marked above${role ? ` while it was ${role}` : ""}, ` +
       `at ${moment}${again}${log}.`,
     ...(isAlone
-      ? [`The ${alike.length - 1} other answers that are wrong in this way are that server's, too.`]
+      ? [
+          `The ${alike.length - 1} other answers that are wrong in this way ` +
+            "came from the same server.",
+        ]
       : []),
   ];
 }

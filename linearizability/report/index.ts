@@ -69,7 +69,10 @@ function storyOf(judgement: Judgement, explanation: Explanation | null): readonl
     const first =
       broken === undefined
         ? []
-        : [`No verdict, ${broken.reason}: ${broken.summary} What is there already shows:`];
+        : [
+            `No verdict, ${broken.reason}: ${broken.summary} The part that was recorded ` +
+              "already shows this violation:",
+          ];
     return [...first, ...explanation.story];
   }
 

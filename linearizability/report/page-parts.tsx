@@ -104,10 +104,11 @@ export function Smallest({
 }) {
   return (
     <Section
-      title="The smallest history that shows it"
+      title="The smallest history that shows the violation"
       note={
-        `${how} Time runs downwards, not to scale. A bar lasts from a request to its answer, and ` +
-        "✗ marks the impossible answer. Numbers give a possible order of the others."
+        `${how} Time runs downwards, not to scale. A bar lasts from a request to its ` +
+        "answer, and ✗ marks the impossible answer. The numbers give a possible order " +
+        "of the other operations."
       }
     >
       <SmallDiagram {...drawing} />
@@ -139,7 +140,7 @@ export function Order({
     fits ? { cells: [at + 1, ...cells] } : { cells: ["✗", ...cells], class: "culprit" },
   );
   return (
-    <Section title="How far a legal order goes" note={why}>
+    <Section title="The longest legal order" note={why}>
       <Table head={["", ...head]} rows={numbered} />
     </Section>
   );
@@ -166,8 +167,8 @@ export function Lanes({ data, title, about, home, legend = [] }: LanesProps) {
     <Section
       title={title}
       note={
-        "Scroll to zoom, drag to move, hover for details; " +
-        `click into the strip to go elsewhere. ${about}`
+        "Scroll to zoom, drag to move, hover for details; click in the overview strip " +
+        `to jump to another time. ${about}`
       }
     >
       <div

@@ -119,10 +119,13 @@ function about({ manifest, figures, history, logs }: Judgement) {
     [[ok, failed, unknown].map(formatCount).join(" · "), "ok · failed · unknown"],
   ];
   if (history.hasTimes && figures.seconds >= MIN_PLOTTED_SECONDS)
-    tiles.push([formatTime(history.endedAt), "long"]);
+    tiles.push([formatTime(history.endedAt), "duration"]);
   if (faults > 0) {
     const share = `${(determinateShare * 100).toFixed(1)} %`;
-    tiles.push([formatCount(faults), "faults"], [share, "with a known result, outside faults"]);
+    tiles.push(
+      [formatCount(faults), "faults"],
+      [share, "of operations between faults have a known result"],
+    );
   }
   if (history.servers.length > 0) tiles.push([formatCount(leaderChanges), "leader changes"]);
   if (history.phases.length > 0) {
@@ -178,8 +181,8 @@ function picture(judgement: Judgement, explanation: Explanation, alone: string |
   if (ops.length === 0) return null;
 
   let how =
-    "These operations are concerned. What is wrong with them shows only beside the servers' " +
-    "logs, or beside all that came before.";
+    "These operations are involved. They do not show the violation by themselves: that takes " +
+    "the servers' logs, or all earlier operations.";
   if (proof !== null) {
     const drawn = proof.ops.length > ops.length ? `, and ${ops.length} of them are drawn` : "";
     how = `${proof.ops.length} operations are enough to show the violation${drawn}.`;
@@ -215,7 +218,10 @@ function orderTable(judgement: Judgement, explanation: Explanation) {
   const isKnown = (_: string, column: number) => rows.some(({ cells }) => cells[column] !== "–");
   return (
     <Order
-      why="The operations can have happened in this order, but the marked one cannot follow them."
+      why={
+        "The numbered operations could have happened in this order, but the operation " +
+        "marked ✗ cannot follow them."
+      }
       head={names.filter(isKnown)}
       rows={rows.map((row) => ({ ...row, cells: row.cells.filter(isKnown) }))}
     />
@@ -269,7 +275,7 @@ function recoveries({ history, figures }: Judgement) {
           "at",
           "lasted",
           "longest time without a write",
-          "time from its end to 80 % throughput",
+          "time from repair to 80 % throughput",
         ]}
         rows={rows}
         numbersFrom={3}

@@ -54,11 +54,12 @@ function addIngredient(name: string, earlier: readonly string[] = []): string[] 
 
 const command = commandLine(
   "npm run check:simulator --",
-  "Searches for bugs in short runs of whole ensembles in virtual time. " +
-    "It generates settings, requests, faults and delays, and\n" +
-    "  aims faults at the states of the charts. A reference model judges every answer and txn.\n" +
-    "  The first failure is shrunk to a few steps, and saved with its story and a film.\n\n" +
-    "  Exit code: 0 nothing failed, 1 a run or --reach did, 2 wrong usage.",
+  `Searches for bugs by simulating whole ensembles in virtual time. Each short run has random
+  settings, requests, delays and faults, and the faults are aimed at states of the statecharts.
+  A reference model checks every answer and every transaction. The first failure is shrunk to a
+  few steps, and saved as text (story.txt) and as a page that replays it (film.html).
+
+  Exit code: 0 nothing failed, 1 a run or the check of --reach failed, 2 wrong usage.`,
 )
   .option(
     "--seconds <n>",
@@ -67,7 +68,7 @@ const command = commandLine(
     atLeast(1),
   )
   .addOption(
-    new Option("--runs <n>", "makes so many runs instead")
+    new Option("--runs <n>", "makes this number of runs, instead of running for --seconds")
       .argParser(integer(1))
       .conflicts("seconds"),
   )
@@ -86,7 +87,8 @@ const command = commandLine(
   )
   .option(
     "--focus <name>",
-    "every run has this act, or for example theme:files; may be repeated; ? lists the names",
+    "includes this kind of step in every run, or a theme such as theme:files; may be repeated; " +
+      "--focus '?' lists the names",
     addIngredient,
   )
   .addOption(
@@ -99,7 +101,8 @@ const command = commandLine(
   .addOption(
     new Option(
       "--reach",
-      `fails if code is never executed, unless that has a reason (default: ${REACH_RUNS} runs)`,
+      "measures code coverage, and fails if code is never executed and no reason is recorded " +
+        `for that (default: ${REACH_RUNS} runs)`,
     ).conflicts(["focus", "like"]),
   )
   .addOption(
@@ -107,24 +110,27 @@ const command = commandLine(
       .implies({ reach: true })
       .conflicts(["changed", "focus", "like"]),
   )
-  .option("--counts", "shows how often each rule, excuse, act and result has occurred")
+  .option(
+    "--counts",
+    "shows how often each rule, exception to a rule, kind of step and result has occurred",
+  )
   .optionsGroup("One run:")
   .addOption(
-    new Option("--seed <n>", "the run of this seed")
+    new Option("--seed <n>", "repeats the run with this seed")
       .argParser(integer(0, MAX_SEED))
       .conflicts(SEARCH_OPTIONS),
   )
   .addOption(
-    new Option("--schedule <file>", "the run of a saved schedule").conflicts([
+    new Option("--schedule <file>", "repeats the run of a saved schedule").conflicts([
       ...SEARCH_OPTIONS,
       "seed",
     ]),
   )
-  .option("--verbose", "shows its faults, requests, answers and logs, and shrinks nothing")
+  .option("--verbose", "shows the run's faults, requests, answers and logs, and shrinks nothing")
   .optionsGroup("After a failure:")
-  .option("--no-explain", "does not shrink it, and only says how to repeat it")
+  .option("--no-explain", "does not shrink the failing run, and only says how to repeat it")
   .option("--shrink-seconds <n>", "how long to look for a smaller schedule", atLeast(0), 30)
-  .option("--out <dir>", "directory for its files", "runs");
+  .option("--out <dir>", "directory for the files of the failing run", "runs");
 
 type Options = OptionsOf<typeof command>;
 
@@ -252,7 +258,7 @@ const cpuSeconds = (): number => (process.cpuUsage().user + process.cpuUsage().s
 
 const totalsOf = (counts: Outcome["counts"]): string =>
   `${grouped(counts.get("AnswerFollowsModel"))} answers, ` +
-  `${grouped(counts.get("TxnFollowsModel"))} txns`;
+  `${grouped(counts.get("TxnFollowsModel"))} transactions`;
 
 function printCounts(counts: Outcome["counts"]): void {
   console.log(

@@ -65,7 +65,7 @@ const command = commandLine(
       "until every step has been taken once, which takes some minutes)",
     atLeast(1),
   )
-  .option("--seed <n>", "of the paths (default: a random one)", integer(0))
+  .option("--seed <n>", "seed of the paths (default: a random one)", integer(0))
   .option(
     "--shrink-seconds <n>",
     "how long to look for a shorter path to each finding",

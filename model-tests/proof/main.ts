@@ -34,10 +34,11 @@ const RUNS = 6000;
 
 const command = commandLine(
   "npm run check:proof --",
-  `Proves the protocol in spec/proof with Z3, for any number of servers, epochs, txns, crashes and
-  reconfigs, and checks the plans of spec/ensemble/sync-plan.ts against it. Then shows that the
-  proof is not empty: the axioms have a model, every action can occur, well-known mistakes break a
-  theorem, and every guard is needed. If the proof fails, looks for a run that shows why.
+  `Proves the protocol in spec/proof with Z3, for any number of servers, epochs, transactions,
+  crashes and reconfigs, and checks the plans of spec/ensemble/sync-plan.ts against it. Then
+  shows that the proof is not empty: the axioms have a model, every action can occur, well-known
+  mistakes break a theorem, and every guard is needed. If the proof fails, looks for a run that
+  shows why.
 
   Exit code: 0 all of that holds, 1 something does not or the solver cannot tell, 2 wrong usage.`,
 )

@@ -16,7 +16,7 @@ const command = commandLine(
   Exit code: 0 done, 2 wrong usage.`,
 )
   .argument("<file>", "where to write the mutants, such as sample.jsonl")
-  .option("--seed <n>", "of the sample", integer(0), 1)
+  .option("--seed <n>", "seed of the random sample", integer(0), 1)
   .option("--size <n>", "number of mutants", integer(1), 100);
 
 await runTool(command, async (file, { seed, size }) => {

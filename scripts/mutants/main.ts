@@ -31,16 +31,20 @@ const command = commandLine(
   .option("--only <texts...>", "only the mutants whose names or checks contain one of these")
   .option(
     "--check <names...>",
-    'runs these instead: simulator, operators, faults, proof, "test FILE NAME", ' +
-      "or a search of check:models",
+    "runs these checks instead of each mutant's own: simulator, operators, faults, proof, " +
+      '"test FILE NAME", or a search of check:models',
   )
   .option("--seconds <n>", "CPU time of the simulator for each mutant", atLeast(1), 120)
   .option(
     "--from <n>",
-    "its first seed (default: one that has killed the mutant before, or else a random one)",
+    "the simulator's first seed (default: one that has killed the mutant " +
+      "before, or else a random one)",
     integer(0),
   )
-  .option("--diagrams <dir>", "write a page there for each counterexample of a search")
+  .option(
+    "--diagrams <dir>",
+    "write a page into this directory for each counterexample of a search",
+  )
   .option(
     "--record",
     `enter the results in the table of ${TABLE_PAGE}; ` +

@@ -51,9 +51,9 @@ test("a given ensemble with other data is judged with its logs under a module's 
   const { all, exitCode } = await running;
   expect(exitCode, all).toBe(0);
   expect((await childrenOf(addresses, "/")).toSorted()).toEqual(["theirs", "zookeeper"]);
-  expect((await check()).all).toMatch(
-    / 1 fault, [1-9] leader change.*atomic broadcast +[\d,]+ txns +holds.*verdict: valid under/s,
-  );
+  const { all: judged } = await check();
+  expect(judged).toMatch(/ 1 fault, [1-9] leader change.*atomic broadcast/s);
+  expect(judged).toMatch(/atomic broadcast +[\d,]+ transactions +holds.*verdict: valid under/s);
 
   // As in a tier, an earlier run of the same command counts too.
   const [run] = newestRuns(join(folder, "runs"));
@@ -122,7 +122,7 @@ test.skipIf(referenceClassPath === null)(
     expect(exitCode, all).toBe(0);
     // Apache's answers may be wrong on a busy machine, so the verdict is not required.
     expect((await check("--under=command")).all).toMatch(
-      /atomic broadcast +[\d,]+ txns +(holds|nothing found)/,
+      /atomic broadcast +[\d,]+ transactions +(holds|nothing found)/,
     );
     const repeat = openRun(newestRuns(join(folder, "command"))[0]!).manifest.command.replace(
       "npm run faults --",

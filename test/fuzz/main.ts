@@ -7,14 +7,15 @@ import { fuzz } from "./fuzz-run.ts";
 
 const command = commandLine(
   "npm run check:fuzz --",
-  `Clients that send requests by the protocol's grammar, with hostile sizes, counts, numbers and
-  orders, and one that means well. Nothing may be thrown, the well-behaved one is always answered at
-  once, and everything is given back in the end. A seed repeats a run.
+  `Fuzzes a server. Hostile clients send requests that follow the protocol's grammar, with extreme
+  sizes, counts, numbers and orders, while one client behaves well. The server must not throw,
+  must always answer the well-behaved client at once, and must release all resources in the end.
+  A seed repeats a run.
 
   Exit code: 0 nothing was found, 1 a run failed, 2 wrong usage.`,
 )
   .option("--seconds <s>", "how long", positive, 60)
-  .option("--seed <n>", "only this run", integer(0))
+  .option("--seed <n>", "repeat only the run with this seed", integer(0))
   .option("--steps <n>", "steps of each run", integer(1), 60);
 
 await runTool(command, ({ seconds, steps, seed: onlySeed }) => {

@@ -97,7 +97,7 @@ export function diagnose(history: History, stuck: Stuck): Violation {
   // A node that has gone too early may show only later, as an impossible answer about another one.
   const isIndirect = anomaly === NAMES.vanishes[1] && !evidence.missed?.owner;
   const cause = isIndirect
-    ? " All answers fit if an ephemeral node has gone before its session."
+    ? " All answers can be explained if an ephemeral node was deleted before its session ended."
     : "";
 
   return {

@@ -124,7 +124,7 @@ class Narrator {
       }
 
       default:
-        return ["", `By the answers before this one, the last change was that ${wrote}`];
+        return ["", `According to the earlier answers, the last change was that ${wrote}`];
     }
   }
 

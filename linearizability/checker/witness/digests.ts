@@ -96,8 +96,8 @@ class DigestReplay {
           rule: "digests",
           anomaly: "digest in the log differs",
           summary:
-            `Txn ${formatZxid(txn.zxid)} was logged with a digest that the tree ` +
-            "does not have after it.",
+            `Transaction ${formatZxid(txn.zxid)} was logged with a digest that the ` +
+            "tree does not have after it.",
           ops: [],
           line: -1,
           zxid: txn.zxid,
@@ -111,8 +111,8 @@ class DigestReplay {
           rule: "digests",
           anomaly: "snapshot with another tree",
           summary:
-            `${name}, brought up to ${formatZxid(txn.zxid)}, ` +
-            "is not the tree of the log there.",
+            `${name}, replayed up to ${formatZxid(txn.zxid)}, differs from the tree that ` +
+            "the log gives at that zxid.",
           ops: [],
           line: -1,
           zxid: txn.zxid,

@@ -223,7 +223,7 @@ class SessionViews {
       `sent at ${seconds(operations.invoked[i]!)} on connection ${operations.conn[i]},`;
     if (operations.zxid[i]! > 0) return `${asked} was answered at ${hex(operations.zxid[i]!)}`;
 
-    const txn = row === undefined ? "" : ` and is txn ${hex(this.#timeline.zxids[row]!)}`;
+    const txn = row === undefined ? "" : ` and is transaction ${hex(this.#timeline.zxids[row]!)}`;
     return `${asked} got no answer${txn}`;
   }
 
@@ -296,7 +296,7 @@ function checkSeenZxids({ operations }: History, { zxids }: Timeline, findings: 
     findings.add({
       property: "C6 reads return only written values",
       rule: RULE,
-      anomaly: "answer shows an uncommitted txn",
+      anomaly: "answer shows an uncommitted transaction",
       summary:
         `${name} fails: ${describeOp(operations, i)} was answered at ${hex(seenZxid)}, ` +
         `but that epoch has committed nothing after ${hex(committedZxid)}.`,

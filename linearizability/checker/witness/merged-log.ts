@@ -317,7 +317,7 @@ function reportFork(
     property: "Z2 agreement",
     rule: RULE,
     anomaly: "fork",
-    summary: `${log.name} and ${otherLog.name} logged different txns as ${hex(zxid)}.`,
+    summary: `${log.name} and ${otherLog.name} logged different transactions as ${hex(zxid)}.`,
     expected: `${log.name}: ${describeTxn(one)}`,
     actual: `${otherLog.name}: ${describeTxn(other)}`,
     ops: [],
@@ -353,8 +353,8 @@ function judgeContested(
     const entry = logs[diverged[0]!]!;
     const txn = describeTxn(decodeTxn(entryAt(entry, lowerBound(entry.zxids, zxid))));
     const summary =
-      `The log of ${names(logs, without)} goes on without txn ${hex(zxid)}, ` +
-      `which ${names(logs, diverged)} kept: ${txn}.`;
+      `The log of ${names(logs, without)} goes on without transaction ` +
+      `${hex(zxid)}, which ${names(logs, diverged)} kept: ${txn}.`;
 
     // Copies taken before damage show an earlier state; the server may have been told to truncate
     // it since.
@@ -412,7 +412,7 @@ function gapsOf(
 
 function describeGap({ before, certain, next }: LogGap): string {
   if (before < 0) {
-    return `No log reaches back to the beginning: the first txn of any is ${hex(next)}.`;
+    return `No log reaches back to the beginning: the first transaction of any is ${hex(next)}.`;
   }
   const unsure =
     certain < before ? `, nor whether what follows ${hex(certain)} was ever committed` : "";

@@ -86,7 +86,7 @@ function reportWriteOutOfOrder(
     anomaly: "order against real time",
     summary:
       `${describeOp(operations, i)} was answered before ${describeOp(operations, later)} was ` +
-      `asked for, but is ordered after it (${hex(orderedAt[i]!)} after ${hex(orderedAt[later]!)}).`,
+      `sent, but is ordered after it (${hex(orderedAt[i]!)} after ${hex(orderedAt[later]!)}).`,
     ops: [i, later],
     line: operations.completeLine[i]!,
     zxid: orderedAt[i]!,
@@ -107,9 +107,8 @@ function reportAnswerFromFuture(
     rule: "6 real time",
     anomaly: "answer from the future",
     summary:
-      `${describeOp(operations, i)} was answered at ${hex(orderedAt[i]!)}, ` +
-      `before ${describeOp(operations, later)}, ` +
-      `ordered at ${hex(orderedAt[later]!)}, was asked for.`,
+      `${describeOp(operations, i)} was answered at ${hex(orderedAt[i]!)}, before ` +
+      `${describeOp(operations, later)}, ordered at ${hex(orderedAt[later]!)}, was sent.`,
     ops: [i, later],
     line: operations.completeLine[i]!,
     zxid: orderedAt[i]!,

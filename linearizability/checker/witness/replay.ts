@@ -572,10 +572,10 @@ class Replay {
     this.#findings.add({
       property: "Z1 integrity",
       rule: "4 replay",
-      anomaly: "txn that cannot be applied",
+      anomaly: "transaction that cannot be applied",
       summary:
-        `Txn ${formatZxid(zxid)} (type ${body.type}) cannot be applied to the tree at ` +
-        `its place: ${reason}.`,
+        `Transaction ${formatZxid(zxid)} (type ${body.type}) cannot be applied to ` +
+        `the tree at its place: ${reason}.`,
       ops: [],
       line: -1,
       zxid: at,

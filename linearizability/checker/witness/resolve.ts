@@ -165,8 +165,8 @@ class Resolver {
         rule: "1 logs",
         anomaly: "answered with another's zxid",
         summary:
-          `${this.#describe(i)} was answered with ${hex(zxid)}, ` +
-          "which is another request's txn.",
+          `${this.#describe(i)} was answered with ${hex(zxid)}, which is ` +
+          "another request's transaction.",
         actual: describeTxn(this.#log.txn(row)),
         ops: [i],
         line: operations.completeLine[i]!,
@@ -265,7 +265,7 @@ class Resolver {
       anomaly: "refused, yet it happened",
       summary:
         `${this.#describe(i)} was refused with ${operations.err[i]}, ` +
-        `but it is txn ${hex(zxid)}.`,
+        `but it is transaction ${hex(zxid)}.`,
       actual: describeTxn(this.#log.txn(row)),
       ops: [i],
       line: operations.completeLine[i]!,
@@ -321,10 +321,10 @@ class Resolver {
         this.#findings.add({
           property: original === undefined ? "Z1 integrity" : "C1 linearizable writes",
           rule: "1 logs",
-          anomaly: original === undefined ? "invented txn" : "applied twice",
+          anomaly: original === undefined ? "invented transaction" : "applied twice",
           summary:
             original === undefined
-              ? `Txn ${hex(zxid)} is of a request that its client never made: ${txn}.`
+              ? `Transaction ${hex(zxid)} is of a request that its client never made: ${txn}.`
               : `${this.#describe(original)} is in the log ` +
                 `as ${hex(this.#orderedAt[original]!)} and again as ${hex(zxid)}.`,
           actual: txn,

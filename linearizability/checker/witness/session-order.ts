@@ -69,8 +69,8 @@ export function checkSessionOrder(
 
     if (answered >= 0 && conn[answered] === conn[i] && completeLine[answered]! > completeLine[i]!) {
       const summary =
-        `${describe(i)} was answered before ${describe(answered)}, ` +
-        "which was asked for first on the same connection.";
+        `${describe(i)} was answered before ${describe(answered)}, which was sent ` +
+        "first on the same connection.";
       report("C2 FIFO client order", "replies out of order", i, answered, summary);
     }
     client.answered = i;
@@ -97,8 +97,8 @@ export function checkSessionOrder(
 
     if (written >= 0 && orderedAt[i]! < orderedAt[written]!) {
       const summary =
-        `${describe(i)} took effect at ${hex(orderedAt[i]!)}, ` +
-        `before ${describe(written)} at ${hex(orderedAt[written]!)}, which was asked for first.`;
+        `${describe(i)} took effect at ${hex(orderedAt[i]!)}, before ${describe(written)} at ` +
+        `${hex(orderedAt[written]!)}, which was sent first.`;
       report("C2 FIFO client order", "writes out of order", i, written, summary);
     }
     if (written < 0 || orderedAt[i]! > orderedAt[written]!) client.written = i;
@@ -119,8 +119,8 @@ export function checkSessionOrder(
 
   function reportEarlyEffect(i: number, txnZxid: number, earlier: number): void {
     const summary =
-      `${describe(i)} is txn ${hex(txnZxid)}, ` +
-      `which ${describe(earlier)}, asked for before it, has already seen.`;
+      `${describe(i)} is transaction ${hex(txnZxid)}, which ${describe(earlier)}, sent ` +
+      "before it, has already seen.";
     report("C2 FIFO client order", "effect before its turn", i, earlier, summary);
   }
 

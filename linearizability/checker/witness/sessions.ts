@@ -82,7 +82,7 @@ export function checkSessions(
       const line = session.connectedLine;
       add(
         "S1 sessions are transactions",
-        "session without a txn",
+        "session without a transaction",
         line,
         [],
         `${name} was granted, but no log creates it.`,
@@ -263,8 +263,7 @@ function checkEarlyExpiry(
   add(
     servedOp,
     `was closed at ${zxid}, ${formatMs(at - servedAt)} after ` +
-      `${describeOp(history.operations, servedOp)} had been asked for; ` +
-      `its timeout is ${timeoutMs} ms.`,
+      `${describeOp(history.operations, servedOp)} had been sent; its timeout is ${timeoutMs} ms.`,
   );
 }
 

@@ -354,8 +354,8 @@ class WatchCheck {
       this.#report("W2 events in order", "events out of order", event.line, zxid, event.path, {
         ops: this.#causeOf(zxid),
         summary:
-          `${describeEvent(event)} tells of ${hex(zxid)} after an event that told ` +
-          `of ${hex(client.lastEventZxid)}.`,
+          `${describeEvent(event)} reports the change at ${hex(zxid)}, but came after an ` +
+          `event for the change at ${hex(client.lastEventZxid)}.`,
       });
     }
 
@@ -371,8 +371,8 @@ class WatchCheck {
         {
           ops: [writer],
           summary:
-            `${describeEvent(event)} came before its cause was asked for: ` +
-            `${this.#describe(writer)}.`,
+            `${describeEvent(event)} came before the write that ` +
+            `caused it was sent: ${this.#describe(writer)}.`,
         },
       );
     }
@@ -389,8 +389,8 @@ class WatchCheck {
       {
         ops: [i, ...this.#causeOf(client.lastEventZxid)],
         summary:
-          `${this.#describe(i)} has zxid ${hex(this.#history.operations.zxid[i]!)}, ` +
-          `after an event on this connection had told of ${hex(client.lastEventZxid)}.`,
+          `${this.#describe(i)} has zxid ${hex(this.#history.operations.zxid[i]!)}, after an ` +
+          `event on this connection had reported the change at ${hex(client.lastEventZxid)}.`,
       },
     );
   }
@@ -411,13 +411,13 @@ class WatchCheck {
       this.#report("W5 events have the correct type", "event of the wrong kind", line, zxid, path, {
         ops: [...ops, ...this.#causeOf(due)],
         summary:
-          `${describeEvent(event)} came, ` +
-          `but what happened first after the watch was left is ${expected}.`,
+          `${describeEvent(event)} came, but what happened first ` +
+          `after the watch was set is ${expected}.`,
       });
     } else if (client.recent.some(same)) {
       this.#report("W3 one event per change", "event told twice", line, zxid, path, {
         ops,
-        summary: `${describeEvent(event)} came again, though no watch was left meanwhile.`,
+        summary: `${describeEvent(event)} came again, though no new watch had been set.`,
       });
     } else {
       this.#report("W3 one event per change", "event without a watch", line, zxid, path, {
@@ -439,8 +439,8 @@ class WatchCheck {
       {
         ops: [watch.overdueBy, watch.op, ...this.#causeOf(watch.due)],
         summary:
-          `${this.#describe(watch.overdueBy)} reflects ${watch.describeNext()}, ` +
-          `but the watch left by ${this.#describe(watch.op)} was never told.`,
+          `${this.#describe(watch.overdueBy)} reflects ${watch.describeNext()}, but the ` +
+          `watch set by ${this.#describe(watch.op)} never fired.`,
       },
     );
   }

@@ -54,17 +54,20 @@ export function explainForeign(
   const found = values.map((value) => quote(value)).join(" or ");
   const why =
     values.length > 0
-      ? "In every order of the others that the clock allows, " +
-        `process ${wrong.process} finds ${found} here.`
-      : `After these ${search.order().length}, in this order or any other that the clock allows, ` +
-        `${describeRequest(wrong)} ${describeAnswer(wrong)} cannot be what a ` +
-        "correct system answers.";
+      ? "In every order of the other operations that respects real " +
+        `time, process ${wrong.process} finds ${found} here.`
+      : `After these ${search.order().length} operations, in this order ` +
+        "or any other that respects real time, a correct system cannot " +
+        `answer ${describeRequest(wrong)} ${describeAnswer(wrong)}.`;
 
-  const kvRemark = model === "kv" ? " (what others appended is cut out of what was read)" : "";
+  const kvRemark =
+    model === "kv"
+      ? " (the values that were read are shown without what other operations appended)"
+      : "";
   const story = [
     `linearizability: no order explains all answers of ${nameOf(key)}.`,
-    `Of its ${operations.length} operations these ${smallest.length} suffice${kvRemark}; ` +
-      `lines are those of ${file}:`,
+    `These ${smallest.length} of its ${operations.length} operations are enough to show the ` +
+      `violation${kvRemark}. The numbers are lines of ${file}:`,
     ...listOperations(smallest, culprit),
     why,
   ];
@@ -81,7 +84,7 @@ function expectedOf(wrong: ForeignOperation, found: string): string {
 
 function listOperations(smallest: readonly ForeignOperation[], culprit: number): string[] {
   const lines = smallest.map((one, i) => {
-    const mark = i === culprit ? "  ← this one cannot be" : "";
+    const mark = i === culprit ? "  ← this answer is impossible" : "";
     return (
       `${linesOf(one).padStart(12)}  process ${one.process}  ${describeRequest(one)} ` +
       `${describeAnswer(one)}${mark}`

@@ -50,10 +50,12 @@ export function foreignPage(
     `${file}, judged as ${model === "kv" ? "a key-value store" : "a register"}, ` +
     "each key by itself. Reads without an answer, and operations that failed, are left out.";
   const kvRemark =
-    model === "kv" ? " What others appended is cut out of the values that were read." : "";
+    model === "kv"
+      ? " The values that were read are shown without what other operations appended."
+      : "";
   const how =
-    `These ${smallest.length} operations are enough to show the violation, whatever the others ` +
-    `did.${kvRemark}`;
+    `These ${smallest.length} operations are enough to show the violation, whatever ` +
+    `the other operations did.${kvRemark}`;
 
   return documentOf(
     `violation: ${file}`,

@@ -61,7 +61,7 @@ test("a stale read of a register is reported with the actual and the expected va
   expect(page).toContain("Violation of linearizability: the register");
   expect(page).toContain(`class="bar ok culprit"`);
   expect(story.length).toBeLessThanOrEqual(10);
-  expect(story.join("\n")).toMatch(/10–11 {2}process 3 {2}read → 3 {2}← this one cannot be/);
+  expect(story.join("\n")).toMatch(/10–11 {2}process 3 {2}read → 3 {2}← this answer is impossible/);
   expect(data.explanation.smallest.map(({ is }) => is)).toEqual([
     "process 0: write 3 → ok (line 1)",
     "process 0: write 5 → ok (line 6)",
