@@ -66,8 +66,8 @@ export function explainForeign(
       : "";
   const story = [
     `linearizability: no order explains all answers of ${nameOf(key)}.`,
-    `These ${smallest.length} of its ${operations.length} operations are enough to show the ` +
-      `violation${kvRemark}. The numbers are lines of ${file}:`,
+    `These ${smallest.length} operations are enough to show the violation${kvRemark}. ` +
+      `The numbers are lines of ${file}:`,
     ...listOperations(smallest, culprit),
     why,
   ];
