@@ -93,7 +93,7 @@ const STATEMENTS: readonly (readonly [sql: string, nameOnPage?: string])[] = [
   ["DROP TABLE d.r SYNC", "drop an empty replicated table"],
 ];
 
-/** Runs all statements against a new server. Returns their results and costs, and the nodes left. */
+/** Runs all statements on a new server. Returns their results and costs, and the nodes left. */
 async function runStatements(settings: readonly string[]) {
   await using ensemble = await startEnsemble({ servers: 1, settings });
   const server = ensemble.server(1);

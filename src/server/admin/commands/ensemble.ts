@@ -191,7 +191,7 @@ function addressJson(host: string, port: number): JsonObject {
   };
 }
 
-/** ClickHouse Keeper's word for its feature flags. It exists only with `zoetrope.keeperExtensions`. */
+/** ClickHouse Keeper's word for its feature flags. It needs `zoetrope.keeperExtensions`. */
 const ftfl = query({
   word: "ftfl",
   run: (view) => view.keeperFeatures(),

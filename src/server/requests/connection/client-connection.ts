@@ -87,7 +87,8 @@ export class ClientConnection {
 
   /**
    * Whose form of answer to a multiRead the client expects. It is Keeper's if the client's first
-   * request, apart from pings and logins, has read Keeper's feature flags. null before that request.
+   * request, apart from pings and logins, has read Keeper's feature flags. It is null before that
+   * request.
    */
   dialect: "zookeeper" | "keeper" | null = null;
 

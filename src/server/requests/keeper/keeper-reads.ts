@@ -38,7 +38,7 @@ export interface KeeperReadsOptions {
   /** Called when a request is refused because its answer, of at least `bytes`, is too long. */
   refused(connection: ClientConnection, reason: string, bytes: number): void;
 
-  /** Called with the number of nodes that a request has looked at, which its answer may not show. */
+  /** Called with the number of nodes that a request has read. Its answer may show fewer. */
   visited(connection: ClientConnection, nodes: number): void;
 }
 

@@ -61,8 +61,8 @@ const SEQUENCE_DIGITS = 10;
 const ANY_VERSION = -1;
 
 /**
- * How many nodes one request may remove recursively. All other clients wait meanwhile, about as long
- * as for the largest multi with the default `jute.maxbuffer`.
+ * How many nodes one request may remove recursively. All other clients wait meanwhile, about as
+ * long as for the largest multi with the default `jute.maxbuffer`.
  */
 const MAX_REMOVED_NODES = 50_000;
 
@@ -331,7 +331,7 @@ export class PrepareChange {
     return result === ErrorCode.OK ? noChange(check.path) : result;
   }
 
-  /** Keeper's create for which a node that exists is a success. The arguments are as for `create`. */
+  /** Keeper's create that also succeeds if the node exists. The arguments are as for `create`. */
   createIfNotExists(
     op: CreateOp,
     sessionId: SessionId,
@@ -354,7 +354,10 @@ export class PrepareChange {
     return outcome === ErrorCode.NODEEXISTS ? noChange(op.path) : outcome;
   }
 
-  /** Keeper's delete that succeeds without an effect if the node is missing, changed or not empty. */
+  /**
+   * Keeper's delete. If the node is missing, has another version or has children, it does nothing
+   * and succeeds.
+   */
   tryRemove(path: string, version: number, ids: readonly Id[], zxid: number): SubTxn | ErrorCode {
     if (validatePath(path) !== null) return ErrorCode.BADARGUMENTS;
 
