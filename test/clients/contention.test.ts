@@ -2,6 +2,9 @@
  * Two members of ours and two of Curator or kazoo use the same nodes as fast as they can. All write
  * what they do into one log of sequential nodes. One of ours has a slow link, so that it sees every
  * change late.
+ *
+ * Chance decides the order there. So three members also arrive and leave in every order, one step
+ * at a time (contention-orders.ts).
  */
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -16,6 +19,7 @@ import { InteractiveProgram } from "../../linearizability/cluster/interactive-pr
 import { connect, type ZooKeeper } from "../../src/client/index.ts";
 import * as recipes from "../../src/client/recipes/index.ts";
 import { sortBySequence } from "../../src/client/recipes/nodes.ts";
+import { checkBarrierOrders, checkQueueOrders } from "./contention-orders.ts";
 import { openProxy } from "./proxy.ts";
 
 const ROUNDS = 15;
@@ -25,7 +29,7 @@ const WAIT = { timeoutMs: 20_000 };
 
 async function play(zk: ZooKeeper, role: string, path: string, round: number): Promise<unknown> {
   const log = (entry: string) => zk.create(`${path}-log/${entry} `, null, { sequential: true });
-  const hold = async (granted: Promise<recipes.Lease>): Promise<void> => {
+  const hold = async (granted: Promise<AsyncDisposable>): Promise<void> => {
     await using _lease = await granted;
     await log(`begin ${role}`);
     await log(`end ${role}`);
@@ -33,6 +37,8 @@ async function play(zk: ZooKeeper, role: string, path: string, round: number): P
   switch (role) {
     case "lock":
       return hold(recipes.acquireLock(zk, path, WAIT));
+    case "locks":
+      return hold(recipes.acquireLocks(zk, [`${path}/b`, `${path}/a`], WAIT));
     case "read":
       return hold(recipes.acquireReadLock(zk, path, WAIT));
     case "write":
@@ -41,6 +47,8 @@ async function play(zk: ZooKeeper, role: string, path: string, round: number): P
       return hold(recipes.acquirePermit(zk, path, 2, WAIT));
     case "count":
       return log(`got ${await new recipes.Counter(zk, path).add(1, WAIT)}`);
+    case "SharedCount":
+      return log(`got ${await new recipes.Counter(zk, path, { bytes: 4 }).add(1, WAIT)}`);
     case "take":
       return log(`got ${await recipes.dequeue(zk, path, WAIT)}`);
     case "barrier": {
@@ -89,23 +97,27 @@ const LIBRARIES = [
         : null,
     casts: [
       "lock",
+      "locks",
       "read+write",
       "permit",
       "LeaderLatch",
       "LeaderSelector",
       "count",
+      "SharedCount",
       "take",
       "barrier",
     ],
+    queues: ["lock", "read+write", "permit", "LeaderLatch", "LeaderSelector"],
   },
   {
     name: "kazoo",
     command: kazooPython === null ? null : [kazooPython, here("kazoo_rivals.py")],
     casts: ["lock", "read+write", "kazoo", "barrier"],
+    queues: ["lock", "read+write", "kazoo"],
   },
 ];
 
-for (const { name, command, casts } of LIBRARIES) {
+for (const { name, command, casts, queues } of LIBRARIES) {
   describe.skipIf(command === null)(`beside ${name}${unless(command !== null, name)}`, () => {
     let ensemble: Ensemble;
     let rivals: InteractiveProgram;
@@ -131,6 +143,7 @@ for (const { name, command, casts } of LIBRARIES) {
       const [first = "", second = first] = cast.split("+");
       await Promise.all([fast.create(path), fast.create(`${path}-log`), slow.connected()]);
       if (cast === "count") await new recipes.Counter(fast, path).add(0);
+      if (cast === "SharedCount") await new recipes.Counter(fast, path, { bytes: 4 }).add(0);
       const member = async (zk: ZooKeeper, role: string): Promise<void> => {
         // A reader of kazoo 2.8 also waits for later writers, which wait for it.
         rivals.tell(`${name === "kazoo" ? second : role} ${path} ${ROUNDS}`);
@@ -144,6 +157,16 @@ for (const { name, command, casts } of LIBRARIES) {
       await Promise.all([member(fast, first), member(slow, second), produce()]);
       await rivals.waitFor(/finished.*finished/s);
       judge(sortBySequence(await fast.getChildren(`${path}-log`)));
+    });
+
+    test.for(queues)("%s, in each order of arriving and leaving", async (cast) => {
+      await using zk = connect(ensemble.addresses);
+      await checkQueueOrders({ zk, rivals, library: name }, cast);
+    });
+
+    test("the double barrier, in each order of names and of leaving", async () => {
+      await using zk = connect(ensemble.addresses);
+      await checkBarrierOrders({ zk, rivals, library: name });
     });
   });
 }

@@ -1,4 +1,7 @@
-"""kazoo's part of contention.test.ts. For each line "ROLE PATH ROUNDS" it starts a member."""
+"""kazoo's part of contention.test.ts. For each line "ROLE PATH ROUNDS [NAME]" it starts a member.
+
+A member with a name works until the test opens the barrier of that name.
+"""
 import sys
 from threading import Thread
 
@@ -25,13 +28,14 @@ class Announcing:
         return getattr(client, name)
 
 
-def member(role, path, rounds):
+def member(role, path, rounds, name=None):
     def log(entry):
         client.create(f"{path}-log/{entry} ", sequence=True)
 
     def work():
-        log(f"begin {role}")
-        log(f"end {role}")
+        log(f"begin {name or role}")
+        client.Barrier(f"{path}-gate-{name or role}").wait()
+        log(f"end {name or role}")
 
     for number in range(int(rounds)):
         if role == "kazoo":
@@ -43,10 +47,19 @@ def member(role, path, rounds):
             barrier.client = client
             log(f"enter {number}")
             barrier.leave()
+        elif role == "member":
+            barrier = client.DoubleBarrier(path, 3)
+            barrier.node_name = name.replace("-", "")
+            barrier.create_path = f"{path}/{barrier.node_name}"
+            barrier.enter()
+            work()
+            barrier.leave()
+            log(f"leave {name}")
         else:
             with LOCKS[role](path):
                 work()
-    print("finished", flush=True)
+    if name is None:
+        print("finished", flush=True)
 
 
 print("ready", flush=True)

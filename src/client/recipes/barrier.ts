@@ -83,10 +83,19 @@ export interface BarrierMembership {
 const READY = "ready";
 
 /**
- * The name of a member's node is a UUID: with dashes from Curator and this client, without from
- * kazoo.
+ * Makes the names of this client's members sort after every name of Curator and kazoo.
+ *
+ * In those libraries the member with the lowest name keeps its node until all others are gone, and
+ * the others take the deletion of that node as the end of the round. A member of this client
+ * deletes its node as soon as it leaves or gives up, so it must never have the lowest name.
  */
-const MEMBER = /^[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}$/;
+const OWN_PREFIX = "zoetrope-";
+
+/**
+ * The name of a member's node is a UUID: with dashes from Curator, without from kazoo, and with
+ * dashes and the prefix from this client.
+ */
+const MEMBER = new RegExp(`^(${OWN_PREFIX})?[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}$`);
 const isKazooMember = (member: string): boolean => !member.includes("-");
 
 /**
@@ -152,7 +161,7 @@ class Member {
   constructor(zk: ZooKeeper, path: string) {
     this.#zk = zk;
     this.#path = path;
-    this.#ownPath = childPath(path, uniqueId(zk));
+    this.#ownPath = childPath(path, OWN_PREFIX + uniqueId(zk));
     this.#readyPath = childPath(path, READY);
   }
 
