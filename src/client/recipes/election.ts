@@ -32,6 +32,9 @@ export interface Leadership extends Lease {
 /** How each library names the node of a candidate, before the sequence number. */
 const NODE_NAMES = { LeaderLatch: "latch-", LeaderSelector: "lock-", kazoo: "__lock__" } as const;
 
+/** The type of the option `peers`. @internal */
+export const PEERS = oneOf(...Object.keys(NODE_NAMES));
+
 /** The options of `lead`. */
 export interface CandidateOptions extends RecipeOptions {
   /**
@@ -44,7 +47,7 @@ export interface CandidateOptions extends RecipeOptions {
 
 /**
  * Resolves when this client leads. It remains a candidate across lost connections and expired
- * sessions. After the leadership is lost, call it again.
+ * sessions. After the leadership is lost, call it again; `runAsLeader` does that for you.
  * @param path parent of the candidates' nodes; created as a container if it is missing
  * @param identity returned by `currentLeader` to other clients, for example an address
  */
@@ -54,7 +57,7 @@ export async function lead(
   identity: Data,
   options: CandidateOptions = {},
 ): Promise<Leadership> {
-  const call = callLimit(zk, options, {}, { peers: oneOf(...Object.keys(NODE_NAMES)) });
+  const call = callLimit(zk, options, {}, { peers: PEERS });
   const { peers = "LeaderLatch", acl } = options;
 
   const contest = {

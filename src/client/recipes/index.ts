@@ -42,5 +42,6 @@ export {
 export { ensurePath } from "./nodes.ts";
 export type { FollowOptions, ReadOptions, RecipeOptions } from "./options.ts";
 export { dequeue, enqueue } from "./queue.ts";
+export { type RunAsLeaderOptions, runAsLeader, type Term } from "./run-as-leader.ts";
 export { acquirePermit } from "./semaphore.ts";
 export { inSessions } from "./sessions.ts";
