@@ -20,7 +20,7 @@ import {
   TEXT,
   VERSION,
 } from "./arguments.ts";
-import { withChroot } from "./replies.ts";
+import { createdWithChroot, withChroot } from "./replies.ts";
 
 /**
  * The data to write to a node. Text is sent as UTF-8. Null is stored as such, and differs from
@@ -240,11 +240,13 @@ function toCreateOp(
   const flags = createFlags(options);
   if (typeof flags === "string") return flags;
 
-  const problem = pathProblem(op.path, isSequential(flags));
+  const sequential = isSequential(flags);
+  const problem = pathProblem(op.path, sequential);
   if (problem !== null) return problem;
 
   const { acl = OPEN_ACL, ttlMs = 0 } = options;
-  const request = { path: withChroot(op.path, chroot), data: toBytes(op.data ?? null), acl, flags };
+  const path = createdWithChroot(op.path, chroot, { sequential });
+  const request = { path, data: toBytes(op.data ?? null), acl, flags };
   if (isTtl(flags)) return { type: OpCode.createTTL, ...request, ttl: ttlMs };
   return {
     type: flags === CreateFlags.container ? OpCode.createContainer : OpCode.create,

@@ -224,9 +224,11 @@ export function readReply(
     case OpCode.multi:
       return readMultiResponse(reader);
     case OpCode.getEphemerals:
-      return GetEphemeralsResponse.read(reader).ephemerals.map((path) =>
-        withoutChroot(path, chroot),
-      );
+      // The server compares text, so for the chroot /app it also lists /apple. A session can own
+      // such a node if it was taken over from a client with another chroot.
+      return GetEphemeralsResponse.read(reader)
+        .ephemerals.filter((path) => isInChroot(path, chroot))
+        .map((path) => withoutChroot(path, chroot));
     case OpCode.getAllChildrenNumber:
       return GetAllChildrenNumberResponse.read(reader).totalNumber;
     case OpCode.whoAmI:
@@ -258,11 +260,27 @@ export function withChroot(path: string, chroot: string): string {
 }
 
 /**
- * Converts a server's path to the application's. A path outside the chroot, which no server should
- * send, is returned unchanged.
+ * Like `withChroot`, for the path of a create. The server appends a sequence number to the text of
+ * the path, so a sequential "/" must keep its slash. Java's client drops it, and under the chroot
+ * /app then creates /app0000000000, which is outside the chroot.
+ */
+export function createdWithChroot(
+  path: string,
+  chroot: string,
+  { sequential }: { readonly sequential: boolean },
+): string {
+  return sequential ? chroot + path : withChroot(path, chroot);
+}
+
+function isInChroot(serverPath: string, chroot: string): boolean {
+  return serverPath === chroot || serverPath.startsWith(`${chroot}/`);
+}
+
+/**
+ * Converts a server's path to the application's. A path outside the chroot is returned unchanged;
+ * the event for a watcher of `getConfig` has such a path.
  */
 export function withoutChroot(path: string, chroot: string): string {
-  if (chroot === "") return path;
-  if (path === chroot) return "/";
-  return path.startsWith(`${chroot}/`) ? path.slice(chroot.length) : path;
+  if (chroot === "" || !isInChroot(path, chroot)) return path;
+  return path === chroot ? "/" : path.slice(chroot.length);
 }

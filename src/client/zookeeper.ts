@@ -66,7 +66,7 @@ import type {
   ReadResult,
   Stat,
 } from "./replies.ts";
-import { withChroot } from "./replies.ts";
+import { createdWithChroot, withChroot } from "./replies.ts";
 import { ClientSession } from "./session.ts";
 import { Transaction } from "./transaction.ts";
 import { createWithParents, deleteAll } from "./trees.ts";
@@ -117,7 +117,7 @@ const WATCHES_OF_TYPE = {
 const WATCH_TYPE = oneOf(...Object.keys(WATCHES_OF_TYPE));
 const WITH_PARENTS = { ...CREATE_OPTIONS, parents: FLAG };
 
-/** The node with the ensemble's configuration. The chroot is never put before this path. */
+/** The node with the ensemble's configuration. `getConfig` reads it whatever the chroot is. */
 const CONFIG_PATH = "/zookeeper/config";
 
 /** The type of the last event that a watcher gets when its watch is removed. */
@@ -297,7 +297,7 @@ export class ZooKeeper extends ClientSession {
    * `server.N` lines as in `zoo.cfg`, and `version=`.
    */
   getConfig(watcher?: Watcher): Promise<DataResult> {
-    return this.#read(OpCode.getData, CONFIG_PATH, watcher, "data");
+    return this.#read(OpCode.getData, CONFIG_PATH, watcher, "data", CONFIG_PATH);
   }
 
   /**
@@ -629,18 +629,29 @@ export class ZooKeeper extends ClientSession {
     return this.#send(request, (writer) => writeMultiRequest(writer, wireOps));
   }
 
-  /** Sends a read that can set a watch. It does not use `#send`, to spare reads a closure. */
-  #read<T>(op: number, path: string, watcher: Watcher | undefined, kind: WatchKind): Promise<T> {
+  /**
+   * Sends a read that can set a watch. It does not use `#send`, to spare reads a closure.
+   * @param absolutePath the path for the server, if the chroot does not apply to this read
+   */
+  #read<T>(
+    op: number,
+    path: string,
+    watcher: Watcher | undefined,
+    kind: WatchKind,
+    absolutePath: string | null = null,
+  ): Promise<T> {
     const problem = pathProblem(path);
     if (problem !== null) return Promise.reject(new BadArguments(path, problem));
     if (watcher !== undefined) requireType("watcher", watcher, FUNCTION);
 
     const request =
       watcher === undefined ? new Request(op, path) : new Request(op, path, watcher, kind);
+    request.absolutePath = absolutePath;
+
     const promise = request.promise<T>();
     const writer = this.core.open(request);
     if (writer !== null) {
-      const serverPath = path === CONFIG_PATH ? path : withChroot(path, this.chroot);
+      const serverPath = absolutePath ?? withChroot(path, this.chroot);
       writer.ustring(serverPath);
       // The server is not asked for a watch if the path has a shared one, which it would replace.
       writer.bool(watcher !== undefined && !this.core.stream.watches.shared.has(serverPath));
@@ -678,10 +689,12 @@ export class ZooKeeper extends ClientSession {
     plainOp: number,
   ): Promise<T> {
     if (typeof flags === "string") return Promise.reject(new BadArguments(path, flags));
-    const problem = pathProblem(path, isSequential(flags));
+    const sequential = isSequential(flags);
+    const problem = pathProblem(path, sequential);
     if (problem !== null) return Promise.reject(new BadArguments(path, problem));
 
-    const record = { path: withChroot(path, this.chroot), data: toBytes(data), acl, flags };
+    const serverPath = createdWithChroot(path, this.chroot, { sequential });
+    const record = { path: serverPath, data: toBytes(data), acl, flags };
     return this.#send(new Request(createOpCode(flags, plainOp), path), (writer) => {
       if (isTtl(flags)) {
         CreateTTLRequest.write(writer, { ...record, ttl: ttlMs });

@@ -179,9 +179,13 @@ export class RequestStream {
 
   /** The requests without a reply that will set a watch on this path. */
   pendingWatches(path: string): Request[] {
+    const serverPath = withChroot(path, this.chroot);
+    const isOnPath = (request: Request): boolean =>
+      request.absolutePath === null ? request.path === path : request.absolutePath === serverPath;
+
     const found: Request[] = [];
     this.#queue.some((request) => {
-      if (request.watcher !== null && request.path === path) found.push(request);
+      if (request.watcher !== null && isOnPath(request)) found.push(request);
       return false;
     });
     return found;
@@ -446,7 +450,8 @@ export class RequestStream {
     if (err === ErrorCode.NONODE && request.op === OpCode.exists) kind = "exist";
     if (kind === null || request.watcher === null || request.path === null) return;
 
-    this.watches.add(kind, withChroot(request.path, this.chroot), request.watcher);
+    const serverPath = request.absolutePath ?? withChroot(request.path, this.chroot);
+    this.watches.add(kind, serverPath, request.watcher);
   }
 
   #authReply(err: number): ReplyFact {

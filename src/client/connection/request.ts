@@ -50,6 +50,9 @@ export class Request {
   /** The path as passed by the application; null for operations without one. */
   readonly path: string | null;
 
+  /** The server's path if the chroot does not apply to the request, as for `getConfig`. */
+  absolutePath: string | null = null;
+
   /** Registered when the reply arrives. For `exists`, the reply decides the kind of watch. */
   watcher: Watcher | null;
   readonly watchKind: WatchKind | null;
