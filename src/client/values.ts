@@ -96,6 +96,11 @@ export const FORMAT: ArgumentType = {
     value === "bytes" || value === "text" || value === "json" || "~standard" in Object(value),
 };
 
+/** Whether the data is JSON in this format, with or without a schema. @internal */
+export function isJsonFormat(format: Format | undefined): boolean {
+  return format !== undefined && format !== "text" && format !== "bytes";
+}
+
 /**
  * Converts a node's data to a value. `path` is only for errors.
  * @throws InvalidValue
@@ -135,9 +140,11 @@ function describeIssue({ message, path = [] }: SchemaIssue): string {
  * @returns the data, and the value that a reader will get from it
  */
 async function encode<F extends Format>(path: string, input: unknown, format?: F) {
-  const isPlain = format === undefined || format === "text" || format === "bytes";
+  const isPlain = !isJsonFormat(format);
   const json = isPlain ? "" : JSON.stringify(input);
-  if (json === undefined) throw new InvalidValue(path, `${typeof input} is not JSON`, undefined);
+  if (json === undefined) {
+    throw new InvalidValue(path, `JSON cannot hold a value of type ${typeof input}`, undefined);
+  }
 
   const data = toBytes(isPlain ? (input as Data) : json);
   return { data, value: await decode(path, data, format) };
@@ -203,7 +210,7 @@ export async function updateValue<F extends Format>(
   retryQueues: Map<string, Promise<unknown>>,
 ): Promise<ValueOf<F>> {
   const { as, acl = OPEN_ACL } = options;
-  const isJson = as !== undefined && as !== "text" && as !== "bytes";
+  const isJson = isJsonFormat(as);
 
   /** Reads, changes and writes once. Returns null if another write came in between. */
   const attempt = async () => {

@@ -17,6 +17,7 @@ import {
   FORMAT,
   type Format,
   type FormatOption,
+  isJsonFormat,
   type NodeValue,
   type ValueOf,
 } from "../values.ts";
@@ -79,47 +80,93 @@ function isSame(a: DataResult | null, b: DataResult | null): boolean {
   return a?.stat.mzxid === b?.stat.mzxid && a?.stat.mtime === b?.stat.mtime;
 }
 
+/** The options of `TreeCache.of`. `timeoutMs` and `signal` limit only the first load. */
+export interface TreeCacheOptions<F extends Format> extends WaitOptions, FormatOption<F> {
+  /**
+   * Is called with the error for data that does not fit the format. The node is then cached with
+   * the value undefined. Without this option, such data ends the cache with that error.
+   */
+  readonly onInvalid?: (error: InvalidValue) => void;
+}
+
+/** A node in a `TreeCache`: its bytes, its stat and its decoded value. */
+export interface CachedNode<T = string> extends DataResult {
+  /**
+   * The node's data in the format of the cache. With "json" or a schema, it is undefined for a node
+   * without data, as most parents are, and for data that was reported to `onInvalid`.
+   */
+  readonly value: T | undefined;
+}
+
+/** Converts the data of a node to its value in a `TreeCache`. */
+type Decoder<T> = (path: string, data: Buffer | null) => Promise<T | undefined>;
+
+function decoderFor<F extends Format>({ as, onInvalid }: TreeCacheOptions<F>): Decoder<ValueOf<F>> {
+  return async (path, data) => {
+    // Parents usually have no data, and the schema describes only the nodes that have some.
+    if (isJsonFormat(as) && !data?.length) return undefined;
+
+    try {
+      return await decode(path, data, as);
+    } catch (error) {
+      if (onInvalid === undefined || !(error instanceof InvalidValue)) throw error;
+      onInvalid(error);
+      return undefined;
+    }
+  };
+}
+
 /** A change of one node in a `TreeCache`. */
-export interface TreeChange {
+export interface TreeChange<T = string> {
   /** What has happened to the node. "changed" means that its data was written. */
   readonly type: "added" | "changed" | "removed";
   /** The path of the node. */
   readonly path: string;
-  /** The node's current data and stat; if it was removed, the last ones. */
-  readonly node: DataResult;
+  /** The node's current data, value and stat; if it was removed, the last ones. */
+  readonly node: CachedNode<T>;
 }
 
 /**
  * A cache of a node and everything below it that the client may read. Each node shows a state that
  * existed at some moment, and is updated within a round trip. While the client is disconnected, the
  * cache is not updated; afterwards it reads the whole tree again and reports the changes.
+ *
+ * ```ts
+ * const cache = await TreeCache.of(zk, "/routes", { as: z.object({ port: z.number() }) });
+ * console.log(cache.get("/routes/web")?.value?.port);
+ * ```
  */
-export class TreeCache implements AsyncDisposable {
+export class TreeCache<T = string> implements AsyncDisposable {
   /**
-   * Aborted when the cache is no longer updated: it was closed, the client has ended, or the root
-   * cannot be read.
+   * Aborted when the cache is no longer updated: it was closed, the client has ended, the root
+   * cannot be read, or a node has invalid data and there is no `onInvalid`.
    */
   readonly lost: AbortSignal;
 
   readonly #zk: ZooKeeper;
   readonly #root: string;
   readonly #limit: Limit;
-  readonly #nodes = new Map<string, DataResult>();
-  readonly #listeners = new Set<AsyncQueue<TreeChange>>();
+  readonly #decode: Decoder<T>;
+  readonly #nodes = new Map<string, CachedNode<T>>();
+  readonly #listeners = new Set<AsyncQueue<TreeChange<T>>>();
   readonly #lost = new AbortController();
 
   /** What the loops of `changes` throw after the end; undefined if the end was a `close`. */
   #failure: unknown;
 
   /**
-   * Creates a cache, and resolves when it has loaded the whole tree. The options limit only this
-   * wait.
+   * Creates a cache, and resolves when it has loaded the whole tree.
+   * @throws InvalidValue if a node's data does not fit the format and there is no `onInvalid`
    */
-  static async of(zk: ZooKeeper, path: string, options: WaitOptions = {}): Promise<TreeCache> {
-    const call = callLimit(zk, options);
+  static async of<const F extends Format = "text">(
+    zk: ZooKeeper,
+    path: string,
+    options: TreeCacheOptions<F> = {},
+  ): Promise<TreeCache<ValueOf<F>>> {
+    const call = callLimit(zk, options, {}, { as: FORMAT, onInvalid: FUNCTION });
     call.throwIfEnded(path);
 
-    const cache = new TreeCache(zk, path);
+    const cache = new TreeCache(zk, path, decoderFor(options));
     try {
       const loaded = new Promise<void>((resolve, reject) => {
         cache.#follow(resolve).catch(reject);
@@ -132,15 +179,16 @@ export class TreeCache implements AsyncDisposable {
     }
   }
 
-  private constructor(zk: ZooKeeper, path: string) {
+  private constructor(zk: ZooKeeper, path: string, decoder: Decoder<T>) {
+    this.#decode = decoder;
     this.#zk = zk;
     this.#root = path;
     this.#limit = workLimit(zk);
     this.lost = this.#lost.signal;
   }
 
-  /** The cached data and stat of a node, by its full path; undefined if it is not in the cache. */
-  get(path: string): DataResult | undefined {
+  /** A cached node, by its full path; undefined if it is not in the cache. */
+  get(path: string): CachedNode<T> | undefined {
     return this.#nodes.get(path);
   }
 
@@ -150,7 +198,7 @@ export class TreeCache implements AsyncDisposable {
   }
 
   /** All nodes with their paths, in no particular order. */
-  entries(): IterableIterator<[string, DataResult]> {
+  entries(): IterableIterator<[string, CachedNode<T>]> {
     return this.#nodes.entries();
   }
 
@@ -158,8 +206,8 @@ export class TreeCache implements AsyncDisposable {
    * All changes from now on. Ends when the cache or the client is closed; throws any other reason
    * of `lost`.
    */
-  changes(): Loop<TreeChange> {
-    const listener: AsyncQueue<TreeChange> = new AsyncQueue(
+  changes(): Loop<TreeChange<T>> {
+    const listener: AsyncQueue<TreeChange<T>> = new AsyncQueue(
       () => this.#listeners.delete(listener),
       trackWaits(this.#zk),
     );
@@ -201,7 +249,10 @@ export class TreeCache implements AsyncDisposable {
         const changed = await changes.next();
         const read = (zk: Operations) =>
           changed === null ? this.#readAll(zk) : this.#readSome(zk, [...changed]);
-        this.#apply(await retrying(this.#zk, this.#root, this.#limit, read));
+        const nodes = await retrying(this.#zk, this.#root, this.#limit, read);
+
+        // A schema may be asynchronous. All is decoded first, so that the cache changes at once.
+        this.#apply(await this.#limit.race(this.#withValues(nodes), this.#root));
         onUpdated();
       }
     } catch (error) {
@@ -250,8 +301,26 @@ export class TreeCache implements AsyncDisposable {
     return found;
   }
 
+  /** Adds its value to each node that was read. Only new data is decoded. */
+  async #withValues(
+    read: ReadonlyMap<string, DataResult | null>,
+  ): Promise<Map<string, CachedNode<T> | null>> {
+    const decoded = new Map<string, CachedNode<T> | null>();
+    for (const [path, node] of read) {
+      const cached = this.#nodes.get(path) ?? null;
+      if (node === null) {
+        decoded.set(path, null);
+      } else if (isSame(cached, node)) {
+        decoded.set(path, cached);
+      } else {
+        decoded.set(path, { ...node, value: await this.#decode(path, node.data) });
+      }
+    }
+    return decoded;
+  }
+
   /** Brings the cache in line with what was read, and reports each change. */
-  #apply(read: ReadonlyMap<string, DataResult | null>): void {
+  #apply(read: ReadonlyMap<string, CachedNode<T> | null>): void {
     // A parent sorts before its children.
     const paths = [...read.keys()].sort();
 
@@ -276,7 +345,7 @@ export class TreeCache implements AsyncDisposable {
     }
   }
 
-  #publish(change: TreeChange): void {
+  #publish(change: TreeChange<T>): void {
     for (const listener of this.#listeners) listener.push(change);
   }
 }

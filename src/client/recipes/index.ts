@@ -11,7 +11,14 @@ export {
   openBarrier,
   passBarrier,
 } from "./barrier.ts";
-export { type FollowNodeOptions, followNode, TreeCache, type TreeChange } from "./cache.ts";
+export {
+  type CachedNode,
+  type FollowNodeOptions,
+  followNode,
+  TreeCache,
+  type TreeCacheOptions,
+  type TreeChange,
+} from "./cache.ts";
 export { Counter, type CounterOptions } from "./counter.ts";
 export {
   findServices,
