@@ -95,6 +95,18 @@ export function requireType(name: string, value: unknown, type: ArgumentType): v
   throw new TypeError(`${name} must be ${type.description}, not ${describe(value)}`);
 }
 
+/** @throws TypeError unless `zk` is a client from `connect` */
+export function requireClient(zk: unknown): void {
+  if (isObject(zk) && "core" in zk) return;
+  throw new TypeError(`This recipe needs a client from connect(). It was given ${describeZk(zk)}.`);
+}
+
+/** Two objects have the operations of a client without being one. */
+function describeZk(zk: unknown): string {
+  if (!isObject(zk) || !("multi" in zk)) return "something else as its first argument";
+  return "with" in zk ? "the zk of a lease" : "the result of zk.with()";
+}
+
 /** Names a value in an error. Text and objects are not shown, because they may hold a password. */
 function describe(value: unknown): string {
   if (isObject(value)) return Array.isArray(value) ? "this array" : "this object";
@@ -121,9 +133,12 @@ export function requireOptions(options: object, types: OptionTypes): void {
     if (Object.hasOwn(types, name)) {
       requireType(name, value, types[name]!);
     } else if (Object.hasOwn(LIMITS, name)) {
-      throw new TypeError(`${name} limits a call, as in zk.with({ ${name} })`);
+      throw new TypeError(
+        `${name} is not an option of this call. Use zk.with({ ${name} }) instead`,
+      );
     } else {
-      throw new TypeError(`There is no option ${name} here, only ${Object.keys(types).join(", ")}`);
+      const known = Object.keys(types).join(", ");
+      throw new TypeError(`Unknown option ${name}. The options of this call are: ${known}`);
     }
   }
 }

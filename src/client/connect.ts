@@ -165,7 +165,8 @@ function validateOptions(options: ClientOptions): void {
   // A likely mistake gets a message of its own.
   if ("timeoutMs" in Object(options)) {
     throw new TypeError(
-      "connect takes sessionTimeoutMs. timeoutMs limits a call: zk.with({ timeoutMs })",
+      "connect takes sessionTimeoutMs, not timeoutMs. " +
+        "To limit the time of a call, use zk.with({ timeoutMs })",
     );
   }
 
@@ -179,15 +180,15 @@ function validateOptions(options: ClientOptions): void {
   if (sessionTimeoutMs <= 0 || sessionTimeoutMs > MAX_TIMEOUT_MS) {
     throw new BadArguments(
       null,
-      `sessionTimeoutMs is a positive whole number, not ${sessionTimeoutMs}`,
+      `sessionTimeoutMs must be from 1 to ${MAX_TIMEOUT_MS}, not ${sessionTimeoutMs}`,
     );
   }
 
   if (tls !== undefined && "pfx" in tls && tls.pfx !== undefined) {
     throw new BadArguments(
       null,
-      "With tls.pfx, Node trusts the authorities in the key store too. " +
-        "Use tls.key and tls.cert: openssl pkcs12 -nodes -in FILE",
+      "tls.pfx is not supported, because Node would also trust the authorities in that key " +
+        "store. Use tls.key and tls.cert instead; this prints them: openssl pkcs12 -nodes -in FILE",
     );
   }
 }

@@ -12,7 +12,8 @@ const BRAND = Symbol.for("zoetrope.error");
 
 /**
  * The base class of the client's errors. `name` is the readable form of the code, such as "NoNode".
- * The message begins like that of the Java client: `KeeperErrorCode = NoNode for /a`.
+ * The message begins like that of the Java client: `KeeperErrorCode = NoNode for /a`. If the name
+ * alone does not tell the reason or the remedy, they follow in parentheses.
  */
 export class ZooKeeperError extends Error {
   /** The `ErrorCode`. */
@@ -39,8 +40,7 @@ export class ZooKeeperError extends Error {
     message?: string,
     results: readonly number[] | null = null,
   ) {
-    const place = path === null ? "" : ` for ${path}`;
-    super(message ?? `KeeperErrorCode = ${codeText(code)}${place}`);
+    super(message ?? explainedMessage(code, path, ADVICE.get(code)));
 
     this.name = codeName(code);
     this.code = code;
@@ -64,6 +64,17 @@ export class ZooKeeperError extends Error {
   }
 }
 
+/** The message that the Java client has for this code. @internal */
+export function javaMessage(code: number, path: string | null): string {
+  const place = path === null ? "" : ` for ${path}`;
+  return `KeeperErrorCode = ${codeText(code)}${place}`;
+}
+
+function explainedMessage(code: number, path: string | null, explanation?: string): string {
+  const message = javaMessage(code, path);
+  return explanation === undefined ? message : `${message} (${explanation})`;
+}
+
 /** Marks the error of a write that was sent and not answered. @internal */
 export function withUnknownOutcome(error: ZooKeeperError): ZooKeeperError {
   const { message, stack } = error;
@@ -73,10 +84,14 @@ export function withUnknownOutcome(error: ZooKeeperError): ZooKeeperError {
   return error;
 }
 
-/** The connection was lost, or there is none. `cause` has the reason. */
+/**
+ * The connection was lost, or could not be made. The message and `cause` name each server that has
+ * failed, and the reason.
+ */
 export class ConnectionLoss extends ZooKeeperError {
   constructor(path: string | null, cause?: unknown) {
-    super(ErrorCode.CONNECTIONLOSS, path);
+    const reason = (cause as Error | undefined)?.message;
+    super(ErrorCode.CONNECTIONLOSS, path, explainedMessage(ErrorCode.CONNECTIONLOSS, path, reason));
     if (cause !== undefined) this.cause = cause;
   }
 }
@@ -99,7 +114,8 @@ export class OperationTimeout extends ZooKeeperError {
  */
 export class WriteAborted extends ZooKeeperError {
   constructor(path: string | null, reason: unknown) {
-    super(ErrorCode.OPERATIONTIMEOUT, path, path === null ? "Aborted" : `Aborted for ${path}`);
+    const place = path === null ? "" : ` for ${path}`;
+    super(ErrorCode.OPERATIONTIMEOUT, path, `The call${place} was aborted by its signal`);
     this.name = "WriteAborted";
     this.cause = reason;
   }
@@ -255,6 +271,57 @@ const kinds = new Map<number, Kind>([
   ],
   [ErrorCode.QUOTAEXCEEDED, [QuotaExceeded, "QuotaExceeded", "Quota has exceeded"]],
   [ErrorCode.THROTTLEDOP, [ThrottledOp, "ThrottledOp", "Op throttled due to high load"]],
+]);
+
+/** What to do about an error, by its code. The common outcomes, such as NoNode, need no advice. */
+const ADVICE = new Map<number, string>([
+  [
+    ErrorCode.BADARGUMENTS,
+    "the server does not allow this path or option, or the write exceeds a limit such as " +
+      "the number of nodes; see the servers' logs",
+  ],
+  [
+    ErrorCode.MARSHALLINGERROR,
+    "the server could not decode the request, or the request is too large for the leader; " +
+      "check that jute.maxbuffer is the same on all servers",
+  ],
+  [
+    ErrorCode.UNIMPLEMENTED,
+    "the server is too old for this operation or has it turned off; ttlMs, for example, needs " +
+      "extendedTypesEnabled",
+  ],
+  [
+    ErrorCode.NEWCONFIGNOQUORUM,
+    "a quorum of the new members must be running and in sync with the leader; start them first",
+  ],
+  [ErrorCode.RECONFIGINPROGRESS, "another reconfig has not finished; try again later"],
+  [ErrorCode.RECONFIGDISABLED, "set reconfigEnabled=true on all servers"],
+  [
+    ErrorCode.NOAUTH,
+    "the ACL of the node, or for create and delete that of its parent, does not allow this; " +
+      "log in with addAuth or the option sasl",
+  ],
+  [
+    ErrorCode.INVALIDACL,
+    "an ACL needs at least one entry, known schemes and valid ids, and must not be too large " +
+      "for jute.maxbuffer; CREATOR_ALL_ACL needs a client that has logged in",
+  ],
+  [
+    ErrorCode.AUTHFAILED,
+    "a server has refused the credentials, and this client has ended; create a new client",
+  ],
+  [
+    ErrorCode.SESSIONCLOSEDREQUIRESASLAUTH,
+    "the server requires a login; see the option sasl of connect",
+  ],
+  [ErrorCode.SESSIONMOVED, "another connection has taken this session over"],
+  [ErrorCode.NOTREADONLY, "this server has no quorum and serves only reads; try again later"],
+  [
+    ErrorCode.EPHEMERALONLOCALSESSION,
+    "set localSessionsUpgradingEnabled=true on the servers to allow ephemeral nodes",
+  ],
+  [ErrorCode.QUOTAEXCEEDED, "delete nodes or data, or raise the quota with setquota in the shell"],
+  [ErrorCode.THROTTLEDOP, "the request was not executed; try again later"],
 ]);
 
 function codeName(code: number): string {

@@ -29,10 +29,14 @@ export interface Guard {
 
 type Write = (zk: BasicOperations, guard: Guard, ...args: never[]) => Promise<unknown>;
 
+const NOT_IN_A_MULTI =
+  "it cannot be part of the multi that checks the lock. " +
+  "Call it on the client itself, where the lock does not protect it";
+
 /** Returns a replacement for a write that cannot be guarded, which always throws. */
 function refused(name: string, reason: string): () => never {
   return () => {
-    throw new TypeError(`A lease cannot guard ${name}, because ${reason}`);
+    throw new TypeError(`lease.zk cannot run ${name}, because ${reason}`);
   };
 }
 
@@ -66,9 +70,9 @@ export const GUARDED_WRITES = {
 
   multi,
 
-  create2: refused("create2", "a transaction returns no stat for it; use create"),
-  setAcl: refused("setAcl", "a transaction cannot contain it"),
-  reconfig: refused("reconfig", "a transaction cannot contain it"),
+  create2: refused("create2", "a multi returns no stat for a new node. Use create instead"),
+  setAcl: refused("setAcl", NOT_IN_A_MULTI),
+  reconfig: refused("reconfig", NOT_IN_A_MULTI),
 } satisfies Record<string, Write>;
 
 /** Executes one op under the guard, and returns its result. */
@@ -108,7 +112,10 @@ function multi(
       // One of the checks has failed, possibly before the client has noticed the loss.
       throw (
         guard.loss() ??
-        new LeaseLost(parentOf(error.path!), `a server has answered ${error.name} for its node`)
+        new LeaseLost(
+          parentOf(error.path!),
+          `the check of the holder's node failed with ${error.name}`,
+        )
       );
     },
   );

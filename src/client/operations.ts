@@ -116,8 +116,8 @@ export function toBytes(data: Data): Buffer | null {
   if (ArrayBuffer.isView(data)) return Buffer.from(data.buffer, data.byteOffset, data.byteLength);
 
   throw new TypeError(
-    `Data is bytes, text or null, not ${typeof data}; ` +
-      `for JSON use set(path, value, { as: "json" })`,
+    `The data must be bytes, a string or null, not ${typeof data}. ` +
+      `To write JSON, use set(path, value, { as: "json" })`,
   );
 }
 
@@ -149,7 +149,7 @@ export function createFlags(options: CreateOptions): CreateFlags | string {
 
   if (container) {
     if (ephemeral || sequential || ttlMs !== undefined) {
-      return "A container is neither ephemeral, sequential nor TTL";
+      return "The option container cannot be combined with ephemeral, sequential or ttlMs";
     }
     return CreateFlags.container;
   }

@@ -45,7 +45,7 @@ export class Transaction {
    * @returns the result of each op, in order
    */
   commit(): Promise<readonly MultiResult[]> {
-    assert(!this.#committed, "A transaction is committed once.");
+    assert(!this.#committed, "A transaction can be committed only once. Begin a new one.");
     this.#committed = true;
     return this.#commit(this.#ops);
   }

@@ -80,7 +80,8 @@ export async function createWithParents(
         throw new NoNode(
           ErrorCode.NONODE,
           first.path,
-          `The chroot does not exist, for ${first.path}`,
+          `Cannot create ${first.path}, because the chroot in the connect string does not exist. ` +
+            "Create that node first, with a client that has no chroot",
         );
       }
       missing.unshift(path);

@@ -99,7 +99,7 @@ describe("requests and replies", () => {
     const acl = [{ perms: 31 }] as unknown as readonly Acl[];
     expect(() => runtime.zk.create("/x", null, { acl })).toThrow(TypeError);
     expect(() => runtime.zk.setData("/x", 42 as unknown as string)).toThrow(
-      "Data is bytes, text or null",
+      "The data must be bytes, a string or null",
     );
     const read = runtime.zk.exists("/y");
     const requests = runtime.sent();

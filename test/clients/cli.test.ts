@@ -272,7 +272,7 @@ test("wrong options are named", async () => {
     errors: "-timeout takes milliseconds\n",
   });
   expect((await cli(["-server", "localhost:99999", "ls"])).errors).toBe(
-    'A port is a number from 1 to 65535: "localhost:99999"\n',
+    'The port must be a number from 1 to 65535: "localhost:99999"\n',
   );
 });
 

@@ -153,3 +153,12 @@ test("removewatches removes one kind of persistent watch, and exit ends the shel
     "type:PersistentWatchRemoved path:/a",
   ]);
 });
+
+test("a wait for the connection that fails names the address", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { clock: "running" });
+  ensemble.kill(1);
+
+  const said = await cli(ensemble, "-timeout", "200", "-waitforconnection", "ls", "/");
+
+  expect(said).toContain(`${ensemble.connectString}: `);
+});

@@ -188,11 +188,17 @@ async function interact(
   reader.close();
 }
 
-/** Waits for the connection, and fails with zkCli's message if it does not come in time. */
+/**
+ * Waits for the connection. If it does not come in time, this fails with zkCli's message, and a
+ * second line with the reason for each server.
+ */
 async function connectedWithin(shell: Shell, timeoutMs: number): Promise<void> {
   let timer: NodeJS.Timeout | undefined;
   const timeout = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new CliError("KeeperErrorCode = ConnectionLoss")), timeoutMs);
+    timer = setTimeout(() => {
+      const reasons = shell.zk.core.outage?.message ?? "";
+      reject(new CliError(`KeeperErrorCode = ConnectionLoss\n${reasons}`.trim()));
+    }, timeoutMs);
   });
 
   try {

@@ -22,12 +22,12 @@ test.each([
 });
 
 test.each([
-  ["", 'A connect string names at least one server: ""'],
-  ["/app", 'A connect string names at least one server: "/app"'],
-  [":2181", 'A server without a host: ":2181"'],
-  ["a:", 'A port is a number from 1 to 65535: "a:"'],
-  ["a:x", 'A port is a number from 1 to 65535: "a:x"'],
-  ["a:65536", 'A port is a number from 1 to 65535: "a:65536"'],
+  ["", 'The connect string must name at least one server: ""'],
+  ["/app", 'The connect string must name at least one server: "/app"'],
+  [":2181", 'A server in the connect string has no host: ":2181"'],
+  ["a:", 'The port must be a number from 1 to 65535: "a:"'],
+  ["a:x", 'The port must be a number from 1 to 65535: "a:x"'],
+  ["a:65536", 'The port must be a number from 1 to 65535: "a:65536"'],
   ["a/app/", 'Invalid chroot "/app/": Path must not end with / character'],
 ])("%j is refused with a message that names the invalid part", (text, message) => {
   expect(() => parseConnectString(text)).toThrow(message);
@@ -35,7 +35,7 @@ test.each([
 
 test("an undefined environment variable is named in the message", () => {
   expect(() => parseConnectString(undefined as unknown as string)).toThrow(
-    'A connect string is text such as "127.0.0.1:2181", not undefined',
+    'The connect string must be like "127.0.0.1:2181", not undefined',
   );
 });
 

@@ -25,7 +25,7 @@ export interface ConnectString {
 export function parseConnectString(text: string): ConnectString {
   // JavaScript callers can pass anything, for example an environment variable that is not set.
   if (typeof text !== "string") {
-    throw new BadArguments(null, `A connect string is text such as "127.0.0.1:2181", not ${text}`);
+    throw new BadArguments(null, `The connect string must be like "127.0.0.1:2181", not ${text}`);
   }
 
   const slash = text.indexOf("/");
@@ -38,7 +38,7 @@ export function parseConnectString(text: string): ConnectString {
     .filter((part) => part !== "")
     .map(parseServer);
   if (servers.length === 0) {
-    throw new BadArguments(null, `A connect string names at least one server: "${text}"`);
+    throw new BadArguments(null, `The connect string must name at least one server: "${text}"`);
   }
 
   const chroot = path === "/" ? "" : path;
@@ -59,7 +59,8 @@ function parseServer(part: string): ServerAddress {
   if (part.indexOf(":", colon + 1) >= 0) return { host: part, port: DEFAULT_PORT };
 
   const host = part.slice(0, colon);
-  if (host === "") throw new BadArguments(null, `A server without a host: "${part}"`);
+  if (host === "")
+    throw new BadArguments(null, `A server in the connect string has no host: "${part}"`);
   return { host, port: parsePort(part.slice(colon + 1), part) };
 }
 
@@ -68,7 +69,7 @@ function parsePort(text: string | undefined, part: string): number {
 
   const port = Number(text);
   if (!/^\d{1,5}$/.test(text) || port < 1 || port > MAX_PORT) {
-    throw new BadArguments(null, `A port is a number from 1 to 65535: "${part}"`);
+    throw new BadArguments(null, `The port must be a number from 1 to 65535: "${part}"`);
   }
   return port;
 }

@@ -68,6 +68,9 @@ const PING_REPLY_BYTES = 20;
 /** The four-letter word that asks a server whether it is read-only ("ro") or not ("rw"). */
 const ISRO = Buffer.from("isro");
 
+const WHY_HANDSHAKES_FAIL =
+  "the server may have no quorum, too many connections, or other TLS settings";
+
 const BACKOFF_TIMER = "client:backoff";
 const EXPIRY_TIMER = "client:expiry";
 
@@ -164,7 +167,7 @@ export class ConnectionCore {
   /** Number of calls that wait for a change of state, such as `connected` and `close`. */
   #stateWaiters = 0;
 
-  /** Why the latest connection failed. */
+  /** Why the client is not served: the `cause` of the ConnectionLoss that calls reject with. */
   #lastFailure: Error | undefined;
 
   /** Why each server has failed since the client was last served, by "host:port". */
@@ -330,6 +333,7 @@ export class ConnectionCore {
     this.#servers.replace(servers);
     const serverRemains =
       this.#socket === NO_SOCKET || this.#servers.includes(this.#connection.server);
+    if (!serverRemains) this.#recordFailure("updateServerList has removed this server");
     this.#runner.send({ type: "SERVERS_CHANGED", servers: this.#servers.size, serverRemains });
   }
 
@@ -408,7 +412,7 @@ export class ConnectionCore {
     });
 
     this.#socket = NO_SOCKET;
-    this.#recordFailure(error ?? "the connection was closed");
+    this.#recordFailure(this.#explainClose(error));
     this.#runner.send({ type: "SOCKET_CLOSED" });
   }
 
@@ -444,9 +448,11 @@ export class ConnectionCore {
     } catch (error) {
       if (!(error instanceof JuteError || error instanceof StreamError)) throw error;
 
-      const data = { server: this.#connection.server, reason: error.message };
+      const data = { server: this.#connection.server, reason: this.#explainViolation(error) };
       this.#options.logger({ level: "error", message: "The server broke the protocol", data });
-      this.#recordFailure(error.message);
+
+      // The cause keeps its class, by which recipes know that another attempt would not help.
+      error.message = this.#recordFailure(data.reason).message;
       this.#lastFailure = error;
       this.#runner.send({ type: "PROTOCOL_VIOLATED" });
     }
@@ -529,14 +535,46 @@ export class ConnectionCore {
     }
   }
 
-  // ---- outgoing
+  // ---- the reasons of failures
 
-  /** Remembers why the connection failed, as the `cause` of the errors that calls reject with. */
-  #recordFailure(reason: string): void {
+  /**
+   * Remembers why the connection to the current server failed.
+   * @returns an error that names all servers that have failed since the client was last served
+   */
+  #recordFailure(reason: string): Error {
     const { server } = this.#connection;
-    this.#lastFailure = new Error(`${server}: ${reason}`);
-    this.#failuresByServer.set(server, this.#lastFailure.message);
+    this.#failuresByServer.set(server, `${server}: ${reason}`);
+    this.#lastFailure = new Error([...this.#failuresByServer.values()].join("; "));
+    return this.#lastFailure;
   }
+
+  /** A server gives no reason when it closes a connection, so this names the likely ones. */
+  #explainClose(socketError: string | undefined): string {
+    const reason = socketError ?? "the connection was closed";
+
+    const isInHandshake = this.#runner.hot.CONNECT_RESPONSE !== undefined;
+    if (isInHandshake) return `${reason}, during the handshake: ${WHY_HANDSHAKES_FAIL}`;
+
+    const oversized = this.stream.describeOversizedRequest();
+    return oversized === null ? reason : `${reason}; ${oversized}`;
+  }
+
+  #explainViolation(error: JuteError | StreamError): string {
+    const { maxFrameBytes } = this.#options;
+    const isTooLarge =
+      error instanceof JuteError && error.code === "BAD_LENGTH" && error.value > maxFrameBytes;
+    if (!isTooLarge) return error.message;
+
+    // The first four bytes of another protocol, such as "HTTP", look like a huge length.
+    if (!this.isServing) return "the answer is not ZooKeeper's; check that this is a client port";
+
+    return (
+      `a reply has ${error.value} bytes, but this client accepts at most ${maxFrameBytes}. ` +
+      "Raise the option maxFrameBytes of connect"
+    );
+  }
+
+  // ---- outgoing
 
   #flushLater(): void {
     if (this.#isTurnEndRequested) return;
@@ -704,7 +742,9 @@ export class ConnectionCore {
         return;
       }
 
-      if (this.#runner.isTimerOf(id, "connectTimeout")) this.#recordFailure("no answer in time");
+      if (this.#runner.isTimerOf(id, "connectTimeout")) {
+        this.#recordFailure(`no answer within ${delayMs} ms`);
+      }
       this.#runner.fire(id);
     });
   }

@@ -43,6 +43,9 @@ const SLAB_BYTES = 64 * 1024;
 /** The start of every frame: length, xid and opcode. */
 const HEADER_BYTES = 12;
 
+/** The default of jute.maxbuffer. A server does not tell its clients its actual limit. */
+const DEFAULT_MAX_REQUEST_BYTES = 1_048_575;
+
 const MAX_XID = 2 ** 31 - 1;
 
 /** What the observer gets as the zxid of a request that has ended without a reply. */
@@ -216,7 +219,8 @@ export class RequestStream {
     const start = this.#frameStart;
     assert(start >= 0, "A frame is sealed once, after it was opened.");
     this.#frameStart = -1;
-    this.#writer.patchInt(start, this.#writer.offset - start - LENGTH_BYTES);
+    request.bytes = this.#writer.offset - start - LENGTH_BYTES;
+    this.#writer.patchInt(start, request.bytes);
 
     if (limit !== null) {
       request.limited = {
@@ -500,6 +504,25 @@ export class RequestStream {
   }
 
   // ---- the end of a connection
+
+  /**
+   * Names a request that may have ended the connection by its size; null if there is no such
+   * request. A server does not answer a request that is too large, but only closes the connection.
+   */
+  describeOversizedRequest(): string | null {
+    const request = this.#queue.find(
+      (request) => request.bytes > DEFAULT_MAX_REQUEST_BYTES && this.#wasSent(request),
+    );
+    if (request === undefined) return null;
+
+    const path = pathOf(request);
+    return (
+      `the request${path === null ? "" : ` for ${path}`} has ${request.bytes} bytes, and a ` +
+      "server closes the connection if a request exceeds jute.maxbuffer, which is " +
+      `${DEFAULT_MAX_REQUEST_BYTES} bytes by default. Send less data, or raise jute.maxbuffer ` +
+      "on all servers"
+    );
+  }
 
   /**
    * Rejects the pending requests with this error code, in order. Requests that may be sent on the

@@ -63,6 +63,9 @@ export class Request {
   /** The number of the batch (one write to the socket) that contains this request, or will. */
   batch = -1;
 
+  /** The size of its frame without the length, which is what a server compares with its limit. */
+  bytes = 0;
+
   /** For a multi: the path of each op. */
   paths: readonly string[] | null = null;
 
@@ -154,11 +157,16 @@ export class RequestQueue {
     }
   }
 
-  some(test: (request: Request) => boolean): boolean {
+  find(test: (request: Request) => boolean): Request | undefined {
     for (let index = this.#head; index < this.#items.length; index++) {
-      if (test(this.#items[index] as Request)) return true;
+      const request = this.#items[index] as Request;
+      if (test(request)) return request;
     }
-    return false;
+    return undefined;
+  }
+
+  some(test: (request: Request) => boolean): boolean {
+    return this.find(test) !== undefined;
   }
 
   /** Empties the queue, and returns its requests in order. */

@@ -27,7 +27,7 @@ export async function joinGroup(
   options: RecipeOptions = {},
 ): Promise<KeptNode> {
   if (typeof id !== "string" || !/^[^/]+$/.test(id)) {
-    throw new BadArguments(path, `The id of a member is text without a slash, not "${id}"`);
+    throw new BadArguments(path, `The id of a member must be a name without a slash, not "${id}"`);
   }
 
   // The group's node is a container, so that servers delete it after the last member has left.

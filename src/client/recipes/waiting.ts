@@ -6,14 +6,12 @@
  * signal is aborted, or the work is cancelled.
  */
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
-import { JuteError } from "../../common/protocol/jute/jute-reader.ts";
 import {
   ACL,
-  type ArgumentType,
   FLAG,
   type OptionTypes,
+  requireClient,
   requireOptions,
-  requireType,
   WAIT_OPTIONS,
 } from "../arguments.ts";
 import type { Loop } from "../async-queue.ts";
@@ -45,11 +43,6 @@ const TRANSIENT_CODES: readonly number[] = [
 /** All recipes accept all of these, so that an application can pass the same options to each. */
 const OPTIONS: OptionTypes = { ...WAIT_OPTIONS, linearizable: FLAG, acl: ACL };
 
-const CLIENT: ArgumentType = {
-  description: "a client from connect (the zk of a lease is none)",
-  accepts: (value) => "core" in Object(value),
-};
-
 /**
  * Checks the options of a recipe, and returns the limits among them. `retry` is always set, so that
  * the recipe's requests wait for a connection.
@@ -74,7 +67,7 @@ export function callLimit(
   fixed: Limits = {},
   others: OptionTypes = {},
 ): Limit {
-  requireType("zk", zk, CLIENT);
+  requireClient(zk);
   return new Limit(zk, { ...limitsOf(options, others), ...fixed, spansSessions: true });
 }
 
@@ -92,7 +85,8 @@ export function isTransient(error: unknown): boolean {
 
   // A read that has lost its connection because its reply could not be decoded has had many
   // attempts already, and would fail in the same way again.
-  return error.outcomeUnknown || !(error.cause instanceof JuteError);
+  // The name is compared, because the client may come from another copy of this package.
+  return error.outcomeUnknown || (error.cause as Error | undefined)?.name !== "JuteError";
 }
 
 /**

@@ -14,10 +14,11 @@ import {
   errorFor,
   type Watcher,
   type WatchType,
+  type ZooKeeperError,
 } from "../index.ts";
 import type { Command, CommandScope } from "./command.ts";
 import { type Arguments, CliError, parseBase64, parseInteger } from "./line-syntax.ts";
-import { aclText, hexDump, listText, parseAcl, statText } from "./output-format.ts";
+import { aclText, hexDump, listText, parseAcl, statText, withoutAdvice } from "./output-format.ts";
 import { delquota, listquota, setquota } from "./quota-commands.ts";
 import { config, reconfig } from "./reconfig-commands.ts";
 import { deleteSubtree, visitSubtree } from "./subtree.ts";
@@ -235,7 +236,7 @@ const setAcl: Command = {
     await visitSubtree(scope.zk, path, undefined, async (visited) => {
       await scope.zk
         .setAcl(visited, acl, version)
-        .catch((error: Error) => scope.printErrorLine(error.message));
+        .catch((error: ZooKeeperError) => scope.printErrorLine(withoutAdvice(error)));
     });
   },
 };

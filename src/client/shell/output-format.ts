@@ -5,6 +5,7 @@
 
 import { formatSessionId, formatZxid } from "../../../spec/vocabulary.ts";
 import { escapeControls } from "../../common/untrusted-text.ts";
+import { javaMessage, withUnknownOutcome } from "../errors.ts";
 import {
   type Acl,
   BadArguments,
@@ -134,10 +135,18 @@ export function errorText(error: unknown): string {
   const template = ERROR_TEMPLATES.get(error.code);
 
   // A replacement that is given as a string would have its `$&` and `$$` interpreted.
-  const text = template?.replace("%", () => String(error.path)) ?? error.message;
+  const text = template?.replace("%", () => String(error.path)) ?? withoutAdvice(error);
 
   // The cause says which server has refused or closed the connection. zkCli writes that to its log.
   return error.cause instanceof Error ? `${text}\n${error.cause.message}` : text;
+}
+
+/** The message of an error without the explanation that this client adds to Java's words. */
+export function withoutAdvice({ code, path, message, outcomeUnknown }: ZooKeeperError): string {
+  const plain = javaMessage(code, path);
+  if (!message.startsWith(plain)) return message;
+
+  return outcomeUnknown ? withUnknownOutcome(new ZooKeeperError(code, path, plain)).message : plain;
 }
 
 /** zkCli's messages by error code. "%" stands for the path. */

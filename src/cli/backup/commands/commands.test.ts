@@ -107,7 +107,7 @@ test("every refusal is reported in one sentence", async () => {
     /^EEXIST: .* '@file'\nexit code 1$/,
   );
   expect(await run("restore", "@server", "--into", "127.0.0.1:1")).toMatch(
-    /ConnectionLoss for \/: .*ECONNREFUSED.*\nexit code 1$/,
+    /ConnectionLoss for \/ \(127\.0\.0\.1:1: connect ECONNREFUSED \S+\)\nexit code 1$/,
   );
 });
 

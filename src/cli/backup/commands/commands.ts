@@ -42,7 +42,9 @@ export function withErrorMessages(command: Runnable, failureExitCode = 1): Runna
     } catch (error) {
       if (!isExpected(error)) throw error;
 
-      const cause = error.cause instanceof Error ? `: ${error.cause.message}` : "";
+      // The errors of the client already have their cause in their message.
+      const reason = error.cause instanceof Error ? error.cause.message : "";
+      const cause = error.message.includes(reason) ? "" : `: ${reason}`;
       process.stderr.write(escapeLines(`${error.message}${cause}\n`));
       return failureExitCode;
     }
