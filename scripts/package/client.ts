@@ -8,6 +8,9 @@ import { execa } from "execa";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { chunksOf, compiledFileOf, type Entry, EXPORTS } from "./entries.ts";
 
+/** The source of the package's README.md. */
+export const CLIENT_README = "scripts/package/client-readme.md";
+
 const read = (file: string): string => readFileSync(inCheckout(file), "utf8");
 
 /** Writes the package into the directory `output`, whose folder `build` is replaced. */
@@ -32,6 +35,8 @@ export async function writeClientPackage(output: string): Promise<void> {
   for (const file of ["LICENSE", ...files].filter((path) => existsSync(inCheckout(path)))) {
     cpSync(inCheckout(file), join(output, file));
   }
+
+  cpSync(inCheckout(CLIENT_README), join(output, "README.md"));
 
   // The package depends only on what its own modules import.
   const code = chunks.map(read).join("\n");

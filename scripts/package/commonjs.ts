@@ -55,7 +55,7 @@ export async function writeCommonJs(): Promise<void> {
   for (const file of readdirSync(root, { recursive: true, encoding: "utf8" })) {
     if (!file.endsWith(".d.ts")) continue;
 
-    const types = readFileSync(join(root, file), "utf8");
+    const types = withoutPrivateMarks(readFileSync(join(root, file), "utf8"));
     const importing = (extension: string) =>
       types.replace(/("\.[^"]*)\.[jt]s"/g, `$1${extension}"`);
     writeFileSync(join(root, file), importing(".js"));
@@ -64,4 +64,14 @@ export async function writeCommonJs(): Promise<void> {
       importing(".cjs").replace(/^export default (?=ZooKeeper;)/m, "export = "),
     );
   }
+}
+
+/**
+ * TypeScript declares the private fields of a class as `#private;`, and then accepts only instances
+ * of this very declaration. But a project can have several declarations of the client: its service
+ * imports zoetrope-client and its tests zoetrope, or one file is CommonJS and another an ES module.
+ * Their objects work together at run time, so their types must be compared by their public members.
+ */
+function withoutPrivateMarks(types: string): string {
+  return types.replace(/^ *#private;\r?\n/gm, "");
 }

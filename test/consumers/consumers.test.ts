@@ -11,7 +11,7 @@ import { freePorts } from "../../linearizability/cluster/ports.ts";
 import { writeAliases } from "../../scripts/package/aliases.ts";
 import { writeClientPackage } from "../../scripts/package/client.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { blocksOf } from "../guide/blocks.ts";
+import { blocksOf, withClientPackage } from "../guide/blocks.ts";
 
 const TOOLS = {
   "@arethetypeswrong/cli": "0.18.5",
@@ -32,7 +32,7 @@ const { version } = JSON.parse(readFileSync(inCheckout("package.json"), "utf8"))
 const tarball = (name: string): string => join(place, `${name}-${version}.tgz`);
 const write = (file: string, text: string): void => writeFileSync(join(project, file), text);
 const example = (from: string): string =>
-  blocksOf("testing.md", "ts").find((it) => it.includes(`from "${from}"`))!;
+  withClientPackage(blocksOf("testing.md", "ts").find((it) => it.includes(`from "${from}"`))!);
 
 async function succeeds(command: string, ...args: string[]): Promise<string> {
   const options = {
@@ -63,6 +63,7 @@ beforeAll(async () => {
       .replaceAll("DIRECTORY", place)
       .replaceAll("0.1.0", version),
   );
+  guide.dependencies["zoetrope-client"] = `file:${tarball("zoetrope-client")}`;
   write(
     "package.json",
     JSON.stringify({ name: "consumer", private: true, ...guide, devDependencies: TOOLS }),
@@ -89,7 +90,7 @@ test.for(["commonjs", "node16", "nodenext"])(
 from "node-zookeeper-client";
      import { z } from "zod";
      import { connect } from "zoetrope";
-     import { withLock } from "zoetrope/recipes";
+     import { withLock } from "zoetrope-client/recipes";
      import { startServer } from "zoetrope/server";
      import { TestEnsemble } from "zoetrope/testing";
      import ZooKeeper = require("zookeeper");

@@ -21,7 +21,7 @@ import { freePorts } from "../../linearizability/cluster/ports.ts";
 import { EXPORTS } from "../../scripts/package/entries.ts";
 import { TestEnsemble } from "../../src/testing/index.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { blocksOf, GUIDE } from "./blocks.ts";
+import { blocksOf, GUIDE, promised, runnable } from "./blocks.ts";
 
 const ROOT = inCheckout(".");
 /** Inside of the repository, so that imports are resolved. */
@@ -29,13 +29,6 @@ const EXTRACTED = join(ROOT, "build", `guide-${process.pid}`);
 
 afterAll(() => rmSync(EXTRACTED, { recursive: true, force: true }));
 
-/** Expected output, from `console.log(…); // output`. */
-const promised = (source: string): string[] =>
-  [...source.matchAll(/console\.log\(.*\)\)?;? \/\/ (.+)$/gm)].map((match) => match[1] as string);
-
-/** Blocks with tests are executed by their test runners, in test/consumers. */
-const runnable = (page: string): string[] =>
-  blocksOf(page, "ts").filter((source) => !/from "(vitest|@jest\/globals)"/.test(source));
 const pages = readdirSync(GUIDE).filter(
   (file) => file.endsWith(".md") && runnable(file).length > 0,
 );

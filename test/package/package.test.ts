@@ -13,18 +13,22 @@ import {
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, relative } from "node:path";
+import { basename, join, relative } from "node:path";
 import { execa } from "execa";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { writeAliases } from "../../scripts/package/aliases.ts";
-import { sourcesOf, writeClientPackage } from "../../scripts/package/client.ts";
+import { CLIENT_README, sourcesOf, writeClientPackage } from "../../scripts/package/client.ts";
 import { BUNDLE, COMMAND, chunksOf, EFFECT_CHUNK, EXPORTS } from "../../scripts/package/entries.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { GUIDE, promised, runnable, withClientPackage } from "../guide/blocks.ts";
 
 const ROOT = inCheckout(".");
 const place = mkdtempSync(join(tmpdir(), "zoetrope-package-"));
 const project = join(place, "project");
 const installed = join(project, "node_modules", "zoetrope");
+const clientFolder = join(place, "client");
+const clientProject = join(place, "client-project");
+const clientInstalled = join(clientProject, "node_modules", "zoetrope-client");
 const manifest = JSON.parse(readFileSync(inCheckout("package.json"), "utf8")) as {
   readonly dependencies: Readonly<Record<string, string>>;
 };
@@ -74,7 +78,10 @@ beforeAll(async () => {
     (name) => `${name}@file:${join(place, "aliases", name)}`,
   );
   await install(project, tarball, ...aliases);
-}, 180_000);
+
+  await writeClientPackage(clientFolder);
+  await install(clientProject, await pack(clientFolder));
+}, 300_000);
 
 afterAll(() => rmSync(place, { recursive: true, force: true }));
 
@@ -88,6 +95,23 @@ const run = async (
   expect(stderr).toBe("");
   return stdout;
 };
+
+/** Runs `tsc --strict` in the project, and returns its complaints. */
+async function compile(...args: string[]): Promise<string> {
+  // As `npm install --save-dev typescript @types/node zod` would.
+  for (const name of ["@types", "undici-types", "zod"]) {
+    const link = join(project, "node_modules", name);
+    if (!existsSync(link)) symlinkSync(join(ROOT, "node_modules", name), link);
+  }
+
+  const compiler = inCheckout("node_modules/.bin/tsc");
+  const options = ["--strict", "--module", "nodenext", "--target", "es2022", "--types", "node"];
+  const { stdout } = await execa(process.execPath, [compiler, ...options, ...args], {
+    cwd: project,
+    reject: false,
+  });
+  return stdout;
+}
 
 const EXPORTED = Object.keys(EXPORTS);
 
@@ -180,11 +204,6 @@ import { TestEnsemble } from "zoetrope/testing";
 });
 
 test("the types are valid in strict TypeScript", async () => {
-  // As `npm install --save-dev typescript @types/node` would.
-  for (const name of ["@types", "undici-types"]) {
-    symlinkSync(join(ROOT, "node_modules", name), join(project, "node_modules", name));
-  }
-
   writeFileSync(
     join(project, "user.mts"),
     `import { connect, NoNode, type Stat } from "zoetrope";
@@ -206,24 +225,7 @@ test("the types are valid in strict TypeScript", async () => {
      zk.dance();`,
   );
 
-  const compiler = inCheckout("node_modules/.bin/tsc");
-  const options = [
-    "--strict",
-    "--noEmit",
-    "--module",
-    "nodenext",
-    "--target",
-    "es2022",
-    "--types",
-    "node",
-    "--lib",
-    "es2022,esnext.disposable",
-  ];
-  const { stdout } = await execa(process.execPath, [compiler, ...options, "user.mts"], {
-    cwd: project,
-    reject: false,
-  });
-  expect(stdout).toBe("");
+  expect(await compile("--lib", "es2022,esnext.disposable", "user.mts")).toBe("");
 });
 
 test("the command runs", async () => {
@@ -370,14 +372,11 @@ test("the client can be imported where code generation is off", async () => {
 });
 
 test("the client package works alone, has no server, has source maps, and installs a few megabytes", async () => {
-  const folder = join(place, "client");
-  const cwd = join(place, "client-project");
-  await writeClientPackage(folder);
-  expect(readdirSync(join(folder, "build", "src"))).toEqual(["client", "common"]);
+  const cwd = clientProject;
+  expect(readdirSync(join(clientFolder, "build", "src"))).toEqual(["client", "common"]);
   expect(
-    bundledSources(folder).filter((file) => !/^(spec|src\/(client|common))\//.test(file)),
+    bundledSources(clientFolder).filter((file) => !/^(spec|src\/(client|common))\//.test(file)),
   ).toEqual([]);
-  await install(cwd, await pack(folder));
   const files = readdirSync(cwd, { recursive: true, encoding: "utf8" });
   expect(files.reduce((bytes, file) => bytes + statSync(join(cwd, file)).size, 0)).toBeLessThan(
     5e6,
@@ -390,24 +389,111 @@ test("the client package works alone, has no server, has source maps, and instal
 import { acquireLock } from "zoetrope-client/recipes";
     console.log(typeof connect, typeof acquireLock);`;
   expect(await run("client-alone.mjs", source, { cwd })).toBe("function function");
+});
 
-  // An application uses this package, and its tests the ensemble of the other.
-  cpSync(
-    join(cwd, "node_modules", "zoetrope-client"),
-    join(project, "node_modules", "zoetrope-client"),
-    {
-      recursive: true,
-    },
-  );
-  const together = `import { connect, NoNode } from "zoetrope-client"; \
-import { acquireLock } from "zoetrope-client/recipes";
-    import { TestEnsemble } from "zoetrope/testing";
-    const ensemble = await TestEnsemble.start();
-    const zk = connect(ensemble.connectString);
-    const { lost } = await acquireLock(zk, "/a/lock");
+test("the client package has a README", () => {
+  const readme = readFileSync(join(clientInstalled, "README.md"), "utf8");
+  expect(readme).toBe(readFileSync(inCheckout(CLIENT_README), "utf8"));
+});
+
+/** A program that passes the values of each package to the other, wherever that can be done. */
+const TWO_PACKAGES = `import assert from "node:assert/strict";
+  import * as large from "zoetrope";
+  import * as small from "zoetrope-client";
+  import * as smallRecipes from "zoetrope-client/recipes";
+  import * as largeRecipes from "zoetrope/recipes";
+  import { TestEnsemble } from "zoetrope/testing";
+
+  // These types compare every export of one package with that of the other.
+  const combinations: [typeof large, typeof smallRecipes, typeof small][] = [
+    [small, largeRecipes, large],
+    [large, smallRecipes, small],
+  ];
+  const reversed: typeof largeRecipes = smallRecipes;
+  assert.notEqual(small.NoNode, large.NoNode);
+
+  for (const [own, recipes, other] of combinations) {
+    await using ensemble = await TestEnsemble.start({ servers: 3, tree: { "/a/b": "[1]" } });
+    const zk = own.connect(ensemble.connectString, { maxFrameBytes: 1000 });
+    await assert.rejects(zk.getData("/none"), (error) => error instanceof other.NoNode);
+    await assert.rejects(zk.getData("/none"), (error) => !(error instanceof other.NoAuth));
+
+    const cache = await recipes.TreeCache.of(zk, "/a", { as: "json" });
+    const member = await recipes.joinGroup(zk, "/group", "one", "data");
+    await recipes.withLock(zk, "/lock", (lease) => recipes.enqueue(lease.zk, "/queue", "job"));
+    assert.equal(String(await recipes.dequeue(ensemble.connect(), "/queue")), "job");
+
+    const expiring = await recipes.acquireLock(zk, "/lock");
+    await ensemble.drop(zk);
     await ensemble.expire(zk);
-    await acquireLock(ensemble.connect(), "/b/lock");
-    console.log(lost.aborted, await ensemble.connect().getData("/c")\
-.catch((error) => error instanceof NoNode));`;
-  expect(await run("together.mjs", together)).toBe("true true");
+    assert.ok(expiring.lost.reason instanceof own.LeaseLost);
+
+    const leadership = await recipes.lead(zk, "/leader", "one");
+    ensemble.isolate(zk);
+    await ensemble.advance("41 s");
+    assert.ok(leadership.lost.aborted);
+
+    await ensemble.fill({ "/a/b": "[2]", "/large": "x".repeat(2000) });
+    ensemble.heal();
+    await ensemble.advance("20 s");
+    assert.deepEqual(cache.get("/a/b")?.value, [2]);
+    assert.deepEqual(await zk.getChildren("/group"), ["one"]);
+    await member.release();
+
+    // A recipe gives up on a reply that is too large, instead of trying until its time is over.
+    const tooLarge = recipes.TreeCache.of(zk, "/large", { timeoutMs: 60_000 });
+    await assert.rejects(tooLarge, { name: "ConnectionLoss" });
+  }
+  console.log(combinations.length, "combinations");`;
+
+describe("in the guide's install, with zoetrope-client for a service and zoetrope for its tests", () => {
+  const README = relative(GUIDE, inCheckout(CLIENT_README));
+  const examples = [README, ...readdirSync(GUIDE)].flatMap((page) =>
+    runnable(page).map((source, index) => ({
+      page,
+      source,
+      name: `example-${basename(page, ".md")}-${index + 1}`,
+    })),
+  );
+  let compilerOutput: string;
+
+  beforeAll(async () => {
+    cpSync(clientInstalled, join(project, "node_modules", "zoetrope-client"), { recursive: true });
+    for (const { name, source } of examples) {
+      writeFileSync(join(project, `${name}.mts`), withClientPackage(source));
+    }
+    writeFileSync(join(project, "two-packages.mts"), TWO_PACKAGES);
+
+    compilerOutput = await compile(
+      "--lib",
+      "esnext",
+      "two-packages.mts",
+      ...examples.map(({ name }) => `${name}.mts`),
+    );
+  }, 120_000);
+
+  test("all examples compile in strict TypeScript, and each package accepts the types of the other", () => {
+    expect(compilerOutput).toBe("");
+  });
+
+  test("the examples of the README and of the pages on connecting and testing print what they promise", async () => {
+    const chosen = examples.filter(({ page }) =>
+      [README, "connect.md", "testing.md"].includes(page),
+    );
+    const source = `import { TestEnsemble } from "zoetrope/testing";
+      for (const name of ${JSON.stringify(chosen.map(({ name }) => name))}) {
+        const ensemble = await TestEnsemble.start({ servers: 3, hosts: ["127.0.0.1"] });
+        await import("./" + name + ".mjs");
+        await ensemble.stop();
+      }`;
+
+    const printed = await run("examples.mjs", source);
+
+    expect(chosen.map(({ page }) => page)).toContain(README);
+    expect(printed.split("\n")).toEqual(chosen.flatMap((example) => promised(example.source)));
+  });
+
+  test("clients, recipes, errors and faults of the two packages work together", async () => {
+    expect(await run("together.mjs", 'import "./two-packages.mjs";')).toBe("2 combinations");
+  });
 });
