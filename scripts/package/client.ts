@@ -11,6 +11,9 @@ import { chunksOf, compiledFileOf, type Entry, EXPORTS } from "./entries.ts";
 /** The source of the package's README.md. */
 export const CLIENT_README = "scripts/package/client-readme.md";
 
+/** Code that the bundler generates, and that the CommonJS modules require. */
+const COMMONJS_HELPERS = "build/_virtual/_rolldown";
+
 const read = (file: string): string => readFileSync(inCheckout(file), "utf8");
 
 /** Writes the package into the directory `output`, whose folder `build` is replaced. */
@@ -36,6 +39,7 @@ export async function writeClientPackage(output: string): Promise<void> {
     cpSync(inCheckout(file), join(output, file));
   }
 
+  cpSync(inCheckout(COMMONJS_HELPERS), join(output, COMMONJS_HELPERS), { recursive: true });
   cpSync(inCheckout(CLIENT_README), join(output, "README.md"));
 
   // The package depends only on what its own modules import.

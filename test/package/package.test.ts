@@ -389,6 +389,12 @@ test("the client package works alone, has no server, has source maps, and instal
 import { acquireLock } from "zoetrope-client/recipes";
     console.log(typeof connect, typeof acquireLock);`;
   expect(await run("client-alone.mjs", source, { cwd })).toBe("function function");
+
+  // With this flag, Node loads the CommonJS modules, as Jest does.
+  const required = `console.log(typeof require("zoetrope-client").connect, \
+typeof require("zoetrope-client/recipes").acquireLock);`;
+  const flags = ["--no-experimental-require-module"];
+  expect(await run("client-alone.cjs", required, { cwd, flags })).toBe("function function");
 });
 
 test("the client package has a README", () => {
