@@ -16,7 +16,7 @@ export interface Settings
     BudgetSettings,
     LimitSettings,
     TransportSettings {
-  /** The length of a tick, which is the unit of the three limits below. */
+  /** The length of a tick, which is the unit of initLimit, syncLimit and other limits. */
   readonly tickTimeMs: number;
   /** How long a learner may take to connect to its leader and to synchronize. */
   readonly initLimitTicks: number | null;
@@ -30,13 +30,13 @@ export interface Settings
   readonly dataLogDir: string | null;
   /** The file with the members of the ensemble, if they are not in zoo.cfg. */
   readonly dynamicConfigFile: string | null;
-  /** null: no client port is opened, unless the server's own `server.N` line has one. */
+  /** The port for clients; null: none, unless the server's own `server.N` line has one. */
   readonly clientPort: number | null;
-  /** null: all addresses. */
+  /** The address on which the port for clients listens; null: all addresses. */
   readonly clientPortAddress: string | null;
   /** How many connections may wait to be accepted; -1: the default. */
   readonly clientPortListenBacklog: number;
-  /** `peerType`. It is only compared with the server's own `server.N` line, which decides. */
+  /** The server's role. It is only compared with its own `server.N` line, which decides. */
   readonly configuredPeerType: LearnerKind | null;
   /** The shortest session timeout that a client gets; null: 2 ticks. */
   readonly configuredMinSessionTimeoutMs: number | null;
@@ -62,6 +62,7 @@ export interface Settings
   readonly observerReconnectDelayMs: number;
   /** Whether to try a server's next address if one does not answer in addressCheckTimeoutMs. */
   readonly addressCheckEnabled: boolean;
+  /** How long one of a server's several addresses may take to answer. */
   readonly addressCheckTimeoutMs: number;
   /** Whether a single voter runs as a standalone server; otherwise it is an ensemble of one. */
   readonly standaloneEnabled: boolean;
@@ -79,6 +80,7 @@ export interface Settings
   readonly syncEnabled: boolean;
   /** About how many txns lie between two snapshots; null: the size of the tree decides too. */
   readonly snapCount: number | null;
+  /** How new snapshots are compressed. */
   readonly snapshotCompression: "none" | "gzip" | "snappy";
   /** The step by which a log file grows. */
   readonly preAllocSizeBytes: number;
@@ -137,12 +139,15 @@ export type MutableSettings = { -readonly [K in keyof Settings]: Settings[K] };
 
 /** The HTTP ports: the AdminServer, and the exporter of metrics for Prometheus. */
 export interface AdminSettings {
+  /** Whether the AdminServer runs, which answers monitoring commands over HTTP. */
   readonly adminEnabled: boolean;
+  /** The port of the AdminServer. */
   readonly adminPort: number;
-  /** null: all addresses. */
+  /** The address on which the AdminServer listens; null: all addresses. */
   readonly adminAddress: string | null;
   /** Prefix of the commands' URLs, without a slash at the end. */
   readonly adminCommandUrl: string;
+  /** The time after which the AdminServer closes an idle connection. */
   readonly adminIdleTimeoutMs: number;
   /** Whether the port also accepts HTTPS, with the certificates of `ssl.quorum.*`. */
   readonly adminPortUnification: boolean;
@@ -171,16 +176,17 @@ export interface AdminSettings {
    * exporter.
    */
   readonly metricsProviderClass: string | null;
-  /** The exporter's port for HTTP; -1: none; null: not set. See `metricsPortsOf`. */
+  /** The exporter's port for HTTP; -1: none; null: 7000, unless there is a port for HTTPS. */
   readonly metricsHttpPort: number | null;
-  /** Its port for HTTPS, which may be the same; -1: none. */
+  /** The exporter's port for HTTPS, which may be the same as for HTTP; -1: none. */
   readonly metricsHttpsPort: number;
-  /** Whether a client of that port must show a trusted certificate. */
+  /** Whether a client of the exporter's HTTPS port must show a trusted certificate. */
   readonly metricsNeedClientAuth: boolean;
-  /** Whether a client of that port is asked for a certificate, if it needs none. */
+  /** Whether a client of that HTTPS port is asked for a certificate, if it needs none. */
   readonly metricsWantClientAuth: boolean;
   /** The quantiles in the metrics cover one to two windows of this length. */
   readonly quantileWindowSeconds: number;
+  /** The address on which the exporter listens; null: all addresses. */
   readonly metricsHttpHost: string | null;
   /** Whether to export memory, CPU and event loop metrics of the process. */
   readonly metricsExportProcess: boolean;
@@ -188,10 +194,11 @@ export interface AdminSettings {
 
 /** The audit log, which records who changed what. */
 export interface AuditSettings {
+  /** Whether the server writes an audit log. */
   readonly auditEnabled: boolean;
   /** File to append to; null: the operator's log. */
   readonly auditFile: string | null;
-  /** `text`: Apache's format, fields separated by tabs. */
+  /** The format of the audit log. `text` is Apache's, with fields separated by tabs. */
   readonly auditFormat: "text" | "json";
 }
 
@@ -220,8 +227,9 @@ export interface AuthSettings {
   readonly x509SuperUser: string | null;
   /** Whether clients must log in with one of `enforceAuthSchemes`. */
   readonly enforceAuth: boolean;
+  /** The login schemes that count for `enforceAuth`. */
   readonly enforceAuthSchemes: readonly string[];
-  /** Whether clients must log in with SASL. This overrides the two settings above. */
+  /** Whether clients must log in with SASL. This overrides `enforceAuth` and its schemes. */
   readonly sessionRequireClientSaslAuth: boolean;
   /** Whether a client whose SASL login failed may continue without that identity. */
   readonly allowSaslFailedClients: boolean;
@@ -230,7 +238,7 @@ export interface AuthSettings {
    * server's own login.
    */
   readonly jaasFile: string | null;
-  /** Section of that file with the client users. */
+  /** The section of the JAAS file with the client users. */
   readonly saslServerSection: string;
   /** File with a line `user=password` for each client user, instead of a JAAS file. */
   readonly saslUsersFile: string | null;
@@ -244,8 +252,9 @@ export interface AuthSettings {
   readonly krb5File: string | null;
   /** Rules for the names of Kerberos principals; null: the default ones. */
   readonly kerberosNameRules: NameRules | null;
-  /** Whether the identity of `name/host@REALM` lacks `/host` or `@REALM`. */
+  /** Whether the identity of `name/host@REALM` lacks `/host`. */
   readonly kerberosRemovesHost: boolean;
+  /** Whether the identity of `name/host@REALM` lacks `@REALM`. */
   readonly kerberosRemovesRealm: boolean;
   /** Whether this server accepts logins of other servers. */
   readonly quorumAuthEnabled: boolean;
@@ -325,18 +334,23 @@ export interface ConnectionThrottleSettings {
   readonly throttleTokens: number;
   /** Number of tokens added per throttleFillTimeMs. */
   readonly throttleFillCount: number;
+  /** The interval at which tokens are added. */
   readonly throttleFillTimeMs: number;
   /** Interval at which the probability of a random refusal is adapted; -1: no random refusals. */
   readonly throttleFreezeTimeMs: number;
-  /** The steps by which that probability rises and falls. */
+  /** The step by which the probability of a random refusal rises. */
   readonly throttleDropIncrease: number;
+  /** The step by which the probability of a random refusal falls. */
   readonly throttleDropDecrease: number;
   /** The probability decreases while at most this fraction of the tokens is used. */
   readonly throttleDecreaseRatio: number;
   /** Whether each kind of session takes a different number of tokens; otherwise each takes one. */
   readonly throttleWeighted: boolean;
+  /** The tokens that a new global session takes, with throttleWeighted. */
   readonly globalSessionWeight: number;
+  /** The tokens that a reconnection to a session takes, with throttleWeighted. */
   readonly renewSessionWeight: number;
+  /** The tokens that a new local session takes, with throttleWeighted. */
   readonly localSessionWeight: number;
 }
 
@@ -350,27 +364,33 @@ export type ClientAuth = "none" | "want" | "need";
 export interface TlsSettings {
   /** The file with this side's private key and certificate. */
   readonly keyStoreLocation: string | null;
+  /** The password of the key store. */
   readonly keyStorePassword: string | null;
   /** File with the password; it has precedence over `keyStorePassword`. */
   readonly keyStorePasswordPath: string | null;
-  /** null: detected from the file's name or content. */
+  /** The format of the key store; null: detected from the file's name or content. */
   readonly keyStoreType: StoreType | null;
   /** The file with the certificates that this side trusts. */
   readonly trustStoreLocation: string | null;
+  /** The password of the trust store. */
   readonly trustStorePassword: string | null;
+  /** File with the password; it has precedence over `trustStorePassword`. */
   readonly trustStorePasswordPath: string | null;
+  /** The format of the trust store; null: detected from the file's name or content. */
   readonly trustStoreType: StoreType | null;
-  /** Used if `enabledProtocols` is null; null: TLSv1.2 and TLSv1.3. */
+  /** The version of TLS, if `enabledProtocols` is null; null: TLSv1.2 and TLSv1.3. */
   readonly protocol: string | null;
+  /** The versions of TLS that are allowed. */
   readonly enabledProtocols: readonly string[] | null;
-  /** JSSE or OpenSSL names; null: Node's default. */
+  /** The allowed cipher suites, by their JSSE or OpenSSL names; null: Node's default. */
   readonly cipherSuites: readonly string[] | null;
+  /** Whether the accepting side asks for a certificate (want), or requires one (need). */
   readonly clientAuth: ClientAuth;
   /**
    * Whether the connecting side checks that the certificate belongs to the host it connected to.
    */
   readonly hostnameVerification: boolean;
-  /** Whether the accepting side checks it as well; null: only between servers. */
+  /** Whether the accepting side checks the other's host name; null: only between servers. */
   readonly clientHostnameVerification: boolean | null;
   /**
    * Whether the accepting side may ask DNS for that check; otherwise the certificate must name the
@@ -382,6 +402,7 @@ export interface TlsSettings {
    * `crlLocation`.
    */
   readonly crl: boolean;
+  /** A file with certificate revocation lists. */
   readonly crlLocation: string | null;
   /** Time in ms that a port for both TLS and plain connections waits for the first bytes. */
   readonly detectionTimeoutMs: number;
@@ -389,8 +410,9 @@ export interface TlsSettings {
 
 /** Which ports use TLS, and with which certificates. */
 export interface TransportSettings {
-  /** null: there is no separate port for TLS. */
+  /** The port for clients with TLS; null: there is no separate port for TLS. */
   readonly secureClientPort: number | null;
+  /** The address on which `secureClientPort` listens; null: all addresses. */
   readonly secureClientPortAddress: string | null;
   /** Whether `clientPort` accepts both TLS and plain connections. */
   readonly clientPortUnification: boolean;

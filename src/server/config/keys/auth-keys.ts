@@ -131,6 +131,7 @@ const KNOWN_PROVIDERS = ["SASL", "X509", "Digest", "IP", "Ensemble"].map(
  * Apache's built-in providers. Of those, only "ensemble" has to be switched on in this way.
  */
 const authProvider: KeyRule = {
+  field: "authModules",
   expected:
     `one of ${KNOWN_PROVIDERS.map((name) => PROVIDERS + name).join(", ")}, ` +
     `or a JavaScript module (.js, .mjs, .cjs; see the guide "Secure"): ` +
@@ -152,6 +153,7 @@ const authProvider: KeyRule = {
 
 /** `superUser` and `superUser.<anything>` each add a SASL user who bypasses all ACLs. */
 const superUser: KeyRule = {
+  field: "saslSuperUsers",
   expected: "a SASL user",
   isSystemProperty: true,
   isSecret: false,

@@ -5,7 +5,7 @@
  * Apache ZooKeeper has two sorts of keys. Its parser handles some itself (`fileKey`). It turns all
  * others into Java system properties (`systemProperty`), which can also be given with `-D`.
  */
-import type { MutableSettings, Settings } from "../settings.ts";
+import type { MutableSettings, Settings, TlsSettings } from "../settings.ts";
 import type { ValueKind } from "./value-kinds.ts";
 
 /**
@@ -15,6 +15,12 @@ import type { ValueKind } from "./value-kinds.ts";
 type Outcome = "accepted" | "wrong" | { readonly replacedBy: string };
 
 export interface KeyRule {
+  /** The field that the key sets. Its comment explains the key in the site's table of settings. */
+  readonly field: keyof Settings;
+
+  /** If `field` is a set of TLS settings: the one of them that the key sets. */
+  readonly tlsField?: keyof TlsSettings;
+
   /** Describes the valid values; it follows the word "expected" in messages. */
   readonly expected: string;
 
@@ -47,6 +53,7 @@ function keyRule<K extends keyof Settings>(
   { isSystemProperty }: { readonly isSystemProperty: boolean },
 ): KeyRule {
   return {
+    field,
     expected: kind.expected,
     isSystemProperty,
     isSecret: kind.isSecret === true,

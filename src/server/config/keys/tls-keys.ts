@@ -103,6 +103,8 @@ function tlsField<F extends keyof TlsSettings>(
   kind: ValueKind<NonNullable<TlsSettings[F]>>,
 ): KeyRule {
   return {
+    field: side,
+    tlsField: field,
     expected: kind.expected,
     isSystemProperty: side !== "metricsTls",
     isSecret: kind.isSecret === true,
