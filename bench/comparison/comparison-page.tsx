@@ -4,9 +4,9 @@
  * with the reasons for which they were accepted.
  */
 import { barX, dot, gridX, line, ruleX, ruleY } from "@observablehq/plot";
-import { Figure, Legend, Section, Table } from "../../src/web/report/document.tsx";
+import { Figure, htmlDocument, Legend, Section, Table } from "../../src/web/report/document.tsx";
 import { Plot } from "../../src/web/report/plot.ts";
-import { benchDocument } from "../report/page.tsx";
+import { BENCH_STYLE, benchDocument } from "../report/page.tsx";
 import type { Change, Comparison, Recorded } from "../results.ts";
 import { isSpeed } from "./figures.ts";
 import { percent } from "./history.ts";
@@ -58,6 +58,44 @@ export function comparisonPage(comparison: typeof Comparison.Type, recorded: Rec
       <OverCommits recorded={recorded} />
       <Reasons recorded={recorded} />
     </>,
+  );
+}
+
+/** The recorded commits alone, as a self-contained HTML document for the site. */
+export function baselinesPage(recorded: Recorded): string {
+  return htmlDocument(
+    { title: "Zoetrope bench: the recorded commits", style: BENCH_STYLE },
+    <main>
+      <OverCommits recorded={recorded} />
+      <Reasons recorded={recorded} />
+      <Steps recorded={recorded} />
+    </main>,
+  );
+}
+
+/** Lists every change that was measured between two recorded commits, newest first. */
+function Steps({ recorded }: { readonly recorded: Recorded }) {
+  const rows = recorded.toReversed().flatMap(({ revision, committed, changes, worse }) =>
+    changes.map(({ name, change }, at) => ({
+      cells: [
+        at === 0 ? `${revision.slice(0, 7)}, ${committed.slice(0, 10)}` : "",
+        name,
+        <span class={worse?.names.includes(name) ? "bad" : undefined}>{percent(change)}</span>,
+      ],
+      class: at === 0 ? "" : "continued",
+    })),
+  );
+
+  return (
+    <Section
+      title="Each baseline beside the one before"
+      note={
+        "For throughput, more is better. All other figures are latency, CPU time or memory, so " +
+        "less is better. Red figures were accepted as worse, for the reasons above."
+      }
+    >
+      <Table head={["commit", "figure", "change"]} numbersFrom={2} rows={rows} />
+    </Section>
   );
 }
 

@@ -23,7 +23,8 @@ import {
 } from "./plots.tsx";
 import { COLUMNS, cell, eventsOf, figureOf, inUnit, loadsOf } from "./table.ts";
 
-const STYLE = `${REPORT_STYLE}
+/** The style sheet of the bench's pages. */
+export const BENCH_STYLE = `${REPORT_STYLE}
 :root { color-scheme: light dark; }
 tr.continued td { border: 0; padding-top: 0; }
 h1.slower { color: var(--bad); }
@@ -54,7 +55,7 @@ export function benchDocument(
     `Linux ${machine.kernel}`;
 
   return htmlDocument(
-    { title: `Zoetrope bench, ${date.slice(0, 10)}`, style: STYLE },
+    { title: `Zoetrope bench, ${date.slice(0, 10)}`, style: BENCH_STYLE },
     <main>
       <header>
         {heading}
