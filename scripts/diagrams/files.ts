@@ -91,10 +91,6 @@ export async function drawnFiles(coverageFile = COVERAGE_FILE): Promise<DrawnFil
     files.set(`${name}.svg`, overviewSvg(layouts[0]!, name));
   }
 
-  for (const view of VIEWS) {
-    for (const [ending, text] of exportsOf(view)) files.set(`${view.name}.${ending}`, text);
-  }
-
   const details = new Map<string, Placed>();
   for (const view of VIEWS) {
     const { name, chart } = view;
@@ -109,14 +105,25 @@ export async function drawnFiles(coverageFile = COVERAGE_FILE): Promise<DrawnFil
   files.set(`${legendMachine.id}.svg`, detailSvg(legend, "How to read the details"));
 
   files.set("README.md", gallery());
+  for (const [name, text] of await viewerFiles(atlas)) files.set(name, text);
+
+  return { layouts, details, files };
+}
+
+/** The viewer's page, and the exports that it offers. It expects the pictures in its folder. */
+export async function viewerFiles(atlas: StoredAtlas): Promise<Map<string, string>> {
+  const files = new Map<string, string>();
+  for (const view of VIEWS) {
+    for (const [ending, text] of exportsOf(view)) files.set(`${view.name}.${ending}`, text);
+  }
+
   const script = await bundle(inCheckout("src/web/charts/main.tsx"));
   const style = stylesOf("player/style.css", "charts/style.css");
   files.set(
     "index.html",
     viewerDocument({ title: "Zoetrope: the charts", style, ...script }, atlas),
   );
-
-  return { layouts, details, files };
+  return files;
 }
 
 /** Replaces the content of a directory. */
