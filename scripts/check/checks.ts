@@ -70,7 +70,7 @@ const DEEP: readonly Check[] = [
   { script: "check:clients", seconds: 90 },
   { script: "check:commands", seconds: 100 },
   { script: "check:security", seconds: 45 },
-  { script: "check:pages", seconds: 90 },
+  { script: "check:pages", seconds: 170 },
   { script: "check:package", seconds: 75 },
   { script: "check:guide", seconds: 300 },
   { script: "check:consumers", seconds: 120 },

@@ -1,0 +1,119 @@
+/**
+ * What runs in the site: the lab, the viewer of charts, two reports of fault runs and the history
+ * of the bench. Each is the HTML file that our tools write, in a frame below the site's top bar.
+ */
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { execa } from "execa";
+import { baselinesPage } from "../../bench/comparison/comparison-page.tsx";
+import { BASELINE } from "../../bench/paths.ts";
+import { Baseline } from "../../bench/results.ts";
+import { checkRun } from "../../linearizability/checker/check-run.ts";
+import { openRun, reportPath } from "../../linearizability/history/run-folder.ts";
+import { writeReport } from "../../linearizability/report/index.ts";
+import { readJsonFile } from "../../src/cli/json-files.ts";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { ATLAS_FILE } from "../../src/web/report/viewer-document.tsx";
+import { COMMITTED, viewerFiles } from "../diagrams/files.ts";
+import { writeFolder } from "./generator.ts";
+import { type Files, type Page, SiteError } from "./page.ts";
+import { linkTo } from "./parts.ts";
+
+const DEMOS = [
+  {
+    name: "lab",
+    file: "app/lab.html",
+    title: "The lab",
+    text:
+      "Disks, clocks and the network are simulated here, so you can stop the time. " +
+      "[Other ways to watch servers](../watching.md).",
+  },
+  {
+    name: "charts",
+    file: "app/charts/index.html",
+    title: "The chart viewer",
+    text:
+      "These are the statecharts that the servers execute. Select an arrow to see its guard, its " +
+      "effects and its source code. [How to read them](../charts/README.md).",
+  },
+  {
+    name: "valid",
+    file: "app/valid.html",
+    title: "A valid fault run",
+    text:
+      "Three real servers ran under load while one leader was cut off and the next was killed. " +
+      "The checker found no wrong answer. [Make such a run](../fault-runs.md).",
+  },
+  {
+    name: "violation",
+    file: "app/violation.html",
+    title: "A violation",
+    text:
+      "We planted a bug in these servers: one setData in ten ignores its version. The checker " +
+      "was not told, and found it. [Make such a run](../fault-runs.md).",
+  },
+  {
+    name: "bench",
+    file: "app/bench.html",
+    title: "The history of the bench",
+    text:
+      "These are all commits that were recorded as a baseline. [How we measure](../benchmarks.md)" +
+      ", and [results beside Apache ZooKeeper](../evidence/benchmarks.md).",
+  },
+];
+
+const pathOf = (name: string) => `docs/demo/${name}.md`;
+
+/** The entry of the top bar. */
+export const DEMO_MENU = {
+  text: "See it run",
+  activeMatch: "^/demo/",
+  items: DEMOS.map(({ name, title }) => ({ text: title, link: linkTo(pathOf(name)) })),
+};
+
+export const DEMO_PAGES: readonly Page[] = DEMOS.map(({ name, file, title, text }) => ({
+  path: pathOf(name),
+  frontMatter: { layout: "page", pageClass: "demo", footer: false },
+  markdown: [
+    `# ${title}`,
+    `${text} [Use the whole window](../${file}).`,
+    `<iframe src="../${file}" title="${title}"></iframe>`,
+  ].join("\n\n"),
+}));
+
+/** The files that the frames show. */
+export async function demoFiles(say: (step: string) => void): Promise<Files> {
+  const files: Files = new Map();
+  files.set("app/lab.html", readFileSync(inCheckout("build/web/lab.html")));
+  files.set("app/bench.html", baselinesPage(readJsonFile(Baseline, BASELINE).recorded));
+
+  // The build has laid out the charts already, and the pictures are committed.
+  const atlas = JSON.parse(readFileSync(ATLAS_FILE, "utf8"));
+  for (const [name, file] of await viewerFiles(atlas)) files.set(`app/charts/${name}`, file);
+  for (const name of readdirSync(COMMITTED.directory).filter((it) => it.endsWith(".svg"))) {
+    files.set(`app/charts/${name}`, readFileSync(join(COMMITTED.directory, name)));
+  }
+
+  say("checking two recorded fault runs");
+  for (const verdict of ["valid", "violation"] as const) {
+    files.set(`app/${verdict}.html`, await reportOf(verdict));
+  }
+  return files;
+}
+
+/** Checks a recorded run again, so that the site shows the report as today's checker writes it. */
+async function reportOf(verdict: "valid" | "violation"): Promise<Uint8Array> {
+  const archive = join("scripts/site/recorded", `${verdict}.tar.gz`);
+  const folder = writeFolder(verdict, new Map());
+  await execa("tar", ["-xzf", inCheckout(archive), "-C", folder]);
+
+  // The traces are not kept, because every change of a chart would make them wrong.
+  const judgement = checkRun(openRun(folder), { traces: false });
+  if (judgement.verdict !== verdict) {
+    throw new SiteError(
+      `The verdict on ${archive} is now "${judgement.verdict}". ` +
+        "docs/testing.md says how to record it again.",
+    );
+  }
+  return readFileSync(await writeReport(judgement, reportPath(folder)));
+}
