@@ -1,6 +1,6 @@
 /** The programs that our files are written for judge them. */
 import { generateKeyPairSync, randomUUID } from "node:crypto";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa, execaSync } from "execa";
@@ -16,8 +16,9 @@ const installed = !execaSync("which", ["actionlint", "etcd", "helm", "kube-apise
 }).failed;
 
 describe.skipIf(!installed)("our files (needs conda-forge)", () => {
-  test("actionlint accepts the workflow", async () => {
-    await execa("actionlint", [inCheckout(".github/workflows/ci.yml")]);
+  test("actionlint accepts the workflows", async () => {
+    const cwd = inCheckout(".github/workflows");
+    await execa("actionlint", readdirSync(cwd), { cwd });
   });
 });
 
