@@ -51,7 +51,8 @@ function folderLists(pages: readonly Page[]): Page[] {
       const items = pagesIn(folder, pages).map(
         (page) => `- [${titleOf(page)}](${posix.relative(folder, page.path)})`,
       );
-      const markdown = `# All pages in ${posix.basename(folder)}\n\n${items.join("\n")}\n`;
+      const name = posix.basename(folder).replace(/^./, (first) => first.toUpperCase());
+      const markdown = `# ${name}: all pages\n\n${items.join("\n")}\n`;
       return { path: `${folder}/README.md`, markdown };
     });
 }
