@@ -234,7 +234,7 @@ function OverCommits({ recorded }: { readonly recorded: Recorded }) {
       title="Earlier baselines, under a heavier load"
       note={
         `${SPEED_LOAD} Each point was measured for a few seconds and varies with other work on ` +
-        "the machine, so the verdicts above do not use these points."
+        "the machine, so no verdict uses these points."
       }
     >
       <Legend entries={series.map((name, at) => [name, colours[at] as string])} />
