@@ -95,7 +95,9 @@ function readFields() {
 
 /** The default as one would write it in zoo.cfg. */
 function defaultOf({ field, tlsField, expected }: KeyRule): string {
-  if (DEPENDS_ON_MEMORY.includes(field)) return "[depends on the memory](reference/client-memory.md)";
+  if (DEPENDS_ON_MEMORY.includes(field)) {
+    return "[depends on the memory](reference/client-memory.md)";
+  }
 
   const outer = DEFAULTS[field];
   const value: unknown = tlsField === undefined ? outer : Reflect.get(Object(outer), tlsField);

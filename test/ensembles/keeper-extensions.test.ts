@@ -85,7 +85,9 @@ describe.skipIf(!hasApache)(
         settings: ["tickTime=1000"],
         ownSettings: ({ id }) => (id === 3 ? [] : [ON]),
       });
-      const [first, second, apache] = [ensemble.server(1), ensemble.server(2), ensemble.server(3)];
+      const first = ensemble.server(1);
+      const second = ensemble.server(2);
+      const apache = ensemble.server(3);
       for (const server of [first, second]) server.start();
       await ensemble.serves();
       apache.start();

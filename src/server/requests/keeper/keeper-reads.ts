@@ -17,7 +17,7 @@ import {
 import { readParts, writeMultiEnd, writeMultiHeader } from "../../../common/protocol/multi.ts";
 import { KeeperOpCode, OpCode } from "../../../common/protocol/opcodes.ts";
 import { validatePath } from "../../../common/protocol/path.ts";
-import { type DataTree } from "../../tree/data-tree.ts";
+import type { DataTree } from "../../tree/data-tree.ts";
 import type { Znode } from "../../tree/store/znode-records.ts";
 import type { WatchKind } from "../../tree/watches/watch-table.ts";
 import type { ClientConnection } from "../connection/client-connection.ts";
