@@ -1,8 +1,8 @@
 /** The message of an error says what has happened, and what to do about it. */
 import { expect, test } from "vitest";
 import { TestEnsemble } from "../testing/index.ts";
-import { ConnectionLoss } from "./index.ts";
-import { acquireLock } from "./recipes/index.ts";
+import { BadArguments, ConnectionLoss } from "./index.ts";
+import { acquireLock, runAsLeader } from "./recipes/index.ts";
 import { errorText } from "./shell/output-format.ts";
 
 const failureOf = (call: Promise<unknown>): Promise<ConnectionLoss> =>
@@ -28,6 +28,41 @@ test("a write above the size limit names its size and the limit, also for the ca
   await zk.connected();
   const multi = await failureOf(zk.transaction().create("/b", data).commit());
   expect(multi.message).toMatch(/request for \/b has \d+ bytes.*jute\.maxbuffer/);
+});
+
+test("a loop that tries again after ConnectionLoss does not repeat an oversized write for ever", async (t) => {
+  const zk = (await TestEnsemble.for(t, { tree: { "/a": "" } })).connect();
+
+  let terms = 0;
+  const error = await failureOf(
+    runAsLeader(zk, "/leader", "one", async (term) => {
+      terms++;
+      await term.zk.setData("/a", Buffer.alloc(1_100_000));
+    }),
+  );
+
+  expect(terms).toBe(5);
+  expect(error).toBeInstanceOf(BadArguments);
+  expect(error.message).toMatch(/has \d+ bytes.*jute\.maxbuffer/);
+  expect(error.outcomeUnknown).toBe(true);
+});
+
+test("a size that servers have taken once is never blamed for later losses", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { config: "jute.maxbuffer=4000000" });
+  const zk = ensemble.connect();
+  const data = Buffer.alloc(1_100_000);
+  await zk.create("/a");
+  await zk.setData("/a", data);
+
+  for (let loss = 0; loss < 6; loss++) {
+    ensemble.isolate(zk);
+    const failure = failureOf(zk.setData("/a", data));
+    await ensemble.advance(10);
+    await ensemble.drop(zk);
+    ensemble.heal();
+    expect(await failure).toMatchObject({ name: "ConnectionLoss", outcomeUnknown: true });
+    await zk.connected();
+  }
 });
 
 test("servers with a higher limit take a larger write, and a later loss does not blame it", async (t) => {

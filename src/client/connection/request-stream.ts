@@ -20,7 +20,7 @@ import type { MultiResult as WireMultiResult } from "../../common/protocol/multi
 import { OpCode, opName, Xid } from "../../common/protocol/opcodes.ts";
 import { AuthPacket } from "../../common/protocol/records.ts";
 import { EventType } from "../../common/protocol/watch-events.ts";
-import { ConnectionLoss, errorFor, withUnknownOutcome } from "../errors.ts";
+import { BadArguments, ConnectionLoss, errorFor, withUnknownOutcome } from "../errors.ts";
 import type { ClientEnvironment } from "../io.ts";
 import type { Limit } from "../limit.ts";
 import type { ClientObserver, ConnectionInfo } from "../observer.ts";
@@ -45,6 +45,12 @@ const HEADER_BYTES = 12;
 
 /** The default of jute.maxbuffer. A server does not tell its clients its actual limit. */
 const DEFAULT_MAX_REQUEST_BYTES = 1_048_575;
+
+/**
+ * After this many connections were lost with an oversized request, such a request rejects with
+ * BadArguments. Applications try again after a ConnectionLoss, and would do so for ever.
+ */
+const MAX_OVERSIZED_LOSSES = 5;
 
 const MAX_XID = 2 ** 31 - 1;
 
@@ -128,6 +134,12 @@ export class RequestStream {
 
   /** Xid of the latest request; right after an operation was called, this is its xid. */
   lastXid = 0;
+
+  /** Servers take requests of this size: it is the default limit, or they have answered one. */
+  #acceptedBytes = DEFAULT_MAX_REQUEST_BYTES;
+
+  /** How many connections were lost with a larger request since `#acceptedBytes` was set. */
+  #oversizedLosses = 0;
 
   readonly #connection: CurrentConnection;
   readonly #observer: ClientObserver | undefined;
@@ -393,6 +405,11 @@ export class RequestStream {
     this.#queue.shift();
     this.window.answered(xid);
 
+    if (request.bytes > this.#acceptedBytes) {
+      this.#acceptedBytes = request.bytes;
+      this.#oversizedLosses = 0;
+    }
+
     if (zxid > 0) this.lastZxid = zxid;
     if (request.watcher !== null) this.#registerWatch(request, err);
     this.#observeReply(request, err, zxid);
@@ -513,15 +530,21 @@ export class RequestStream {
     const request = this.#queue.find(
       (request) => request.bytes > DEFAULT_MAX_REQUEST_BYTES && this.#wasSent(request),
     );
-    if (request === undefined) return null;
+    return request === undefined ? null : describeOversized(request);
+  }
 
-    const path = pathOf(request);
-    return (
-      `the request${path === null ? "" : ` for ${path}`} has ${request.bytes} bytes, and a ` +
-      "server closes the connection if a request exceeds jute.maxbuffer, which is " +
-      `${DEFAULT_MAX_REQUEST_BYTES} bytes by default. Send less data, or raise jute.maxbuffer ` +
-      "on all servers"
+  /**
+   * Counts the loss of a connection if an oversized request may have caused it.
+   * @returns that request, if this has happened too often to be chance
+   */
+  #blameOversizedRequest(): Request | undefined {
+    const request = this.#queue.find(
+      (request) => request.bytes > this.#acceptedBytes && this.#wasSent(request),
     );
+    if (request === undefined) return undefined;
+
+    this.#oversizedLosses++;
+    return this.#oversizedLosses >= MAX_OVERSIZED_LOSSES ? request : undefined;
   }
 
   /**
@@ -532,6 +555,7 @@ export class RequestStream {
     const isLoss = code === ErrorCode.CONNECTIONLOSS;
     const errorAt = (path: string | null) =>
       isLoss ? new ConnectionLoss(path, cause) : errorFor(code, path);
+    const oversized = isLoss ? this.#blameOversizedRequest() : undefined;
 
     const unsent = framesByXid(this.#takeFrames());
     this.#limitedInBatch = [];
@@ -541,7 +565,7 @@ export class RequestStream {
       const frame = unsent.get(request.xid) ?? request.limited?.frame;
       this.#observeReply(request, code, NO_REPLY_ZXID);
 
-      if (frame !== undefined && this.#survivesFailure(request, code)) {
+      if (frame !== undefined && request !== oversized && this.#survivesFailure(request, code)) {
         // Each attempt is a request of its own, with a new xid.
         this.open(request).raw(frame.subarray(HEADER_BYTES));
         this.seal(request);
@@ -552,9 +576,10 @@ export class RequestStream {
       const outcomeUnknown = this.#wasSent(request) && isWrite(request);
       const path = pathOf(request);
       request.limited?.detach();
-      this.#completions.reject(request, () =>
-        outcomeUnknown ? withUnknownOutcome(errorAt(path)) : errorAt(path),
-      );
+      this.#completions.reject(request, () => {
+        const error = request === oversized ? tooLargeError(request) : errorAt(path);
+        return outcomeUnknown ? withUnknownOutcome(error) : error;
+      });
     }
 
     // Calls of `addAuth` fail too, but their credentials are kept for the next connection.
@@ -606,4 +631,23 @@ export class RequestStream {
 /** The path to name in an error: the request's own, or the first one of a multi. */
 function pathOf({ path, paths }: Request): string | null {
   return path ?? paths?.[0] ?? null;
+}
+
+/** Names the size of a request, the servers' default limit, and the remedy. */
+function describeOversized(request: Request): string {
+  const path = pathOf(request);
+  return (
+    `the request${path === null ? "" : ` for ${path}`} has ${request.bytes} bytes, and a ` +
+    "server closes the connection if a request exceeds jute.maxbuffer, which is " +
+    `${DEFAULT_MAX_REQUEST_BYTES} bytes by default. Send less data, or raise jute.maxbuffer ` +
+    "on all servers"
+  );
+}
+
+/** The error of a request that the servers evidently do not take. */
+function tooLargeError(request: Request): BadArguments {
+  return new BadArguments(
+    pathOf(request),
+    `Large requests have lost their connection again and again: ${describeOversized(request)}`,
+  );
 }
