@@ -126,3 +126,12 @@ test("a recipe says what it was given in place of a client", async (t) => {
     );
   }
 });
+
+test("a wait refuses a time that is no number, which would make its loop spin", async (t) => {
+  const zk = (await TestEnsemble.for(t)).connect();
+
+  for (const ms of ["1 s", undefined, Number.NaN] as number[]) {
+    await expect(zk.wait(ms)).rejects.toThrow("ms must be a number of milliseconds");
+    expect(() => zk.after(ms, () => {})).toThrow("ms must be a number of milliseconds");
+  }
+});

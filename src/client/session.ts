@@ -5,7 +5,14 @@
  */
 import type { SessionId, Zxid } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../common/protocol/error-codes.ts";
-import { FUNCTION, requireOptions, requireType, WAIT_OPTIONS } from "./arguments.ts";
+import {
+  FUNCTION,
+  MILLISECONDS,
+  requireOptions,
+  requireType,
+  SIGNAL,
+  WAIT_OPTIONS,
+} from "./arguments.ts";
 import type { Loop } from "./async-queue.ts";
 import { AsyncQueue } from "./async-queue.ts";
 import { type ClientPhase, SESSION_STATES } from "./connection/client-phase.ts";
@@ -13,7 +20,7 @@ import { type Completions, OrderedCompletions } from "./connection/completions.t
 import { parseConnectString } from "./connection/connect-string.ts";
 import type { ConnectionCore } from "./connection/connection-core.ts";
 import { BadArguments, CLOSING, errorFor } from "./errors.ts";
-import { Limit, trackWaits, type WaitOptions } from "./limit.ts";
+import { Limit, onAbort, trackWaits, type WaitOptions } from "./limit.ts";
 import type { SessionState, WatchedEvent, Watcher } from "./watches.ts";
 
 /** Is called with each new state of a client's session. See `ZooKeeper.onState`. */
@@ -288,17 +295,28 @@ export abstract class ClientSession implements AsyncDisposable {
     return this.core.environment.wallMs();
   }
 
-  /** Resolves after `ms` on the client's clock, which in a test is the ensemble's. */
-  wait(ms: number): Promise<void> {
-    return new Promise((resolve) => {
-      const endWait = this.core.addWait({
-        untilMs: this.core.environment.monotonicMs() + ms,
-        isSleep: true,
-      });
-      this.core.timers.after(ms, () => {
-        endWait();
-        resolve();
-      });
+  /**
+   * Resolves after `ms` on the client's clock, which in a test is the ensemble's. Like a timer of
+   * Node.js, it goes on when the client is closed.
+   * @param options `signal` ends the wait early; pass `zk.ended` to end it with the client
+   * @throws the reason of the signal
+   */
+  async wait(ms: number, options: Pick<WaitOptions, "signal"> = {}): Promise<void> {
+    requireType("ms", ms, MILLISECONDS);
+    requireOptions(options, { signal: SIGNAL });
+    const { signal } = options;
+    signal?.throwIfAborted();
+
+    return new Promise((resolve, reject) => {
+      const untilMs = this.core.environment.monotonicMs() + ms;
+      const cleanups = [this.core.addWait({ untilMs, isSleep: true })];
+      const finish = (settle: () => void): void => {
+        for (const cleanup of cleanups) cleanup();
+        settle();
+      };
+
+      cleanups.push(this.core.timers.after(ms, () => finish(resolve)));
+      if (signal) cleanups.push(onAbort(signal, () => finish(() => reject(signal.reason))));
     });
   }
 
@@ -307,6 +325,8 @@ export abstract class ClientSession implements AsyncDisposable {
    * @returns a function that cancels the timer
    */
   after(ms: number, callback: () => void): () => void {
+    requireType("ms", ms, MILLISECONDS);
+    requireType("callback", callback, FUNCTION);
     return this.core.timers.after(ms, callback);
   }
 }

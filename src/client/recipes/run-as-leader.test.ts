@@ -209,3 +209,18 @@ test("a client that can never lead again rejects", async (t) => {
     name: "NoAuth",
   });
 });
+
+test("a leader that waits for an hour with its signal ends as soon as the client is closed", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { clock: "manual" });
+  const client = ensemble.connect();
+  const running = runAsLeader(client, "/leader", "one", ({ signal }) =>
+    client.wait(3_600_000, { signal }),
+  );
+  await ensemble.advance("1 s");
+  expect(await ensemble.tree()).not.toEqual({});
+
+  await client.close();
+
+  await running;
+  expect(client.core.timers.size).toBe(0);
+});

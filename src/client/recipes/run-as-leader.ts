@@ -47,7 +47,7 @@ const MIN_TERM_INTERVAL_MS = 1000;
  * await runAsLeader(client, "/leader", "host-1", async ({ zk, signal }) => {
  *   while (!signal.aborted) {
  *     await zk.set("/heartbeat", new Date().toISOString());
- *     await client.wait(1000);
+ *     await client.wait(1000, { signal });
  *   }
  * });
  * ```
