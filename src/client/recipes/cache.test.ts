@@ -60,6 +60,8 @@ test("without onInvalid, invalid data ends the cache", async (t) => {
 
   await expect(changes.next()).rejects.toThrow(InvalidValue);
   expect(cache.lost.reason).toBeInstanceOf(InvalidValue);
-  expect(cache.get("/routes/web")?.value).toEqual({ port: 80 });
+  for (const read of [() => cache.get("/routes/web"), () => cache.size, () => cache.entries()]) {
+    expect(read).toThrow(InvalidValue);
+  }
   await expect(TreeCache.of(zk, "/routes", { as: Route })).rejects.toThrow(InvalidValue);
 });

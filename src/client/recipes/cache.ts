@@ -37,7 +37,8 @@ export interface FollowNodeOptions<F extends Format> extends FollowOptions, Form
 /**
  * The states of one node: the current one, then the new one each time its data has changed; null
  * while it does not exist. Intermediate states may be skipped, but never the latest one. While the
- * client is disconnected, the last state may be outdated.
+ * client is disconnected, the last state may be outdated. A write at a time when the client may not
+ * read the node is missed, because servers send no event for it.
  *
  * ```ts
  * for await (const node of followNode(zk, "/config", { as: "json" })) apply(node?.value);
@@ -139,7 +140,8 @@ export interface TreeChange<T = string> {
 export class TreeCache<T = string> implements AsyncDisposable {
   /**
    * Aborted when the cache is no longer updated: it was closed, the client has ended, the root
-   * cannot be read, or a node has invalid data and there is no `onInvalid`.
+   * cannot be read, or a node has invalid data and there is no `onInvalid`. Unless the cache or the
+   * client was closed, `get`, `size` and `entries` then throw the reason.
    */
   readonly lost: AbortSignal;
 
@@ -151,7 +153,7 @@ export class TreeCache<T = string> implements AsyncDisposable {
   readonly #listeners = new Set<AsyncQueue<TreeChange<T>>>();
   readonly #lost = new AbortController();
 
-  /** What the loops of `changes` throw after the end; undefined if the end was a `close`. */
+  /** What reads and loops throw after the end; undefined if the end was a `close`. */
   #failure: unknown;
 
   /**
@@ -189,17 +191,23 @@ export class TreeCache<T = string> implements AsyncDisposable {
 
   /** A cached node, by its full path; undefined if it is not in the cache. */
   get(path: string): CachedNode<T> | undefined {
-    return this.#nodes.get(path);
+    return this.#currentNodes().get(path);
   }
 
   /** Number of nodes in the cache. */
   get size(): number {
-    return this.#nodes.size;
+    return this.#currentNodes().size;
   }
 
   /** All nodes with their paths, in no particular order. */
   entries(): IterableIterator<[string, CachedNode<T>]> {
-    return this.#nodes.entries();
+    return this.#currentNodes().entries();
+  }
+
+  /** Throws if the cache has failed, so that nobody goes on using old data without knowing it. */
+  #currentNodes(): ReadonlyMap<string, CachedNode<T>> {
+    if (this.#failure !== undefined) throw this.#failure;
+    return this.#nodes;
   }
 
   /**
