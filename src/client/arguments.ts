@@ -132,13 +132,16 @@ export function requireOptions(options: object, types: OptionTypes): void {
 
     if (Object.hasOwn(types, name)) {
       requireType(name, value, types[name]!);
-    } else if (Object.hasOwn(LIMITS, name)) {
-      throw new TypeError(
-        `${name} is not an option of this call. Use zk.with({ ${name} }) instead`,
-      );
-    } else {
-      const known = Object.keys(types).join(", ");
-      throw new TypeError(`Unknown option ${name}. The options of this call are: ${known}`);
+      continue;
     }
+
+    const known = Object.keys(types).join(", ");
+    if (Object.hasOwn(LIMITS, name)) {
+      throw new TypeError(
+        `${name} is not an option of this call. For an operation such as getData, use ` +
+          `zk.with({ ${name} }). The options of this call are: ${known}`,
+      );
+    }
+    throw new TypeError(`Unknown option ${name}. The options of this call are: ${known}`);
   }
 }

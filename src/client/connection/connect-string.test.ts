@@ -26,6 +26,7 @@ test.each([
   ["/app", 'The connect string must name at least one server: "/app"'],
   [":2181", 'A server in the connect string has no host: ":2181"'],
   ["a:", 'The port must be a number from 1 to 65535: "a:"'],
+  ["http://a:2181", 'The connect string must be like "zk1:2181", not a URL: "http://a:2181"'],
   ["a:x", 'The port must be a number from 1 to 65535: "a:x"'],
   ["a:65536", 'The port must be a number from 1 to 65535: "a:65536"'],
   ["a/app/", 'Invalid chroot "/app/": Path must not end with / character'],

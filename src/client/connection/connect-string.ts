@@ -28,6 +28,10 @@ export function parseConnectString(text: string): ConnectString {
     throw new BadArguments(null, `The connect string must be like "127.0.0.1:2181", not ${text}`);
   }
 
+  if (text.includes("://")) {
+    throw new BadArguments(null, `The connect string must be like "zk1:2181", not a URL: "${text}"`);
+  }
+
   const slash = text.indexOf("/");
   const list = slash < 0 ? text : text.slice(0, slash);
   const path = slash < 0 ? "" : text.slice(slash);
