@@ -231,3 +231,23 @@ test("the loops that watch show the latest state", async (t) => {
   );
   expect((await operator.getChildren("/jobs")).length).toBeGreaterThan(6);
 });
+
+test("each example ends without an error if its client is closed before it is connected", async (t) => {
+  const { sendHeartbeats } = await example("locks-and-leaders.md", "sendHeartbeats");
+  const { master, worker } = await example("master-and-workers.md", "master", "worker");
+  const roles = [sendHeartbeats, master, worker].map((role) => ({
+    role,
+    argument: "one" as unknown,
+  }));
+  for (const name of ["followSpeed", "followRoutes", "followWeb", "followJobs"] as const) {
+    roles.push({ role: (await example("watch.md", name))[name], argument: () => {} });
+  }
+
+  const ensemble = await TestEnsemble.for(t);
+  for (const { role, argument } of roles) {
+    const zk = ensemble.connect();
+    const running = role(zk, argument);
+    await zk.close();
+    await expect(running, role.name).resolves.toBeUndefined();
+  }
+});

@@ -29,7 +29,10 @@ export function parseConnectString(text: string): ConnectString {
   }
 
   if (text.includes("://")) {
-    throw new BadArguments(null, `The connect string must be like "zk1:2181", not a URL: "${text}"`);
+    throw new BadArguments(
+      null,
+      `The connect string must be like "zk1:2181", not a URL: "${text}"`,
+    );
   }
 
   const slash = text.indexOf("/");
