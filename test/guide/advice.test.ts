@@ -65,7 +65,7 @@ const SITUATIONS: readonly Situation[] = [
     name: "a flipped bit in the log of a standalone server",
     servers: 1,
     cause: damageSecond,
-    announces: /CORRUPT_RECORD.*whole up to 0x2\b.*loses every later write/,
+    announces: /CORRUPT_RECORD.*complete up to 0x2\b.*loses every later write/,
     kept: ["first"],
   },
   {
@@ -73,7 +73,7 @@ const SITUATIONS: readonly Situation[] = [
     servers: 1,
     hasLogDir: true,
     cause: damageSecond,
-    announces: /whole up to 0x2\b.*loses every later write/,
+    announces: /complete up to 0x2\b.*loses every later write/,
     kept: ["first"],
   },
   {
