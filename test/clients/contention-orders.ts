@@ -193,7 +193,13 @@ export async function checkQueueOrders(libraries: Libraries, cast: string): Prom
   async function check(queue: readonly Member[], order: readonly Member[]): Promise<void> {
     const arrivals = queue.map(({ name, role }) => `${name}.${role}`);
     const scene = new Scene(libraries, `/${arrivals}-leaving-${order.map(({ name }) => name)}`);
-    for (const member of queue) await scene.arrive(member);
+
+    // A reader of kazoo 2.8 also waits for a later writer, if that writer arrives before the reader
+    // has looked at the queue. So the next member arrives only when the holders have begun.
+    for (const [place, member] of queue.entries()) {
+      await scene.arrive(member);
+      await scene.expectLogged("begin", holdersOf(queue.slice(0, place + 1)));
+    }
 
     const haveHeld = new Set<Member>();
     let remaining = queue;
