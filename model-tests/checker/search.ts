@@ -1,4 +1,4 @@
-/** A model with its bounds and expected results, identified by name on the command line. */
+/** A model with its bounds, identified by name on the command line. */
 
 import type { Model } from "./model.ts";
 
@@ -14,12 +14,4 @@ export interface Search {
   readonly symmetry?: boolean;
   /** Maximum level of the search; deeper states are left to random walks. */
   readonly maxDepth?: number;
-  /** Exact size of the explored graph; a difference is a failure. */
-  readonly expected?: Counts;
-}
-
-export interface Counts {
-  readonly distinct: number;
-  readonly generated: number;
-  readonly depth: number;
 }

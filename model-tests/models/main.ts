@@ -37,7 +37,7 @@ const command = commandLine(
   `Searches the states of models and checks their properties. Ends with a line per search: bounds,
   states, time, verdict.
 
-  Exit code: 0 all as expected, 1 a property failed or a count differs, 2 wrong usage.`,
+  Exit code: 0 all hold, 1 a property failed or a search is incomplete, 2 wrong usage.`,
 )
   .argument("[names...]", "searches or families of searches; default: all quick searches")
   .option("--list", "show the names")
@@ -184,30 +184,13 @@ async function run(search: Search, limits: { maxSeconds?: number }, show: ShowCo
   };
 }
 
-/**
- * If the expected counts are known, they decide, and goals that the bounds are too small for do not
- * matter.
- */
-function judged(
-  report: Report,
-  { expected, maxDepth }: Search,
-): { verdict: string; asExpected: boolean } {
+/** A search with a maximum depth passes if it has come that far. */
+function judged(report: Report, { maxDepth }: Search): { verdict: string; asExpected: boolean } {
   const verdict = verdictOf(report);
   if (verdict === "incomplete" && report.depth === maxDepth) {
     return { verdict: `holds to depth ${maxDepth}`, asExpected: true };
   }
-
-  if (expected === undefined) return { verdict, asExpected: verdict === "holds" };
-  if (verdict === "violated" || verdict === "incomplete") return { verdict, asExpected: false };
-
-  const { distinct, generated, depth } = expected;
-  const equal =
-    report.distinct === distinct && report.generated === generated && report.depth === depth;
-  if (equal) return { verdict: "holds, counts as TLC's", asExpected: true };
-  return {
-    verdict: `COUNTS DIFFER from ${formatCount(distinct)} / ${formatCount(generated)} / ${depth}`,
-    asExpected: false,
-  };
+  return { verdict, asExpected: verdict === "holds" };
 }
 
 /** Takes random walks through a model that is too large to search. Returns whether all held. */

@@ -15,12 +15,12 @@ const runMutants = (...args: string[]) =>
   execa("node", [inCheckout("build/scripts/mutants/main.js"), ...args], { reject: false });
 
 test("a search ends with its counts and its verdict", async () => {
-  const { stdout, exitCode } = await run("zab-tla/2,2,1,1 authors");
+  const { stdout, exitCode } = await run("identity/3 servers");
   const summary = stdout.split("\n").at(-1);
 
-  expect(summary).toMatch(/^zab-tla\/2,2,1,1 authors /);
-  expect(summary).toMatch(/distinct 39,143 {2}generated 53,725 {2}depth 38 /);
-  expect(summary).toMatch(/holds, counts as TLC's$/);
+  expect(summary).toMatch(/^identity\/3 servers /);
+  expect(summary).toMatch(/distinct 3,377 {2}generated 163,027 {2}depth 6 /);
+  expect(summary).toMatch(/holds$/);
   expect(exitCode).toBe(0);
 });
 
@@ -35,13 +35,13 @@ test("a search kills a mutant by the property that it names, and writes a page w
 });
 
 test("an incomplete search fails", async () => {
-  const { stdout, exitCode } = await run("zab-tla/3,2,1,0", "--seconds", "0");
+  const { stdout, exitCode } = await run("zab/all faults", "--seconds", "0");
   expect(stdout.split("\n").at(-1)).toMatch(/incomplete$/);
   expect(exitCode).toBe(1);
 });
 
 test("unknown names and options are usage errors", async () => {
-  expect((await run("zab-tla/9,9,9,9")).exitCode).toBe(2);
+  expect((await run("zab/no such search")).exitCode).toBe(2);
   expect((await runMutants("no such mutant")).exitCode).toBe(2);
   expect((await run("identity", "--property", "NoSuch")).exitCode).toBe(2);
   expect((await run("--nosuch")).exitCode).toBe(2);

@@ -6,7 +6,7 @@ import { searchesOf } from "./searches.ts";
 
 test("docs/evidence/models.md has the bounds of the searches", async () => {
   const listed = (await searchesOf()).filter(
-    ({ name, length }) => length === "quick" && !/^(servers|zab-tla)\//.test(name),
+    ({ name, length }) => length === "quick" && !name.startsWith("servers/"),
   );
   const lines = listed.map(({ name, bounds }) => `- \`${name}\`: ${bounds}\n`);
   const page = inCheckout("docs/evidence/models.md");

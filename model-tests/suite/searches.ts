@@ -11,7 +11,6 @@ const zab = async () => (await import("../models/zab/zab-searches.ts")).ZAB_SEAR
 
 /** By family: loads a list that has its searches. Several families may share a list. */
 const FAMILIES: Readonly<Record<string, () => Promise<readonly Search[]>>> = {
-  "zab-tla": async () => (await import("../models/zab-tla/zab-tla-searches.ts")).ZAB_TLA_SEARCHES,
   zab,
   repair: zab,
   serving: zab,
