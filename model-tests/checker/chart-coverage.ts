@@ -6,7 +6,19 @@
 
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
 import { watchTransitions } from "../../src/common/charts/chart-step.ts";
-import type { Coverage, FiredCounts } from "./model.ts";
+
+/** How many transitions of the statecharts were taken, and the names of those that were not. */
+export interface Coverage {
+  readonly fired: number;
+  readonly total: number;
+  readonly missing: readonly string[];
+  readonly counts: FiredCounts;
+}
+
+/**
+ * Chart → transition ("path EVENT#index") → how often it was taken; a memoised step counts once.
+ */
+export type FiredCounts = Readonly<Record<string, Readonly<Record<string, number>>>>;
 
 /** The counts of one chart. */
 export class ChartCoverage {

@@ -29,7 +29,7 @@ export type CounterexamplePage = <State>(
 /** Bundles the script once for all pages. */
 export async function counterexamplePages(): Promise<CounterexamplePage> {
   const script = await bundle(inCheckout("src/web/counterexample/main.tsx"));
-  const style = REPORT_STYLE + SEQUENCE_STYLE + stylesOf("counterexample/style.css");
+  const style = REPORT_STYLE + SEQUENCE_STYLE + stylesOf("src/web/counterexample/style.css");
 
   return (model, trace, title) => {
     const steps = changesOf(model, trace);

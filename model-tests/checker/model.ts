@@ -11,6 +11,7 @@
  */
 
 import type { StateValue } from "xstate";
+import type { Coverage } from "./chart-coverage.ts";
 
 /** An encoded state. */
 export type Words = Int32Array;
@@ -59,19 +60,6 @@ export interface Model<State> {
 
   readonly storyboard: Storyboard<State>;
 }
-
-/** How many transitions of the statecharts were taken, and the names of those that were not. */
-export interface Coverage {
-  readonly fired: number;
-  readonly total: number;
-  readonly missing: readonly string[];
-  readonly counts: FiredCounts;
-}
-
-/**
- * Chart → transition ("path EVENT#index") → how often it was taken; a memoised step counts once.
- */
-export type FiredCounts = Readonly<Record<string, Readonly<Record<string, number>>>>;
 
 /**
  * Renamings of interchangeable parts (servers) that leave the model unchanged. Number 0 is the

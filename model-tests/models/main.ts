@@ -13,9 +13,9 @@ import {
   UsageError,
 } from "../../src/cli/command-line.ts";
 import { formatTable } from "../../src/cli/table.ts";
-import { addCounts, LiveCoverage } from "../checker/chart-coverage.ts";
+import { addCounts, type FiredCounts, LiveCoverage } from "../checker/chart-coverage.ts";
 import { explore, type Progress } from "../checker/explorer.ts";
-import type { FiredCounts, Model } from "../checker/model.ts";
+import type { Model } from "../checker/model.ts";
 import { randomWalks } from "../checker/random-walk.ts";
 import {
   detailLines,

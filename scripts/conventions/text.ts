@@ -29,7 +29,8 @@ const COMMENT = /(^\s*(\*|\/\*|# )|(^|\s)\/\/ ).*/;
 /** This file and its test contain what the rules forbid. */
 const SELF = "scripts/conventions/text.";
 
-const TOP_FOLDERS = "spec|src|model-tests|linearizability|bench|test|scripts|docs|deploy|bin";
+const TOP_FOLDERS =
+  "spec|src|harness|model-tests|linearizability|bench|test|scripts|docs|deploy|bin";
 
 /** Every file of the repository, committed or not. */
 export function readRepository(folder = ".", files = new Map<string, string>()): Files {

@@ -118,7 +118,7 @@ export async function viewerFiles(atlas: StoredAtlas): Promise<Map<string, strin
   }
 
   const script = await bundle(inCheckout("src/web/charts/main.tsx"));
-  const style = stylesOf("player/style.css", "charts/style.css");
+  const style = stylesOf("src/web/player/style.css", "src/web/charts/style.css");
   files.set(
     "index.html",
     viewerDocument({ title: "Zoetrope: the charts", style, ...script }, atlas),

@@ -17,6 +17,7 @@ const COPIED = [
   "build",
   "spec",
   "src",
+  "harness",
   "model-tests",
   "linearizability",
   "test",

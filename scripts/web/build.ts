@@ -80,7 +80,7 @@ export async function builtPage({ name, title, isPacked }: Page): Promise<string
     plugins: [browserPlugin()],
     transform: { inject: { Buffer: [require.resolve("buffer/"), "Buffer"] } },
   });
-  const style = stylesOf("player/style.css", `${name}/style.css`);
+  const style = stylesOf("src/web/player/style.css", `src/web/${name}/style.css`);
   const script = isPacked ? packed(bundled.script) : bundled.script;
   return viewerDocument({ title, style, ...bundled, script }, storedAtlas(SHOWN_CHARTS));
 }

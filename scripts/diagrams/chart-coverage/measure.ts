@@ -13,9 +13,9 @@
 import type { AnyMachineSnapshot, AnyStateMachine } from "xstate";
 import { scheduleOf } from "../../../linearizability/simulator/generate.ts";
 import { simulate } from "../../../linearizability/simulator/simulate.ts";
+import type { FiredCounts } from "../../../model-tests/checker/chart-coverage.ts";
 import { ChartCoverage, LiveCoverage } from "../../../model-tests/checker/chart-coverage.ts";
 import { explore } from "../../../model-tests/checker/explorer.ts";
-import type { FiredCounts } from "../../../model-tests/checker/model.ts";
 import { formatCount } from "../../../model-tests/checker/report.ts";
 import { chartSamples } from "../../../model-tests/conformance/parity/samples.ts";
 import { RUNS, STEPS, walks } from "../../../model-tests/conformance/parity/walk.ts";

@@ -28,9 +28,9 @@ export function storedAtlas(ids: readonly string[]): StoredAtlas {
   };
 }
 
-/** Joins style sheets, given by their paths in src/web. */
+/** Joins style sheets, given by their paths in the repository. */
 export function stylesOf(...files: readonly string[]): string {
-  return files.map((file) => readFileSync(inCheckout(`src/web/${file}`), "utf8")).join("");
+  return files.map((file) => readFileSync(inCheckout(file), "utf8")).join("");
 }
 
 /** A self-contained HTML file with the atlas and the sources that it refers to. */
@@ -39,7 +39,7 @@ export function viewerDocument(
   atlas: StoredAtlas,
   body?: ComponentChildren,
 ): string {
-  const style = parts.style + PICTURE_STYLE + stylesOf("viewer/style.css");
+  const style = parts.style + PICTURE_STYLE + stylesOf("src/web/viewer/style.css");
 
   // The page's script unpacks this with `atlasOfPage`.
   const text = JSON.stringify({ ...atlas, files: readSourceFiles(atlas) });
