@@ -34,10 +34,10 @@ const DATA_FILES = [...COMMON, "src/server/tree", "src/server/persistence"];
 const TESTING = [...SERVER, "src/client", "src/testing"];
 /** What all development tools use. */
 const TOOLING = [
-  "src/testing/support",
-  "src/web/report",
+  "harness",
+  "harness/pages",
   "src/web/viewer",
-  "src/web/counterexample/frames.ts",
+  "model-tests/checker/page/frames.ts",
   "src/testing/random.ts",
   "src/cli/(command-line|json-files|table).ts",
 ];
@@ -67,7 +67,7 @@ const LAYERS = {
   },
   // Real ports and turns of the event loop, for clients of other libraries.
   "src/testing/system": { imports: ["src/testing"] },
-  "src/testing/support": { imports: [...TESTING, "src/cli/backup"] },
+  harness: { imports: [...TESTING, "src/cli/backup"] },
   "src/web": {
     imports: [
       ...COMMON,
@@ -82,7 +82,7 @@ const LAYERS = {
   "src/web/viewer": { imports: [] },
   // The frame of generated pages. It needs development packages, so nothing that is shipped may
   // import it.
-  "src/web/report": { imports: ["src/testing/support", "src/web/viewer"] },
+  "harness/pages": { imports: ["harness", "src/web/viewer"] },
   "src/cli/backup": {
     imports: [...DATA_FILES, "src/server/tree/store", "src/client"],
     packages: [],

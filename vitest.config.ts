@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { dirname, relative, resolve } from "node:path";
 import { defineConfig, type Plugin } from "vitest/config";
-import { inCheckout } from "./src/testing/support/checkout.ts";
+import { inCheckout } from "./harness/checkout.ts";
 
 /**
  * A test file belongs to the first project that names it, and otherwise to `unit`. `npm test` runs
@@ -23,7 +23,7 @@ const PROJECTS = {
   /** Slow tests of single files that need processes, other software or Linux. */
   "slow-system": [
     "bench/load/jobs/*.test.ts",
-    "linearizability/cluster/**/*.test.ts",
+    "harness/processes/**/*.test.ts",
     "model-tests/suite/commands.test.ts",
     "model-tests/conformance/traces/ensemble.test.ts",
     "src/cli/start/free-ports.test.ts",
@@ -108,7 +108,7 @@ export default defineConfig({
     exclude: ["node_modules/**", "build/**", "data/**", "runs/**"],
     coverage: {
       include: ["spec/**/*.ts", "src/**/*.ts"],
-      exclude: ["build/**", "runs/**", "src/testing/support/**", "**/fixtures/**", "**/*.d.ts"],
+      exclude: ["build/**", "runs/**", "harness/**", "**/fixtures/**", "**/*.d.ts"],
       reporter: ["text-summary", "html"],
     },
     // A worker runs many files, and loads the modules that they share only once.

@@ -1,7 +1,7 @@
 /** Where `npm run bench` reads its baseline, and keeps its results and the revisions it builds. */
 import { mkdirSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { inCheckout } from "../src/testing/support/checkout.ts";
+import { inCheckout } from "../harness/checkout.ts";
 
 export const CHECKOUT = inCheckout(".");
 export const RESULTS = join(CHECKOUT, "runs", "bench");

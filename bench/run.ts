@@ -7,7 +7,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Ensemble } from "../linearizability/cluster/ensemble.ts";
+import type { Ensemble } from "../harness/processes/ensemble.ts";
 import { EVENTS, SeedSnapshots } from "./events/events.ts";
 import { runLoad } from "./load/run-load.ts";
 import { measurementOf, median } from "./measurement.ts";

@@ -4,7 +4,7 @@
  */
 import { execaNode } from "execa";
 import type { TestProject } from "vitest/node";
-import { inCheckout } from "../src/testing/support/checkout.ts";
+import { inCheckout } from "../harness/checkout.ts";
 
 async function build(): Promise<void> {
   await execaNode(inCheckout("bin/build.js"));

@@ -4,8 +4,8 @@
  * requests outstanding, and `false` to make it pause.
  */
 import { constants, setPriority } from "node:os";
-import { create, getData, setData } from "../../src/testing/support/raw-requests.ts";
-import { TcpClient } from "../../src/testing/support/tcp-client.ts";
+import { create, getData, setData } from "../../harness/wire/raw-requests.ts";
+import { TcpClient } from "../../harness/wire/tcp-client.ts";
 
 const OUTSTANDING = 10_000;
 

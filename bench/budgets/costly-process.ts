@@ -8,8 +8,8 @@
  */
 
 import { constants, setPriority } from "node:os";
-import { sleep } from "../../linearizability/cluster/until.ts";
-import { TcpClient } from "../../src/testing/support/tcp-client.ts";
+import { sleep } from "../../harness/processes/until.ts";
+import { TcpClient } from "../../harness/wire/tcp-client.ts";
 import { COSTS, type Place } from "./costs/index.ts";
 
 const SESSION_TIMEOUT_MS = 10_000;

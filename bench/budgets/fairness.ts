@@ -8,14 +8,9 @@
 
 import { fileURLToPath } from "node:url";
 import { execaNode } from "execa";
-import { sleep } from "../../linearizability/cluster/until.ts";
-import {
-  create,
-  getData,
-  type RawRequest,
-  setData,
-} from "../../src/testing/support/raw-requests.ts";
-import { TcpClient } from "../../src/testing/support/tcp-client.ts";
+import { sleep } from "../../harness/processes/until.ts";
+import { create, getData, type RawRequest, setData } from "../../harness/wire/raw-requests.ts";
+import { TcpClient } from "../../harness/wire/tcp-client.ts";
 import { mainThreadMs } from "../load/process-usage.ts";
 import { percentile } from "../measurement.ts";
 

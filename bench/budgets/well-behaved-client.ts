@@ -3,13 +3,8 @@
  * session sends a read and a write every 50 ms, and ten more only send pings. The client measures
  * how long its requests wait, and counts the connections that it loses.
  */
-import {
-  create,
-  getData,
-  type RawRequest,
-  setData,
-} from "../../src/testing/support/raw-requests.ts";
-import { TcpClient } from "../../src/testing/support/tcp-client.ts";
+import { create, getData, type RawRequest, setData } from "../../harness/wire/raw-requests.ts";
+import { TcpClient } from "../../harness/wire/tcp-client.ts";
 import { mainThreadMs } from "../load/process-usage.ts";
 
 const EVERY_MS = 50;

@@ -3,7 +3,7 @@
  * known. `javascript-client.js CLIENT ADDRESS KIND OUTSTANDING FOLDER` prints the speed as JSON.
  */
 
-import { sleep } from "../../linearizability/cluster/until.ts";
+import { sleep } from "../../harness/processes/until.ts";
 import { type Connect, DATA_BYTES, DRIVERS, MEASURED_MS, type Speed, WARM_MS } from "./drivers.ts";
 
 const [name = "", address = "", kind, outstanding, folder = ""] = process.argv.slice(2);

@@ -8,12 +8,12 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Option } from "@commander-js/extra-typings";
 import { execa } from "execa";
-import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { apacheClassPath, kazooPython } from "../../linearizability/cluster/installed.ts";
+import { inCheckout } from "../../harness/checkout.ts";
+import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
+import { apacheClassPath, kazooPython } from "../../harness/processes/installed.ts";
 import { commandLine, integer, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { formatTable } from "../../src/cli/table.ts";
 import { connect } from "../../src/client/index.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { median } from "../measurement.ts";
 import { RESULTS } from "../paths.ts";
 import {

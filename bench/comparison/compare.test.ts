@@ -6,9 +6,9 @@
 
 import * as S from "effect/Schema";
 import { expect, test } from "vitest";
+import { inCheckout } from "../../harness/checkout.ts";
 import { readJsonFile } from "../../src/cli/json-files.ts";
 import { Random } from "../../src/testing/random.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 import type { Change } from "../results.ts";
 import { bareSocket } from "../systems/system.ts";
 import { compare, roundOf } from "./compare.ts";

@@ -4,8 +4,8 @@
  * with the reasons for which they were accepted.
  */
 import { barX, dot, gridX, line, ruleX, ruleY } from "@observablehq/plot";
-import { Figure, htmlDocument, Legend, Section, Table } from "../../src/web/report/document.tsx";
-import { Plot } from "../../src/web/report/plot.ts";
+import { Figure, htmlDocument, Legend, Section, Table } from "../../harness/pages/document.tsx";
+import { Plot } from "../../harness/pages/plot.ts";
 import { BENCH_STYLE, benchDocument } from "../report/page.tsx";
 import type { Change, Comparison, Recorded } from "../results.ts";
 import { isSpeed } from "./figures.ts";

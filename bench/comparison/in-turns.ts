@@ -7,7 +7,7 @@
  * A round is one turn of each revision. A headline is one kind of request (headlines.ts).
  */
 
-import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
+import type { Ensemble } from "../../harness/processes/ensemble.ts";
 import type { TurnsLoad, TurnsOutcome } from "../load/jobs/job.ts";
 import { runLoad } from "../load/run-load.ts";
 import { median } from "../measurement.ts";

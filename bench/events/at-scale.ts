@@ -3,7 +3,7 @@
  * Each export is an event: a scenario that starts its own servers and returns named figures.
  */
 import { execa } from "execa";
-import type { Ensemble, EnsembleOptions } from "../../linearizability/cluster/ensemble.ts";
+import type { Ensemble, EnsembleOptions } from "../../harness/processes/ensemble.ts";
 import { CURVES, type Curve, pointName, SIZES } from "../growth-curves.ts";
 import { cpuSeconds, residentBytes } from "../load/process-usage.ts";
 import { runLoad } from "../load/run-load.ts";

@@ -6,8 +6,8 @@
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Ensemble, EnsembleOptions } from "../../linearizability/cluster/ensemble.ts";
-import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
+import type { Ensemble, EnsembleOptions } from "../../harness/processes/ensemble.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
 import type { LoadOutcome } from "../load/jobs/job.ts";
 import type { Work } from "../load/requests.ts";
 import { runLoad } from "../load/run-load.ts";

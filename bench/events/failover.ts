@@ -4,8 +4,8 @@
  * again.
  */
 
-import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
-import { sleep } from "../../linearizability/cluster/until.ts";
+import type { Ensemble } from "../../harness/processes/ensemble.ts";
+import { sleep } from "../../harness/processes/until.ts";
 import { runLoad } from "../load/run-load.ts";
 import { median } from "../measurement.ts";
 import type { EventMeasurement, Timeline } from "../results.ts";

@@ -3,7 +3,7 @@
  * with sessions that only ping, and with a large tree.
  */
 
-import { sleep } from "../../linearizability/cluster/until.ts";
+import { sleep } from "../../harness/processes/until.ts";
 import { cpuSeconds } from "../load/process-usage.ts";
 import { runLoad } from "../load/run-load.ts";
 import { median } from "../measurement.ts";

@@ -3,9 +3,9 @@
  * time of the leader and of an observer during writes, and what readers and idle sessions cost at
  * an observer.
  */
-import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
-import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
-import { sleep } from "../../linearizability/cluster/until.ts";
+import type { Ensemble } from "../../harness/processes/ensemble.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
+import { sleep } from "../../harness/processes/until.ts";
 import { cpuSeconds } from "../load/process-usage.ts";
 import { runLoad } from "../load/run-load.ts";
 import type { Figure } from "../results.ts";

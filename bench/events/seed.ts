@@ -6,13 +6,13 @@
  */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { writeSnapshot } from "../../linearizability/cluster/disk/seeded-data-dir.ts";
+import { writeSnapshot } from "../../harness/processes/disk/seeded-data-dir.ts";
+import { OPEN } from "../../harness/wire/raw-requests.ts";
 import { makeZxid, type SessionId } from "../../spec/vocabulary.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import { makeTxn } from "../../src/common/protocol/txn.ts";
 import { snapshotName } from "../../src/server/persistence/file-names.ts";
 import { Database } from "../../src/server/tree/database.ts";
-import { OPEN } from "../../src/testing/support/raw-requests.ts";
 import { dataOf, nodePath, ROOT } from "../load/requests.ts";
 
 const [directory = "", count = "0", bytes = "0"] = process.argv.slice(2);

@@ -4,10 +4,10 @@
  * seed is a prepared snapshot from which a server starts.
  */
 
-import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
-import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
-import { sleep, until } from "../../linearizability/cluster/until.ts";
-import { TcpClient } from "../../src/testing/support/tcp-client.ts";
+import type { Ensemble } from "../../harness/processes/ensemble.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
+import { sleep, until } from "../../harness/processes/until.ts";
+import { TcpClient } from "../../harness/wire/tcp-client.ts";
 import { residentBytes } from "../load/process-usage.ts";
 import { runLoad } from "../load/run-load.ts";
 import { median } from "../measurement.ts";

@@ -4,9 +4,9 @@
  * leader is killed again and again, or all servers are restarted in turn.
  */
 
-import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
-import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
-import { sleep } from "../../linearizability/cluster/until.ts";
+import type { Ensemble } from "../../harness/processes/ensemble.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
+import { sleep } from "../../harness/processes/until.ts";
 import { connect, type ZooKeeper } from "../../src/client/index.ts";
 import { median } from "../measurement.ts";
 import type { EventMeasurement } from "../results.ts";

@@ -4,7 +4,7 @@
  * alternately with and without these requests.
  */
 
-import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
+import type { Ensemble } from "../../harness/processes/ensemble.ts";
 import { median } from "../measurement.ts";
 import type { EventMeasurement } from "../results.ts";
 import {

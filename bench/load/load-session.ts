@@ -8,8 +8,8 @@
 import { connect, type Socket } from "node:net";
 import type { RecordableHistogram } from "node:perf_hooks";
 import { connect as connectTls } from "node:tls";
+import { connectFrame, request } from "../../harness/wire/raw-client.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
-import { connectFrame, request } from "../../src/testing/support/raw-client.ts";
 import { recordLatency } from "./latencies.ts";
 import type { RequestRing } from "./requests.ts";
 

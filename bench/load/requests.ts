@@ -5,10 +5,10 @@
  * that a session sends again and again. Sending a request thus costs the generator very little.
  */
 
+import * as op from "../../harness/wire/raw-requests.ts";
 import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import { Random } from "../../src/testing/random.ts";
-import * as op from "../../src/testing/support/raw-requests.ts";
 
 /** The parent of the znodes that are read and written. */
 export const ROOT = "/bench";

@@ -3,8 +3,8 @@
  * closes the session, again and again. Each such connection counts as one write.
  */
 import { connect } from "node:net";
+import { connectFrame, request } from "../../harness/wire/raw-client.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
-import { connectFrame, request } from "../../src/testing/support/raw-client.ts";
 import { recordLatency } from "./latencies.ts";
 import type { Tally } from "./load-session.ts";
 

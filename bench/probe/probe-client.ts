@@ -4,8 +4,8 @@
  * Other systems have no probe.
  */
 import { once } from "node:events";
-import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
-import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
+import type { Ensemble } from "../../harness/processes/ensemble.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
 import type { Stalls } from "../results.ts";
 import type { ProbeAnswer, ProbeRequest } from "./server-probe.ts";
 

@@ -9,7 +9,7 @@ import {
   Section,
   Swatch,
   Table,
-} from "../../src/web/report/document.tsx";
+} from "../../harness/pages/document.tsx";
 import type { BenchResult, Machine } from "../results.ts";
 import {
   CpuPerOperation,

@@ -5,8 +5,8 @@
  */
 import { areaY, axisFx, barX, dot, line, rectX, ruleX, ruleY, text } from "@observablehq/plot";
 import type { ComponentProps } from "preact";
-import { Figure, Legend, Section } from "../../src/web/report/document.tsx";
-import { Plot } from "../../src/web/report/plot.ts";
+import { Figure, Legend, Section } from "../../harness/pages/document.tsx";
+import { Plot } from "../../harness/pages/plot.ts";
 import { CURVES, type Curve, pointName, SIZES } from "../growth-curves.ts";
 import { median } from "../measurement.ts";
 import type { LoadMeasurement, Measurement } from "../results.ts";

@@ -3,10 +3,10 @@
  * beside Apache ZooKeeper.
  */
 import { readFileSync, writeFileSync } from "node:fs";
+import { inCheckout } from "../../harness/checkout.ts";
+import { withGenerated } from "../../harness/doc-tables.ts";
 import { commandLine, runTool } from "../../src/cli/command-line.ts";
 import { readJsonFile } from "../../src/cli/json-files.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { withGenerated } from "../../src/testing/support/doc-tables.ts";
 import { BenchResult } from "../results.ts";
 import { goalsOf } from "./goals.ts";
 import { publishedTables } from "./published.ts";

@@ -3,10 +3,10 @@
  * beside Apache ZooKeeper. The README gets a short table, and the page of evidence gets all goals.
  */
 import { readFileSync } from "node:fs";
+import { inCheckout } from "../../harness/checkout.ts";
+import { markdownTable } from "../../harness/doc-tables.ts";
 import { UsageError } from "../../src/cli/command-line.ts";
 import { required } from "../../src/common/assert.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { markdownTable } from "../../src/testing/support/doc-tables.ts";
 import type { BenchResult } from "../results.ts";
 import type { JudgedGoal } from "./goals.ts";
 

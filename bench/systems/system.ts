@@ -8,23 +8,23 @@ import { existsSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { execaSync } from "execa";
-import { Authority } from "../../linearizability/cluster/certificates.ts";
+import { Authority } from "../../harness/processes/certificates.ts";
 import {
   type Ensemble,
   type EnsembleOptions,
   startEnsemble,
-} from "../../linearizability/cluster/ensemble.ts";
+} from "../../harness/processes/ensemble.ts";
 import {
   apacheClassPath,
   apacheTlsClassPath,
   apacheVersion,
-} from "../../linearizability/cluster/installed.ts";
+} from "../../harness/processes/installed.ts";
 import {
   apacheLauncher,
   entryOf,
   type Launcher,
   zoetropeLauncher,
-} from "../../linearizability/cluster/launch.ts";
+} from "../../harness/processes/launch.ts";
 
 export interface System {
   /** Short name for tables. */

@@ -5,13 +5,13 @@
  */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
+import { Cluster } from "../../harness/processes/cluster.ts";
+import { straceLacks } from "../../harness/processes/disk/strace.ts";
+import { apacheClassPath, apacheVersion } from "../../harness/processes/installed.ts";
+import type { ServerKind } from "../../harness/processes/launch.ts";
+import { systemOf } from "../../harness/processes/system.ts";
 import { formatTable } from "../../src/cli/table.ts";
 import { messageOf } from "../../src/common/errors.ts";
-import { Cluster } from "../cluster/cluster.ts";
-import { straceLacks } from "../cluster/disk/strace.ts";
-import { apacheClassPath, apacheVersion } from "../cluster/installed.ts";
-import type { ServerKind } from "../cluster/launch.ts";
-import { systemOf } from "../cluster/system.ts";
 import { type Measurement, measure, needlessDisturbances, USUAL_LIMITS } from "./measure.ts";
 import type { Scenario } from "./scenarios.ts";
 

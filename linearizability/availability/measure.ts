@@ -5,11 +5,11 @@
  * and sessions, and the longest waits. It works on real processes and in the simulator.
  */
 import { setMaxListeners } from "node:events";
+import type { ClientRoutes, Machine, Testbed } from "../../harness/processes/testbed.ts";
 import { epochOf, type Zxid } from "../../spec/vocabulary.ts";
 import { connect } from "../../src/client/connect.ts";
 import type { ZooKeeper } from "../../src/client/zookeeper.ts";
 import { Random } from "../../src/testing/random.ts";
-import type { ClientRoutes, Machine, Testbed } from "../cluster/testbed.ts";
 import type { Scenario } from "./scenarios.ts";
 
 /** The settings of Apache's zoo_sample.cfg. */

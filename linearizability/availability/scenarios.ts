@@ -4,9 +4,9 @@
  * processes (compare.ts) and in the simulator (simulated.test.ts).
  */
 
+import type { Machine, PeerPort, Testbed } from "../../harness/processes/testbed.ts";
 import type { Disturbance } from "../../src/testing/host/wire.ts";
 import { Random } from "../../src/testing/random.ts";
-import type { Machine, PeerPort, Testbed } from "../cluster/testbed.ts";
 
 /** What a scenario acts on. */
 interface Stage {

@@ -4,8 +4,8 @@
  * servers reach the same zxid, and have the same digests of their trees.
  */
 
+import type { Machine, Testbed } from "../../harness/processes/testbed.ts";
 import { counterOf, type Zxid } from "../../spec/vocabulary.ts";
-import type { Machine, Testbed } from "../cluster/testbed.ts";
 import { attempt, type WorkloadContext } from "../workloads/workload-context.ts";
 import type { RecordedClient } from "./recorded-client.ts";
 import type { Recorder } from "./recorder.ts";

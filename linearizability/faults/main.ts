@@ -5,12 +5,12 @@
  */
 import { randomUUID } from "node:crypto";
 import { join, relative, resolve } from "node:path";
+import { quoted } from "../../harness/processes/shell.ts";
+import type { Testbed } from "../../harness/processes/testbed.ts";
 import { type OptionsOf, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { writeJsonFile } from "../../src/cli/json-files.ts";
 import { compare } from "../availability/compare.ts";
 import { describeFigures, doubtsOf, figuresOf } from "../checker/figures.ts";
-import { quoted } from "../cluster/shell.ts";
-import type { Testbed } from "../cluster/testbed.ts";
 import { RunSummary, SUMMARY_FILE } from "../history/format.ts";
 import { readHistoryFile } from "../history/read-history.ts";
 import { openRun } from "../history/run-folder.ts";

@@ -4,6 +4,7 @@
  */
 import { resolve } from "node:path";
 import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
+import { SYSTEM_OPTIONS, systemOf } from "../../harness/processes/system.ts";
 import {
   atLeast,
   commaList,
@@ -15,9 +16,8 @@ import {
 import { formatTable } from "../../src/cli/table.ts";
 import type { ComparisonPlan } from "../availability/compare.ts";
 import { SCENARIOS } from "../availability/scenarios.ts";
-import { adapterLacks } from "../cluster/given/adapter.ts";
-import { givenOf } from "../cluster/given/options.ts";
-import { SYSTEM_OPTIONS, systemOf } from "../cluster/system.ts";
+import { adapterLacks } from "../given-ensemble/adapter.ts";
+import { givenOf } from "../given-ensemble/options.ts";
 import { EVERYTHING, NEMESES, NONE } from "../nemeses/index.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import {

@@ -4,9 +4,9 @@
  * ("final").
  */
 
+import type { Sandbox, Testbed } from "../../harness/processes/testbed.ts";
 import { UsageError } from "../../src/cli/command-line.ts";
 import { messageOf } from "../../src/common/errors.ts";
-import type { Sandbox, Testbed } from "../cluster/testbed.ts";
 import { vanishing } from "../workloads/vanishing.ts";
 import {
   type Workload,

@@ -3,7 +3,7 @@
  * the servers. A terminal gets one status line that is updated in place; any other output gets a
  * new line every few seconds.
  */
-import type { Testbed } from "../cluster/testbed.ts";
+import type { Testbed } from "../../harness/processes/testbed.ts";
 import type { Recorder } from "./recorder.ts";
 
 const TERMINAL_INTERVAL_MS = 500;

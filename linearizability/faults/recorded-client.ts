@@ -6,6 +6,8 @@
  * As in Jepsen, an operation begins with an "invoke" line and ends with "ok", "fail" (it has not
  * taken effect) or "info" (its outcome is unknown).
  */
+
+import type { Testbed } from "../../harness/processes/testbed.ts";
 import { formatSessionId } from "../../spec/vocabulary.ts";
 import {
   type ClientObserver,
@@ -21,7 +23,6 @@ import {
 } from "../../src/client/index.ts";
 import type { Logger } from "../../src/common/io/environment.ts";
 import type { Random } from "../../src/testing/random.ts";
-import type { Testbed } from "../cluster/testbed.ts";
 import type {
   Arguments,
   Connection,

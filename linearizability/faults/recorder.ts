@@ -3,7 +3,7 @@
  * of a server (../history/format.ts). Lines are in the order in which their events were observed.
  * An answer whose result is not available yet reserves its position, and fills it later.
  */
-import type { Time } from "../cluster/testbed.ts";
+import type { Time } from "../../harness/processes/testbed.ts";
 import {
   type Fault,
   HISTORY_FORMAT,

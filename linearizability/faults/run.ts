@@ -5,16 +5,16 @@
  */
 import { appendFileSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
+import { Cluster, type ClusterOptions } from "../../harness/processes/cluster.ts";
+import { processesLack } from "../../harness/processes/disk/process-disks.ts";
+import { type OptionalRequest, requestsMissingAt } from "../../harness/processes/survey.ts";
+import { REAL_TIME, type Testbed } from "../../harness/processes/testbed.ts";
+import { type Settings, TICK_MS } from "../../harness/processes/zoo-cfg.ts";
 import { UsageError } from "../../src/cli/command-line.ts";
 import { writeJsonFile } from "../../src/cli/json-files.ts";
 import { Random } from "../../src/testing/random.ts";
-import { Cluster, type ClusterOptions } from "../cluster/cluster.ts";
-import { processesLack } from "../cluster/disk/process-disks.ts";
-import { adapterLacks } from "../cluster/given/adapter.ts";
-import { GivenEnsemble } from "../cluster/given/given-ensemble.ts";
-import { type OptionalRequest, requestsMissingAt } from "../cluster/survey.ts";
-import { REAL_TIME, type Testbed } from "../cluster/testbed.ts";
-import { type Settings, TICK_MS } from "../cluster/zoo-cfg.ts";
+import { adapterLacks } from "../given-ensemble/adapter.ts";
+import { GivenEnsemble } from "../given-ensemble/given-ensemble.ts";
 import { HISTORY_FILE, HISTORY_VERSION, MANIFEST_FILE, RunManifest } from "../history/format.ts";
 import { recordLeftFiles } from "../history/run-folder.ts";
 import { EVERYTHING, NEMESES } from "../nemeses/index.ts";

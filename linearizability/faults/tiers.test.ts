@@ -1,6 +1,6 @@
 /** The run and the checker require the same floors. */
 import { expect, test } from "vitest";
-import { systemOf } from "../cluster/system.ts";
+import { systemOf } from "../../harness/processes/system.ts";
 import { planRun, tierPlans } from "./tiers.ts";
 
 const subject = { seed: 1, load: 1, system: systemOf({}) } as const;

@@ -3,9 +3,10 @@
  * long soak. A plan also has floors: the least that a run must achieve, such as a number of
  * operations and of leader changes, before its history counts as evidence.
  */
-import type { Given } from "../cluster/given/given-ensemble.ts";
-import { argsOf, quoted } from "../cluster/shell.ts";
-import type { System } from "../cluster/system.ts";
+
+import { argsOf, quoted } from "../../harness/processes/shell.ts";
+import type { System } from "../../harness/processes/system.ts";
+import type { Given } from "../given-ensemble/given-ensemble.ts";
 import type { Floors } from "../history/format.ts";
 import { EVERYTHING, NEMESES } from "../nemeses/index.ts";
 

@@ -5,11 +5,12 @@
  * The other nemeses can make a server forget what it has acknowledged, for example by emptying its
  * directory. They are `exclusive`: no other fault is injected until that server has caught up.
  */
+
+import type { DataFiles, Machine, Testbed } from "../../harness/processes/testbed.ts";
 import { COMMIT_MARK_FILE, parseCommitMark } from "../../src/server/persistence/commit-mark.ts";
 import { ACCEPTED_COPY } from "../../src/server/persistence/epoch-files.ts";
 import { LOG_HEADER_BYTES, RecordScanner } from "../../src/server/persistence/log/log-format.ts";
 import type { Random } from "../../src/testing/random.ts";
-import type { DataFiles, Machine, Testbed } from "../cluster/testbed.ts";
 import type { Nemesis, NemesisContext } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 

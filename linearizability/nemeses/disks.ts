@@ -4,7 +4,7 @@
  * them.
  */
 
-import type { Lift, Machine } from "../cluster/testbed.ts";
+import type { Lift, Machine } from "../../harness/processes/testbed.ts";
 import { ids, type Nemesis, type NemesisContext, named } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 

@@ -3,7 +3,7 @@
  * or by prepared data directories: a restarted server needs a whole snapshot, or the counter of the
  * zxid runs out.
  */
-import { nearEndOfEpoch, seedDataDir } from "../cluster/disk/seeded-data-dir.ts";
+import { nearEndOfEpoch, seedDataDir } from "../../harness/processes/disk/seeded-data-dir.ts";
 import { ids, type Nemesis, named } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 

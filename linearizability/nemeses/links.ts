@@ -4,8 +4,8 @@
  * faults that separate servers completely.
  */
 
+import type { Lift, Route } from "../../harness/processes/testbed.ts";
 import type { Disturbance } from "../../src/testing/host/wire.ts";
-import type { Lift, Route } from "../cluster/testbed.ts";
 import type { Nemesis, NemesisContext } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 

@@ -4,8 +4,8 @@
  * operator.ts has the changes by reconfig.
  */
 
-import { invalidMessage } from "../../src/testing/support/invalid-messages.ts";
-import { type Machine, PEER_PORTS } from "../cluster/testbed.ts";
+import { type Machine, PEER_PORTS } from "../../harness/processes/testbed.ts";
+import { invalidMessage } from "../../harness/wire/invalid-messages.ts";
 import { several } from "../workloads/workload-context.ts";
 import { ids, type Nemesis, type NemesisContext, named } from "./nemesis.ts";
 import { startAll } from "./processes.ts";

@@ -5,9 +5,10 @@
  *
  * Nemeses act on a `Testbed`, so the same code runs on real processes and in the simulator.
  */
+
+import type { Facility, Machine, Testbed } from "../../harness/processes/testbed.ts";
+import type { Settings } from "../../harness/processes/zoo-cfg.ts";
 import type { Random } from "../../src/testing/random.ts";
-import type { Facility, Machine, Testbed } from "../cluster/testbed.ts";
-import type { Settings } from "../cluster/zoo-cfg.ts";
 import type { Recorder } from "../faults/recorder.ts";
 import type { WorkloadContext } from "../workloads/workload-context.ts";
 

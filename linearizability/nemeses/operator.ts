@@ -3,9 +3,9 @@
  * serves: transfer the leadership, or change the members by reconfig.
  */
 
+import { SUPER_DIGEST } from "../../harness/processes/super-user.ts";
+import type { Machine } from "../../harness/processes/testbed.ts";
 import { connect, type ReconfigOptions, ZooKeeperError } from "../../src/client/index.ts";
-import { SUPER_DIGEST } from "../cluster/super-user.ts";
-import type { Machine } from "../cluster/testbed.ts";
 import type { Nemesis, NemesisContext } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 

@@ -4,7 +4,12 @@
  * ones.
  */
 
-import { type Lift, type Machine, PEER_PORTS, type PeerPort } from "../cluster/testbed.ts";
+import {
+  type Lift,
+  type Machine,
+  PEER_PORTS,
+  type PeerPort,
+} from "../../harness/processes/testbed.ts";
 import { ids, type Nemesis, type NemesisContext, named } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 

@@ -3,7 +3,7 @@
  * have written but not synced is lost with the page cache. After a plain kill -9 the kernel still
  * writes that data, so a server that acknowledges before it syncs would not be noticed.
  */
-import type { Machine } from "../cluster/testbed.ts";
+import type { Machine } from "../../harness/processes/testbed.ts";
 import { ids, type Nemesis, type NemesisContext, named } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 

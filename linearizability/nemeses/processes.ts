@@ -2,7 +2,7 @@
  * Nemeses (kinds of injected faults) that strike server processes: they are killed, paused,
  * stopped, restarted one after the other, or get a clock that drifts.
  */
-import type { Lift, Machine } from "../cluster/testbed.ts";
+import type { Lift, Machine } from "../../harness/processes/testbed.ts";
 import { ids, type Nemesis, type NemesisContext, named } from "./nemesis.ts";
 
 /** Sends SIGKILL, and restarts the servers after `holdMs`. `what` describes them in the history. */

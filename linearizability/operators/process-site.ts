@@ -12,13 +12,13 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { execa } from "execa";
+import { inCheckout } from "../../harness/checkout.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
+import { type ServerKind, zoetrope } from "../../harness/processes/launch.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
+import { sleep } from "../../harness/processes/until.ts";
+import { serverLine } from "../../harness/processes/zoo-cfg.ts";
 import { connect, type ZooKeeper } from "../../src/client/index.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { startEnsemble } from "../cluster/ensemble.ts";
-import { type ServerKind, zoetrope } from "../cluster/launch.ts";
-import type { ServerProcess } from "../cluster/server-process.ts";
-import { sleep } from "../cluster/until.ts";
-import { serverLine } from "../cluster/zoo-cfg.ts";
 import {
   type Answer,
   type Commands,

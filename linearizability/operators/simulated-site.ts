@@ -1,7 +1,9 @@
 /**
  * A site of production's servers on simulated disks and in virtual time, with our real commands.
  */
-import { ScenarioEnsemble } from "../../model-tests/scenarios/scenario-ensemble.ts";
+
+import { directoryOfRunningServer, directoryOn } from "../../harness/in-memory/data-directories.ts";
+import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import type { Zxid } from "../../spec/vocabulary.ts";
 import { Backup } from "../../src/cli/backup/backup.ts";
 import { cutHistory } from "../../src/cli/backup/cut.ts";
@@ -19,10 +21,6 @@ import { removeOldFiles } from "../../src/server/persistence/purge.ts";
 import { asidePrefix } from "../../src/server/persistence/set-aside.ts";
 import { FakeDisk, LOSES_UNSYNCED } from "../../src/testing/host/fake-disk.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import {
-  directoryOfRunningServer,
-  directoryOn,
-} from "../../src/testing/support/data-directories.ts";
 import {
   type Answer,
   type Commands,

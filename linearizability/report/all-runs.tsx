@@ -2,9 +2,9 @@
 import { existsSync, statSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import * as S from "effect/Schema";
+import { htmlDocument, Section, Table } from "../../harness/pages/document.tsx";
 import { readJsonFile } from "../../src/cli/json-files.ts";
 import { FileFormatError } from "../../src/common/errors.ts";
-import { htmlDocument, Section, Table } from "../../src/web/report/document.tsx";
 import { counted } from "../checker/describe.ts";
 import { HISTORY_FILE, REPORT_FOLDER } from "../history/format.ts";
 import { reportPath, runsUnder } from "../history/run-folder.ts";

@@ -6,8 +6,8 @@
 
 import { barX, binX, line, type Markish, rectX, rectY, text } from "@observablehq/plot";
 import { range } from "d3-array";
-import { Figure, Legend, Section } from "../../src/web/report/document.tsx";
-import { Plot } from "../../src/web/report/plot.ts";
+import { Figure, Legend, Section } from "../../harness/pages/document.tsx";
+import { Plot } from "../../harness/pages/plot.ts";
 import { type FaultPeriod, faultPeriodsOf } from "../checker/fault-free-periods.ts";
 import { BUCKET_US } from "../checker/figures.ts";
 import type { History } from "../history/history.ts";

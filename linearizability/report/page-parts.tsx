@@ -6,9 +6,9 @@
 
 import { gzipSync } from "node:zlib";
 import type { ComponentChildren } from "preact";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { bundle } from "../../src/web/report/bundle.ts";
-import { htmlDocument, Legend, Section, Table } from "../../src/web/report/document.tsx";
+import { inCheckout } from "../../harness/checkout.ts";
+import { bundle } from "../../harness/pages/bundle.ts";
+import { htmlDocument, Legend, Section, Table } from "../../harness/pages/document.tsx";
 import type { Result } from "../checker/check-history.ts";
 import type { LanesData } from "./lanes.ts";
 import { type Drawing, SmallDiagram } from "./small-diagram.tsx";

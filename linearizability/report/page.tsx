@@ -4,7 +4,7 @@
  */
 
 import { range, rollup, sum } from "d3-array";
-import { Section, Table } from "../../src/web/report/document.tsx";
+import { Section, Table } from "../../harness/pages/document.tsx";
 import type { Judgement } from "../checker/check-run.ts";
 import { counted, describeAnswer, describeOp, describeRequest } from "../checker/describe.ts";
 import { faultPeriodsOf } from "../checker/fault-free-periods.ts";

@@ -2,7 +2,7 @@
  * The style sheet of the checker's report pages, on top of the one that all tools' reports share.
  */
 
-import { REPORT_STYLE } from "../../src/web/report/document.tsx";
+import { REPORT_STYLE } from "../../harness/pages/document.tsx";
 
 /**
  * The colours are distinguishable for colour-blind readers, and results differ in more than colour.

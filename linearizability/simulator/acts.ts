@@ -5,6 +5,9 @@
  *
  * Saved schedules refer to acts by name, so the names must not change.
  */
+
+import { SUPER_LOGIN } from "../../harness/processes/super-user.ts";
+import type { Lift, Route } from "../../harness/processes/testbed.ts";
 import { INQUIRY_INTERVAL_MS } from "../../spec/ensemble/observed-server.machine.ts";
 import { counterOf, type ServerId, type Zxid } from "../../spec/vocabulary.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
@@ -14,8 +17,6 @@ import { exposition } from "../../src/server/admin/exposition.ts";
 import { healthOf } from "../../src/server/admin/health.ts";
 import { exportedMetrics } from "../../src/server/admin/metrics.ts";
 import type { Random } from "../../src/testing/random.ts";
-import { SUPER_LOGIN } from "../cluster/super-user.ts";
-import type { Lift, Route } from "../cluster/testbed.ts";
 import { noticedDamage } from "../nemeses/damage.ts";
 import type { Request } from "./oracle/messages.ts";
 import type { RequestSource } from "./requests.ts";

@@ -4,6 +4,8 @@
  * earlier moment. A client that knows the old history is still there, and must be told that its
  * session is gone.
  */
+
+import { directoryOfRunningServer, directoryOn } from "../../harness/in-memory/data-directories.ts";
 import { formatZxid, type Zxid } from "../../spec/vocabulary.ts";
 import { Backup } from "../../src/cli/backup/backup.ts";
 import { Refusal } from "../../src/cli/backup/refusal.ts";
@@ -13,10 +15,6 @@ import { firstZxidAfter, removeEphemerals } from "../../src/server/persistence/n
 import { Database } from "../../src/server/tree/database.ts";
 import { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import type { Random } from "../../src/testing/random.ts";
-import {
-  directoryOfRunningServer,
-  directoryOn,
-} from "../../src/testing/support/data-directories.ts";
 import { attempt } from "../workloads/workload-context.ts";
 import type { SimulatedCluster } from "./simulated-cluster.ts";
 import type { SimulatedMachine } from "./simulated-machine.ts";

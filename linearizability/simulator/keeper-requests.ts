@@ -3,12 +3,13 @@
  * `zoetrope.keeperExtensions`. They use the paths of the run's other requests (requests.ts), so
  * that both kinds meet.
  */
+
+import { ANY_STAT, OPEN } from "../../harness/wire/raw-requests.ts";
 import type { ZnodeTree } from "../../spec/models/znode-tree.ts";
 import type { ExpectedStat, KeeperChange, KeeperRead } from "../../src/common/protocol/keeper.ts";
 import type { MultiOp } from "../../src/common/protocol/multi.ts";
 import { CreateFlags, KeeperOpCode, OpCode } from "../../src/common/protocol/opcodes.ts";
 import type { Random } from "../../src/testing/random.ts";
-import { ANY_STAT, OPEN } from "../../src/testing/support/raw-requests.ts";
 import type { Op, Request } from "./oracle/messages.ts";
 
 /** What these requests need of the run's `RequestSource`, where each member is explained. */

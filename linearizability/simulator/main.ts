@@ -11,6 +11,8 @@ import { join, relative } from "node:path";
 import { setFlagsFromString } from "node:v8";
 import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import { execa } from "execa";
+import { inCheckout } from "../../harness/checkout.ts";
+import { argsOf, quoted } from "../../harness/processes/shell.ts";
 import { TraceRecorder } from "../../model-tests/conformance/traces/recorder.ts";
 import {
   atLeast,
@@ -22,8 +24,6 @@ import {
 } from "../../src/cli/command-line.ts";
 import { readJsonFile, writeJsonFile } from "../../src/cli/json-files.ts";
 import { formatTable } from "../../src/cli/table.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { argsOf, quoted } from "../cluster/shell.ts";
 import { BROKEN_OFF, Campaign, type Steering } from "./campaign.ts";
 import { INGREDIENTS, scheduleOf } from "./generate.ts";
 import { describeSchedule, Schedule } from "./schedule.ts";

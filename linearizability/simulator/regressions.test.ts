@@ -2,8 +2,8 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { inCheckout } from "../../harness/checkout.ts";
 import { readJsonFile } from "../../src/cli/json-files.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { Schedule } from "./schedule.ts";
 import { simulate } from "./simulate.ts";
 

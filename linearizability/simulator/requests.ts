@@ -6,6 +6,8 @@
  * Each run has its own kinds of requests, names and sizes (swarm testing: Groce et al., ISSTA
  * 2012). A value that occurs several times in a list is drawn more often.
  */
+
+import { SUPER_LOGIN } from "../../harness/processes/super-user.ts";
 import { parentOf, QUOTAS, ZnodeTree } from "../../spec/models/znode-tree.ts";
 import type { Acl, SessionId, Zxid } from "../../spec/vocabulary.ts";
 import { FEATURE_FLAGS_PATH } from "../../src/common/protocol/keeper.ts";
@@ -13,7 +15,6 @@ import type { MultiOp } from "../../src/common/protocol/multi.ts";
 import { CreateFlags, OpCode } from "../../src/common/protocol/opcodes.ts";
 import { Random } from "../../src/testing/random.ts";
 import { OPEN } from "../checker/witness/requests.ts";
-import { SUPER_LOGIN } from "../cluster/super-user.ts";
 import { keeperRequests } from "./keeper-requests.ts";
 import { digestOf } from "./oracle/conversation.ts";
 import { expectedWrite } from "./oracle/expected-writes.ts";

@@ -6,10 +6,11 @@
  * It has no clients. The oracle does not watch it, but notices if one of our servers takes its
  * history.
  */
+
+import { seedDataDir } from "../../harness/processes/disk/seeded-data-dir.ts";
 import { epochOf, makeZxid } from "../../spec/vocabulary.ts";
 import { SimServer } from "../../src/testing/host/sim-server.ts";
 import type { Random } from "../../src/testing/random.ts";
-import { seedDataDir } from "../cluster/disk/seeded-data-dir.ts";
 import type { SimulatedCluster } from "./simulated-cluster.ts";
 import { filesOn } from "./simulated-machine.ts";
 

@@ -4,6 +4,9 @@
  * checks (endings.ts). The oracle (oracle/) watches all the time, and its first failure ends the
  * run. The same schedule always gives the same run.
  */
+
+import { seedDataDir } from "../../harness/processes/disk/seeded-data-dir.ts";
+import { SUPER_SETTING } from "../../harness/processes/super-user.ts";
 import { checkTraces } from "../../model-tests/conformance/traces/check.ts";
 import { TraceRecorder } from "../../model-tests/conformance/traces/recorder.ts";
 import { formatViolation } from "../../model-tests/conformance/traces/violation.ts";
@@ -15,8 +18,6 @@ import { checkHistory } from "../checker/check-history.ts";
 import { logOf } from "../checker/self-test/txns.ts";
 import { causesFirst } from "../checker/violation.ts";
 import { serverLogOf } from "../checker/witness/server-log.ts";
-import { seedDataDir } from "../cluster/disk/seeded-data-dir.ts";
-import { SUPER_SETTING } from "../cluster/super-user.ts";
 import { runPhases } from "../faults/phases.ts";
 import { Recorder } from "../faults/recorder.ts";
 import { historyOf } from "../history/read-history.ts";

@@ -1,10 +1,19 @@
 /**
- * The simulator's testbed (../cluster/testbed.ts): an ensemble of production's servers with
+ * The simulator's testbed (../../harness/processes/testbed.ts): an ensemble of production's servers with
  * simulated time, network and disks. Workloads and nemeses use it as they use an ensemble of real
  * processes. It also connects the servers to the oracle, and tells the oracle when the ensemble is
  * quiet, that is, free of faults and of their effects.
  */
 
+import type {
+  Disks,
+  Lift,
+  LinkKind,
+  Machine,
+  Role,
+  Testbed,
+} from "../../harness/processes/testbed.ts";
+import { ROLE_OF_MODE } from "../../harness/processes/testbed.ts";
 import { hasListedRole } from "../../model-tests/models/servers/commit-ghost.ts";
 import { peerStates } from "../../spec/peer/peer.machine.ts";
 import type { ServerId } from "../../spec/vocabulary.ts";
@@ -13,8 +22,6 @@ import { parseConfig, type ServerConfig, withMyId } from "../../src/server/confi
 import type { Server } from "../../src/server/server.ts";
 import { clientRuntime } from "../../src/testing/host/client-runtime.ts";
 import { Random } from "../../src/testing/random.ts";
-import type { Disks, Lift, LinkKind, Machine, Role, Testbed } from "../cluster/testbed.ts";
-import { ROLE_OF_MODE } from "../cluster/testbed.ts";
 import type { Recorder } from "../faults/recorder.ts";
 import { type Groups, settingsOfGroups } from "./groups.ts";
 import { Oracle } from "./oracle/oracle.ts";

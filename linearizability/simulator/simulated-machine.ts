@@ -1,10 +1,12 @@
 /**
- * One simulated server as nemeses and acts see it (`Machine` in ../cluster/testbed.ts): a process
+ * One simulated server as nemeses and acts see it (`Machine` in ../../harness/processes/testbed.ts): a process
  * that can be killed or paused, a clock that can drift, and a disk that can be slow, fail or be
  * damaged. It reports all that the process does to the oracle, together with the faults that excuse
  * an error.
  */
 
+import { poisonedMemory } from "../../harness/poisoned-memory.ts";
+import type { DataFiles, Lift, Machine } from "../../harness/processes/testbed.ts";
 import type { ServerId, SessionId, Zxid } from "../../spec/vocabulary.ts";
 import type { DiskArea } from "../../src/common/io/disk-io.ts";
 import type { LogMessage } from "../../src/common/io/environment.ts";
@@ -16,9 +18,7 @@ import type { Server } from "../../src/server/server.ts";
 import type { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import { SimServer } from "../../src/testing/host/sim-server.ts";
 import type { Random } from "../../src/testing/random.ts";
-import { poisonedMemory } from "../../src/testing/support/poisoned-memory.ts";
 import { logOfFiles, type ServerLog } from "../checker/witness/server-log.ts";
-import type { DataFiles, Lift, Machine } from "../cluster/testbed.ts";
 import { MAY_NOT_NOTICE } from "../nemeses/damage.ts";
 import type { Oracle } from "./oracle/oracle.ts";
 import { SPOILED_PATH } from "./oracle/replicas.ts";

@@ -1,20 +1,21 @@
 /**
  * The simulated network as nemeses and workloads see it: it offers the same routes
- * (../cluster/testbed.ts) as the TCP proxies of a run on real processes.
+ * (../../harness/processes/testbed.ts) as the TCP proxies of a run on real processes.
  *
  * Servers are the hosts `s1`, `s2`, and so on. Each group of clients is a host `g1`, `g2`, and so
  * on. An address names both ends: group 1 reaches server 2 as `g1.s2:<port>`.
  */
-import { CLIENT_PORT } from "../../src/testing/ensemble-config.ts";
-import { type NetworkOptions, SimNetwork } from "../../src/testing/host/network.ts";
-import type { Accept, Path, Stream, StreamEnd } from "../../src/testing/host/tcp.ts";
+
 import {
   type ClientRoutes,
   type LinkKind,
   PEER_PORTS,
   type Route,
   type Routes,
-} from "../cluster/testbed.ts";
+} from "../../harness/processes/testbed.ts";
+import { CLIENT_PORT } from "../../src/testing/ensemble-config.ts";
+import { type NetworkOptions, SimNetwork } from "../../src/testing/host/network.ts";
+import type { Accept, Path, Stream, StreamEnd } from "../../src/testing/host/tcp.ts";
 
 /** All simulated servers use the same ports. */
 export const PORTS: Readonly<Record<LinkKind, number>> = {

@@ -3,8 +3,9 @@
  * runs its events one after the other without any real delay. This class lets the promise callbacks
  * that an event has triggered run before the next event, which keeps a run deterministic.
  */
+
+import type { Time } from "../../harness/processes/testbed.ts";
 import { VirtualClock } from "../../src/testing/host/clock.ts";
-import type { Time } from "../cluster/testbed.ts";
 
 export class VirtualTime implements Time {
   readonly clock = new VirtualClock();

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { REAL_TIME, type Testbed } from "../cluster/testbed.ts";
+import { REAL_TIME, type Testbed } from "../../harness/processes/testbed.ts";
 import type { Recorder } from "../faults/recorder.ts";
 import { Tally } from "../faults/tally.ts";
 import { WorkloadContext } from "./workload-context.ts";

@@ -8,12 +8,12 @@
  * real processes and in the simulator.
  */
 import { setMaxListeners } from "node:events";
+import type { ServerKind } from "../../harness/processes/launch.ts";
+import type { OptionalRequest } from "../../harness/processes/survey.ts";
+import type { ClientRoutes, Testbed, Time } from "../../harness/processes/testbed.ts";
+import type { Settings } from "../../harness/processes/zoo-cfg.ts";
 import { ZooKeeperError } from "../../src/client/index.ts";
 import { Random } from "../../src/testing/random.ts";
-import type { ServerKind } from "../cluster/launch.ts";
-import type { OptionalRequest } from "../cluster/survey.ts";
-import type { ClientRoutes, Testbed, Time } from "../cluster/testbed.ts";
-import type { Settings } from "../cluster/zoo-cfg.ts";
 import { RecordedClient } from "../faults/recorded-client.ts";
 import type { Recorder } from "../faults/recorder.ts";
 

@@ -4,6 +4,8 @@
  * learner's handshake packets and the leader's NEWLEADER until the path that is being played allows
  * them.
  */
+
+import { bytesOf } from "../../harness/wire/raw-requests.ts";
 import { counterOf } from "../../spec/vocabulary.ts";
 import {
   PacketType,
@@ -12,7 +14,6 @@ import {
   SNAP_SIGNATURE,
   writeQuorumPacket,
 } from "../../src/common/protocol/quorum/quorum-packet.ts";
-import { bytesOf } from "../../src/testing/support/raw-requests.ts";
 
 /** A learner sends FOLLOWERINFO, ACKEPOCH, and the ack of NEWLEADER. */
 export const HANDSHAKE_PACKETS = 3;

@@ -8,6 +8,9 @@ import { randomInt } from "node:crypto";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
+import { serverPorts } from "../../harness/processes/ports.ts";
+import { quoted } from "../../harness/processes/shell.ts";
+import { SYSTEM_OPTIONS, type System, systemOf } from "../../harness/processes/system.ts";
 import {
   atLeast,
   commandLine,
@@ -17,9 +20,6 @@ import {
 } from "../../src/cli/command-line.ts";
 import { formatTable } from "../../src/cli/table.ts";
 import { Random } from "../../src/testing/random.ts";
-import { serverPorts } from "../cluster/ports.ts";
-import { quoted } from "../cluster/shell.ts";
-import { SYSTEM_OPTIONS, type System, systemOf } from "../cluster/system.ts";
 import { type Finding, SENTENCES } from "./judge.ts";
 import { STEP_NAMES, STEPS, type Step, Tour, walk } from "./paths.ts";
 import { type Played, play } from "./play.ts";

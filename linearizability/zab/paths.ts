@@ -5,7 +5,7 @@
  * also propose, commit, break the link, or crash one side.
  */
 import type { AnyMachineSnapshot } from "xstate";
-import { ChartCoverage } from "../../model-tests/checker/chart-coverage.ts";
+import { ChartCoverage } from "../../harness/chart-coverage.ts";
 import { listedIn, PairGraph } from "../../model-tests/model-based/pair-graph.ts";
 import { learnerHandlerMachine } from "../../spec/ensemble/learner-handler.machine.ts";
 import { makeZxid } from "../../spec/vocabulary.ts";

@@ -6,6 +6,8 @@
  */
 import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
+import { HOST, type ServerPorts } from "../../harness/processes/ports.ts";
+import { bytesOf } from "../../harness/wire/raw-requests.ts";
 import type { PeerState, Vote } from "../../spec/vocabulary.ts";
 import { JuteError } from "../../src/common/protocol/jute/jute-reader.ts";
 import {
@@ -16,8 +18,6 @@ import {
 import type { VirtualClock } from "../../src/testing/host/clock.ts";
 import type { Sockets, Stream, StreamEnd } from "../../src/testing/host/network.ts";
 import type { Accept } from "../../src/testing/host/tcp.ts";
-import { bytesOf } from "../../src/testing/support/raw-requests.ts";
-import { HOST, type ServerPorts } from "../cluster/ports.ts";
 import { type End, Link, type LinkObserver } from "./link.ts";
 
 /**

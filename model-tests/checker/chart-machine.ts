@@ -16,6 +16,7 @@ import type {
   SnapshotFrom,
   StateValue,
 } from "xstate";
+import { ChartCoverage } from "../../harness/chart-coverage.ts";
 import { isEffect } from "../../spec/chart-actions.ts";
 import type { LeavesOf, StateOf, TagOf } from "../../spec/chart-states.ts";
 import type { EffectOf } from "../../src/common/charts/chart-runner.ts";
@@ -32,7 +33,6 @@ import {
   type HotTable,
   type StateConfiguration,
 } from "../../src/common/charts/hot-table.ts";
-import { ChartCoverage } from "./chart-coverage.ts";
 import { LocalMachine, type LocalStep } from "./local-machine.ts";
 
 /** The part of a chart's snapshot that belongs to a model's state: plain data. */

@@ -3,18 +3,18 @@
  * the trace. If the model runs production statecharts, the chart viewer above the diagram shows
  * their states step by step.
  */
-import { inCheckout } from "../../src/testing/support/checkout.ts";
-import type { Frame } from "../../src/web/counterexample/frames.ts";
-import { bundle } from "../../src/web/report/bundle.ts";
-import { htmlDocument, REPORT_STYLE } from "../../src/web/report/document.tsx";
+import { inCheckout } from "../../harness/checkout.ts";
+import { bundle } from "../../harness/pages/bundle.ts";
+import { htmlDocument, REPORT_STYLE } from "../../harness/pages/document.tsx";
 import {
   Data,
   storedAtlas,
   stylesOf,
   viewerDocument,
-} from "../../src/web/report/viewer-document.tsx";
+} from "../../harness/pages/viewer-document.tsx";
 import { leavesOf } from "../../src/web/viewer/walk.ts";
 import type { Model } from "./model.ts";
+import type { Frame } from "./page/frames.ts";
 import { SEQUENCE_STYLE, SequenceDiagram } from "./sequence-diagram.tsx";
 import type { TraceStep } from "./trace.ts";
 import { changesOf } from "./trace-changes.ts";
@@ -28,8 +28,8 @@ export type CounterexamplePage = <State>(
 
 /** Bundles the script once for all pages. */
 export async function counterexamplePages(): Promise<CounterexamplePage> {
-  const script = await bundle(inCheckout("src/web/counterexample/main.tsx"));
-  const style = REPORT_STYLE + SEQUENCE_STYLE + stylesOf("src/web/counterexample/style.css");
+  const script = await bundle(inCheckout("model-tests/checker/page/main.tsx"));
+  const style = REPORT_STYLE + SEQUENCE_STYLE + stylesOf("model-tests/checker/page/style.css");
 
   return (model, trace, title) => {
     const steps = changesOf(model, trace);

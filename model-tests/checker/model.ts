@@ -11,7 +11,7 @@
  */
 
 import type { StateValue } from "xstate";
-import type { Coverage } from "./chart-coverage.ts";
+import type { Coverage } from "../../harness/chart-coverage.ts";
 
 /** An encoded state. */
 export type Words = Int32Array;

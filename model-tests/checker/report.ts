@@ -1,7 +1,7 @@
 /** What the model checker reports about one search of a model, as data and as lines of text. */
 
+import type { Coverage } from "../../harness/chart-coverage.ts";
 import { formatRow } from "../../src/cli/table.ts";
-import type { Coverage } from "./chart-coverage.ts";
 import type { Counterexample } from "./trace.ts";
 
 export interface Report {

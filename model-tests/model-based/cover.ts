@@ -7,7 +7,7 @@
  * that was reached, to pairs that were not taken yet.
  */
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from "xstate";
-import { ChartCoverage } from "../checker/chart-coverage.ts";
+import { ChartCoverage } from "../../harness/chart-coverage.ts";
 import { PairGraph, pairOf, shortestPaths } from "./pair-graph.ts";
 import { formatMismatch, type ReplayedPath } from "./path-text.ts";
 import { Run } from "./replay.ts";

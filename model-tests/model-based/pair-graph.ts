@@ -10,6 +10,7 @@ import type {
   EventObject,
 } from "xstate";
 import { getShortestPaths } from "xstate/graph";
+import type { ChartCoverage } from "../../harness/chart-coverage.ts";
 import {
   initialStep,
   type StepResult,
@@ -17,7 +18,6 @@ import {
   watchTransitions,
 } from "../../src/common/charts/chart-step.ts";
 import { compileHotTable } from "../../src/common/charts/hot-table.ts";
-import type { ChartCoverage } from "../checker/chart-coverage.ts";
 
 /** The events to try in a state, with their data. */
 export type Alphabet = (snapshot: AnyMachineSnapshot) => readonly EventObject[];

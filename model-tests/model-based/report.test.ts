@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import { execaNode } from "execa";
 import { expect, test, vi } from "vitest";
+import { inCheckout } from "../../harness/checkout.ts";
 import { sessionMachine } from "../../spec/session/session.machine.ts";
 import { SessionTracker } from "../../src/server/sessions/session-tracker.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { listingErrors } from "./chart-result.ts";
 import { CHARTS_UNDER_TEST } from "./charts-under-test.ts";
 import { cover } from "./cover.ts";

@@ -5,11 +5,11 @@
  */
 import fc from "fast-check";
 import { describe, expect, test, vi } from "vitest";
+import { digestOf, dumpDatabase, performAll, steps } from "../../harness/fixtures/tree-fixtures.ts";
 import type { Txn } from "../../src/common/protocol/txn.ts";
 import { Database } from "../../src/server/tree/database.ts";
 import { TreeLoader, TreeSnapshotter } from "../../src/server/tree/tree-snapshotter.ts";
 import { javaSnapshot } from "./java-snapshot.ts";
-import { digestOf, dumpDatabase, performAll, steps } from "./tree-fixtures.ts";
 
 // Runs hundreds of cases, possibly on a busy machine.
 vi.setConfig({ testTimeout: 120_000 });

@@ -4,6 +4,7 @@
  * the bounds, and checks the model's properties in each.
  */
 import { writeFileSync } from "node:fs";
+import { addCounts, type FiredCounts, LiveCoverage } from "../../harness/chart-coverage.ts";
 import {
   atLeast,
   commandLine,
@@ -13,7 +14,6 @@ import {
   UsageError,
 } from "../../src/cli/command-line.ts";
 import { formatTable } from "../../src/cli/table.ts";
-import { addCounts, type FiredCounts, LiveCoverage } from "../checker/chart-coverage.ts";
 import { explore, type Progress } from "../checker/explorer.ts";
 import type { Model } from "../checker/model.ts";
 import { randomWalks } from "../checker/random-walk.ts";

@@ -4,14 +4,7 @@
  */
 import fc from "fast-check";
 import { describe, expect, test, vi } from "vitest";
-import { type ClientStat, type Outcome, ZnodeTree } from "../../spec/models/znode-tree.ts";
-import { JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
-import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
-import { OpCode } from "../../src/common/protocol/opcodes.ts";
-import { EventType } from "../../src/common/protocol/watch-events.ts";
-import { type ApplyResult, Database } from "../../src/server/tree/database.ts";
-import { WatchTable } from "../../src/server/tree/watches/watch-table.ts";
-import { codeOf } from "../../src/testing/support/model-txns.ts";
+import { codeOf } from "../../harness/fixtures/model-txns.ts";
 import {
   digestByDefinition,
   digestOf,
@@ -20,7 +13,14 @@ import {
   perform,
   performAll,
   steps,
-} from "./tree-fixtures.ts";
+} from "../../harness/fixtures/tree-fixtures.ts";
+import { type ClientStat, type Outcome, ZnodeTree } from "../../spec/models/znode-tree.ts";
+import { JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
+import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import { EventType } from "../../src/common/protocol/watch-events.ts";
+import { type ApplyResult, Database } from "../../src/server/tree/database.ts";
+import { WatchTable } from "../../src/server/tree/watches/watch-table.ts";
 
 // Runs hundreds of cases, possibly on a busy machine.
 vi.setConfig({ testTimeout: 120_000 });

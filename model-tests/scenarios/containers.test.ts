@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { ScenarioEnsemble } from "./scenario-ensemble.ts";
+import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 
 test("empty containers and expired TTL nodes are deleted on every server, and no others", async () => {
   const ensemble = new ScenarioEnsemble({

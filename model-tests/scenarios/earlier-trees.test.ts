@@ -1,8 +1,8 @@
 /** `restore --at` on the files of a server that was busy or away. */
 import { expect, test } from "vitest";
+import { directoryOfRunningServer } from "../../harness/in-memory/data-directories.ts";
+import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import type { Zxid } from "../../spec/vocabulary.ts";
-import { directoryOfRunningServer } from "../../src/testing/support/data-directories.ts";
-import { ScenarioEnsemble } from "./scenario-ensemble.ts";
 
 const disk = { minDelayMs: 1, maxDelayMs: 1 };
 const READ_ONLY = [{ perms: 1, scheme: "world", id: "anyone" }];

@@ -1,9 +1,9 @@
 /** The leader dies, and clients of the other servers do not notice. */
 import { expect, test } from "vitest";
+import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import type { Upstream, WriteRequest } from "../../src/server/requests/upstream.ts";
 import type { Server } from "../../src/server/server.ts";
 import { SHARED, writeInPipelines } from "./pipelines.ts";
-import { ScenarioEnsemble } from "./scenario-ensemble.ts";
 
 interface Outcome {
   readonly violations: readonly string[];

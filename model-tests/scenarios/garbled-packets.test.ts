@@ -4,11 +4,11 @@
  * server may throw.
  */
 import { expect, onTestFinished, test } from "vitest";
+import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import { PacketType } from "../../src/common/protocol/quorum/quorum-packet.ts";
 import { PacketLink } from "../../src/server/replication/packet-link.ts";
 import { Server } from "../../src/server/server.ts";
 import { Random } from "../../src/testing/random.ts";
-import { ScenarioEnsemble } from "./scenario-ensemble.ts";
 
 type Packet = readonly [type: number, zxid: number, data: Buffer | null];
 

@@ -2,7 +2,7 @@
  * An ensemble that grows and shrinks by restarts with another configuration, while clients write.
  */
 import { expect, test } from "vitest";
-import { ScenarioEnsemble } from "./scenario-ensemble.ts";
+import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 
 const NEW = [1, 2, 3, 4, 5];
 const QUICK = { tickTimeMs: 200, initLimit: 20, syncLimit: 10 };

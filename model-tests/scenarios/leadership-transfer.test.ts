@@ -1,11 +1,14 @@
 /** An operator makes another server the leader, while clients of all servers write. */
 import { expect, test } from "vitest";
+import {
+  ScenarioEnsemble,
+  type ScenarioOptions,
+} from "../../harness/in-memory/scenario-ensemble.ts";
 import type { ServerId } from "../../spec/vocabulary.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { checkTraces } from "../conformance/traces/check.ts";
 import { TraceRecorder } from "../conformance/traces/recorder.ts";
 import { SHARED, writeInPipelines } from "./pipelines.ts";
-import { ScenarioEnsemble, type ScenarioOptions } from "./scenario-ensemble.ts";
 import { untilReplaced } from "./serving-ensemble.ts";
 
 interface Load {

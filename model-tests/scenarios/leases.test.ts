@@ -3,11 +3,11 @@
  * (decision 9).
  */
 import { expect, onTestFinished, test, vi } from "vitest";
+import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import type { SessionId } from "../../spec/vocabulary.ts";
 import { LeadershipProof } from "../../src/server/replication/leader/leadership-proof.ts";
 import { Leases } from "../../src/server/requests/connection/leases.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { ScenarioEnsemble } from "./scenario-ensemble.ts";
 
 const SEEDS = Number(process.env["SESSION_SEEDS"] ?? 24);
 const SEED = Number(process.env["TEST_SEED"] ?? 1);

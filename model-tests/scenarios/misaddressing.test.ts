@@ -3,6 +3,7 @@
  * 16).
  */
 import { expect, onTestFinished, test, vi } from "vitest";
+import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
 import { type Heartbeat, writeHeartbeat } from "../../src/common/protocol/quorum/heartbeat.ts";
 import {
@@ -15,7 +16,6 @@ import { parseConfig, withMyId } from "../../src/server/config/config.ts";
 import { LeaderRole } from "../../src/server/replication/leader/leader-role.ts";
 import { EnsembleIdentity } from "../../src/server/replication/membership/ensemble-identity.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { ScenarioEnsemble } from "./scenario-ensemble.ts";
 import { epochOf, serving, untilReplaced } from "./serving-ensemble.ts";
 
 const SEED = Number(process.env["TEST_SEED"] ?? 1);

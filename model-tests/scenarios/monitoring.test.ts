@@ -1,9 +1,9 @@
 /** What an ensemble tells its monitoring. */
 import { expect, test } from "vitest";
+import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
+import { createTxn } from "../../harness/in-memory/storage-harness.ts";
 import { makeZxid } from "../../spec/vocabulary.ts";
 import { metricsOf } from "../../src/server/admin/metrics.ts";
-import { createTxn } from "../../src/testing/support/storage-harness.ts";
-import { ScenarioEnsemble } from "./scenario-ensemble.ts";
 
 async function started(): Promise<ScenarioEnsemble> {
   const ensemble = new ScenarioEnsemble({ seed: 1, servers: 3 });

@@ -4,6 +4,9 @@
  */
 
 import { expect, onTestFinished, test, vi } from "vitest";
+import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
+import { connectFrame, RawClient, replyIn, request } from "../../harness/wire/raw-client.ts";
+import * as op from "../../harness/wire/raw-requests.ts";
 import type { SessionId } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
@@ -13,9 +16,6 @@ import { ObserverMaster } from "../../src/server/replication/observer/observer-m
 import { SessionOpening } from "../../src/server/requests/connection/session-opening.ts";
 import { SessionTracker } from "../../src/server/sessions/session-tracker.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { connectFrame, RawClient, replyIn, request } from "../../src/testing/support/raw-client.ts";
-import * as op from "../../src/testing/support/raw-requests.ts";
-import { ScenarioEnsemble } from "./scenario-ensemble.ts";
 
 const SEEDS = Number(process.env["SESSION_SEEDS"] ?? 24);
 const SEED = Number(process.env["TEST_SEED"] ?? 1);

@@ -3,8 +3,8 @@
  * connection.
  */
 import { expect, test } from "vitest";
+import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import type { ZooKeeper } from "../../src/client/zookeeper.ts";
-import { ScenarioEnsemble } from "./scenario-ensemble.ts";
 
 const OPTIONS = {
   tickTimeMs: 200,

@@ -1,11 +1,14 @@
 /** Observers that learn from followers instead of the leader (`observerMasterPort`). */
 import { expect, onTestFinished, test, vi } from "vitest";
+import {
+  ScenarioEnsemble,
+  type ScenarioOptions,
+} from "../../harness/in-memory/scenario-ensemble.ts";
 import { ObserverMaster } from "../../src/server/replication/observer/observer-master.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { checkTraces } from "../conformance/traces/check.ts";
 import { TraceRecorder } from "../conformance/traces/recorder.ts";
 import { SHARED, writeInPipelines } from "./pipelines.ts";
-import { ScenarioEnsemble, type ScenarioOptions } from "./scenario-ensemble.ts";
 
 const MASTERS = "observerMasterPort=2191\npreAllocSize=64";
 

@@ -3,7 +3,7 @@
  * server with a quorum must take over.
  */
 import { describe, expect, test } from "vitest";
-import type { ScenarioEnsemble } from "./scenario-ensemble.ts";
+import type { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import { epochOf, serving } from "./serving-ensemble.ts";
 
 function getsNewLeader(ensemble: ScenarioEnsemble, withinMs: number): Promise<boolean> {

@@ -4,8 +4,9 @@
  * equal if every write happens exactly once and in the order of its session. The version of a
  * shared node must never decrease for any client.
  */
+
+import type { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import type { ZooKeeper } from "../../src/client/zookeeper.ts";
-import type { ScenarioEnsemble } from "./scenario-ensemble.ts";
 
 export interface PipelineOptions {
   readonly ensemble: ScenarioEnsemble;

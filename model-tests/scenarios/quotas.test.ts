@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { ScenarioEnsemble } from "./scenario-ensemble.ts";
+import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 
 const QUOTA = "/zookeeper/quota/a";
 

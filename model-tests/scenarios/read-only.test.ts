@@ -1,8 +1,8 @@
 /** Read-only mode: a server without a quorum and its clients (readonlymode.enabled). */
 import { expect, test } from "vitest";
+import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { ScenarioEnsemble } from "./scenario-ensemble.ts";
 
 const READ_ONLY = "readonlymode.enabled=true\npreAllocSize=64";
 

@@ -1,9 +1,9 @@
 /** Membership changes by a client's reconfig while the ensemble serves. */
 import { expect, test } from "vitest";
+import { configOf, ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import type { ZooKeeper } from "../../src/client/zookeeper.ts";
 import { hasListedRole } from "../models/servers/commit-ghost.ts";
 import { SHARED, writeInPipelines } from "./pipelines.ts";
-import { configOf, ScenarioEnsemble } from "./scenario-ensemble.ts";
 
 const OPTIONS = {
   tickTimeMs: 200,

@@ -2,8 +2,12 @@
  * Helpers for scenarios that begin with a healthy ensemble, disturb it, and measure how soon its
  * leader is replaced.
  */
+
+import {
+  ScenarioEnsemble,
+  type ScenarioOptions,
+} from "../../harness/in-memory/scenario-ensemble.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { ScenarioEnsemble, type ScenarioOptions } from "./scenario-ensemble.ts";
 
 /**
  * Starts a simulated ensemble and waits until all its servers serve. Its limits are those of

@@ -1,7 +1,7 @@
 /** Servers sleep while nothing is wrong, and wake up in time when something is (decision 13). */
 import { expect, test } from "vitest";
+import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { ScenarioEnsemble } from "./scenario-ensemble.ts";
 
 const SEEDS = [1, 2, 3, 4, 5, 6];
 const PORTS = { quorum: 2888, election: 3888 };

@@ -2,8 +2,8 @@
  * SIGTERM or a failing disk at every moment of a start: the exit codes differ, and nothing is lost.
  */
 import { expect, test } from "vitest";
+import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { ScenarioEnsemble } from "./scenario-ensemble.ts";
 
 const CONFIG = "preAllocSize=64\nsnapCount=8";
 

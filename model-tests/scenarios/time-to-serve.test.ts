@@ -3,7 +3,7 @@
  * only after a timeout.
  */
 import { expect, test } from "vitest";
-import { ScenarioEnsemble } from "./scenario-ensemble.ts";
+import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 
 const SOON_MS = 450;
 

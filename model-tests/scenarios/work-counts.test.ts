@@ -6,6 +6,8 @@
 
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { inCheckout } from "../../harness/checkout.ts";
+import { markdownTable } from "../../harness/doc-tables.ts";
 import { connect, type ZooKeeper } from "../../src/client/index.ts";
 import type { ClientInputs } from "../../src/client/io.ts";
 import type { Effect, Input } from "../../src/common/io/inputs-and-effects.ts";
@@ -13,8 +15,6 @@ import { CLIENT_PORT, memberConfig } from "../../src/testing/ensemble-config.ts"
 import { AutoAdvancingClock } from "../../src/testing/host/auto-advancing-clock.ts";
 import { SimEnsemble } from "../../src/testing/host/sim-ensemble.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { markdownTable } from "../../src/testing/support/doc-tables.ts";
 
 const DEFAULTS =
   "tickTime=2000\ninitLimit=10\nsyncLimit=5\nzoetrope.suspectAfter=500\npreAllocSize=1024";

@@ -8,12 +8,12 @@
  * do not wait, so they may destroy more than Zab can tolerate.
  */
 import assert from "node:assert/strict";
+import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
+import { StorageHarness } from "../../harness/in-memory/storage-harness.ts";
 import type { Database } from "../../src/server/tree/database.ts";
 import type { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { Random } from "../../src/testing/random.ts";
-import { StorageHarness } from "../../src/testing/support/storage-harness.ts";
-import { ScenarioEnsemble } from "../scenarios/scenario-ensemble.ts";
 
 /** Each run draws one value for each setting; a repeated value is more likely. */
 const SETTINGS = {

@@ -10,6 +10,7 @@
  * - What a running server reads from its files for a learner has no gap.
  */
 import assert from "node:assert/strict";
+import { createTxn, StorageHarness, treeAfter } from "../../harness/in-memory/storage-harness.ts";
 import {
   counterOf,
   type Epoch,
@@ -26,7 +27,6 @@ import type { StorageFact } from "../../src/server/persistence/storage-facts.ts"
 import { TreeSnapshotter } from "../../src/server/tree/tree-snapshotter.ts";
 import { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import { Random } from "../../src/testing/random.ts";
-import { createTxn, StorageHarness, treeAfter } from "../../src/testing/support/storage-harness.ts";
 
 /** How likely each method of `Script` is to be the next step. */
 const WEIGHTS = {

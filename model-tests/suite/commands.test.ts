@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import { afterAll, expect, test } from "vitest";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "zoetrope-checker-"));
 

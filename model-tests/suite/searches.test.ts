@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { withGenerated } from "../../src/testing/support/doc-tables.ts";
+import { inCheckout } from "../../harness/checkout.ts";
+import { withGenerated } from "../../harness/doc-tables.ts";
 import { searchesOf } from "./searches.ts";
 
 test("docs/evidence/models.md has the bounds of the searches", async () => {

@@ -28,10 +28,10 @@
  * - `trees`: record the zxid and digest of every running server
  */
 
+import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import { formatZxid, type ServerId } from "../../spec/vocabulary.ts";
 import type { ZooKeeper } from "../../src/client/zookeeper.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { ScenarioEnsemble } from "../scenarios/scenario-ensemble.ts";
 import { Recorder } from "./recorder.ts";
 
 const SERVING_WITHIN_MS = 60_000;

@@ -6,8 +6,8 @@ import { availableParallelism, totalmem } from "node:os";
 import { resolve } from "node:path";
 import { Option } from "@commander-js/extra-typings";
 import { execa } from "execa";
+import { inCheckout } from "../../harness/checkout.ts";
 import { commandLine, integer, type OptionsOf, runTool } from "../../src/cli/command-line.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { type Check, STAGES } from "./checks.ts";
 import { runsVitest } from "./npm-scripts.ts";
 

@@ -1,6 +1,6 @@
 /** The npm scripts of this repository. */
 import { readFileSync } from "node:fs";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
 
 /** The command line of each script in package.json, by the script's name. */
 export const NPM_SCRIPTS: Readonly<Record<string, string>> = JSON.parse(

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { relative } from "node:path";
 import { execa } from "execa";
 import { expect, test } from "vitest";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
 import { STAGES } from "../check/checks.ts";
 import { NPM_SCRIPTS, runsVitest } from "../check/npm-scripts.ts";
 import { readRepository } from "./text.ts";

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { execa } from "execa";
 import { expect, onTestFinished, test } from "vitest";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
 
 const CONFIGURATION = [
   "package.json",
@@ -174,7 +174,7 @@ const expected = (cases: readonly Case[]) =>
   cases.flatMap(([file, , rule]) => (rule ? `${file}: ${rule}` : [])).sort();
 
 test("imports against the order of layers, forbidden packages and cycles are reported", async () => {
-  const targets = [...ORDER, "src/testing/support"].map((folder): Case => [`${folder}/x.ts`, ""]);
+  const targets = [...ORDER, "harness"].map((folder): Case => [`${folder}/x.ts`, ""]);
   const files: Case[] = [...IMPORTS, ...targets, ["node_modules/effect/index.js", ""]];
   const { summary } = await report(files, "depcruise", ["--output-type=json", "."]);
   const violations: { from: string; rule: { name: string } }[] = summary.violations;

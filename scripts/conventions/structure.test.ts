@@ -1,7 +1,7 @@
 /** Applies dependency-cruiser and knip to the repository. */
 import { execa } from "execa";
 import { expect, test } from "vitest";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
 
 const TIMEOUT_MS = 300_000;
 

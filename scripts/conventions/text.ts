@@ -4,7 +4,7 @@
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { posix } from "node:path";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
 
 /** Content by path in the repository; empty for files that are not text. */
 type Files = ReadonlyMap<string, string>;

@@ -4,10 +4,10 @@
  */
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
+import { inCheckout } from "../../harness/checkout.ts";
+import { storedAtlas } from "../../harness/pages/viewer-document.tsx";
 import { charts } from "../../spec/charts.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { LabEnsemble } from "../../src/web/lab/lab-ensemble.ts";
-import { storedAtlas } from "../../src/web/report/viewer-document.tsx";
 import { AT_ONCE, type Chart, isWithin, type Place } from "../../src/web/viewer/atlas.ts";
 import { canClose, canOpen, closedIn, layoutWith } from "../../src/web/viewer/layout-choice.ts";
 import { choicesAt, fire, leavesAt } from "../../src/web/viewer/walk.ts";

@@ -4,7 +4,7 @@
  * EVENT#index": its state, its event, and its index among the alternatives.
  */
 import * as S from "effect/Schema";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
 import { COVERAGE_SOURCES, type CoverageSource } from "../../src/web/viewer/atlas.ts";
 
 /** The coverage of one chart. */

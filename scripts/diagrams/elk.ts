@@ -7,7 +7,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "
 import { join } from "node:path";
 import ELK from "elkjs/lib/elk.bundled.js";
 import type { ElkNode, LayoutOptions } from "elkjs/lib/elk-api.js";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
 
 /** The cache is inside ELK's package, so that npm removes it together with this version of ELK. */
 const CACHE = inCheckout("node_modules/elkjs/.layouts");

@@ -7,15 +7,15 @@
  */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { charts } from "../../spec/charts.ts";
-import { readJsonFile } from "../../src/cli/json-files.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { bundle } from "../../src/web/report/bundle.ts";
+import { inCheckout } from "../../harness/checkout.ts";
+import { bundle } from "../../harness/pages/bundle.ts";
 import {
   type StoredAtlas,
   stylesOf,
   viewerDocument,
-} from "../../src/web/report/viewer-document.tsx";
+} from "../../harness/pages/viewer-document.tsx";
+import { charts } from "../../spec/charts.ts";
+import { readJsonFile } from "../../src/cli/json-files.ts";
 import type { Chart, View } from "../../src/web/viewer/atlas.ts";
 import { atlasActions, atlasChart, atlasLayout } from "./atlas.ts";
 import { drawnChart } from "./chart-model.ts";
@@ -117,8 +117,8 @@ export async function viewerFiles(atlas: StoredAtlas): Promise<Map<string, strin
     for (const [ending, text] of exportsOf(view)) files.set(`${view.name}.${ending}`, text);
   }
 
-  const script = await bundle(inCheckout("src/web/charts/main.tsx"));
-  const style = stylesOf("src/web/player/style.css", "src/web/charts/style.css");
+  const script = await bundle(inCheckout("scripts/diagrams/page/main.tsx"));
+  const style = stylesOf("src/web/player/style.css", "scripts/diagrams/page/style.css");
   files.set(
     "index.html",
     viewerDocument({ title: "Zoetrope: the charts", style, ...script }, atlas),

@@ -3,8 +3,8 @@
  * pictures, which are committed, also to docs/charts.
  */
 import { pathToFileURL } from "node:url";
+import { inCheckout } from "../../harness/checkout.ts";
 import { commandLine, runTool } from "../../src/cli/command-line.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { COMMITTED, drawnFiles, writeFiles } from "./files.ts";
 
 const command = commandLine(

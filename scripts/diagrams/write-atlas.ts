@@ -3,7 +3,7 @@
  * The web pages that show charts embed it.
  */
 import { writeFileSync } from "node:fs";
-import { ATLAS_FILE } from "../../src/web/report/viewer-document.tsx";
+import { ATLAS_FILE } from "../../harness/pages/viewer-document.tsx";
 import { drawnAtlas } from "./files.ts";
 
 writeFileSync(ATLAS_FILE, JSON.stringify((await drawnAtlas()).atlas));

@@ -5,11 +5,11 @@
  */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import * as S from "effect/Schema";
+import { inCheckout } from "../../harness/checkout.ts";
 import { NEMESES, NONE } from "../../linearizability/nemeses/index.ts";
 import { WORKLOADS } from "../../linearizability/workloads/index.ts";
 import { UsageError } from "../../src/cli/command-line.ts";
 import { decodeJson, readJsonFile, readLines } from "../../src/cli/json-files.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 /** The schema of a string that is the name of one of these. */
 const nameIn = (all: readonly { readonly name: string }[]) =>

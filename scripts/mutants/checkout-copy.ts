@@ -7,8 +7,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { transformSync } from "rolldown/utils";
+import { inCheckout } from "../../harness/checkout.ts";
 import { UsageError } from "../../src/cli/command-line.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { BUNDLE, COMMAND, compiledFileOf } from "../package/entries.ts";
 import { mutatedSources, type SourceMutant } from "./catalog.ts";
 

@@ -6,11 +6,11 @@
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { execaNode } from "execa";
+import { inCheckout } from "../../harness/checkout.ts";
 import { scheduleOf } from "../../linearizability/simulator/generate.ts";
 import { Schedule } from "../../linearizability/simulator/schedule.ts";
 import { simulate } from "../../linearizability/simulator/simulate.ts";
 import { writeJsonFile } from "../../src/cli/json-files.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 import type { SourceMutant } from "./catalog.ts";
 import { KILLING_SCHEDULES } from "./killing-schedules.ts";
 

@@ -5,12 +5,12 @@
 import { mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { execaNode } from "execa";
+import { inCheckout } from "../../harness/checkout.ts";
 import { MANIFEST_FILE, RunManifest } from "../../linearizability/history/format.ts";
 import { openRun, runsUnder } from "../../linearizability/history/run-folder.ts";
 import { commandLine, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { writeJsonFile } from "../../src/cli/json-files.ts";
 import { formatTable } from "../../src/cli/table.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { mutantsOf, type SourceMutant } from "./catalog.ts";
 import { CheckoutCopy } from "./checkout-copy.ts";
 import { FAULTS, faultRunOf } from "./checks.ts";

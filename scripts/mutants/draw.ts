@@ -6,8 +6,8 @@ import { cpSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Instrumenter } from "@stryker-mutator/instrumenter";
 import { execa } from "execa";
+import { inCheckout } from "../../harness/checkout.ts";
 import { Random } from "../../src/testing/random.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { mutatedSources, type SourceMutant } from "./catalog.ts";
 
 const MUTATED =

@@ -6,9 +6,9 @@
  * `{"mutant": NAME, "schedule": …}` with the content of its schedule.json.
  */
 import * as S from "effect/Schema";
+import { inCheckout } from "../../harness/checkout.ts";
 import { Schedule } from "../../linearizability/simulator/schedule.ts";
 import { decodeJson, readLines } from "../../src/cli/json-files.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 const FILE = inCheckout("scripts/mutants/killing-schedules.jsonl");
 const Line = S.Struct({ mutant: S.String, schedule: Schedule });

@@ -4,9 +4,9 @@
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import * as S from "effect/Schema";
+import { inCheckout } from "../../harness/checkout.ts";
+import { markdownTable, withGenerated } from "../../harness/doc-tables.ts";
 import { decodeJson, readLines } from "../../src/cli/json-files.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { markdownTable, withGenerated } from "../../src/testing/support/doc-tables.ts";
 import { GROUPS, mutantsOf } from "./catalog.ts";
 
 export const TABLE_PAGE = "docs/evidence/mutants.md";

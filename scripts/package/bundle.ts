@@ -10,7 +10,7 @@ import { readFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { basename, relative } from "node:path";
 import { build, type Plugin, type PreRenderedChunk } from "rolldown";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
 import { BUNDLE, COMMAND, EFFECT_CHUNK, EXPORTS } from "./entries.ts";
 
 const INSIDE_A_PACKAGE = /[\\/]node_modules[\\/]/;

@@ -1,6 +1,6 @@
 /** The modules at which users enter the package, and their files in the bundle. */
 import { readFileSync } from "node:fs";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
 
 export const BUNDLE = "build/bundle";
 

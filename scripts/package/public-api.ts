@@ -7,7 +7,7 @@
  */
 import { relative } from "node:path";
 import ts from "typescript";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
 
 const COMPILER_OPTIONS: ts.CompilerOptions = {
   strict: true,

@@ -1,7 +1,7 @@
 /** The API reference: one page for each export of the package, from the types and docstrings. */
 import { readFileSync } from "node:fs";
 import { join, posix } from "node:path";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
 import { EXPORTS } from "../package/entries.ts";
 import { GENERATOR, run, writeFolder } from "./generator.ts";
 import type { Files, Page } from "./page.ts";

@@ -1,7 +1,7 @@
 /** Collects everything that the site shows: the written pages, and what is generated. */
 import { readFileSync } from "node:fs";
 import { join, posix } from "node:path";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
 import { readRepository } from "../conventions/text.ts";
 import { apiPages } from "./api-reference.ts";
 import { DEMO_MENU, DEMO_PAGES, demoFiles } from "./demos.ts";

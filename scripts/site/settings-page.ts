@@ -3,12 +3,12 @@
  * server reads zoo.cfg, and the meanings from the comments in src/server/config/settings.ts.
  */
 import { readFileSync } from "node:fs";
+import { inCheckout } from "../../harness/checkout.ts";
+import { markdownTable } from "../../harness/doc-tables.ts";
 import { DEFAULTS, KEYS, ruleFor } from "../../src/server/config/keys/config-keys.ts";
 import type { KeyRule } from "../../src/server/config/keys/key-rule.ts";
 import { budgetsFor } from "../../src/server/config/keys/limit-keys.ts";
 import { kibibytes, yesNo } from "../../src/server/config/keys/value-kinds.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { markdownTable } from "../../src/testing/support/doc-tables.ts";
 import { type Page, SiteError } from "./page.ts";
 
 const SETTINGS_FILE = "src/server/config/settings.ts";

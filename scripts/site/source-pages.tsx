@@ -4,8 +4,8 @@
  */
 import { readFileSync } from "node:fs";
 import { posix } from "node:path";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { htmlDocument, REPORT_STYLE } from "../../src/web/report/document.tsx";
+import { inCheckout } from "../../harness/checkout.ts";
+import { htmlDocument, REPORT_STYLE } from "../../harness/pages/document.tsx";
 import type { Files } from "./page.ts";
 
 const STYLE = `${REPORT_STYLE}

@@ -8,10 +8,10 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { constants, gzipSync } from "node:zlib";
 import type { Plugin } from "rolldown";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
+import { bundle } from "../../harness/pages/bundle.ts";
+import { storedAtlas, stylesOf, viewerDocument } from "../../harness/pages/viewer-document.tsx";
 import { SHOWN_CHARTS } from "../../src/web/player/state-texts.ts";
-import { bundle } from "../../src/web/report/bundle.ts";
-import { storedAtlas, stylesOf, viewerDocument } from "../../src/web/report/viewer-document.tsx";
 
 const require = createRequire(import.meta.url);
 const WEB = inCheckout("src/web");

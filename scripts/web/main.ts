@@ -3,8 +3,8 @@
  * runs in the browser. Every build runs this too.
  */
 import { pathToFileURL } from "node:url";
+import { inCheckout } from "../../harness/checkout.ts";
 import { commandLine, runTool } from "../../src/cli/command-line.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { writePages } from "./build.ts";
 
 const command = commandLine(

@@ -1,10 +1,5 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import type { Acl } from "../../spec/vocabulary.ts";
-import { ErrorCode } from "../common/protocol/error-codes.ts";
-import { OpCode, Xid } from "../common/protocol/opcodes.ts";
-import { SetWatches, SetWatches2, Stat } from "../common/protocol/records.ts";
-import { EventType } from "../common/protocol/watch-events.ts";
 import {
   connected,
   data,
@@ -13,7 +8,12 @@ import {
   type ScriptedClientRuntime,
   SESSION,
   STAT,
-} from "../testing/support/scripted-client-runtime.ts";
+} from "../../harness/in-memory/scripted-client-runtime.ts";
+import type { Acl } from "../../spec/vocabulary.ts";
+import { ErrorCode } from "../common/protocol/error-codes.ts";
+import { OpCode, Xid } from "../common/protocol/opcodes.ts";
+import { SetWatches, SetWatches2, Stat } from "../common/protocol/records.ts";
+import { EventType } from "../common/protocol/watch-events.ts";
 import type { ReplyInfo, RequestInfo } from "./observer.ts";
 import type { WatchedEvent } from "./watches.ts";
 

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { inCheckout } from "../testing/support/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
 import { FULL_VERSION, PRODUCT_VERSION } from "./version.ts";
 
 test("the version reported to clients is that of the package", () => {

@@ -9,12 +9,12 @@ import { connect as connectSocket, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa, execaSync } from "execa";
-import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { freePorts } from "../../linearizability/cluster/ports.ts";
-import { until } from "../../linearizability/cluster/until.ts";
+import { inCheckout } from "../../harness/checkout.ts";
+import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
+import { freePorts } from "../../harness/processes/ports.ts";
+import { until } from "../../harness/processes/until.ts";
 import { commandLine, runTool } from "../../src/cli/command-line.ts";
 import { connect } from "../../src/client/index.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { DASHBOARD_METRICS, Prometheus } from "./prometheus.ts";
 
 const RULES = inCheckout("deploy/prometheus/alerts.yml");

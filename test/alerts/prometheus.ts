@@ -5,8 +5,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
-import { freePorts } from "../../linearizability/cluster/ports.ts";
-import { until } from "../../linearizability/cluster/until.ts";
+import { freePorts } from "../../harness/processes/ports.ts";
+import { until } from "../../harness/processes/until.ts";
 
 /**
  * What Grafana's ZooKeeper dashboard (10465) reads from a leader. For summaries, it reads the 0.99

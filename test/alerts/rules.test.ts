@@ -1,7 +1,7 @@
 import { execa, execaSync } from "execa";
 import { test } from "vitest";
-import { unless } from "../../linearizability/cluster/installed.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
+import { unless } from "../../harness/processes/installed.ts";
 
 const installed = !execaSync("promtool", ["--version"], { reject: false }).failed;
 

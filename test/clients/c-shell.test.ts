@@ -6,10 +6,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { cShell, unless } from "../../linearizability/cluster/installed.ts";
-import { InteractiveProgram } from "../../linearizability/cluster/interactive-program.ts";
-import { until } from "../../linearizability/cluster/until.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
+import { cShell, unless } from "../../harness/processes/installed.ts";
+import { InteractiveProgram } from "../../harness/processes/interactive-program.ts";
+import { until } from "../../harness/processes/until.ts";
 import { KINDS } from "./kinds.ts";
 
 const CONNECTED = /SESSION_EVENT state = CONNECTED_STATE/;

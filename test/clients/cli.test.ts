@@ -2,9 +2,9 @@
 import { PassThrough } from "node:stream";
 import { execa } from "execa";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { apacheClassPath, unless } from "../../linearizability/cluster/installed.ts";
-import type { ServerKind } from "../../linearizability/cluster/launch.ts";
+import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
+import { apacheClassPath, unless } from "../../harness/processes/installed.ts";
+import type { ServerKind } from "../../harness/processes/launch.ts";
 import { runCli } from "../../src/cli/shell/command.ts";
 
 interface Outcome {

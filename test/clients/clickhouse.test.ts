@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
-import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { clickHouseHome, unless } from "../../linearizability/cluster/installed.ts";
-import { InteractiveProgram } from "../../linearizability/cluster/interactive-program.ts";
-import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
+import { clickHouseHome, unless } from "../../harness/processes/installed.ts";
+import { InteractiveProgram } from "../../harness/processes/interactive-program.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
 import { connect } from "../../src/client/index.ts";
 import { blocksOf, GUIDE } from "../guide/blocks.ts";
 

@@ -4,7 +4,7 @@
  * gate, which is a simple barrier. All orders run at the same time, each on a path of its own.
  */
 import { expect } from "vitest";
-import type { InteractiveProgram } from "../../linearizability/cluster/interactive-program.ts";
+import type { InteractiveProgram } from "../../harness/processes/interactive-program.ts";
 import type { ZooKeeper } from "../../src/client/index.ts";
 import * as recipes from "../../src/client/recipes/index.ts";
 import { sortBySequence } from "../../src/client/recipes/nodes.ts";

@@ -8,14 +8,14 @@
  */
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
+import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
 import {
   curatorClassPath,
   javaCompiler,
   kazooPython,
   unless,
-} from "../../linearizability/cluster/installed.ts";
-import { InteractiveProgram } from "../../linearizability/cluster/interactive-program.ts";
+} from "../../harness/processes/installed.ts";
+import { InteractiveProgram } from "../../harness/processes/interactive-program.ts";
 import { connect, type ZooKeeper } from "../../src/client/index.ts";
 import * as recipes from "../../src/client/recipes/index.ts";
 import { sortBySequence } from "../../src/client/recipes/nodes.ts";

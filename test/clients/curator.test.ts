@@ -5,8 +5,8 @@
  */
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { curatorClassPath, javaCompiler, unless } from "../../linearizability/cluster/installed.ts";
-import { InteractiveProgram } from "../../linearizability/cluster/interactive-program.ts";
+import { curatorClassPath, javaCompiler, unless } from "../../harness/processes/installed.ts";
+import { InteractiveProgram } from "../../harness/processes/interactive-program.ts";
 import {
   acquireLock,
   acquirePermit,

@@ -4,12 +4,12 @@
  */
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
-import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { apacheClassPath, kazooPython, unless } from "../../linearizability/cluster/installed.ts";
-import { InteractiveProgram } from "../../linearizability/cluster/interactive-program.ts";
-import type { ServerKind } from "../../linearizability/cluster/launch.ts";
-import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
-import { until } from "../../linearizability/cluster/until.ts";
+import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
+import { apacheClassPath, kazooPython, unless } from "../../harness/processes/installed.ts";
+import { InteractiveProgram } from "../../harness/processes/interactive-program.ts";
+import type { ServerKind } from "../../harness/processes/launch.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
+import { until } from "../../harness/processes/until.ts";
 
 const HOLDER = fileURLToPath(new URL("kazoo_holder.py", import.meta.url));
 const installed = apacheClassPath !== null && kazooPython !== null;

@@ -4,10 +4,10 @@
  */
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
-import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { apacheClassPath, javaCompiler, unless } from "../../linearizability/cluster/installed.ts";
-import { InteractiveProgram } from "../../linearizability/cluster/interactive-program.ts";
-import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
+import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
+import { apacheClassPath, javaCompiler, unless } from "../../harness/processes/installed.ts";
+import { InteractiveProgram } from "../../harness/processes/interactive-program.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
 import { KEEPER_EXTENSIONS, KINDS } from "./kinds.ts";
 
 const SOURCE = fileURLToPath(new URL("JavaSession.java", import.meta.url));

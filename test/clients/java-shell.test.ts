@@ -1,9 +1,9 @@
 /** A session with Apache ZooKeeper's unmodified shell (org.apache.zookeeper.ZooKeeperMain). */
 import { describe, expect, test } from "vitest";
-import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { apacheClassPath, unless } from "../../linearizability/cluster/installed.ts";
-import type { InteractiveProgram } from "../../linearizability/cluster/interactive-program.ts";
-import { apacheShell } from "../../linearizability/cluster/launch.ts";
+import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
+import { apacheClassPath, unless } from "../../harness/processes/installed.ts";
+import type { InteractiveProgram } from "../../harness/processes/interactive-program.ts";
+import { apacheShell } from "../../harness/processes/launch.ts";
 import { KINDS } from "./kinds.ts";
 
 const shell = (addresses: string): InteractiveProgram =>

@@ -1,11 +1,11 @@
 /** A session with kazoo, the unmodified Python client; the steps are in kazoo_session.py. */
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
-import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { apacheClassPath, kazooPython, unless } from "../../linearizability/cluster/installed.ts";
-import { InteractiveProgram } from "../../linearizability/cluster/interactive-program.ts";
-import { apacheShell } from "../../linearizability/cluster/launch.ts";
-import { until } from "../../linearizability/cluster/until.ts";
+import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
+import { apacheClassPath, kazooPython, unless } from "../../harness/processes/installed.ts";
+import { InteractiveProgram } from "../../harness/processes/interactive-program.ts";
+import { apacheShell } from "../../harness/processes/launch.ts";
+import { until } from "../../harness/processes/until.ts";
 import { KEEPER_EXTENSIONS, KINDS } from "./kinds.ts";
 
 const SCRIPT = fileURLToPath(new URL("kazoo_session.py", import.meta.url));

@@ -3,8 +3,8 @@
  * ZOETROPE_ORACLE=1 adds Apache ZooKeeper, to verify the tests themselves, and ZOETROPE_ORACLE=only
  * runs them against Apache alone.
  */
-import { apacheClassPath } from "../../linearizability/cluster/installed.ts";
-import type { ServerKind } from "../../linearizability/cluster/launch.ts";
+import { apacheClassPath } from "../../harness/processes/installed.ts";
+import type { ServerKind } from "../../harness/processes/launch.ts";
 
 const oracle = process.env["ZOETROPE_ORACLE"];
 if (oracle && apacheClassPath === null) {

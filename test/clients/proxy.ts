@@ -2,8 +2,8 @@
  * A TCP proxy between one client and one server, with which a test breaks or stalls their
  * connection.
  */
-import { Link } from "../../linearizability/cluster/network/link.ts";
-import { freePorts } from "../../linearizability/cluster/ports.ts";
+import { Link } from "../../harness/processes/network/link.ts";
+import { freePorts } from "../../harness/processes/ports.ts";
 import { Random } from "../../src/testing/random.ts";
 
 /**

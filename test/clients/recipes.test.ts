@@ -1,15 +1,15 @@
 /** Recipes on real servers of Zoetrope and Apache, behind a proxy and beside kazoo. */
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
+import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
 import {
   apacheClassPath,
   kazooPython,
   referenceClassPath,
   unless,
-} from "../../linearizability/cluster/installed.ts";
-import { InteractiveProgram } from "../../linearizability/cluster/interactive-program.ts";
-import { apacheLauncher } from "../../linearizability/cluster/launch.ts";
+} from "../../harness/processes/installed.ts";
+import { InteractiveProgram } from "../../harness/processes/interactive-program.ts";
+import { apacheLauncher } from "../../harness/processes/launch.ts";
 import {
   connect,
   OperationTimeout,

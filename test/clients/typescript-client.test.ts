@@ -1,9 +1,9 @@
 /** The TypeScript client with real servers of Zoetrope and Apache. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { apacheClassPath, unless } from "../../linearizability/cluster/installed.ts";
-import type { ServerKind } from "../../linearizability/cluster/launch.ts";
-import { sleep, until } from "../../linearizability/cluster/until.ts";
+import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
+import { apacheClassPath, unless } from "../../harness/processes/installed.ts";
+import type { ServerKind } from "../../harness/processes/launch.ts";
+import { sleep, until } from "../../harness/processes/until.ts";
 import {
   BadVersion,
   ConnectionLoss,

@@ -4,9 +4,9 @@ import { readFileSync } from "node:fs";
 import { request } from "node:http";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { freePorts } from "../../linearizability/cluster/ports.ts";
-import { SUPER_HEADERS, SUPER_SETTING } from "../../linearizability/cluster/super-user.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
+import { freePorts } from "../../harness/processes/ports.ts";
+import { SUPER_HEADERS, SUPER_SETTING } from "../../harness/processes/super-user.ts";
 import { connect } from "../../src/client/index.ts";
 
 const NOBODY = { authorization: "digest nobody:nothing" };

@@ -8,7 +8,7 @@ import { readFileSync } from "node:fs";
 import { text } from "node:stream/consumers";
 import { execa } from "execa";
 import { expect, onTestFinished, test } from "vitest";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
 
 const NAMES = [
   "server",

@@ -5,10 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import { expect, onTestFinished, test } from "vitest";
-import { freePorts } from "../../linearizability/cluster/ports.ts";
+import { inCheckout } from "../../harness/checkout.ts";
+import { freePorts } from "../../harness/processes/ports.ts";
 import { modeOf } from "../../src/cli/four-letter-query.ts";
 import { connect } from "../../src/client/index.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 /** Runs a server until it serves. `launch` is a line of bash, in which `$SERVER` is its command. */
 async function startServer(launch: string, ...settings: readonly string[]) {

@@ -3,9 +3,9 @@ import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { zoetrope } from "../../linearizability/cluster/launch.ts";
-import { freePorts } from "../../linearizability/cluster/ports.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
+import { zoetrope } from "../../harness/processes/launch.ts";
+import { freePorts } from "../../harness/processes/ports.ts";
 import { epochOf, formatZxid, type Zxid } from "../../spec/vocabulary.ts";
 import { connect } from "../../src/client/index.ts";
 

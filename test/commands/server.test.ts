@@ -8,11 +8,11 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { zoetrope } from "../../linearizability/cluster/launch.ts";
-import { freePorts, serverPorts } from "../../linearizability/cluster/ports.ts";
-import { ServerProcess } from "../../linearizability/cluster/server-process.ts";
-import { until } from "../../linearizability/cluster/until.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
+import { zoetrope } from "../../harness/processes/launch.ts";
+import { freePorts, serverPorts } from "../../harness/processes/ports.ts";
+import { ServerProcess } from "../../harness/processes/server-process.ts";
+import { until } from "../../harness/processes/until.ts";
 
 function configured(...lines: readonly string[]): { file: string; directory: string } {
   const directory = mkdtempSync(join(tmpdir(), "zoetrope-server-"));

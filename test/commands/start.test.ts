@@ -8,9 +8,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import { expect, onTestFinished, test } from "vitest";
-import { zoetrope, zoetropeConversation } from "../../linearizability/cluster/launch.ts";
-import { freePorts } from "../../linearizability/cluster/ports.ts";
-import { until } from "../../linearizability/cluster/until.ts";
+import { zoetrope, zoetropeConversation } from "../../harness/processes/launch.ts";
+import { freePorts } from "../../harness/processes/ports.ts";
+import { until } from "../../harness/processes/until.ts";
 import { askFourLetterWord } from "../../src/cli/four-letter-query.ts";
 import { connect } from "../../src/client/index.ts";
 

@@ -4,13 +4,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import { expect, onTestFinished, test } from "vitest";
-import { Authority, openssl } from "../../linearizability/cluster/certificates.ts";
-import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { apacheClassPath, unless } from "../../linearizability/cluster/installed.ts";
-import { zoetrope } from "../../linearizability/cluster/launch.ts";
-import { freePorts } from "../../linearizability/cluster/ports.ts";
+import { inCheckout } from "../../harness/checkout.ts";
+import { Authority, openssl } from "../../harness/processes/certificates.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
+import { apacheClassPath, unless } from "../../harness/processes/installed.ts";
+import { zoetrope } from "../../harness/processes/launch.ts";
+import { freePorts } from "../../harness/processes/ports.ts";
 import { connect } from "../../src/client/index.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 async function status(...args: readonly string[]) {
   const { exitCode, output } = await zoetrope("status", "--json", "--timeout=30000", ...args);

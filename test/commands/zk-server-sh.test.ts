@@ -8,10 +8,10 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { execa } from "execa";
 import { expect, onTestFinished, test } from "vitest";
-import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { freePorts } from "../../linearizability/cluster/ports.ts";
+import { inCheckout } from "../../harness/checkout.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
+import { freePorts } from "../../harness/processes/ports.ts";
 import { connect } from "../../src/client/index.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 test("zkCleanup.sh keeps the newest snapshots of a running server, and all of its data", async () => {
   await using ensemble = await startEnsemble({ servers: 1, settings: ["snapCount=20"] });

@@ -7,10 +7,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { freePorts } from "../../linearizability/cluster/ports.ts";
+import { inCheckout } from "../../harness/checkout.ts";
+import { freePorts } from "../../harness/processes/ports.ts";
 import { writeAliases } from "../../scripts/package/aliases.ts";
 import { writeClientPackage } from "../../scripts/package/client.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { blocksOf, withClientPackage } from "../guide/blocks.ts";
 
 const TOOLS = {

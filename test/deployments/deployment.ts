@@ -5,7 +5,7 @@
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { execa } from "execa";
-import { until } from "../../linearizability/cluster/until.ts";
+import { until } from "../../harness/processes/until.ts";
 import type { Engine } from "./engine.ts";
 
 /** As in a compose file, but `$` stands for itself. */

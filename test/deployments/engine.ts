@@ -5,7 +5,7 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
-import { until } from "../../linearizability/cluster/until.ts";
+import { until } from "../../harness/processes/until.ts";
 
 export class Engine implements AsyncDisposable {
   readonly directory: string;

@@ -6,9 +6,9 @@ import { join } from "node:path";
 import { execa, execaSync } from "execa";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { parseAllDocuments } from "yaml";
-import { freePorts } from "../../linearizability/cluster/ports.ts";
-import { until } from "../../linearizability/cluster/until.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
+import { freePorts } from "../../harness/processes/ports.ts";
+import { until } from "../../harness/processes/until.ts";
 import { CHART, render } from "./helm.ts";
 
 const installed = !execaSync("which", ["actionlint", "etcd", "helm", "kube-apiserver", "kubectl"], {

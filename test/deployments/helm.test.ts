@@ -6,8 +6,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { execa } from "execa";
 import { describe, expect, test } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
+import { inCheckout } from "../../harness/checkout.ts";
 import { PRODUCT_VERSION } from "../../src/common/version.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { CHART, hasHelm, render } from "./helm.ts";
 
 const objectsIn = (manifest: string) =>

@@ -1,6 +1,6 @@
 /** Renders our Helm chart for the tests. */
 import { execa, execaSync } from "execa";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
 
 export const CHART = inCheckout("deploy/helm/zoetrope");
 

@@ -18,7 +18,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { basename, dirname, join } from "node:path";
 import { execa, execaSync } from "execa";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
 import type { Engine } from "./engine.ts";
 
 /** What the base image has, and what the Containerfile would add to it. */

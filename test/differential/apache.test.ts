@@ -4,12 +4,12 @@
  * not compared.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { FIXTURE_NODES, onlyPerms, WRITE_ERRORS } from "../../harness/fixtures/write-errors.ts";
+import * as op from "../../harness/wire/raw-requests.ts";
 import { frame } from "../../src/client/connection/request.ts";
 import { ErrorCode, errorName } from "../../src/common/protocol/error-codes.ts";
 import { AddWatchMode, OpCode, Perms, WatcherType } from "../../src/common/protocol/opcodes.ts";
 import { decodeTxn } from "../../src/common/protocol/txn.ts";
-import * as op from "../../src/testing/support/raw-requests.ts";
-import { FIXTURE_NODES, onlyPerms, WRITE_ERRORS } from "../../src/testing/support/write-errors.ts";
 import { Dialogue, REFERENCES, type Sides, startSides } from "./dialogue.ts";
 import { describeTxns, txnsIn } from "./logged-txns.ts";
 

@@ -5,27 +5,27 @@
 
 import { once } from "node:events";
 import { expect } from "vitest";
-import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
+import {
+  type StandaloneClient,
+  StandaloneServer,
+} from "../../harness/in-memory/standalone-server.ts";
+import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
 import {
   apacheClassPath,
   apacheVersion,
   referenceClassPath,
   unless,
-} from "../../linearizability/cluster/installed.ts";
-import { apacheLauncher } from "../../linearizability/cluster/launch.ts";
-import { OpCode, Xid } from "../../src/common/protocol/opcodes.ts";
+} from "../../harness/processes/installed.ts";
+import { apacheLauncher } from "../../harness/processes/launch.ts";
 import {
   type ConnectFields,
   connectFrame,
   replyIn,
   request,
-} from "../../src/testing/support/raw-client.ts";
-import type { RawRequest } from "../../src/testing/support/raw-requests.ts";
-import {
-  type StandaloneClient,
-  StandaloneServer,
-} from "../../src/testing/support/standalone-server.ts";
-import { TcpClient } from "../../src/testing/support/tcp-client.ts";
+} from "../../harness/wire/raw-client.ts";
+import type { RawRequest } from "../../harness/wire/raw-requests.ts";
+import { TcpClient } from "../../harness/wire/tcp-client.ts";
+import { OpCode, Xid } from "../../src/common/protocol/opcodes.ts";
 import { type Described, describeConnectResponse, describeReply, sessionIn } from "./describe.ts";
 
 /** Long enough that no session expires during the test. */

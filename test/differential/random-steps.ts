@@ -5,6 +5,9 @@
  * (docs/deviations.md).
  */
 import fc from "fast-check";
+import { arbitraryOf } from "../../harness/wire/arbitrary-records.ts";
+import type { RawRequest } from "../../harness/wire/raw-requests.ts";
+import * as op from "../../harness/wire/raw-requests.ts";
 import type { Acl } from "../../spec/vocabulary.ts";
 import {
   AddWatchMode,
@@ -20,9 +23,6 @@ import {
   SetACLRequest,
   SetDataRequest,
 } from "../../src/common/protocol/records.ts";
-import { arbitraryOf } from "../../src/testing/support/arbitrary-records.ts";
-import type { RawRequest } from "../../src/testing/support/raw-requests.ts";
-import * as op from "../../src/testing/support/raw-requests.ts";
 
 export const CLIENTS = 3;
 

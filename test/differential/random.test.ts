@@ -5,8 +5,8 @@
  */
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, test } from "vitest";
+import * as op from "../../harness/wire/raw-requests.ts";
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
-import * as op from "../../src/testing/support/raw-requests.ts";
 import { Dialogue, type Pair, REFERENCES, type Sides, startSides } from "./dialogue.ts";
 import { type Act, CLIENTS, scripts } from "./random-steps.ts";
 

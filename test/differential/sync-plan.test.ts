@@ -6,9 +6,10 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { apacheClassPath, unless } from "../../linearizability/cluster/installed.ts";
-import type { ServerKind } from "../../linearizability/cluster/launch.ts";
+import { StorageHarness } from "../../harness/in-memory/storage-harness.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
+import { apacheClassPath, unless } from "../../harness/processes/installed.ts";
+import type { ServerKind } from "../../harness/processes/launch.ts";
 import { type Epoch, epochOf, formatZxid, makeZxid, type Zxid } from "../../spec/vocabulary.ts";
 import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
 import {
@@ -20,7 +21,6 @@ import {
 } from "../../src/common/protocol/quorum/quorum-packet.ts";
 import type { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import { Random } from "../../src/testing/random.ts";
-import { StorageHarness } from "../../src/testing/support/storage-harness.ts";
 
 const FIRST_SEED = Number(process.env["TEST_SEED"] ?? 1);
 const EPOCHS = [1, 2, 3, 4, 5] as Epoch[];

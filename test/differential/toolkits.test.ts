@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { referenceClassPath, unless } from "../../linearizability/cluster/installed.ts";
+import { inCheckout } from "../../harness/checkout.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
+import { referenceClassPath, unless } from "../../harness/processes/installed.ts";
 import { connect } from "../../src/client/index.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 const installed = referenceClassPath !== null;
 

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { execa } from "execa";
 import { afterAll, describe, expect, test } from "vitest";
-import { apacheClassPath, javaCompiler, unless } from "../../linearizability/cluster/installed.ts";
+import { apacheClassPath, javaCompiler, unless } from "../../harness/processes/installed.ts";
 import { loadConfig, startFailure } from "../../src/host/config/load-config.ts";
 import { KNOWN_CONFIGS, type KnownConfig } from "./known-configs.ts";
 

@@ -14,15 +14,15 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
-import { until } from "../../linearizability/cluster/until.ts";
+import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
+import { until } from "../../harness/processes/until.ts";
+import { connectFrame, request } from "../../harness/wire/raw-client.ts";
+import * as op from "../../harness/wire/raw-requests.ts";
+import { exchange } from "../../harness/wire/tcp-client.ts";
 import type { ZooKeeper } from "../../src/client/index.ts";
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { Random } from "../../src/testing/random.ts";
-import { connectFrame, request } from "../../src/testing/support/raw-client.ts";
-import * as op from "../../src/testing/support/raw-requests.ts";
-import { exchange } from "../../src/testing/support/tcp-client.ts";
 import { connect } from "./one-session.ts";
 
 const { BADARGUMENTS, MARSHALLINGERROR, NONODE } = ErrorCode;

@@ -5,10 +5,10 @@
 import { cpSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { zoetrope } from "../../linearizability/cluster/launch.ts";
-import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
-import { until } from "../../linearizability/cluster/until.ts";
+import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
+import { zoetrope } from "../../harness/processes/launch.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
+import { until } from "../../harness/processes/until.ts";
 import { connect } from "./one-session.ts";
 
 const ADVICE = / run: zoetrope (force-new-ensemble) (\S+)/;

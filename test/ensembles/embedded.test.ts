@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { freePorts } from "../../linearizability/cluster/ports.ts";
+import { freePorts } from "../../harness/processes/ports.ts";
 import { connect } from "../../src/client/index.ts";
 import {
   type RunningServer,

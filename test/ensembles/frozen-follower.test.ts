@@ -3,7 +3,7 @@
  */
 import { writeFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
-import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
 import type { SessionId } from "../../spec/vocabulary.ts";
 import { ConnectionLoss, SessionExpired } from "../../src/client/index.ts";
 import { sessionPassword } from "../../src/common/protocol/session-password.ts";

@@ -1,6 +1,6 @@
 /** A leader that is frozen closes no socket (decision 13). */
 import { expect, test } from "vitest";
-import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
 import { connect } from "./one-session.ts";
 
 test("a frozen leader is replaced long before syncLimit, a follower's client stays, and the old leader follows", async () => {

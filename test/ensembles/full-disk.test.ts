@@ -3,10 +3,10 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { execaSync } from "execa";
 import { expect, test } from "vitest";
-import { fillDisk, freeDisk } from "../../linearizability/cluster/disk/fill-disk.ts";
-import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
-import { sleep, until } from "../../linearizability/cluster/until.ts";
+import { fillDisk, freeDisk } from "../../harness/processes/disk/fill-disk.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
+import { sleep, until } from "../../harness/processes/until.ts";
 import { connect } from "./one-session.ts";
 import { differences, loadOf, SteadyWriter } from "./steady-writer.ts";
 

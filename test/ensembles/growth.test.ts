@@ -3,15 +3,11 @@
  * invalid messages.
  */
 import { expect, test } from "vitest";
-import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
-import { until } from "../../linearizability/cluster/until.ts";
-import {
-  ABSURD_EPOCH,
-  absurdVote,
-  followerInfo,
-} from "../../src/testing/support/invalid-messages.ts";
-import { exchange } from "../../src/testing/support/tcp-client.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
+import { until } from "../../harness/processes/until.ts";
+import { ABSURD_EPOCH, absurdVote, followerInfo } from "../../harness/wire/invalid-messages.ts";
+import { exchange } from "../../harness/wire/tcp-client.ts";
 import { connect } from "./one-session.ts";
 
 const PATIENCE = { timeout: 120_000 };

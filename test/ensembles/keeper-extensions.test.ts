@@ -1,12 +1,12 @@
 /** Keeper's extensions in an ensemble in which not every server has them. */
 import { describe, expect, onTestFinished, test } from "vitest";
-import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { apacheClassPath, unless } from "../../linearizability/cluster/installed.ts";
-import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
+import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
+import { apacheClassPath, unless } from "../../harness/processes/installed.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
+import * as op from "../../harness/wire/raw-requests.ts";
+import { TcpClient } from "../../harness/wire/tcp-client.ts";
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { FEATURE_FLAGS_PATH } from "../../src/common/protocol/keeper.ts";
-import * as op from "../../src/testing/support/raw-requests.ts";
-import { TcpClient } from "../../src/testing/support/tcp-client.ts";
 import { connect } from "./one-session.ts";
 
 const ON = "zoetrope.keeperExtensions=true";

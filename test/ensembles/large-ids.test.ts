@@ -2,9 +2,9 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { expect, test } from "vitest";
-import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
+import { inCheckout } from "../../harness/checkout.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
 import { connect } from "../../src/client/index.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 const IDS = [1001, 70_000, 2 ** 31 - 2];
 

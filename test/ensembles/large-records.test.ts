@@ -3,7 +3,7 @@
  * now.
  */
 import { expect, test } from "vitest";
-import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
+import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
 import type { ZooKeeper } from "../../src/client/index.ts";
 import { connect } from "./one-session.ts";
 

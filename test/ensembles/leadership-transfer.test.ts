@@ -8,12 +8,12 @@ import {
   type Ensemble,
   type EnsembleOptions,
   startEnsemble,
-} from "../../linearizability/cluster/ensemble.ts";
-import { apacheClassPath } from "../../linearizability/cluster/installed.ts";
-import { zoetrope } from "../../linearizability/cluster/launch.ts";
-import { freePorts } from "../../linearizability/cluster/ports.ts";
-import { SUPER_LOGIN, SUPER_SETTING } from "../../linearizability/cluster/super-user.ts";
-import { until } from "../../linearizability/cluster/until.ts";
+} from "../../harness/processes/ensemble.ts";
+import { apacheClassPath } from "../../harness/processes/installed.ts";
+import { zoetrope } from "../../harness/processes/launch.ts";
+import { freePorts } from "../../harness/processes/ports.ts";
+import { SUPER_LOGIN, SUPER_SETTING } from "../../harness/processes/super-user.ts";
+import { until } from "../../harness/processes/until.ts";
 import { connect } from "./one-session.ts";
 import { differences, loadOf, SteadyWriter } from "./steady-writer.ts";
 

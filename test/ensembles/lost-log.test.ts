@@ -1,9 +1,9 @@
 /** Many manifests keep only dataDir, so that each new pod has an empty dataLogDir. */
 import { renameSync, rmSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
-import { sleep } from "../../linearizability/cluster/until.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
+import { sleep } from "../../harness/processes/until.ts";
 import { connect } from "../../src/client/index.ts";
 
 const three = () =>

@@ -5,10 +5,10 @@
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { apacheClassPath, kazooPython, unless } from "../../linearizability/cluster/installed.ts";
-import { InteractiveProgram } from "../../linearizability/cluster/interactive-program.ts";
-import { type ServerKind, zoetrope } from "../../linearizability/cluster/launch.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
+import { apacheClassPath, kazooPython, unless } from "../../harness/processes/installed.ts";
+import { InteractiveProgram } from "../../harness/processes/interactive-program.ts";
+import { type ServerKind, zoetrope } from "../../harness/processes/launch.ts";
 
 const WRITER = fileURLToPath(new URL("kazoo_writer.py", import.meta.url));
 const isInstalled = apacheClassPath !== null && kazooPython !== null;

@@ -1,8 +1,8 @@
 /** One Zoetrope server in an ensemble with two Apache servers: same protocols, same data. */
 import { describe, expect, test } from "vitest";
-import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { apacheClassPath, unless } from "../../linearizability/cluster/installed.ts";
-import { until } from "../../linearizability/cluster/until.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
+import { apacheClassPath, unless } from "../../harness/processes/installed.ts";
+import { until } from "../../harness/processes/until.ts";
 import type { WatchedEvent } from "../../src/client/index.ts";
 import { SYNC_QUESTION } from "../../src/common/protocol/confirmed-sync.ts";
 import { connect } from "./one-session.ts";

@@ -5,10 +5,10 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { apacheClassPath } from "../../linearizability/cluster/installed.ts";
-import { freePorts } from "../../linearizability/cluster/ports.ts";
-import { until } from "../../linearizability/cluster/until.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
+import { apacheClassPath } from "../../harness/processes/installed.ts";
+import { freePorts } from "../../harness/processes/ports.ts";
+import { until } from "../../harness/processes/until.ts";
 import { askFourLetterWord } from "../../src/cli/four-letter-query.ts";
 import type { ZooKeeper } from "../../src/client/index.ts";
 import { connect } from "./one-session.ts";

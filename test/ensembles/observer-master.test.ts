@@ -3,12 +3,12 @@
  * (`observerMasterPort`). On one machine, only one follower can have the port.
  */
 import { describe, expect, onTestFinished, test } from "vitest";
-import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { apacheClassPath, unless } from "../../linearizability/cluster/installed.ts";
-import type { ServerKind } from "../../linearizability/cluster/launch.ts";
-import { freePorts } from "../../linearizability/cluster/ports.ts";
-import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
-import { sleep, until } from "../../linearizability/cluster/until.ts";
+import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
+import { apacheClassPath, unless } from "../../harness/processes/installed.ts";
+import type { ServerKind } from "../../harness/processes/launch.ts";
+import { freePorts } from "../../harness/processes/ports.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
+import { sleep, until } from "../../harness/processes/until.ts";
 import type { ZooKeeper } from "../../src/client/index.ts";
 import { connect } from "./one-session.ts";
 

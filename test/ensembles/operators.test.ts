@@ -3,8 +3,8 @@
  * times of files and our command line are real too. Some also run on Apache ZooKeeper.
  */
 import { expect, test } from "vitest";
-import { apacheClassPath, unless } from "../../linearizability/cluster/installed.ts";
-import type { ServerKind } from "../../linearizability/cluster/launch.ts";
+import { apacheClassPath, unless } from "../../harness/processes/installed.ts";
+import type { ServerKind } from "../../harness/processes/launch.ts";
 import { processSite } from "../../linearizability/operators/process-site.ts";
 import {
   runSequence,

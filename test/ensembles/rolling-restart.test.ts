@@ -1,7 +1,7 @@
 /** SIGTERM and a new start of each server in turn, under load. */
 import { expect, test } from "vitest";
-import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { sleep, until } from "../../linearizability/cluster/until.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
+import { sleep, until } from "../../harness/processes/until.ts";
 import { connect } from "./one-session.ts";
 import { differences, loadOf, SteadyWriter } from "./steady-writer.ts";
 

@@ -1,11 +1,11 @@
 /** The default limits act before watches fill the heap. */
 import { expect, test } from "vitest";
-import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { zoetropeLauncher } from "../../linearizability/cluster/launch.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
+import { zoetropeLauncher } from "../../harness/processes/launch.ts";
+import { request } from "../../harness/wire/raw-client.ts";
+import * as op from "../../harness/wire/raw-requests.ts";
+import { TcpClient } from "../../harness/wire/tcp-client.ts";
 import { AddWatchMode } from "../../src/common/protocol/opcodes.ts";
-import { request } from "../../src/testing/support/raw-client.ts";
-import * as op from "../../src/testing/support/raw-requests.ts";
-import { TcpClient } from "../../src/testing/support/tcp-client.ts";
 
 const WATCHES = {
   "short paths": (n: number) => op.exists(`/${n.toString(36)}`, true),

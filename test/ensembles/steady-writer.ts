@@ -4,8 +4,8 @@
  * server has lost any of them.
  */
 
-import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
-import { sleep } from "../../linearizability/cluster/until.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
+import { sleep } from "../../harness/processes/until.ts";
 import { ConnectionLoss, type ZooKeeper } from "../../src/client/index.ts";
 import { connect } from "./one-session.ts";
 

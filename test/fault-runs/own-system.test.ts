@@ -7,11 +7,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa, execaNode } from "execa";
 import { afterAll, expect, test } from "vitest";
-import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { referenceClassPath, unless } from "../../linearizability/cluster/installed.ts";
-import { inSession } from "../../linearizability/cluster/survey.ts";
+import { inCheckout } from "../../harness/checkout.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
+import { referenceClassPath, unless } from "../../harness/processes/installed.ts";
+import { inSession } from "../../harness/processes/survey.ts";
 import { newestRuns, openRun } from "../../linearizability/history/run-folder.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "zoetrope-own-system-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

@@ -7,8 +7,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execaNode } from "execa";
 import { afterAll, describe, expect, test } from "vitest";
-import { referenceClassPath, unless } from "../../linearizability/cluster/installed.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
+import { referenceClassPath, unless } from "../../harness/processes/installed.ts";
 
 const out = mkdtempSync(join(tmpdir(), "zoetrope-zab-"));
 afterAll(() => rmSync(out, { recursive: true, force: true }));

@@ -3,13 +3,14 @@
  * in-memory server. One well-behaved client, the "witness", reads and writes after each step, and
  * must not be affected.
  */
+
+import type { StandaloneClient } from "../../harness/in-memory/standalone-server.ts";
+import { StandaloneServer } from "../../harness/in-memory/standalone-server.ts";
+import { request } from "../../harness/wire/raw-client.ts";
+import * as op from "../../harness/wire/raw-requests.ts";
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import { Random } from "../../src/testing/random.ts";
-import { request } from "../../src/testing/support/raw-client.ts";
-import * as op from "../../src/testing/support/raw-requests.ts";
-import type { StandaloneClient } from "../../src/testing/support/standalone-server.ts";
-import { StandaloneServer } from "../../src/testing/support/standalone-server.ts";
 import { HostileRequests } from "./hostile-requests.ts";
 
 const HOSTILE_CLIENTS = 5;

@@ -2,12 +2,13 @@
  * Generates the requests of the fuzzer (`npm run check:fuzz`). They follow the client protocol's
  * grammar, but have extreme sizes, counts and names, and some are corrupted.
  */
+
+import * as op from "../../harness/wire/raw-requests.ts";
 import type { Acl } from "../../spec/vocabulary.ts";
 import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
 import { FEATURE_FLAGS_PATH } from "../../src/common/protocol/keeper.ts";
 import { AddWatchMode, OpCode } from "../../src/common/protocol/opcodes.ts";
 import type { Random } from "../../src/testing/random.ts";
-import * as op from "../../src/testing/support/raw-requests.ts";
 
 const COUNTS = [0, 1, 2, 30, 700, 6000];
 const LENGTHS = [1, 20, 900, 30_000, 400_000];

@@ -1,7 +1,7 @@
 /** Extracts the examples from the pages of docs/guide, so that tests can compile and run them. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
 
 export const GUIDE = inCheckout("docs/guide");
 

@@ -5,9 +5,9 @@
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, type TestContext, test } from "vitest";
+import { inCheckout } from "../../harness/checkout.ts";
 import type { ZooKeeper } from "../../src/client/index.ts";
 import { TestEnsemble } from "../../src/testing/index.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { blocksOf } from "./blocks.ts";
 
 /** Inside of the repository, so that imports are resolved. */

@@ -2,9 +2,9 @@
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
-import { serverLine } from "../../linearizability/cluster/zoo-cfg.ts";
+import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
+import { serverLine } from "../../harness/processes/zoo-cfg.ts";
 import { connect } from "../../src/client/index.ts";
 import { GUIDE } from "./blocks.ts";
 import { create, filesOf, filled, loseLog, NODES, nodesAt, ownSettings, shell } from "./servers.ts";

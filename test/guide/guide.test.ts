@@ -16,11 +16,11 @@ import { basename, join } from "node:path";
 import { inspect } from "node:util";
 import { execa } from "execa";
 import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
-import { curl, kazooPython, unless } from "../../linearizability/cluster/installed.ts";
-import { freePorts } from "../../linearizability/cluster/ports.ts";
+import { inCheckout } from "../../harness/checkout.ts";
+import { curl, kazooPython, unless } from "../../harness/processes/installed.ts";
+import { freePorts } from "../../harness/processes/ports.ts";
 import { EXPORTS } from "../../scripts/package/entries.ts";
 import { TestEnsemble } from "../../src/testing/index.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { blocksOf, GUIDE, promised, runnable } from "./blocks.ts";
 
 const ROOT = inCheckout(".");

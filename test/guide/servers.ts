@@ -5,14 +5,14 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { execa } from "execa";
+import { inCheckout } from "../../harness/checkout.ts";
 import {
   type Ensemble,
   type EnsembleOptions,
   startEnsemble,
-} from "../../linearizability/cluster/ensemble.ts";
-import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
+} from "../../harness/processes/ensemble.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
 import { connect } from "../../src/client/index.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 /** The nodes that `filled` creates, in this order. */
 export const NODES = ["first", "second", "third"];

@@ -6,10 +6,10 @@ import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "no
 import { join } from "node:path";
 import { execa } from "execa";
 import { describe, expect, test } from "vitest";
-import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
-import { curl, unless } from "../../linearizability/cluster/installed.ts";
-import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
+import type { Ensemble } from "../../harness/processes/ensemble.ts";
+import { curl, unless } from "../../harness/processes/installed.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
 import { GUIDE } from "./blocks.ts";
 import {
   damageSecond,

@@ -16,8 +16,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import { expect, onTestFinished, test } from "vitest";
-import { freePorts } from "../../linearizability/cluster/ports.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
+import { freePorts } from "../../harness/processes/ports.ts";
 
 const PAGE = readFileSync(inCheckout("docs/tutorial.md"), "utf8");
 

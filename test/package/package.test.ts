@@ -16,10 +16,10 @@ import { tmpdir } from "node:os";
 import { basename, join, relative } from "node:path";
 import { execa } from "execa";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { inCheckout } from "../../harness/checkout.ts";
 import { writeAliases } from "../../scripts/package/aliases.ts";
 import { CLIENT_README, sourcesOf, writeClientPackage } from "../../scripts/package/client.ts";
 import { BUNDLE, COMMAND, chunksOf, EFFECT_CHUNK, EXPORTS } from "../../scripts/package/entries.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { GUIDE, promised, runnable, withClientPackage } from "../guide/blocks.ts";
 
 const ROOT = inCheckout(".");

@@ -4,9 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import { expect, onTestFinished, test } from "vitest";
+import { inCheckout } from "../../harness/checkout.ts";
 import { EXPORTS } from "../../scripts/package/entries.ts";
 import { findApiProblems } from "../../scripts/package/public-api.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 function temporaryFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), "zoetrope-api-"));

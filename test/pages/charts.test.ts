@@ -9,9 +9,9 @@ import { pathToFileURL } from "node:url";
 import { execa } from "execa";
 import { type Browser, chromium, type Locator, type Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { inCheckout } from "../../harness/checkout.ts";
 import { drawnFiles, writeFiles } from "../../scripts/diagrams/files.ts";
 import { VIEWS } from "../../scripts/diagrams/views.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 const executablePath = (await execa("which", ["chromium"], { reject: false })).stdout;
 writeFiles(inCheckout("build/charts"), (await drawnFiles()).files);

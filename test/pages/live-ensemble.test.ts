@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { type Browser, chromium } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { freePorts } from "../../linearizability/cluster/ports.ts";
+import { freePorts } from "../../harness/processes/ports.ts";
 import { connect } from "../../src/client/index.ts";
 import { type RunningServer, startServer } from "../../src/host/start-server.ts";
 

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { chromium } from "playwright-core";
 import { describe, expect, test } from "vitest";
-import { freePorts } from "../../linearizability/cluster/ports.ts";
+import { freePorts } from "../../harness/processes/ports.ts";
 import { connect } from "../../src/client/index.ts";
 import { startServer } from "../../src/host/start-server.ts";
 

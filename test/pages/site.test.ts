@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { execa, execaNode } from "execa";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { inCheckout } from "../../harness/checkout.ts";
 import { GENERATOR, installGenerator, WORKSPACE } from "../../scripts/site/generator.ts";
 import { renderSite } from "../../scripts/site/render.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 const executablePath = (await execa("which", ["chromium"], { reject: false })).stdout;
 const MAIN = inCheckout("build/scripts/site/main.js");

@@ -3,10 +3,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
+import { inCheckout } from "../../harness/checkout.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
 import { connect, NoAuth } from "../../src/client/index.ts";
 import { loadConfig } from "../../src/host/config/load-config.ts";
-import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 function written(files: Readonly<Record<string, string>>): string {
   const directory = mkdtempSync(join(tmpdir(), "zoetrope-provider-"));

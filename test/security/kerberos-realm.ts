@@ -6,8 +6,8 @@ import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { execa, execaSync } from "execa";
-import { freePorts } from "../../linearizability/cluster/ports.ts";
-import { until } from "../../linearizability/cluster/until.ts";
+import { freePorts } from "../../harness/processes/ports.ts";
+import { until } from "../../harness/processes/until.ts";
 
 // MIT's programs, which are not in the PATH of a normal user.
 const KDC = "/usr/sbin/krb5kdc";

@@ -7,9 +7,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa, execaSync } from "execa";
 import { afterAll, describe, expect, test } from "vitest";
-import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { apacheClassPath, kazooPython, unless } from "../../linearizability/cluster/installed.ts";
-import { until } from "../../linearizability/cluster/until.ts";
+import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
+import { apacheClassPath, kazooPython, unless } from "../../harness/processes/installed.ts";
+import { until } from "../../harness/processes/until.ts";
 import { KerberosRealm, kerberos } from "./kerberos-realm.ts";
 
 const possible = kerberos && apacheClassPath !== null;

@@ -5,10 +5,10 @@ import { get as getSecure } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { Authority, openssl } from "../../linearizability/cluster/certificates.ts";
-import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { unless } from "../../linearizability/cluster/installed.ts";
-import { freePorts, HOST } from "../../linearizability/cluster/ports.ts";
+import { Authority, openssl } from "../../harness/processes/certificates.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
+import { unless } from "../../harness/processes/installed.ts";
+import { freePorts, HOST } from "../../harness/processes/ports.ts";
 
 describe.skipIf(!openssl)(
   `metrics with TLS${unless(openssl, "openssl")}`,

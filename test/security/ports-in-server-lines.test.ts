@@ -3,12 +3,12 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { Authority, openssl } from "../../linearizability/cluster/certificates.ts";
-import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { unless } from "../../linearizability/cluster/installed.ts";
-import { freePorts, HOST } from "../../linearizability/cluster/ports.ts";
-import { SUPER_HEADERS, SUPER_SETTING } from "../../linearizability/cluster/super-user.ts";
-import { until } from "../../linearizability/cluster/until.ts";
+import { Authority, openssl } from "../../harness/processes/certificates.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
+import { unless } from "../../harness/processes/installed.ts";
+import { freePorts, HOST } from "../../harness/processes/ports.ts";
+import { SUPER_HEADERS, SUPER_SETTING } from "../../harness/processes/super-user.ts";
+import { until } from "../../harness/processes/until.ts";
 import { askFourLetterWord } from "../../src/cli/four-letter-query.ts";
 import { type ClientOptions, connect } from "../../src/client/index.ts";
 

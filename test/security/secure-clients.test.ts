@@ -18,18 +18,18 @@ import { join } from "node:path";
 import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
 import { execa } from "execa";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { Authority, openssl } from "../../linearizability/cluster/certificates.ts";
-import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
+import { Authority, openssl } from "../../harness/processes/certificates.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
 import {
   apacheTlsClassPath,
   javaCompiler,
   kazooPython,
   unless,
-} from "../../linearizability/cluster/installed.ts";
-import { zoetrope } from "../../linearizability/cluster/launch.ts";
-import { freePorts } from "../../linearizability/cluster/ports.ts";
-import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
-import { until } from "../../linearizability/cluster/until.ts";
+} from "../../harness/processes/installed.ts";
+import { zoetrope } from "../../harness/processes/launch.ts";
+import { freePorts } from "../../harness/processes/ports.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
+import { until } from "../../harness/processes/until.ts";
 import { connect as connectClient } from "../../src/client/index.ts";
 
 const java = javaCompiler && apacheTlsClassPath !== null;

@@ -7,11 +7,11 @@ import { connect as connectPlain } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
-import { Authority, openssl } from "../../linearizability/cluster/certificates.ts";
-import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { apacheClassPath, unless } from "../../linearizability/cluster/installed.ts";
-import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
-import { until } from "../../linearizability/cluster/until.ts";
+import { Authority, openssl } from "../../harness/processes/certificates.ts";
+import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
+import { apacheClassPath, unless } from "../../harness/processes/installed.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
+import { until } from "../../harness/processes/until.ts";
 import { connect } from "../../src/client/index.ts";
 
 /**

@@ -3,8 +3,7 @@
  * These cases make access control expensive, with many or long identities and ACL entries.
  */
 
-import { OpCode } from "../../../src/common/protocol/opcodes.ts";
-import { similarText } from "../../../src/testing/support/colliding-names.ts";
+import { similarText } from "../../../harness/fixtures/colliding-names.ts";
 import {
   auth,
   create,
@@ -15,8 +14,9 @@ import {
   setAcl,
   setData,
   sync,
-} from "../../../src/testing/support/raw-requests.ts";
-import type { TcpClient } from "../../../src/testing/support/tcp-client.ts";
+} from "../../../harness/wire/raw-requests.ts";
+import type { TcpClient } from "../../../harness/wire/tcp-client.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { ALMOST_MIB, type Cost, range } from "./cost.ts";
 
 /** Adds `count` different digest identities to the client's connection. */

@@ -4,7 +4,8 @@
  * does not read.
  */
 import { connect } from "node:net";
-import { sleep } from "../../../linearizability/cluster/until.ts";
+import { sleep } from "../../../harness/processes/until.ts";
+import { bytesOf, create, exists, setData } from "../../../harness/wire/raw-requests.ts";
 import { type Epoch, makeZxid, type ServerId } from "../../../spec/vocabulary.ts";
 import {
   writeInitialMessage,
@@ -14,7 +15,6 @@ import {
   PacketType,
   writeQuorumPacket,
 } from "../../../src/common/protocol/quorum/quorum-packet.ts";
-import { bytesOf, create, exists, setData } from "../../../src/testing/support/raw-requests.ts";
 import { ALMOST_MIB, type Cost, range } from "./cost.ts";
 
 /**

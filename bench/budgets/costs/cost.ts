@@ -2,8 +2,8 @@
  * The shape of a case of `check:budgets`, and helpers that several cases use. A case, called a
  * cost, is one way in which a client or a peer can make a server work hard with valid requests.
  */
-import { create, multi } from "../../../src/testing/support/raw-requests.ts";
-import type { TcpClient } from "../../../src/testing/support/tcp-client.ts";
+import { create, multi } from "../../../harness/wire/raw-requests.ts";
+import type { TcpClient } from "../../../harness/wire/tcp-client.ts";
 
 /** The servers that a case sends its requests to. */
 export interface Target {

@@ -4,15 +4,15 @@
  * nodes to delete.
  */
 import { connect } from "node:net";
-import { sleep } from "../../../linearizability/cluster/until.ts";
+import { sleep } from "../../../harness/processes/until.ts";
 import {
   create,
   createTtl,
   exists,
   remove,
   setWatches,
-} from "../../../src/testing/support/raw-requests.ts";
-import type { TcpClient } from "../../../src/testing/support/tcp-client.ts";
+} from "../../../harness/wire/raw-requests.ts";
+import type { TcpClient } from "../../../harness/wire/tcp-client.ts";
 import { ALMOST_MIB, type Cost, EPHEMERAL, range, type Target } from "./cost.ts";
 
 type Open = () => Promise<TcpClient>;

@@ -3,8 +3,7 @@
  * These cases are reads that have long answers or need long searches.
  */
 
-import { sleep } from "../../../linearizability/cluster/until.ts";
-import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import { sleep } from "../../../harness/processes/until.ts";
 import {
   closeSession,
   create,
@@ -14,7 +13,8 @@ import {
   multi,
   plain,
   type RawRequest,
-} from "../../../src/testing/support/raw-requests.ts";
+} from "../../../harness/wire/raw-requests.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { ALMOST_MIB, type Cost, createMany, EPHEMERAL, range } from "./cost.ts";
 
 export const READS: readonly Cost[] = [

@@ -3,8 +3,7 @@
  * These cases set many watches or watches on long paths, or cause many watch events.
  */
 
-import { AddWatchMode } from "../../../src/common/protocol/opcodes.ts";
-import { similarText } from "../../../src/testing/support/colliding-names.ts";
+import { similarText } from "../../../harness/fixtures/colliding-names.ts";
 import {
   addWatch,
   create,
@@ -12,7 +11,8 @@ import {
   multi,
   setData,
   setWatches,
-} from "../../../src/testing/support/raw-requests.ts";
+} from "../../../harness/wire/raw-requests.ts";
+import { AddWatchMode } from "../../../src/common/protocol/opcodes.ts";
 import { ALMOST_MIB, type Cost, range } from "./cost.ts";
 
 export const WATCHES: readonly Cost[] = [

@@ -3,9 +3,8 @@
  * These cases are writes that change or search a large part of the tree.
  */
 
-import { sleep } from "../../../linearizability/cluster/until.ts";
-import { AddWatchMode, OpCode } from "../../../src/common/protocol/opcodes.ts";
-import { collidingNames } from "../../../src/testing/support/colliding-names.ts";
+import { collidingNames } from "../../../harness/fixtures/colliding-names.ts";
+import { sleep } from "../../../harness/processes/until.ts";
 import {
   addWatch,
   check,
@@ -13,7 +12,8 @@ import {
   multi,
   remove,
   setData,
-} from "../../../src/testing/support/raw-requests.ts";
+} from "../../../harness/wire/raw-requests.ts";
+import { AddWatchMode, OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { type Cost, createMany, EPHEMERAL, range } from "./cost.ts";
 
 export const WRITES: readonly Cost[] = [

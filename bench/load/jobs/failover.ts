@@ -2,10 +2,10 @@
  * The load generator's job for a failover. Sessions write without a pause while the parent process
  * kills the leader, and record when their writes are acknowledged.
  */
-import { sleep } from "../../../linearizability/cluster/until.ts";
-import { request } from "../../../src/testing/support/raw-client.ts";
-import { setData } from "../../../src/testing/support/raw-requests.ts";
-import { TcpClient } from "../../../src/testing/support/tcp-client.ts";
+import { sleep } from "../../../harness/processes/until.ts";
+import { request } from "../../../harness/wire/raw-client.ts";
+import { setData } from "../../../harness/wire/raw-requests.ts";
+import { TcpClient } from "../../../harness/wire/tcp-client.ts";
 import { nodePath } from "../requests.ts";
 import type { FailoverJob, FailoverOutcome, JobContext } from "./job.ts";
 

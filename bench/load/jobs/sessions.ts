@@ -3,8 +3,8 @@
  * are opened; the parent process measures what they cost.
  */
 import { createHistogram } from "node:perf_hooks";
-import { sleep } from "../../../linearizability/cluster/until.ts";
-import { type SessionOptions, TcpClient } from "../../../src/testing/support/tcp-client.ts";
+import { sleep } from "../../../harness/processes/until.ts";
+import { type SessionOptions, TcpClient } from "../../../harness/wire/tcp-client.ts";
 import { latenciesOf, recordLatency } from "../latencies.ts";
 import type { JobContext, SessionsJob, SessionsOutcome } from "./job.ts";
 

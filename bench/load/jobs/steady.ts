@@ -5,7 +5,7 @@
  * Sessions send their requests from a ring: a list of encoded requests that is repeated.
  */
 import { createHistogram } from "node:perf_hooks";
-import { sleep } from "../../../linearizability/cluster/until.ts";
+import { sleep } from "../../../harness/processes/until.ts";
 import { latenciesOf } from "../latencies.ts";
 import { LoadSession, type Tally } from "../load-session.ts";
 import { cpuSeconds, residentBytes } from "../process-usage.ts";

@@ -6,7 +6,7 @@
  * disturbs single turns, which the statistics ignore.
  */
 
-import { sleep } from "../../../linearizability/cluster/until.ts";
+import { sleep } from "../../../harness/processes/until.ts";
 import { LoadSession, type Tally } from "../load-session.ts";
 import { totalCpuSeconds } from "../process-usage.ts";
 import { hasRingPerSession, ringOf } from "../requests.ts";

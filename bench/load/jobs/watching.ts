@@ -3,9 +3,9 @@
  * znodes, and millions of watches that never fire.
  */
 import { createHistogram, type RecordableHistogram } from "node:perf_hooks";
-import { request } from "../../../src/testing/support/raw-client.ts";
-import { create, exists, getData, setData } from "../../../src/testing/support/raw-requests.ts";
-import type { TcpClient } from "../../../src/testing/support/tcp-client.ts";
+import { request } from "../../../harness/wire/raw-client.ts";
+import { create, exists, getData, setData } from "../../../harness/wire/raw-requests.ts";
+import type { TcpClient } from "../../../harness/wire/tcp-client.ts";
 import { latenciesOf, recordLatency } from "../latencies.ts";
 import type {
   DistinctWatchesJob,

@@ -4,6 +4,8 @@
  * or is lost. The writer computes the answers and the txns with the reference tree, and records the
  * lines. `script.ts` drives it from hand-written scripts, and `history-generator.ts` at random.
  */
+
+import { txnBodyOf } from "../../../harness/fixtures/model-txns.ts";
 import {
   type ClientStat,
   type Outcome,
@@ -15,7 +17,6 @@ import type { Zxid } from "../../../spec/vocabulary.ts";
 import { formatSessionId, makeZxid, type SessionId } from "../../../spec/vocabulary.ts";
 import type { Txn } from "../../../src/common/protocol/txn.ts";
 import { makeTxn } from "../../../src/common/protocol/txn.ts";
-import { txnBodyOf } from "../../../src/testing/support/model-txns.ts";
 import {
   HISTORY_FORMAT,
   HISTORY_VERSION,

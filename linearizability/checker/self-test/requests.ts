@@ -3,8 +3,8 @@
  * writes of the reference tree, which computes the answers.
  */
 
+import { OPEN } from "../../../harness/wire/raw-requests.ts";
 import type { CreateMode, SubWrite, Write } from "../../../spec/models/znode-tree.ts";
-import { OPEN } from "../../../src/testing/support/raw-requests.ts";
 import type { Operation } from "../../history/format.ts";
 
 /** An operation without its answer. */

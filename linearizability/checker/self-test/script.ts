@@ -14,9 +14,10 @@
  *     log 2 cut w              server 2's log ends before w (see tamper.ts)
  *     ! … and ~ …              a line only in the bad twin, or only in the valid history
  */
+
+import { OPEN } from "../../../harness/wire/raw-requests.ts";
 import type { ClientStat } from "../../../spec/models/znode-tree.ts";
 import { formatSessionId } from "../../../spec/vocabulary.ts";
-import { OPEN } from "../../../src/testing/support/raw-requests.ts";
 import type { Line, StatRecord, SubOperation, WatchEvent } from "../../history/format.ts";
 import type { ServerLog } from "../witness/server-log.ts";
 import { HistoryWriter, type PendingRequest, statRecord } from "./history-writer.ts";

@@ -17,11 +17,11 @@
  *     digest w             all txns have digests, and that of w is wrong
  */
 
+import { bytesOf } from "../../../harness/fixtures/model-txns.ts";
 import { makeZxid, type SessionId } from "../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { makeTxn, type Txn, type TxnBody } from "../../../src/common/protocol/txn.ts";
-import { bytesOf } from "../../../src/testing/support/model-txns.ts";
 import { type ServerLog, serverLogOf } from "../witness/server-log.ts";
 import { type HistoryWriter, STARTED_AT } from "./history-writer.ts";
 import { logOf, withDigests } from "./txns.ts";

@@ -4,7 +4,7 @@
  * so its line numbers serve as the time axis.
  */
 
-import { Section } from "../../../src/web/report/document.tsx";
+import { Section } from "../../../harness/pages/document.tsx";
 import type { BrokenKey, Foreign, ForeignVerdict } from "../../checker/foreign/check-foreign.ts";
 import {
   describeAnswer,

@@ -3,6 +3,8 @@
  * watches. The simulator's oracle compares the servers' answers with it. The source is the
  * reference tree (spec/models), a simple model of the znodes.
  */
+
+import { bytesOf } from "../../../harness/fixtures/model-txns.ts";
 import { filteredChildren, readableDescendants, writesFor } from "../../../spec/models/keeper.ts";
 import { type Caller, may, shownAcl } from "../../../spec/models/permissions.ts";
 import type { Watches, WatchKind } from "../../../spec/models/watches.ts";
@@ -12,7 +14,6 @@ import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import { FEATURE_FLAGS_PATH, type KeeperRead } from "../../../src/common/protocol/keeper.ts";
 import { KeeperOpCode, OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { CONFIG_PATH } from "../../../src/server/tree/database.ts";
-import { bytesOf } from "../../../src/testing/support/model-txns.ts";
 import { keeperChangeOf } from "./expected-writes.ts";
 import { ANYTHING, type Answer, type Op, type Request } from "./messages.ts";
 

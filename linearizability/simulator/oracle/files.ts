@@ -5,6 +5,7 @@
  * has damaged is excused.
  */
 
+import { StorageHarness } from "../../../harness/in-memory/storage-harness.ts";
 import { before } from "../../../model-tests/refinement/intercept.ts";
 import { epochOf, type Zxid } from "../../../spec/vocabulary.ts";
 import { decodeTxn } from "../../../src/common/protocol/txn.ts";
@@ -14,7 +15,6 @@ import type { Server } from "../../../src/server/server.ts";
 import { Database } from "../../../src/server/tree/database.ts";
 import { type FakeDisk, LOSES_UNSYNCED } from "../../../src/testing/host/fake-disk.ts";
 import type { Random } from "../../../src/testing/random.ts";
-import { StorageHarness } from "../../../src/testing/support/storage-harness.ts";
 import { entryAt, logOfFiles } from "../../checker/witness/server-log.ts";
 import { type Facts, hex } from "./facts.ts";
 import type { Ledger } from "./ledger.ts";

@@ -8,8 +8,8 @@
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { execaSync } from "execa";
+import { inCheckout } from "../../../harness/checkout.ts";
 import { UsageError } from "../../../src/cli/command-line.ts";
-import { inCheckout } from "../../../src/testing/support/checkout.ts";
 import type { Reach, Steering } from "../campaign.ts";
 import type { Schedule } from "../schedule.ts";
 import { aimAt, type CountedRun, countedRun } from "./aim.ts";

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { transformSync } from "rolldown/utils";
-import { inCheckout } from "../../../src/testing/support/checkout.ts";
+import { inCheckout } from "../../../harness/checkout.ts";
 import type { WorkerScript } from "../campaign.ts";
 import { type Place, piecesOf, withCounters } from "./pieces.ts";
 import { TRANSITIONS } from "./transitions.ts";

@@ -5,8 +5,8 @@
  * It names a place by its key (pieces.ts), so it stays true for all code that has not changed.
  */
 import * as S from "effect/Schema";
+import { inCheckout } from "../../../harness/checkout.ts";
 import { readJsonFile, writeJsonFile } from "../../../src/cli/json-files.ts";
-import { inCheckout } from "../../../src/testing/support/checkout.ts";
 import { aimAt, type CountedRun } from "./aim.ts";
 import type { Place } from "./pieces.ts";
 

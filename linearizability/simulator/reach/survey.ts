@@ -3,7 +3,7 @@
  * a place is never reached, unless that is known and has a reason (reasons.ts).
  */
 import { readdirSync, writeFileSync } from "node:fs";
-import { inCheckout } from "../../../src/testing/support/checkout.ts";
+import { inCheckout } from "../../../harness/checkout.ts";
 import type { Reach, Steering } from "../campaign.ts";
 import type { Schedule } from "../schedule.ts";
 import { type CountedRun, countedRun } from "./aim.ts";

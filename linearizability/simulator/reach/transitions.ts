@@ -4,7 +4,7 @@
  * hot handler, or in a table of integers (src/common/charts).
  */
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
-import { ChartCoverage } from "../../../model-tests/checker/chart-coverage.ts";
+import { ChartCoverage } from "../../../harness/chart-coverage.ts";
 import { charts } from "../../../spec/charts.ts";
 import { ChartRunner } from "../../../src/common/charts/chart-runner.ts";
 import { watchTransitions } from "../../../src/common/charts/chart-step.ts";

@@ -7,6 +7,7 @@
  * only for a known reason, and leaves no node, watch, timer or listener behind.
  */
 import { getEventListeners } from "node:events";
+import type { ClientRoutes } from "../../../harness/processes/testbed.ts";
 import {
   type Acl,
   connect,
@@ -23,7 +24,6 @@ import { childPath } from "../../../src/client/paths.ts";
 import { callLimit, retrying } from "../../../src/client/recipes/waiting.ts";
 import { fallbackOn } from "../../../src/client/trees.ts";
 import { Random } from "../../../src/testing/random.ts";
-import type { ClientRoutes } from "../../cluster/testbed.ts";
 import type { SimulatedCluster } from "../simulated-cluster.ts";
 
 /** Recipes have all rights below this node, and may only read its parent. */

@@ -3,6 +3,7 @@
  * (life.ts). It provides the effects of each step, and counts the transitions that were taken.
  */
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from "xstate";
+import { ChartCoverage } from "../../../harness/chart-coverage.ts";
 import type { StateOf, TagOf } from "../../../spec/chart-states.ts";
 import { charts } from "../../../spec/charts.ts";
 import {
@@ -13,7 +14,6 @@ import {
   watchTransitions,
 } from "../../../src/common/charts/chart-step.ts";
 import { compileHotTable, type StateConfiguration } from "../../../src/common/charts/hot-table.ts";
-import { ChartCoverage } from "../../checker/chart-coverage.ts";
 
 /** An effect that a chart requests, with its parameters. */
 export interface AskedEffect {

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { startEnsemble } from "../../../linearizability/cluster/ensemble.ts";
+import { startEnsemble } from "../../../harness/processes/ensemble.ts";
 import { readLines } from "../../../src/cli/json-files.ts";
 import { connect } from "../../../src/client/index.ts";
 import { checkTraces } from "./check.ts";

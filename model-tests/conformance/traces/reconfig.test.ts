@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { ScenarioEnsemble } from "../../scenarios/scenario-ensemble.ts";
+import { ScenarioEnsemble } from "../../../harness/in-memory/scenario-ensemble.ts";
 import { checkTraces } from "./check.ts";
 import { TraceRecorder } from "./recorder.ts";
 

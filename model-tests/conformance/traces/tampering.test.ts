@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, test } from "vitest";
-import { ScenarioEnsemble } from "../../scenarios/scenario-ensemble.ts";
+import { ScenarioEnsemble } from "../../../harness/in-memory/scenario-ensemble.ts";
 import { checkTraces, type TraceSource } from "./check.ts";
 import { TraceRecorder } from "./recorder.ts";
 import { disk, packet, step, Tampered, txn } from "./tampering.ts";

@@ -4,6 +4,12 @@
  * timers, and the outputs that it compares are frames, sockets and announced states.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
+import {
+  eventFrame,
+  PASSWORD,
+  replyFrame,
+  SESSION,
+} from "../../../harness/in-memory/scripted-client-runtime.ts";
 import type {
   ClientConnectionEvent,
   clientConnectionMachine,
@@ -19,12 +25,6 @@ import { FrameDecoder } from "../../../src/common/protocol/jute/frame-decoder.ts
 import { OpCode, opName, Xid } from "../../../src/common/protocol/opcodes.ts";
 import { ConnectResponse } from "../../../src/common/protocol/records.ts";
 import { EventType } from "../../../src/common/protocol/watch-events.ts";
-import {
-  eventFrame,
-  PASSWORD,
-  replyFrame,
-  SESSION,
-} from "../../../src/testing/support/scripted-client-runtime.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 

@@ -4,6 +4,11 @@
  * the client's bytes, and the outputs that it compares are what the server does to the socket.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
+import type { StandaloneClient } from "../../../harness/in-memory/standalone-server.ts";
+import { StandaloneServer } from "../../../harness/in-memory/standalone-server.ts";
+import { createTxn } from "../../../harness/in-memory/storage-harness.ts";
+import { request } from "../../../harness/wire/raw-client.ts";
+import * as op from "../../../harness/wire/raw-requests.ts";
 import type {
   ServerConnectionEvent,
   serverConnectionMachine,
@@ -17,11 +22,6 @@ import {
   isServed,
 } from "../../../src/server/requests/connection/connection-table.ts";
 import { Connections } from "../../../src/server/requests/connection/connections.ts";
-import { request } from "../../../src/testing/support/raw-client.ts";
-import * as op from "../../../src/testing/support/raw-requests.ts";
-import type { StandaloneClient } from "../../../src/testing/support/standalone-server.ts";
-import { StandaloneServer } from "../../../src/testing/support/standalone-server.ts";
-import { createTxn } from "../../../src/testing/support/storage-harness.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 

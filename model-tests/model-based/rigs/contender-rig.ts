@@ -6,6 +6,12 @@
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { AnyMachineSnapshot, EventObject } from "xstate";
+import { ScriptedClientRuntime } from "../../../harness/in-memory/scripted-client-runtime.ts";
+import {
+  type StandaloneClient,
+  StandaloneServer,
+} from "../../../harness/in-memory/standalone-server.ts";
+import * as op from "../../../harness/wire/raw-requests.ts";
 import type { ContenderEvent, LossReason } from "../../../spec/recipes/contender.machine.ts";
 import { LeaseLost, NoAuth } from "../../../src/client/errors.ts";
 import { acquireLock, type Lease } from "../../../src/client/recipes/index.ts";
@@ -14,12 +20,6 @@ import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import { JuteReader } from "../../../src/common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { GetChildren2Response } from "../../../src/common/protocol/records.ts";
-import * as op from "../../../src/testing/support/raw-requests.ts";
-import { ScriptedClientRuntime } from "../../../src/testing/support/scripted-client-runtime.ts";
-import {
-  type StandaloneClient,
-  StandaloneServer,
-} from "../../../src/testing/support/standalone-server.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, type Obstacle, RecordingRig, type Reference } from "../replay.ts";
 

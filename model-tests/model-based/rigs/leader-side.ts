@@ -3,6 +3,8 @@
  * standalone. It plays the learners and a client, and keeps a small model of the broadcast that
  * predicts which txns the server logs and applies.
  */
+
+import { connectFrame } from "../../../harness/wire/raw-client.ts";
 import type { PeerContext, PeerEvent } from "../../../spec/peer/setup.ts";
 import {
   type Epoch,
@@ -16,7 +18,6 @@ import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { PacketType } from "../../../src/common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../../src/common/protocol/records.ts";
-import { connectFrame } from "../../../src/testing/support/raw-client.ts";
 import { type IsolatedServer, isLogWrite, PacketReader, packet } from "./isolated-server.ts";
 import type { PeerVariant } from "./peer-alphabet.ts";
 

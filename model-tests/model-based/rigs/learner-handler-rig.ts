@@ -4,6 +4,7 @@
  * the outputs that it compares are the packets to the learner and the events for the peer chart.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
+import { stubPeerChart, TestRoleServices } from "../../../harness/in-memory/role-services.ts";
 import type {
   LearnerHandlerContext,
   LearnerHandlerEvent,
@@ -20,7 +21,6 @@ import { LearnerInfo } from "../../../src/common/protocol/records.ts";
 import { LeaderRole } from "../../../src/server/replication/leader/leader-role.ts";
 import type { PeerChart } from "../../../src/server/replication/peer-chart.ts";
 import type { RoleServices } from "../../../src/server/replication/role-services.ts";
-import { stubPeerChart, TestRoleServices } from "../../../src/testing/support/role-services.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 import { PacketReader, packet } from "./isolated-server.ts";

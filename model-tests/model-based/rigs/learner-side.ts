@@ -3,12 +3,13 @@
  * observes. It plays the leader, and keeps a small model of the learner that predicts which txns
  * the server logs, applies and acknowledges.
  */
+
+import { createTxn } from "../../../harness/in-memory/storage-harness.ts";
 import type { PeerContext, PeerEvent } from "../../../spec/peer/setup.ts";
 import { epochOf, makeZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { PacketType, SNAP_SIGNATURE } from "../../../src/common/protocol/quorum/quorum-packet.ts";
 import { Database } from "../../../src/server/tree/database.ts";
 import { TreeSnapshotter } from "../../../src/server/tree/tree-snapshotter.ts";
-import { createTxn } from "../../../src/testing/support/storage-harness.ts";
 import { type IsolatedServer, packet } from "./isolated-server.ts";
 
 export class LearnerSide {

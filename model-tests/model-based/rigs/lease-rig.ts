@@ -9,6 +9,13 @@
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import {
+  CONFIG,
+  chartsWithoutTimers,
+  StandaloneServer,
+} from "../../../harness/in-memory/standalone-server.ts";
+import { connectFrame, request } from "../../../harness/wire/raw-client.ts";
+import { ping } from "../../../harness/wire/raw-requests.ts";
+import {
   type LeaseEvent,
   leaseRenewalMachine,
 } from "../../../spec/serving/lease-renewal.machine.ts";
@@ -16,13 +23,6 @@ import { compileTable, UNEXPECTED } from "../../../src/common/charts/compiled-ta
 import { Timers } from "../../../src/common/io/timers.ts";
 import type { ClientConnection } from "../../../src/server/requests/connection/client-connection.ts";
 import { isServed } from "../../../src/server/requests/connection/connection-table.ts";
-import { connectFrame, request } from "../../../src/testing/support/raw-client.ts";
-import { ping } from "../../../src/testing/support/raw-requests.ts";
-import {
-  CONFIG,
-  chartsWithoutTimers,
-  StandaloneServer,
-} from "../../../src/testing/support/standalone-server.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 

@@ -1,4 +1,6 @@
 /** The disks with which servers start in the peer rig and in replays of the Zab model. */
+
+import { createTxn, StorageHarness } from "../../../harness/in-memory/storage-harness.ts";
 import type { PeerEvent } from "../../../spec/peer/setup.ts";
 import {
   type Epoch,
@@ -10,7 +12,6 @@ import {
 } from "../../../spec/vocabulary.ts";
 import { FakeDisk, LOSES_UNSYNCED } from "../../../src/testing/host/fake-disk.ts";
 import { Random } from "../../../src/testing/random.ts";
-import { createTxn, StorageHarness } from "../../../src/testing/support/storage-harness.ts";
 
 export interface DiskContent {
   /** Txns 1…n of epoch 1. */

@@ -4,6 +4,12 @@
  * operation succeed or fail. recovery-disks.ts runs it on many disks.
  */
 import type { EventObject } from "xstate";
+import {
+  createTxn,
+  SMALL_STORAGE,
+  StorageHarness,
+  sessionTxn,
+} from "../../../harness/in-memory/storage-harness.ts";
 import { makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import type { DiskEffect, DiskInput } from "../../../src/common/io/disk-io.ts";
 import { filesOf } from "../../../src/server/persistence/epoch-files.ts";
@@ -12,12 +18,6 @@ import { Storage } from "../../../src/server/persistence/storage.ts";
 import type { EpochKind, StorageFact } from "../../../src/server/persistence/storage-facts.ts";
 import { Database } from "../../../src/server/tree/database.ts";
 import { type FakeDisk, LOSES_UNSYNCED } from "../../../src/testing/host/fake-disk.ts";
-import {
-  createTxn,
-  SMALL_STORAGE,
-  StorageHarness,
-  sessionTxn,
-} from "../../../src/testing/support/storage-harness.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 
 /** What is on the disk, and how the storage is configured and started. */

@@ -4,6 +4,9 @@
  * client that reads after each step.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
+import { StandaloneServer } from "../../../harness/in-memory/standalone-server.ts";
+import type { RawClient } from "../../../harness/wire/raw-client.ts";
+import { getData } from "../../../harness/wire/raw-requests.ts";
 import type { ServingEvent, servingMachine } from "../../../spec/serving/serving.machine.ts";
 import type { SessionId, Zxid } from "../../../spec/vocabulary.ts";
 import { ChartRunners } from "../../../src/common/charts/chart-runners.ts";
@@ -11,9 +14,6 @@ import type { Effects } from "../../../src/common/io/inputs-and-effects.ts";
 import { Timers } from "../../../src/common/io/timers.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { makeTxn } from "../../../src/common/protocol/txn.ts";
-import type { RawClient } from "../../../src/testing/support/raw-client.ts";
-import { getData } from "../../../src/testing/support/raw-requests.ts";
-import { StandaloneServer } from "../../../src/testing/support/standalone-server.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 

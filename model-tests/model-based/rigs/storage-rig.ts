@@ -6,6 +6,11 @@
  * which job has asked for each operation, and answers only the job whose event it wants.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
+import {
+  createTxn,
+  SMALL_STORAGE,
+  StorageHarness,
+} from "../../../harness/in-memory/storage-harness.ts";
 import { treeDiffers } from "../../../spec/storage/recovery-setup.ts";
 import {
   MAX_REPAIRS,
@@ -22,11 +27,6 @@ import type { StorageFact } from "../../../src/server/persistence/storage-facts.
 import { Database } from "../../../src/server/tree/database.ts";
 import { TreeSnapshotter } from "../../../src/server/tree/tree-snapshotter.ts";
 import { type FakeDisk, LOSES_UNSYNCED } from "../../../src/testing/host/fake-disk.ts";
-import {
-  createTxn,
-  SMALL_STORAGE,
-  StorageHarness,
-} from "../../../src/testing/support/storage-harness.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, type Obstacle, RecordingRig, type Reference } from "../replay.ts";
 

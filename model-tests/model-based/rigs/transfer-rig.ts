@@ -4,6 +4,8 @@
  * only until they have caused the event that the path asks for.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
+import { ScenarioEnsemble } from "../../../harness/in-memory/scenario-ensemble.ts";
+import { connectFrame } from "../../../harness/wire/raw-client.ts";
 import type {
   leadershipTransferMachine,
   TransferEvent,
@@ -12,8 +14,6 @@ import { MAX_COUNTER, makeZxid, type ServerId, type SessionId } from "../../../s
 import type { Effect } from "../../../src/common/io/inputs-and-effects.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { SimServer } from "../../../src/testing/host/sim-server.ts";
-import { connectFrame } from "../../../src/testing/support/raw-client.ts";
-import { ScenarioEnsemble } from "../../scenarios/scenario-ensemble.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 import type { Line } from "./isolated-server.ts";

@@ -5,15 +5,15 @@
  * leaders.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
-import type { ForwardedWriteEvent } from "../../../spec/serving/forwarded-write.machine.ts";
-import type { SessionId } from "../../../spec/vocabulary.ts";
-import { writeTable } from "../../../src/server/requests/connection/request-queue.ts";
-import { getData, setData, sync } from "../../../src/testing/support/raw-requests.ts";
 import {
   chartsWithoutTimers,
   type StandaloneClient,
   StandaloneServer,
-} from "../../../src/testing/support/standalone-server.ts";
+} from "../../../harness/in-memory/standalone-server.ts";
+import { getData, setData, sync } from "../../../harness/wire/raw-requests.ts";
+import type { ForwardedWriteEvent } from "../../../spec/serving/forwarded-write.machine.ts";
+import type { SessionId } from "../../../spec/vocabulary.ts";
+import { writeTable } from "../../../src/server/requests/connection/request-queue.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig } from "../replay.ts";
 

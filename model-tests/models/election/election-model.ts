@@ -4,6 +4,7 @@
  * with the texts for counterexamples. The joined model reuses the last two.
  */
 
+import { coverageOf } from "../../../harness/chart-coverage.ts";
 import {
   type Decision,
   ELECTION_INVARIANTS,
@@ -15,7 +16,6 @@ import {
 } from "../../../spec/invariants/election.invariants.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import type { ServerId, Vote } from "../../../spec/vocabulary.ts";
-import { coverageOf } from "../../checker/chart-coverage.ts";
 import {
   always,
   type ChannelPicture,

@@ -4,6 +4,7 @@
  * finds bugs in what the two tell each other.
  */
 
+import { coverageOf } from "../../../harness/chart-coverage.ts";
 import {
   type Decision,
   ELECTION_GOALS,
@@ -19,7 +20,6 @@ import {
 } from "../../../spec/invariants/zab.invariants.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import type { Epoch, ServerId, Zxid } from "../../../spec/vocabulary.ts";
-import { coverageOf } from "../../checker/chart-coverage.ts";
 import type { Model, StateProperty } from "../../checker/model.ts";
 import {
   channelsOf,

@@ -7,6 +7,7 @@
  * invariants are checked after every event that they may depend on.
  */
 
+import { configOf } from "../../../harness/in-memory/scenario-ensemble.ts";
 import type { CommittedTxn } from "../../../spec/invariants/service.invariants.ts";
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
 import { epochOf, formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
@@ -19,7 +20,6 @@ import { SimEnsemble } from "../../../src/testing/host/sim-ensemble.ts";
 import type { SimServer } from "../../../src/testing/host/sim-server.ts";
 import { REFINEMENT } from "../../refinement/actor.ts";
 import { Refinement } from "../../refinement/refinement.ts";
-import { configOf } from "../../scenarios/scenario-ensemble.ts";
 import { leadAsApache, serveObserversAsApache } from "./apache.ts";
 import type { Habit } from "./client-wire.ts";
 import { CommitGhost, hasListedRole, leads } from "./commit-ghost.ts";

@@ -3,6 +3,17 @@
  * on the simulated host. Its public fields record the answers and events that it has received, for
  * the invariants (spec/invariants/service.invariants.ts).
  */
+
+import {
+  addWatch,
+  create,
+  exists,
+  getData,
+  type RawRequest,
+  remove,
+  setData,
+  sync,
+} from "../../../harness/wire/raw-requests.ts";
 import type { Answer } from "../../../spec/invariants/service.invariants.ts";
 import {
   formatSessionId,
@@ -20,16 +31,6 @@ import type { Txn } from "../../../src/common/protocol/txn.ts";
 import { kindOf, RequestKind } from "../../../src/server/requests/request-kinds.ts";
 import { CLIENT_PORT } from "../../../src/testing/ensemble-config.ts";
 import type { SimEnsemble } from "../../../src/testing/host/sim-ensemble.ts";
-import {
-  addWatch,
-  create,
-  exists,
-  getData,
-  type RawRequest,
-  remove,
-  setData,
-  sync,
-} from "../../../src/testing/support/raw-requests.ts";
 import { ClientWire, type Habit } from "./client-wire.ts";
 import type { CommitGhost } from "./commit-ghost.ts";
 

@@ -3,12 +3,12 @@
  * oracle for elections. zab-searches.ts runs it with various bounds.
  */
 
+import { coverageOf } from "../../../harness/chart-coverage.ts";
 import {
   ZAB_GOALS,
   ZAB_INVARIANTS,
   ZAB_STEP_INVARIANTS,
 } from "../../../spec/invariants/zab.invariants.ts";
-import { coverageOf } from "../../checker/chart-coverage.ts";
 import {
   always,
   type EmitInitial,

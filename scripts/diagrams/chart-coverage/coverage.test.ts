@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { ChartCoverage } from "../../../model-tests/checker/chart-coverage.ts";
+import { ChartCoverage } from "../../../harness/chart-coverage.ts";
 import { UNTAKEN } from "../../../model-tests/model-based/untaken.ts";
 import { charts } from "../../../spec/charts.ts";
 import { COVERAGE_FILE, type CoverageData } from "../coverage.ts";

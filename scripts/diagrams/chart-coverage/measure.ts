@@ -11,10 +11,10 @@
  */
 
 import type { AnyMachineSnapshot, AnyStateMachine } from "xstate";
+import type { FiredCounts } from "../../../harness/chart-coverage.ts";
+import { ChartCoverage, LiveCoverage } from "../../../harness/chart-coverage.ts";
 import { scheduleOf } from "../../../linearizability/simulator/generate.ts";
 import { simulate } from "../../../linearizability/simulator/simulate.ts";
-import type { FiredCounts } from "../../../model-tests/checker/chart-coverage.ts";
-import { ChartCoverage, LiveCoverage } from "../../../model-tests/checker/chart-coverage.ts";
 import { explore } from "../../../model-tests/checker/explorer.ts";
 import { formatCount } from "../../../model-tests/checker/report.ts";
 import { chartSamples } from "../../../model-tests/conformance/parity/samples.ts";

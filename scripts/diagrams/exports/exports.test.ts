@@ -17,8 +17,8 @@ import {
   initialTransition,
   transition,
 } from "xstate";
+import { inCheckout } from "../../../harness/checkout.ts";
 import { pathOf } from "../../../src/common/charts/hot-table.ts";
-import { inCheckout } from "../../../src/testing/support/checkout.ts";
 import { type DrawnTransition, drawnTransitions } from "../chart-model.ts";
 import { effectNames } from "../effect-names.ts";
 import { VIEWS, type View } from "../views.ts";

@@ -3,8 +3,8 @@
  * as the pages draw them, and compare them with the chart.
  */
 import { describe, expect, test } from "vitest";
+import { storedAtlas } from "../../../harness/pages/viewer-document.tsx";
 import { charts } from "../../../spec/charts.ts";
-import { storedAtlas } from "../../../src/web/report/viewer-document.tsx";
 import {
   type Arrow,
   AT_ONCE,

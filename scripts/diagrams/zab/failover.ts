@@ -5,7 +5,7 @@
  * Server 2 has missed the last write before the crash. So the run shows that the zxid counts more
  * than the server id in an election, and that a new leader brings its followers up to date.
  */
-import { ScenarioEnsemble } from "../../../model-tests/scenarios/scenario-ensemble.ts";
+import { ScenarioEnsemble } from "../../../harness/in-memory/scenario-ensemble.ts";
 import type { Vote, Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../../src/common/assert.ts";
 import { ElectionDecoder } from "../../../src/common/protocol/quorum/notification.ts";

@@ -1,15 +1,18 @@
 import { describe, expect, test } from "vitest";
-import { makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
-import { firstZxidAfter } from "../../server/persistence/new-history.ts";
-import { FakeDisk } from "../../testing/host/fake-disk.ts";
-import { Random } from "../../testing/random.ts";
-import { directoryOfRunningServer, directoryOn } from "../../testing/support/data-directories.ts";
+import {
+  directoryOfRunningServer,
+  directoryOn,
+} from "../../../harness/in-memory/data-directories.ts";
 import {
   createTxn,
   fingerprint,
   StorageHarness,
   treeAfter,
-} from "../../testing/support/storage-harness.ts";
+} from "../../../harness/in-memory/storage-harness.ts";
+import { makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
+import { firstZxidAfter } from "../../server/persistence/new-history.ts";
+import { FakeDisk } from "../../testing/host/fake-disk.ts";
+import { Random } from "../../testing/random.ts";
 import { Backup } from "./backup.ts";
 import { writeNewDirectory } from "./restore.ts";
 

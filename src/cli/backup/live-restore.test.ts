@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
+import { directoryOfRunningServer } from "../../../harness/in-memory/data-directories.ts";
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import { connect } from "../../client/connect.ts";
 import { TestEnsemble } from "../../testing/ensemble.ts";
-import { directoryOfRunningServer } from "../../testing/support/data-directories.ts";
 import { applyChanges, compareWithLive } from "./live-restore.ts";
 
 const READ_ONLY = [{ perms: 1, scheme: "world", id: "anyone" }];

@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
-import { connect } from "../../client/index.ts";
-import { ErrorCode } from "../../common/protocol/error-codes.ts";
-import { TestEnsemble } from "../../testing/index.ts";
 import {
   connected,
   ScriptedClientRuntime,
   type ScriptedReply,
-} from "../../testing/support/scripted-client-runtime.ts";
+} from "../../../harness/in-memory/scripted-client-runtime.ts";
+import { connect } from "../../client/index.ts";
+import { ErrorCode } from "../../common/protocol/error-codes.ts";
+import { TestEnsemble } from "../../testing/index.ts";
 import { complete } from "./completion.ts";
 
 const COMMANDS = ["create", "get", "getAcl", "ls"];

@@ -1,6 +1,6 @@
 import { createServer } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { freePorts } from "../../../linearizability/cluster/ports.ts";
+import { freePorts } from "../../../harness/processes/ports.ts";
 import { planEnsemble } from "./ensemble-plan.ts";
 import { choosePorts } from "./free-ports.ts";
 

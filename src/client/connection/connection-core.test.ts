@@ -1,9 +1,4 @@
 import { describe, expect, test } from "vitest";
-import type { SessionId } from "../../../spec/vocabulary.ts";
-import { ErrorCode } from "../../common/protocol/error-codes.ts";
-import { OpCode, Xid } from "../../common/protocol/opcodes.ts";
-import { Stat } from "../../common/protocol/records.ts";
-import { EventType } from "../../common/protocol/watch-events.ts";
 import {
   connected,
   data,
@@ -14,7 +9,12 @@ import {
   ScriptedClientRuntime,
   SESSION,
   STAT,
-} from "../../testing/support/scripted-client-runtime.ts";
+} from "../../../harness/in-memory/scripted-client-runtime.ts";
+import type { SessionId } from "../../../spec/vocabulary.ts";
+import { ErrorCode } from "../../common/protocol/error-codes.ts";
+import { OpCode, Xid } from "../../common/protocol/opcodes.ts";
+import { Stat } from "../../common/protocol/records.ts";
+import { EventType } from "../../common/protocol/watch-events.ts";
 import { AuthFailed, ClientClosed, ConnectionLoss, SessionExpired } from "../errors.ts";
 import type { WatchedEvent } from "../watches.ts";
 import { frame } from "./request.ts";

@@ -1,7 +1,7 @@
 /** Recipes against production's servers in memory, with faults at critical moments. */
 import { describe, expect, test } from "vitest";
+import { areCollected } from "../../../harness/are-collected.ts";
 import { TestEnsemble } from "../../testing/index.ts";
-import { areCollected } from "../../testing/support/are-collected.ts";
 import {
   ClientClosed,
   CREATOR_ALL_ACL,

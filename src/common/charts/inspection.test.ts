@@ -4,8 +4,8 @@
  */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { DOOR_EVENTS, DOOR_INPUT, doorMachine } from "../../../harness/fixtures/door.machine.ts";
 import { ChartRunner } from "./chart-runner.ts";
-import { DOOR_EVENTS, DOOR_INPUT, doorMachine } from "./fixtures/door.machine.ts";
 import { Inspection } from "./inspection.ts";
 
 type Message = {

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { arbitraryOf } from "../../../harness/wire/arbitrary-records.ts";
 import type { Acl } from "../../../spec/vocabulary.ts";
-import { arbitraryOf } from "../../testing/support/arbitrary-records.ts";
 import type { Field } from "./jute/fields.ts";
 import { JuteError, JuteReader } from "./jute/jute-reader.ts";
 import { JuteWriter } from "./jute/jute-writer.ts";

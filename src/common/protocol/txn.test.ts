@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { txnArbitrary } from "../../../harness/wire/arbitrary-records.ts";
 import type { SessionId, Zxid } from "../../../spec/vocabulary.ts";
-import { txnArbitrary } from "../../testing/support/arbitrary-records.ts";
 import { JuteError, JuteReader } from "./jute/jute-reader.ts";
 import { JuteWriter } from "./jute/jute-writer.ts";
 import { OpCode } from "./opcodes.ts";

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { until } from "../../../linearizability/cluster/until.ts";
+import { until } from "../../../harness/processes/until.ts";
 import { Keytab } from "../../server/config/security/keytab.ts";
 import { watchKeytab } from "./keytab-watch.ts";
 

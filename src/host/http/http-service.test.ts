@@ -8,7 +8,7 @@ import { performance } from "node:perf_hooks";
 import { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { Authority, openssl } from "../../../linearizability/cluster/certificates.ts";
+import { Authority, openssl } from "../../../harness/processes/certificates.ts";
 import { DEFAULTS } from "../../server/config/keys/config-keys.ts";
 import { LiveContext } from "../tls/live-context.ts";
 import { type HttpRoute, HttpService, type HttpsOptions } from "./http-service.ts";

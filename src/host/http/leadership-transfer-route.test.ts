@@ -1,8 +1,8 @@
 import type { IncomingMessage } from "node:http";
 import { expect, test } from "vitest";
+import { exampleServer, memberConfig } from "../../../harness/in-memory/example-server-view.ts";
 import type { ServerId } from "../../../spec/vocabulary.ts";
 import type { LeadershipTransferView, ServerView } from "../../server/admin/view.ts";
-import { exampleServer, memberConfig } from "../../testing/support/example-server-view.ts";
 import type { Caller } from "./http-service.ts";
 import { leadershipTransferRoute } from "./leadership-transfer-route.ts";
 

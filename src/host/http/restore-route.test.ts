@@ -1,6 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { Readable } from "node:stream";
 import { expect, test } from "vitest";
+import { exampleServer, standaloneConfig } from "../../../harness/in-memory/example-server-view.ts";
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import { ADLER_START, adler32 } from "../../server/persistence/adler32.ts";
 import {
@@ -9,7 +10,6 @@ import {
 } from "../../server/persistence/snapshot/snapshot-format.ts";
 import { Database } from "../../server/tree/database.ts";
 import { TreeSnapshotter } from "../../server/tree/tree-snapshotter.ts";
-import { exampleServer, standaloneConfig } from "../../testing/support/example-server-view.ts";
 import type { Caller } from "./http-service.ts";
 import { restoreRoutes } from "./restore-route.ts";
 

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from "vitest";
+import { exampleServer, memberConfig } from "../../../harness/in-memory/example-server-view.ts";
 import type { LogMessage } from "../../common/io/environment.ts";
-import { exampleServer, memberConfig } from "../../testing/support/example-server-view.ts";
 import { warnWhileNotServing } from "./not-serving.ts";
 
 test("a server that cannot serve logs the reason after two checks, then once per minute", () => {

@@ -2,7 +2,7 @@ import dns from "node:dns";
 import { connect, Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { freePorts } from "../../../linearizability/cluster/ports.ts";
+import { freePorts } from "../../../harness/processes/ports.ts";
 import type { Input } from "../../common/io/inputs-and-effects.ts";
 import { SlabPool } from "../../common/io/slab.ts";
 import { Sockets } from "./sockets.ts";

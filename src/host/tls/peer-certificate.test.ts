@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { connect } from "node:tls";
 import { execaSync } from "execa";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { Authority, openssl } from "../../../linearizability/cluster/certificates.ts";
+import { Authority, openssl } from "../../../harness/processes/certificates.ts";
 import { DEFAULTS } from "../../server/config/keys/config-keys.ts";
 import { LiveContext } from "./live-context.ts";
 import { TlsTransport } from "./tls-transport.ts";

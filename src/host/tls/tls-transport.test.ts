@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect as connectSecurely } from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
-import { Authority, openssl } from "../../../linearizability/cluster/certificates.ts";
+import { Authority, openssl } from "../../../harness/processes/certificates.ts";
 import type { LogMessage } from "../../common/io/environment.ts";
 import { DEFAULTS } from "../../server/config/keys/config-keys.ts";
 import { LiveContext } from "./live-context.ts";

@@ -7,7 +7,7 @@ import {
   exampleServer,
   memberConfig,
   standaloneConfig,
-} from "../../testing/support/example-server-view.ts";
+} from "../../../harness/in-memory/example-server-view.ts";
 import { ADMIN_COMMAND_NAMES, answerCommand } from "./admin-commands.ts";
 import { query } from "./command.ts";
 import type { ServingMode } from "./view.ts";

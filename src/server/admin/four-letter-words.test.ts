@@ -4,8 +4,8 @@
  */
 import { Buffer } from "node:buffer";
 import { describe, expect, test } from "vitest";
+import { exampleServer, memberConfig } from "../../../harness/in-memory/example-server-view.ts";
 import { FULL_VERSION } from "../../common/version.ts";
-import { exampleServer, memberConfig } from "../../testing/support/example-server-view.ts";
 import { parseConfig, type ServerConfig } from "../config/config.ts";
 import { FourLetterWords } from "./four-letter-words.ts";
 import { printJson } from "./json.ts";

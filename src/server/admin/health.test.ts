@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { exampleServer, memberConfig } from "../../testing/support/example-server-view.ts";
+import { exampleServer, memberConfig } from "../../../harness/in-memory/example-server-view.ts";
 import { healthOf } from "./health.ts";
 
 test("a server that is not ready reports its state and the servers that it cannot reach", () => {

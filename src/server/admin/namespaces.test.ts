@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { ScenarioEnsemble } from "../../../model-tests/scenarios/scenario-ensemble.ts";
+import { exampleServer } from "../../../harness/in-memory/example-server-view.ts";
+import { ScenarioEnsemble } from "../../../harness/in-memory/scenario-ensemble.ts";
 import {
   MAX_NAMESPACES,
   NamespaceSizes,
   OTHER_NAMESPACES,
 } from "../../common/telemetry/counters.ts";
-import { exampleServer } from "../../testing/support/example-server-view.ts";
 import { exposition } from "./exposition.ts";
 import { FourLetterWords } from "./four-letter-words.ts";
 import { metricsOf } from "./metrics.ts";

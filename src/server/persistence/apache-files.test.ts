@@ -7,9 +7,9 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { StorageHarness } from "../../../harness/in-memory/storage-harness.ts";
 import { FakeDisk } from "../../testing/host/fake-disk.ts";
 import { Random } from "../../testing/random.ts";
-import { StorageHarness } from "../../testing/support/storage-harness.ts";
 
 const FILES = join(import.meta.dirname, "fixtures/apache-3.8.0");
 const LAST_ZXID = 0x18;

@@ -3,9 +3,9 @@
  * history.
  */
 import { describe, expect, test } from "vitest";
+import { createTxn, StorageHarness } from "../../../harness/in-memory/storage-harness.ts";
 import { FakeDisk } from "../../testing/host/fake-disk.ts";
 import { Random } from "../../testing/random.ts";
-import { createTxn, StorageHarness } from "../../testing/support/storage-harness.ts";
 
 describe("a server that lost its history and received a leader's snapshot", () => {
   const SYNCED = 0x100000005;

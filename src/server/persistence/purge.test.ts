@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
+import { StorageHarness } from "../../../harness/in-memory/storage-harness.ts";
 import { type Epoch, makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
-import { StorageHarness } from "../../testing/support/storage-harness.ts";
 import { type LogFile, logsFrom, logsOf, type SnapshotFile, snapshotsOf } from "./file-names.ts";
 import { planPurge } from "./purge.ts";
 import type { LogReadingEnd } from "./storage-facts.ts";

@@ -1,9 +1,13 @@
 import { describe, expect, test } from "vitest";
+import {
+  createTxn,
+  StorageHarness,
+  treeAfter,
+} from "../../../harness/in-memory/storage-harness.ts";
 import { makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import type { DiskArea, DiskEffect } from "../../common/io/disk-io.ts";
 import { FakeDisk, LOSES_UNSYNCED } from "../../testing/host/fake-disk.ts";
 import { Random } from "../../testing/random.ts";
-import { createTxn, StorageHarness, treeAfter } from "../../testing/support/storage-harness.ts";
 import { logHeader } from "./log/log-format.ts";
 
 const txns = (...zxids: number[]) => zxids.map((zxid) => createTxn(zxid).txn);

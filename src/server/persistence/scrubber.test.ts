@@ -3,8 +3,12 @@
  * time.
  */
 import { describe, expect, test } from "vitest";
+import {
+  createTxn,
+  StorageHarness,
+  treeAfter,
+} from "../../../harness/in-memory/storage-harness.ts";
 import { Random } from "../../testing/random.ts";
-import { createTxn, StorageHarness, treeAfter } from "../../testing/support/storage-harness.ts";
 
 const SEEDS = Array.from({ length: 150 }, (_, at) => at + 1);
 /** Log files have so many txns. */

@@ -4,16 +4,16 @@
  */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { type Epoch, makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
-import { FakeDisk } from "../../testing/host/fake-disk.ts";
-import { Random } from "../../testing/random.ts";
 import {
   createTxn,
   StorageHarness,
   setDataTxn,
   type TestTxn,
   treeAfter,
-} from "../../testing/support/storage-harness.ts";
+} from "../../../harness/in-memory/storage-harness.ts";
+import { type Epoch, makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
+import { FakeDisk } from "../../testing/host/fake-disk.ts";
+import { Random } from "../../testing/random.ts";
 import { snapshotsOf } from "./file-names.ts";
 import type { EpochKind } from "./storage-facts.ts";
 

@@ -1,9 +1,13 @@
 /** Damage on the disk is detected or harmless: a server never starts with different data. */
 import { expect, test } from "vitest";
+import {
+  createTxn,
+  StorageHarness,
+  treeAfter,
+} from "../../../harness/in-memory/storage-harness.ts";
 import type { DiskArea } from "../../common/io/disk-io.ts";
 import { FakeDisk } from "../../testing/host/fake-disk.ts";
 import { Random } from "../../testing/random.ts";
-import { createTxn, StorageHarness, treeAfter } from "../../testing/support/storage-harness.ts";
 
 /** Three txns in a log, and a snapshot at `snapshotAt` unless that is 0. */
 function small(snapshotAt: number): StorageHarness {

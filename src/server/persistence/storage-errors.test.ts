@@ -3,8 +3,12 @@
  * all that it must.
  */
 import { expect, test } from "vitest";
+import {
+  createTxn,
+  StorageHarness,
+  treeAfter,
+} from "../../../harness/in-memory/storage-harness.ts";
 import type { Epoch, Zxid } from "../../../spec/vocabulary.ts";
-import { createTxn, StorageHarness, treeAfter } from "../../testing/support/storage-harness.ts";
 
 const LAST = 11;
 const upTo = (last: number) => Array.from({ length: last }, (_, at) => at + 1);

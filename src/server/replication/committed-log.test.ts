@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { PoisonedEntryMemory } from "../../../harness/poisoned-memory.ts";
 import type { Zxid } from "../../../spec/vocabulary.ts";
-import { PoisonedEntryMemory } from "../../testing/support/poisoned-memory.ts";
 import { CommittedLog } from "./committed-log.ts";
 import { EntryMemory } from "./entry-memory.ts";
 

@@ -3,6 +3,7 @@
  * follow each other.
  */
 import { expect, test } from "vitest";
+import { areCollected } from "../../../harness/are-collected.ts";
 import {
   NO_ZXID,
   type ServerId,
@@ -12,7 +13,6 @@ import {
 } from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { makeTxn } from "../../common/protocol/txn.ts";
-import { areCollected } from "../../testing/support/are-collected.ts";
 import { PendingRequest, RequestQueue } from "../requests/connection/request-queue.ts";
 import { LeaderBroadcast } from "./leader/leader-broadcast.ts";
 import { LearnerBroadcast } from "./learner/learner-broadcast.ts";

@@ -2,10 +2,10 @@
  * The lines are those of Apache ZooKeeper 3.8.0 for the same requests, except for the session id.
  */
 import { expect, test } from "vitest";
+import { StandaloneServer } from "../../../harness/in-memory/standalone-server.ts";
+import * as op from "../../../harness/wire/raw-requests.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { decodeTxn } from "../../common/protocol/txn.ts";
-import * as op from "../../testing/support/raw-requests.ts";
-import { StandaloneServer } from "../../testing/support/standalone-server.ts";
 import { Audit, auditLine } from "./audit.ts";
 
 function audited(): { server: StandaloneServer; lines: string[] } {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
+import { StandaloneServer } from "../../../harness/in-memory/standalone-server.ts";
+import * as op from "../../../harness/wire/raw-requests.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
-import * as op from "../../testing/support/raw-requests.ts";
-import { StandaloneServer } from "../../testing/support/standalone-server.ts";
 
 const paths = Array.from({ length: 5000 }, (_, at) => `/a-rather-long-name-${at}`);
 

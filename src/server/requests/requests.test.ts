@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
+import type { StandaloneClient } from "../../../harness/in-memory/standalone-server.ts";
+import { StandaloneServer } from "../../../harness/in-memory/standalone-server.ts";
+import { type Reply, request } from "../../../harness/wire/raw-client.ts";
+import * as op from "../../../harness/wire/raw-requests.ts";
 import type { ServerId } from "../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { GetDataResponse } from "../../common/protocol/records.ts";
-import { type Reply, request } from "../../testing/support/raw-client.ts";
-import * as op from "../../testing/support/raw-requests.ts";
-import type { StandaloneClient } from "../../testing/support/standalone-server.ts";
-import { StandaloneServer } from "../../testing/support/standalone-server.ts";
 import type { Upstream } from "./upstream.ts";
 
 /** A server that commits only on request, and a client of it. */

@@ -1,10 +1,10 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import type { StandaloneClient } from "../../../harness/in-memory/standalone-server.ts";
+import { StandaloneServer } from "../../../harness/in-memory/standalone-server.ts";
+import { request } from "../../../harness/wire/raw-client.ts";
+import * as op from "../../../harness/wire/raw-requests.ts";
 import { OpCode, Xid } from "../../common/protocol/opcodes.ts";
-import { request } from "../../testing/support/raw-client.ts";
-import * as op from "../../testing/support/raw-requests.ts";
-import type { StandaloneClient } from "../../testing/support/standalone-server.ts";
-import { StandaloneServer } from "../../testing/support/standalone-server.ts";
 
 /*
  * Whatever clients send, however the network divides it, and whenever the ensemble answers: nothing

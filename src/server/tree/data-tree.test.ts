@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
+import { Txns } from "../../../harness/fixtures/tree-txns.ts";
 import { JuteReader } from "../../common/protocol/jute/jute-reader.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
-import { Txns } from "../../testing/support/tree-txns.ts";
 import { Database } from "./database.ts";
 import { pathCrc } from "./digest.ts";
 

@@ -1,15 +1,15 @@
 import { describe, expect, test } from "vitest";
-import type { SessionId, Zxid } from "../../../spec/vocabulary.ts";
-import { ErrorCode } from "../../common/protocol/error-codes.ts";
-import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
-import { OpCode, Perms } from "../../common/protocol/opcodes.ts";
 import {
   createBody,
   deleteBody,
   SESSION,
   setDataBody,
   Txns,
-} from "../../testing/support/tree-txns.ts";
+} from "../../../harness/fixtures/tree-txns.ts";
+import type { SessionId, Zxid } from "../../../spec/vocabulary.ts";
+import { ErrorCode } from "../../common/protocol/error-codes.ts";
+import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
+import { OpCode, Perms } from "../../common/protocol/opcodes.ts";
 import { OPEN_ACL } from "./acl/acl.ts";
 import { Database } from "./database.ts";
 import { nodeDigest, pathCrc } from "./digest.ts";

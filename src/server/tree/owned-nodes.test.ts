@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { deleteBody, SESSION, Txns } from "../../testing/support/tree-txns.ts";
+import { deleteBody, SESSION, Txns } from "../../../harness/fixtures/tree-txns.ts";
 import { Database } from "./database.ts";
 
 test("a listing of ephemeral nodes skips those that are deleted meanwhile, and ends when the tree is emptied", () => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { createBody, SESSION, Txns } from "../../testing/support/tree-txns.ts";
+import { createBody, SESSION, Txns } from "../../../harness/fixtures/tree-txns.ts";
 import { Database } from "./database.ts";
 import { formatUsage, isValidLimitsText, parseStats } from "./quota.ts";
 import { TreeLoader, TreeSnapshotter } from "./tree-snapshotter.ts";

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
+import { SESSION, Txns } from "../../../harness/fixtures/tree-txns.ts";
 import { AssertionFailure } from "../../common/assert.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
-import { SESSION, Txns } from "../../testing/support/tree-txns.ts";
 import { Database } from "./database.ts";
 import { TreeLoader, TreeSnapshotter } from "./tree-snapshotter.ts";
 

@@ -18,7 +18,7 @@ import { simCryptography } from "./sim-cryptography.ts";
 /**
  * Hooks for memory that a server borrows or gives away. By default, the memory remains readable for
  * longer than guaranteed; the simulator's checks overwrite it at once to find code that still reads
- * it (src/testing/support/poisoned-memory.ts).
+ * it (harness/poisoned-memory.ts).
  */
 export interface MemoryRules {
   /** Is called with each new server, before its start. */

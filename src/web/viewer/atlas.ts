@@ -234,7 +234,7 @@ export function viewShowing({ views }: Atlas, preferred: View, path: string): Vi
   return [preferred, ...viewsOfChart].find(shows) ?? preferred;
 }
 
-/** Unpacks the atlas that src/web/report/viewer-document.tsx has embedded in this page. */
+/** Unpacks the atlas that harness/pages/viewer-document.tsx has embedded in this page. */
 export async function atlasOfPage(): Promise<Atlas> {
   const text = document.getElementById("atlas")?.textContent ?? "";
   const bytes = Uint8Array.from(atob(JSON.parse(text)), (byte) => byte.charCodeAt(0));

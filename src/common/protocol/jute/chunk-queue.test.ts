@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { cut, cutsArbitrary } from "../../../testing/support/arbitrary-records.ts";
+import { cut, cutsArbitrary } from "../../../../harness/wire/arbitrary-records.ts";
 import { ChunkQueue } from "./chunk-queue.ts";
 
 function taken(queue: ChunkQueue): string {

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { cut, cutsArbitrary } from "../../../testing/support/arbitrary-records.ts";
+import { cut, cutsArbitrary } from "../../../../harness/wire/arbitrary-records.ts";
 import { FrameDecoder } from "./frame-decoder.ts";
 import { JuteError } from "./jute-reader.ts";
 import { JuteWriter } from "./jute-writer.ts";

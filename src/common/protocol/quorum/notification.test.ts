@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { cut, cutsArbitrary, zxidArbitrary } from "../../../../harness/wire/arbitrary-records.ts";
 import type { Epoch, PeerState, ServerId } from "../../../../spec/vocabulary.ts";
 import { NO_ZXID } from "../../../../spec/vocabulary.ts";
-import { cut, cutsArbitrary, zxidArbitrary } from "../../../testing/support/arbitrary-records.ts";
 import { JuteError, JuteReader } from "../jute/jute-reader.ts";
 import { JuteWriter } from "../jute/jute-writer.ts";
 import {

@@ -1,13 +1,13 @@
 import { readFileSync } from "node:fs";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { ZERO_ZXID } from "../../../../spec/vocabulary.ts";
 import {
   arbitraryOf,
   cut,
   cutsArbitrary,
   zxidArbitrary,
-} from "../../../testing/support/arbitrary-records.ts";
+} from "../../../../harness/wire/arbitrary-records.ts";
+import { ZERO_ZXID } from "../../../../spec/vocabulary.ts";
 import { JuteError, JuteReader } from "../jute/jute-reader.ts";
 import { JuteWriter } from "../jute/jute-writer.ts";
 import { IdRecord, LearnerInfo } from "../records.ts";

@@ -4,8 +4,8 @@
  */
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { type DerNode, KerberosClient } from "../../../../harness/wire/kerberos-client.ts";
 import { simCryptography } from "../../../testing/host/sim-cryptography.ts";
-import { type DerNode, KerberosClient } from "../../../testing/support/kerberos-client.ts";
 import { parseNameRules } from "../../config/keys/auth-to-local.ts";
 import type { ServiceKey } from "../../config/security/keytab.ts";
 import type { AuthStep } from "../auth-exchange.ts";

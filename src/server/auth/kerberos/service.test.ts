@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { simCryptography } from "../../../testing/host/sim-cryptography.ts";
 import {
   encode,
   KerberosClient,
   type KerberosClientOptions,
-} from "../../../testing/support/kerberos-client.ts";
+} from "../../../../harness/wire/kerberos-client.ts";
+import { simCryptography } from "../../../testing/host/sim-cryptography.ts";
 import type { KerberosLogin } from "../../config/security/kerberos-login.ts";
 import type { ServiceKey } from "../../config/security/keytab.ts";
 import { KerberosService } from "./service.ts";

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
+import { createTxn, StorageHarness } from "../../../../harness/in-memory/storage-harness.ts";
 import { makeZxid, type Zxid } from "../../../../spec/vocabulary.ts";
-import { createTxn, StorageHarness } from "../../../testing/support/storage-harness.ts";
 import type { LogReading, LogReadingEnd } from "../storage-facts.ts";
 
 const range = (from: number, to: number) =>

@@ -1,6 +1,10 @@
 import { describe, expect, test } from "vitest";
+import {
+  createTxn,
+  StorageHarness,
+  treeAfter,
+} from "../../../../harness/in-memory/storage-harness.ts";
 import type { DiskEffect } from "../../../common/io/disk-io.ts";
-import { createTxn, StorageHarness, treeAfter } from "../../../testing/support/storage-harness.ts";
 import { RECORD_OVERHEAD_BYTES } from "./log-format.ts";
 import { MAX_GROUP_BYTES } from "./log-writer.ts";
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { createTxn, StorageHarness } from "../../../testing/support/storage-harness.ts";
+import { createTxn, StorageHarness } from "../../../../harness/in-memory/storage-harness.ts";
 
 const RECORD_BYTES = 13 + createTxn(1).entry.length;
 /** Offset in log.1 of the record of a txn made by `createTxn`. */

@@ -1,6 +1,10 @@
 import { describe, expect, test } from "vitest";
+import {
+  createTxn,
+  StorageHarness,
+  treeAfter,
+} from "../../../../harness/in-memory/storage-harness.ts";
 import type { Zxid } from "../../../../spec/vocabulary.ts";
-import { createTxn, StorageHarness, treeAfter } from "../../../testing/support/storage-harness.ts";
 
 const txns = (...zxids: number[]) => zxids.map((zxid) => createTxn(zxid).txn);
 const range = (from: number, to: number) =>

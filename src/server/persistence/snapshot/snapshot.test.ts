@@ -1,12 +1,12 @@
 import { gunzipSync, gzipSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
-import type { Zxid } from "../../../../spec/vocabulary.ts";
 import {
   createTxn,
   StorageHarness,
   setDataTxn,
   treeAfter,
-} from "../../../testing/support/storage-harness.ts";
+} from "../../../../harness/in-memory/storage-harness.ts";
+import type { Zxid } from "../../../../spec/vocabulary.ts";
 import { TreeSnapshotter } from "../../tree/tree-snapshotter.ts";
 import { ADLER_START, adler32 } from "../adler32.ts";
 import { readTrailer, snapshotTrailer } from "./snapshot-format.ts";

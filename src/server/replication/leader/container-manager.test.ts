@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
+import { createBody, Txns } from "../../../../harness/fixtures/tree-txns.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
-import { createBody, Txns } from "../../../testing/support/tree-txns.ts";
 import { Database } from "../../tree/database.ts";
 import { ContainerManager, type ContainerRules } from "./container-manager.ts";
 

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { stubPeerChart, TestRoleServices } from "../../../../harness/in-memory/role-services.ts";
 import {
   type Epoch,
   MAX_EPOCH,
@@ -10,7 +11,6 @@ import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { PacketType, writeQuorumPacket } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../../common/protocol/records.ts";
-import { stubPeerChart, TestRoleServices } from "../../../testing/support/role-services.ts";
 import { LeaderRole } from "./leader-role.ts";
 
 const INIT_LIMIT_MS = 20_000;

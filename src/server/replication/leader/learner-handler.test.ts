@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
+import { TestRoleServices } from "../../../../harness/in-memory/role-services.ts";
 import { type Epoch, makeZxid, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
 import { ChartRunners } from "../../../common/charts/chart-runners.ts";
 import { Timers } from "../../../common/io/timers.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { PacketType, writeQuorumPacket } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../../common/protocol/records.ts";
-import { TestRoleServices } from "../../../testing/support/role-services.ts";
 import { LearnerHandler } from "./learner-handler.ts";
 
 const EPOCH = 1 as Epoch;

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { stubPeerChart, TestRoleServices } from "../../../../harness/in-memory/role-services.ts";
 import { makeZxid, type ServerId } from "../../../../spec/vocabulary.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
@@ -8,7 +9,6 @@ import {
   writeQuorumPacket,
 } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../../common/protocol/records.ts";
-import { stubPeerChart, TestRoleServices } from "../../../testing/support/role-services.ts";
 import type { LearnerRole } from "../learner/learner-role.ts";
 import { ObserverMaster } from "./observer-master.ts";
 

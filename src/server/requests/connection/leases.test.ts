@@ -1,13 +1,13 @@
 /** The times of a lease. model-tests/scenarios/leases.test.ts checks what they guarantee. */
 import { describe, expect, test } from "vitest";
-import type { Effects } from "../../../common/io/inputs-and-effects.ts";
-import { Timers } from "../../../common/io/timers.ts";
-import { OpCode } from "../../../common/protocol/opcodes.ts";
-import { create, exists, ping, remove, setData } from "../../../testing/support/raw-requests.ts";
 import {
   chartsWithoutTimers,
   StandaloneServer,
-} from "../../../testing/support/standalone-server.ts";
+} from "../../../../harness/in-memory/standalone-server.ts";
+import { create, exists, ping, remove, setData } from "../../../../harness/wire/raw-requests.ts";
+import type { Effects } from "../../../common/io/inputs-and-effects.ts";
+import { Timers } from "../../../common/io/timers.ts";
+import { OpCode } from "../../../common/protocol/opcodes.ts";
 import type { WriteRequest } from "../upstream.ts";
 
 const EPHEMERAL = { flags: 1 };

@@ -1,12 +1,12 @@
 import { createHash } from "node:crypto";
 import { describe, expect, test } from "vitest";
+import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
+import { type RawClient, request } from "../../../../harness/wire/raw-client.ts";
+import * as op from "../../../../harness/wire/raw-requests.ts";
 import { answerChallenge, CLIENT_LOGIN } from "../../../common/protocol/digest-md5.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
-import { type RawClient, request } from "../../../testing/support/raw-client.ts";
-import * as op from "../../../testing/support/raw-requests.ts";
-import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 const md5 = (bytes: Uint8Array) => createHash("md5").update(bytes).digest();
 const saslUsers = new Map([["bob", "secret"]]);

@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
+import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
+import { connectFrame, request } from "../../../../harness/wire/raw-client.ts";
+import { closeSession, create, getData, ping } from "../../../../harness/wire/raw-requests.ts";
 import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
 import { frame } from "../../../client/connection/request.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { sessionPassword } from "../../../common/protocol/session-password.ts";
 import { decodeTxn, MOVE_CXID } from "../../../common/protocol/txn.ts";
-import { connectFrame, request } from "../../../testing/support/raw-client.ts";
-import { closeSession, create, getData, ping } from "../../../testing/support/raw-requests.ts";
-import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 const ZEROS = Buffer.alloc(16);
 

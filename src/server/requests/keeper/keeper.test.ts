@@ -3,15 +3,15 @@
  * so these tests are about the rest: the setting, the bytes, the limits and the audit log.
  */
 import { describe, expect, test } from "vitest";
+import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
+import { connectFrame, type Reply } from "../../../../harness/wire/raw-client.ts";
+import * as op from "../../../../harness/wire/raw-requests.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { FEATURE_FLAGS_PATH } from "../../../common/protocol/keeper.ts";
 import { KeeperOpCode, OpCode } from "../../../common/protocol/opcodes.ts";
 import { GetDataResponse } from "../../../common/protocol/records.ts";
 import { decodeTxn } from "../../../common/protocol/txn.ts";
-import { connectFrame, type Reply } from "../../../testing/support/raw-client.ts";
-import * as op from "../../../testing/support/raw-requests.ts";
-import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 import { Audit } from "../audit.ts";
 import type { ServingConfig } from "../serving-options.ts";
 

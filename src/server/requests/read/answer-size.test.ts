@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
+import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
+import { request } from "../../../../harness/wire/raw-client.ts";
+import * as op from "../../../../harness/wire/raw-requests.ts";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
-import { request } from "../../../testing/support/raw-client.ts";
-import * as op from "../../../testing/support/raw-requests.ts";
-import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 const MIB = 2 ** 20;
 const child = (i: number): string => `/a/${i}${"x".repeat(MIB - 1000)}`;

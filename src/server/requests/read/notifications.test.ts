@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
+import type { StandaloneClient } from "../../../../harness/in-memory/standalone-server.ts";
+import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
+import { request } from "../../../../harness/wire/raw-client.ts";
+import * as op from "../../../../harness/wire/raw-requests.ts";
 import { AddWatchMode } from "../../../common/protocol/opcodes.ts";
-import { request } from "../../../testing/support/raw-client.ts";
-import * as op from "../../../testing/support/raw-requests.ts";
-import type { StandaloneClient } from "../../../testing/support/standalone-server.ts";
-import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 const PATH = `/${"x".repeat(500)}`;
 

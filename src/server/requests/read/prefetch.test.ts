@@ -1,9 +1,9 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
+import { request } from "../../../../harness/wire/raw-client.ts";
+import * as op from "../../../../harness/wire/raw-requests.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
-import { request } from "../../../testing/support/raw-client.ts";
-import * as op from "../../../testing/support/raw-requests.ts";
-import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 /** Enough nodes for the read-ahead to be used. */
 const NODES = 6000;

@@ -1,4 +1,9 @@
 import { expect, test } from "vitest";
+import { onlyPerms } from "../../../../harness/fixtures/write-errors.ts";
+import type { StandaloneClient } from "../../../../harness/in-memory/standalone-server.ts";
+import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
+import type { Reply } from "../../../../harness/wire/raw-client.ts";
+import * as op from "../../../../harness/wire/raw-requests.ts";
 import { ErrorCode, errorName } from "../../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { readMultiResponse } from "../../../common/protocol/multi.ts";
@@ -14,11 +19,6 @@ import {
   WhoAmIResponse,
 } from "../../../common/protocol/records.ts";
 import { EventType } from "../../../common/protocol/watch-events.ts";
-import type { Reply } from "../../../testing/support/raw-client.ts";
-import * as op from "../../../testing/support/raw-requests.ts";
-import type { StandaloneClient } from "../../../testing/support/standalone-server.ts";
-import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
-import { onlyPerms } from "../../../testing/support/write-errors.ts";
 
 const reader = (reply: Reply): JuteReader => new JuteReader(reply.body);
 

@@ -3,13 +3,13 @@
  * bounded.
  */
 import { describe, expect, test } from "vitest";
+import type { StandaloneClient } from "../../../../harness/in-memory/standalone-server.ts";
+import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
+import { request } from "../../../../harness/wire/raw-client.ts";
+import * as op from "../../../../harness/wire/raw-requests.ts";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { AddWatchMode, OpCode } from "../../../common/protocol/opcodes.ts";
-import { request } from "../../../testing/support/raw-client.ts";
-import * as op from "../../../testing/support/raw-requests.ts";
-import type { StandaloneClient } from "../../../testing/support/standalone-server.ts";
-import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 import { workOfRead, workOfWrite } from "./cost.ts";
 
 const MIB = 2 ** 20;

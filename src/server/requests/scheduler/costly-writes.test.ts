@@ -1,9 +1,9 @@
 /** Short writes that cause much work, at once or later. */
 import { expect, test } from "vitest";
+import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
+import { request } from "../../../../harness/wire/raw-client.ts";
+import * as op from "../../../../harness/wire/raw-requests.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
-import { request } from "../../../testing/support/raw-client.ts";
-import * as op from "../../../testing/support/raw-requests.ts";
-import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 const EPHEMERAL = { flags: 1 };
 const STATS = "/zookeeper/quota/a/zookeeper_stats";

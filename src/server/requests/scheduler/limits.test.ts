@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test, vi } from "vitest";
+import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
+import { type RawClient, request } from "../../../../harness/wire/raw-client.ts";
+import * as op from "../../../../harness/wire/raw-requests.ts";
 import { AddWatchMode } from "../../../common/protocol/opcodes.ts";
-import { type RawClient, request } from "../../../testing/support/raw-client.ts";
-import * as op from "../../../testing/support/raw-requests.ts";
-import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 import { HIGH_WATER_BYTES, OVERFLOW_BYTES } from "../connection/client-connection.ts";
 import { Outbox } from "../connection/outbox.ts";
 

@@ -1,10 +1,10 @@
 /** Limits that an operator sets with Apache ZooKeeper's settings. */
 import { expect, test } from "vitest";
+import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
+import { request } from "../../../../harness/wire/raw-client.ts";
+import * as op from "../../../../harness/wire/raw-requests.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
-import { request } from "../../../testing/support/raw-client.ts";
-import * as op from "../../../testing/support/raw-requests.ts";
-import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 import { LIMIT_DEFAULTS } from "../../config/keys/limit-keys.ts";
 import { ConnectionThrottle } from "../connection/connection-throttle.ts";
 

@@ -1,12 +1,12 @@
 /** Local sessions, as recorded from Apache ZooKeeper 3.8.0 with localSessionsEnabled. */
 import { expect, test } from "vitest";
+import type { StandaloneClient } from "../../../../harness/in-memory/standalone-server.ts";
+import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
+import { request } from "../../../../harness/wire/raw-client.ts";
+import * as op from "../../../../harness/wire/raw-requests.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { sessionPassword } from "../../../common/protocol/session-password.ts";
-import { request } from "../../../testing/support/raw-client.ts";
-import * as op from "../../../testing/support/raw-requests.ts";
-import type { StandaloneClient } from "../../../testing/support/standalone-server.ts";
-import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 
 const LOCAL = { localSessionsEnabled: true, localSessionsUpgradingEnabled: true };
 

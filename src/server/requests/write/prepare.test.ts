@@ -1,15 +1,15 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { onlyPerms } from "../../../../harness/fixtures/write-errors.ts";
+import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
+import type { RawClient } from "../../../../harness/wire/raw-client.ts";
+import * as op from "../../../../harness/wire/raw-requests.ts";
 import type { ServerId, Zxid } from "../../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { readMultiResponse } from "../../../common/protocol/multi.ts";
 import { OpCode, Perms } from "../../../common/protocol/opcodes.ts";
 import { decodeTxn, type Txn, type TxnBody } from "../../../common/protocol/txn.ts";
-import type { RawClient } from "../../../testing/support/raw-client.ts";
-import * as op from "../../../testing/support/raw-requests.ts";
-import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
-import { onlyPerms } from "../../../testing/support/write-errors.ts";
 
 const bodyOf = (entry: Buffer | undefined): TxnBody => decodeTxn(entry ?? Buffer.alloc(0)).body;
 const last = (server: StandaloneServer): Txn => decodeTxn(server.entries.at(-1) ?? Buffer.alloc(0));

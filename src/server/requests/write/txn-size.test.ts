@@ -1,13 +1,13 @@
 import { describe, expect, test } from "vitest";
+import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
+import type { RawClient } from "../../../../harness/wire/raw-client.ts";
+import * as op from "../../../../harness/wire/raw-requests.ts";
 import type { Acl } from "../../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { readMultiResponse } from "../../../common/protocol/multi.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { decodeTxn, type TxnBody } from "../../../common/protocol/txn.ts";
-import type { RawClient } from "../../../testing/support/raw-client.ts";
-import * as op from "../../../testing/support/raw-requests.ts";
-import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
 import type { ServingConfig } from "../serving-options.ts";
 
 const bodyOf = (entry: Buffer | undefined): TxnBody => decodeTxn(entry ?? Buffer.alloc(0)).body;

@@ -1,4 +1,14 @@
 import { expect, test } from "vitest";
+import {
+  CONTRADICTORY_REQUESTS,
+  FIXTURE_NODES,
+  onlyPerms,
+  READ_ONLY,
+  WRITE_ERRORS,
+} from "../../../../harness/fixtures/write-errors.ts";
+import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
+import type { RawClient } from "../../../../harness/wire/raw-client.ts";
+import * as op from "../../../../harness/wire/raw-requests.ts";
 import { ErrorCode, errorName } from "../../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { OpCode, Perms } from "../../../common/protocol/opcodes.ts";
@@ -8,16 +18,6 @@ import {
   GetACLResponse,
   Stat,
 } from "../../../common/protocol/records.ts";
-import type { RawClient } from "../../../testing/support/raw-client.ts";
-import * as op from "../../../testing/support/raw-requests.ts";
-import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
-import {
-  CONTRADICTORY_REQUESTS,
-  FIXTURE_NODES,
-  onlyPerms,
-  READ_ONLY,
-  WRITE_ERRORS,
-} from "../../../testing/support/write-errors.ts";
 
 /** A server with the nodes that the error tables refer to. */
 function stage(): { server: StandaloneServer; client: RawClient } {

@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { collidingNames } from "../../../testing/support/colliding-names.ts";
+import { collidingNames } from "../../../../harness/fixtures/colliding-names.ts";
 import { crc32 } from "./crc32.ts";
 import { NO_NODE, ROOT, type Znode } from "./znode-records.ts";
 import { ZnodeStore } from "./znode-store.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
+import { Txns } from "../../../../harness/fixtures/tree-txns.ts";
 import { EventType } from "../../../common/protocol/watch-events.ts";
-import { Txns } from "../../../testing/support/tree-txns.ts";
 import { Database } from "../database.ts";
 import { setWatches } from "./set-watches.ts";
 import { WatchTable } from "./watch-table.ts";

@@ -1,0 +1,113 @@
+/**
+ * Stand-ins for unit tests of a single role (a leader, a learner, an observer master). A role
+ * reaches the rest of its server only through `RoleServices` and the peer chart, so both are
+ * replaced here.
+ */
+
+import { type PeerStateName, peerStates } from "../../spec/peer/peer.machine.ts";
+import type { ServerId } from "../../spec/vocabulary.ts";
+import { ChartRunners } from "../../src/common/charts/chart-runners.ts";
+import type { LogMessage } from "../../src/common/io/environment.ts";
+import { Timers } from "../../src/common/io/timers.ts";
+import { ServerCounters } from "../../src/common/telemetry/counters.ts";
+import { CommittedLog } from "../../src/server/replication/committed-log.ts";
+import { PacketLink } from "../../src/server/replication/packet-link.ts";
+import type { PeerChart } from "../../src/server/replication/peer-chart.ts";
+import { Replica } from "../../src/server/replication/replica.ts";
+import { FIXED_MEMBERSHIP, type RoleServices } from "../../src/server/replication/role-services.ts";
+import { Database } from "../../src/server/tree/database.ts";
+
+const nothing = (): void => {};
+
+/** Services with a real tree and committed log, and a clock that the test sets. */
+export class TestRoleServices {
+  nowMs = 0;
+  readonly database = new Database({ digest: false, extendedTypes: true });
+  readonly logMessages: LogMessage[] = [];
+  /** Sockets that the role has closed. */
+  readonly closed: number[] = [];
+  readonly services: RoleServices;
+
+  /** `parts` are added to the defaults or replace them. What neither provides is missing. */
+  constructor(parts: Partial<RoleServices> = {}) {
+    const counters = new ServerCounters(0);
+    const logger = (logMessage: LogMessage): void => {
+      this.logMessages.push(logMessage);
+    };
+
+    const defaults = {
+      self: 1 as ServerId,
+      kind: "participant",
+      standalone: false,
+      servesObservers: false,
+      quorum: { voters: [1, 2, 3] as ServerId[] },
+      configText: "",
+      membership: FIXED_MEMBERSHIP,
+      identity: null,
+      history: null,
+      limits: {
+        tickTimeMs: 2000,
+        initLimitMs: 20_000,
+        syncLimitMs: 10_000,
+        maxPacketBytes: 2 ** 20,
+        learnerMemoryBytes: 2 ** 29,
+        readOnlyAfterMs: null,
+      },
+      state: new Replica({
+        database: this.database,
+        committedLog: new CommittedLog(),
+        counters,
+        environment: { wallMs: () => 0 },
+        logger,
+        tracer: null,
+        storage: { snapshots: { takeIfOwed: nothing } } as never,
+        service: null as never,
+        reconfigured: nothing,
+      }),
+      links: {
+        connect: () => null,
+        close: ({ socket }: PacketLink) => {
+          this.closed.push(socket);
+        },
+        listen: nothing,
+        unlisten: nothing,
+      },
+      charts: new ChartRunners({
+        timers: new Timers(nothing),
+        unexpected: nothing,
+        stepped: nothing,
+      }),
+      counters,
+      logger,
+      tracer: null,
+      nowMs: () => this.nowMs,
+    };
+
+    this.services = { ...defaults, ...parts } as unknown as RoleServices;
+  }
+
+  /** A link to another server, as if it had just been opened. */
+  link(socket: number): PacketLink {
+    return new PacketLink(socket, this.nowMs);
+  }
+}
+
+/**
+ * Replaces the peer chart with one that never leaves `state`, and passes its events to `onEvent`.
+ * `hot` is its table of hot events: those that go directly to a handler, without the chart.
+ */
+export function stubPeerChart(
+  state: PeerStateName,
+  onEvent: (event: object) => void = nothing,
+  hot: object = {},
+): PeerChart {
+  return {
+    done: false,
+    hot,
+    state,
+    context: { acceptedEpoch: 0, newEpoch: 1 },
+    matches: peerStates.matches.bind(null, state),
+    hasTag: peerStates.hasTag.bind(null, state),
+    send: onEvent,
+  } as unknown as PeerChart;
+}

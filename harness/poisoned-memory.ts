@@ -1,0 +1,107 @@
+/**
+ * Finds uses after free in a simulated server. The server reuses three kinds of memory: received
+ * chunks, the slabs in which it writes to sockets, and the entries (serialized txns) of its
+ * committed log. Here each is overwritten as soon as it must not be read any more, so that code
+ * that still reads it gets invalid data. Production reuses the memory only later, which could hide
+ * such errors.
+ */
+import type { Zxid } from "../spec/vocabulary.ts";
+import type { Slab } from "../src/common/io/slab.ts";
+import { EntryMemory } from "../src/server/replication/entry-memory.ts";
+import type { VirtualClock } from "../src/testing/host/clock.ts";
+import type { MemoryRules, SocketWrites } from "../src/testing/host/sim-host.ts";
+import type { Random } from "../src/testing/random.ts";
+
+/** A byte that occurs in no request of the tests. */
+const POISON = 0xa5;
+
+/** Every entry has its own memory, which is overwritten as soon as it may be reused. */
+export class PoisonedEntryMemory extends EntryMemory {
+  #inUse: { readonly zxid: Zxid; readonly entry: Buffer }[] = [];
+
+  override keep(zxid: Zxid, entry: Buffer): Buffer {
+    const kept = Buffer.from(entry);
+    this.#inUse.push({ zxid, entry: kept });
+    return kept;
+  }
+
+  override forget(upTo: Zxid): void {
+    for (const { zxid, entry } of this.#inUse) {
+      if (zxid <= upTo) entry.fill(POISON);
+    }
+    this.#inUse = this.#inUse.filter(({ zxid }) => zxid > upTo);
+  }
+
+  /** Current holders of an entry may keep it. */
+  override abandon(): void {
+    this.#inUse = [];
+  }
+}
+
+interface Write {
+  readonly bytes: Buffer;
+  readonly slab: Slab | null;
+}
+
+/**
+ * The writes to a socket that the kernel has not accepted yet. Their bytes are read only when it
+ * accepts them, which reveals memory that the server has reused too early.
+ */
+class LateWrites implements SocketWrites {
+  readonly #taken: (bytes: Buffer) => void;
+  /** Draws the delay of a write; null for none. */
+  readonly #delayMs: () => number | null;
+  readonly #clock: VirtualClock;
+  #waiting: Write[] = [];
+
+  constructor(taken: (bytes: Buffer) => void, clock: VirtualClock, delayMs: () => number | null) {
+    this.#taken = taken;
+    this.#clock = clock;
+    this.#delayMs = delayMs;
+  }
+
+  write(bytes: Buffer, slab: Slab | null): void {
+    this.#waiting.push({ bytes, slab });
+
+    // A write without a delay must still wait behind earlier ones.
+    const delayMs = this.#delayMs();
+    if (delayMs !== null) {
+      this.#clock.after(delayMs, () => this.flush());
+    } else if (this.#waiting.length === 1) {
+      this.flush();
+    }
+  }
+
+  flush(): void {
+    for (const { bytes, slab } of this.#waiting.splice(0)) {
+      this.#taken(bytes);
+      if (slab === null) continue;
+
+      slab.memory.fill(POISON);
+      slab.release();
+    }
+  }
+}
+
+/** The share of the writes that the kernel accepts late, and their longest delay. */
+const LATE_SHARE = 0.2;
+const MAX_LATE_MS = 5;
+
+/**
+ * The rules for a simulated host. With `late`, its kernel accepts some writes only after a delay.
+ */
+export function poisonedMemory(clock: VirtualClock, random: Random, late: boolean): MemoryRules {
+  return {
+    created: (server) => {
+      Object.assign(server.replica.committedLog, { memory: new PoisonedEntryMemory() });
+    },
+    lend: (chunk) => Buffer.from(chunk),
+    takeBack: (chunk) => {
+      chunk.fill(POISON);
+    },
+    writes: (taken) =>
+      new LateWrites(taken, clock, () =>
+        late && random.chance(LATE_SHARE) ? random.next() * MAX_LATE_MS : null,
+      ),
+  };
+}

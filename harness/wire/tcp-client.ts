@@ -1,0 +1,175 @@
+/**
+ * A `RawClient`, which speaks the wire protocol without any checks, on a real TCP connection to a
+ * local port. Benchmarks and tests of server processes use it.
+ */
+
+import { connect, type Socket } from "node:net";
+import { OpCode, Xid } from "../../src/common/protocol/opcodes.ts";
+import { type ConnectFields, RawClient, type Reply, request } from "./raw-client.ts";
+import type { RawRequest } from "./raw-requests.ts";
+
+const PING = request(Xid.ping, OpCode.ping);
+
+/** The options of `TcpClient.open`. */
+export interface SessionOptions extends ConnectFields {
+  readonly port: number;
+  /** Time limit for the handshake; default: none. */
+  readonly timeoutMs?: number;
+  /** The source address. One address has only 28,000 ports, but 127.0.0.0/8 has many addresses. */
+  readonly localAddress?: string;
+}
+
+/** Connects when it is created. A session needs `openSession`, or use `TcpClient.open`. */
+export class TcpClient extends RawClient {
+  /** After `openSession`, all frames go to these two. Replies to pings are dropped. */
+  onReply: (reply: Reply) => void = () => {};
+  onNotification: () => void = () => {};
+
+  /** Called when the connection is lost; not after `close` or `drop`. */
+  onLost: () => void = () => {};
+
+  /** The password of the session; null before `openSession`. */
+  passwd: Buffer | null = null;
+
+  readonly socket: Socket;
+
+  /** The checks of `untilOrGiveUp`, which run whenever something has happened. */
+  readonly #waiting = new Set<() => void>();
+
+  /** The number of replies so far, without pings and watch events. */
+  #answered = 0;
+
+  constructor(port: number, localAddress?: string) {
+    const socket = connect({
+      host: "127.0.0.1",
+      port,
+      noDelay: true,
+      ...(localAddress && { localAddress }),
+    });
+    super((bytes) => {
+      socket.write(bytes);
+    });
+    this.socket = socket;
+
+    // An error is followed by "close".
+    socket.on("error", () => {});
+    socket.on("data", (chunk) => {
+      this.received.push(chunk);
+      if (this.passwd !== null) this.#dispatch();
+      for (const check of this.#waiting) check();
+    });
+    socket.on("close", () => {
+      this.closed = true;
+      this.onLost();
+      for (const check of this.#waiting) check();
+    });
+  }
+
+  /**
+   * Connects and opens a session.
+   *
+   * @throws Error if the server cannot be reached, does not answer, or refuses the session
+   */
+  static async open({
+    port,
+    localAddress,
+    timeoutMs,
+    ...fields
+  }: SessionOptions): Promise<TcpClient> {
+    const client = new TcpClient(port, localAddress);
+    if (await client.openSession(fields, timeoutMs)) return client;
+    client.drop();
+    throw new Error(`No session at port ${port}`);
+  }
+
+  /** Returns whether the server has granted the session. */
+  async openSession(fields: ConnectFields = {}, timeoutMs?: number): Promise<boolean> {
+    this.connect(fields);
+    await this.untilOrGiveUp(() => {
+      const response = this.connectResponse();
+      if (response === null) return false;
+
+      // A timeout of 0 is a refusal. The password is copied, because a view would keep the whole
+      // chunk in memory.
+      if (response.timeOut > 0) this.passwd = Buffer.from(response.passwd ?? []);
+      return true;
+    }, timeoutMs);
+    return this.passwd !== null;
+  }
+
+  /**
+   * Waits until the condition holds, and gives up without an error when the connection is closed or
+   * the time is over. Tests provoke both on purpose, so the caller looks at what has arrived.
+   */
+  untilOrGiveUp(condition: () => boolean, timeoutMs?: number): Promise<void> {
+    return new Promise((resolve) => {
+      const end = (): void => {
+        clearTimeout(timer);
+        this.#waiting.delete(check);
+        resolve();
+      };
+      const check = (): void => {
+        if (condition() || this.closed) end();
+      };
+
+      const timer = timeoutMs === undefined ? undefined : setTimeout(end, timeoutMs);
+      this.#waiting.add(check);
+      check();
+    });
+  }
+
+  /** Waits until at most `left` requests of `pipeline` and `repeat` are unanswered. */
+  answered(left = 0): Promise<void> {
+    const count = this.nextXid - 1 - left;
+    return this.untilOrGiveUp(() => this.#answered >= count);
+  }
+
+  /** Sends requests and waits for their answers. */
+  call(requests: readonly RawRequest[]): Promise<void> {
+    return this.pipeline(requests).answered();
+  }
+
+  ping(): void {
+    this.send(PING);
+  }
+
+  /** Ends the session and the connection. */
+  close(): Promise<void> {
+    this.onLost = () => {};
+    this.socket.end(request(0, OpCode.closeSession));
+    return this.untilOrGiveUp(() => false);
+  }
+
+  /** Ends only the connection. */
+  drop(): void {
+    this.onLost = () => {};
+    this.socket.destroy();
+  }
+
+  #dispatch(): void {
+    for (const reply of this.replies()) {
+      if (reply.xid === Xid.notification) {
+        this.onNotification();
+      } else if (reply.xid !== Xid.ping) {
+        this.#answered++;
+        this.onReply(reply);
+      }
+    }
+  }
+}
+
+/**
+ * Sends bytes on a new connection, and returns all that arrives until the server closes it; null if
+ * the server does not close it in time.
+ */
+export async function exchange(
+  port: number,
+  chunks: readonly Buffer[],
+  timeoutMs = 3000,
+): Promise<Buffer | null> {
+  const client = new TcpClient(port);
+  for (const chunk of chunks) client.send(chunk);
+  await client.untilOrGiveUp(() => false, timeoutMs);
+  client.drop();
+  return client.closed ? Buffer.concat(client.received) : null;
+}

@@ -1,0 +1,102 @@
+/**
+ * The bar above a chart on the charts page: what the chart describes, how much of it the
+ * model-based tests take, and its files for other tools.
+ */
+import {
+  type Atlas,
+  isWithin,
+  nameOf,
+  type Transition,
+  type View,
+} from "../../../src/web/viewer/atlas.ts";
+import { linkOf } from "./link.ts";
+
+/** The formats of other tools, by the endings of their files. */
+const EXPORTS = {
+  "machine.js": ["Stately", "An xstate module, which Stately's editor imports as code"],
+  mmd: ["Mermaid", "A Mermaid state diagram"],
+  scxml: ["SCXML", "State Chart XML"],
+} as const;
+
+interface ToolbarProps {
+  readonly atlas: Atlas;
+  /** The view of each pane. */
+  readonly views: readonly View[];
+  readonly showsCoverage: boolean;
+  setShowsCoverage(shows: boolean): void;
+}
+
+export function Toolbar({ atlas, views, showsCoverage, setShowsCoverage }: ToolbarProps) {
+  const sole = views.length === 1 ? views[0] : undefined;
+
+  return (
+    <div class="toolbar">
+      <p>{sole?.title ?? "Select an arrow. The arrows that receive its packet turn green."}</p>
+      <label>
+        <input
+          type="checkbox"
+          checked={showsCoverage}
+          onChange={({ currentTarget }) => setShowsCoverage(currentTarget.checked)}
+        />
+        Colour by model-based tests
+      </label>
+      {sole && <Files view={sole} />}
+      {showsCoverage && <Coverage atlas={atlas} views={views} />}
+    </div>
+  );
+}
+
+function Files({ view: { name } }: { readonly view: View }) {
+  return (
+    <span class="files">
+      <a href={`${name}.svg`}>picture</a>
+      <a href={`${name}.detail.svg`}>with everything</a>
+      <span>Export:</span>
+      {Object.entries(EXPORTS).map(([ending, [tool, description]]) => (
+        <a key={ending} href={`${name}.${ending}`} title={description} download>
+          {tool}
+        </a>
+      ))}
+    </span>
+  );
+}
+
+/** The key to the colours, and the transitions that the tests do not take, with the reasons. */
+function Coverage({ atlas, views }: Pick<ToolbarProps, "atlas" | "views">) {
+  const all = views.flatMap((view) =>
+    transitionsOf(atlas, view).map((transition) => ({ view, transition })),
+  );
+  const untaken = all.filter(({ transition }) => transition.whyNoModelBasedTest !== undefined);
+
+  return (
+    <details class="coverage">
+      <summary>
+        The real code takes {all.length - untaken.length} of these {all.length} transitions in the
+        model-based tests. The colour of an arrow or a box shows how many of its transitions are
+        tested: <b class="tested">all</b>, <b class="partlyTested">some</b> or{" "}
+        <b class="untested">none</b>.
+      </summary>
+      <ul>
+        {untaken.length === 0 && <li>No transition is left out.</li>}
+        {untaken.map(({ view, transition }) => {
+          const { key, from, event, whyNoModelBasedTest } = transition;
+          const selection = { pane: 0, subject: { transitions: [transition] } };
+          return (
+            <li key={`${view.name} ${key}`}>
+              <a href={linkOf({ name: view.name, selection })}>
+                {event} in {nameOf(from) || "any state"}
+              </a>
+              : {whyNoModelBasedTest}
+            </li>
+          );
+        })}
+      </ul>
+    </details>
+  );
+}
+
+/** The transitions of the view's chart, or of its role. */
+function transitionsOf({ charts }: Atlas, { chart, role }: View): Transition[] {
+  const transitions = charts.find(({ id }) => id === chart)?.transitions ?? [];
+  return transitions.filter(({ from }) => isWithin(from, role));
+}
