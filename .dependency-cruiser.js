@@ -37,7 +37,7 @@ const TOOLING = [
   "harness",
   "harness/pages",
   "src/web/viewer",
-  "model-tests/checker/page/frames.ts",
+  "model-tests/model-checker/page/frames.ts",
   "src/testing/random.ts",
   "src/cli/(command-line|json-files|table).ts",
 ];
@@ -113,15 +113,17 @@ const LAYERS = {
     ],
   },
   // The same workloads, nemeses and checker with servers in this process.
-  "linearizability/simulator": {
+  "model-tests/simulator": {
     imports: [...TESTING, ...TOOLING, "src/cli/backup", "model-tests", "linearizability"],
   },
   // Servers in this process, whose files are worked on by our commands.
-  "linearizability/operators": {
+  "model-tests/operators": {
     imports: [...TESTING, ...TOOLING, "src/cli/backup", "model-tests", "linearizability"],
   },
   // One real server among peers that run in this process.
-  "linearizability/zab": { imports: [...TESTING, ...TOOLING, "model-tests", "linearizability"] },
+  "model-tests/conformance/zab": {
+    imports: [...TESTING, ...TOOLING, "model-tests", "linearizability"],
+  },
   bench: { imports: ["spec", "src/", "model-tests", "linearizability"] },
   test: { imports: ["spec", "src/", "model-tests", "linearizability", "bench"] },
   scripts: { imports: ["spec", "src/", "model-tests", "linearizability/", "bench", "test"] },

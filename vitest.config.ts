@@ -16,16 +16,16 @@ const PROJECTS = {
     "model-tests/model-based/{charts,report}.test.ts",
     "model-tests/conformance/parity/shape.test.ts",
     "model-tests/models/{zab,tree}.test.ts",
-    "linearizability/simulator/regressions.test.ts",
-    "linearizability/checker/end-to-end.test.ts",
+    "model-tests/simulator/regressions.test.ts",
+    "linearizability/end-to-end.test.ts",
   ],
 
   /** Slow tests of single files that need processes, other software or Linux. */
   "slow-system": [
     "bench/load/jobs/*.test.ts",
     "harness/processes/**/*.test.ts",
-    "model-tests/suite/commands.test.ts",
-    "model-tests/conformance/traces/ensemble.test.ts",
+    "model-tests/models/commands.test.ts",
+    "linearizability/traces/ensemble.test.ts",
     "src/cli/start/free-ports.test.ts",
     "src/host/disk/{directory-lock,disk-append,log-appender}.test.ts",
     "src/host/http/http-service.test.ts",

@@ -43,7 +43,7 @@ export interface ScenarioOptions {
   readonly disk?: { readonly minDelayMs: number; readonly maxDelayMs: number };
   /** Called for every input of every server, with the effects that the input caused. */
   readonly observed?: (server: SimServer, input: Input, effects: readonly Effect[]) => void;
-  /** Receives the lines of every server's trace (model-tests/conformance/traces). */
+  /** Receives the lines of every server's trace (linearizability/traces). */
   readonly traced?: (server: number, line: string) => void;
 }
 

@@ -4,13 +4,13 @@
  */
 import { existsSync, readdirSync } from "node:fs";
 import { join, relative } from "node:path";
-import { checkTraces } from "../../model-tests/conformance/traces/check.ts";
-import { RULES } from "../../model-tests/conformance/traces/violation.ts";
 import { readJsonFile, readLines } from "../../src/cli/json-files.ts";
 import type { RunManifest } from "../history/format.ts";
 import { RunSummary, SUMMARY_FILE } from "../history/format.ts";
 import type { History } from "../history/history.ts";
 import { serverPath } from "../history/run-folder.ts";
+import { checkTraces } from "../traces/check.ts";
+import { RULES } from "../traces/violation.ts";
 import type { Doubt, Violation } from "./violation.ts";
 
 export interface TraceCheck {

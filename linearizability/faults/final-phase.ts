@@ -6,9 +6,9 @@
 
 import type { Machine, Testbed } from "../../harness/processes/testbed.ts";
 import { counterOf, type Zxid } from "../../spec/vocabulary.ts";
+import type { RecordedClient } from "../recording/recorded-client.ts";
+import type { Recorder } from "../recording/recorder.ts";
 import { attempt, type WorkloadContext } from "../workloads/workload-context.ts";
-import type { RecordedClient } from "./recorded-client.ts";
-import type { Recorder } from "./recorder.ts";
 
 /** Maximum number of nodes that are read on every server; parents come first. */
 const MAX_NODES = 3000;

@@ -14,9 +14,9 @@ import { describeFigures, doubtsOf, figuresOf } from "../checker/figures.ts";
 import { RunSummary, SUMMARY_FILE } from "../history/format.ts";
 import { readHistoryFile } from "../history/read-history.ts";
 import { openRun } from "../history/run-folder.ts";
+import type { Recorder } from "../recording/recorder.ts";
 import { command, comparisonOf, folderName, list, plansOf } from "./options.ts";
 import { Progress } from "./progress.ts";
-import type { Recorder } from "./recorder.ts";
 import { type RunResult, run } from "./run.ts";
 import type { RunPlan } from "./tiers.ts";
 

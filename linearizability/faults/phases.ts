@@ -7,6 +7,7 @@
 import type { Sandbox, Testbed } from "../../harness/processes/testbed.ts";
 import { UsageError } from "../../src/cli/command-line.ts";
 import { messageOf } from "../../src/common/errors.ts";
+import type { Recorder } from "../recording/recorder.ts";
 import { vanishing } from "../workloads/vanishing.ts";
 import {
   type Workload,
@@ -14,7 +15,6 @@ import {
   type WorkloadContextOptions,
 } from "../workloads/workload-context.ts";
 import { finalPhase } from "./final-phase.ts";
-import type { Recorder } from "./recorder.ts";
 
 /** The time in which all servers must serve, at the start and after the last fault. */
 export const SERVING_WITHIN_MS = 40_000;

@@ -4,7 +4,7 @@
  * new line every few seconds.
  */
 import type { Testbed } from "../../harness/processes/testbed.ts";
-import type { Recorder } from "./recorder.ts";
+import type { Recorder } from "../recording/recorder.ts";
 
 const TERMINAL_INTERVAL_MS = 500;
 const PLAIN_INTERVAL_MS = 5000;

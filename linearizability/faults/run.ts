@@ -20,10 +20,10 @@ import { recordLeftFiles } from "../history/run-folder.ts";
 import { EVERYTHING, NEMESES } from "../nemeses/index.ts";
 import { type Nemesis, NemesisContext } from "../nemeses/nemesis.ts";
 import { attemptStrike, type Strike, strikeInParallel } from "../nemeses/strike.ts";
+import { Recorder } from "../recording/recorder.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import type { Workload, WorkloadContext } from "../workloads/workload-context.ts";
 import { runPhases, SERVING_WITHIN_MS } from "./phases.ts";
-import { Recorder } from "./recorder.ts";
 import { QUIET_MS, type RunPlan } from "./tiers.ts";
 
 /**

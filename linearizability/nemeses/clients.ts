@@ -2,7 +2,7 @@
  * Nemeses (kinds of injected faults) in which clients misbehave: many connect at once, send invalid
  * bytes, or do not read their replies.
  */
-import type { RecordedClient } from "../faults/recorded-client.ts";
+import type { RecordedClient } from "../recording/recorded-client.ts";
 import { attempt, several } from "../workloads/workload-context.ts";
 import type { Nemesis, NemesisContext } from "./nemesis.ts";
 

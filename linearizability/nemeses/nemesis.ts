@@ -9,7 +9,7 @@
 import type { Facility, Machine, Testbed } from "../../harness/processes/testbed.ts";
 import type { Settings } from "../../harness/processes/zoo-cfg.ts";
 import type { Random } from "../../src/testing/random.ts";
-import type { Recorder } from "../faults/recorder.ts";
+import type { Recorder } from "../recording/recorder.ts";
 import type { WorkloadContext } from "../workloads/workload-context.ts";
 
 export interface Nemesis {

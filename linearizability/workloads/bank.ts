@@ -4,7 +4,7 @@
  * the checker judges the history later.
  */
 import type { Random } from "../../src/testing/random.ts";
-import type { RecordedClient } from "../faults/recorded-client.ts";
+import type { RecordedClient } from "../recording/recorded-client.ts";
 import { prepare, type Workload } from "./workload-context.ts";
 
 const ROOT = "/bank";

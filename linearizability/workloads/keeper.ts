@@ -5,8 +5,8 @@
  */
 import { Perms } from "../../src/common/protocol/opcodes.ts";
 import type { Random } from "../../src/testing/random.ts";
-import type { RecordedClient } from "../faults/recorded-client.ts";
 import type { CreateArgs, KeeperOperation, SubOperation } from "../history/format.ts";
+import type { RecordedClient } from "../recording/recorded-client.ts";
 import { attempt, prepare, type Workload } from "./workload-context.ts";
 
 const ROOT = "/subtrees";

@@ -6,8 +6,8 @@
  */
 
 import type { Random } from "../../src/testing/random.ts";
-import type { RecordedClient } from "../faults/recorded-client.ts";
 import type { AclRecord } from "../history/format.ts";
+import type { RecordedClient } from "../recording/recorded-client.ts";
 import {
   attempt,
   type PrivateLinks,

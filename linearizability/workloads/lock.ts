@@ -4,7 +4,7 @@
  * the checker judges the history later.
  */
 import { acquireLock, type Lease } from "../../src/client/recipes/index.ts";
-import type { RecordedClient } from "../faults/recorded-client.ts";
+import type { RecordedClient } from "../recording/recorded-client.ts";
 import {
   attempt,
   prepare,

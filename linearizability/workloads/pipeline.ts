@@ -5,7 +5,7 @@
  * the checker's search.
  */
 import type { Random } from "../../src/testing/random.ts";
-import type { RecordedClient } from "../faults/recorded-client.ts";
+import type { RecordedClient } from "../recording/recorded-client.ts";
 import {
   attempt,
   prepare,

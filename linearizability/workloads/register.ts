@@ -4,7 +4,7 @@
  * enough for the checker's search, and so that keys do not end at the same time.
  */
 import type { Random } from "../../src/testing/random.ts";
-import type { RecordedClient } from "../faults/recorded-client.ts";
+import type { RecordedClient } from "../recording/recorded-client.ts";
 import { attempt, prepare, type Workload, type WorkloadContext } from "./workload-context.ts";
 
 const ROOT = "/register";

@@ -7,7 +7,7 @@
  * although half of the requests have an unknown result.
  */
 import type { Random } from "../../src/testing/random.ts";
-import type { RecordedClient } from "../faults/recorded-client.ts";
+import type { RecordedClient } from "../recording/recorded-client.ts";
 import {
   attempt,
   type PrivateLinks,

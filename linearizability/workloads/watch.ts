@@ -7,7 +7,7 @@
  * small enough for the checker's search.
  */
 import type { Random } from "../../src/testing/random.ts";
-import type { RecordedClient } from "../faults/recorded-client.ts";
+import type { RecordedClient } from "../recording/recorded-client.ts";
 import { attempt, prepare, type Workload, type WorkloadContext } from "./workload-context.ts";
 
 const ROOT = "/watch";

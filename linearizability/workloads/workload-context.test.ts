@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { REAL_TIME, type Testbed } from "../../harness/processes/testbed.ts";
-import type { Recorder } from "../faults/recorder.ts";
-import { Tally } from "../faults/tally.ts";
+import type { Recorder } from "../recording/recorder.ts";
+import { Tally } from "../recording/tally.ts";
 import { WorkloadContext } from "./workload-context.ts";
 
 /** Simulates clients that get `answered` answers per second, without faults. */

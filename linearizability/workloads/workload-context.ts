@@ -14,8 +14,8 @@ import type { ClientRoutes, Testbed, Time } from "../../harness/processes/testbe
 import type { Settings } from "../../harness/processes/zoo-cfg.ts";
 import { ZooKeeperError } from "../../src/client/index.ts";
 import { Random } from "../../src/testing/random.ts";
-import { RecordedClient } from "../faults/recorded-client.ts";
-import type { Recorder } from "../faults/recorder.ts";
+import { RecordedClient } from "../recording/recorded-client.ts";
+import type { Recorder } from "../recording/recorder.ts";
 
 export interface WorkloadContextOptions {
   readonly recorder: Recorder;

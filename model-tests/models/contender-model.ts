@@ -5,7 +5,7 @@
  *
  * Time passes in ticks, each a fifth of the session timeout T. All other contenders are one node,
  * the "rival", which may be ahead in the queue. Faults are not bounded. The code that performs the
- * chart's effects is checked in linearizability/simulator/recipes.
+ * chart's effects is checked in model-tests/simulator/recipes.
  */
 import type { SnapshotFrom } from "xstate";
 import {
@@ -23,9 +23,9 @@ import {
   type StepResult,
   step,
 } from "../../src/common/charts/chart-step.ts";
-import { always, type Model, reachable, sometimes } from "../checker/model.ts";
-import { type PlainStep, plainModel } from "../checker/plain-model.ts";
-import type { Search } from "../checker/search.ts";
+import { always, type Model, reachable, sometimes } from "../model-checker/model.ts";
+import { type PlainStep, plainModel } from "../model-checker/plain-model.ts";
+import type { Search } from "../model-checker/search.ts";
 
 type Machine = typeof contenderMachine;
 

@@ -15,8 +15,8 @@ import {
   proposalOf,
 } from "../../spec/ensemble/identity.ts";
 import type { Epoch, ServerId } from "../../spec/vocabulary.ts";
-import { type PlainStep, plainModel } from "../checker/plain-model.ts";
-import type { Search } from "../checker/search.ts";
+import { type PlainStep, plainModel } from "../model-checker/plain-model.ts";
+import type { Search } from "../model-checker/search.ts";
 
 interface State {
   readonly epoch: number;

@@ -14,23 +14,23 @@ import {
   UsageError,
 } from "../../src/cli/command-line.ts";
 import { formatTable } from "../../src/cli/table.ts";
-import { explore, type Progress } from "../checker/explorer.ts";
-import type { Model } from "../checker/model.ts";
-import { randomWalks } from "../checker/random-walk.ts";
+import { explore, type Progress } from "../model-checker/explorer.ts";
+import type { Model } from "../model-checker/model.ts";
+import { randomWalks } from "../model-checker/random-walk.ts";
 import {
   detailLines,
   formatCount,
   type Report,
   summaryLine,
   verdictOf,
-} from "../checker/report.ts";
-import type { Search } from "../checker/search.ts";
+} from "../model-checker/report.ts";
+import type { Search } from "../model-checker/search.ts";
 import {
   counterexamplePrinter,
   DIAGRAMS_HELP,
   type ShowCounterexample,
-} from "../checker/show-counterexample.ts";
-import { familyOf, searchesOf } from "../suite/searches.ts";
+} from "../model-checker/show-counterexample.ts";
+import { familyOf, searchesOf } from "./searches.ts";
 
 const command = commandLine(
   "npm run check:models --",

@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
-import { explore } from "../checker/explorer.ts";
-import type { Words } from "../checker/model.ts";
+import { explore } from "../model-checker/explorer.ts";
+import type { Words } from "../model-checker/model.ts";
 import { zabModel } from "./zab/zab-model.ts";
 import { ALL_FAULTS, ONE_CRASH } from "./zab/zab-searches.ts";
 

@@ -1,10 +1,10 @@
 /** Faults that close no socket (decision 13), with tickTime 2000, initLimit 10 and syncLimit 5. */
 import { describe, expect, test } from "vitest";
 import { configOf, ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
+import { checkTraces } from "../../linearizability/traces/check.ts";
+import { TraceRecorder } from "../../linearizability/traces/recorder.ts";
 import type { Notification } from "../../spec/election/counting.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { checkTraces } from "../conformance/traces/check.ts";
-import { TraceRecorder } from "../conformance/traces/recorder.ts";
 import { epochOf, serving, untilReplaced } from "./serving-ensemble.ts";
 
 const logged = (server: SimServer, text: string): boolean =>

@@ -4,10 +4,10 @@ import {
   ScenarioEnsemble,
   type ScenarioOptions,
 } from "../../harness/in-memory/scenario-ensemble.ts";
+import { checkTraces } from "../../linearizability/traces/check.ts";
+import { TraceRecorder } from "../../linearizability/traces/recorder.ts";
 import type { ServerId } from "../../spec/vocabulary.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { checkTraces } from "../conformance/traces/check.ts";
-import { TraceRecorder } from "../conformance/traces/recorder.ts";
 import { SHARED, writeInPipelines } from "./pipelines.ts";
 import { untilReplaced } from "./serving-ensemble.ts";
 

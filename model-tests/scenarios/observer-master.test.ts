@@ -4,10 +4,10 @@ import {
   ScenarioEnsemble,
   type ScenarioOptions,
 } from "../../harness/in-memory/scenario-ensemble.ts";
+import { checkTraces } from "../../linearizability/traces/check.ts";
+import { TraceRecorder } from "../../linearizability/traces/recorder.ts";
 import { ObserverMaster } from "../../src/server/replication/observer/observer-master.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { checkTraces } from "../conformance/traces/check.ts";
-import { TraceRecorder } from "../conformance/traces/recorder.ts";
 import { SHARED, writeInPipelines } from "./pipelines.ts";
 
 const MASTERS = "observerMasterPort=2191\npreAllocSize=64";

@@ -1,11 +1,11 @@
 /** Servers are stopped as by SIGTERM and started again, while clients write. */
 import { describe, expect, test } from "vitest";
 import type { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
+import { checkTraces } from "../../linearizability/traces/check.ts";
+import { TraceRecorder } from "../../linearizability/traces/recorder.ts";
 import { ConnectionLoss, type ZooKeeper } from "../../src/client/index.ts";
 import { healthOf } from "../../src/server/admin/health.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { checkTraces } from "../conformance/traces/check.ts";
-import { TraceRecorder } from "../conformance/traces/recorder.ts";
 import { serving } from "./serving-ensemble.ts";
 
 const SLOW_DISK = { minDelayMs: 10, maxDelayMs: 10 };

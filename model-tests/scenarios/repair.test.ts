@@ -8,12 +8,12 @@ import {
   type ScenarioOptions,
 } from "../../harness/in-memory/scenario-ensemble.ts";
 import { fingerprint, setDataTxn } from "../../harness/in-memory/storage-harness.ts";
+import { checkTraces } from "../../linearizability/traces/check.ts";
+import { TraceRecorder } from "../../linearizability/traces/recorder.ts";
 import type { DiskArea } from "../../src/common/io/disk-io.ts";
 import type { Txn } from "../../src/common/protocol/txn.ts";
 import { healthOf } from "../../src/server/admin/health.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { checkTraces } from "../conformance/traces/check.ts";
-import { TraceRecorder } from "../conformance/traces/recorder.ts";
 
 async function written(options: Partial<ScenarioOptions> = {}, count = 12) {
   const ensemble = new ScenarioEnsemble({

@@ -1,11 +1,11 @@
 /** Synchronization in difficult conditions: large trees, slow links, and logs with gaps. */
 import { expect, test } from "vitest";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
+import { checkTraces } from "../../linearizability/traces/check.ts";
+import { TraceRecorder } from "../../linearizability/traces/recorder.ts";
 import type { PeerStateName } from "../../spec/peer/peer.machine.ts";
 import { parseConfig, withMyId } from "../../src/server/config/config.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { checkTraces } from "../conformance/traces/check.ts";
-import { TraceRecorder } from "../conformance/traces/recorder.ts";
 import { before } from "../refinement/intercept.ts";
 
 const serving = (ensemble: ScenarioEnsemble, servers: readonly SimServer[], withinMs = 30_000) =>

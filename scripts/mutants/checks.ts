@@ -7,9 +7,9 @@ import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { execaNode } from "execa";
 import { inCheckout } from "../../harness/checkout.ts";
-import { scheduleOf } from "../../linearizability/simulator/generate.ts";
-import { Schedule } from "../../linearizability/simulator/schedule.ts";
-import { simulate } from "../../linearizability/simulator/simulate.ts";
+import { scheduleOf } from "../../model-tests/simulator/generate.ts";
+import { Schedule } from "../../model-tests/simulator/schedule.ts";
+import { simulate } from "../../model-tests/simulator/simulate.ts";
 import { writeJsonFile } from "../../src/cli/json-files.ts";
 import type { SourceMutant } from "./catalog.ts";
 import { KILLING_SCHEDULES } from "./killing-schedules.ts";
@@ -26,9 +26,9 @@ export interface Trial {
   readonly diagrams?: string | undefined;
 }
 
-const SIMULATE = "build/linearizability/simulator/main.js";
+const SIMULATE = "build/model-tests/simulator/main.js";
 export const FAULTS = "build/linearizability/faults/main.js";
-const OPERATORS = "build/linearizability/operators/main.js";
+const OPERATORS = "build/model-tests/operators/main.js";
 
 /** A mutant can cause an endless loop. No check takes this long otherwise. */
 const TIMEOUT_MS = 30 * 60_000;
@@ -202,7 +202,7 @@ async function runFaults({ directory, mutant }: Trial): Promise<string | null> {
   await outputOf(directory, FAULTS, faultRunOf(mutant)).catch(String);
 
   // The checker uses parts of the server, so it must not have the mutant.
-  const text = await outputOf(inCheckout("."), "build/linearizability/checker/main.js", [
+  const text = await outputOf(inCheckout("."), "build/linearizability/main.js", [
     `--under=${directory}/runs`,
   ]);
   const [, page] = /^report: (.*)\nverdict: violation/m.exec(text) ?? [];

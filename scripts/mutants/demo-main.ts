@@ -15,7 +15,7 @@ import { mutantsOf, type SourceMutant } from "./catalog.ts";
 import { CheckoutCopy } from "./checkout-copy.ts";
 import { FAULTS, faultRunOf } from "./checks.ts";
 
-const CHECKER = inCheckout("build/linearizability/checker/main.js");
+const CHECKER = inCheckout("build/linearizability/main.js");
 const BUGS = mutantsOf("processes");
 
 /** The checker's exit code for a violation. */

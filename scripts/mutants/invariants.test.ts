@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { searchNamed } from "../../model-tests/suite/searches.ts";
+import { searchNamed } from "../../model-tests/models/searches.ts";
 import { mutantsOf } from "./catalog.ts";
 
 // An invariant that no mutant breaks may be one that cannot fail. This test reads only what the

@@ -7,7 +7,7 @@
  */
 import * as S from "effect/Schema";
 import { inCheckout } from "../../harness/checkout.ts";
-import { Schedule } from "../../linearizability/simulator/schedule.ts";
+import { Schedule } from "../../model-tests/simulator/schedule.ts";
 import { decodeJson, readLines } from "../../src/cli/json-files.ts";
 
 const FILE = inCheckout("scripts/mutants/killing-schedules.jsonl");

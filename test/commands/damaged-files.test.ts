@@ -63,11 +63,7 @@ test.for<[string, Files]>([
     { "summary.json": '{\n"findings": [\nnone\n]}' },
   ],
 ])("the history checker reports %s", async ([message, files]) => {
-  const output = await run(
-    { ...history(), ...files },
-    "build/linearizability/checker/main.js",
-    ".",
-  );
+  const output = await run({ ...history(), ...files }, "build/linearizability/main.js", ".");
   expect(output).toBe(`2: .\n${message}\nverdict: unknown, input not understood`);
 });
 
@@ -76,7 +72,7 @@ test("a damaged trace is rejected", async () => {
     [1, "disk", "RECOVERED", 0, "x", 0],
     [2, "step", "peer", "", { type: "E" }, 7, 0],
   );
-  expect(await run({ trace }, "build/model-tests/conformance/traces/main.js", "trace")).toMatch(
+  expect(await run({ trace }, "build/linearizability/traces/main.js", "trace")).toMatch(
     /^1: trace:1: readable.*field \[4\] \(currentEpoch\): expected number, actual "x"/s,
   );
   expect(await run({ trace }, "bin/zoetrope", "explain", "trace")).toBe(

@@ -5,13 +5,13 @@
 import { expect, test } from "vitest";
 import { apacheClassPath, unless } from "../../harness/processes/installed.ts";
 import type { ServerKind } from "../../harness/processes/launch.ts";
-import { processSite } from "../../linearizability/operators/process-site.ts";
+import { processSite } from "../../model-tests/operators/process-site.ts";
 import {
   runSequence,
   type Sequence,
   type SequenceOptions,
   settingsOf,
-} from "../../linearizability/operators/sequence.ts";
+} from "../../model-tests/operators/sequence.ts";
 
 const hasApache = apacheClassPath !== null;
 

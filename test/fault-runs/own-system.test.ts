@@ -20,7 +20,7 @@ const OPTIONS = { cwd: folder, all: true, reject: false } as const;
 const FAULTS = inCheckout("build/linearizability/faults/main.js");
 const faults = (...args: string[]) => execaNode(FAULTS, ["--load=0.3", ...args], OPTIONS);
 const check = (...args: string[]) =>
-  execaNode(inCheckout("build/linearizability/checker/main.js"), args, OPTIONS);
+  execaNode(inCheckout("build/linearizability/main.js"), args, OPTIONS);
 const childrenOf = (addresses: string, path: string) =>
   inSession(addresses, (zk) => zk.sync(path).then(() => zk.getChildren(path)));
 

@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
-import { explore } from "../../checker/explorer.ts";
-import { verdictOf } from "../../checker/report.ts";
+import { explore } from "../../model-checker/explorer.ts";
+import { verdictOf } from "../../model-checker/report.ts";
 import { electionModel } from "./election-model.ts";
 import { CALM, MIXED } from "./election-searches.ts";
 import { type ElectionBounds, orderOf } from "./election-system.ts";

@@ -25,7 +25,7 @@ import {
   type StateProperty,
   sometimes,
   type Words,
-} from "../../checker/model.ts";
+} from "../../model-checker/model.ts";
 import type { ElectionNet } from "./election-net.ts";
 import {
   ACTIONS,

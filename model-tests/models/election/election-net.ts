@@ -11,7 +11,7 @@
 import type { ElectionServer } from "../../../spec/invariants/election.invariants.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import type { Epoch, ServerId, Zxid } from "../../../spec/vocabulary.ts";
-import type { Words } from "../../checker/model.ts";
+import type { Words } from "../../model-checker/model.ts";
 import { Voters } from "./voter.ts";
 
 export interface ElectionNetOptions {

@@ -4,7 +4,7 @@
  */
 
 import { ELECTION_GOALS } from "../../../spec/invariants/election.invariants.ts";
-import type { Search } from "../../checker/search.ts";
+import type { Search } from "../../model-checker/search.ts";
 import { type ElectionGoal, electionBoundsText, electionModel } from "./election-model.ts";
 import type { ElectionBounds } from "./election-system.ts";
 

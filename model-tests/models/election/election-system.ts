@@ -9,7 +9,7 @@
 import type { ElectionServer } from "../../../spec/invariants/election.invariants.ts";
 import { isQuorum, type QuorumConfig } from "../../../spec/quorum.ts";
 import type { Epoch, ServerId, Zxid } from "../../../spec/vocabulary.ts";
-import type { EmitSuccessor, Words } from "../../checker/model.ts";
+import type { EmitSuccessor, Words } from "../../model-checker/model.ts";
 import { ElectionNet } from "./election-net.ts";
 import type { Voters } from "./voter.ts";
 

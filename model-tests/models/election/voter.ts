@@ -20,9 +20,13 @@ import type { QuorumConfig } from "../../../spec/quorum.ts";
 import type { PeerState, ServerId, Vote } from "../../../spec/vocabulary.ts";
 import { assert } from "../../../src/common/assert.ts";
 import { ElectionRole } from "../../../src/server/replication/election/election-role.ts";
-import { ChartMachine, type ChartState, type TimerFired } from "../../checker/chart-machine.ts";
-import { InternPool } from "../../checker/intern-pool.ts";
-import { LocalMachine } from "../../checker/local-machine.ts";
+import {
+  ChartMachine,
+  type ChartState,
+  type TimerFired,
+} from "../../model-checker/chart-machine.ts";
+import { InternPool } from "../../model-checker/intern-pool.ts";
+import { LocalMachine } from "../../model-checker/local-machine.ts";
 import { StoredCharts } from "../zab/server/chart-slot.ts";
 
 /** The last message from one server to another. */

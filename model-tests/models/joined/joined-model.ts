@@ -20,7 +20,7 @@ import {
 } from "../../../spec/invariants/zab.invariants.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import type { Epoch, ServerId, Zxid } from "../../../spec/vocabulary.ts";
-import type { Model, StateProperty } from "../../checker/model.ts";
+import type { Model, StateProperty } from "../../model-checker/model.ts";
 import {
   channelsOf,
   chartsOf,

@@ -4,7 +4,7 @@
  * ensemble.
  */
 
-import type { Search } from "../../checker/search.ts";
+import type { Search } from "../../model-checker/search.ts";
 import { ONE_CRASH } from "../zab/zab-searches.ts";
 import { type JoinedBounds, joinedBoundsText, joinedModel } from "./joined-model.ts";
 

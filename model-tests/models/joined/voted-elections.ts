@@ -8,7 +8,7 @@
  */
 
 import type { Epoch, Zxid } from "../../../spec/vocabulary.ts";
-import type { Words } from "../../checker/model.ts";
+import type { Words } from "../../model-checker/model.ts";
 import type { ElectionNet } from "../election/election-net.ts";
 import type { ElectionSteps, Elections } from "../zab/elections.ts";
 import { type ActionKind, actionOf, crashesIn, type ZabLayout } from "../zab/layout.ts";

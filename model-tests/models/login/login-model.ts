@@ -6,9 +6,9 @@
  */
 
 import { LOGIN_INVARIANTS, type LoginEnd } from "../../../spec/invariants/login.invariants.ts";
-import { always, type Model, reachable, sometimes } from "../../checker/model.ts";
-import { type PlainStep, plainModel } from "../../checker/plain-model.ts";
-import type { Search } from "../../checker/search.ts";
+import { always, type Model, reachable, sometimes } from "../../model-checker/model.ts";
+import { type PlainStep, plainModel } from "../../model-checker/plain-model.ts";
+import type { Search } from "../../model-checker/search.ts";
 import { type Forgeries, forgeries, recordedLogin, tokenOf } from "./impostor.ts";
 import { type EndState, MESSAGE, ModelEnd, NOT_CONNECTED } from "./login-end.ts";
 import { allSettings, MEMBER, type ServerSettings } from "./login-settings.ts";

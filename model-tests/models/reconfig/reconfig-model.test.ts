@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
-import { explore } from "../../checker/explorer.ts";
-import { verdictOf } from "../../checker/report.ts";
+import { explore } from "../../model-checker/explorer.ts";
+import { verdictOf } from "../../model-checker/report.ts";
 import { reconfigModel } from "./reconfig-model.ts";
 import { MOVED } from "./reconfig-searches.ts";
 

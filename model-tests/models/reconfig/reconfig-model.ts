@@ -16,7 +16,7 @@ import {
   ZAB_INVARIANTS,
   ZAB_STEP_INVARIANTS,
 } from "../../../spec/invariants/zab.invariants.ts";
-import type { Model } from "../../checker/model.ts";
+import type { Model } from "../../model-checker/model.ts";
 import type { ZabState } from "../zab/abstract.ts";
 import type { MembershipBounds, ZabBounds } from "../zab/layout.ts";
 import { boundsText, WHOLE_LOG, zabModel } from "../zab/zab-model.ts";

@@ -4,7 +4,7 @@
  * of the `requests` is a client's write or the next configuration.
  */
 
-import type { Search } from "../../checker/search.ts";
+import type { Search } from "../../model-checker/search.ts";
 import { type ReconfigBounds, reconfigBoundsText, reconfigModel } from "./reconfig-model.ts";
 
 const ONE_CRASH = {

@@ -5,7 +5,7 @@
  * waits for it; `at` is a client's first server, and `calls` are its batches of requests. Each of
  * the `stages` adds one of its faults at every point within its time (see servers-model.ts).
  */
-import type { Search } from "../../checker/search.ts";
+import type { Search } from "../../model-checker/search.ts";
 import {
   crash,
   freeze,

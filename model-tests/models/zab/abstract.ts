@@ -16,9 +16,9 @@ import type {
 import { isQuorum, isVoter, type QuorumConfig } from "../../../spec/quorum.ts";
 import type { ServerId } from "../../../spec/vocabulary.ts";
 import { assert } from "../../../src/common/assert.ts";
-import { InternPool } from "../../checker/intern-pool.ts";
-import { PairMemo } from "../../checker/local-machine.ts";
-import type { Properties, Words } from "../../checker/model.ts";
+import { InternPool } from "../../model-checker/intern-pool.ts";
+import { PairMemo } from "../../model-checker/local-machine.ts";
+import type { Properties, Words } from "../../model-checker/model.ts";
 import { quorumsIn } from "./server/configurations.ts";
 
 /** Marks a result of the properties that has not been computed yet. */

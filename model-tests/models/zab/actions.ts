@@ -7,7 +7,7 @@
  */
 
 import type { ServerId } from "../../../spec/vocabulary.ts";
-import type { EmitSuccessor, Words } from "../../checker/model.ts";
+import type { EmitSuccessor, Words } from "../../model-checker/model.ts";
 import type { ElectionSteps, Elections } from "./elections.ts";
 import {
   A_BREAK,

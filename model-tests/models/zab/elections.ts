@@ -4,7 +4,7 @@
  * are counted from 0, and `words` is a state of the model (see layout.ts).
  */
 
-import type { Words } from "../../checker/model.ts";
+import type { Words } from "../../model-checker/model.ts";
 import type { ElectionPort, ServerInfo } from "./machines.ts";
 
 /** What the Zab model asks of the election. */

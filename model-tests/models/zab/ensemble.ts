@@ -5,7 +5,7 @@
  */
 
 import { type Epoch, makeZxid, type ServerId } from "../../../spec/vocabulary.ts";
-import type { EmitSuccessor, Words } from "../../checker/model.ts";
+import type { EmitSuccessor, Words } from "../../model-checker/model.ts";
 import { AbstractStates, UNKNOWN, type ZabProperties, type ZabState } from "./abstract.ts";
 import { ZabActions } from "./actions.ts";
 import type { Elections } from "./elections.ts";

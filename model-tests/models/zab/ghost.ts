@@ -12,7 +12,7 @@ import {
   lastZxid,
 } from "../../../spec/invariants/zab-view.ts";
 import { formatZxid } from "../../../spec/vocabulary.ts";
-import { LocalMachine } from "../../checker/local-machine.ts";
+import { LocalMachine } from "../../model-checker/local-machine.ts";
 import type { GhostOutput } from "./server/outputs.ts";
 
 const EMPTY_GHOST: GhostView = { committed: [], broadcast: [], established: [], alarms: [] };

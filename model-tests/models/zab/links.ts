@@ -9,7 +9,7 @@
  * learner.
  */
 
-import { LocalMachine } from "../../checker/local-machine.ts";
+import { LocalMachine } from "../../model-checker/local-machine.ts";
 import type { Slot } from "./server/outputs.ts";
 import type { DownPacket, UpPacket } from "./server/values.ts";
 

@@ -6,7 +6,7 @@
  */
 
 import { NO_ZXID } from "../../../spec/vocabulary.ts";
-import type { Words } from "../../checker/model.ts";
+import type { Words } from "../../model-checker/model.ts";
 import type { ElectionSteps, Elections } from "./elections.ts";
 import { actionOf, type ZabBounds } from "./layout.ts";
 import type { ServerInfo } from "./machines.ts";

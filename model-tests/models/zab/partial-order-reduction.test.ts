@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
-import { Fingerprinter } from "../../checker/fingerprint.ts";
-import type { Words } from "../../checker/model.ts";
+import { Fingerprinter } from "../../model-checker/fingerprint.ts";
+import type { Words } from "../../model-checker/model.ts";
 import { ZabState } from "./abstract.ts";
 import { Ensemble } from "./ensemble.ts";
 import type { ZabBounds } from "./layout.ts";

@@ -21,7 +21,7 @@
  * that the reduced search has the same step.
  */
 
-import { PairMemo } from "../../checker/local-machine.ts";
+import { PairMemo } from "../../model-checker/local-machine.ts";
 import type { AbstractStates } from "./abstract.ts";
 import type { QuietSteps, ServerInfo, ZabMachines } from "./machines.ts";
 import type { ServerEvent } from "./server/server-state.ts";

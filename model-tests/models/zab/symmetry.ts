@@ -8,8 +8,8 @@
 
 import type { PeerContext } from "../../../spec/peer/setup.ts";
 import type { ServerId } from "../../../spec/vocabulary.ts";
-import { hashText } from "../../checker/fingerprint.ts";
-import type { Symmetry, Words } from "../../checker/model.ts";
+import { hashText } from "../../model-checker/fingerprint.ts";
+import type { Symmetry, Words } from "../../model-checker/model.ts";
 import type { MembershipBounds, ZabLayout } from "./layout.ts";
 import type { ZabMachines } from "./machines.ts";
 import type { ServerState } from "./server/server-state.ts";

@@ -28,8 +28,8 @@ import {
   type HistorySenderOptions,
   type LogStretch,
 } from "../../../src/server/replication/leader/history-sender.ts";
-import { always, type Model, sometimes } from "../../checker/model.ts";
-import { type PlainStep, plainModel } from "../../checker/plain-model.ts";
+import { always, type Model, sometimes } from "../../model-checker/model.ts";
+import { type PlainStep, plainModel } from "../../model-checker/plain-model.ts";
 import { type DiskState, EMPTY_DISK, ModelDisk, type RecoveryChart } from "./server/model-disk.ts";
 
 export interface TableBounds {

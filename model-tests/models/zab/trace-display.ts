@@ -5,7 +5,7 @@
 
 import { type History, lastZxid } from "../../../spec/invariants/zab-view.ts";
 import { counterOf, epochOf, type Zxid } from "../../../spec/vocabulary.ts";
-import type { ActionStory, ChannelPicture, Storyboard, Words } from "../../checker/model.ts";
+import type { ActionStory, ChannelPicture, Storyboard, Words } from "../../model-checker/model.ts";
 import type { ZabState } from "./abstract.ts";
 import {
   ACTION_KINDS,

@@ -15,7 +15,7 @@ import {
   type EmitSuccessor,
   type Model,
   type Words,
-} from "../../checker/model.ts";
+} from "../../model-checker/model.ts";
 import { REFINEMENT } from "../../refinement/actor.ts";
 import { type ZabProperties, ZabState } from "./abstract.ts";
 import { AbstractSteps } from "./abstract-steps.ts";

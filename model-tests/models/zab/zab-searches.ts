@@ -15,7 +15,7 @@ import {
   ZAB_GOALS,
   ZAB_LIVENESS,
 } from "../../../spec/invariants/zab.invariants.ts";
-import type { Search } from "../../checker/search.ts";
+import type { Search } from "../../model-checker/search.ts";
 import type { ZabProperties } from "./abstract.ts";
 import type { ZabBounds } from "./layout.ts";
 import { syncTable, TABLE_BOUNDS, tableBoundsText } from "./sync-table.ts";

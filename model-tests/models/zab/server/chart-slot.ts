@@ -13,7 +13,7 @@ import type {
 } from "../../../../src/common/charts/chart-runners.ts";
 import type { HotFunctions } from "../../../../src/common/charts/hot-handlers.ts";
 import { Timers } from "../../../../src/common/io/timers.ts";
-import type { ChartMachine, ChartState, TimerFired } from "../../../checker/chart-machine.ts";
+import type { ChartMachine, ChartState, TimerFired } from "../../../model-checker/chart-machine.ts";
 
 type Handlers = Readonly<Record<string, (...input: unknown[]) => unknown>>;
 

@@ -20,7 +20,7 @@ import { Primary } from "../../../../src/server/replication/leader/primary.ts";
 import { LearnerRole } from "../../../../src/server/replication/learner/learner-role.ts";
 import { Peer } from "../../../../src/server/replication/peer.ts";
 import type { RoleServices } from "../../../../src/server/replication/role-services.ts";
-import type { ChartState } from "../../../checker/chart-machine.ts";
+import type { ChartState } from "../../../model-checker/chart-machine.ts";
 import type { ZabBounds } from "../layout.ts";
 import { StoredCharts } from "./chart-slot.ts";
 import { isChange } from "./configurations.ts";

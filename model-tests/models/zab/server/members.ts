@@ -20,7 +20,7 @@ import {
   type RoleMembership,
 } from "../../../../src/server/replication/role-services.ts";
 import type { Reconfigure } from "../../../../src/server/requests/write/prepare.ts";
-import type { ChartState } from "../../../checker/chart-machine.ts";
+import type { ChartState } from "../../../model-checker/chart-machine.ts";
 import type { StoredCharts } from "./chart-slot.ts";
 import { configurationOf, lastChange, textOfChange } from "./configurations.ts";
 import type { ModelLog } from "./model-log.ts";

@@ -21,7 +21,7 @@ import { REPAIR_METADATA } from "../../../../src/server/persistence/epoch-metada
 import { follows } from "../../../../src/server/persistence/log/log-format.ts";
 import { leapsOver } from "../../../../src/server/persistence/log/log-replay.ts";
 import type { EpochKind, StorageFact } from "../../../../src/server/persistence/storage-facts.ts";
-import type { ChartMachine } from "../../../checker/chart-machine.ts";
+import type { ChartMachine } from "../../../model-checker/chart-machine.ts";
 import { ChartSlot } from "./chart-slot.ts";
 
 export type RecoveryChart = ChartMachine<typeof recoveryMachine, RecoveryEffect>;

@@ -16,7 +16,7 @@ import type { ServerId, Zxid } from "../../../../spec/vocabulary.ts";
 import type { LeaderBroadcastState } from "../../../../src/server/replication/leader/leader-broadcast.ts";
 import type { LearnerBroadcastState } from "../../../../src/server/replication/learner/learner-broadcast.ts";
 import type { LearnerHistoryState } from "../../../../src/server/replication/learner/learner-history.ts";
-import type { ChartMachine, ChartState } from "../../../checker/chart-machine.ts";
+import type { ChartMachine, ChartState } from "../../../model-checker/chart-machine.ts";
 import type { MembersState } from "./members.ts";
 import type { DiskState, RecoveryChart } from "./model-disk.ts";
 import type { LogState } from "./model-log.ts";

@@ -1,0 +1,286 @@
+/**
+ * The command `npm run check:linearizability`. It judges runs that `npm run faults` has recorded,
+ * prints the verdicts and writes a report for each. With `--model` it judges "foreign" histories
+ * instead: those that tools such as Jepsen have recorded of other systems.
+ */
+
+import { readFileSync, statSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
+import { execaSync } from "execa";
+import { commandLine, type OptionsOf, runTool, UsageError } from "../src/cli/command-line.ts";
+import { FileFormatError, messageOf, OperatingError } from "../src/common/errors.ts";
+import type { Result } from "./checker/check-history.ts";
+import { checkRun, EXIT_CODES, type Judgement } from "./checker/check-run.ts";
+import { checkForeign } from "./checker/foreign/check-foreign.ts";
+import { parseEdn } from "./checker/foreign/edn.ts";
+import { isScalar, type Scalar } from "./checker/foreign/events.ts";
+import { formatOf, type ModelName } from "./checker/foreign/read-events.ts";
+import { labelledLine, linesOf } from "./checker/print.ts";
+import { measureSpeed } from "./checker/speed.ts";
+import { HistoryError } from "./history/history-error.ts";
+import { newestRuns, openRun, reportPath, runsUnder } from "./history/run-folder.ts";
+import { type ForeignReport, writeForeignReport } from "./report/foreign/index.ts";
+import { STORY_FILE, writeReport } from "./report/index.ts";
+
+/** Progress is printed only after this time, so that small histories are judged without noise. */
+const PROGRESS_AFTER_SECONDS = 5;
+const FAULTS_PROGRAM = fileURLToPath(new URL("./faults/main.js", import.meta.url));
+
+const command = commandLine(
+  "npm run check:linearizability --",
+  `Checks that the answers which clients got during npm run faults keep ZooKeeper's guarantees.
+  Without arguments, it checks the runs of the latest npm run faults. If there is no run yet, it
+  starts a short one first. To see what a violation looks like, use npm run demo:violation.
+
+  Exit code: 0 valid, 1 violation, 2 unknown. Unknown means that the input is not understood or is
+  incomplete, that too little happened in the run, that a part of the history could not be checked,
+  or that the search took too long.`,
+)
+  .argument(
+    "[runs...]",
+    "run folders, folders that contain run folders, or history files (docs/history-format.md)",
+  )
+  .option("--under <dir>", "directory in which the newest runs are searched", "runs")
+  .option("--black-box", "use only what clients saw, not the servers' logs")
+  .option(
+    "--no-zxids",
+    "check only the values, for servers whose zxids do not follow ZooKeeper's rules",
+  )
+  .option("--no-traces", "do not check the servers' traces")
+  .option(
+    "--speed",
+    "measure the checker's own speed: a million operations for the replay, 50,000 " +
+      "on 250 keys for the search",
+  )
+  .optionsGroup("Histories of other systems; each file is checked by search:")
+  .addOption(
+    new Option("--model <name>", "register: :read, :write, :cas; kv: :get, :put, :append").choices([
+      "register",
+      "kv",
+    ]),
+  )
+  .addOption(
+    new Option(
+      "--format <name>",
+      'jepsen: lines like "3 :invoke :cas [1 2]", ended by :ok, :fail or :info; ' +
+        "edn: maps with :process, :type, :f, :value and perhaps :key (default: as the file begins)",
+    ).choices(["jepsen", "edn"]),
+  )
+  .option(
+    "--initial <value>",
+    "the first value of each register, in EDN (default: nil)",
+    parseInitialValue,
+  );
+
+type Options = OptionsOf<typeof command>;
+
+async function main(paths: readonly string[], options: Options): Promise<number> {
+  const { model, format, under } = options;
+  if (model === undefined && format !== undefined) throw new UsageError("--format needs --model.");
+  if (model !== undefined && paths.length === 0) throw new UsageError("No file is given.");
+
+  if (options.speed) return measureSpeed(print);
+  if (model !== "register" && options.initial !== undefined) {
+    throw new UsageError("--initial needs --model register.");
+  }
+
+  if (model !== undefined) return judgeAll(paths, (file) => judgeForeignFile(file, model, options));
+
+  if (paths.length === 0 && runsUnder(under).length === 0) smokeRun(under);
+  const runs =
+    paths.length === 0
+      ? newestRuns(under)
+      : paths.flatMap((path) => (runsUnder(path).length > 0 ? runsUnder(path) : path));
+  const exitCode = await judgeAll(runs, (path) => judgeRun(path, options));
+
+  const isUnder = (run: string): boolean => resolve(dirname(run)) === resolve(under);
+  const folders = [...(runs.some(isUnder) ? [under] : []), ...paths];
+  for (const folder of new Set(folders.map((path) => join(path, ".")))) await listRuns(folder);
+  return exitCode;
+}
+
+/**
+ * Writes the page that lists the runs in a folder, if it has any. The verdict stays last on stdout.
+ */
+async function listRuns(folder: string): Promise<void> {
+  if (runsUnder(folder).length === 0) return;
+
+  const { writeAllRuns } = await import("./report/all-runs.tsx");
+  try {
+    process.stderr.write(`all runs: ${writeAllRuns(folder)}\n`);
+  } catch (error) {
+    process.stderr.write(`The list of all runs was not written: ${messageOf(error)}\n`);
+  }
+}
+
+/** Parses the value of `--initial`. It is wrapped in a tuple, because nil is a valid value. */
+function parseInitialValue(text: string): readonly [Scalar] {
+  const values = /^[^[\](){}"]*$|^"[^"]*"$/.test(text) ? parseEdn(text) : [];
+  if (values.length === 1 && isScalar(values[0])) return [values[0]];
+  throw new InvalidArgumentError(
+    "It must be nil, an integer, a string in quotes, a keyword or a boolean.",
+  );
+}
+
+/** Judges one run, prints the result, and writes its report. */
+async function judgeRun(path: string, { blackBox, traces, zxids }: Options): Promise<Result> {
+  print(path);
+  try {
+    const run = openRun(path);
+    if (run.manifest.command !== "") print(labelledLine("made by", run.manifest.command));
+
+    const judgement = checkRun(run, {
+      traces,
+      zxids,
+      progress: progressPrinter(),
+      ...(blackBox || !zxids ? { box: "black" } : {}),
+    });
+
+    const lines = linesOf(judgement);
+    print(lines.slice(0, -1).join("\n"));
+
+    // The verdict is printed last, after the report.
+    const reportFolder = run.folder === null ? `${path}.report` : reportPath(run.folder);
+    print(`report: ${await tryWriteReport(judgement, reportFolder)}`);
+    print(lines.at(-1)!);
+    return judgement.verdict;
+  } catch (error) {
+    return printUnreadable(error);
+  }
+}
+
+/** Returns a function that prints progress messages, once the check has taken long. */
+function progressPrinter(): (text: string) => void {
+  const started = performance.now();
+  return (text) => {
+    const seconds = (performance.now() - started) / 1000;
+    if (seconds > PROGRESS_AFTER_SECONDS) {
+      process.stderr.write(`  … ${seconds.toFixed(0)} s: ${text}\n`);
+    }
+  };
+}
+
+/**
+ * Writes the report and returns the path of its page. If that fails, it returns the reason, so that
+ * the verdict is still printed.
+ */
+async function tryWriteReport(judgement: Judgement, folder: string): Promise<string> {
+  try {
+    const page = await writeReport(judgement, folder);
+    if (judgement.violations.length > 0) {
+      print(`\n${readFileSync(join(folder, STORY_FILE), "utf8")}`);
+    }
+    return page;
+  } catch (error) {
+    return `none, ${(error as Error).message}`;
+  }
+}
+
+/** Judges one history of another system, and prints the result. */
+async function judgeForeignFile(
+  file: string,
+  model: ModelName,
+  { format, initial }: Options,
+): Promise<Result> {
+  const started = performance.now();
+  try {
+    if (!statSync(file, { throwIfNoEntry: false })?.isFile()) {
+      throw new UsageError(`${file} is not a file. Give a history, such as Jepsen's history.edn.`);
+    }
+
+    const text = readFileSync(file, "utf8");
+    const kind = { model, format: format ?? formatOf(text) };
+    const { broken, ...judged } = checkForeign(text, model, kind.format, initial?.[0]);
+
+    const { verdict, operations, partitions, why } = judged;
+    const took = (performance.now() - started).toFixed(0);
+    print(
+      `${file}: ${verdict} (linearizability, ${model}, ${operations} operations, ` +
+        `${partitions} keys, ${took} ms)`,
+    );
+
+    if (broken === null) {
+      for (const line of why) print(`  ${line}`);
+      return verdict;
+    }
+
+    const { page, story } = await tryWriteForeignReport(file, kind, { ...judged, broken });
+    for (const line of story) print(`  ${line}`);
+    print(`report: ${page}`);
+    return verdict;
+  } catch (error) {
+    print(file);
+    return printUnreadable(error);
+  }
+}
+
+async function tryWriteForeignReport(
+  ...[file, kind, verdict]: Parameters<typeof writeForeignReport>
+): Promise<ForeignReport> {
+  try {
+    return await writeForeignReport(file, kind, verdict);
+  } catch (error) {
+    return { page: `none, ${(error as Error).message}`, story: verdict.why };
+  }
+}
+
+function smokeRun(under: string): void {
+  print(`There is no run under ${under}, so one is made now with: npm run faults -- --tier smoke`);
+  execaSync(process.execPath, [FAULTS_PROGRAM, "--tier", "smoke", "--out", under], {
+    stdio: "inherit",
+    reject: false,
+  });
+  if (runsUnder(under).length === 0) throw new UsageError("That command has not recorded a run.");
+}
+
+/** Prints why an input cannot be read. Rethrows all other errors, which are bugs of the checker. */
+function printUnreadable(error: unknown): Result {
+  const isBadInput =
+    error instanceof OperatingError ||
+    error instanceof FileFormatError ||
+    error instanceof HistoryError ||
+    error instanceof UsageError;
+  const isFileSystemError = error instanceof Error && "syscall" in error;
+  if (!isBadInput && !isFileSystemError) throw error;
+
+  print(`${error.message}\nverdict: unknown, input not understood`);
+  return "unknown";
+}
+
+/** Judges the inputs one after the other, and returns the exit code of the worst result. */
+async function judgeAll(
+  inputs: readonly string[],
+  judge: (input: string) => Promise<Result>,
+): Promise<number> {
+  const results: Result[] = [];
+  for (const input of inputs) results.push(await judge(input));
+
+  if (inputs.length > 1) {
+    print("");
+    for (const [at, result] of results.entries()) {
+      if (result !== "valid") print(`${result}: ${inputs[at]}`);
+    }
+    const validCount = results.filter((result) => result === "valid").length;
+    print(`${validCount} of ${inputs.length} histories are valid.`);
+  }
+
+  if (results.includes("violation")) return EXIT_CODES.violation;
+  return results.includes("unknown") ? EXIT_CODES.unknown : EXIT_CODES.valid;
+}
+
+function print(text: string): void {
+  process.stdout.write(`${text}\n`);
+}
+
+await runTool(command, async (paths, options) => {
+  try {
+    return await main(paths, options);
+  } catch (error) {
+    if (error instanceof UsageError) throw error;
+    // A fault of the checker is not a violation.
+    process.stderr.write(`${(error as Error).stack ?? error}\n`);
+    return EXIT_CODES.unknown;
+  }
+});

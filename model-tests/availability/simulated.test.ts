@@ -1,0 +1,18 @@
+import { expect, test } from "vitest";
+import { SCENARIOS } from "../../linearizability/availability/scenarios.ts";
+import { disturbances } from "./simulated.ts";
+
+const SEED = Number(process.env["TEST_SEED"] ?? 1);
+const SEEDS = Array.from(
+  { length: Number(process.env["AVAILABILITY_SEEDS"] ?? 2) },
+  (_, at) => SEED + at,
+);
+
+test.for(SCENARIOS)("$name", { timeout: 600_000 }, async ({ name }) => {
+  for (const seed of SEEDS) {
+    const repeat =
+      `TEST_SEED=${seed} AVAILABILITY_SEEDS=1 AVAILABILITY_LOG=1 ` +
+      `npx vitest run availability/simulated -t ${name}`;
+    expect(await disturbances(name, seed).catch(String), repeat).toEqual([]);
+  }
+});

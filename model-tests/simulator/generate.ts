@@ -1,0 +1,689 @@
+/**
+ * Generates the schedule of a simulated run (schedule.ts) from a seed.
+ *
+ * Each schedule has only a few kinds of acts, so that these meet each other often (swarm testing:
+ * Groce et al., ISSTA 2012). A theme decides which kinds these are. The steps of the schedule
+ * repeat an episode, a short sequence of these acts, with random variations.
+ *
+ * Chance alone would leave out some acts for minutes. So every second seed has the next act in
+ * turn, and any `SEEDS_PER_ROUND` consecutive seeds have them all.
+ *
+ * A value that occurs several times in a list is drawn more often. Any change to the order of the
+ * draws changes the run of every seed.
+ */
+
+import { BIT_ROT } from "../../linearizability/nemeses/damage.ts";
+import { NEMESES } from "../../linearizability/nemeses/index.ts";
+import { WORKLOADS } from "../../linearizability/workloads/index.ts";
+import { THRESHOLDS } from "../../src/common/threshold.ts";
+import { Random } from "../../src/testing/random.ts";
+import { EXACT_FAULTS, hasReconfigs, LONE_ACTS, ORDINARY_ACTS, RECONFIGS } from "./acts.ts";
+import { drawGroups } from "./groups.ts";
+import { KEEPER, MIXES, TOPIC_NAMES } from "./requests.ts";
+import {
+  ACT_NAMES,
+  AIMABLE,
+  CUES,
+  ENDINGS,
+  FEATURES,
+  FUZZY_SNAPSHOTS,
+  PHASES,
+  PREFERS_SNAPSHOTS,
+  REUSED_ENTRIES,
+  type Schedule,
+  type Step,
+  UNSYNCED_LOG,
+} from "./schedule.ts";
+
+const EXACT = Object.keys(EXACT_FAULTS);
+
+/** The order in which the acts take turns. It is mixed, to keep similar acts apart. */
+const TURNS = new Random(1).shuffled(ACT_NAMES);
+
+/** Any this many consecutive seeds have every act. */
+export const SEEDS_PER_ROUND = 2 * TURNS.length;
+
+const CRASHES = [
+  "kill-one",
+  "power-one",
+  "outage, after which only a quorum starts",
+  "outage right after a commit",
+  "txn that nobody gets",
+];
+
+const DELAYS = [
+  "late output",
+  "late output",
+  "late input",
+  "late disks of the others",
+  "pause-one",
+  "pause-one",
+  "late client",
+];
+
+/** Acts that tend to change the leader, or the followers that it has. */
+const UPHEAVALS = [
+  "kill-leader",
+  "kill-leader",
+  "broken links",
+  "broken links",
+  "transfer",
+  "links that only the others give up",
+  "other roles",
+  "new members",
+  "failed transfer",
+  "stop-one",
+];
+
+/** These faults are over at once, and concern a standalone server as much as an ensemble. */
+const BRIEF_FAULTS = ["move between writes", "outage right after a commit"];
+
+const REQUESTS = ["request", "all request", "pipeline"];
+const ANY_NEMESIS = [...AIMABLE, ...NEMESES.map(({ name }) => name)];
+
+const disruptsEnsemble = (act: string) => [...CRASHES, ...UPHEAVALS, "wrong leader"].includes(act);
+
+/** What a run is mostly about. */
+interface Theme {
+  /** A run has about this many steps at most, and at least half as many. */
+  readonly steps: number;
+
+  /** The choices for `Schedule.longestMs`. */
+  readonly longestMs: readonly number[];
+
+  /** The episode of a run has one act from each of these lists. */
+  readonly acts: readonly (readonly string[])[];
+}
+
+const THEMES = {
+  requests: {
+    steps: 70,
+    longestMs: [5, 30],
+    acts: [
+      ["pipeline"],
+      ["all request"],
+      ["move", "move between writes", "close", "close", "request"],
+      ["all request"],
+      REQUESTS,
+      ["snapshot", "pipeline", "pipeline", "all request", "kill-one", "stop-one"],
+    ],
+  },
+  sessions: {
+    steps: 14,
+    longestMs: [800, 1500],
+    acts: [
+      ["steady requests"],
+      [...DELAYS, "silence"],
+      REQUESTS,
+      ["silence", "forget the session", "late client", "move", "shorter timeout"],
+      [...DELAYS, ...UPHEAVALS],
+    ],
+  },
+  moves: {
+    steps: 44,
+    longestMs: [30, 60, 300],
+    acts: [
+      [...DELAYS, "all request"],
+      ["request"],
+      ["move", "several moves", "move between writes", "link breaks behind writes"],
+      [...DELAYS, "move", "move", "close", ...UPHEAVALS],
+      ["request", "close", "close", "close", "kill-leader", "broken links"],
+    ],
+  },
+  failovers: {
+    steps: 30,
+    longestMs: [30, 100],
+    acts: [
+      [...DELAYS, "late input", "late disk"],
+      ["all request"],
+      [...UPHEAVALS, ...CRASHES],
+      ["all request", "forget the session"],
+      [...DELAYS, ...UPHEAVALS],
+    ],
+  },
+  leaders: {
+    steps: 44,
+    longestMs: [30, 100],
+    acts: [
+      ["request", "late disk"],
+      REQUESTS,
+      [...CRASHES, "txn that nobody gets", "broken links"],
+      [...UPHEAVALS, "wrong leader", "wrong leader", "wrong leader", "wrong leader"],
+      [...CRASHES, ...CRASHES, ...CRASHES, ...EXACT, ...AIMABLE],
+    ],
+  },
+  members: {
+    steps: 30,
+    longestMs: [40, 300],
+    acts: [
+      [...DELAYS, "late disk", "request"],
+      [...RECONFIGS, "transfer", "failed transfer"],
+      ["all request"],
+      ["move", "transfer", "kill-one", "kill-one", "broken links", "late disk"],
+    ],
+  },
+  observers: {
+    steps: 20,
+    longestMs: [30, 100],
+    acts: [
+      ["moves to an observer and its master"],
+      ["syncs between writes", "syncs behind a late link"],
+      [...DELAYS, "move", "close", "restart between writes", "observer without followers"],
+      ["link breaks behind writes", "all request"],
+      ["all request", "several moves", ...UPHEAVALS],
+    ],
+  },
+  minorities: {
+    steps: 8,
+    longestMs: [5000],
+    acts: [
+      REQUESTS,
+      ["kill-quorum", "partition-one", "read-only minority", "read-only minority"],
+      ["steady requests"],
+      ["steady requests"],
+    ],
+  },
+  files: {
+    steps: 30,
+    longestMs: [30, 150],
+    acts: [
+      ["pipeline", "steady requests"],
+      ["snapshot", "purge", "late disk", "late input"],
+      [...CRASHES, "restart between writes", "restart between writes"],
+      REQUESTS,
+      [BIT_ROT.name, BIT_ROT.name, "fsync-error", "full-disk", "broken links", ...CRASHES],
+    ],
+  },
+  rot: {
+    steps: 12,
+    longestMs: [30, 150],
+    acts: [["pipeline"], ["snapshot", "snapshot", "purge", "all request"], ["silent damage"]],
+  },
+  outages: {
+    steps: 10,
+    longestMs: [1500, 6000],
+    acts: [
+      ["steady requests"],
+      ANY_NEMESIS,
+      REQUESTS,
+      ANY_NEMESIS,
+      [...CRASHES, "kill-quorum", "partition-one"],
+    ],
+  },
+} satisfies Record<string, Theme>;
+type ThemeName = keyof typeof THEMES;
+
+/** The relative frequency of each theme. */
+const THEME_SHARES = {
+  requests: 11,
+  sessions: 2,
+  moves: 3,
+  failovers: 2.5,
+  leaders: 2,
+  members: 1.5,
+  observers: 1.2,
+  minorities: 0.5,
+  files: 2,
+  rot: 0.6,
+  outages: 1,
+};
+
+/** The probability of a feature under a theme, where it differs from that in `FEATURES`. */
+const FEATURE_SHARES: Partial<Record<ThemeName, Record<string, number>>> = {
+  sessions: { "local sessions": 0.3, "syncLimit alone": 0.7 },
+  moves: { "local sessions": 0.25, "sessions that stay local": 0.15 },
+  leaders: { "syncLimit alone": 0.75, [PREFERS_SNAPSHOTS]: 0.6 },
+  observers: { "observers learn from followers": 0.95, "local sessions": 0.5 },
+  files: { [FUZZY_SNAPSHOTS]: 0.7, [PREFERS_SNAPSHOTS]: 0.5 },
+  minorities: { "read-only mode": 0.9, "syncLimit alone": 0.7 },
+};
+
+/** The probability of each ending. */
+const ENDING_SHARES = {
+  calm: 0.04,
+  files: 0.4,
+  "clients vanish": 0.12,
+  outage: 0.15,
+  restore: 0.03,
+};
+
+/** By theme, the factor for the probability of the ending "files". */
+const FILE_CHECKS: Partial<Record<ThemeName, number>> = { files: 2, rot: 2.5 };
+
+/** The features without which an act would do little. */
+const FEATURES_OF_ACTS: Readonly<Record<string, string>> = {
+  "read-only minority": "read-only mode",
+  "observer without followers": "observers learn from followers",
+  "moves to an observer and its master": "observers learn from followers",
+  "syncs behind a late link": "observers learn from followers",
+};
+
+/** These acts take long, so few episodes have them. */
+const SLOW_ACTS = [...LONE_ACTS, "read-only minority", "observer without followers"];
+
+/** A storm of connections costs as much in 100 ms as a whole run does. */
+const MAX_HOLDS_MS: Readonly<Record<string, number>> = { "connection-storm": 40 };
+
+/** This threshold causes an election every few txns, so it is lowered less often than others. */
+const SHORT_EPOCHS = "zxids of an epoch";
+
+/**
+ * With this threshold, a setWatches takes several turns. The oracle expects it to see one tree, so
+ * neither another client nor the removal of containers may write meanwhile.
+ */
+const SLICED_SET_WATCHES = "restored watches";
+
+/** Features with which production's client gives up, or that the history checker does not know. */
+const NOT_WITH_WORKLOADS = [
+  "sessions that stay local",
+  "impatient throttle",
+  "few connections",
+  "few identities",
+  "small records",
+  "constant snapshots",
+  "unused containers go",
+  "little room for large requests",
+  "throttled connections",
+  SHORT_EPOCHS,
+];
+
+/**
+ * Features and lowered thresholds with which large values would take thousands of disk operations
+ * or round trips, and so longer than any timeout.
+ */
+const NOT_WITH_LARGE = [
+  FUZZY_SNAPSHOTS,
+  "log chunk",
+  "snapshot chunk",
+  "scrubbed chunk",
+  "link backlog",
+  "sent nodes",
+  "largest group",
+  "scrubbed snappy chunk",
+  "little room for large requests",
+];
+
+/** Acts that cut the power or change files, after which a log without syncs may lack anything. */
+const NEED_SYNCED_LOG = [
+  "power-one",
+  "lost-writes",
+  "outage, after which only a quorum starts",
+  "outage right after a commit",
+  BIT_ROT.name,
+  "silent damage",
+  ...NEMESES.filter(({ exclusive }) => exclusive).map(({ name }) => name),
+];
+
+/** Features without which servers cannot find out that a tree is wrong. */
+const NOT_WITH_WRONG_TREE = ["no digests", "syncLimit alone", SHORT_EPOCHS];
+
+/**
+ * Each of these acts relies on who the voters are, or on the files of the other servers. So a run
+ * has at most one of them.
+ */
+const RIVALS = [
+  BIT_ROT.name,
+  "silent damage",
+  "reconfig",
+  ...RECONFIGS,
+  "wrong leader",
+  "wrong tree",
+  "second ensemble",
+  ...NEMESES.filter(({ exclusive }) => exclusive).map(({ name }) => name),
+];
+
+const VOTER_COUNTS = [1, 2, 3, 4, 5];
+
+/**
+ * The names of all that a schedule can have, and that a focus can ask for: the acts, and names of
+ * the form `KIND:NAME`.
+ */
+export const INGREDIENTS: readonly string[] = [
+  ...ACT_NAMES,
+  ...tagged("theme", Object.keys(THEMES)),
+  ...tagged("mix", MIXES),
+  ...tagged("topic", TOPIC_NAMES),
+  ...tagged("feature", Object.keys(FEATURES)),
+  ...tagged("threshold", [...THRESHOLDS.keys()].sort()),
+  ...tagged("ending", ENDINGS),
+  ...tagged("voters", VOTER_COUNTS),
+  ...tagged("with", ["observers", "groups", "workload", "cold start", "lasting fault"]),
+];
+
+function tagged(kind: string, names: readonly (string | number)[]): string[] {
+  return names.map((name) => `${kind}:${name}`);
+}
+
+/** The `INGREDIENTS` of a schedule. */
+export function ingredientsOf(schedule: Schedule): string[] {
+  const { theme, topic } = schedule;
+  const extras = {
+    observers: schedule.observers > 0,
+    groups: schedule.groups !== undefined,
+    workload: schedule.workloads.length > 0,
+    "cold start": schedule.beginsCold,
+    "lasting fault": schedule.lasting !== null,
+  };
+
+  return [
+    ...new Set(schedule.acts),
+    ...tagged("theme", theme === undefined ? [] : [theme]),
+    `mix:${schedule.mix}`,
+    ...tagged("topic", topic === undefined ? [] : [topic]),
+    ...tagged("feature", schedule.features),
+    ...tagged("threshold", schedule.thresholds),
+    ...tagged("ending", schedule.endings),
+    `voters:${schedule.voters}`,
+    ...tagged(
+      "with",
+      Object.entries(extras).flatMap(([name, isThere]) => (isThere ? [name] : [])),
+    ),
+  ];
+}
+
+interface ScheduleOptions {
+  /**
+   * `INGREDIENTS` that the schedule has, as far as they go together. Without any, it has the act
+   * whose turn it is.
+   */
+  readonly focus?: readonly string[] | undefined;
+}
+
+/** Generates a schedule. The same seed and options always give the same schedule. */
+export function scheduleOf(seed: number, { focus = [] }: ScheduleOptions = {}): Schedule {
+  const random = Random.of(seed, "schedule");
+  const hasTurn = focus.length === 0 && seed % 2 === 0;
+  const wanted = hasTurn ? [TURNS[(seed / 2) % TURNS.length]!] : focus;
+  const wants = (kind: string, name: string | number) => wanted.includes(`${kind}:${name}`);
+  const wantedActs = wanted.filter((name) => ACT_NAMES.includes(name));
+  const wantsFault = wantedActs.some(
+    (act) => !(act in ORDINARY_ACTS || BRIEF_FAULTS.includes(act)),
+  );
+
+  const name = drawTheme(wanted, { wantsFault }, random);
+  const theme = THEMES[name];
+  const hasFewFaults = name === "requests";
+
+  // The episode has the theme's acts, and up to three others, so that any two acts can meet.
+  const others = [random.pick(Object.keys(ORDINARY_ACTS))];
+  if (hasFewFaults && random.chance(0.15)) others.push(random.pick(BRIEF_FAULTS));
+  if (!hasFewFaults && random.chance(0.3)) others.push(random.pick(EXACT));
+  if (!hasFewFaults && !wantsFault && random.chance(0.1)) others.push(random.pick(NEMESES).name);
+  const drawnActs = [...wantedActs, ...theme.acts.map((list) => random.pick(list)), ...others];
+
+  const { voters, observers } = drawServers(name, wanted, { wantsFault }, random);
+  const withGroups = wants("with", "groups");
+  const acts = compatible(drawnActs, voters, observers).filter(
+    (act) =>
+      !(withGroups && RIVALS.includes(act)) &&
+      !(wants("feature", UNSYNCED_LOG) && NEED_SYNCED_LOG.includes(act)),
+  );
+
+  // The acts that rely on the voters assume that any majority of them is a quorum.
+  const hasRival = acts.some((act) => RIVALS.includes(act));
+  const groups =
+    voters > 2 && !hasRival && (withGroups || random.chance(0.15))
+      ? drawGroups(voters, random)
+      : undefined;
+
+  // What the clients send. Only simple requests leave the node alone that makes a tree wrong.
+  const hasWorkload =
+    wants("with", "workload") || (name === "outages" && wanted.length === 0 && random.chance(0.2));
+  const workloads = hasWorkload ? [random.pick(WORKLOADS).name] : [];
+  const hasWrongTree = acts.includes("wrong tree");
+  const wantedTopic = TOPIC_NAMES.find((topic) => wants("topic", topic));
+  const needsVariety = wantedTopic !== undefined || wants("feature", KEEPER);
+  const wantedMix = MIXES.find((mix) => wants("mix", mix)) ?? (needsVariety ? "varied" : undefined);
+  const mix = hasWorkload || hasWrongTree ? "simple" : wantedMix || drawMix(name, random);
+
+  // A snapshot has the usage of a quota from another moment than the nodes that it counts.
+  const topics = name === "files" ? [...TOPIC_NAMES, "quotas", "quotas", "quotas"] : TOPIC_NAMES;
+  const topic = mix === "simple" ? undefined : (wantedTopic ?? random.pick(topics));
+  const featureShares = {
+    ...FEATURE_SHARES[name],
+    ...(topic === "quotas" && { [FUZZY_SNAPSHOTS]: 0.9, "constant snapshots": 0.6 }),
+  };
+
+  // Some features and thresholds do not work with these acts and clients.
+  const hasLargeValues = mix === "large" || hasWorkload || acts.includes("slow-readers");
+  const hasProductionClients =
+    hasWorkload ||
+    NEMESES.some((nemesis) => nemesis.kind === "clients" && acts.includes(nemesis.name));
+  const clients = drawClients(name, wanted, random);
+  const fits = (option: string) =>
+    !(hasLargeValues && NOT_WITH_LARGE.includes(option)) &&
+    !(hasProductionClients && NOT_WITH_WORKLOADS.includes(option)) &&
+    !(hasWrongTree && NOT_WITH_WRONG_TREE.includes(option)) &&
+    !(option === UNSYNCED_LOG && acts.some((act) => NEED_SYNCED_LOG.includes(act))) &&
+    (option !== "frequent removals" || (hasFewFaults && clients > 1)) &&
+    (option !== SLICED_SET_WATCHES || (clients === 1 && !hasProductionClients)) &&
+    !(voters < 3 && option === "the leader serves no clients");
+
+  const neededFeatures = acts.flatMap((act) => FEATURES_OF_ACTS[act] ?? []);
+  const features = Object.keys(FEATURES).filter((feature) => {
+    const share = (featureShares as Record<string, number>)[feature] ?? FEATURES[feature]![0];
+    const isNeeded = wants("feature", feature) || neededFeatures.includes(feature);
+    return (random.chance(share) || isNeeded) && fits(feature);
+  });
+
+  // Slabs of the usual size would never be full, and so never be reused.
+  const loweredShare = random.pick([0, 0.15, 0.6]);
+  const neededThresholds = features.includes(REUSED_ENTRIES) ? ["entry slab"] : [];
+  const thresholds = [...THRESHOLDS.keys()].sort().filter((threshold) => {
+    const isNeeded = wants("threshold", threshold) || neededThresholds.includes(threshold);
+    const share = threshold === SHORT_EPOCHS ? 0.05 : loweredShare;
+    return (random.chance(share) || isNeeded) && fits(threshold);
+  });
+
+  const isSynced = !features.includes(UNSYNCED_LOG);
+  const endings = ENDINGS.filter((ending) => {
+    const share = ENDING_SHARES[ending] * (ending === "files" ? (FILE_CHECKS[name] ?? 1) : 1);
+    const isPossible = isSynced || (ending !== "outage" && ending !== "restore");
+    return (random.chance(share) || wants("ending", ending)) && isPossible;
+  });
+
+  // A lasting fault shows who is a quorum, so it matters most where that is unusual.
+  const lastingShare = name === "outages" || hasReconfigs(acts) || groups ? 0.4 : 0.03;
+  const hasLasting = voters > 2 && (random.chance(lastingShare) || wants("with", "lasting fault"));
+  const lastingFaults = AIMABLE.filter((act) => isSynced || !NEED_SYNCED_LOG.includes(act));
+
+  // With a cold start, the steps may be over before an act finds the leader that it needs.
+  const mayBeginCold = !hasFewFaults && !hasWorkload && !hasTurn;
+  const tickTimeMs =
+    name === "sessions" ? 100 : random.pick(name === "outages" ? [200, 500, 2000] : [100, 200]);
+
+  const schedule: Schedule = {
+    seed,
+    theme: name,
+    voters,
+    observers,
+    ...(groups && { groups }),
+    mix,
+    ...(topic && { topic }),
+    workloads,
+    acts,
+    tickTimeMs,
+    steps: [],
+    longestMs: random.pick(theme.longestMs),
+    beginsCold: mayBeginCold && (random.chance(0.15) || wants("with", "cold start")),
+    lasting: hasLasting ? random.pick(lastingFaults) : null,
+    endings,
+    clients,
+    features,
+    thresholds,
+    syncLimitTicks: random.pick(name === "sessions" ? [5, 15] : [3, 5]),
+    sessionMs: tickTimeMs * random.pick(name === "sessions" ? [3, 5] : [4, 10]),
+    networkMs: random.pick(name === "outages" ? [0.3, 1, tickTimeMs / 100] : [0.3, 1]),
+    diskMs: random.pick(diskDelaysMs(name, tickTimeMs)),
+    checksTraces: random.chance(0.05) && isSynced,
+  };
+
+  // Only additional connections can reach the limit of this feature.
+  if (features.includes("few connections")) acts.push("guests");
+  const count = random.int(theme.steps / 2, theme.steps);
+  return { ...schedule, steps: stepsOf(schedule, count, wantedActs, random) };
+}
+
+function drawTheme(
+  wanted: readonly string[],
+  { wantsFault }: { wantsFault: boolean },
+  random: Random,
+): ThemeName {
+  if (wanted.includes("with:workload")) return "outages";
+
+  const names = Object.keys(THEMES) as ThemeName[];
+  const needsFaults = wantsFault || wanted.includes("with:cold start");
+  return (
+    names.find((name) => wanted.includes(`theme:${name}`)) ??
+    random.weighted({ ...THEME_SHARES, ...(needsFaults && { requests: 0 }) })
+  );
+}
+
+/** Draws the size of the ensemble, such that it has what is wanted. */
+function drawServers(
+  theme: ThemeName,
+  wanted: readonly string[],
+  { wantsFault }: { wantsFault: boolean },
+  random: Random,
+): Pick<Schedule, "voters" | "observers"> {
+  const wantsObservers =
+    theme === "observers" ||
+    wanted.includes("with:observers") ||
+    wanted.includes("moves to an observer and its master") ||
+    wanted.includes("syncs behind a late link") ||
+    wanted.includes("observer without followers");
+  const needsEnsemble =
+    wantsFault ||
+    wantsObservers ||
+    theme === "rot" ||
+    wanted.includes("with:groups") ||
+    wanted.includes("with:lasting fault");
+
+  const wantedActs = wanted.filter((name) => ACT_NAMES.includes(name));
+  const usual =
+    theme === "requests" ? [1, 1, 1, 1, 3] : [...new Array<number>(14).fill(3), 5, 5, 4, 2, 1];
+  const drawn = Math.max(random.pick(usual), needsEnsemble ? 3 : 1);
+  const voters =
+    VOTER_COUNTS.find((count) => wanted.includes(`voters:${count}`)) ??
+    (wantedActs.every((act) => canRun(act, drawn, 0)) ? drawn : 5);
+
+  const observers = random.pick(wantsObservers ? [1, 1, 2] : [0, 0, 0, 0, 0, 1, 1, 1, 2]);
+  const mayHaveObservers = voters > 1 && wantedActs.every((act) => canRun(act, voters, observers));
+  return { voters, observers: mayHaveObservers ? observers : 0 };
+}
+
+function drawClients(theme: ThemeName, wanted: readonly string[], random: Random): number {
+  if (wanted.includes(`threshold:${SLICED_SET_WATCHES}`)) return 1;
+  if (theme === "leaders") return random.int(1, 2);
+  return theme === "moves" || random.chance(0.3) ? random.int(1, 4) : random.int(2, 4);
+}
+
+function drawMix(theme: ThemeName, random: Random): Schedule["mix"] {
+  const simpleShares: Partial<Record<ThemeName, number>> = { requests: 0, files: 2 };
+  return random.weighted({ simple: simpleShares[theme] ?? 12, varied: 6, large: 1 });
+}
+
+/** The choices for `Schedule.diskMs`. */
+function diskDelaysMs(theme: ThemeName, tickTimeMs: number): number[] {
+  if (theme === "outages") return [0.3, 1, tickTimeMs / 100];
+  if (theme === "requests") return [0.3, 2, 4];
+  return [0.1, 0.3, 1];
+}
+
+/**
+ * When a step begins: now, soon or later after the step before it; after some turns of the servers;
+ * when a server enters a phase of Zab; or when the ensemble has recovered.
+ */
+type Pace = "now" | "soon" | "later" | "turns" | "phase" | "recovery";
+
+/**
+ * Draws episodes until there are at least `count` steps. An episode concerns one client. Most
+ * episodes begin only when the ensemble has recovered from the one before, because faults on top of
+ * faults would meet no requests. The first episode has all of the `wantedActs`.
+ */
+function stepsOf(
+  { acts, longestMs, networkMs, diskMs, workloads }: Schedule,
+  count: number,
+  wantedActs: readonly string[],
+  random: Random,
+): Step[] {
+  const rounded = (ms: number) => Math.round(ms * 100) / 100;
+  const recoveryShare = random.pick([0.3, 0.9, 0.9]);
+
+  // Most can go wrong between logging a history and storing its currentEpoch, so one of the two
+  // phases at which this run aims is from there.
+  const riskyPhases = PHASES.filter((phase) => /logging|persistingCurrent/i.test(phase));
+  const phases = [random.pick(PHASES), random.pick(riskyPhases)];
+
+  const drawPace = (act: string, earlierActs: readonly string[]): Pace => {
+    if (earlierActs.length === 0) return random.chance(recoveryShare) ? "recovery" : "later";
+
+    // Servers go through the phases of Zab only after a disruption.
+    const canAimAtPhase = disruptsEnsemble(act) && earlierActs.some(disruptsEnsemble);
+    return random.weighted({ now: 2, soon: 4, turns: 3, later: 1, phase: canAimAtPhase ? 7 : 0 });
+  };
+  const maxWaitsMs: Record<Pace, number> = {
+    now: 0,
+    soon: 4 * networkMs + diskMs,
+    turns: longestMs / 2,
+    later: longestMs,
+    phase: 2 * longestMs,
+    // A workload is never idle.
+    recovery: workloads.length > 0 ? longestMs / 2 : 6 * longestMs,
+  };
+
+  // A step that has waited for a server to do something should mostly hit that server.
+  const lastToActShares: Partial<Record<Pace, number>> = { turns: 5, phase: 15 };
+
+  const steps: Step[] = [];
+  while (steps.length < count) {
+    const client = random.below(12);
+    const aim = random.weighted({ "the leader": 1, "the client's server": 2 });
+    const episode = (random.chance(0.3) ? random.shuffled(acts) : acts).filter((act) => {
+      if (steps.length === 0 && wantedActs.includes(act)) return true;
+      return random.chance(SLOW_ACTS.includes(act) ? 0.3 : 0.8);
+    });
+
+    for (const [index, act] of episode.entries()) {
+      const pace = drawPace(act, episode.slice(0, index));
+      const maxHoldMs = Math.min(longestMs, MAX_HOLDS_MS[act] ?? longestMs);
+      steps.push({
+        waitMs: rounded(maxWaitsMs[pace] * (pace === "recovery" ? 1 : random.next())),
+        ...(pace === "recovery" && { until: pace }),
+        ...(pace === "phase" && { until: random.pick(phases) }),
+        ...(pace === "turns" && { until: random.int(1, random.pick([4, 20, 70])) }),
+        ...(DELAYS.includes(act) &&
+          random.chance(0.5) && {
+            endsAt: random.pick([...Object.keys(CUES), "the end of a session"]),
+          }),
+        act,
+        client,
+        seed: random.below(2 ** 31),
+        server: random.weighted({
+          "the leader": 1,
+          "the last to act": lastToActShares[pace] ?? 0,
+          "any server": 1,
+          [aim]: 5,
+        }) as Step["server"],
+        holdMs: rounded(maxHoldMs * Math.sqrt(random.next()) * random.pick([0.1, 1, 1, 1])),
+      });
+    }
+  }
+
+  return steps;
+}
+
+/** Whether an act can run on an ensemble of this size. */
+function canRun(act: string, voters: number, observers: number): boolean {
+  if (RIVALS.includes(act) && voters === 1) return false;
+  if (["wrong tree", "silent damage"].includes(act) && voters < 3) return false;
+  if (act === "resize" && observers > 0) return false;
+  return !NEMESES.find(({ name }) => name === act)?.lacks?.({ kind: "zoetrope", servers: voters });
+}
+
+/** Leaves out the acts that cannot run on this ensemble, or together with an earlier act. */
+function compatible(acts: readonly string[], voters: number, observers: number): string[] {
+  const possible = acts.filter((act) => canRun(act, voters, observers));
+  const firstRival = possible.find((act) => RIVALS.includes(act));
+  return possible.filter((act) => !RIVALS.includes(act) || act === firstRival);
+}
