@@ -29,50 +29,54 @@ import {
   ClientRig,
   type ClientVariant,
   clientAlphabet,
-} from "./rigs/client-rig.ts";
+} from "./harnesses/client-harness.ts";
 import {
   ConnectionRig,
   type ConnectionVariant,
   connectionAlphabet,
   PATHS_TO_OVERFLOW,
-} from "./rigs/connection-rig.ts";
-import { ContenderRig, contenderAlphabet } from "./rigs/contender-rig.ts";
-import { ElectionRig, type ElectionVariant, electionAlphabet } from "./rigs/election-rig.ts";
+} from "./harnesses/connection-harness.ts";
+import { ContenderRig, contenderAlphabet } from "./harnesses/contender-harness.ts";
+import {
+  ElectionRig,
+  type ElectionVariant,
+  electionAlphabet,
+} from "./harnesses/election-harness.ts";
 import {
   HANDLER_INIT_LIMIT_MS,
   type HandlerVariant,
   handlerAlphabet,
   LearnerHandlerRig,
-} from "./rigs/learner-handler-rig.ts";
-import { LeaseRig, leaseAlphabet } from "./rigs/lease-rig.ts";
-import { LoginRig, loginAlphabet } from "./rigs/login-rig.ts";
+} from "./harnesses/learner-handler-harness.ts";
+import { LeaseRig, leaseAlphabet } from "./harnesses/lease-harness.ts";
+import { LoginRig, loginAlphabet } from "./harnesses/login-harness.ts";
 import {
   OBSERVED_SYNC_LIMIT_MS,
   ObservedServerRig,
   observedAlphabet,
-} from "./rigs/observed-server-rig.ts";
-import { OUTVOTED, type PeerVariant, peerAlphabet } from "./rigs/peer-alphabet.ts";
-import { DAMAGED, EMPTY, EXHAUSTED, recoveredFrom, USED } from "./rigs/peer-disks.ts";
-import { INIT_LIMIT_MS, PeerRig } from "./rigs/peer-rig.ts";
-import { RECONFIG_INPUT, ReconfigRig, reconfigAlphabet } from "./rigs/reconfig-rig.ts";
-import { recoveryScripts } from "./rigs/recovery-disks.ts";
-import { ServingRig, servingAlphabet } from "./rigs/serving-rig.ts";
-import { SessionRig, sessionAlphabet } from "./rigs/session-rig.ts";
-import { REPAIRS_DO_NOT_HELP, StorageRig, storageAlphabet } from "./rigs/storage-rig.ts";
+} from "./harnesses/observed-server-harness.ts";
+import { OUTVOTED, type PeerVariant, peerAlphabet } from "./harnesses/peer-alphabet.ts";
+import { DAMAGED, EMPTY, EXHAUSTED, recoveredFrom, USED } from "./harnesses/peer-disks.ts";
+import { INIT_LIMIT_MS, PeerRig } from "./harnesses/peer-harness.ts";
+import { RECONFIG_INPUT, ReconfigRig, reconfigAlphabet } from "./harnesses/reconfig-harness.ts";
+import { recoveryScripts } from "./harnesses/recovery-disks.ts";
+import { ServingRig, servingAlphabet } from "./harnesses/serving-harness.ts";
+import { SessionRig, sessionAlphabet } from "./harnesses/session-harness.ts";
+import { REPAIRS_DO_NOT_HELP, StorageRig, storageAlphabet } from "./harnesses/storage-harness.ts";
 import {
   CANDIDATE_ADVANCES,
   paceAlphabet,
   SUSPICION_INPUT,
   SuspicionRig,
   suspicionAlphabet,
-} from "./rigs/suspicion-rig.ts";
+} from "./harnesses/suspicion-harness.ts";
 import {
   TRANSFER_INPUT,
   TransferRig,
   type TransferVariant,
   transferAlphabet,
-} from "./rigs/transfer-rig.ts";
-import { WriteRig, type WriteVariant, writeAlphabet } from "./rigs/write-rig.ts";
+} from "./harnesses/transfer-harness.ts";
+import { WriteRig, type WriteVariant, writeAlphabet } from "./harnesses/write-harness.ts";
 import type { Setting } from "./setting.ts";
 
 const EPOCH = 3 as Epoch;

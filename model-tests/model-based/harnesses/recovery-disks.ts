@@ -8,7 +8,7 @@ import { type RecoveryContext, treeDiffers } from "../../../spec/storage/recover
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import type { Reference } from "../replay.ts";
 import type { Script } from "../setting.ts";
-import { DISTRUSTED, type DiskStory, RecoveryRig } from "./recovery-rig.ts";
+import { DISTRUSTED, type DiskStory, RecoveryRig } from "./recovery-harness.ts";
 
 export function* recoveryScripts(eventsOfLastPath: () => number): Generator<Script> {
   for (const story of stories()) {
