@@ -32,14 +32,38 @@ const before = (layer) => SERVER.slice(0, SERVER.indexOf(layer));
 const COMMON = before("src/server/tree/store");
 const DATA_FILES = [...COMMON, "src/server/tree", "src/server/persistence"];
 const TESTING = [...SERVER, "src/client", "src/testing"];
+
 /** What all development tools use. */
 const TOOLING = [
   "harness",
-  "harness/pages",
   "src/web/viewer",
-  "model-tests/model-checker/page/frames.ts",
   "src/testing/random.ts",
   "src/cli/(command-line|json-files|table).ts",
+];
+
+/**
+ * The folders of `linearizability`. Each may import those above it in this list. They run servers
+ * as processes, and use the server's code only to read its files.
+ */
+const FAULT_RUNS = [
+  "history",
+  "traces",
+  "checker",
+  "report",
+  "recording",
+  "workloads",
+  "nemeses",
+  "given-ensemble",
+  "availability",
+  "faults",
+].map((folder) => `linearizability/${folder}`);
+const BELOW_FAULT_RUNS = [
+  ...DATA_FILES,
+  ...TOOLING,
+  "src/client",
+  "src/client/system",
+  "src/testing/host/wire.ts",
+  "src/cli/(four-letter-query|start/free-ports).ts",
 ];
 
 /**
@@ -67,7 +91,6 @@ const LAYERS = {
   },
   // Real ports and turns of the event loop, for clients of other libraries.
   "src/testing/system": { imports: ["src/testing"] },
-  harness: { imports: [...TESTING, "src/cli/backup"] },
   "src/web": {
     imports: [
       ...COMMON,
@@ -80,9 +103,6 @@ const LAYERS = {
   },
   // The viewer of charts. It knows them only as data.
   "src/web/viewer": { imports: [] },
-  // The frame of generated pages. It needs development packages, so nothing that is shipped may
-  // import it.
-  "harness/pages": { imports: ["harness", "src/web/viewer"] },
   "src/cli/backup": {
     imports: [...DATA_FILES, "src/server/tree/store", "src/client"],
     packages: [],
@@ -99,34 +119,30 @@ const LAYERS = {
       "src/cli/",
     ],
   },
-  "model-tests": { imports: [...TESTING, ...TOOLING, "src/cli/backup"] },
-  // Runs servers as processes, and reads their files with the production code for these formats.
-  linearizability: {
+
+  // The other top-level folders. Each imports only those above it.
+  harness: {
     imports: [
-      ...DATA_FILES,
+      ...TESTING,
       ...TOOLING,
-      "src/client",
       "src/client/system",
+      "src/cli/backup",
       "src/cli/(four-letter-query|start/free-ports).ts",
-      "model-tests",
-      "src/testing/host/wire.ts",
     ],
   },
-  // The same workloads, nemeses and checker with servers in this process.
-  "model-tests/simulator": {
-    imports: [...TESTING, ...TOOLING, "src/cli/backup", "model-tests", "linearizability"],
+  ...Object.fromEntries(
+    FAULT_RUNS.map((name, at) => [
+      name,
+      { imports: [...BELOW_FAULT_RUNS, ...FAULT_RUNS.slice(0, at)] },
+    ]),
+  ),
+  linearizability: { imports: [...BELOW_FAULT_RUNS, ...FAULT_RUNS] },
+  "model-tests": { imports: [...TESTING, ...TOOLING, "src/cli/backup", "linearizability/"] },
+  bench: { imports: ["spec", "src/", "harness"] },
+  test: { imports: ["spec", "src/", "harness", "linearizability/", "model-tests", "bench"] },
+  scripts: {
+    imports: ["spec", "src/", "harness", "linearizability/", "model-tests", "bench", "test"],
   },
-  // Servers in this process, whose files are worked on by our commands.
-  "model-tests/operators": {
-    imports: [...TESTING, ...TOOLING, "src/cli/backup", "model-tests", "linearizability"],
-  },
-  // One real server among peers that run in this process.
-  "model-tests/conformance/zab": {
-    imports: [...TESTING, ...TOOLING, "model-tests", "linearizability"],
-  },
-  bench: { imports: ["spec", "src/", "model-tests", "linearizability"] },
-  test: { imports: ["spec", "src/", "model-tests", "linearizability", "bench"] },
-  scripts: { imports: ["spec", "src/", "model-tests", "linearizability/", "bench", "test"] },
 };
 LAYERS["src/cli/backup/commands"] = LAYERS["src/cli"];
 
@@ -166,6 +182,11 @@ export default {
     forbid(
       "every file has a layer",
       { path: "^src/", pathNot: Object.keys(LAYERS).map(filesOf) },
+      {},
+    ),
+    forbid(
+      "every folder of linearizability has a layer",
+      { path: "^linearizability/.+/", pathNot: FAULT_RUNS.map(filesOf) },
       {},
     ),
     forbid(

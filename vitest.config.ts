@@ -12,7 +12,7 @@ const PROJECTS = {
    * Transcripts, saved regressions, generated paths, small searches, and one run of real processes.
    */
   core: [
-    "model-tests/{transcripts,checker}/*.test.ts",
+    "model-tests/{transcripts,model-checker}/*.test.ts",
     "model-tests/model-based/{charts,report}.test.ts",
     "model-tests/conformance/parity/shape.test.ts",
     "model-tests/models/{zab,tree}.test.ts",
@@ -40,14 +40,14 @@ const PROJECTS = {
   models: [
     "model-tests/{scenarios,storage}/*.test.ts",
     "model-tests/conformance/parity/*.test.ts",
-    "linearizability/{availability,simulator/recipes}/*.test.ts",
+    "model-tests/{availability,simulator/recipes}/*.test.ts",
     "scripts/diagrams/**/*.test.ts",
   ],
 
   /** Slow tests of the models, the checkers and the simulator themselves, and of large charts. */
   slow: [
     "model-tests/**/*.test.ts",
-    "linearizability/{checker/self-test,simulator}/**/*.test.ts",
+    "linearizability/{checker/self-test,traces}/**/*.test.ts",
     "linearizability/checker/legal.test.ts",
     "scripts/mutants/invariants.test.ts",
   ],
@@ -108,7 +108,7 @@ export default defineConfig({
     exclude: ["node_modules/**", "build/**", "data/**", "runs/**"],
     coverage: {
       include: ["spec/**/*.ts", "src/**/*.ts"],
-      exclude: ["build/**", "runs/**", "harness/**", "**/fixtures/**", "**/*.d.ts"],
+      exclude: ["build/**", "runs/**", "**/fixtures/**", "**/*.d.ts"],
       reporter: ["text-summary", "html"],
     },
     // A worker runs many files, and loads the modules that they share only once.

@@ -60,8 +60,15 @@ const ORDER = [
   "src/testing",
   "src/web",
   "src/cli",
-  "model-tests",
+  "harness",
+  "linearizability/history",
+  "linearizability/checker",
+  "linearizability/report",
+  "linearizability/workloads",
+  "linearizability/nemeses",
+  "linearizability/faults",
   "linearizability",
+  "model-tests",
   "bench",
   "test",
   "scripts",
@@ -83,7 +90,7 @@ const IMPORTS: readonly Case[] = [
   ["spec/a.test.ts", 'import "../src/host/x.ts";'],
   ["src/server/tree/down.ts", 'import "../../common/protocol/x.ts";'],
   ["src/client/a.ts", 'import "../server/x.ts";', "layer src/client"],
-  ["src/cli/a.ts", 'import "../testing/support/x.ts";', "layer src/cli"],
+  ["linearizability/new/a.ts", 'import "../x.ts";', "every folder of linearizability has a layer"],
   ["model-tests/a.ts", 'import "../src/host/x.ts";', "layer model-tests"],
   ["src/new/a.ts", 'import "../host/x.ts";', "every file has a layer"],
   ["src/server/fs.ts", 'import "node:fs";', "packages of src/server"],
@@ -174,7 +181,7 @@ const expected = (cases: readonly Case[]) =>
   cases.flatMap(([file, , rule]) => (rule ? `${file}: ${rule}` : [])).sort();
 
 test("imports against the order of layers, forbidden packages and cycles are reported", async () => {
-  const targets = [...ORDER, "harness"].map((folder): Case => [`${folder}/x.ts`, ""]);
+  const targets = ORDER.map((folder): Case => [`${folder}/x.ts`, ""]);
   const files: Case[] = [...IMPORTS, ...targets, ["node_modules/effect/index.js", ""]];
   const { summary } = await report(files, "depcruise", ["--output-type=json", "."]);
   const violations: { from: string; rule: { name: string } }[] = summary.violations;
