@@ -1,6 +1,6 @@
 /**
- * The ZooKeeper clients for JavaScript that `npm run bench:clients` compares. Each is wrapped in
- * the same small interface, a driver, so that all of them are measured alike.
+ * The ZooKeeper clients for JavaScript that `npm run bench -- --clients` compares. Each is wrapped
+ * in the same small interface, a driver, so that all of them are measured alike.
  */
 import { createRequire } from "node:module";
 import { join } from "node:path";

@@ -1,6 +1,7 @@
 /**
- * Measures one client for `npm run bench:clients`, in a process of its own so that its CPU time is
- * known. `javascript-client.js CLIENT ADDRESS KIND OUTSTANDING FOLDER` prints the speed as JSON.
+ * Measures one client for `npm run bench -- --clients`, in a process of its own so that its CPU
+ * time is known. `javascript-client.js CLIENT ADDRESS KIND OUTSTANDING FOLDER` prints the speed as
+ * JSON.
  */
 
 import { sleep } from "../../harness/processes/until.ts";

@@ -1,4 +1,4 @@
-"""Measures the Python client kazoo for `npm run bench:clients`, and prints its speed as JSON.
+"""Measures the Python client kazoo for `npm run bench -- --clients`, and prints its speed as JSON.
 
 Usage: kazoo_client.py ADDRESS KIND OUTSTANDING BYTES WARM_MS MEASURED_MS
 """

@@ -1,7 +1,7 @@
 /**
- * `npm run bench:clients`: compares the speed of our TypeScript client with that of other ZooKeeper
- * clients on one server. Each client runs in its own process, and the clients take turns, so that
- * other activity on the machine affects all alike.
+ * `npm run bench -- --clients`: compares the speed of our TypeScript client with that of other
+ * ZooKeeper clients on one server. Each client runs in its own process, and the clients take turns,
+ * so that other activity on the machine affects all alike.
  */
 import { existsSync, mkdirSync, realpathSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -28,7 +28,7 @@ import {
 } from "./drivers.ts";
 
 const command = commandLine(
-  "npm run bench:clients --",
+  "npm run bench -- --clients",
   `Requests per second and CPU time per request of ZooKeeper's clients on one server: zoetrope,
   node-zookeeper-client, zookeeper (which wraps the C client) and kazoo. The two npm packages are
   installed into runs/bench/clients first. Clients that cannot be installed are left out.

@@ -1,6 +1,6 @@
 /**
  * The history of comparisons on this machine. `npm run bench` appends one line of JSON for each
- * comparison, and `npm run bench:history` draws a sparkline for each measured figure.
+ * comparison, and `npm run bench -- --history` draws a sparkline for each measured figure.
  */
 import { appendFileSync, existsSync, mkdirSync } from "node:fs";
 import { dirname } from "node:path";

@@ -1,6 +1,6 @@
 /**
- * `npm run bench:publish`: replaces the generated tables of the documentation by those of a run
- * beside Apache ZooKeeper.
+ * `npm run bench -- --publish`: replaces the generated tables of the documentation by those of a
+ * run beside Apache ZooKeeper.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { inCheckout } from "../../harness/checkout.ts";
@@ -12,7 +12,7 @@ import { goalsOf } from "./goals.ts";
 import { publishedTables } from "./published.ts";
 
 const command = commandLine(
-  "npm run bench:publish --",
+  "npm run bench -- --publish",
   "Writes the tables of one run into README.md and docs/evidence/benchmarks.md.",
 ).argument("<file>", "the result of npm run bench -- --goals --peer zookeeper");
 

@@ -1,5 +1,5 @@
 /**
- * The Markdown tables that `npm run bench:publish` writes into the documentation, from one run
+ * The Markdown tables that `npm run bench -- --publish` writes into the documentation, from one run
  * beside Apache ZooKeeper. The README gets a short table, and the page of evidence gets all goals.
  */
 import { readFileSync } from "node:fs";

@@ -1,6 +1,6 @@
 /**
- * `npm run check:traces -- FILE…`: checks that real servers have behaved as their charts say, from
- * the traces that they wrote, one file per server (see check.ts).
+ * `npm run check:linearizability -- --only-traces FILE…`: checks that real servers have behaved as
+ * their charts say, from the traces that they wrote, one file per server (see check.ts).
  */
 import { existsSync } from "node:fs";
 import { performance } from "node:perf_hooks";
@@ -11,7 +11,7 @@ import { checkTraces } from "./check.ts";
 import { formatViolation, RULES } from "./violation.ts";
 
 const command = commandLine(
-  "npm run check:traces --",
+  "npm run check:linearizability -- --only-traces",
   `Checks the traces of one ensemble, one file per server, against the charts. A server writes
   its trace with zoetrope.traceFile=PATH in its zoo.cfg. Stop the servers first.
 

@@ -8,7 +8,9 @@ import type { Setting } from "./setting.ts";
 /** The longest chart takes two minutes of CPU time, but the machine may be busy. */
 const PATIENCE = { timeout: 400_000 };
 
-/** Whether the chart's paths take too long for `npm test`. `npm run test:slow` runs them. */
+/**
+ * Whether the chart's paths take too long for `npm test`. `npm run check -- slow-tests` runs them.
+ */
 export function isSlow({ machine }: ChartUnderTest): boolean {
   return ["peer", "election", "leadership-transfer"].includes(machine.id);
 }

@@ -1,7 +1,7 @@
 /**
- * The list of what `npm run check:model-based` tests: each production chart, with the settings in
- * which paths through it are generated (cover.ts) and replayed on a real object in a test harness,
- * its rig (replay.ts).
+ * The list of what `npm run check -- model-based` tests: each production chart, with the settings
+ * in which paths through it are generated (cover.ts) and replayed on a real object in a test
+ * harness, its rig (replay.ts).
  */
 import type { AnyStateMachine, EventObject } from "xstate";
 import { clientConnectionMachine } from "../../spec/connection/client-connection.machine.ts";

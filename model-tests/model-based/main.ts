@@ -1,5 +1,5 @@
 /**
- * `npm run check:model-based`: checks that the server's and the client's objects behave as their
+ * `npm run check -- model-based`: checks that the server's and the client's objects behave as their
  * charts say. It generates paths through each chart (cover.ts), replays them on the real objects
  * (replay.ts), and reports which transitions were taken. See docs/model-based-tests.md.
  */
@@ -21,7 +21,7 @@ import type { Setting } from "./setting.ts";
 import { UNTAKEN } from "./untaken.ts";
 
 const command = commandLine(
-  "npm run check:model-based --",
+  "npm run check -- model-based",
   `Generates paths through the statecharts, makes the real objects follow them, and compares each
   step with the chart. Prints the coverage of each chart, and why a transition is not taken. All
   charts take about three minutes. See docs/model-based-tests.md.

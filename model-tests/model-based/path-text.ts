@@ -50,7 +50,7 @@ function detailsOf({ event, chartSteps, outputs, obstacle, mismatch }: PathStep)
 /** A path on which object and chart have differed, with the command that repeats it. */
 export function formatMismatch(path: ReplayedPath): string {
   const { chart, setting, number } = path;
-  const command = `npm run check:model-based -- ${chart} --setting "${setting}" --path ${number}`;
+  const command = `npm run check -- model-based ${chart} --setting "${setting}" --path ${number}`;
   return `${formatPath(path)}\nTo repeat it: ${command}`;
 }
 

@@ -1,6 +1,6 @@
 /**
  * Verifies the generated tests: chart, guard or core is changed on one side only, and the
- * difference must be found. (For errors in a chart itself, see `npm run check:mutants`.)
+ * difference must be found. (For errors in a chart itself, see `npm run check -- mutants`.)
  */
 import { afterEach, describe, expect, test, vi } from "vitest";
 import type { AnyStateMachine } from "xstate";

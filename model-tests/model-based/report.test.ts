@@ -9,7 +9,7 @@ import { CHARTS_UNDER_TEST } from "./charts-under-test.ts";
 import { cover } from "./cover.ts";
 
 const PAGE = readFileSync(inCheckout("docs/model-based-tests.md"), "utf8");
-const EXAMPLES = [...PAGE.matchAll(/^\$ npm run check:model-based -- (.*)\n([^`]*)\n```/gm)];
+const EXAMPLES = [...PAGE.matchAll(/^\$ npm run check -- model-based (.*)\n([^`]*)\n```/gm)];
 
 async function output(...args: string[]): Promise<string> {
   return (await execaNode(inCheckout("build/model-tests/model-based/main.js"), args)).stdout;

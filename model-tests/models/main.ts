@@ -1,7 +1,7 @@
 /**
- * `npm run check:models`: runs searches and prints a verdict for each. A search is a model with its
- * bounds, named `family/subject`; suite/searches.ts lists them all. It visits every state within
- * the bounds, and checks the model's properties in each.
+ * `npm run check -- models`: runs searches and prints a verdict for each. A search is a model with
+ * its bounds, named `family/subject`; suite/searches.ts lists them all. It visits every state
+ * within the bounds, and checks the model's properties in each.
  */
 import { writeFileSync } from "node:fs";
 import { addCounts, type FiredCounts, LiveCoverage } from "../../harness/chart-coverage.ts";
@@ -33,7 +33,7 @@ import {
 import { familyOf, searchesOf } from "./searches.ts";
 
 const command = commandLine(
-  "npm run check:models --",
+  "npm run check -- models",
   `Searches the states of models and checks their properties. Ends with a line per search: bounds,
   states, time, verdict.
 

@@ -2,7 +2,7 @@
  * All searches of the model checker. New models must be added here.
  *
  * A search is a model with its bounds, named `family/subject`. A family is loaded only when it is
- * needed, because `npm run check:mutants` starts a process for each of many short searches.
+ * needed, because `npm run check -- mutants` starts a process for each of many short searches.
  */
 
 import type { Search } from "../model-checker/search.ts";

@@ -7,7 +7,7 @@ import { ALL_FAULTS, ONE_CRASH } from "./zab/zab-searches.ts";
 // Visits thousands of states, possibly on a busy machine.
 vi.setConfig({ testTimeout: 120_000 });
 
-// `npm run check:models` has the larger searches.
+// `npm run check -- models` has the larger searches.
 test("Zab's invariants hold for three servers and a txn, whoever crashes at whatever moment", () => {
   const report = explore(zabModel({ bounds: ONE_CRASH }), { symmetry: true });
   expect(report).toMatchObject({ complete: true, violations: [] });

@@ -1,5 +1,5 @@
 /**
- * `npm run check:operators`: generates what operators do with the files of their servers, and
+ * `npm run check -- operators`: generates what operators do with the files of their servers, and
  * checks that no write is lost and no server refuses without need.
  */
 import { randomInt } from "node:crypto";
@@ -10,7 +10,7 @@ import { simulatedSite } from "./simulated-site.ts";
 import type { Site } from "./site.ts";
 
 const command = commandLine(
-  "npm run check:operators --",
+  "npm run check -- operators",
   `Generates sequences of what operators do: copy, restore, link, purge, remove, move, grow,
   shrink, clone, and our commands. The check knows what each directory holds. A sequence fails if
   a write is lost, if a server refuses to start without need, or if the advice in a message does
@@ -51,7 +51,7 @@ await runTool(command, async ({ runs, from, seed: only, episodes, processes, apa
       const where = `${processes ? " --processes" : ""}${apache ? " --apache" : ""}`;
       console.log(failure);
       console.log(
-        `replay: npm run check:operators -- --seed ${seed} --episodes ${episodes}${where}`,
+        `replay: npm run check -- operators --seed ${seed} --episodes ${episodes}${where}`,
       );
       return 1;
     }

@@ -1,7 +1,7 @@
 /**
  * Finds counterexamples to the induction of the proof (spec/proof): a state in which all invariants
- * hold, and a step after which one does not. `check:proof` uses them to explain a failed proof, and
- * to show that every guard is needed.
+ * hold, and a step after which one does not. `npm run check -- proof` uses them to explain a failed
+ * proof, and to show that every guard is needed.
  *
  * The solver looks for them in a small finite interpretation. The evaluator (state.ts) confirms
  * each one, so the two readings of the formulas check each other.

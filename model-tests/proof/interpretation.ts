@@ -1,7 +1,7 @@
 /**
  * Gives concrete values to the sorts and constants of spec/proof, so that its formulas can be
- * evaluated. The values come from a finite structure: a small fixed one for `check:proof`, or the
- * servers and histories of a simulated run for the refinement check.
+ * evaluated. The values come from a finite structure: a small fixed one for `npm run check --
+ * proof`, or the servers and histories of a simulated run for the refinement check.
  *
  * Every value is a number. A set of servers is a mask with one bit for each id, a history is its
  * number in `Histories`, and times are in ms.

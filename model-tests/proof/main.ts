@@ -1,5 +1,5 @@
 /**
- * `npm run check:proof`: proves the invariants and theorems of spec/proof by induction, with the
+ * `npm run check -- proof`: proves the invariants and theorems of spec/proof by induction, with the
  * SMT solver Z3, and checks that production's choice of DIFF, TRUNC or SNAP is one that is proved.
  *
  * A proof about a protocol in which nothing can happen would be worthless. So the command also
@@ -33,7 +33,7 @@ const interpretation = interpret(smallStructure([0, 1, 2]));
 const RUNS = 6000;
 
 const command = commandLine(
-  "npm run check:proof --",
+  "npm run check -- proof",
   `Proves the protocol in spec/proof with Z3, for any number of servers, epochs, transactions,
   crashes and reconfigs, and checks the plans of spec/ensemble/sync-plan.ts against it. Then
   shows that the proof is not empty: the axioms have a model, every action can occur, well-known

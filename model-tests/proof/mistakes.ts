@@ -1,7 +1,7 @@
 /**
- * Well-known ways to get Zab wrong, as changes of the abstract protocol. `check:proof` must find a
- * run for each that breaks a theorem. That shows that the theorems are about what matters, and that
- * the search for counterexamples is strong enough to explain a failed proof.
+ * Well-known ways to get Zab wrong, as changes of the abstract protocol. `npm run check -- proof`
+ * must find a run for each that breaks a theorem. That shows that the theorems are about what
+ * matters, and that the search for counterexamples is strong enough to explain a failed proof.
  */
 import type { ActionName } from "../../spec/abstract-actions.ts";
 import { e, each, l, q, zxidAtMost } from "../../spec/proof/axioms.ts";

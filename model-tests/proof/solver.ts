@@ -1,4 +1,6 @@
-/** Runs the SMT solver Z3, compiled to WebAssembly, on the questions of `check:proof`. */
+/**
+ * Runs the SMT solver Z3, compiled to WebAssembly, on the questions of `npm run check -- proof`.
+ */
 import { init, killThreads, type Z3_context, Z3_error_code, Z3_lbool } from "z3-solver";
 
 interface Answer {

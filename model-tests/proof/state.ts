@@ -1,7 +1,7 @@
 /**
  * A concrete state of the abstract protocol (spec/proof), in which formulas are evaluated and
  * actions are taken without a solver. The refinement check keeps such a state beside a simulated
- * run, and `check:proof` uses one for its fixed runs and to confirm counterexamples.
+ * run, and `npm run check -- proof` uses one for its fixed runs and to confirm counterexamples.
  */
 import type { Action, Declaration, Operator, Sort, Term } from "../../spec/proof/logic.ts";
 

@@ -1,7 +1,7 @@
 /**
  * A hand-written run of the abstract protocol (spec/proof) in which every action occurs.
- * `check:proof` evaluates it in the small structure of interpretation.ts, to show that no action is
- * impossible.
+ * `npm run check -- proof` evaluates it in the small structure of interpretation.ts, to show that
+ * no action is impossible.
  *
  * The parameters are named as in the proof: s is a server, l a leader, d and e are epochs, g and h
  * are histories, q is a set of servers, r a round of the election, x a session and t a time.

@@ -1,5 +1,5 @@
 /**
- * Damaged files and wrong trees (decision 14). `npm run check:simulator -- --focus bit-rot`
+ * Damaged files and wrong trees (decision 14). `npm run check -- simulator --focus bit-rot`
  * combines damage with other faults.
  */
 import { describe, expect, test } from "vitest";

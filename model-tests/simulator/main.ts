@@ -1,8 +1,8 @@
 /**
- * The command `npm run check:simulator`, or `npm run simulate`, which builds only what it needs. It
- * runs whole ensembles with clients and faults in virtual time, either for many seeds (a search) or
- * for one seed or saved schedule. It shrinks the first failure, and saves it with its story (a log
- * of all that happened) and a film (a page that replays the servers' traces).
+ * The command `npm run check -- simulator`, or `npm run simulate`, which builds only what it needs.
+ * It runs whole ensembles with clients and faults in virtual time, either for many seeds (a search)
+ * or for one seed or saved schedule. It shrinks the first failure, and saves it with its story (a
+ * log of all that happened) and a film (a page that replays the servers' traces).
  */
 import { randomInt } from "node:crypto";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
@@ -53,7 +53,7 @@ function addIngredient(name: string, earlier: readonly string[] = []): string[] 
 }
 
 const command = commandLine(
-  "npm run check:simulator --",
+  "npm run check -- simulator",
   `Searches for bugs by simulating whole ensembles in virtual time. Each short run has random
   settings, requests, delays and faults, and the faults are aimed at states of the statecharts.
   A reference model checks every answer and every transaction. The first failure is shrunk to a
@@ -204,7 +204,7 @@ async function search(options: Options): Promise<number> {
       failing.push([schedule, outcome]);
       const focus = focuses.get(schedule.seed)!.flatMap((name) => ["--focus", name]);
       const args = quoted(...argsOf({ seed: schedule.seed, like }), ...focus);
-      const replay = `npm run check:simulator -- ${args} --verbose`;
+      const replay = `npm run check -- simulator ${args} --verbose`;
       console.log(`\n${verdictOf(outcome)}\n  replay: ${replay}\n`);
     },
   });
@@ -295,7 +295,7 @@ async function explain(
   console.log(`${describeSchedule(schedule).join("\n")}\n${verdict}\n`);
   console.log(`Requests, answers and logs: ${shown}/story.txt`);
   console.log(film.failed ? `There is no film: ${film.stderr}` : `The film: ${shown}/film.html`);
-  console.log(`Replay: npm run check:simulator -- --schedule ${shown}/schedule.json --verbose`);
+  console.log(`Replay: npm run check -- simulator --schedule ${shown}/schedule.json --verbose`);
   console.log("To keep it as a test, copy this schedule to model-tests/simulator/regressions.");
 }
 

@@ -1,6 +1,6 @@
 /**
- * A worker thread of `npm run check:simulator`. campaign.ts sends it schedules; it simulates each
- * one and answers with the outcome.
+ * A worker thread of `npm run check -- simulator`. campaign.ts sends it schedules; it simulates
+ * each one and answers with the outcome.
  */
 import { parentPort } from "node:worker_threads";
 import type { Schedule } from "./schedule.ts";

@@ -1,6 +1,6 @@
 /**
- * Reads the data of `npm run chart-coverage`, which says for each transition of a chart which kinds
- * of checks have taken it. The diagrams show this as marks. A transition's key is "path
+ * Reads the data of `npm run diagrams -- --coverage`, which says for each transition of a chart
+ * which kinds of checks have taken it. The diagrams show this as marks. A transition's key is "path
  * EVENT#index": its state, its event, and its index among the alternatives.
  */
 import * as S from "effect/Schema";
@@ -33,5 +33,5 @@ export function coverageOf({ charts }: CoverageData, chartId: string): Coverage 
   return known === undefined ? NO_COVERAGE : { taken: (key) => known[key] ?? [] };
 }
 
-/** What `npm run chart-coverage` has measured. */
+/** What `npm run diagrams -- --coverage` has measured. */
 export const COVERAGE_FILE = inCheckout("scripts/diagrams/chart-coverage/coverage.json");

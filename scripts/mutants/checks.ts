@@ -19,7 +19,7 @@ export interface Trial {
   readonly directory: string;
   readonly mutant: SourceMutant;
 
-  /** The options for `npm run check:simulator`. */
+  /** The options for `npm run check -- simulator`. */
   readonly options: readonly string[];
 
   /** The absolute path of a directory in which a search writes the page of its counterexample. */
@@ -60,7 +60,7 @@ async function outputOf(
 /**
  * Returns what the check reports; null if the mutant survives.
  * @param check `simulator`, `operators`, `faults`, `proof`, `test FILE NAME`, or the name of a
- * search or of a family of `npm run check:models`
+ * search or of a family of `npm run check -- models`
  */
 export async function killedBy(check: string, trial: Trial): Promise<string | null> {
   if (check === "simulator") return runSimulator(trial);

@@ -1,6 +1,6 @@
 /**
- * `npm run draw-mutants`: writes a random sample of mechanical changes to the protocol's code into
- * a file. `npm run check:mutants` then shows which share of them the checks notice.
+ * `npm run check -- mutants --draw`: writes a random sample of mechanical changes to the protocol's
+ * code into a file. `npm run check -- mutants` then shows which share of them the checks notice.
  */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -9,9 +9,9 @@ import { commandLine, integer, runTool, UsageError } from "../../src/cli/command
 import { drawMutants } from "./draw.ts";
 
 const command = commandLine(
-  "npm run draw-mutants --",
+  "npm run check -- mutants --draw",
   `Draws a random sample of Stryker's mutants that compile, in spec, replication, requests, sessions
-  and persistence, and writes it into a file for npm run check:mutants.
+  and persistence, and writes it into a file for npm run check -- mutants.
 
   Exit code: 0 done, 2 wrong usage.`,
 )
@@ -30,6 +30,6 @@ await runTool(command, async (file, { seed, size }) => {
   writeFileSync(file, sample.map((mutant) => `${JSON.stringify(mutant)}\n`).join(""));
 
   console.log(`${sample.length} of ${population} mutants are drawn. To run them:`);
-  console.log(`npm run check:mutants -- ${file}`);
+  console.log(`npm run check -- mutants ${file}`);
   return 0;
 });

@@ -1,6 +1,7 @@
 /**
- * Draws mechanical mutants for `npm run draw-mutants`. Stryker's instrumenter lists all small
- * mechanical changes of the protocol's code. This file takes a random sample of those that compile.
+ * Draws mechanical mutants for `npm run check -- mutants --draw`. Stryker's instrumenter lists all
+ * small mechanical changes of the protocol's code. This file takes a random sample of those that
+ * compile.
  */
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

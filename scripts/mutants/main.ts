@@ -1,7 +1,7 @@
 /**
- * `npm run check:mutants`: tests the checks. It plants one known bug (a mutant) after the other in
- * a copy of the checkout, and prints whether the check that should notice the bug kills it, and at
- * what cost.
+ * `npm run check -- mutants`: tests the checks. It plants one known bug (a mutant) after the other
+ * in a copy of the checkout, and prints whether the check that should notice the bug kills it, and
+ * at what cost.
  */
 import { availableParallelism } from "node:os";
 import { resolve } from "node:path";
@@ -20,7 +20,7 @@ import { killedBy } from "./checks.ts";
 import { cpuSecondsSoFar, measurements, record, TABLE_PAGE } from "./table.ts";
 
 const command = commandLine(
-  "npm run check:mutants --",
+  "npm run check -- mutants",
   `Plants bugs in a copy of the source, one at a time, and runs on each the check that must kill it.
   Prints a line for each: verdict, check, seconds, mutant, finding. A file of your own has a JSON
   array of {"name", "file", "before", "after"}, or, as NAME.jsonl, one such object per line.
@@ -32,7 +32,7 @@ const command = commandLine(
   .option(
     "--check <names...>",
     "runs these checks instead of each mutant's own: simulator, operators, faults, proof, " +
-      '"test FILE NAME", or a search of check:models',
+      '"test FILE NAME", or a search of npm run check -- models',
   )
   .option("--seconds <n>", "CPU time of the simulator for each mutant", atLeast(1), 120)
   .option(

@@ -1,6 +1,6 @@
 /**
  * The table of which check kills which mutant, in docs/evidence/mutants.md. It is written from the
- * measurements of `npm run check:mutants -- --record`, which are kept in a file beside that page.
+ * measurements of `npm run check -- mutants --record`, which are kept in a file beside that page.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import * as S from "effect/Schema";

@@ -1,9 +1,9 @@
-/** `npm run package:client`: writes the npm package that has only the client and its recipes. */
+/** `npm run package -- client`: writes the npm package that has only the client and its recipes. */
 import { commandLine, runTool } from "../../src/cli/command-line.ts";
 import { writeClientPackage } from "./client.ts";
 
 const command = commandLine(
-  "npm run package:client --",
+  "npm run package -- client",
   "Writes the package zoetrope-client, ready to be published: " +
     "the client and its recipes, without servers.",
 ).argument("<directory>", "where to write it; its folder build is replaced");

@@ -16,8 +16,8 @@
  * learner knows its own disk and the packets, and appends each txn to whatever its log holds. That
  * both end up with the same history is a theorem (SynchronizedMeansEqual), and not a guard.
  *
- * Production chooses the plan in spec/ensemble/sync-plan.ts. `npm run check:proof` also runs that
- * function, and checks each of its answers against the guards here.
+ * Production chooses the plan in spec/ensemble/sync-plan.ts. `npm run check -- proof` also runs
+ * that function, and checks each of its answers against the guards here.
  */
 import {
   atMost,

@@ -1,5 +1,5 @@
 /**
- * `npm run check:alerts`: causes every situation for which deploy/prometheus/alerts.yml has an
+ * `npm run check -- alerts`: causes every situation for which deploy/prometheus/alerts.yml has an
  * alert, with three servers and a real Prometheus. Takes about a minute. Needs Debian's packages
  * prometheus and strace.
  */
@@ -23,7 +23,7 @@ const PROVIDER = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvi
 const say = (text: string): void => void process.stdout.write(`${text}\n`);
 
 const command = commandLine(
-  "npm run check:alerts --",
+  "npm run check -- alerts",
   `Tests that the alerts of deploy/prometheus/alerts.yml fire and are resolved again, as far as they
   can be provoked. Takes about a minute.`,
 );

@@ -1,6 +1,7 @@
 /**
- * Runs a real Prometheus for `check:alerts`, and asks it for metrics and firing alerts. It scrapes
- * every second, listens on the loopback interface, and keeps its data in a temporary directory.
+ * Runs a real Prometheus for `npm run check -- alerts`, and asks it for metrics and firing alerts.
+ * It scrapes every second, listens on the loopback interface, and keeps its data in a temporary
+ * directory.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

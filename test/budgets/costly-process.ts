@@ -1,7 +1,7 @@
 /**
- * The client of `check:budgets` that sends expensive requests, in a process of its own: `node
- * costly-process.js NAME TARGET`. NAME selects one case of costs/, and TARGET has the servers'
- * ports as JSON.
+ * The client of `npm run check -- budgets` that sends expensive requests, in a process of its own:
+ * `node costly-process.js NAME TARGET`. NAME selects one case of costs/, and TARGET has the
+ * servers' ports as JSON.
  *
  * When all requests are done, the process reports the errors that it got to its parent and exits,
  * which closes all its connections.

@@ -1,5 +1,5 @@
 /**
- * `npm run check:budgets`: checks that no client is affected by the requests of another.
+ * `npm run check -- budgets`: checks that no client is affected by the requests of another.
  *
  * Each case of costs/ is one kind of expensive request. A separate process sends it to real
  * servers, while a well-behaved client in this process measures how long its own requests wait. A
@@ -22,7 +22,7 @@ import { measureFairness } from "./fairness.ts";
 import { type Waits, WellBehavedClient } from "./well-behaved-client.ts";
 
 const command = commandLine(
-  "npm run check:budgets --",
+  "npm run check -- budgets",
   `Starts real servers and lets one client, or one peer, send expensive requests. Meanwhile another
   client reads and writes every 50 ms, and ten more sessions with a timeout of 4 s send pings. None
   of them may be delayed or lose its session, and no server may run out of memory. Finally, one

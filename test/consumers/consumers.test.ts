@@ -1,6 +1,6 @@
 /**
  * The packed packages in a project with other people's tools, which are installed from the
- * registry. Run by `npm run check:consumers`.
+ * registry. Run by `npm run check -- consumers`.
  */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

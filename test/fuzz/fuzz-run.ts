@@ -1,7 +1,7 @@
 /**
- * One run of the fuzzer (`npm run check:fuzz`). Several hostile clients send extreme requests to an
- * in-memory server. One well-behaved client, the "witness", reads and writes after each step, and
- * must not be affected.
+ * One run of the fuzzer (`npm run check -- fuzz`). Several hostile clients send extreme requests to
+ * an in-memory server. One well-behaved client, the "witness", reads and writes after each step,
+ * and must not be affected.
  */
 
 import type { StandaloneClient } from "../../harness/in-memory/standalone-server.ts";

@@ -1,5 +1,5 @@
 /**
- * Generates the requests of the fuzzer (`npm run check:fuzz`). They follow the client protocol's
+ * Generates the requests of the fuzzer (`npm run check -- fuzz`). They follow the client protocol's
  * grammar, but have extreme sizes, counts and names, and some are corrupted.
  */
 

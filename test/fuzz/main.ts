@@ -1,12 +1,12 @@
 /**
- * `npm run check:fuzz`: hostile but mostly valid requests to an in-memory server, with a
+ * `npm run check -- fuzz`: hostile but mostly valid requests to an in-memory server, with a
  * well-behaved client as the witness.
  */
 import { commandLine, integer, positive, runTool } from "../../src/cli/command-line.ts";
 import { fuzz } from "./fuzz-run.ts";
 
 const command = commandLine(
-  "npm run check:fuzz --",
+  "npm run check -- fuzz",
   `Fuzzes a server. Hostile clients send requests that follow the protocol's grammar, with extreme
   sizes, counts, numbers and orders, while one client behaves well. The server must not throw,
   must always answer the well-behaved client at once, and must release all resources in the end.
@@ -40,7 +40,7 @@ await runTool(command, ({ seconds, steps, seed: onlySeed }) => {
       failed++;
       process.stdout.write(
         `seed ${seed}: ${outcome.problem}\n` +
-          `  npm run check:fuzz -- --seed ${seed} --steps ${steps}\n`,
+          `  npm run check -- fuzz --seed ${seed} --steps ${steps}\n`,
       );
     }
 

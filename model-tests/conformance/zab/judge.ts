@@ -1,7 +1,7 @@
 /**
- * The judge of `npm run check:zab`. It sees every packet between the one real server under test and
- * its simulated peers, reads the server's files, and checks both against Zab's invariants. In the
- * symptoms, "it" is always the server under test.
+ * The judge of `npm run check -- zab`. It sees every packet between the one real server under test
+ * and its simulated peers, reads the server's files, and checks both against Zab's invariants. In
+ * the symptoms, "it" is always the server under test.
  *
  * A history is represented by the zxid of its last txn. The judge remembers with which history each
  * epoch began, so it can tell whether one history contains another.

@@ -1,5 +1,5 @@
 /**
- * The command `npm run check:zab`. It tests how one real server process, of Zoetrope or Apache
+ * The command `npm run check -- zab`. It tests how one real server process, of Zoetrope or Apache
  * ZooKeeper, speaks Zab. Zoetrope's own code plays its four peers (play.ts), along generated paths
  * that choose the order of packets and faults (paths.ts). Zab's invariants judge the server's
  * packets and files (judge.ts).
@@ -47,12 +47,12 @@ const REPORTS: Readonly<Record<string, number>> = {
 };
 
 const command = commandLine(
-  "npm run check:zab --",
+  "npm run check -- zab",
   "Runs one real server among four peers that Zoetrope's charts play over TCP. " +
     "Paths generated from the charts choose the order of the\n" +
     "  packets, with a broken link or a crash at each step. " +
     "Zab's invariants judge the server's packets and files.\n" +
-    "  --peer takes a list here, as in: npm run check:zab -- --peer 3.9.1,3.9.3\n\n" +
+    "  --peer takes a list here, as in: npm run check -- zab --peer 3.9.1,3.9.3\n\n" +
     "  Exit code: 0 nothing was found, 1 something was, " +
     "2 wrong usage, or the server does not start.",
 )
@@ -139,7 +139,7 @@ async function search(
     `in ${paths} paths and ${Math.round(spentMs / 1000)} s.`;
 
   console.log(
-    `${system.name}: npm run check:zab -- ${quoted(...system.args, "--seed", String(seed))}`,
+    `${system.name}: npm run check -- zab ${quoted(...system.args, "--seed", String(seed))}`,
   );
   const progress = setInterval(() => console.log(totals()), PROGRESS_MS).unref();
 
@@ -169,7 +169,7 @@ async function search(
         `VIOLATION of ${finding.invariant} after ${Math.round(spentMs / 1000)} s: ` +
           `${SENTENCES[finding.invariant]}`,
         `  ${symptom}. ${finding.detail} ${reportOf(system, finding)}`,
-        `  replay: npm run check:zab -- ${quoted(...system.args, "--path", shortest.path.join())}`,
+        `  replay: npm run check -- zab ${quoted(...system.args, "--path", shortest.path.join())}`,
       ].join("\n");
       mkdirSync(out, { recursive: true });
       writeFileSync(file, `${text}\n\n${storyOf(shortest)}\n\nThe server's log:\n${shortest.log}`);

@@ -1,8 +1,8 @@
 /**
- * Generates the paths that `npm run check:zab` plays against one real server. A path is a sequence
- * of steps through the learner-handler chart, which describes the link between a leader and one
- * learner. The server under test is either end of that link. In each state of the chart a path may
- * also propose, commit, break the link, or crash one side.
+ * Generates the paths that `npm run check -- zab` plays against one real server. A path is a
+ * sequence of steps through the learner-handler chart, which describes the link between a leader
+ * and one learner. The server under test is either end of that link. In each state of the chart a
+ * path may also propose, commit, break the link, or crash one side.
  */
 import type { AnyMachineSnapshot } from "xstate";
 import { ChartCoverage } from "../../../harness/chart-coverage.ts";

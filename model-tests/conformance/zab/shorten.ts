@@ -1,7 +1,7 @@
 /**
- * Shrinks a path with which `npm run check:zab` has found a violation: it looks for a shorter path
- * that gives the same symptom. Each trial starts a real server, so the most promising paths are
- * tried first.
+ * Shrinks a path with which `npm run check -- zab` has found a violation: it looks for a shorter
+ * path that gives the same symptom. Each trial starts a real server, so the most promising paths
+ * are tried first.
  */
 import { FAULTS, type Step, shortcutFor, walk } from "./paths.ts";
 import type { Played } from "./play.ts";

@@ -10,11 +10,14 @@ const LEFT_OUT: Readonly<Record<string, string>> = {
   "spec/proof/": "It is a part of the checks.",
   "spec/invariants/": "It is a part of the checks.",
   "spec/models/": "It is a part of the checks.",
-  "spec/recipes/": "It belongs to the client; check:recipes runs it.",
+  "spec/recipes/": "It belongs to the client; npm run check -- recipes runs it.",
   "spec/connection/client-connection": "It belongs to the client, which few runs use.",
-  "spec/ensemble/login": "Logins between servers are run by the host; check:security tests them.",
-  "chart login": "Logins between servers are run by the host; check:security tests them.",
-  "src/server/auth/": "TLS, SASL and Kerberos are not simulated; check:security tests them.",
+  "spec/ensemble/login":
+    "Logins between servers are run by the host; npm run check -- security tests them.",
+  "chart login":
+    "Logins between servers are run by the host; npm run check -- security tests them.",
+  "src/server/auth/":
+    "TLS, SASL and Kerberos are not simulated; npm run check -- security tests them.",
   "src/server/config/": "A run has a valid zoo.cfg with few of the keys; unit tests try the rest.",
   "src/server/requests/audit.ts": "The audit log is not simulated.",
 };
@@ -22,11 +25,13 @@ const LEFT_OUT: Readonly<Record<string, string>> = {
 const DEFENSIVE =
   "Checks for what correct callers never do, or for an input that comes after the end.";
 const OPERATORS =
-  "Files that an operator has copied, restored or edited; check:operators makes those.";
-const BAD_PEER = "Packets that a correct server never sends; check:zab and unit tests send such.";
+  "Files that an operator has copied, restored or edited; npm run check -- operators makes those.";
+const BAD_PEER =
+  "Packets that a correct server never sends; npm run check -- zab and unit tests send such.";
 const APACHE = "Apache's servers and files are not simulated.";
 const MODELS = "Only the model checker saves and restores a role.";
-const DAMAGE = "Kinds and places of damage that the faults do not hit; check:storage tries more.";
+const DAMAGE =
+  "Kinds and places of damage that the faults do not hit; npm run check -- storage tries more.";
 const READ_ERRORS = "The simulated disk fails only writes.";
 const MEMORY = "No run reaches the limits on memory, lists and unread output.";
 const PORTS = "A simulated port can always be opened, and never moves.";

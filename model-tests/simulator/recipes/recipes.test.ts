@@ -1,4 +1,4 @@
-/** Every recipe against its model, on the simulator. `npm run check:recipes` has more runs. */
+/** Every recipe against its model, on the simulator. `npm run check -- recipes` has more runs. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { barrierModel, counterModel, doubleBarrierModel, queueModel } from "./exchanges.ts";

@@ -7,7 +7,8 @@ import { COVERAGE_FILE, type CoverageData } from "../coverage.ts";
 import { UNCOVERED_TRANSITIONS } from "./measure.ts";
 
 const REMEDY =
-  "coverage.json is stale: " + "run `npm run chart-coverage && npm run diagrams` and commit both";
+  "coverage.json is stale: " +
+  "run `npm run diagrams -- --coverage && npm run diagrams` and commit both";
 const data = JSON.parse(readFileSync(COVERAGE_FILE, "utf8")) as CoverageData;
 
 test.each(charts)("all transitions in the coverage data exist in $machine.id", ({ machine }) => {

@@ -1,7 +1,7 @@
 /**
- * `npm run chart-coverage`: measures which transitions of the charts our checks take, prints a
- * summary, and writes scripts/diagrams/chart-coverage/coverage.json. The diagrams mark each
- * transition by that data.
+ * `npm run diagrams -- --coverage`: measures which transitions of the charts our checks take,
+ * prints a summary, and writes scripts/diagrams/chart-coverage/coverage.json. The diagrams mark
+ * each transition by that data.
  */
 
 import { commandLine, runTool } from "../../../src/cli/command-line.ts";
@@ -19,7 +19,7 @@ function say(line: string): void {
 }
 
 const command = commandLine(
-  "npm run chart-coverage --",
+  "npm run diagrams -- --coverage",
   `Measures which transitions of the charts are taken by searches, simulated runs and random walks
   (some minutes of CPU), and writes scripts/diagrams/chart-coverage/coverage.json for npm run
   diagrams.`,

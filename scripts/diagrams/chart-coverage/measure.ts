@@ -1,10 +1,10 @@
 /**
- * Measures which transitions of the charts are taken, for `npm run chart-coverage`. There are four
- * sources of coverage:
+ * Measures which transitions of the charts are taken, for `npm run diagrams -- --coverage`. There
+ * are four sources of coverage:
  * - run: simulated ensembles of production servers and clients with crashes, partitions and torn
  *   disks, from their traces;
  * - path: generated tests, replayed on real objects (model-tests/model-based);
- * - model: the model checker, within small bounds (the same counts as `npm run check:models -- NAME
+ * - model: the model checker, within small bounds (the same counts as `npm run check -- models NAME
  *   --coverage FILE`);
  * - walk: random walks of the charts alone (model-tests/conformance/parity), with payloads that did
  *   not occur in a run.

@@ -1,7 +1,7 @@
 /**
  * What a server tells its operator when it refuses to go on with its files. Each message says what
  * is at stake, and names one command with the real paths of this server. `check-migration` gives
- * the same advice. `npm run check:operators` types these commands and checks what they cost.
+ * the same advice. `npm run check -- operators` types these commands and checks what they cost.
  */
 import { isWholeEnsemble, type Loss, type Origin } from "../../../spec/ensemble/histories.ts";
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";

@@ -1,6 +1,7 @@
 /**
- * Cases of `check:budgets`, which tests that one client's expensive requests do not delay others.
- * These cases make access control expensive, with many or long identities and ACL entries.
+ * Cases of `npm run check -- budgets`, which tests that one client's expensive requests do not
+ * delay others. These cases make access control expensive, with many or long identities and ACL
+ * entries.
  */
 
 import { similarText } from "../../../harness/fixtures/colliding-names.ts";

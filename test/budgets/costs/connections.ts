@@ -1,7 +1,7 @@
 /**
- * Cases of `check:budgets`, which tests that one client's expensive requests do not delay others.
- * In these cases a client or a peer misuses its connections: it sends too slowly, floods a port, or
- * does not read.
+ * Cases of `npm run check -- budgets`, which tests that one client's expensive requests do not
+ * delay others. In these cases a client or a peer misuses its connections: it sends too slowly,
+ * floods a port, or does not read.
  */
 import { connect } from "node:net";
 import { sleep } from "../../../harness/processes/until.ts";

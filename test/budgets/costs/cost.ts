@@ -1,6 +1,7 @@
 /**
- * The shape of a case of `check:budgets`, and helpers that several cases use. A case, called a
- * cost, is one way in which a client or a peer can make a server work hard with valid requests.
+ * The shape of a case of `npm run check -- budgets`, and helpers that several cases use. A case,
+ * called a cost, is one way in which a client or a peer can make a server work hard with valid
+ * requests.
  */
 import { create, multi } from "../../../harness/wire/raw-requests.ts";
 import type { TcpClient } from "../../../harness/wire/tcp-client.ts";

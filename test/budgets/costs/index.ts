@@ -1,6 +1,6 @@
 /**
- * All cases of `check:budgets`: valid requests that cost far more than their size suggests. Each
- * case is sent by one client, or by a peer, and must not affect other clients.
+ * All cases of `npm run check -- budgets`: valid requests that cost far more than their size
+ * suggests. Each case is sent by one client, or by a peer, and must not affect other clients.
  */
 
 import { ACCESS } from "./access.ts";

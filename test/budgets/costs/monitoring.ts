@@ -1,7 +1,7 @@
 /**
- * Cases of `check:budgets`, which tests that one client's expensive requests do not delay others.
- * In these cases monitoring commands have very much to list, or the server has very many expired
- * nodes to delete.
+ * Cases of `npm run check -- budgets`, which tests that one client's expensive requests do not
+ * delay others. In these cases monitoring commands have very much to list, or the server has very
+ * many expired nodes to delete.
  */
 import { connect } from "node:net";
 import { sleep } from "../../../harness/processes/until.ts";

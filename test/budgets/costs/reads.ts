@@ -1,6 +1,6 @@
 /**
- * Cases of `check:budgets`, which tests that one client's expensive requests do not delay others.
- * These cases are reads that have long answers or need long searches.
+ * Cases of `npm run check -- budgets`, which tests that one client's expensive requests do not
+ * delay others. These cases are reads that have long answers or need long searches.
  */
 
 import { sleep } from "../../../harness/processes/until.ts";

@@ -1,6 +1,6 @@
 /**
- * Cases of `check:budgets`, which tests that one client's expensive requests do not delay others.
- * These cases set many watches or watches on long paths, or cause many watch events.
+ * Cases of `npm run check -- budgets`, which tests that one client's expensive requests do not
+ * delay others. These cases set many watches or watches on long paths, or cause many watch events.
  */
 
 import { similarText } from "../../../harness/fixtures/colliding-names.ts";

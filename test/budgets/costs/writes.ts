@@ -1,6 +1,6 @@
 /**
- * Cases of `check:budgets`, which tests that one client's expensive requests do not delay others.
- * These cases are writes that change or search a large part of the tree.
+ * Cases of `npm run check -- budgets`, which tests that one client's expensive requests do not
+ * delay others. These cases are writes that change or search a large part of the tree.
  */
 
 import { collidingNames } from "../../../harness/fixtures/colliding-names.ts";
