@@ -1,11 +1,12 @@
 /**
- * Compiles the TypeScript sources into `build/` if they have changed, so that a checkout runs
- * without a manual build step and servers start from plain JavaScript. This file is plain
- * JavaScript itself because it runs before there is a build.
+ * Brings parts of `build/` up to date, so that a checkout runs without a manual build step. Each
+ * command asks only for the parts that it needs, and a part is built only if its sources have
+ * changed. This file is plain JavaScript because it runs before there is a build.
  */
-const { spawnSync } = require("node:child_process");
+const { spawn, spawnSync } = require("node:child_process");
 const {
   existsSync,
+  mkdirSync,
   readdirSync,
   readFileSync,
   rmSync,
@@ -18,68 +19,185 @@ const { dirname, join } = require("node:path");
 const ROOT = dirname(__dirname);
 const BUILD = join(ROOT, "build");
 
-/** Marks a complete build. Its modification time is that of the newest source in the build. */
-const STAMP = join(BUILD, ".complete");
+/** Has a file for each complete part. Its modification time is that of the part's newest source. */
+const STAMPS = join(BUILD, ".stamps");
 
 const LOCK = join(ROOT, "node_modules", ".zoetrope-build.lock");
 const COMPILER = join(ROOT, "node_modules", "@typescript", "native", "bin", "tsc");
+const BUNDLER = join(ROOT, "node_modules", "rolldown", "bin", "cli.mjs");
 
-/** The folders that the compiler reads, and all folders whose changes make the build stale. */
+/** The folders that the compiler reads. */
 const COMPILED = require("../tsconfig.build.json").include;
-const SOURCES = [...COMPILED, "bin"];
-const CONFIGURATION = ["tsconfig.json", "tsconfig.build.json", "package.json"];
 
-/** The script that bundles the command and the exports, and the folders that it depends on. */
-const BUNDLE = join(BUILD, "scripts", "package", "bundle-main.js");
-const BUNDLE_SOURCES = ["spec", "src", "scripts/package", "bin"];
+/** A change of these files makes every part stale. */
+const CONFIGURATION = ["tsconfig.json", "tsconfig.build.json", "package.json", "bin/build.js"];
 
-/** The script that bundles the web pages. */
-const PAGES = join(BUILD, "scripts", "web", "main.js");
-
-/** The script that lays out the charts for the pages, and the only folders that it depends on. */
-const ATLAS = join(BUILD, "scripts", "diagrams", "write-atlas.js");
-const ATLAS_SOURCES = [
+const BUNDLE_CONFIG = "scripts/package/bundle.config.ts";
+const CHART_SOURCES = [
   "spec",
-  "scripts",
-  "src/web",
   "src/common/charts",
+  "src/web",
+  "harness",
   "model-tests/model-based",
+  "scripts/diagrams",
 ];
 
-const USAGE =
-  "npm run build\n\nBrings build/ up to date with the sources, if it is not. " +
-  "The commands do so by themselves.\n" +
-  "With --modules, it only compiles the sources, and leaves bundles and pages as they are.";
+/**
+ * The parts of the build. If a file in its `sources` has changed, a part is built again, after the
+ * parts that it `needs`.
+ */
+const PARTS = {
+  bundle: {
+    what: "the command zoetrope and the package's exports",
+    sources: ["spec", "src", BUNDLE_CONFIG, "scripts/package/entries.ts"],
+    needs: [],
+    build: () => run(BUNDLER, "--config", BUNDLE_CONFIG),
+  },
+  modules: {
+    what: "the modules for tools and tests",
+    sources: COMPILED,
+    needs: [],
+    build: compileModules,
+  },
+  charts: {
+    what: "the layouts of the charts",
+    sources: CHART_SOURCES,
+    needs: ["modules"],
+    build: () => run("build/scripts/diagrams/write-chart-data.js"),
+  },
+  pages: {
+    what: "the live page and the lab",
+    sources: [...CHART_SOURCES, "src", "scripts/web"],
+    needs: ["modules", "charts"],
+    build: () => run("build/scripts/web/write-pages.js"),
+  },
+};
+
+const USAGE = [
+  "Usage: npm run build -- [parts...]",
+  "",
+  "Brings these parts of build/ up to date, or all of them. Commands do so by themselves.",
+  "",
+  ...Object.entries(PARTS).map(([name, { what }]) => `  ${name.padEnd(9)}${what}`),
+].join("\n");
 
 const LOCK_POLL_MS = 100;
 const LOCK_TIMEOUT_MS = 120_000;
 
 /**
- * Latest modification below a folder, including the folder itself, whose time changes when files
- * are removed. Tests are skipped: they are not built, and this runs at every start.
+ * Returns when these parts are up to date. Without a compiler (in a production installation), the
+ * existing build is used.
+ * @param names keys of `PARTS`; default: all
+ * @throws Error if the build fails, or if there is neither a build nor a compiler
+ */
+function ensureBuilt(names = Object.keys(PARTS)) {
+  for (const name of names) {
+    if (isUsable(name)) continue;
+    if (!existsSync(COMPILER)) {
+      throw new Error(`Cannot build ${PARTS[name].what} without TypeScript: run npm ci first.`);
+    }
+
+    ensureBuilt(PARTS[name].needs);
+
+    // Another process may build the part while this one waits for the lock.
+    takeLock();
+    try {
+      if (!isUsable(name)) buildPart(name);
+    } finally {
+      rmSync(LOCK, { force: true });
+    }
+  }
+}
+
+/** Prints errors as a sentence instead of a stack trace. */
+function ensureBuiltOrExit(names) {
+  try {
+    ensureBuilt(names);
+  } catch (error) {
+    console.error(error.message);
+    process.exit(1);
+  }
+}
+
+/** Builds what `bin/zoetrope` needs for these arguments. */
+function buildForCommand([command, ...args]) {
+  const writesPage = command === "explain" && args.some((arg) => arg.startsWith("--page"));
+  ensureBuiltOrExit(writesPage ? ["bundle", "pages"] : ["bundle"]);
+
+  // `start` prints the address of the live page. Its charts take many times as long as the bundle,
+  // so the servers do not wait for them. They read the page anew for each request.
+  if (command === "start" && !isUsable("pages") && existsSync(COMPILER)) {
+    say("The servers start now. Their live page is built meanwhile, which can take a minute.");
+    buildInBackground("pages");
+  }
+}
+
+/** Builds a part in another process, which is stopped when this one exits. */
+function buildInBackground(name) {
+  // A process group of its own lets one signal reach the compiler or the script that it runs.
+  const child = spawn(process.execPath, [__filename, name], {
+    stdio: ["ignore", "ignore", "pipe"],
+    detached: true,
+  });
+  child.stderr.pipe(process.stderr);
+  child.stderr.unref();
+  child.unref();
+
+  process.on("exit", () => {
+    const isRunning = child.exitCode === null && child.signalCode === null;
+    if (isRunning) process.kill(-child.pid);
+  });
+}
+
+/** Whether a part needs no build, or must be taken as it is. */
+function isUsable(name) {
+  if (process.env.ZOETROPE_SKIP_BUILD === "1") return true;
+
+  const stamp = statSync(join(STAMPS, name), { throwIfNoEntry: false });
+  if (stamp === undefined) return false;
+  if (!existsSync(COMPILER)) return true;
+
+  // File systems may round the time of the stamp.
+  return stamp.mtimeMs + 2 >= sourcesChangedMs(name);
+}
+
+function buildPart(name) {
+  const { what, build } = PARTS[name];
+  const stamp = join(STAMPS, name);
+  const startMs = performance.now();
+
+  // The time is read first, so that a source that changes during the build makes it stale.
+  const changedMs = sourcesChangedMs(name);
+
+  say(`Building ${what}${existsSync(stamp) ? " again, because sources have changed" : ""}.`);
+  rmSync(stamp, { force: true });
+  build();
+
+  mkdirSync(STAMPS, { recursive: true });
+  writeFileSync(stamp, "");
+  utimesSync(stamp, changedMs / 1000, changedMs / 1000);
+  say(`Built ${what} in ${Math.ceil((performance.now() - startMs) / 1000)} s.`);
+}
+
+function sourcesChangedMs(name) {
+  const paths = [...PARTS[name].sources, ...CONFIGURATION];
+  return Math.max(...paths.map((path) => newestChange(join(ROOT, path))));
+}
+
+/**
+ * Latest modification of a file, or below a folder. That includes the folder itself, whose time
+ * changes when files are removed. Tests are skipped: they are not built, and this runs at every
+ * start.
  */
 function newestChange(path) {
-  let newest = statSync(path).mtimeMs;
-  for (const entry of readdirSync(path, { withFileTypes: true })) {
-    if (entry.name.endsWith(".test.ts")) continue;
-    const child = `${path}/${entry.name}`;
-    newest = Math.max(newest, entry.isDirectory() ? newestChange(child) : statSync(child).mtimeMs);
-  }
-  return newest;
+  const stats = statSync(path);
+  if (!stats.isDirectory()) return stats.mtimeMs;
+
+  const children = readdirSync(path).filter((name) => !name.endsWith(".test.ts"));
+  return Math.max(stats.mtimeMs, ...children.map((name) => newestChange(`${path}/${name}`)));
 }
 
-function sourcesChangedMs(folders = SOURCES) {
-  const times = folders.map((folder) => newestChange(join(ROOT, folder)));
-  return Math.max(...times, ...CONFIGURATION.map((file) => statSync(join(ROOT, file)).mtimeMs));
-}
-
-/** Whether there is a build, and nothing in these folders has changed since. */
-function isFresh(folders = SOURCES) {
-  // The stamp has the modification time of the sources at the build; file systems may round it.
-  return existsSync(STAMP) && statSync(STAMP).mtimeMs + 2 >= sourcesChangedMs(folders);
-}
-
-/** A build can take a minute. Its progress goes to stderr, because programs read stdout. */
+/** Progress goes to stderr, because programs read stdout. */
 function say(text) {
   console.error(text);
 }
@@ -131,6 +249,11 @@ function run(...script) {
   if (result.status !== 0) throw new Error(`The build failed.\n${result.stdout}${result.stderr}`);
 }
 
+function compileModules() {
+  run(COMPILER, "-p", join(ROOT, "tsconfig.build.json"));
+  removeStaleOutput();
+}
+
 /**
  * The compiler leaves behind the output of sources that were moved or deleted, and the package must
  * not ship it.
@@ -149,128 +272,18 @@ function removeStaleOutput() {
   }
 }
 
-/** Changes the code of each module below a folder of `build/`. */
-function rewrite(folder, change) {
-  for (const name of readdirSync(join(BUILD, folder), { recursive: true })) {
-    if (!name.endsWith(".js")) continue;
-
-    const file = join(BUILD, folder, name);
-    const code = readFileSync(file, "utf8");
-    const changed = change(code);
-    if (changed !== code) writeFileSync(file, changed);
-  }
-}
-
-/**
- * V8 reads an imported name from memory at each use, but compiles a module's own constants into its
- * machine code. So each import is copied into a constant, on the same line, which keeps the source
- * map right. This makes requests 5 to 12 % cheaper (decision 4). It changes no behaviour, because
- * there are no import cycles and no module exports a variable.
- */
-function bindImports(code) {
-  return code.replace(/^import \{ (.+?),? \} from ("\..+");$/gm, (_, list, from) => {
-    const names = list.split(", ").map((name) => name.split(" as "));
-    const imports = names.map(([name, local = name]) => `${name} as ${local}$`);
-    const constants = names.map(([name, local = name]) => `${local} = ${local}$`);
-    return `import { ${imports.join(", ")} } from ${from}; const ${constants.join(", ")};`;
-  });
-}
-
-/**
- * V8 treats an exported name like an imported one, even in its own file. In a file of the bundle,
- * many modules may use that name, so a copy is exported in its place.
- */
-function bindExports(code) {
-  return code.replace(/^export \{ (.+) \};$/gm, (_, list) => {
-    const names = list.split(", ").map((name) => name.split(" as "));
-    const constants = names.map(([local], index) => `exported$${index} = ${local}`);
-    const exports = names.map(([local, name = local], index) => `exported$${index} as ${name}`);
-    return `const ${constants.join(", ")}; export { ${exports.join(", ")} };`;
-  });
-}
-
-function compileModules() {
-  run(COMPILER, "-p", join(ROOT, "tsconfig.build.json"));
-  removeStaleOutput();
-  for (const folder of ["src/common", "src/server"]) rewrite(folder, bindImports);
-}
-
-function compile() {
-  // The time is read first, so that a source that changes during the build makes it stale.
-  const changedMs = sourcesChangedMs();
-
-  const startMs = performance.now();
-  const reason = existsSync(STAMP) ? "the sources have changed" : "there is no build yet";
-  say(`Building Zoetrope first, because ${reason}. This can take a minute.`);
-
-  say("  compiling the sources");
-  compileModules();
-
-  if (!isFresh(BUNDLE_SOURCES)) {
-    say("  bundling the command and the exports");
-    run(BUNDLE);
-    rewrite("bundle", (code) => bindExports(bindImports(code)));
-  }
-
-  if (!isFresh(ATLAS_SOURCES)) {
-    say("  laying out the charts");
-    run(ATLAS);
-  }
-
-  say("  bundling the web pages");
-  run(PAGES);
-
-  writeFileSync(STAMP, "");
-  utimesSync(STAMP, changedMs / 1000, changedMs / 1000);
-  say(`Built in ${Math.ceil((performance.now() - startMs) / 1000)} s.`);
-}
-
-/**
- * Returns when `build/` is up to date. Without a compiler (in a production installation), the
- * existing build is used.
- * @param build `compileModules` leaves the build stale, so that the next command completes it
- * @throws Error if there is neither a build nor a compiler
- */
-function ensureBuilt(build) {
-  if (process.env.ZOETROPE_SKIP_BUILD === "1") return;
-  if (!existsSync(COMPILER)) {
-    if (existsSync(STAMP)) return;
-    throw new Error("There is no build/ and no TypeScript to make it: run npm ci first.");
-  }
-
-  if (isFresh()) return;
-
-  // Another process may finish the build while this one waits for the lock.
-  takeLock();
-  try {
-    if (!isFresh()) build();
-  } finally {
-    rmSync(LOCK, { force: true });
-  }
-}
-
-/** Prints errors as a sentence instead of a stack trace. */
-function ensureBuiltOrExit(build = compile) {
-  try {
-    ensureBuilt(build);
-  } catch (error) {
-    console.error(error.message);
-    process.exit(1);
-  }
-}
-
-module.exports = { ensureBuiltOrExit };
+module.exports = { buildForCommand, ensureBuilt };
 
 if (require.main === module) {
-  const [option] = process.argv.slice(2);
-  if (option === undefined) {
-    ensureBuiltOrExit();
-  } else if (option === "--modules") {
-    ensureBuiltOrExit(compileModules);
-  } else if (option === "--help" || option === "-h") {
+  const names = process.argv.slice(2);
+  const unknown = names.find((name) => !Object.hasOwn(PARTS, name));
+
+  if (unknown === undefined) {
+    ensureBuiltOrExit(names.length === 0 ? undefined : names);
+  } else if (unknown === "--help" || unknown === "-h") {
     console.log(USAGE);
   } else {
-    console.error(`There is no option ${option}: it takes only --modules.`);
+    console.error(`There is no part ${unknown}. The parts are ${Object.keys(PARTS).join(", ")}.`);
     process.exitCode = 2;
   }
 }

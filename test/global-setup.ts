@@ -2,15 +2,17 @@
  * Brings `build/` up to date before the tests that use it, and before each of their runs in watch
  * mode.
  */
-import { execaNode } from "execa";
 import type { TestProject } from "vitest/node";
-import { inCheckout } from "../harness/checkout.ts";
+import { ensureBuilt } from "../harness/checkout.ts";
 
-async function build(): Promise<void> {
-  await execaNode(inCheckout("bin/build.js"));
-}
+export default function setup(project: TestProject): void {
+  const build = (): void => {
+    ensureBuilt("bundle", "modules");
 
-export default async function setup(project: TestProject): Promise<void> {
+    // The pages take longest to build, and only the tests of the whole system use them.
+    if (project.name.endsWith("system")) ensureBuilt("pages");
+  };
+
   project.onTestsRerun(build);
-  await build();
+  build();
 }

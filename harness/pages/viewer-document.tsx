@@ -8,18 +8,22 @@ import { constants, gzipSync } from "node:zlib";
 import type { ComponentChildren } from "preact";
 import type { Atlas } from "../../src/web/viewer/atlas.ts";
 import { PICTURE_STYLE } from "../../src/web/viewer/picture.tsx";
-import { inCheckout } from "../checkout.ts";
+import { ensureBuilt, inCheckout } from "../checkout.ts";
 import { type DocumentParts, htmlDocument } from "./document.tsx";
 
 /** Where the build stores the atlas of all charts. */
-export const ATLAS_FILE = inCheckout("build/atlas.json");
+export const CHART_DATA_FILE = inCheckout("build/chart-data.json");
 
 /** The atlas as the build stores it, without the text of the source files. */
 export type StoredAtlas = Omit<Atlas, "files">;
 
 /** Reads the part of the stored atlas that describes these charts. */
 export function storedAtlas(ids: readonly string[]): StoredAtlas {
-  const { charts, views, actions } = JSON.parse(readFileSync(ATLAS_FILE, "utf8")) as StoredAtlas;
+  ensureBuilt("charts");
+
+  const { charts, views, actions } = JSON.parse(
+    readFileSync(CHART_DATA_FILE, "utf8"),
+  ) as StoredAtlas;
   return {
     charts: charts.filter(({ id }) => ids.includes(id)),
     views: views.filter(({ chart }) => ids.includes(chart)),

@@ -9,7 +9,7 @@ import { baselinesPage } from "../../bench/comparison/comparison-page.tsx";
 import { BASELINE } from "../../bench/paths.ts";
 import { Baseline } from "../../bench/results.ts";
 import { inCheckout } from "../../harness/checkout.ts";
-import { ATLAS_FILE } from "../../harness/pages/viewer-document.tsx";
+import { CHART_DATA_FILE } from "../../harness/pages/viewer-document.tsx";
 import { checkRun } from "../../linearizability/checker/check-run.ts";
 import { openRun, reportPath } from "../../linearizability/history/run-folder.ts";
 import { writeReport } from "../../linearizability/report/index.ts";
@@ -88,7 +88,7 @@ export async function demoFiles(say: (step: string) => void): Promise<Files> {
   files.set("app/bench.html", baselinesPage(readJsonFile(Baseline, BASELINE).recorded));
 
   // The build has laid out the charts already, and the pictures are committed.
-  const atlas = JSON.parse(readFileSync(ATLAS_FILE, "utf8"));
+  const atlas = JSON.parse(readFileSync(CHART_DATA_FILE, "utf8"));
   for (const [name, file] of await viewerFiles(atlas)) files.set(`app/charts/${name}`, file);
   for (const name of readdirSync(COMMITTED.directory).filter((it) => it.endsWith(".svg"))) {
     files.set(`app/charts/${name}`, readFileSync(join(COMMITTED.directory, name)));

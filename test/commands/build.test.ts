@@ -1,7 +1,8 @@
-/** What bin/build.js tells the user, in a checkout whose compiler and other steps do nothing. */
+/** What bin/build.js builds and says, in a checkout whose compiler and other tools do nothing. */
 import { once } from "node:events";
 import {
   cpSync,
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
@@ -15,79 +16,157 @@ import { execaNode } from "execa";
 import { expect, onTestFinished, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
 
+const COMPILER = "node_modules/@typescript/native/bin/tsc";
+const BUNDLER = "node_modules/rolldown/bin/cli.mjs";
+const LAYOUT = "build/scripts/diagrams/write-chart-data.js";
+const COMMAND = "build/bundle/main.js";
+
 const FILES = {
   "package.json": "{}",
   "tsconfig.json": "{}",
-  "tsconfig.build.json": JSON.stringify({ include: ["src"] }),
+  "tsconfig.build.json": JSON.stringify({ include: ["src", "test"] }),
   "spec/chart.ts": "",
-  "scripts/package/bundle.ts": "",
-  "src/web/page.ts": "",
-  "model-tests/model-based/untaken.ts": "",
   "src/common/charts/table.ts": "",
-  "node_modules/@typescript/native/bin/tsc": "",
-  "build/bundle/.keep": "",
-  "build/src/common/.keep": "",
-  "build/src/server/.keep": "",
-  "build/scripts/diagrams/write-atlas.js": "",
-  "build/scripts/package/bundle-main.js": "",
-  "build/scripts/web/main.js": "",
+  "src/server/server.ts": "",
+  "src/web/page.ts": "",
+  "harness/checkout.ts": "",
+  "model-tests/model-based/untaken.ts": "",
+  "test/helper.ts": "",
+  "scripts/diagrams/layout.ts": "",
+  "scripts/package/bundle.config.ts": "",
+  "scripts/package/entries.ts": "",
+  "scripts/web/build.ts": "",
+  [COMPILER]: "",
+  [BUNDLER]: "",
+  [LAYOUT]: "",
+  [COMMAND]: "",
+  "build/src/.keep": "",
+  "build/test/.keep": "",
+  "build/scripts/web/write-pages.js": "",
 };
 
-function emptyCheckout(): string {
+const BUNDLE = "the command zoetrope and the package's exports";
+const MODULES = "the modules for tools and tests";
+const CHARTS = "the layouts of the charts";
+const PAGES = "the live page and the lab";
+
+/** A script that notes its process id, and never ends. */
+const ENDLESS = `
+  require("node:fs").writeFileSync("endless.pid", String(process.pid));
+  setInterval(() => {}, 1000);`;
+
+function emptyCheckout(changed: Readonly<Record<string, string>> = {}): string {
   const root = mkdtempSync(join(tmpdir(), "zoetrope-build-"));
   onTestFinished(() => rmSync(root, { recursive: true, force: true }));
 
-  cpSync(inCheckout("bin/build.js"), join(root, "bin/build.js"));
-  for (const [file, content] of Object.entries(FILES)) {
+  for (const file of ["bin/build.js", "bin/zoetrope"]) cpSync(inCheckout(file), join(root, file));
+  for (const [file, content] of Object.entries({ ...FILES, ...changed })) {
     mkdirSync(dirname(join(root, file)), { recursive: true });
     writeFileSync(join(root, file), content);
   }
   return root;
 }
 
-function build(root: string) {
-  return execaNode(join(root, "bin/build.js"), { env: { ZOETROPE_SKIP_BUILD: "0" } });
+function run(root: string, program: string, ...args: string[]) {
+  return execaNode(join(root, program), args, { env: { ZOETROPE_SKIP_BUILD: "0" }, reject: false });
 }
 
-test("the first build names its steps on stderr, and a fresh build is silent", async () => {
-  const root = emptyCheckout();
+const build = (root: string, ...parts: string[]) => run(root, "bin/build.js", ...parts);
 
-  const { stdout, stderr } = await build(root);
-  expect(stdout).toBe("");
-  expect(stderr.split("\n")).toEqual([
-    "Building Zoetrope first, because there is no build yet. This can take a minute.",
-    "  compiling the sources",
-    "  bundling the command and the exports",
-    "  laying out the charts",
-    "  bundling the web pages",
-    expect.stringMatching(/^Built in \d+ s\.$/),
-  ]);
+/** The parts that a command has built, in order. */
+function partsBuilt({ stderr }: { readonly stderr: string }): string[] {
+  return stderr.match(/(?<=^Built ).*(?= in \d+ s\.$)/gm) ?? [];
+}
 
-  expect(await build(root)).toMatchObject({ stdout: "", stderr: "" });
-});
-
-test("a later build gives its reason, and names only the steps that it takes", async () => {
-  const root = emptyCheckout();
-  await build(root);
-
+function change(root: string, file: string): void {
   const later = new Date(Date.now() + 60_000);
-  utimesSync(join(root, "src"), later, later);
+  utimesSync(join(root, file), later, later);
+}
 
-  const { stderr } = await build(root);
-  expect(stderr).toContain("because the sources have changed");
-  expect(stderr).not.toContain("charts");
+/** A process that has ended may stay a zombie, if nobody reaps orphans. */
+function isRunning(pid: number): boolean {
+  try {
+    return !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, "utf8"));
+  } catch {
+    return false;
+  }
+}
+
+test("the first build names all parts on stderr, and a fresh build is silent", async () => {
+  const root = emptyCheckout();
+
+  const first = await build(root);
+  expect(first.stdout).toBe("");
+  expect(first.stderr).toContain(`Building ${BUNDLE}.`);
+  expect(partsBuilt(first)).toEqual([BUNDLE, MODULES, CHARTS, PAGES]);
+
+  expect(await build(root)).toMatchObject({ stdout: "", stderr: "", exitCode: 0 });
 });
 
-test("imports and exports of the bundle are copied into constants, on their lines", async () => {
+test.for([
+  { file: "test/helper.ts", parts: [MODULES] },
+  { file: "src/server/server.ts", parts: [BUNDLE, MODULES, PAGES] },
+  { file: "spec/chart.ts", parts: [BUNDLE, CHARTS, PAGES] },
+])("a change of $file builds only what depends on it, and says why", async ({ file, parts }) => {
   const root = emptyCheckout();
-  const chunk = join(root, "build/bundle/chunk.js");
-  writeFileSync(chunk, 'import { a, b as c } from "./other.js";\nexport { a, c as "d.e" };');
-
   await build(root);
-  expect(readFileSync(chunk, "utf8").split("\n")).toEqual([
-    'import { a as a$, b as c$ } from "./other.js"; const a = a$, c = c$;',
-    'const exported$0 = a, exported$1 = c; export { exported$0 as a, exported$1 as "d.e" };',
-  ]);
+
+  change(root, file);
+  const again = await build(root);
+
+  expect(again.stderr).toContain("again, because sources have changed");
+  expect(partsBuilt(again)).toEqual(parts);
+});
+
+test.for([
+  { args: ["server", "zoo.cfg"], parts: [BUNDLE] },
+  { args: ["explain", "a.log"], parts: [BUNDLE] },
+  { args: ["explain", "a.log", "--page", "a.html"], parts: [BUNDLE, MODULES, CHARTS, PAGES] },
+])("zoetrope $args builds only what it needs", async ({ args, parts }) => {
+  expect(partsBuilt(await run(emptyCheckout(), "bin/zoetrope", ...args))).toEqual(parts);
+});
+
+test("zoetrope start does not wait for the charts, and stops their build when it ends", async () => {
+  const root = emptyCheckout({
+    [LAYOUT]: ENDLESS,
+    [COMMAND]: 'console.log("serving"); process.stdin.resume();',
+  });
+  const pidFile = join(root, "endless.pid");
+
+  const start = run(root, "bin/zoetrope", "start");
+  onTestFinished(() => void start.stdin.end());
+  expect(String(await once(start.stdout, "data"))).toBe("serving\n");
+
+  await expect.poll(() => existsSync(pidFile) && readFileSync(pidFile, "utf8")).toBeTruthy();
+  const pid = Number(readFileSync(pidFile, "utf8"));
+
+  start.stdin.end();
+  expect((await start).stderr).toContain("The servers start now.");
+  await expect.poll(() => isRunning(pid)).toBe(false);
+
+  // The next build takes over the lock, and does what was left undone.
+  writeFileSync(join(root, LAYOUT), "");
+  expect(partsBuilt(await build(root))).toEqual([CHARTS, PAGES]);
+});
+
+test("a part whose build has failed is not taken for fresh", async () => {
+  const root = emptyCheckout({ [BUNDLER]: 'console.error("no such import"); process.exit(1);' });
+
+  for (const _attempt of [1, 2]) {
+    const { stderr, exitCode } = await build(root, "bundle");
+    expect(stderr).toContain("The build failed.\nno such import");
+    expect(exitCode).toBe(1);
+  }
+});
+
+test("without the development packages, a command uses the build that there is", async () => {
+  const root = emptyCheckout();
+  await build(root, "bundle");
+  rmSync(join(root, COMPILER));
+  change(root, "spec/chart.ts");
+
+  expect(await run(root, "bin/zoetrope", "start")).toMatchObject({ stderr: "", exitCode: 0 });
+  expect((await build(root, "modules")).stderr).toContain("run npm ci first");
 });
 
 test("a command says that it waits for another build, while it waits", async () => {

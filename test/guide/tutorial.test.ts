@@ -178,7 +178,8 @@ async function copyOfCheckout(): Promise<string> {
 
   // Copying has made the sources newer than the build.
   const now = new Date();
-  utimesSync(join(directory, "build/.complete"), now, now);
+  const stamps = join(directory, "build/.stamps");
+  for (const part of readdirSync(stamps)) utimesSync(join(stamps, part), now, now);
 
   await execa({ cwd: directory })`git init --quiet`;
   await execa({ cwd: directory })`git add spec`;

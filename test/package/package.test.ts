@@ -308,25 +308,6 @@ test("it has the modules that its exports and its command import, and no others"
   expect(await sourcesOf(entries)).toEqual(expect.arrayContaining(sources));
 });
 
-// bin/build.js copies imports into constants, which a cycle could leave undefined.
-test("no chunks import each other in a cycle", () => {
-  const free = new Set<string>();
-  const visit = (chunk: string, importers: readonly string[]): void => {
-    expect(importers).not.toContain(chunk);
-    if (free.has(chunk)) return;
-
-    const code = readFileSync(join(installed, BUNDLE, chunk), "utf8");
-    for (const [, imported] of code.matchAll(/^import [^"]*"\.\/([^"]+)"/gm)) {
-      visit(imported!, [...importers, chunk]);
-    }
-    free.add(chunk);
-  };
-
-  for (const file of readdirSync(join(installed, BUNDLE))) {
-    if (file.endsWith(".js")) visit(file, []);
-  }
-});
-
 test("every module finds the packages that it imports", async () => {
   const modules = shipped().filter((file) => file.endsWith(".js") && file !== "bundle/main.js");
   await run(

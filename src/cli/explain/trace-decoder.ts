@@ -3,8 +3,8 @@
  *
  * This is the only way in which the npm package uses the library `effect`, which is too large to be
  * installed with every server. The bundle therefore contains the part of effect that this module
- * needs (scripts/package/bundle.ts). Other modules of the package must not import trace.schema.ts
- * or json-files.ts, except for types.
+ * needs (scripts/package/bundle.config.ts). Other modules of the package must not import
+ * trace.schema.ts or json-files.ts, except for types.
  */
 import { TraceLine } from "../../common/telemetry/trace.schema.ts";
 import { decodeJson } from "../json-files.ts";

@@ -14,6 +14,11 @@ import type { HttpAnswer, HttpRoute } from "./http-service.ts";
 /** The live page (src/web/live) as built by `scripts/web`. */
 const LIVE_PAGE = "live.html";
 
+/** Only a checkout can lack the page: its servers start before the page is built. */
+const PAGE_NOT_BUILT =
+  "The live page is not built yet. After npm start, it appears here within about a minute.\n" +
+  "If you have started this server in another way, run npm run build.\n";
+
 /** @param commandUrl the path below which the commands are, such as `/commands` */
 export function adminRoutes(server: OperatedServer, commandUrl: string): HttpRoute[] {
   const index = (request: IncomingMessage): HttpAnswer =>
@@ -40,7 +45,7 @@ export function adminRoutes(server: OperatedServer, commandUrl: string): HttpRou
 function livePage(): HttpAnswer {
   const page = builtFile(LIVE_PAGE);
   if (page === null) {
-    return { status: 404, body: "The live page is not built: npm run build makes it.\n" };
+    return { status: 404, headers: { refresh: "3" }, body: PAGE_NOT_BUILT };
   }
   return { headers: { "content-type": "text/html; charset=utf-8" }, body: page };
 }

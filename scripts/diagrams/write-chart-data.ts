@@ -3,7 +3,7 @@
  * The web pages that show charts embed it.
  */
 import { writeFileSync } from "node:fs";
-import { ATLAS_FILE } from "../../harness/pages/viewer-document.tsx";
+import { CHART_DATA_FILE } from "../../harness/pages/viewer-document.tsx";
 import { drawnAtlas } from "./files.ts";
 
-writeFileSync(ATLAS_FILE, JSON.stringify((await drawnAtlas()).atlas));
+writeFileSync(CHART_DATA_FILE, JSON.stringify((await drawnAtlas()).atlas));

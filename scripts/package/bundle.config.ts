@@ -1,6 +1,7 @@
 /**
- * Bundles our own code for the command and for the exports of the package. Node needs longer to
- * find and link the 320 modules of a server than the server needs to start (decision 4).
+ * The configuration of rolldown, which bundles our own code into `build/bundle`, for the command
+ * and for the exports of the package. Node needs longer to find and link the 320 modules of a
+ * server than the server needs to start (decision 4).
  *
  * Each module is in exactly one file, called a chunk, which all entries share. So a process has one
  * set of error classes, and an entry loads only the modules that it imports. Libraries stay
@@ -9,50 +10,47 @@
 import { readFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { basename, relative } from "node:path";
-import { build, type Plugin, type PreRenderedChunk } from "rolldown";
+import { defineConfig, type Plugin, type PreRenderedChunk } from "rolldown";
 import { inCheckout } from "../../harness/checkout.ts";
 import { BUNDLE, COMMAND, EFFECT_CHUNK, EXPORTS } from "./entries.ts";
 
 const INSIDE_A_PACKAGE = /[\\/]node_modules[\\/]/;
 
-/** Replaces the folder `build/bundle`. */
-export async function writeBundle(): Promise<void> {
-  const entries = [COMMAND, ...Object.values(EXPORTS)];
+const entries = [COMMAND, ...Object.values(EXPORTS)];
 
-  await build({
-    input: Object.fromEntries(
-      entries.map(({ source, bundled }) => [basename(bundled, ".js"), inCheckout(source)]),
-    ),
-    cwd: inCheckout("."),
-    platform: "node",
-    external: isInstalledWithUs(),
-    plugins: [effectWithLicence()],
+export default defineConfig({
+  input: Object.fromEntries(
+    entries.map(({ source, bundled }) => [basename(bundled, ".js"), inCheckout(source)]),
+  ),
+  cwd: inCheckout("."),
+  platform: "node",
+  external: isInstalledWithUs(),
+  plugins: [effectWithLicence()],
 
-    // As in tsconfig.json. Node 20 cannot parse `using`.
-    transform: { target: "es2022" },
+  // As in tsconfig.json. Node 20 cannot parse `using`.
+  transform: { target: "es2022" },
 
-    // The command's entry waits for the chunks that it imports on demand. If they imported shared
-    // code from that entry, they would wait for it too, for ever.
-    preserveEntrySignatures: "strict",
+  // The command's entry waits for the chunks that it imports on demand. If they imported shared
+  // code from that entry, they would wait for it too, for ever.
+  preserveEntrySignatures: "strict",
 
-    output: {
-      dir: inCheckout(BUNDLE),
-      cleanDir: true,
-      chunkFileNames: chunkName,
-      codeSplitting: { groups: [{ name: "effect", test: INSIDE_A_PACKAGE }] },
-      sourcemap: true,
+  output: {
+    dir: inCheckout(BUNDLE),
+    cleanDir: true,
+    chunkFileNames: chunkName,
+    codeSplitting: { groups: [{ name: "effect", test: INSIDE_A_PACKAGE }] },
+    sourcemap: true,
 
-      // A stack trace must be readable without the source maps too, and errors take their names
-      // from their classes.
-      minify: false,
-      minifyInternalExports: false,
-      keepNames: true,
+    // A stack trace must be readable without the source maps too, and errors take their names
+    // from their classes.
+    minify: false,
+    minifyInternalExports: false,
+    keepNames: true,
 
-      // Node keeps the text of every module in memory. The source maps have the comments.
-      comments: false,
-    },
-  });
-}
+    // Node keeps the text of every module in memory. The source maps have the comments.
+    comments: false,
+  },
+});
 
 /** Returns a test for the imports of Node's own modules and of declared dependencies. */
 function isInstalledWithUs(): (id: string) => boolean {
