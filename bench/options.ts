@@ -1,4 +1,4 @@
-/** The command line of `npm run bench`, and the options of each of its four modes. */
+/** The command line of `npm run bench`, and the options of each of its modes. */
 
 import { Option } from "@commander-js/extra-typings";
 import {
@@ -79,7 +79,23 @@ export interface ConnectOptions
   readonly connectString: string;
 }
 
-export type BenchOptions = CompareOptions | ConnectOptions | RecordOptions | MeasureOptions;
+/** Compares client libraries on one server. */
+export interface ClientsOptions {
+  readonly kind: "clients";
+  readonly rounds: number;
+
+  /** Whether that server is Apache ZooKeeper. */
+  readonly onApache: boolean;
+}
+
+export type BenchOptions =
+  | CompareOptions
+  | ConnectOptions
+  | RecordOptions
+  | MeasureOptions
+  | ClientsOptions
+  | { readonly kind: "history" }
+  | { readonly kind: "publish"; readonly file: string };
 
 /** The options that need servers which the bench starts itself. */
 const OWN_SERVERS = ["set", "goals", "peer", "profile", "tls", "generatorCheck"];
@@ -161,7 +177,22 @@ export const command = commandLine(
     "--profile",
     "write a CPU profile of every Zoetrope server and list its hottest functions",
   )
-  .option("--generator-check", "measure the load generator's maximum against a bare socket loop");
+  .option("--generator-check", "measure the load generator's maximum against a bare socket loop")
+  .optionsGroup("Other tools:")
+  .option(
+    "--clients",
+    "compare client libraries on one server: zoetrope, node-zookeeper-client, zookeeper and " +
+      "kazoo. The npm packages are installed into runs/bench/clients first. It takes --rounds, " +
+      "and --peer zookeeper for Apache's server",
+  )
+  .option("--history", "show how the results of the comparisons on this machine have changed")
+  .option(
+    "--publish <file>",
+    "write the tables of a run with --goals --peer zookeeper into README.md and " +
+      "docs/evidence/benchmarks.md",
+  );
+
+const CLIENT_ROUNDS = 3;
 
 /** The default numbers of rounds and seconds: for each set, and for `--only` without a set. */
 const LENGTHS: Readonly<Record<SetName | "only", readonly [rounds: number, seconds: number]>> = {
@@ -176,6 +207,23 @@ const LENGTHS: Readonly<Record<SetName | "only", readonly [rounds: number, secon
 
 /** Decides what is asked for, and fills in the defaults that depend on other options. */
 export function benchOptions(given: OptionsOf<typeof command>): BenchOptions {
+  if (given.history) {
+    refuseOthers("history");
+    return { kind: "history" };
+  }
+  if (given.publish !== undefined) {
+    refuseOthers("publish");
+    return { kind: "publish", file: given.publish };
+  }
+  if (given.clients) {
+    refuseOthers("clients", "rounds", "peer");
+    const { rounds = CLIENT_ROUNDS, peer } = given;
+    if (peer !== undefined && peer !== "zookeeper") {
+      throw new UsageError("With --clients, the only peer is zookeeper.");
+    }
+    return { kind: "clients", rounds, onApache: peer !== undefined };
+  }
+
   const { out = null, data: dataDir = null, serverBuild = null, plantedSlowdown = 0 } = given;
 
   if (given.record !== undefined) {
@@ -216,4 +264,15 @@ export function benchOptions(given: OptionsOf<typeof command>): BenchOptions {
     generatorCheck,
     ...common,
   };
+}
+
+/** @throws UsageError if the user has given an option that this tool would ignore */
+function refuseOthers(tool: string, ...allowed: readonly string[]): void {
+  for (const option of command.options) {
+    const name = option.attributeName();
+    const isGiven = command.getOptionValueSource(name) === "cli";
+    if (isGiven && name !== tool && !allowed.includes(name)) {
+      throw new UsageError(`--${tool} cannot be used with ${option.long}.`);
+    }
+  }
 }

@@ -23,6 +23,7 @@ import { HistoryError } from "./history/history-error.ts";
 import { newestRuns, openRun, reportPath, runsUnder } from "./history/run-folder.ts";
 import { type ForeignReport, writeForeignReport } from "./report/foreign/index.ts";
 import { STORY_FILE, writeReport } from "./report/index.ts";
+import { checkTraceFiles, printTraceRules } from "./traces/check-files.ts";
 
 /** Progress is printed only after this time, so that small histories are judged without noise. */
 const PROGRESS_AFTER_SECONDS = 5;
@@ -54,6 +55,13 @@ const command = commandLine(
     "measure the checker's own speed: a million operations for the replay, 50,000 " +
       "on 250 keys for the search",
   )
+  .optionsGroup("Traces of servers that have run with zoetrope.traceFile=PATH in their zoo.cfg:")
+  .option(
+    "--only-traces",
+    "the arguments are the traces of one ensemble, a file for each server: check that the " +
+      "servers have followed their charts. Stop the servers first",
+  )
+  .option("--trace-rules", "list the rules that a trace must follow")
   .optionsGroup("Histories of other systems; each file is checked by search:")
   .addOption(
     new Option("--model <name>", "register: :read, :write, :cas; kv: :get, :put, :append").choices([
@@ -77,6 +85,12 @@ const command = commandLine(
 type Options = OptionsOf<typeof command>;
 
 async function main(paths: readonly string[], options: Options): Promise<number> {
+  if (options.traceRules) {
+    printTraceRules();
+    return 0;
+  }
+  if (options.onlyTraces) return checkTraceFiles(paths);
+
   const { model, format, under } = options;
   if (model === undefined && format !== undefined) throw new UsageError("--format needs --model.");
   if (model !== undefined && paths.length === 0) throw new UsageError("No file is given.");

@@ -72,7 +72,7 @@ test("a damaged trace is rejected", async () => {
     [1, "disk", "RECOVERED", 0, "x", 0],
     [2, "step", "peer", "", { type: "E" }, 7, 0],
   );
-  expect(await run({ trace }, "build/linearizability/traces/main.js", "trace")).toMatch(
+  expect(await run({ trace }, "build/linearizability/main.js", "--only-traces", "trace")).toMatch(
     /^1: trace:1: readable.*field \[4\] \(currentEpoch\): expected number, actual "x"/s,
   );
   expect(await run({ trace }, "bin/zoetrope", "explain", "trace")).toBe(

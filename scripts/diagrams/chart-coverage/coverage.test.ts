@@ -6,9 +6,7 @@ import { charts } from "../../../spec/charts.ts";
 import { COVERAGE_FILE, type CoverageData } from "../coverage.ts";
 import { UNCOVERED_TRANSITIONS } from "./measure.ts";
 
-const REMEDY =
-  "coverage.json is stale: " +
-  "run `npm run diagrams -- --coverage && npm run diagrams` and commit both";
+const REMEDY = "coverage.json is stale: " + "run `npm run diagrams -- --coverage` and commit both";
 const data = JSON.parse(readFileSync(COVERAGE_FILE, "utf8")) as CoverageData;
 
 test.each(charts)("all transitions in the coverage data exist in $machine.id", ({ machine }) => {

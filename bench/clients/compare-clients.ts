@@ -6,15 +6,15 @@
 import { existsSync, mkdirSync, realpathSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { Option } from "@commander-js/extra-typings";
 import { execa } from "execa";
 import { inCheckout } from "../../harness/checkout.ts";
 import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
 import { apacheClassPath, kazooPython } from "../../harness/processes/installed.ts";
-import { commandLine, integer, runTool, UsageError } from "../../src/cli/command-line.ts";
+import { UsageError } from "../../src/cli/command-line.ts";
 import { formatTable } from "../../src/cli/table.ts";
 import { connect } from "../../src/client/index.ts";
 import { median } from "../measurement.ts";
+import type { ClientsOptions } from "../options.ts";
 import { RESULTS } from "../paths.ts";
 import {
   DATA_BYTES,
@@ -27,19 +27,6 @@ import {
   type Work,
 } from "./drivers.ts";
 
-const command = commandLine(
-  "npm run bench -- --clients",
-  `Requests per second and CPU time per request of ZooKeeper's clients on one server: zoetrope,
-  node-zookeeper-client, zookeeper (which wraps the C client) and kazoo. The two npm packages are
-  installed into runs/bench/clients first. Clients that cannot be installed are left out.
-
-  A line such as "get x100" means: reads of ${DATA_BYTES} bytes with 100 replies outstanding.`,
-)
-  .option("--rounds <n>", "measurements of each client and kind of request", integer(1, 100), 3)
-  .addOption(
-    new Option("--peer <system>", "use Apache ZooKeeper as the server").choices(["zookeeper"]),
-  );
-
 /** Where the packages of the other clients are installed. */
 const FOLDER = join(RESULTS, "clients");
 
@@ -48,15 +35,16 @@ const PYTHON = inCheckout("bench/clients/kazoo_client.py");
 const KAZOO = "kazoo";
 const RUN_LIMIT_MS = 30_000;
 
-await runTool(command, async ({ rounds, peer }) => {
-  if (peer !== undefined && apacheClassPath === null) {
+/** Prints a table for each kind of request. Clients that cannot be installed are left out. */
+export async function measureClients({ rounds, onApache }: ClientsOptions): Promise<number> {
+  if (onApache && apacheClassPath === null) {
     throw new UsageError("Apache ZooKeeper is not installed.");
   }
 
   const clients = await installedClients();
   await using ensemble = await startEnsemble({
     servers: 1,
-    kind: peer === undefined ? "zoetrope" : "apache",
+    kind: onApache ? "apache" : "zoetrope",
     settings: ["forceSync=no"],
   });
 
@@ -64,11 +52,14 @@ await runTool(command, async ({ rounds, peer }) => {
   await zk.create(PATH, "x".repeat(DATA_BYTES));
   await zk.close();
 
+  process.stdout.write(
+    `"get x100" means: reads of ${DATA_BYTES} bytes with 100 replies outstanding.\n\n`,
+  );
   for (const work of WORKS) {
     process.stdout.write(`${await compareClients(work, clients, ensemble, rounds)}\n`);
   }
   return 0;
-});
+}
 
 /**
  * Measures all clients, and returns a table with one line for each: the medians of all rounds, and

@@ -4,7 +4,6 @@
  * each transition by that data.
  */
 
-import { commandLine, runTool } from "../../../src/cli/command-line.ts";
 import { writeJsonFile } from "../../../src/cli/json-files.ts";
 import { formatRow } from "../../../src/cli/table.ts";
 import { COVERAGE_SOURCES } from "../../../src/web/viewer/atlas.ts";
@@ -18,14 +17,8 @@ function say(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-const command = commandLine(
-  "npm run diagrams -- --coverage",
-  `Measures which transitions of the charts are taken by searches, simulated runs and random walks
-  (some minutes of CPU), and writes scripts/diagrams/chart-coverage/coverage.json for npm run
-  diagrams.`,
-);
-
-await runTool(command, async () => {
+/** Takes some minutes of CPU time. */
+export async function recordCoverage(): Promise<void> {
   const charts = await measure({
     seeds: Array.from({ length: SEEDS }, (_, index) => index + 1),
     searches: [
@@ -44,8 +37,7 @@ await runTool(command, async () => {
     reportProgress: say,
   });
 
-  const file = COVERAGE_FILE;
-  writeJsonFile(CoverageData, file, { charts, unfired: UNCOVERED_TRANSITIONS }, 1);
+  writeJsonFile(CoverageData, COVERAGE_FILE, { charts, unfired: UNCOVERED_TRANSITIONS }, 1);
 
   for (const [chart, transitions] of Object.entries(charts)) {
     const sources = Object.values(transitions);
@@ -63,7 +55,4 @@ await runTool(command, async () => {
       }
     }
   }
-
-  say(`${file}: now run \`npm run diagrams\``);
-  return 0;
-});
+}
