@@ -11,14 +11,42 @@ permissions:
   contents: read
 
 jobs:
-  test:
+  # Lists the parts of .ci/run, so that each becomes a job.
+  plan:
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    container:
+      image: node:24-bookworm
+    outputs:
+      parts: ${{ steps.plan.outputs.parts }}
+      options: ${{ steps.plan.outputs.options }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: npm ci
+      - id: plan
+        shell: bash
+        run: |
+          names=$(npm run --silent check -- --list --stage deep | awk '{ printf ", \"%s\"", $1 }')
+          echo "parts=[\"test\"$names]" >> "$GITHUB_OUTPUT"
+
+          # At night: all mutants and seeds, a new first seed, and the longest searches.
+          if [ "$GITHUB_EVENT_NAME" = schedule ]; then
+            echo "options=--nightly --seed $(shuf -i 1-1000000000 -n 1)" >> "$GITHUB_OUTPUT"
+          fi
+
+  check:
+    name: ${{ matrix.part }} (Node ${{ matrix.node }})
+    needs: plan
     strategy:
       fail-fast: false
       matrix:
+        part: ${{ fromJSON(needs.plan.outputs.parts) }}
         # The oldest supported version, and the LTS lines.
         node: ["20.19", "22", "24", "26"]
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 45
     container:
       image: node:${{ matrix.node }}-bookworm
       # Tests kill processes, and something has to reap their orphans.
@@ -27,12 +55,10 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      # In a container, the checkout belongs to another user. The commit chooses the share.
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: mamba-org/setup-micromamba@v2
-      - if: github.event_name != 'schedule'
-        run: .ci/run
-      - if: github.event_name == 'schedule'
-        name: Run with a new seed and the longest searches
-        run: .ci/run --nightly --seed "$(shuf -i 1-1000000000 -n 1)"
+      - run: .ci/run --only ${{ matrix.part }} ${{ needs.plan.outputs.options }}
 
   bench:
     if: github.event_name == 'pull_request'
