@@ -26,8 +26,8 @@ const command = commandLine(
   step with the chart. Prints the coverage of each chart, and why a transition is not taken. All
   charts take about three minutes. See docs/model-based-tests.md.
 
-  Exit code: 0 all is well; 1 an object differs from its chart, or the transitions that were not
-  taken are not exactly those in model-tests/model-based/untaken.ts.`,
+  Exit code: 0 all is well; 1 an object differs from its chart, a setting has too few pairs, or the
+  transitions that were not taken are not exactly those in model-tests/model-based/untaken.ts.`,
 )
   .addArgument(
     new Argument("[charts...]", "only these charts").choices(
@@ -133,9 +133,12 @@ async function reportCoverage(
     // A mismatch ends its path early, so transitions behind it may be missing for that reason.
     const { mismatches } = result;
     const errors = hasAllSettings && mismatches.length === 0 ? listingErrors(id, result) : [];
-    failures.push(...mismatches.slice(0, MAX_MISMATCHES), ...errors);
+    const lostPairs = mismatches.length === 0 ? describeTooFewPairs(chart, covered) : [];
+    failures.push(...mismatches.slice(0, MAX_MISMATCHES), ...errors, ...lostPairs);
 
-    let verdict = errors.length > 0 ? "untaken.ts is wrong" : "ok";
+    let verdict = "ok";
+    if (lostPairs.length > 0) verdict = "too few pairs";
+    if (errors.length > 0) verdict = "untaken.ts is wrong";
     if (mismatches.length > 0) verdict = `mismatches: ${mismatches.length}`;
     sayRow([id, chart.object, ...figuresOf([result]), verdict]);
   }
@@ -146,6 +149,15 @@ async function reportCoverage(
 
   if (json !== undefined) writeCounts(json, results);
   return failures.length === 0 ? 0 : 1;
+}
+
+/** A sentence for each setting whose paths have become poorer than they were. */
+function describeTooFewPairs(chart: ChartUnderTest, covered: readonly Covered[]): string[] {
+  return chart.settings.flatMap(({ name, minPairs }, index) => {
+    const { size } = covered[index]!.pairs;
+    if (size >= minPairs) return [];
+    return `${chart.machine.id}, ${name}: paths take ${size} pairs, but minPairs is ${minPairs}.`;
+  });
 }
 
 /** The numeric columns of the table, added up over these charts. */

@@ -1,24 +1,77 @@
 /**
- * What `npm run check` runs. Every check is an npm script, so it can also be run by itself.
- * Together with `npm test`, these checks run every test file once. With `--nightly`, they also run
- * every quick search.
+ * The checks that `npm run check` runs. Together with `npm test`, they run every test file once.
+ * docs/testing.md says what each one tries.
  */
+import { formatShare, type Share } from "../../harness/share.ts";
 
-export interface Check {
-  /** The name of the npm script. */
-  readonly script: string;
-  /** Arguments for the script. They give a random search a fixed amount of work and a seed. */
-  readonly args?: (seed: number, run: { readonly isNightly: boolean }) => readonly string[];
-  /** About how long the check takes on one core. The longest checks start first. */
+/** How much a run of `npm run check` asks of each check. */
+export interface Extent {
+  /** The first seed of random searches; undefined for their fixed seeds. */
+  readonly seed: number | undefined;
+
+  /** The part of the repeated work, such as mutants and seeds, that has its turn. */
+  readonly share: Share;
+
+  readonly isNightly: boolean;
+
+  /** How many cores one check may use. */
+  readonly cores: number;
+}
+
+interface Described {
+  readonly name: string;
+
+  /** What you know if it passes. */
+  readonly shows: string;
+
+  /** About how long its short form takes on one core. The longest checks start first. */
   readonly seconds: number;
 }
 
+/** A check with a command line of its own, in the `main.ts` of its folder. */
+export interface ProgramCheck extends Described {
+  readonly program: string;
+
+  /** Its arguments, if the user gives none. They fix the work, so that a run can be repeated. */
+  readonly args?: (extent: Extent) => readonly string[];
+}
+
+/** A check that consists of test files: those in a folder, or those of projects of vitest. */
+export interface TestCheck extends Described {
+  readonly tests: { readonly folder: string } | { readonly projects: readonly string[] };
+}
+
+/** A check that is also typed so often that it has an npm script. */
+interface ScriptCheck extends Described {
+  readonly script: string;
+}
+
+export type Check = ProgramCheck | TestCheck | ScriptCheck;
+
+/** Into how many shares the repeated work is divided. */
+export const SHARES = 4;
+
 /** These checks need only Node.js. If one of them fails, the deep checks do not start. */
 const STATIC: readonly Check[] = [
-  { script: "typecheck", seconds: 25 },
-  { script: "lint", seconds: 15 },
-  { script: "check:conventions", seconds: 35 },
-  { script: "check:diagrams", seconds: 40 },
+  { name: "typecheck", shows: "the types are right", seconds: 25, script: "typecheck" },
+  {
+    name: "lint",
+    shows: "the code is formatted, and keeps its rules",
+    seconds: 15,
+    script: "lint",
+  },
+  {
+    name: "conventions",
+    shows: "imports follow the layers, nothing is unused, and named files exist",
+    seconds: 35,
+    tests: { folder: "scripts/conventions" },
+  },
+  {
+    name: "diagrams",
+    shows: "the committed pictures are those of the charts, and are legible",
+    seconds: 40,
+    tests: { folder: "scripts/diagrams" },
+  },
 ];
 
 /**
@@ -38,45 +91,194 @@ const NIGHTLY_SEARCHES = [
   "reconfig/moved",
 ];
 
-/** Searches, simulations, and tests with real processes and other software. */
-const DEEP: readonly Check[] = [
-  { script: "check:proof", seconds: 100 },
+/** The checks of the protocol and of whole ensembles in virtual time. They need only Node.js. */
+const MODELS: readonly Check[] = [
   {
-    script: "check:models",
-    seconds: 700,
-    args: (_, { isNightly }) => (isNightly ? [] : ["--except", ...NIGHTLY_SEARCHES]),
+    name: "proof",
+    shows: "Zab and leases are safe for any number of servers",
+    seconds: 100,
+    program: "model-tests/proof",
   },
-  { script: "check:mutants", seconds: 750, args: () => ["rules", "searches", "--jobs=1"] },
   {
-    script: "check:simulator",
+    name: "models",
+    shows: "the invariants hold in every interleaving within small bounds",
+    seconds: 700,
+    program: "model-tests/models",
+    args: ({ isNightly }) => (isNightly ? [] : ["--except", ...NIGHTLY_SEARCHES]),
+  },
+  {
+    name: "model-based",
+    shows: "the real objects follow their charts on generated paths",
+    seconds: 180,
+    program: "model-tests/model-based",
+  },
+  {
+    name: "parity",
+    shows: "the compiled tables agree with xstate's interpreter",
+    seconds: 50,
+    tests: { folder: "model-tests/conformance/parity" },
+  },
+  {
+    name: "simulator",
+    shows: "under random faults, every answer, txn and file is that of the reference model",
     seconds: 300,
-    // The nightly run is more than twice as long, and also fails on code that it never executes.
-    args: (seed, { isNightly }) => [
-      "--threads=1",
-      `--from=${seed}`,
-      isNightly ? "--reach" : "--runs=1000",
+    program: "model-tests/simulator",
+
+    // The nightly run also fails on code that it never executes.
+    args: ({ seed = 1, share, isNightly, cores }) => [
+      `--threads=${cores}`,
+      ...(isNightly ? [`--from=${seed}`, "--reach"] : consecutiveRuns(1000, seed, share)),
     ],
   },
-  { script: "check:zab", seconds: 90, args: (seed) => ["--seconds=75", `--seed=${seed}`] },
-  { script: "check:scenarios", seconds: 300 },
-  { script: "check:storage", seconds: 110 },
-  { script: "check:operators", seconds: 60, args: (seed) => [`--from=${seed}`, "--runs=100"] },
-  { script: "check:availability", seconds: 70 },
-  { script: "check:recipes", seconds: 110 },
-  { script: "check:parity", seconds: 50 },
-  { script: "check:fault-runs", seconds: 200 },
-  { script: "check:ensembles", seconds: 400 },
-  { script: "check:differential", seconds: 80 },
-  { script: "check:clients", seconds: 90 },
-  { script: "check:commands", seconds: 100 },
-  { script: "check:security", seconds: 45 },
-  { script: "check:pages", seconds: 170 },
-  { script: "check:package", seconds: 75 },
-  { script: "check:guide", seconds: 300 },
-  { script: "check:consumers", seconds: 120 },
-  { script: "check:deployments", seconds: 200 },
-  { script: "test:slow", seconds: 330 },
+  {
+    name: "scenarios",
+    shows: "leases, moves, partitions, repairs and reconfigs end as documented",
+    seconds: 300,
+    tests: { folder: "model-tests/scenarios" },
+  },
+  {
+    name: "storage",
+    shows: "recovery loses nothing after a crash or a disk error at any point",
+    seconds: 110,
+    tests: { folder: "model-tests/storage" },
+  },
+  {
+    name: "operators",
+    shows: "copying, restoring and moving files loses no write, and refusals give good advice",
+    seconds: 60,
+    program: "model-tests/operators",
+    args: ({ seed = 1, share }) => consecutiveRuns(100, seed, share),
+  },
+  {
+    name: "availability",
+    shows: "slow disks, thin links and pauses cause no needless election or expiry",
+    seconds: 70,
+    tests: { folder: "model-tests/availability" },
+  },
+  {
+    name: "recipes",
+    shows: "the client's locks, queues and caches keep to their models under faults",
+    seconds: 110,
+    tests: { folder: "model-tests/simulator/recipes" },
+  },
+  {
+    name: "fuzz",
+    shows: "requests with hostile sizes, counts and orders do not harm a server",
+    seconds: 20,
+    program: "test/fuzz",
+    args: ({ seed = 1, share }) => consecutiveRuns(40, seed, share),
+  },
+  {
+    name: "mutants",
+    shows: "the checks find the bugs that are planted in the source",
+    seconds: 750,
+    program: "scripts/mutants",
+    args: ({ share, cores }) => [`--share=${formatShare(share)}`, `--jobs=${cores}`],
+  },
+];
+
+/** The checks that run real processes. Most of them need other software too. */
+const SYSTEMS: readonly Check[] = [
+  {
+    name: "zab",
+    shows: "one real server among simulated peers keeps Zab's invariants",
+    seconds: 90,
+    program: "model-tests/conformance/zab",
+    args: ({ seed = 1 }) => ["--seconds=75", `--seed=${seed}`],
+  },
+  {
+    name: "fault-runs",
+    shows: "fault runs work on other systems too, and find known bugs",
+    seconds: 200,
+    tests: { folder: "test/fault-runs" },
+  },
+  {
+    name: "ensembles",
+    shows: "failover, growth, repair and ensembles with Apache's servers work",
+    seconds: 400,
+    tests: { folder: "test/ensembles" },
+  },
+  {
+    name: "differential",
+    shows: "answers and files are those of Apache ZooKeeper",
+    seconds: 80,
+    tests: { folder: "test/differential" },
+  },
+  {
+    name: "clients",
+    shows: "unmodified clients for Java, Python, C and JavaScript work",
+    seconds: 90,
+    tests: { folder: "test/clients" },
+  },
+  {
+    name: "security",
+    shows: "TLS, SASL and Kerberos work with other implementations",
+    seconds: 45,
+    tests: { folder: "test/security" },
+  },
+  {
+    name: "budgets",
+    shows: "one client's expensive requests do not delay the others for long",
+    seconds: 60,
+    program: "test/budgets",
+  },
+  {
+    name: "commands",
+    shows: "the commands of bin work, and explain their errors",
+    seconds: 100,
+    tests: { folder: "test/commands" },
+  },
+  {
+    name: "pages",
+    shows: "the viewer, the lab, the live page, the reports and the site work in Chromium",
+    seconds: 170,
+    tests: { folder: "test/pages" },
+  },
+  {
+    name: "package",
+    shows: "the packed package installs, and its entry points and types work",
+    seconds: 75,
+    tests: { folder: "test/package" },
+  },
+  {
+    name: "guide",
+    shows: "the examples of the guide and the tutorial run",
+    seconds: 300,
+    tests: { folder: "test/guide" },
+  },
+  {
+    name: "consumers",
+    shows: "other people's npm packages work on our replacements of their clients",
+    seconds: 120,
+    tests: { folder: "test/consumers" },
+  },
+  {
+    name: "deployments",
+    shows: "the images, the compose files and the Helm chart work and keep their data",
+    seconds: 200,
+    tests: { folder: "test/deployments" },
+  },
+  {
+    name: "alerts",
+    shows: "Prometheus's alerts fire, and are resolved again",
+    seconds: 60,
+    program: "test/alerts",
+  },
+  {
+    name: "slow-tests",
+    shows: "the tests of single files pass that are too slow for npm test, or need other software",
+    seconds: 330,
+    tests: { projects: ["slow", "slow-system"] },
+  },
 ];
 
 /** The stages, in the order in which they run. */
-export const STAGES = { static: STATIC, deep: DEEP } as const;
+export const STAGES = { static: STATIC, deep: [...MODELS, ...SYSTEMS] } as const;
+
+export const CHECKS: readonly Check[] = Object.values(STAGES).flat();
+
+/** The options for a share of `total` runs, whose seeds begin at `firstSeed`. */
+function consecutiveRuns(total: number, firstSeed: number, { number, count }: Share): string[] {
+  const runs = Math.ceil(total / count);
+  return [`--from=${firstSeed + (number - 1) * runs}`, `--runs=${runs}`];
+}

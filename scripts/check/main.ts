@@ -1,140 +1,206 @@
 /**
  * `npm run check`: runs the static checks, and everything that is too slow for `npm test` or needs
- * more than Node.js. Each check is an npm script (checks.ts); this program runs several at a time.
+ * more than Node.js. With a name, it runs one of these checks. checks.ts lists them.
  */
 import { availableParallelism, totalmem } from "node:os";
-import { resolve } from "node:path";
-import { Option } from "@commander-js/extra-typings";
-import { execa } from "execa";
-import { inCheckout } from "../../harness/checkout.ts";
-import { commandLine, integer, type OptionsOf, runTool } from "../../src/cli/command-line.ts";
-import { type Check, STAGES } from "./checks.ts";
-import { runsVitest } from "./npm-scripts.ts";
+import { type Command, Option } from "@commander-js/extra-typings";
+import { execa, execaSync } from "execa";
+import { ensureBuilt, inCheckout } from "../../harness/checkout.ts";
+import { EVERYTHING, formatShare, parseShare, type Share } from "../../harness/share.ts";
+import {
+  commandLine,
+  integer,
+  type OptionsOf,
+  runnable,
+  runTool,
+  UsageError,
+} from "../../src/cli/command-line.ts";
+import { formatTable } from "../../src/cli/table.ts";
+import { closestName } from "../../src/common/suggestion.ts";
+import { CHECKS, type Check, type Extent, SHARES, STAGES, type TestCheck } from "./checks.ts";
+import { type Invocation, invocationOf, selectionOf } from "./invocation.ts";
+import { runStage } from "./stage.ts";
 
 /** The largest searches need about this much memory. */
 const BYTES_PER_JOB = 1.5e9;
 
-const DEFAULT_SEED = 1;
+const command = withExtentOptions(
+  commandLine(
+    "npm run check --",
+    `Runs the static checks. If they pass, it runs the deep checks: the tests and searches that npm
+    test leaves out. A check that fails prints its output, and the command that repeats it.
 
-/** The lines of a failed check that say what has failed. The summary repeats the first of them. */
-const FAILURE_LINE = /^ *(FAIL |\w*Error: |VIOLATION|Violation|SURVIVED|NO VERDICT|replay: )/;
-const MAX_FAILURE_LINES = 6;
+    Of the mutants and of the seeds, a run takes one share of ${SHARES}. The commit chooses which,
+    so that all get their turn.
 
-interface Failure {
-  readonly script: string;
-  readonly output: string;
-}
+    With a name, it runs only that check. What follows the name is for the check itself, and
+    replaces its usual arguments. npm run check -- NAME --help lists these options.
 
-const command = commandLine(
-  "npm run check --",
-  "Runs the static checks. If they pass, it runs the deep checks, longest first: the tests and " +
-    "searches that npm test leaves out. A check that fails prints its output and the command " +
-    "that repeats it. To run one check, use its own script, such as npm run check:proof.",
+    Exit code: 0 all passed, 1 a check failed, 2 wrong usage.`,
+  ),
 )
+  .argument("[name]", "only this check")
+  .argument("[arguments...]", "arguments of that check")
+  .passThroughOptions()
+  .option("--list", "show the checks, how long each takes, and what it shows")
   .addOption(new Option("--stage <name>", "only this stage").choices(["static", "deep"] as const))
-  .option(
-    "--seed <n>",
-    "first seed of the random checks (default: their fixed seeds)",
-    integer(1, 1e9),
-  )
-  .option("--nightly", "also the longest searches, which CI runs at night")
-  .option("--jobs <n>", "number of checks at the same time", integer(1), defaultJobs())
-  .option("--results <dir>", "where vitest writes the results of each check as JSON")
-  .addHelpText("after", "\nExit code: 0 all passed, 1 a check failed, 2 wrong usage.");
+  .option("--jobs <n>", "number of cores to use", integer(1), defaultJobs())
+  .option("--results <dir>", "where vitest writes the results of each check as JSON");
 
 type Options = OptionsOf<typeof command>;
 
-await runTool(command, async (options) => {
-  console.log(options.seed === undefined ? "Seeds: fixed" : `Seed: ${options.seed}`);
+await runTool(command, (name, args, options) => {
+  if (name === undefined) return options.list ? list(options) : runAll(options);
 
-  for (const [stage, checks] of Object.entries(STAGES)) {
-    if (options.stage !== undefined && options.stage !== stage) continue;
+  if (options.list || options.stage !== undefined) {
+    throw new UsageError("--list and --stage cannot be used with the name of a check.");
+  }
+  const check = checkNamed(name);
+  return "tests" in check ? runTests(check, args, options) : runProgram(check, args, options);
+});
 
-    const failed = await runAll(checks, options);
-    if (failed.length > 0) {
-      console.log(summaryOf(failed));
-      return 1;
-    }
+/** The options that say how much to check. */
+function withExtentOptions(declared: Command) {
+  return declared
+    .option("--nightly", "everything: all shares, and the longest searches")
+    .addOption(
+      new Option("--share <n/of>", `this share instead of the commit's, such as 2/${SHARES}`)
+        .argParser(parseShare)
+        .conflicts("nightly"),
+    )
+    .option(
+      "--seed <n>",
+      "first seed of the random checks (default: their fixed seeds)",
+      integer(1, 1e9),
+    );
+}
+
+function stagesOf({ stage }: Options): (readonly Check[])[] {
+  return stage === undefined ? Object.values(STAGES) : [STAGES[stage]];
+}
+
+/** Only the checks go to stdout, because the workflow makes a job of each line. */
+function list(options: Options): number {
+  const rows = stagesOf(options)
+    .flat()
+    .map(({ name, seconds, shows }) => [name, `${seconds} s`, shows]);
+  console.log(formatTable(rows, { right: [1] }).join("\n"));
+
+  console.error("\nnpm run check -- NAME runs one. The times are for one core, without --nightly.");
+  return 0;
+}
+
+async function runAll(options: Options): Promise<number> {
+  const extent = { ...extentOf(options), cores: 1 };
+  console.log(describe(extent));
+
+  for (const checks of stagesOf(options)) {
+    // Otherwise the first checks would wait for each other's builds, with their time limits
+    // running.
+    if (checks === STAGES.deep) ensureBuilt("bundle", "pages");
+
+    if (!(await runStage(checks, extent, options))) return 1;
   }
 
   console.log(`All checks have passed (${Math.round(process.uptime())} s).`);
   return 0;
-});
+}
+
+/** Runs a check that has a command line of its own. */
+function runProgram(check: Check, typed: readonly string[], options: Options): Promise<number> {
+  // No program has this option, so it may follow the name too.
+  const isNightly = typed.length === 1 && typed[0] === "--nightly";
+  const args = isNightly ? [] : typed;
+  const extent = extentOf(isNightly ? { ...options, nightly: true } : options);
+
+  const hasExtent = options.nightly || options.share !== undefined || options.seed !== undefined;
+  if (args.length > 0 && hasExtent) {
+    throw new UsageError(
+      `${check.name} has arguments of its own here, so --nightly, --share and --seed cannot ` +
+        "stand before its name.",
+    );
+  }
+
+  if ("program" in check) {
+    const dependsOnExtent = args.length === 0 && check.args !== undefined;
+    if (dependsOnExtent) console.error(describe(extent));
+    if (!args.includes("--help")) ensureBuilt("bundle");
+  }
+  return runInTerminal(invocationOf(check, extent, { args }));
+}
+
+/** Runs a check that consists of test files. */
+function runTests(check: TestCheck, typed: readonly string[], outer: Options): Promise<number> {
+  const testCommand = withExtentOptions(
+    commandLine(
+      `npm run check -- ${check.name}`,
+      `Runs the tests which show that ${check.shows}.
+
+      For single files and for more options, use npx vitest run ${selectionOf(check).join(" ")}`,
+    ),
+  ).option("-t, --title <pattern>", "only the tests whose titles match");
+
+  const run = runnable(testCommand, ({ title, ...inner }) => {
+    const extent = extentOf({ ...outer, ...inner });
+    console.error(describe(extent));
+
+    const args = title === undefined ? [] : [`--testNamePattern=${title}`];
+    return runInTerminal(invocationOf(check, extent, { args, results: outer.results }));
+  });
+  return run(typed);
+}
+
+/** Runs a check with the input and output of this process, and returns its exit code. */
+async function runInTerminal({ file, args, env = {} }: Invocation): Promise<number> {
+  const options = { cwd: inCheckout("."), stdio: "inherit", reject: false, env } as const;
+  const { exitCode = 1 } = await execa(file, args, options);
+  return exitCode;
+}
+
+/** @throws UsageError if there is no such check */
+function checkNamed(name: string): Check {
+  const check = CHECKS.find((other) => other.name === name);
+  if (check !== undefined) return check;
+
+  // The history checker judges runs that the user has recorded, so it is a command of its own.
+  const commands = new Map([
+    ...CHECKS.map((other) => [other.name, `npm run check -- ${other.name}`] as const),
+    ["linearizability", "npm run check:linearizability"],
+  ]);
+  const names = [...commands.keys()];
+  const meant = closestName(name, names) ?? names.find((other) => other.startsWith(name));
+
+  const hint = meant === undefined ? "" : ` Did you mean ${commands.get(meant)}?`;
+  throw new UsageError(
+    `There is no check ${JSON.stringify(name)}.${hint}\nnpm run check -- --list shows all.`,
+  );
+}
+
+function extentOf({ seed, share, nightly, jobs }: Options): Extent {
+  return {
+    seed,
+    share: nightly ? EVERYTHING : (share ?? shareOfCommit()),
+    isNightly: nightly === true,
+    cores: jobs,
+  };
+}
+
+/** The hash decides, because a shallow clone cannot count its commits. Without git: the first. */
+function shareOfCommit(): Share {
+  const git = execaSync("git", ["rev-parse", "HEAD"], { cwd: inCheckout("."), reject: false });
+  const hash = git.failed ? 0 : Number.parseInt(git.stdout.slice(0, 8), 16);
+  return { number: (hash % SHARES) + 1, count: SHARES };
+}
+
+function describe({ seed, share }: Extent): string {
+  const seeds = seed === undefined ? "The seeds are fixed." : `The first seed is ${seed}.`;
+  if (share.count === 1) return `All mutants and seeds run. ${seeds}`;
+  return `Share ${formatShare(share)} of the mutants and seeds runs; --nightly runs all. ${seeds}`;
+}
 
 /** One job per core, as far as the memory of the machine or its container allows. */
 function defaultJobs(): number {
   const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
   const jobsInMemory = Math.max(1, Math.floor(memoryBytes / BYTES_PER_JOB));
   return Math.min(availableParallelism(), jobsInMemory);
-}
-
-/** Runs the checks, `options.jobs` at a time, and returns those that have failed. */
-async function runAll(checks: readonly Check[], options: Options): Promise<Failure[]> {
-  // The workers share one iterator. Long checks start first, so that all workers end together.
-  const queue = checks.toSorted((a, b) => b.seconds - a.seconds).values();
-  const failed: Failure[] = [];
-
-  const work = async (): Promise<void> => {
-    for (const check of queue) {
-      const failure = await run(check, options);
-      if (failure !== null) failed.push(failure);
-    }
-  };
-
-  await Promise.all(Array.from({ length: Math.min(options.jobs, checks.length) }, work));
-  return failed;
-}
-
-/** Runs one check and prints its verdict. Its own output is shown only if it fails. */
-async function run(check: Check, { seed, results, nightly }: Options): Promise<Failure | null> {
-  const { script } = check;
-  const args = check.args?.(seed ?? DEFAULT_SEED, { isNightly: nightly === true }) ?? [];
-  const reporters = results !== undefined && runsVitest(script) ? jsonReport(script, results) : [];
-
-  const { failed, all, durationMs } = await execa(
-    "npm",
-    ["run", "--silent", script, "--", ...args, ...reporters],
-    {
-      cwd: inCheckout("."),
-      all: true,
-      reject: false,
-      env: {
-        NO_COLOR: "1",
-        VITEST_MAX_WORKERS: "1",
-        ...(seed !== undefined && { TEST_SEED: String(seed) }),
-      },
-    },
-  );
-
-  if (failed) console.log(`${all}\n\nTo repeat it: ${commandToRepeat(script, args, seed)}`);
-
-  const skipped = /^ +Tests .*?(\d+ skipped)/m.exec(all)?.[1];
-  const remark =
-    skipped === undefined ? "" : `; ${skipped}, because other software is not installed`;
-  const seconds = Math.round(durationMs / 1000);
-  console.log(`${script}: ${failed ? "FAILED" : "ok"} (${seconds} s${remark})`);
-
-  return failed ? { script, output: all } : null;
-}
-
-/** The whole output of a failure may be thousands of lines further up, so its gist is repeated. */
-function summaryOf(failures: readonly Failure[]): string {
-  const lines = failures.flatMap(({ script, output }) => {
-    const gist = output.split("\n").filter((line) => FAILURE_LINE.test(line));
-    return [script, ...gist.slice(0, MAX_FAILURE_LINES).map((line) => `  ${line.trim()}`)];
-  });
-  return ["", "These checks have failed:", ...lines].join("\n");
-}
-
-/** The options with which vitest also writes its results to a file in `directory`. */
-function jsonReport(script: string, directory: string): string[] {
-  const file = resolve(directory, `${script.replace(":", "-")}.json`);
-  return ["--reporter=default", "--reporter=json", `--outputFile.json=${file}`];
-}
-
-function commandToRepeat(script: string, args: readonly string[], seed?: number): string {
-  const variables = seed === undefined ? "" : `TEST_SEED=${seed} `;
-  const quoted = args.map((arg) => (arg.includes(" ") ? `"${arg}"` : arg));
-  const options = args.length === 0 ? "" : ` -- ${quoted.join(" ")}`;
-  return `${variables}npm run ${script}${options}`;
 }

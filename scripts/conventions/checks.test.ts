@@ -1,58 +1,74 @@
-/** Every check has one name: in its folder, its command and docs/testing.md. */
-import { readFileSync } from "node:fs";
+/** Every test and every check is run, and a check has one name: in its folder and in the docs. */
 import { relative } from "node:path";
 import { execa } from "execa";
 import { expect, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
-import { STAGES } from "../check/checks.ts";
-import { NPM_SCRIPTS, runsVitest } from "../check/npm-scripts.ts";
+import { CHECKS, type TestCheck } from "../check/checks.ts";
 import { readRepository } from "./text.ts";
 
 const repository = readRepository();
-const scriptsOfStages = Object.values(STAGES).flatMap((checks) => checks.map((it) => it.script));
-const checkScripts = Object.keys(NPM_SCRIPTS).filter((script) => script.startsWith("check:"));
+const { scripts } = JSON.parse(repository.get("package.json")!);
 
 const listing = await execa("npx", ["vitest", "list", "--filesOnly", "--json"], {
   cwd: inCheckout("."),
 });
-const testFiles = JSON.parse(listing.stdout) as { file: string; projectName: string }[];
+const testFiles = (JSON.parse(listing.stdout) as { file: string; projectName: string }[]).map(
+  ({ file, projectName }) => ({ path: relative(inCheckout("."), file), projectName }),
+);
 
-/** The test files that a script of the form `vitest run [--project NAME]... [FOLDER/]` selects. */
-function testFilesOf(script: string): string[] {
-  const commandLine = NPM_SCRIPTS[script]!;
-  const projects: string[] | null = commandLine.match(/(?<=--project )\S+/g);
-  const folder = /\S+\/$/.exec(commandLine)?.[0] ?? "";
-
+/** vitest takes a folder for any part of a path. */
+function filesOf(tests: TestCheck["tests"]): string[] {
   return testFiles
-    .filter(({ projectName }) => projects?.includes(projectName) ?? true)
-    .map(({ file }) => relative(inCheckout("."), file))
-    .filter((path) => path.includes(folder));
+    .filter(({ path, projectName }) =>
+      "folder" in tests ? path.includes(`${tests.folder}/`) : tests.projects.includes(projectName),
+    )
+    .map(({ path }) => path);
 }
 
+const filesOfNpmTest = filesOf({ projects: scripts.test.match(/(?<=--project )\S+/g) });
+
 test("npm test and npm run check together run each test file once", () => {
-  const run = ["test", ...scriptsOfStages].filter(runsVitest).flatMap(testFilesOf);
+  const filesOfChecks = CHECKS.flatMap((check) => ("tests" in check ? filesOf(check.tests) : []));
   const existing = [...repository.keys()].filter((path) => path.endsWith(".test.ts"));
 
-  expect(run.sort()).toEqual(existing.sort());
+  expect([...filesOfNpmTest, ...filesOfChecks].sort()).toEqual(existing.sort());
+});
+
+test("npm run check runs every program of model-tests and test", () => {
+  const programs = CHECKS.flatMap((check) => ("program" in check ? check.program : []));
+  const mains = [...repository.keys()].filter((path) =>
+    /^(model-tests|test)\/.*\/main\.ts$/.test(path),
+  );
+
+  expect(mains.length).toBeGreaterThan(5);
+  expect(programs.map((folder) => `${folder}/main.ts`)).toEqual(expect.arrayContaining(mains));
 });
 
 test("npm test has no test that may be skipped", () => {
-  const files = testFilesOf("test");
+  const skipping = filesOfNpmTest.filter((path) =>
+    /\.(skipIf|runIf)\(/.test(repository.get(path)!),
+  );
 
-  expect(files.length).toBeGreaterThan(100);
-  expect(files.filter((path) => /\.(skipIf|runIf)\(/.test(repository.get(path)!))).toEqual([]);
+  expect(filesOfNpmTest.length).toBeGreaterThan(100);
+  expect(skipping).toEqual([]);
 });
 
-test("every check of npm run check is an npm script", () => {
-  expect(Object.keys(NPM_SCRIPTS)).toEqual(expect.arrayContaining(scriptsOfStages));
+test("there are few npm scripts, and npm ci runs none of them", () => {
+  const names = Object.keys(scripts);
+
+  expect(names.length).toBeLessThan(20);
+  expect(names.filter((name) => /install$|prepare$|^dependencies$/.test(name))).toEqual([]);
 });
 
-test.for(checkScripts)("%s has a folder of that name, which docs/testing.md names", (script) => {
-  const name = script.slice("check:".length);
-  const rows = readFileSync(inCheckout("docs/testing.md"), "utf8").split("\n");
-  const row = rows.find((line) => line.startsWith(`| \`npm run ${script}\``)) ?? "";
-  const folder = /\]\(\.\.\/([\w/-]+)\)/.exec(row)?.[1] ?? "";
+const FOLDERS = CHECKS.flatMap((check) => {
+  if ("program" in check) return { name: check.name, folder: check.program };
+  return "tests" in check && "folder" in check.tests ? { name: check.name, ...check.tests } : [];
+});
 
-  expect(folder.split("/").at(-1)).toBe(name);
-  expect(NPM_SCRIPTS[script]).toContain(`${folder}/`);
+test.for(FOLDERS)("$name has a folder of that name, which docs/testing.md names", (check) => {
+  const rows = repository.get("docs/testing.md")!.split("\n");
+  const row = rows.find((line) => line.startsWith(`| \`${check.name}\``));
+
+  expect(check.folder.split("/").at(-1)).toBe(check.name);
+  expect(row).toContain(`](../${check.folder})`);
 });

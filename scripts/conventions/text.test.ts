@@ -19,12 +19,6 @@ test.each([
   ["a.ts", "// TODO: later", "TODO: finish it or file an issue"],
   ["a.test.ts", 'test.todo("x");', "test.todo: finish it or file an issue"],
   [
-    "src/a.ts",
-    "export let a = 0;",
-    "export let: importers would not see it change, " +
-      "because the build copies imports into constants",
-  ],
-  [
     "a.ts",
     'peer.state.endsWith(".broadcast")',
     "peer.state.endsWith: the compiler cannot check a part of a state's name; " +
@@ -32,11 +26,7 @@ test.each([
   ],
   ["a.md", "`npm run dance`", "dance: no such npm script"],
   ["a.md", "npm start.", "start: no such npm script"],
-  [
-    "a.md",
-    "npm run check -- proof",
-    "npm run check -- proof: a check is run by its own script, check:NAME",
-  ],
+  ["a.md", "npm run check -- dance", "dance: no such check"],
   ["a.md", "In `src/storage`.", "src/storage: no such file"],
   ["a.md", "node build/src/disk.js", "build/src/disk.js: no such file"],
   ["a.ts", "f(); // See net.ts.", "net.ts: no such file"],
@@ -48,7 +38,7 @@ test.each([
 
 test.each([
   ["a.md", "ls ./home/x and https://host/work/x.md"],
-  ["a.md", "`npm test`, `npm run check -- --stage static`"],
+  ["a.md", "`npm test`, `npm run check -- --stage static`, `npm run check -- proof`"],
   ["docs/a.md", "[disk.ts](../src/host/disk.ts), src/host, build/src/host/disk.js, `*.test.ts`"],
   ["a.ts", 'write("src/example.ts");'],
 ])("in %s, %s is allowed", (file, text) => {

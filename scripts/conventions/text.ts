@@ -5,6 +5,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { posix } from "node:path";
 import { inCheckout } from "../../harness/checkout.ts";
+import { CHECKS } from "../check/checks.ts";
 
 /** Content by path in the repository; empty for files that are not text. */
 type Files = ReadonlyMap<string, string>;
@@ -93,21 +94,15 @@ function rulesFor(files: Files): Rule[] {
       pattern: /\b(chart|peer|runner)\.state\.(startsWith|endsWith|includes|split)\b/g,
       problem: "the compiler cannot check a part of a state's name; use hasTag or matches",
     },
-
-    // See `bindImports` in bin/build.js.
-    {
-      pattern: /^export (let|var)\b/g,
-      problem: "importers would not see it change, because the build copies imports into constants",
-      unless: (_, file) => !/^(spec|src)\//.test(file),
-    },
     {
       pattern: /(?<=\bnpm run )\w[\w:-]*\w|(?<=\bnpm )(test|start)\b/g,
       problem: "no such npm script",
       unless: (name) => name in scripts,
     },
     {
-      pattern: /\bnpm run check -- [a-z][\w-]*/g,
-      problem: "a check is run by its own script, check:NAME",
+      pattern: /(?<=\bnpm run check -- )[a-z][\w-]*/g,
+      problem: "no such check",
+      unless: (name) => CHECKS.some((check) => check.name === name),
     },
 
     // A path from the root, to a source or to its compiled form; not a glob.

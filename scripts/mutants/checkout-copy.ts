@@ -64,7 +64,7 @@ export function plantedFiles(mutant: SourceMutant): Map<string, string> {
  * The bundle has no mutants, so it is removed: nothing can then run it unnoticed.
  */
 function bypassBundle(copy: string): void {
-  rmSync(join(copy, BUNDLE), { recursive: true });
+  rmSync(join(copy, BUNDLE), { recursive: true, force: true });
   mkdirSync(join(copy, BUNDLE));
   writeFileSync(join(copy, COMMAND.bundled), `import "../../${compiledFileOf(COMMAND.source)}";\n`);
 }

@@ -123,7 +123,9 @@ async function runTest({ directory }: Trial, file: string, name: string): Promis
     `--experimental.fsModuleCachePath=${join(directory, "vitest-cache")}`,
   ];
   const args = ["run", "--bail=1", ...cache, file, "-t", name];
-  const env = { AVAILABILITY_SEEDS: "6" };
+
+  // A mutant may need any of the seeds, so the test takes all of them.
+  const env = { AVAILABILITY_SEEDS: "6", TEST_SHARE: "1/1" };
   const text = await outputOf(directory, "node_modules/vitest/vitest.mjs", args, env);
   if (!/ Tests .*(passed|failed)/.test(text)) throw new Error(`No test has run:\n${text}`);
   if (!/ Tests .*failed/.test(text)) return null;

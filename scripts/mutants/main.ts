@@ -3,9 +3,12 @@
  * in a copy of the checkout, and prints whether the check that should notice the bug kills it, and
  * at what cost.
  */
-import { availableParallelism } from "node:os";
-import { resolve } from "node:path";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { availableParallelism, tmpdir } from "node:os";
+import { join, resolve } from "node:path";
 import { Option } from "@commander-js/extra-typings";
+import { ensureBuilt } from "../../harness/checkout.ts";
+import { EVERYTHING, parseShare, shareOf } from "../../harness/share.ts";
 import {
   atLeast,
   commandLine,
@@ -55,23 +58,38 @@ const command = commandLine(
       .conflicts("check")
       .implies({ record: true }),
   )
-  .option("--jobs <n>", "number of mutants at the same time", integer(1), availableParallelism());
+  .option("--jobs <n>", "number of mutants at the same time", integer(1), availableParallelism())
+  .option("--share <n/of>", "only this share of the mutants, such as 2/4", parseShare)
+  .optionsGroup("To make mutants of your own:")
+  .option(
+    "--draw <file>",
+    "run nothing, but write a random sample of Stryker's mutants of the protocol's code into " +
+      "this file, such as sample.jsonl",
+  )
+  .option("--draw-seed <n>", "seed of that sample", integer(0), 1)
+  .option("--draw-size <n>", "number of mutants in it", integer(1), 100);
 type Options = OptionsOf<typeof command>;
 
 /** The conventional exit code after SIGINT. */
 const INTERRUPTED = 130;
 
 async function main(sources: readonly string[], options: Options): Promise<number> {
-  const { only = [""] } = options;
+  if (options.draw !== undefined) return writeSample(options.draw, options);
+
+  const { only = [""], share = EVERYTHING } = options;
   const isChosen = ({ name, check = "simulator" }: SourceMutant) =>
     only.some((text) => name.includes(text) || check.includes(text));
-  const mutants = sources
+  const chosen = sources
     .flatMap(mutantsOf)
     .filter((mutant) => isChosen(mutant) && checksOf(mutant, options).length > 0);
-  if (mutants.length === 0) throw new UsageError("There is no such mutant.");
+  if (chosen.length === 0) throw new UsageError("There is no such mutant.");
 
   // A mutant that no longer fits the source is reported before any check has taken its time.
-  for (const mutant of mutants) plantedFiles(mutant);
+  for (const mutant of chosen) plantedFiles(mutant);
+  const mutants = shareOf(chosen, share);
+
+  // A copy cannot build. A test that failed there for want of a page would count as a kill.
+  ensureBuilt("pages");
 
   // A normal exit lets each copy remove its directory.
   process.once("SIGINT", () => process.exit(INTERRUPTED));
@@ -94,6 +112,23 @@ async function main(sources: readonly string[], options: Options): Promise<numbe
 
   console.log(`${mutants.length - survivors.size} of ${mutants.length} mutants are killed.`);
   return survivors.size === 0 ? 0 : 1;
+}
+
+async function writeSample(file: string, { drawSeed, drawSize }: Options): Promise<number> {
+  if (!file.endsWith(".jsonl")) throw new UsageError("The name of the file must end in .jsonl.");
+
+  const copy = mkdtempSync(join(tmpdir(), "zoetrope-draw-"));
+  process.once("exit", () => rmSync(copy, { recursive: true, force: true }));
+
+  // Stryker is slow to load.
+  console.error("Listing all mutants.");
+  const { drawMutants } = await import("./draw.ts");
+  const { sample, population } = await drawMutants(drawSeed, drawSize, copy);
+  writeFileSync(file, sample.map((mutant) => `${JSON.stringify(mutant)}\n`).join(""));
+
+  console.log(`${sample.length} of ${population} mutants are drawn. To run them:`);
+  console.log(`npm run check -- mutants ${file}`);
+  return 0;
 }
 
 /** The checks to run on this mutant. */

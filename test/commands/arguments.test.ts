@@ -32,7 +32,7 @@ const COMMANDS: readonly (readonly string[])[] = [
   ...[...NAMES, ...DATA_COMMANDS].map((name) => ["bin/zoetrope", name]),
   ["bin/zoetrope"],
   ["bin/build.js"],
-  ["build/bench/comparison/history-main.js"],
+  ["build/scripts/check/main.js"],
 ];
 
 interface Outcome {

@@ -15,12 +15,16 @@ const command = commandLine(
   Exit code: 0 nothing was found, 1 a run failed, 2 wrong usage.`,
 )
   .option("--seconds <s>", "how long", positive, 60)
+  .option("--runs <n>", "this many runs, however long they take", integer(1))
+  .option("--from <n>", "the first seed (default: a random one)", integer(0))
   .option("--seed <n>", "repeat only the run with this seed", integer(0))
   .option("--steps <n>", "steps of each run", integer(1), 60);
 
-await runTool(command, ({ seconds, steps, seed: onlySeed }) => {
+await runTool(command, ({ seconds, steps, from, seed: onlySeed, runs: wantedRuns }) => {
+  const maxRuns = onlySeed === undefined ? wantedRuns : 1;
   const endMs = performance.now() + seconds * 1000;
-  let seed = onlySeed ?? Date.now() % 1_000_000;
+
+  let seed = onlySeed ?? from ?? Date.now() % 1_000_000;
   let runs = 0;
   let requests = 0;
   let longestTurnMs = 0;
@@ -45,7 +49,7 @@ await runTool(command, ({ seconds, steps, seed: onlySeed }) => {
     }
 
     seed++;
-  } while (onlySeed === undefined && performance.now() < endMs);
+  } while (maxRuns === undefined ? performance.now() < endMs : runs < maxRuns);
 
   process.stdout.write(
     `${runs} runs, ${requests} requests, ${failed} failed; ` +

@@ -1,0 +1,33 @@
+import fc from "fast-check";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { parseShare, shareOf, testSeeds } from "./share.ts";
+
+const sizes = [fc.integer({ min: 1, max: 30 }), fc.integer({ min: 1, max: 8 })] as const;
+
+test("every item is in some share, and no share is empty", () => {
+  const property = fc.property(...sizes, (length, count) => {
+    const items = Array.from({ length }, (_, index) => index);
+    const shares = Array.from({ length: count }, (_, at) =>
+      shareOf(items, { number: at + 1, count }),
+    );
+
+    expect(new Set(shares.flat())).toEqual(new Set(items));
+    expect(shares.flat()).toHaveLength(Math.max(length, count));
+    expect(shares).not.toContainEqual([]);
+  });
+  fc.assert(property);
+});
+
+test("a test gets all its seeds, unless TEST_SHARE names a share", () => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+
+  vi.stubEnv("TEST_SHARE", undefined);
+  expect(testSeeds(4, 10)).toEqual([10, 11, 12, 13]);
+
+  vi.stubEnv("TEST_SHARE", "2/3");
+  expect(testSeeds(7)).toEqual([2, 5]);
+});
+
+test.for(["0/4", "5/4", "2", "1/0", "a/b", "1/2/3", ""])("'%s' is no share", (text) => {
+  expect(() => parseShare(text)).toThrow("It must be a share such as 2/4");
+});

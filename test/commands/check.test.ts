@@ -1,0 +1,56 @@
+/** The command line of `npm run check`. */
+import { execaNode } from "execa";
+import { expect, test } from "vitest";
+import { inCheckout } from "../../harness/checkout.ts";
+import { CHECKS } from "../../scripts/check/checks.ts";
+
+function check(...args: string[]) {
+  const options = { reject: false, all: true, env: { NO_COLOR: "1" } } as const;
+  return execaNode(inCheckout("build/scripts/check/main.js"), args, options);
+}
+
+test("--list has a line for each check, with its time and what it shows", async () => {
+  const lines = (await check("--list")).stdout.split("\n");
+
+  expect(lines.map((line) => line.split(" ")[0])).toEqual(CHECKS.map(({ name }) => name));
+  expect(lines).toContainEqual(expect.stringMatching(/^proof +\d+ s {2}Zab and leases are safe/));
+});
+
+test.for([
+  ["mutnats", "Did you mean npm run check -- mutants?"],
+  ["sim", "Did you mean npm run check -- simulator?"],
+  ["linearizability", "Did you mean npm run check:linearizability?"],
+  ["nonsense", '"nonsense".\nnpm run check -- --list shows all.'],
+] as const)("the wrong name %s is answered with a sentence", async ([name, advice]) => {
+  const { stderr, exitCode } = await check(name);
+
+  expect(stderr).toContain(advice);
+  expect(exitCode).toBe(2);
+});
+
+test("what follows the name of a program is passed to it, and its exit code comes back", async () => {
+  expect(await check("fuzz", "--seed", "1", "--steps", "2")).toMatchObject({
+    stdout: expect.stringMatching(/^1 runs, /),
+    exitCode: 0,
+  });
+  expect(await check("fuzz", "--steps", "0")).toMatchObject({ exitCode: 2 });
+  expect((await check("fuzz", "--help")).stdout).toMatch(/^Usage: npm run check -- fuzz /);
+});
+
+test("a check of test files takes a share and a seed, and refuses other options", async () => {
+  const some = await check("storage", "--share=2/50", "--seed=3", "-t", "HOSTILE_SEEDS");
+  expect(some.all).toMatch(/Tests +2 passed/);
+  expect(some.exitCode).toBe(0);
+
+  expect(await check("storage", "--no-such-option")).toMatchObject({
+    stderr: expect.stringMatching(/^Unknown option '--no-such-option'/),
+    exitCode: 2,
+  });
+});
+
+test("an option that the check would not get is refused", async () => {
+  expect(await check("--seed=2", "fuzz", "--steps=2")).toMatchObject({
+    stderr: expect.stringContaining("cannot stand before its name"),
+    exitCode: 2,
+  });
+});
