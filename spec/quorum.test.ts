@@ -48,7 +48,8 @@ test("any two quorums of one configuration share a server", () => {
   fc.assert(
     fc.property(fc.constantFrom(...configs), members, members, (config, a, b) => {
       if (!containsQuorum(config, ids(...a)) || !containsQuorum(config, ids(...b))) return;
-      expect(a.some((id) => b.includes(id) && config.voters.includes(id as ServerId))).toBe(true);
+      const shared = a.filter((id) => b.includes(id) && config.voters.includes(id as ServerId));
+      expect(shared).not.toEqual([]);
     }),
   );
 });

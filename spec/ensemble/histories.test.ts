@@ -15,7 +15,9 @@ test.for<[who: string, epoch: number, zxid: number, isObserver: boolean, obeys: 
   );
   const own = { origin: "ensemble", lastZxid: committed, changedUpTo: committed } as const;
 
-  expect(lossBy({ own, committed, relation: null, lastShared }) === null).toBe(obeys);
+  const loss = lossBy({ own, committed, relation: null, lastShared });
+  if (obeys) expect(loss).toBeNull();
+  else expect(loss).not.toBeNull();
 });
 
 /** The learner has a committed change at 5, and then sessions. The leader's zxids reach `upTo`. */

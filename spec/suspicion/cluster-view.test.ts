@@ -86,7 +86,8 @@ describe("a follower whose leader is silent", () => {
   ])("%s", ([, quorum, peers]) => {
     const silent = view(serves(5), peers, { isLeaderSilent: true });
     expect(verdictOf(silent)).toMatchObject({ quorum, leader: 5, failing: "silent" });
-    expect([statusOf(silent, true).leader, statusOf(silent, false).leader]).toEqual([null, 5]);
+    expect(statusOf(silent, true).leader).toBeNull();
+    expect(statusOf(silent, false).leader).toBe(5);
   });
 });
 

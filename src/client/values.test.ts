@@ -98,7 +98,8 @@ test("many updates of one client take a few requests each, and a limit in the wr
   let requests = 0;
   const zk = (await TestEnsemble.for(t)).connect({ observer: { requested: () => requests++ } });
   await Promise.all(Array.from({ length: 100 }, () => zk.update("/n", (text = "") => `${text}x`)));
-  expect([(await zk.get("/n")).value.length, requests < 500]).toEqual([100, true]);
+  expect((await zk.get("/n")).value.length).toBe(100);
+  expect(requests).toBeLessThan(500);
   expect(() => zk.get("/n", { timeoutMs: 1 } as object)).toThrow("zk.with({ timeoutMs })");
   expect(() => zk.with({ signal: new AbortController() as never }).delete("/n")).toThrow(
     "signal must be an AbortSignal",

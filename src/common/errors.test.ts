@@ -20,5 +20,6 @@ test("an operating error has its code, data and cause, and a message of one line
 });
 
 test("every thrown value has a message, even if it is not an Error", () => {
-  expect([messageOf(new Error("boom")), messageOf("plain")]).toEqual(["boom", "plain"]);
+  expect(messageOf(new Error("boom"))).toBe("boom");
+  expect(messageOf("plain")).toBe("plain");
 });

@@ -65,7 +65,8 @@ test("an observer that changes from the leader to a follower was not away", () =
     at("55.732", "serving server=4 leader=3 epoch=3 tookMs=45"),
   ];
   const { lives: incarnations, incidents } = read(leader.join("\n"), observer.join("\n"));
-  expect([...incidents, ...unexplainedOutagesOf(incarnations, incidents)]).toEqual([]);
+  expect(incidents).toEqual([]);
+  expect(unexplainedOutagesOf(incarnations, incidents)).toEqual([]);
   // Without the observer's log, nobody knows why it left.
   expect(told(leader.join("\n"))).toEqual([
     "Server 4 was lost for an unknown reason and has not come back.",
@@ -109,11 +110,12 @@ test.for([
     const all = read(...outages(ensemble)).incidents;
     const { incidents } = read(...outages(ensemble, [...servers]));
     // Server 1 never leads, and its log alone shows no incident.
-    expect(incidents.length > 0).toBe(servers.some((id) => id !== 1));
+    if (servers.some((id) => id !== 1)) expect(incidents).not.toEqual([]);
+    else expect(incidents).toEqual([]);
     for (const incident of incidents) {
       const sentence = sentenceOf(incident);
       if (incident.kind === "leads no longer") {
-        expect(incident.faults.every(({ cause }) => cause === "unknown")).toBe(true);
+        for (const { cause } of incident.faults) expect(cause).toBe("unknown");
         continue;
       }
       const truth = all.find(

@@ -61,7 +61,8 @@ test("the children of a large node are not all listed", async () => {
   const { candidates } = await completed("ls /a/task-1", many);
   expect(candidates).toHaveLength(201);
   expect(candidates[100]).toBe("… 4800 more");
-  expect([candidates[0], candidates.at(-1)]).toEqual(["/a/task-10000", "/a/task-14999"]);
+  expect(candidates[0]).toBe("/a/task-10000");
+  expect(candidates.at(-1)).toBe("/a/task-14999");
 });
 
 test("a missing node has no completions", async () => {

@@ -50,7 +50,9 @@ test("a program on node-zookeeper-client", async (t) => {
   const [data, stat] = (await call("getData", "/x", (event: unknown) =>
     events.push(String(event)),
   )) as [Buffer, { version: number; czxid: Buffer }];
-  expect([String(data), stat.version, stat.czxid.length]).toEqual(["hi", 0, 8]);
+  expect(String(data)).toBe("hi");
+  expect(stat.version).toBe(0);
+  expect(stat.czxid).toHaveLength(8);
   await call("setData", "/x", Buffer.from("yo"));
   expect(events).toEqual(["NODE_DATA_CHANGED[3]@/x"]);
   expect(await call("setData", "/x", Buffer.from("yo"), 7)).toEqual([
@@ -99,7 +101,8 @@ test("a program on zookeeper", async (t) => {
 
   const changed = once(client, "changed");
   const [stat, data] = await client.get("/a", true);
-  expect([String(data), (stat as { version: number }).version]).toEqual(["1", 0]);
+  expect(String(data)).toBe("1");
+  expect((stat as { version: number }).version).toBe(0);
   await client.set("/a", "2", 0);
   expect((await changed)[1]).toBe("/a");
 
@@ -114,7 +117,9 @@ test("a program on zookeeper", async (t) => {
 
   await new Promise((resolve) => client.mkdirp("/p/q/r", resolve));
   client.a_get_children("/p/q", false, ((rc: number, error: string, children: string[]) => {
-    expect([rc, error, children]).toEqual([0, "ok", ["r"]]);
+    expect(rc).toBe(0);
+    expect(error).toBe("ok");
+    expect(children).toEqual(["r"]);
   }) as never);
 
   client.setEncoding("utf8");

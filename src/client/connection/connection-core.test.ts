@@ -26,7 +26,8 @@ describe("a new list of servers", () => {
     const runtime = new ScriptedClientRuntime("a:1,b:2");
     runtime.serve();
     runtime.zk.updateServerList("c:3,a:1");
-    expect([runtime.zk.state, runtime.zk.server]).toEqual(["connected", "a:1"]);
+    expect(runtime.zk.state).toBe("connected");
+    expect(runtime.zk.server).toBe("a:1");
   });
 
   test("if the present server is not in the list, the session continues on another one, and pending requests are lost", async () => {
@@ -369,7 +370,8 @@ describe("credentials", () => {
     runtime.serve();
     requests = runtime.sent();
     expect(requests.map(({ op }) => op)).toEqual([OpCode.auth]);
-    expect([requests[0]!.record.int(), requests[0]!.record.ustring()]).toEqual([0, "digest"]);
+    expect(requests[0]!.record.int()).toBe(0);
+    expect(requests[0]!.record.ustring()).toBe("digest");
   });
 
   test("are matched correctly with their answers after a reconnection", async () => {
@@ -384,7 +386,8 @@ describe("credentials", () => {
     expect(requests.map(({ op }) => op)).toEqual([OpCode.auth, OpCode.auth]);
     for (const request of requests) runtime.reply(request, { zxid: 0 });
     await turn();
-    expect([lost, list]).toEqual([["0 ConnectionLoss"], ["0 ok"]]);
+    expect(lost).toEqual(["0 ConnectionLoss"]);
+    expect(list).toEqual(["0 ok"]);
   });
 
   test("after a failed login, every operation is rejected with the reason", async () => {
@@ -464,5 +467,6 @@ test("a client that is closed without a connection leaves no timer that keeps th
   runtime.serve();
   runtime.zk.updateServerList("b:2");
   await runtime.zk.close();
-  expect([runtime.zk.state, runtime.armedTimers]).toEqual(["closed", 0]);
+  expect(runtime.zk.state).toBe("closed");
+  expect(runtime.armedTimers).toBe(0);
 });

@@ -134,7 +134,8 @@ test("ConnectionLoss tells whether a write may have taken effect and why the con
   });
   expect(String(loss.cause)).toContain("connection reset");
   const unsent = await zk.setData("/a", "2").catch((error) => error);
-  expect([unsent.outcomeUnknown, unsent.path]).toEqual([false, "/a"]);
+  expect(unsent.outcomeUnknown).toBe(false);
+  expect(unsent.path).toBe("/a");
   setTimeout(() => ensemble.restart(1), 1);
   const { data } = await zk.with({ retry: true }).getData("/a");
   expect(String(data)).not.toBe("2");
@@ -200,7 +201,8 @@ test("a client that is cut off gives its session up after 4/3 of the timeout, an
   ensemble.heal();
   expect((await read).value).toBe("1");
   expect(await update).toMatchObject({ name: "SessionExpired", outcomeUnknown: false });
-  expect([zk.sessionId === first, zk.ended.aborted]).toEqual([false, false]);
+  expect(zk.sessionId).not.toBe(first);
+  expect(zk.ended.aborted).toBe(false);
 });
 
 test("a write that has reached its limit is never sent, and those that wait keep their order", async (t) => {
@@ -225,11 +227,9 @@ test("a write that has reached its limit is never sent, and those that wait keep
   });
 
   ensemble.restart(1);
-  expect([(await first).version, (await last).version, (await zk.get("/a")).value]).toEqual([
-    1,
-    2,
-    "last",
-  ]);
+  expect((await first).version).toBe(1);
+  expect((await last).version).toBe(2);
+  expect((await zk.get("/a")).value).toBe("last");
 });
 
 test("a write that was sent says that its outcome is unknown", async (t) => {

@@ -151,7 +151,8 @@ test("a renewal overtakes the holder's own writes, which keep their order throug
   for (const server of SERVERS) ensemble.slowDisk(server, 0);
   ensemble.kill(ensemble.leader!);
   expect((await writes).at(-1)?.version).toBe(2000);
-  expect([lost.aborted, client.generation]).toEqual([false, 1]);
+  expect(lost.aborted).toBe(false);
+  expect(client.generation).toBe(1);
 });
 
 test.for([true, false])(
@@ -165,7 +166,8 @@ test.for([true, false])(
     const before = clients[0]!.lastZxid;
     await ensemble.advance("1 min");
     expect(new Set(leases.map(({ state }) => state))).toEqual(new Set(["holding"]));
-    expect(clients[0]!.lastZxid === before).toBe(confirms);
+    if (confirms) expect(clients[0]!.lastZxid).toBe(before);
+    else expect(clients[0]!.lastZxid).not.toBe(before);
   },
 );
 
@@ -176,5 +178,6 @@ test("a holder stays at its server if every renewal becomes slow", async (t) => 
   const sync = zk.sync.bind(zk);
   zk.sync = (path) => zk.wait(8500).then(() => sync(path));
   await ensemble.advance("5 min");
-  expect([lease.state, zk.generation]).toEqual(["holding", 1]);
+  expect(lease.state).toBe("holding");
+  expect(zk.generation).toBe(1);
 });

@@ -82,7 +82,8 @@ test.for(Object.keys(WORKS))("work that %s runs again after each loss", async (n
     await lose();
     await ensemble.advance("20 s");
 
-    expect([run.outcome, before.signal.aborted]).toEqual(["runs", true]);
+    expect(run.outcome).toBe("runs");
+    expect(before.signal.aborted).toBe(true);
     expect(terms.at(-1)!.signal.aborted).toBe(false);
     expect(terms.at(-1)!.fence).toBeGreaterThan(before.fence);
   }
@@ -96,7 +97,8 @@ test.for(
   if (end === "close") await run.client.close();
   await run.ensemble.advance("2 s");
 
-  expect([run.outcome, run.terms.length]).toEqual(["resolved", 1]);
+  expect(run.outcome).toBe("resolved");
+  expect(run.terms).toHaveLength(1);
   expect(await currentLeader(run.ensemble.connect(), "/leader")).toBeNull();
 });
 
@@ -166,10 +168,8 @@ test("after an abort the client leads until the work has cleaned up", async (t) 
   });
   run.stop.abort();
   await run.ensemble.advance("4 s");
-  expect([run.outcome, String(await currentLeader(run.client, "/leader"))]).toEqual([
-    "runs",
-    "one",
-  ]);
+  expect(run.outcome).toBe("runs");
+  expect(String(await currentLeader(run.client, "/leader"))).toBe("one");
 
   await run.ensemble.advance("2 s");
   expect(run.outcome).toBe("resolved");

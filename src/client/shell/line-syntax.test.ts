@@ -18,7 +18,9 @@ describe("options", () => {
   test("can be at any position, separate or combined, with or without a space before their value", () => {
     const args = parseArguments(["-se", "/a", "-v", "3", "data"], "sev:");
     expect(args.words).toEqual(["/a", "data"]);
-    expect([args.has("s"), args.has("e"), args.has("w")]).toEqual([true, true, false]);
+    expect(args.has("s")).toBe(true);
+    expect(args.has("e")).toBe(true);
+    expect(args.has("w")).toBe(false);
     expect(args.value("v")).toBe("3");
     expect(parseArguments(["-v-1", "/a"], "v:").value("v")).toBe("-1");
     expect(parseArguments(["-v", "-1", "/a"], "v:").value("v")).toBe("-1");

@@ -83,9 +83,11 @@ describe("ChartRunner", () => {
   test("entering a state performs its entry effects in order, then starts its timers", () => {
     const { runner, seen } = door();
     runner.start();
-    expect([runner.state, seen()]).toEqual(["shut", []]);
+    expect(runner.state).toBe("shut");
+    expect(seen()).toEqual([]);
     runner.send({ type: "OPEN" });
-    expect([runner.state, seen()]).toEqual(["open", ["light.on", "ring 1", `set ${TIMER} 500`]]);
+    expect(runner.state).toBe("open");
+    expect(seen()).toEqual(["light.on", "ring 1", `set ${TIMER} 500`]);
   });
 
   test("when a timer fires, its event is sent, and the timer is not cleared afterwards", () => {
@@ -94,7 +96,8 @@ describe("ChartRunner", () => {
     runner.send({ type: "OPEN" });
     seen();
     runner.fire(TIMER);
-    expect([runner.state, seen()]).toEqual(["shut", ["light.off"]]);
+    expect(runner.state).toBe("shut");
+    expect(seen()).toEqual(["light.off"]);
   });
 
   test("leaving a state clears its timer, and a late expiry is ignored", () => {
@@ -105,7 +108,8 @@ describe("ChartRunner", () => {
     runner.send({ type: "CLOSE" });
     expect(seen()).toEqual(["light.off", `clear ${TIMER}`]);
     runner.fire(TIMER);
-    expect([runner.state, seen()]).toEqual(["shut", []]);
+    expect(runner.state).toBe("shut");
+    expect(seen()).toEqual([]);
   });
 
   test("reentering a state restarts its timer", () => {
@@ -127,7 +131,8 @@ describe("ChartRunner", () => {
     const { runner, seen } = door();
     runner.start();
     runner.send({ type: "RING", times: 2 });
-    expect([runner.context.rings, seen()]).toEqual([2, ["ring 2"]]);
+    expect(runner.context.rings).toBe(2);
+    expect(seen()).toEqual(["ring 2"]);
   });
 
   test("an event that a guard refuses has no effect and is not reported", () => {
@@ -154,7 +159,8 @@ describe("ChartRunner", () => {
     runner.send({ type: "OPEN" });
     seen();
     runner.send({ type: "BREAK" });
-    expect([runner.done, seen()]).toEqual([true, ["light.off", `clear ${TIMER}`]]);
+    expect(runner.done).toBe(true);
+    expect(seen()).toEqual(["light.off", `clear ${TIMER}`]);
     runner.send({ type: "OPEN" });
     expect(seen()).toEqual(["unexpected OPEN in broken"]);
   });
@@ -214,6 +220,7 @@ describe("ChartRunner", () => {
   test("`matches` returns true only for active states, including ancestors", () => {
     const { runner } = door();
     runner.start();
-    expect([runner.matches("shut"), runner.matches("open")]).toEqual([true, false]);
+    expect(runner.matches("shut")).toBe(true);
+    expect(runner.matches("open")).toBe(false);
   });
 });

@@ -60,18 +60,15 @@ describe("compileTable", () => {
   test("events that the state does not handle are unexpected, and so are all events after the final state", () => {
     expect(table.next(dark, table.events.TOUCH)).toBe(UNEXPECTED);
     expect(table.next(broken, table.events.PRESS)).toBe(UNEXPECTED);
-    expect([table.isFinal(lit), table.isFinal(broken)]).toEqual([false, true]);
+    expect(table.isFinal(lit)).toBe(false);
+    expect(table.isFinal(broken)).toBe(true);
   });
 
   test("the handlers of hot events depend on the state, and do not change it", () => {
-    expect([table.handlerNames(dark).TOUCH, table.handlerNames(lit).TOUCH]).toEqual([
-      undefined,
-      "lamp.touch",
-    ]);
-    expect([table.next(lit, table.events.TOUCH), table.effects(lit, table.events.TOUCH)]).toEqual([
-      lit,
-      [],
-    ]);
+    expect(table.handlerNames(dark).TOUCH).toBeUndefined();
+    expect(table.handlerNames(lit).TOUCH).toBe("lamp.touch");
+    expect(table.next(lit, table.events.TOUCH)).toBe(lit);
+    expect(table.effects(lit, table.events.TOUCH)).toEqual([]);
   });
 
   test("charts with other data than the leaf state are refused with the violated rule", () => {

@@ -39,7 +39,6 @@ demand({ "lamp.wake": () => "", "lamp.dim": (by: number) => `${by}` });
 test("each state provides the function that it names for an event", () => {
   const table = compileTable(lamp);
   const onTouch = table.functions<{ TOUCH(by: string): string }, "TOUCH">("TOUCH", handlers);
-  expect([onTouch[table.state("dark")]?.("a cat"), onTouch[table.state("lit")]?.("a cat")]).toEqual(
-    ["a cat wakes it", "a cat dims it"],
-  );
+  expect(onTouch[table.state("dark")]?.("a cat")).toBe("a cat wakes it");
+  expect(onTouch[table.state("lit")]?.("a cat")).toBe("a cat dims it");
 });

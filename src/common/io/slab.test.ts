@@ -24,7 +24,8 @@ test("every `take` of a writer returns a separate slab", () => {
   const second = writer.take();
   const secondSlab = writer.takenSlab;
   expect(second.buffer).not.toBe(first.buffer);
-  expect([first.readInt32BE(0), second.readInt32BE(0)]).toEqual([1, 2]);
+  expect(first.readInt32BE(0)).toBe(1);
+  expect(second.readInt32BE(0)).toBe(2);
   secondSlab?.release();
   firstSlab?.release();
   writer.int(3);
@@ -41,7 +42,9 @@ test("a message that does not fit into a slab gets its own memory, and the slab 
   const large = writer.take();
   expect(writer.takenSlab).toBeNull();
   expect(large).toHaveLength(104);
-  expect([large.readInt32BE(0), large[4], large[103]]).toEqual([7, 5, 5]);
+  expect(large.readInt32BE(0)).toBe(7);
+  expect(large[4]).toBe(5);
+  expect(large[103]).toBe(5);
   writer.raw(Buffer.alloc(17, 1));
   expect(writer.take()).toHaveLength(17);
   expect(writer.takenSlab).toBeNull();

@@ -3,16 +3,12 @@ import { ErrorCode, errorName } from "./error-codes.ts";
 import { CreateFlags, OpCode, opName, Perms } from "./opcodes.ts";
 
 test("known codes have names, unknown ones are shown as numbers", () => {
-  expect([opName(OpCode.getData), opName(OpCode.closeSession), opName(55)]).toEqual([
-    "getData",
-    "closeSession",
-    "unknown(55)",
-  ]);
-  expect([errorName(ErrorCode.NONODE), errorName(0), errorName(-99)]).toEqual([
-    "NONODE",
-    "OK",
-    "unknown(-99)",
-  ]);
+  expect(opName(OpCode.getData)).toBe("getData");
+  expect(opName(OpCode.closeSession)).toBe("closeSession");
+  expect(opName(55)).toBe("unknown(55)");
+  expect(errorName(ErrorCode.NONODE)).toBe("NONODE");
+  expect(errorName(0)).toBe("OK");
+  expect(errorName(-99)).toBe("unknown(-99)");
 });
 
 test("no two codes are the same", () => {

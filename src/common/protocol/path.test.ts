@@ -57,7 +57,8 @@ test("a path is valid if and only if each component is valid", () => {
       const good = names.every(
         (each) => !["", ".", ".."].includes(each) && !each.includes("\u0001"),
       );
-      expect(validatePath(path) === null).toBe(good || path === "/");
+      if (good || path === "/") expect(validatePath(path)).toBeNull();
+      else expect(validatePath(path)).not.toBeNull();
     }),
   );
 });

@@ -195,7 +195,8 @@ test("repeated entries of an ACL are read as often as they were written", () => 
   for (const acl of [[a, a, a, b, a, a], [a, a], [b]]) {
     const bytes = Buffer.concat([encode(records.aclList, acl), encode(records.aclList, acl)]);
     const reader = new JuteReader(bytes);
-    expect([records.aclList.read(reader), records.aclList.read(reader)]).toEqual([acl, acl]);
+    expect(records.aclList.read(reader)).toEqual(acl);
+    expect(records.aclList.read(reader)).toEqual(acl);
     expect(reader.remaining).toBe(0);
     expect(() =>
       records.aclList.read(new JuteReader(encode(records.aclList, acl).subarray(0, -1))),

@@ -153,7 +153,8 @@ describe("a log written by Apache ZooKeeper 3.8.0", () => {
 
   test("only errors have no digest", () => {
     for (const { type, digest } of entries.map(decodeTxn)) {
-      expect(digest === null).toBe(type === OpCode.error);
+      if (type === OpCode.error) expect(digest).toBeNull();
+      else expect(digest, `the digest of type ${type}`).not.toBeNull();
     }
     expect(decodeTxn(entries[0]!).digest).toEqual(DIGEST);
   });

@@ -8,11 +8,14 @@ test("the time does not change during a step", () => {
     wallMs: () => 1000 + ++reads,
     random: () => 0.25,
   });
-  expect([clock.monotonicMs(), clock.wallMs(), clock.monotonicMs(), clock.wallMs()]).toEqual([
-    1, 1002, 1, 1002,
-  ]);
+  expect(clock.monotonicMs()).toBe(1);
+  expect(clock.wallMs()).toBe(1002);
+  expect(clock.monotonicMs()).toBe(1);
+  expect(clock.wallMs()).toBe(1002);
   clock.beginStep();
-  expect([clock.monotonicMs(), clock.wallMs(), clock.monotonicMs()]).toEqual([3, 1004, 3]);
+  expect(clock.monotonicMs()).toBe(3);
+  expect(clock.wallMs()).toBe(1004);
+  expect(clock.monotonicMs()).toBe(3);
   clock.beginStep();
   clock.beginStep();
   expect(reads).toBe(4);

@@ -5,7 +5,7 @@ import { Tracer } from "./tracer.ts";
 function traced(act: (tracer: Tracer) => void): unknown[] {
   const lines: string[] = [];
   act(new Tracer((line) => lines.push(line)));
-  expect(lines.every((line) => line.endsWith("\n"))).toBe(true);
+  for (const line of lines) expect(line).toMatch(/\n$/);
   return lines.map((line) => JSON.parse(line) as unknown);
 }
 

@@ -84,18 +84,17 @@ test("the configuration is written to its own file, and the rest of zoo.cfg is u
     parseConfig(read("zoo.cfg"), file, (name) => readFileSync(name, "utf8")),
     "1",
   );
-  expect([config.servers.map(({ host }) => host), config.clientPort, config.tickTimeMs]).toEqual([
-    ["a", "b"],
-    2181,
-    2000,
-  ]);
+  expect(config.servers.map(({ host }) => host)).toEqual(["a", "b"]);
+  expect(config.clientPort).toBe(2181);
+  expect(config.tickTimeMs).toBe(2000);
 });
 
 test("a removed server keeps the last configuration that contains it", async () => {
   const { files, read, folder } = started(STATIC);
   files.store("server.2=b:2888:3888:participant\nversion=100000000");
   await files.settled();
-  expect([read("zoo.cfg"), readdirSync(folder)]).toEqual([STATIC, ["zoo.cfg"]]);
+  expect(read("zoo.cfg")).toBe(STATIC);
+  expect(readdirSync(folder)).toEqual(["zoo.cfg"]);
 });
 
 test("a file that cannot be written is a warning", async () => {

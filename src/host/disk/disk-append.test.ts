@@ -149,7 +149,8 @@ test("a file name can be reused after a removal or a rename", async () => {
   for (let i = 0; i < 3; i++) await disk.append("log.1", i, "a");
   void disk.perform({ type: "disk.rename", area: "log", from: "log.1", to: "log.2" });
   for (let i = 0; i < 3; i++) await disk.append("log.1", i, "b");
-  expect([disk.content("log.1"), disk.content("log.2")]).toEqual(["bbb", "aaa"]);
+  expect(disk.content("log.1")).toBe("bbb");
+  expect(disk.content("log.2")).toBe("aaa");
   void disk.perform({ type: "disk.remove", area: "log", file: "log.1" });
   await disk.append("log.1", 0, "c");
   expect(disk.content("log.1")).toBe("c");

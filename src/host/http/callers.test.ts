@@ -29,7 +29,9 @@ test.each([
   ["a sandboxed frame", null, { ...BROWSER, origin: "null" }, false],
 ])("%s", (_, address, headers, served) => {
   const site = siteOf({ adminOrigins: ["http://zk2:8080"], servers: [] }, address);
-  expect(foreignPageRefusal(headers, site) === null).toBe(served);
+  const refusal = foreignPageRefusal(headers, site);
+  if (served) expect(refusal).toBeNull();
+  else expect(refusal).not.toBeNull();
 });
 
 test("where all clients need a certificate, TLS alone is not enough", () => {

@@ -88,7 +88,8 @@ async function connected(port: number): Promise<Socket> {
 test("requests are answered by path, and an internal error fails only one request", async () => {
   const { url, failures } = await opened();
   const hello = await fetch(url("/hello"));
-  expect([await hello.text(), hello.headers.get("content-length")]).toEqual(["hello\n", "6"]);
+  expect(await hello.text()).toBe("hello\n");
+  expect(hello.headers.get("content-length")).toBe("6");
   expect((await fetch(url("/nothing"))).status).toBe(404);
   expect((await fetch(url("/broken"))).status).toBe(500);
   expect(failures).toHaveLength(1);

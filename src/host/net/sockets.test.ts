@@ -152,7 +152,8 @@ test("a paused connection can be written to after the other side's end, until it
   stream.push(null);
   stream.read(0);
   await new Promise(setImmediate);
-  expect([stream.readableEnded, stream.writableEnded]).toEqual([true, false]);
+  expect(stream.readableEnded).toBe(true);
+  expect(stream.writableEnded).toBe(false);
   host.resume(1);
   expect(stream.writableEnded).toBe(true);
 });

@@ -46,7 +46,8 @@ test.skipIf(!openssl)(
     expect(logMessages.map(({ message }) => message)).toContain(
       "A connection to the port for servers did not become secure: it sent nothing within 100 ms",
     );
-    expect([taken, plain.closed]).toEqual([["hello"], false]);
+    expect(taken).toEqual(["hello"]);
+    expect(plain.closed).toBe(false);
 
     plain.destroy();
     server.close();

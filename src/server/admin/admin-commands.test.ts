@@ -66,7 +66,7 @@ test("a server that does not serve returns an error, except for commands that ne
     const always =
       /^(charts|environment|messages|[gs]et_trace_mask|system_properties|zabstate)$/.test(name);
     const answer = JSON.parse(ask(name, null, { traceMask: "1" }));
-    expect([name, answer.error]).toEqual([name, always ? null : error]);
+    expect(answer.error, name).toBe(always ? null : error);
   }
 });
 

@@ -8,7 +8,8 @@ test("a server that is not ready reports its state and the servers that it canno
     ...view,
     unreachable: () => memberConfig.servers.slice(1, 2),
   });
-  expect([ready.ok, live.ok]).toEqual([false, true]);
+  expect(ready.ok).toBe(false);
+  expect(live.ok).toBe(true);
   expect(ready.why).toMatch(
     /^in state looking for 3\.5 s\. LOOKING: .* Not connected to: server 2 \(127\.0\.0\.1:\d+\)\.$/,
   );

@@ -103,7 +103,8 @@ describe("a standard zoo.cfg", () => {
       `${ensemble}zoetrope.traceFile=/tmp/s1.trace\n`,
       "zoo.cfg",
     );
-    expect([config.traceFile, warnings]).toEqual(["/tmp/s1.trace", []]);
+    expect(config.traceFile).toBe("/tmp/s1.trace");
+    expect(warnings).toEqual([]);
   });
 
   test("has the syntax of Java properties: comments, blanks, colons, continued lines", () => {

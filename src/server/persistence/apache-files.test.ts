@@ -41,12 +41,10 @@ test("snapshot and log give the same tree as in Apache ZooKeeper", () => {
   expect(text(server, "/a")).toBe("three");
   expect(text(server, "/ünï")).toBe("dätä");
   expect(text(server, "/cont/child")).toBe("x");
-  expect([
-    text(server, "/tx"),
-    text(server, "/ty"),
-    text(server, "/e"),
-    text(server, "/a/s-0000000000"),
-  ]).toEqual([null, null, null, null]);
+  expect(text(server, "/tx")).toBeNull();
+  expect(text(server, "/ty")).toBeNull();
+  expect(text(server, "/e")).toBeNull();
+  expect(text(server, "/a/s-0000000000")).toBeNull();
 });
 
 test("replaying all logs after the first snapshot gives the same tree", () => {

@@ -20,9 +20,13 @@ test("a write that found the disk full is retried one attempt at a time, however
   for (const [failures, code] of ["ENOSPC", "EDQUOT", "ENOSPC"].entries()) {
     disk.input({ type: "DISK_FAILED", id, code, message: "full" });
     waitTenSeconds();
-    expect([attempts.length, disk.isFull, outcomes]).toEqual([failures + 2, true, []]);
+    expect(attempts).toHaveLength(failures + 2);
+    expect(disk.isFull).toBe(true);
+    expect(outcomes).toEqual([]);
   }
   disk.input({ type: "DISK_DONE", id });
   waitTenSeconds();
-  expect([attempts.length, disk.isFull, outcomes]).toEqual([4, false, [null]]);
+  expect(attempts).toHaveLength(4);
+  expect(disk.isFull).toBe(false);
+  expect(outcomes).toEqual([null]);
 });

@@ -89,7 +89,8 @@ test("lastCommitted follows every commit at first, and a long burst with fewer w
   for (let zxid = 1; zxid <= 500; zxid++) expect(commit(zxid)).toBe(zxid);
   for (let zxid = 501; zxid < 600; zxid++) expect(commit(zxid)).toBeLessThan(505);
   server.storage.log.catchUpMark();
-  expect([commit(600), commit(601)]).toEqual([600, 600]);
+  expect(commit(600)).toBe(600);
+  expect(commit(601)).toBe(600);
   server.msPerClockRead = 100;
   expect(commit(602)).toBe(602);
 });

@@ -163,8 +163,11 @@ describe("a purge", () => {
       };
       again.storage.log.readLog(5 as Zxid, makeZxid(2, 3), visitor, 0);
       again.settle();
-      expect([steps, zxids.filter((zxid) => zxid > 10)]).toEqual([steps, []]);
-      expect(["gap", "missing"]).toContain(end);
+      expect(
+        zxids.filter((zxid) => zxid > 10),
+        `after ${steps} steps`,
+      ).toEqual([]);
+      expect(end).toBeOneOf(["gap", "missing"]);
       if (taken < steps) break;
     }
   });

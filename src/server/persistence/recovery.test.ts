@@ -179,7 +179,8 @@ describe("an incomplete record at the end is removed and reported:", () => {
       disk.fault = (effect) =>
         effect.type !== "disk.read" && laneOf(effect) === "log.1" ? { code: "EACCES" } : null;
     });
-    expect([server.lastZxid, server.failure]).toEqual([4, undefined]);
+    expect(server.lastZxid).toBe(4);
+    expect(server.failure).toBeUndefined();
     expect(server.loggedCodes).toContain("LOG_NOT_WRITABLE");
     server.logDurably(5, 6);
     expect(server.restarted().replayed).toEqual([1, 2, 3, 4, 5, 6]);
@@ -374,9 +375,9 @@ describe("the start is refused without changing the disk if", () => {
     const server = StorageHarness.fresh();
     server.disk.put("snap", "acceptedEpoch", Buffer.from(text));
     server.disk.remove("snap", "acceptedEpoch.copy");
-    expect(
-      server.restarted().last("STORAGE_FAILED")?.message.includes("no ensemble can have reached"),
-    ).toBe(isAdvised);
+    const { message } = server.restarted().last("STORAGE_FAILED")!;
+    if (isAdvised) expect(message).toContain("no ensemble can have reached");
+    else expect(message).not.toContain("no ensemble can have reached");
   });
 
   test("acceptedEpoch is older than currentEpoch", () => {

@@ -276,7 +276,7 @@ class Run {
     this.recoveries++;
     this.#recovering = false;
     expect(fact.lastZxid).toBeGreaterThanOrEqual(expected.acked);
-    expect([0, ...expected.history.map((txn) => txn.zxid)]).toContain(fact.lastZxid);
+    expect(fact.lastZxid).toBeOneOf([0, ...expected.history.map((txn) => txn.zxid)]);
     expected.cutAfter(fact.lastZxid);
     expected.acked = fact.lastZxid;
     expect(this.#server.treeState).toBe(treeAfter(expected.history.map(({ txn }) => txn)));

@@ -87,7 +87,8 @@ test.each(TASKS)("$name", ({ begin, last, fact }) => {
     const isComplete = fact === undefined || server.last(fact) !== undefined;
     expect(isComplete, story).toBe(server.failure === undefined);
     if (failing >= operations) {
-      expect([server.failure, server.storage.isQuiet]).toEqual([undefined, true]);
+      expect(server.failure).toBeUndefined();
+      expect(server.storage.isQuiet).toBe(true);
     }
     if (!isComplete) {
       const effects = server.effects.length;
@@ -111,5 +112,6 @@ test("a snapshot that is postponed leaves no file, and is due again with the nex
   server.storage.snapshots.request();
   server.storage.snapshots.postpone();
   server.logDurably(LAST + 1, LAST + 1);
-  expect([server.names("snap"), server.storage.snapshots.isDue]).toEqual([before, true]);
+  expect(server.names("snap")).toEqual(before);
+  expect(server.storage.snapshots.isDue).toBe(true);
 });

@@ -24,7 +24,8 @@ describe("a path is looked up", () => {
 
   test('for the root, "/" and "" are equivalent', () => {
     const { tree } = fresh();
-    expect([tree.get("/"), tree.get("")]).toEqual([tree.root, tree.root]);
+    expect(tree.get("/")).toBe(tree.root);
+    expect(tree.get("")).toBe(tree.root);
     expect(tree.path(tree.root)).toBe("/");
     expect(tree.name(tree.root)).toBe("");
     expect(tree.parent(tree.root)).toBeUndefined();
@@ -46,7 +47,8 @@ describe("a path is looked up", () => {
     database.apply(txns.create(second, "other"));
     expect(tree.data(tree.get(second)!)!.toString()).toBe("other");
     database.apply(txns.delete(first));
-    expect([tree.get(first), tree.get(second) === undefined]).toEqual([undefined, false]);
+    expect(tree.get(first)).toBeUndefined();
+    expect(tree.get(second)).toBeDefined();
   });
 });
 
@@ -89,12 +91,12 @@ describe("what a client reads", () => {
       tree.writeData(writer, tree.get(path)!);
       return new JuteReader(writer.take()).buffer();
     };
-    expect([read("/null"), read("/empty")]).toEqual([null, Buffer.alloc(0)]);
+    expect(read("/null")).toBeNull();
+    expect(read("/empty")).toEqual(Buffer.alloc(0));
     database.apply(txns.setData("/null", "now", 1));
     expect(read("/null")!.toString()).toBe("now");
-    expect([tree.dataLength(tree.get("/null")!), tree.dataLength(tree.get("/empty")!)]).toEqual([
-      3, 0,
-    ]);
+    expect(tree.dataLength(tree.get("/null")!)).toBe(3);
+    expect(tree.dataLength(tree.get("/empty")!)).toBe(0);
   });
 
   test("data of any size, increased and decreased alternately", () => {

@@ -42,9 +42,9 @@ describe("a fresh database", () => {
       tree.writeStat(writer, tree.get(path)!);
       return writer.take().readInt32BE(36);
     };
-    expect([cversionOf("/"), cversionOf("/zookeeper"), cversionOf("/zookeeper/quota")]).toEqual([
-      -1, -2, 0,
-    ]);
+    expect(cversionOf("/")).toBe(-1);
+    expect(cversionOf("/zookeeper")).toBe(-2);
+    expect(cversionOf("/zookeeper/quota")).toBe(0);
   });
 
   test("is also the result of `clear`", () => {
@@ -148,7 +148,8 @@ describe("a txn that is replayed over its own result", () => {
       database.apply(txns.create(path, "x", { ephemeral: true }));
     }
     expect(database.apply(txns.delete("/a")).err).toBe(ErrorCode.OK);
-    expect([database.nodeCount, database.ephemeralCount]).toEqual([5, 0]);
+    expect(database.nodeCount).toBe(5);
+    expect(database.ephemeralCount).toBe(0);
     database.apply(txns.create("/a"));
     expect(tree.numChildren(tree.get("/a")!)).toBe(0);
     expect(tree.get("/a/b")).toBeUndefined();
@@ -271,10 +272,8 @@ describe("containers and TTL nodes", () => {
     database.forEachContainer((node) => found.push(tree.path(node)));
     database.forEachTtl((node, ttlMs) => found.push(`${tree.path(node)} ${ttlMs}`));
     expect(found).toEqual(["/c", "/t 1099511627775"]);
-    expect([tree.ephemeralKind(tree.get("/c")!), tree.ephemeralKind(tree.get("/t")!)]).toEqual([
-      "container",
-      "ttl",
-    ]);
+    expect(tree.ephemeralKind(tree.get("/c")!)).toBe("container");
+    expect(tree.ephemeralKind(tree.get("/t")!)).toBe("ttl");
     for (const path of ["/c", "/t"]) {
       const writer = new JuteWriter();
       tree.writeStat(writer, tree.get(path)!);
@@ -301,9 +300,10 @@ test("the configuration is in /zookeeper/config, which is not part of the digest
   database.setConfigText("server.1=a:1:2\nversion=0", 0x2a as Zxid, 77);
   const node = tree.get("/zookeeper/config")!;
   expect(tree.data(node)!.toString()).toBe("server.1=a:1:2\nversion=0");
-  expect([tree.version(node), tree.mzxid(node), tree.mtime(node), tree.czxid(node)]).toEqual([
-    -1, 0x2a, 77, 0,
-  ]);
+  expect(tree.version(node)).toBe(-1);
+  expect(tree.mzxid(node)).toBe(0x2a);
+  expect(tree.mtime(node)).toBe(77);
+  expect(tree.czxid(node)).toBe(0);
   expect(database.digest!.lo).toBe(0x51c6d660);
 });
 

@@ -10,9 +10,11 @@ test("sums are modulo 2^64, and digests can be removed in any order", () => {
       const sum = crcs.reduce((total, crc) => total + BigInt(crc >>> 0), 0n);
       expect((BigInt(digest.hi) << 32n) | BigInt(digest.lo)).toBe(sum);
       for (const crc of crcs.toReversed()) digest.subtract(crc);
-      expect([digest.hi, digest.lo]).toEqual([0, 0]);
+      expect(digest.hi).toBe(0);
+      expect(digest.lo).toBe(0);
       digest.subtract(1);
-      expect([digest.hi, digest.lo]).toEqual([0xffffffff, 0xffffffff]);
+      expect(digest.hi).toBe(0xffffffff);
+      expect(digest.lo).toBe(0xffffffff);
     }),
   );
 });

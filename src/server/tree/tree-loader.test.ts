@@ -282,7 +282,8 @@ test("a tree replaces one of any size", () => {
         new TreeLoader(database).push(bodyOf(after));
       }
       for (const each of [database, fresh]) each.edits.create("/x", null, OPEN_ACL, 0n, 0, 1, 0);
-      expect([database.nodeCount, database.digest]).toEqual([fresh.nodeCount, fresh.digest]);
+      expect(database.nodeCount).toBe(fresh.nodeCount);
+      expect(database.digest).toEqual(fresh.digest);
     }),
     { numRuns: 30 },
   );

@@ -15,7 +15,8 @@ test.for(SCENES)("$title: every step is completed", async ({ title, servers, ste
     const states = ensemble.logs.flatMap((log) =>
       ensemble.lastTxns(12).map((zxid) => log.stateOf(zxid)),
     );
-    expect(states.includes("truncated")).toBe(title.startsWith("A proposal"));
+    if (title.startsWith("A proposal")) expect(states).toContain("truncated");
+    else expect(states).not.toContain("truncated");
     expect(ensemble.logMessages.filter(({ logMessage }) => logMessage.level === "error")).toEqual(
       [],
     );

@@ -119,7 +119,10 @@ test("proposals, acks and commits between two answers of the leader are counted"
     "1→2 COMMIT ×9,990 0x100002710",
     "1→3 INFORM ×9,990 0x100002710",
   ]);
-  expect(arrows.every(({ sentMs }) => sentMs > 1000 && sentMs < 2000)).toBe(true);
+  for (const { sentMs } of arrows) {
+    expect(sentMs).toBeGreaterThan(1000);
+    expect(sentMs).toBeLessThan(2000);
+  }
   expect(broadcastBetween(answer(1000, 10, 0, 3), answer(2000, 10, 0, 3), (atMs) => atMs)).toEqual(
     [],
   );
@@ -199,7 +202,8 @@ test("in rows, a server receives, enters its state and then sends, each at its o
     ["ACK", 2, 3],
     ["UPTODATE", 5, 6],
   ]);
-  expect([marks[0]?.atMs, count]).toEqual([4, 7]);
+  expect(marks[0]?.atMs).toBe(4);
+  expect(count).toBe(7);
   expect(ticks.map(({ atMs }) => atMs)).toEqual([0, 1, 2, 3, 6]);
 });
 

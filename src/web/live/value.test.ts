@@ -28,5 +28,6 @@ test.each([
 
 test("decompression of a small gzip with gigabytes of content stops early", async () => {
   const { kind, text } = await shownValue(gzipSync(Buffer.alloc(50_000_000, "a")));
-  expect([kind, text.length]).toEqual(["gzip of text, cut off", 200_000]);
+  expect(kind).toBe("gzip of text, cut off");
+  expect(text.length).toBe(200_000);
 });

@@ -197,7 +197,8 @@ test("only the owner can read copies of the data", async () => {
   await run("cut", "--after", "0x11", "@server");
   const modeOf = (...path: string[]): number => statSync(join(directory, ...path)).mode & 0o777;
   for (const copy of ["copy", "new", "server/set-aside-after-0x11"]) {
-    expect([modeOf(copy), modeOf(copy, "version-2")]).toEqual([0o700, 0o700]);
+    expect(modeOf(copy)).toBe(0o700);
+    expect(modeOf(copy, "version-2")).toBe(0o700);
     const files = readdirSync(join(directory, copy, "version-2"));
     expect(new Set(files.map((name) => modeOf(copy, "version-2", name)))).toEqual(new Set([0o600]));
   }

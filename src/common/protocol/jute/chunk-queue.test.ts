@@ -19,7 +19,9 @@ test("bytes are returned in order, whatever sizes are requested", () => {
       }
       out += queue.takeRest().toString("latin1");
       expect(out).toBe(Buffer.from(bytes).toString("latin1"));
-      expect([queue.length, queue.chunks, queue.take(1)]).toEqual([0, 0, false]);
+      expect(queue.length).toBe(0);
+      expect(queue.chunks).toBe(0);
+      expect(queue.take(1)).toBe(false);
     }),
   );
 });
@@ -28,12 +30,10 @@ test("nothing can be taken from an empty queue", () => {
   const queue = new ChunkQueue();
   queue.push(Buffer.from("abc"));
   expect(queue.take(3)).toBe(true);
-  expect([queue.take(0), taken(queue), queue.takeRest().length, queue.take(1)]).toEqual([
-    true,
-    "",
-    0,
-    false,
-  ]);
+  expect(queue.take(0)).toBe(true);
+  expect(taken(queue)).toBe("");
+  expect(queue.takeRest()).toHaveLength(0);
+  expect(queue.take(1)).toBe(false);
 });
 
 test("single bytes are joined into a few buffers", () => {

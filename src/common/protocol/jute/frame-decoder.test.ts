@@ -68,18 +68,14 @@ test("a frame inside one chunk is not copied", () => {
   const chunk = stream(Buffer.from("one"), Buffer.from("two"));
   const decoder = new FrameDecoder();
   decoder.push(chunk);
-  expect([decoder.next(), decoder.bytes === chunk, decoder.start, decoder.end]).toEqual([
-    true,
-    true,
-    4,
-    7,
-  ]);
-  expect([decoder.next(), decoder.bytes === chunk, decoder.start, decoder.end]).toEqual([
-    true,
-    true,
-    11,
-    14,
-  ]);
+  expect(decoder.next()).toBe(true);
+  expect(decoder.bytes).toBe(chunk);
+  expect(decoder.start).toBe(4);
+  expect(decoder.end).toBe(7);
+  expect(decoder.next()).toBe(true);
+  expect(decoder.bytes).toBe(chunk);
+  expect(decoder.start).toBe(11);
+  expect(decoder.end).toBe(14);
   expect(decoder.next()).toBe(false);
 });
 
@@ -90,7 +86,9 @@ test("a frame that begins where a chunk begins is not copied, even after one tha
   decoder.push(bytes.subarray(0, 5));
   decoder.push(bytes.subarray(5, 7));
   decoder.push(second);
-  expect([decoder.next(), decoder.next(), decoder.bytes === second]).toEqual([true, true, true]);
+  expect(decoder.next()).toBe(true);
+  expect(decoder.next()).toBe(true);
+  expect(decoder.bytes).toBe(second);
 });
 
 test("frames are complete even if the memory of chunks is reused", () => {
@@ -154,5 +152,7 @@ test("bytes after the last frame can be read without being consumed", () => {
   decoder.peek();
   expect(decoder.start).toBe(decoder.end);
   decoder.push(bytes.subarray(12));
-  expect([decoder.next(), decoder.next(), decoder.next()]).toEqual([true, true, false]);
+  expect(decoder.next()).toBe(true);
+  expect(decoder.next()).toBe(true);
+  expect(decoder.next()).toBe(false);
 });

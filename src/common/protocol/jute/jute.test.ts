@@ -78,14 +78,12 @@ describe("reading", () => {
             w.int64(b);
           });
           const reader = new JuteReader(bytes);
-          expect([
-            reader.bool(),
-            reader.int(),
-            reader.ustring(),
-            reader.long(),
-            reader.buffer(),
-            reader.int64(),
-          ]).toEqual([f, i, s, l, data, b]);
+          expect(reader.bool()).toBe(f);
+          expect(reader.int()).toBe(i);
+          expect(reader.ustring()).toBe(s);
+          expect(reader.long()).toBe(l);
+          expect(reader.buffer()).toEqual(data);
+          expect(reader.int64()).toBe(b);
           expect(reader.remaining).toBe(0);
         },
       ),
@@ -98,7 +96,10 @@ describe("reading", () => {
 
   test("a reader does not read beyond its range", () => {
     const reader = new JuteReader(Buffer.from("00000001000000020000000300000004", "hex"), 4, 12);
-    expect([reader.int(), reader.int(), reader.offset, reader.remaining]).toEqual([2, 3, 12, 0]);
+    expect(reader.int()).toBe(2);
+    expect(reader.int()).toBe(3);
+    expect(reader.offset).toBe(12);
+    expect(reader.remaining).toBe(0);
     expect(() => reader.byte()).toThrow(JuteError);
   });
 
@@ -109,7 +110,10 @@ describe("reading", () => {
 
   test("`skip` returns the length and moves past the bytes", () => {
     const reader = new JuteReader(Buffer.from("00000002abcdffffffff", "hex"));
-    expect([reader.skip(), reader.offset, reader.skip(), reader.offset]).toEqual([2, 6, -1, 10]);
+    expect(reader.skip()).toBe(2);
+    expect(reader.offset).toBe(6);
+    expect(reader.skip()).toBe(-1);
+    expect(reader.offset).toBe(10);
   });
 
   test("a clamped long is limited to the safe range", () => {

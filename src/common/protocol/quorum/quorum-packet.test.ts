@@ -144,10 +144,8 @@ test("a learner accepts any txn of its leader, and requests of clients with many
 });
 
 test("packet types have names", () => {
-  expect([packetName(PacketType.COMMITANDACTIVATE), packetName(77)]).toEqual([
-    "COMMITANDACTIVATE",
-    "UNKNOWN(77)",
-  ]);
+  expect(packetName(PacketType.COMMITANDACTIVATE)).toBe("COMMITANDACTIVATE");
+  expect(packetName(77)).toBe("UNKNOWN(77)");
 });
 
 test("LearnerInfo has three lengths, depending on the learner's version", () => {

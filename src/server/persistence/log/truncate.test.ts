@@ -52,7 +52,7 @@ describe("TRUNC", () => {
       harness.storage.truncate(3 as never);
       for (let taken = 0; taken < steps && !over; taken++) over = !harness.disk.step();
       const again = harness.restarted();
-      expect([steps, again.failure]).toEqual([steps, undefined]);
+      expect(again.failure, `after ${steps} steps`).toBeUndefined();
       const kept = range(1, again.lastZxid!);
       expect(again.treeState).toBe(treeAfter(txns(...kept)));
       // The txns must be in the log too, not only in a snapshot, because learners are synchronized
@@ -61,7 +61,7 @@ describe("TRUNC", () => {
       const visitor = { entry: (zxid: number) => logged.push(zxid) > 0, end: () => {} };
       again.storage.log.readLog(1 as Zxid, again.lastZxid as Zxid, visitor);
       again.settle();
-      expect([steps, logged]).toEqual([steps, kept]);
+      expect(logged, `after ${steps} steps`).toEqual(kept);
       // Another history can follow at once.
       again.logDurably(again.lastZxid! + 1, again.lastZxid! + 2);
       expect(again.restarted().treeState).toBe(again.treeState);

@@ -120,7 +120,8 @@ describe("a snapshot", () => {
 
     expect(first.restarted({ snapCount: 100_000 }).storage.snapshots.isDue).toBe(true);
     const again = first.restarted({ snapCount: null });
-    expect([again.storage.snapshots.isDue, write(again, 40_000)]).toEqual([false, true]);
+    expect(again.storage.snapshots.isDue).toBe(false);
+    expect(write(again, 40_000)).toBe(true);
   });
 
   test("of a few large nodes does not wait for more than a million txns", {
@@ -144,7 +145,8 @@ describe("a snapshot", () => {
       server.logDurably(1, 20, 1000);
       server.storage.snapshots.takeIfDue();
       server.settle();
-      expect([server.pauses, server.last("SNAPSHOT_TAKEN")]).toEqual([1, undefined]);
+      expect(server.pauses).toBe(1);
+      expect(server.last("SNAPSHOT_TAKEN")).toBeUndefined();
       return server;
     }
 
@@ -156,14 +158,16 @@ describe("a snapshot", () => {
     test("pauses after each slice", () => {
       const server = paused();
       for (let resumed = 0; resumed < server.pauses; resumed++) resume(server);
-      expect([server.pauses >= 19, server.last("SNAPSHOT_TAKEN")?.zxid]).toEqual([true, 20]);
+      expect(server.pauses).toBeGreaterThanOrEqual(19);
+      expect(server.last("SNAPSHOT_TAKEN")?.zxid).toBe(20);
     });
 
     test("does not pause while the log grows quickly", () => {
       const server = paused();
       server.logDurably(21, 30, 1000);
       resume(server);
-      expect([server.pauses, server.last("SNAPSHOT_TAKEN")?.zxid]).toEqual([1, 20]);
+      expect(server.pauses).toBe(1);
+      expect(server.last("SNAPSHOT_TAKEN")?.zxid).toBe(20);
     });
 
     test("gives way to one that somebody waits for, which has the txns since", () => {
@@ -172,7 +176,8 @@ describe("a snapshot", () => {
       server.takeSnapshot();
       resume(server);
       const files = server.names("snap").filter((name) => !name.includes("Epoch"));
-      expect([server.pauses, files]).toEqual([1, ["snapshot.0", "snapshot.15"]]);
+      expect(server.pauses).toBe(1);
+      expect(files).toEqual(["snapshot.0", "snapshot.15"]);
     });
 
     test("gives way to one of the same txn", () => {
@@ -180,7 +185,8 @@ describe("a snapshot", () => {
       server.takeSnapshot();
       resume(server);
       const again = server.restarted();
-      expect([again.replayed, again.treeState]).toEqual([[], server.treeState]);
+      expect(again.replayed).toEqual([]);
+      expect(again.treeState).toEqual(server.treeState);
     });
 
     test.for(["close", "recover", "postpone"] as const)(
@@ -196,7 +202,8 @@ describe("a snapshot", () => {
         const effects = server.effects.length;
         resume(server);
         const files = server.names("snap").filter((name) => !name.includes("Epoch"));
-        expect([server.effects.length, files]).toEqual([effects, ["snapshot.0"]]);
+        expect(server.effects).toHaveLength(effects);
+        expect(files).toEqual(["snapshot.0"]);
       },
     );
   });
@@ -313,7 +320,7 @@ describe("after a leader's SNAP", () => {
     receive(server, 100);
     server.settle();
     const file = server.disk.files("snap").get("snapshot.64.gz")!;
-    expect(file.includes(gunzipSync(file))).toBe(true);
+    expect(file.includes(gunzipSync(file)), "the file holds the uncompressed bytes").toBe(true);
     expect(server.restarted().treeState).toEqual(server.treeState);
   });
 
@@ -409,7 +416,7 @@ describe("after a leader's SNAP", () => {
       receive(server, 5);
       for (let taken = 0; taken < steps && !over; taken++) over = !server.disk.step();
       const again = server.restarted();
-      expect([steps, again.failure]).toEqual([steps, undefined]);
+      expect(again.failure, `after ${steps} steps`).toBeUndefined();
       const replaced = again.names("snap").includes("snapshot.5") && again.lastZxid === 5;
       expect(again.treeState).toBe(
         replaced ? server.treeState : treeAfter(created(1, again.lastZxid!)),
@@ -476,7 +483,8 @@ describe("formats", () => {
     expect(small.length).toBeLessThan(plain.length / 4);
     if (compression === "gzip") expect(gunzipSync(small).equals(plain)).toBe(true);
     const again = servers[0]!.restarted();
-    expect([again.replayed, again.treeState]).toEqual([[], servers[1]!.treeState]);
+    expect(again.replayed).toEqual([]);
+    expect(again.treeState).toEqual(servers[1]!.treeState);
   });
 
   test("a slice compresses only a part of large nodes with Snappy, which runs on the event loop", () => {
@@ -489,7 +497,8 @@ describe("formats", () => {
     expect(server.last("SNAPSHOT_TAKEN")).toBeUndefined();
     server.settle();
     const again = server.restarted();
-    expect([again.replayed, again.treeState]).toEqual([[], before]);
+    expect(again.replayed).toEqual([]);
+    expect(again.treeState).toEqual(before);
   });
 
   for (const [suffix, compress] of [

@@ -183,7 +183,8 @@ test("a channel that leaves a vote unanswered for a second is replaced, and thos
   clock.ms += 1;
   it.connect(peer);
   it.connected(101);
-  expect([done.slice(2), written.at(-1)]).toEqual([["connect s1", "up 1"], 101]);
+  expect(done.slice(2)).toEqual(["connect s1", "up 1"]);
+  expect(written.at(-1)).toBe(101);
   it.renew(peer);
   expect(done.slice(4), "the new one may only be slow").toEqual([]);
   clock.ms += 1000;

@@ -33,7 +33,8 @@ test.each([
     const { manager, count } = managerOf(nodes, length, { containersPerMinute: allowed });
     expect(count()).toBe(0);
     manager.beginCheck();
-    expect([count(), count()]).toEqual(counts);
+    const removedPerTick = [count(), count()];
+    expect(removedPerTick).toEqual(counts);
   },
 );
 

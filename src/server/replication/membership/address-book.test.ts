@@ -13,7 +13,8 @@ test("a server that has moved is looked for at its new address too, if a newer c
     return book.of(SERVER)?.host;
   };
   book.addConfiguration(configuration("server.2=older:2888:3888\nversion=100000000"));
-  expect([tried(), tried()]).toEqual(["old", "old"]);
+  expect(tried()).toBe("old");
+  expect(tried()).toBe("old");
   book.addConfiguration(configuration("server.2=new:2888:3888\nversion=200000001"));
   expect([tried(), tried()].sort()).toEqual(["new", "old"]);
 });

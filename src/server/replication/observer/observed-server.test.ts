@@ -122,7 +122,10 @@ function leaderInfo(): Buffer {
 
 test("followers take turns, and the leader is spared", () => {
   const { choose } = observer([1, 2, 3]);
-  expect([choose(3), choose(3), choose(3), choose(2)]).toEqual([1, 2, 1, 3]);
+  expect(choose(3)).toBe(1);
+  expect(choose(3)).toBe(2);
+  expect(choose(3)).toBe(1);
+  expect(choose(2)).toBe(3);
 });
 
 test("the leader is used if no follower can be reached, or if all have refused for a while", () => {

@@ -98,6 +98,7 @@ test.for([
   ([type, length]) => {
     const { toLeader, hear, closed } = master();
     hear(4, PacketType[type], -1, (w) => w.rawRange(Buffer.alloc(length, 1), 0, length));
-    expect([closed, toLeader]).toEqual([[4], []]);
+    expect(closed).toEqual([4]);
+    expect(toLeader).toEqual([]);
   },
 );

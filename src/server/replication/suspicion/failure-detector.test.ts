@@ -18,11 +18,9 @@ function limitAfter(gaps: readonly number[], beatMs = 100): number {
 }
 
 test("a server is silent after five beats, or after twice its longest recent gap", () => {
-  expect([
-    limitAfter([1, 1]),
-    limitAfter([1, 4, 1]),
-    limitAfter([4, ...Array(400).fill(1)]),
-  ]).toEqual([5, 8, 5]);
+  expect(limitAfter([1, 1])).toBe(5);
+  expect(limitAfter([1, 4, 1])).toBe(8);
+  expect(limitAfter([4, ...Array(400).fill(1)])).toBe(5);
 });
 
 test("an outage says nothing about usual delays", () => {

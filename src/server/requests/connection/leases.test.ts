@@ -91,12 +91,11 @@ test("without a confirmation, an owner is sent away after half of its timeout, a
   wait(1999);
   expect(client.closed).toBe(false);
   wait(1);
-  expect([client.closed, server.logMessages]).toMatchObject([
-    true,
-    [{ level: "warn", data: { count: 1 } }],
-  ]);
+  expect(client.closed).toBe(true);
+  expect(server.logMessages).toMatchObject([{ level: "warn", data: { count: 1 } }]);
   const again = server.accept();
-  expect([again.connect({ sessionId: client.sessionId }), again.closed]).toEqual([null, true]);
+  expect(again.connect({ sessionId: client.sessionId })).toBeNull();
+  expect(again.closed).toBe(true);
 });
 
 test("the deadlines of a thousand owners share their checks", () => {
@@ -106,7 +105,7 @@ test("the deadlines of a thousand owners share their checks", () => {
   server.service.suspend(10_000);
   server.endTurn();
   expect(wait(2525)).toBeLessThan(25);
-  expect(clients.every(({ closed }) => closed)).toBe(true);
+  expect(clients.filter(({ closed }) => !closed).length, "open connections").toBe(0);
 });
 
 test("a confirmation that has waited while the server was frozen keeps the client", () => {
@@ -128,7 +127,8 @@ test.for([
   server.pass(silentMs);
   client.ask(...exists("/"));
   confirm();
-  expect([client.replies().length, client.closed]).toEqual([answers, answers === 0]);
+  expect(client.replies()).toHaveLength(answers);
+  expect(client.closed).toBe(answers === 0);
 });
 
 describe("a client without ephemeral nodes", () => {
@@ -154,7 +154,8 @@ describe("a client without ephemeral nodes", () => {
     const { client, wait } = unconfirmed();
     expect(client.ask(...create("/lock", EPHEMERAL))).toEqual([]);
     wait(1000);
-    expect([client.replies(), client.closed]).toEqual([[], true]);
+    expect(client.replies()).toEqual([]);
+    expect(client.closed).toBe(true);
   });
 
   test.for(["in the same turn", "later"])("is not told of it if its session expires %s", (when) => {
@@ -168,7 +169,8 @@ describe("a client without ephemeral nodes", () => {
       server.submit({ ...expiry, authInfo: [], owner: server.serverId } as WriteRequest);
       server.commit();
     });
-    expect([client.replies(), client.closed]).toEqual([[], true]);
+    expect(client.replies()).toEqual([]);
+    expect(client.closed).toBe(true);
   });
 
   test("is not told of it if an operator sheds its connection", () => {
@@ -179,7 +181,8 @@ describe("a client without ephemeral nodes", () => {
     server.service.shed(100, effects);
     server.perform(effects);
     server.endTurn();
-    expect([client.replies(), client.closed]).toEqual([[], true]);
+    expect(client.replies()).toEqual([]);
+    expect(client.closed).toBe(true);
   });
 
   test("is sent away if its write has had no answer for half of its timeout", () => {

@@ -35,11 +35,9 @@ describe("a SASL login", () => {
     const challenge = tokenIn(client.one(...sasl(EMPTY)).body);
     expect(client.one(...op.create("/early")).err).toBe(ErrorCode.OK);
     const { err, zxid, body } = client.one(...sasl(response(challenge, "secret")));
-    expect([err, zxid, String(tokenIn(body))]).toEqual([
-      0,
-      0,
-      expect.stringMatching(/^rspauth=[0-9a-f]{32}$/),
-    ]);
+    expect(err).toBe(0);
+    expect(zxid).toBe(0);
+    expect(String(tokenIn(body))).toMatch(/^rspauth=[0-9a-f]{32}$/);
     const mine = [{ perms: 31, scheme: "sasl", id: "bob" }];
     expect(client.one(...op.create("/mine", { acl: mine })).err).toBe(ErrorCode.OK);
     expect(client.one(...op.getData("/mine")).err).toBe(ErrorCode.OK);
@@ -50,11 +48,9 @@ describe("a SASL login", () => {
     const server = new StandaloneServer({ saslUsers });
     const client = server.connect();
     const { err, body } = logIn(client, "guess");
-    expect([err, body.toString("hex"), client.closed]).toEqual([
-      ErrorCode.AUTHFAILED,
-      "ffffffff",
-      true,
-    ]);
+    expect(err).toBe(ErrorCode.AUTHFAILED);
+    expect(body.toString("hex")).toBe("ffffffff");
+    expect(client.closed).toBe(true);
     expect(server.logMessages.at(-1)?.message).toContain('SASL user "bob" has a wrong password');
   });
 
@@ -80,20 +76,24 @@ describe("a SASL login", () => {
       server.endTurn();
       answered += client.replies().length;
     }
-    expect([answered, client.closed]).toEqual([200, false]);
+    expect(answered).toBe(200);
+    expect(client.closed).toBe(false);
   });
 
   test("is refused if SASL is not configured, and cannot be repeated", () => {
     const without = new StandaloneServer().connect();
-    expect([without.one(...sasl(EMPTY)).err, without.closed]).toEqual([ErrorCode.AUTHFAILED, true]);
+    expect(without.one(...sasl(EMPTY)).err).toBe(ErrorCode.AUTHFAILED);
+    expect(without.closed).toBe(true);
     const client = new StandaloneServer({ saslUsers }).connect();
     expect(logIn(client).err).toBe(ErrorCode.OK);
-    expect([client.one(...sasl(EMPTY)).err, client.closed]).toEqual([ErrorCode.AUTHFAILED, true]);
+    expect(client.one(...sasl(EMPTY)).err).toBe(ErrorCode.AUTHFAILED);
+    expect(client.closed).toBe(true);
   });
 
   test("can be allowed to fail, but then gives no identity", () => {
     const client = new StandaloneServer({ saslUsers, allowSaslFailedClients: true }).connect();
-    expect([logIn(client, "guess").err, client.closed]).toEqual([ErrorCode.OK, false]);
+    expect(logIn(client, "guess").err).toBe(ErrorCode.OK);
+    expect(client.closed).toBe(false);
     expect(
       client.one(...op.create("/a", { acl: [{ perms: 31, scheme: "auth", id: "" }] })).err,
     ).toBe(ErrorCode.INVALIDACL);

@@ -15,7 +15,7 @@ test("a new session has the negotiated timeout, an id with this server's number,
   const server = new StandaloneServer();
   const response = server.accept().connect({ timeOut: 10_000, passwd: Buffer.alloc(0) });
   expect(response).toMatchObject({ protocolVersion: 0, timeOut: 10_000, readOnly: false });
-  expect(response?.sessionId && response.sessionId >> 56n).toBe(1n);
+  expect(response!.sessionId >> 56n).toBe(1n);
   expect(response?.passwd).toEqual(sessionPassword(response?.sessionId as SessionId));
   expect(server.zxid).toBe(1);
   expect(server.database.sessions.get(response?.sessionId as SessionId)).toBe(10_000);
@@ -154,10 +154,8 @@ test("while servers are restarted with a secret, no client is told that its sess
   expect(within!.accept().connect({ sessionId: older })?.sessionId).toBe(older);
   for (const tried of [passwd, sessionPassword(newer)]) {
     const client = without!.accept();
-    expect([client.connect({ sessionId: newer, passwd: tried }), client.closed]).toEqual([
-      null,
-      true,
-    ]);
+    expect(client.connect({ sessionId: newer, passwd: tried })).toBeNull();
+    expect(client.closed).toBe(true);
   }
 });
 
@@ -311,10 +309,8 @@ test("a write behind a ConnectRequest is refused if the session already has a co
   const abandoned = server.accept();
   server.accept().connect({ sessionId });
   abandoned.send(Buffer.concat([connectFrame({ sessionId }), request(1, ...create("/old"))]));
-  expect([abandoned.replies().at(-1), abandoned.closed]).toMatchObject([
-    { err: ErrorCode.CONNECTIONLOSS },
-    true,
-  ]);
+  expect(abandoned.replies().at(-1)).toMatchObject({ err: ErrorCode.CONNECTIONLOSS });
+  expect(abandoned.closed).toBe(true);
 });
 
 test("a waiting connection is not confirmed by the answer for its predecessor, and ends at a second move", () => {
@@ -335,8 +331,10 @@ test("a waiting connection is not confirmed by the answer for its predecessor, a
   server.submit(move);
   server.service.revalidated(sessionId, true);
   server.endTurn();
-  expect([waiting.connectResponse(), waiting.closed]).toEqual([null, false]);
+  expect(waiting.connectResponse()).toBeNull();
+  expect(waiting.closed).toBe(false);
   server.submit(move);
   server.endTurn();
-  expect([waiting.connectResponse(), waiting.closed]).toEqual([null, true]);
+  expect(waiting.connectResponse()).toBeNull();
+  expect(waiting.closed).toBe(true);
 });

@@ -102,5 +102,5 @@ test("a list that clients share counts once, until the last of them has read it"
     client.drain();
   }
   expect(memory.usage().totalBytes / MIB).toBeCloseTo(0, 1);
-  expect(clients.some(({ closed }) => closed)).toBe(false);
+  expect(clients.filter(({ closed }) => closed).length, "closed connections").toBe(0);
 });

@@ -74,7 +74,7 @@ test("a multi stops causing events at the limit of memory; a client with few eve
   for (const watcher of watchers) watcher.one(...op.addWatch(PATH, AddWatchMode.persistent));
   writer.one(...op.multi([...Array(1000).fill(op.setData(PATH, "")), op.create("/last")]));
   expect(server.counters.watchesFired).toBeLessThan(2100);
-  expect(watchers.every(({ closed }) => closed)).toBe(true);
+  expect(watchers.filter(({ closed }) => !closed).length, "open connections").toBe(0);
   expect(server.logMessages.at(-1)?.message).toContain("zoetrope.clientMemory");
   expect(modest.replies()).toHaveLength(1);
 });

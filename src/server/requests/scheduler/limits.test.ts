@@ -80,7 +80,8 @@ test("above the limit of pending requests, connections with pending requests are
   }
   expect(busy.replies()).toHaveLength(30);
   expect(quiet.replies()).toHaveLength(1);
-  expect([busy.paused, quiet.paused]).toEqual([false, false]);
+  expect(busy.paused).toBe(false);
+  expect(quiet.paused).toBe(false);
 });
 
 test("paused writers fill the limit of pending requests over several turns, so that the disk can begin", () => {
@@ -178,9 +179,8 @@ test("a thousand idle connections have no output buffers", () => {
   const server = new StandaloneServer();
   const clients = Array.from({ length: 1000 }, () => server.connect());
   for (const client of clients) client.one(...op.ping);
-  expect(
-    [...server.service.connections()].every((connection) => connection.unsentBytes < 1000),
-  ).toBe(true);
+  for (const { unsentBytes } of server.service.connections())
+    expect(unsentBytes).toBeLessThan(1000);
   expect(server.service.connectionCount).toBe(1000);
   expect(lend.mock.calls.length).toBeGreaterThanOrEqual(1000);
   expect(giveBack.mock.calls.length).toBe(lend.mock.calls.length);
@@ -196,7 +196,8 @@ test("a connection without a session is closed after ten seconds; one with a ses
   }
   expect(mute.closed).toBe(false);
   server.pass(1001);
-  expect([mute.closed, client.closed]).toEqual([true, false]);
+  expect(mute.closed).toBe(true);
+  expect(client.closed).toBe(false);
 });
 
 test("the connection of a vanished client is closed, though its session may continue on another server", () => {

@@ -13,7 +13,9 @@ test("maxCnxns: further connections are closed at once, until another one ends",
   const first = server.connect();
   const second = server.connect();
   const third = server.accept();
-  expect([first.closed, second.closed, third.closed]).toEqual([false, false, true]);
+  expect(first.closed).toBe(false);
+  expect(second.closed).toBe(false);
+  expect(third.closed).toBe(true);
   expect(server.counters.connectionsRejected).toBe(1);
   expect(first.one(...op.ping).err).toBe(0);
 });
@@ -135,7 +137,8 @@ test("largeRequestThreshold, largeRequestMaxBytes: large requests together take 
   const large = request(1, ...op.create("/a", { data: Buffer.alloc(6000) }));
   first.send(large.subarray(0, 100));
   second.send(large.subarray(0, 100));
-  expect([first.closed, second.closed]).toEqual([false, true]);
+  expect(first.closed).toBe(false);
+  expect(second.closed).toBe(true);
   expect(server.counters.largeRequestsRejected).toBe(1);
   first.send(large.subarray(100));
   expect(first.replies()).toMatchObject([{ xid: 1, err: 0 }]);
@@ -186,7 +189,8 @@ test("the weight of local sessions applies if sessions are local", () => {
     for (const client of clients) client.connect({ timeOut: 10_000 });
     return clients.filter((client) => !client.closed).length;
   };
-  expect([admitted({}), admitted({ localSessionsEnabled: true })]).toEqual([1, 3]);
+  expect(admitted({})).toBe(1);
+  expect(admitted({ localSessionsEnabled: true })).toBe(3);
 });
 
 test("under constant load, refusals become random, and end with the load", () => {

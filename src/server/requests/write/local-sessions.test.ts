@@ -26,7 +26,8 @@ test("a local session causes no txns except for its writes", () => {
   expect(client.one(...op.create("/n")).err).toBe(ErrorCode.OK);
   expect(client.one(...op.closeSession).err).toBe(ErrorCode.OK);
   expect(client.closed).toBe(true);
-  expect([server.database.lastProcessedZxid, server.service.localSessionCount]).toEqual([1, 0]);
+  expect(server.database.lastProcessedZxid).toBe(1);
+  expect(server.service.localSessionCount).toBe(0);
 });
 
 test("its first ephemeral znode makes it a session of the ensemble, once, and the client does not notice", () => {

@@ -324,7 +324,8 @@ test("a client whose session has moved on loses its connection, and never sees S
   server.endTurn();
 
   expect(last(server).body).toEqual({ type: OpCode.error, err: ErrorCode.SESSIONMOVED });
-  expect([client.replies(), client.closed]).toEqual([[], true]);
+  expect(client.replies()).toEqual([]);
+  expect(client.closed).toBe(true);
 });
 
 test("an empty or invalid write from another server is refused as moved, too", () => {
@@ -349,7 +350,8 @@ test("the container flag creates a container, whatever the opcode", () => {
   for (const type of [OpCode.create, OpCode.create2]) {
     const path = `/c${type}`;
     const { err, body } = client.one(...op.create(path, { flags: 4, type }));
-    expect([err, new JuteReader(body).ustring()]).toEqual([ErrorCode.OK, path]);
+    expect(err).toBe(ErrorCode.OK);
+    expect(new JuteReader(body).ustring()).toBe(path);
     expect(bodyOf(server.entries.at(-1))).toMatchObject({ type: OpCode.createContainer, path });
   }
 });

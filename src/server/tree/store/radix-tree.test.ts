@@ -28,10 +28,8 @@ test.each([
         } else {
           expect(tested.delete(prefix + key)).toBe(map.delete(prefix + key));
         }
-        expect([tested.get(prefix + probe), tested.size]).toEqual([
-          map.get(prefix + probe),
-          map.size,
-        ]);
+        expect(tested.get(prefix + probe)).toEqual(map.get(prefix + probe));
+        expect(tested.size).toBe(map.size);
         if (tested instanceof RadixTree) {
           expect(tested.prefixesOf(probe)).toEqual(
             [...map.keys()].filter((key) => probe.startsWith(key)).sort(),

@@ -23,12 +23,10 @@ test("a long path is found again, and others of the same length are not mistaken
   const a = find(`${LONG}a`);
   const b = find(`${LONG}b`);
   expect(a).not.toBe(b);
-  expect([find(`${LONG}b`), find(`${LONG}b`), find(`${LONG}a`), find(`${LONG}c`)]).toEqual([
-    b,
-    b,
-    a,
-    NO_NODE,
-  ]);
+  expect(find(`${LONG}b`)).toBe(b);
+  expect(find(`${LONG}b`)).toBe(b);
+  expect(find(`${LONG}a`)).toBe(a);
+  expect(find(`${LONG}c`)).toBe(NO_NODE);
 });
 
 test("a removed node is not found, even if another node has its number", () => {

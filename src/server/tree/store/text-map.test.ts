@@ -7,12 +7,10 @@ test("more keys than one Map gets are all found once, also after some were delet
   for (let key = 0; key < count; key++) map.set(`${key}`, key);
   map.delete("0");
   map.set(`${count - 1}`, -1);
-  expect([map.size, map.get("0"), map.get("1"), map.get(`${count - 1}`)]).toEqual([
-    count - 1,
-    undefined,
-    1,
-    -1,
-  ]);
+  expect(map.size).toBe(count - 1);
+  expect(map.get("0")).toBeUndefined();
+  expect(map.get("1")).toBe(1);
+  expect(map.get(`${count - 1}`)).toBe(-1);
   for (let key = 2; key < count; key++) map.delete(`${key}`);
   expect([...map.entries()]).toEqual([["1", 1]]);
 });

@@ -91,8 +91,6 @@ test("persistent watches are registered without reporting earlier changes", () =
     () => expect.unreachable(),
   );
   pieces.next();
-  expect([
-    watches.has(client, "/p", "persistent"),
-    watches.has(client, "/r", "persistentRecursive"),
-  ]).toEqual([true, true]);
+  expect(watches.has(client, "/p", "persistent")).toBe(true);
+  expect(watches.has(client, "/r", "persistentRecursive")).toBe(true);
 });

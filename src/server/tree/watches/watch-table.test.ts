@@ -182,9 +182,8 @@ test("the operator sees paths, watchers and counts of data watches", () => {
   watches.add(bob, "/a", "persistent");
   watches.add(bob, "/b", "child");
   expect([...watches.dataWatchersByPath()]).toEqual([["/a", [bob, ann]]]);
-  expect([watches.countWithDataWatches("paths"), watches.countWithDataWatches("watchers")]).toEqual(
-    [1, 2],
-  );
+  expect(watches.countWithDataWatches("paths")).toBe(1);
+  expect(watches.countWithDataWatches("watchers")).toBe(2);
   expect(watches.dataWatchCount).toBe(2);
   expect(watches.watchCount).toBe(4);
 });
