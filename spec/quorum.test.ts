@@ -60,6 +60,7 @@ test("the commit point is the highest zxid that a quorum has reached", () => {
     fc.constantFrom("1", "2", "3", "4", "5", "6", "7", "8", "9"),
     zxid,
   );
+
   fc.assert(
     fc.property(
       fc.constantFrom({ voters: ids(1, 2, 3, 4, 5) }, grouped),
@@ -74,6 +75,7 @@ test("the commit point is the highest zxid that a quorum has reached", () => {
               isQuorum(config, (id) => (position(id) ?? NO_ZXID) >= candidate),
           )
           .reduce((a, b) => Math.max(a, b) as Zxid);
+
         expect(commitPoint(config, position)).toBe(expected);
       },
     ),

@@ -20,7 +20,9 @@ function election(options: { self?: number; voters?: number[] } = {}) {
       throw new Error(`${state} does not expect ${event}`);
     },
   });
+
   chart.start();
+
   return {
     chart,
     look: (zxid = 0, currentEpoch = 0) =>
@@ -271,11 +273,14 @@ test("an observer counts the votes of servers that have seen fewer elections", (
   observer.hear(1, vote(1, 0, 7));
   observer.hear(2, vote(1, 0, 7));
   observer.fire();
+
   observer.look();
   observer.asked();
+
   observer.hear(1, vote(2));
   // An answer would begin an endless exchange: voters answer every observer.
   expect(observer.said()).toEqual([{ type: "notification.broadcast", vote: vote(2) }]);
+
   observer.hear(2, vote(2));
   expect(observer.chart.context.proposal.leader).toBe(2);
 });
@@ -305,12 +310,15 @@ test("an elected leader starts a new election when a quorum votes for another se
   const two = election({ self: 2 });
   two.look();
   two.down(3);
+
   two.hear(1, vote(2));
   expect(two.asked().at(-1)).toEqual({ type: "election.decided", vote: vote(2) });
+
   two.hear(3, vote(3));
   expect(two.asked()).toEqual([
     { type: "notification.answer", to: 3, vote: vote(2), settled: true },
   ]);
+
   two.hear(1, vote(3));
   expect(two.asked()).toEqual([
     { type: "notification.answer", to: 1, vote: vote(2), settled: true },
@@ -392,11 +400,14 @@ test("a server whose voters are out of date asks those of the leader, and joins 
       state,
       quorum: { voters: [1, 2, 3] as ServerId[] },
     });
+
   four.look();
   four.fire();
   four.asked();
+
   told(2, "LEADING");
   expect(four.asked()).toMatchObject([{ type: "notification.broadcast", to: [1, 3] }]);
+
   told(3, "FOLLOWING");
   expect(four.asked()).toEqual([{ type: "election.decided", vote: vote(2) }]);
 });
@@ -405,6 +416,7 @@ test("a server that hears of a leader outside its configuration asks that leader
   const one = election();
   one.look();
   one.asked();
+
   const quorum = { voters: [2, 3, 4] as ServerId[] };
   one.chart.send({
     type: "NOTIFICATION",
@@ -413,6 +425,7 @@ test("a server that hears of a leader outside its configuration asks that leader
     state: "FOLLOWING",
     quorum,
   });
+
   expect(one.asked()).toMatchObject([{ type: "notification.broadcast", to: [4] }]);
 });
 
@@ -420,6 +433,7 @@ test("a server whose voters have all become observers asks their leader", () => 
   const { chart, look, asked } = election({ voters: [2] });
   look();
   asked();
+
   const quorum = { voters: [4 as ServerId] };
   chart.send({
     type: "NOTIFICATION",
@@ -428,6 +442,7 @@ test("a server whose voters have all become observers asks their leader", () => 
     state: "OBSERVING",
     quorum,
   });
+
   expect(asked()).toMatchObject([{ type: "notification.broadcast", to: [4] }]);
 });
 

@@ -135,9 +135,11 @@ test("an observer with a newer history does not end the leader's epoch", () => {
     currentEpoch: currentEpoch as Epoch,
     lastZxid: 0 as Zxid,
   });
+
   const written: PeerEvent = { type: "ACCEPTED_EPOCH_WRITTEN", epoch: 3 as Epoch };
   const discovery = [recovered(2), { type: "ELECTED", leader: self } as const, joined(2), written];
   const waiting = { leading: { discovery: "awaitingEpochAcks" } };
+
   expect(stateAfter(...discovery, acked(9, false, 2))).toEqual(waiting);
   expect(stateAfter(...discovery, acked(9, false, 2), acked(2, true, 0))).toEqual({
     leading: "synchronization",
@@ -153,6 +155,7 @@ test("a learner disconnects from a leader whose NEWLEADER has another epoch than
     { type: "LEADERINFO", epoch: 1 as Epoch },
     { type: "ACCEPTED_EPOCH_WRITTEN", epoch: 1 as Epoch },
   ];
+
   const newLeader = (epoch: number): PeerEvent => ({ type: "NEWLEADER", epoch: epoch as Epoch });
   const plans: readonly (readonly PeerEvent[])[] = [
     [{ type: "DIFF", zxid: 0 as Zxid }],
@@ -162,6 +165,7 @@ test("a learner disconnects from a leader whose NEWLEADER has another epoch than
       { type: "SNAPSHOT_RECEIVED", zxid: 0 as Zxid },
     ],
   ];
+
   for (const plan of plans) {
     expect(stateAfter(...upToNewLeader, ...plan, newLeader(2))).toBe("settling");
     expect(stateAfter(...upToNewLeader, ...plan, newLeader(1))).not.toBe("settling");
@@ -181,6 +185,7 @@ test("a server that has lost its history reports none until it has acknowledged 
 
   const snapshotAt = makeZxid(1, 5);
   const said: unknown[] = [];
+
   let [snapshot] = initialTransition(peerMachine, input);
 
   const events: readonly PeerEvent[] = [
@@ -206,6 +211,7 @@ test("a server that has lost its history reports none until it has acknowledged 
     { type: "LEADER_LOST", reason: "a test" },
     { type: "SETTLED", lastZxid: snapshotAt },
   ];
+
   for (const event of events) {
     const [next, actions] = transition(peerMachine, snapshot, event);
     snapshot = next;
@@ -215,6 +221,7 @@ test("a server that has lost its history reports none until it has acknowledged 
       if (packet === "ACKEPOCH") said.push(["ACKEPOCH", zxid]);
     }
   }
+
   expect(said).toEqual([
     ["vote", NO_ZXID],
     ["ACKEPOCH", NO_ZXID],
@@ -240,22 +247,26 @@ test("messages of followers to an earlier epoch of this leader do not count in t
       currentEpoch: 0,
       lastZxid: 0,
     }) as PeerEvent;
+
   const lead = (epoch: number): PeerEvent[] => [
     { type: "ELECTED", leader: self },
     says("LEARNER_JOINED", 2),
     says("LEARNER_JOINED", 3),
     { type: "ACCEPTED_EPOCH_WRITTEN", epoch: epoch as Epoch },
   ];
+
   const synchronize = (epoch: number): PeerEvent[] => [
     ...lead(epoch),
     says("EPOCH_ACKED", 2),
     says("EPOCH_ACKED", 3),
     { type: "CURRENT_EPOCH_WRITTEN", epoch: epoch as Epoch },
   ];
+
   const again: readonly PeerEvent[] = [
     { type: "QUORUM_LOST" },
     { type: "SETTLED", lastZxid: 0 as Zxid },
   ];
+
   const after = (...events: readonly PeerEvent[]): unknown =>
     stateAmong(five, [recovered(0), ...events]);
 
@@ -265,11 +276,13 @@ test("messages of followers to an earlier epoch of this leader do not count in t
   ).toEqual({
     leading: { discovery: "awaitingFollowers" },
   });
+
   expect(
     after(...lead(1), says("EPOCH_ACKED", 2), ...again, ...lead(2), says("EPOCH_ACKED", 3)),
   ).toEqual({
     leading: { discovery: "awaitingEpochAcks" },
   });
+
   const synced = [...synchronize(1), says("NEWLEADER_ACKED", 2), ...again, ...synchronize(2)];
   expect(after(...synced, says("NEWLEADER_ACKED", 3))).toEqual({ leading: "synchronization" });
   expect(after(...synced, says("NEWLEADER_ACKED", 3), says("NEWLEADER_ACKED", 2))).toEqual({

@@ -39,6 +39,7 @@ describe("the form", () => {
   "command" : "hash",
   "error" : null
 }`);
+
     expect(ask("watches_by_path")).toContain('"/q" : [ 72057675038064640 ],');
     expect(ask("voting_view")).toContain('"current_config" : { },');
     expect(ask("server_stats")).toContain('"avg_latency" : 2.5,');
@@ -49,10 +50,12 @@ describe("the form", () => {
       '{\n  "command" : "nosuch",\n  "error" : "Unknown command: nosuch"\n}',
     );
     expect(JSON.parse(ask("SRVR"))).toEqual({ command: "SRVR", error: "Unknown command: SRVR" });
+
     expect(ask("leader")).toBe(
       '{\n  "error" : "server is not initialized",\n  "command" : "leader"\n}',
     );
     expect(JSON.parse(ask("stmk")).error).toBe("setTraceMask requires long traceMask argument");
+
     expect(JSON.parse(ask("stmk", "standalone", { traceMask: "306" }))).toMatchObject({
       tracemask: 306,
       error: null,
@@ -104,6 +107,7 @@ test("the messages command returns elections' messages, and what a leader's broa
     last_committed: 2 ** 32 + 0x12,
   });
   expect(answer.learners).toEqual([{ id: 2, kind: "observer", unacked_txns: 0, requests: 4 }]);
+
   expect(JSON.parse(ask("messages", "follower", { after: "7" }))).toMatchObject({
     messages: [],
     last_proposed: null,
@@ -113,6 +117,7 @@ test("the messages command returns elections' messages, and what a leader's broa
 
 test("the charts command returns only new steps", () => {
   const after = (count: number) => JSON.parse(ask("charts", "leader", { after: String(count) }));
+
   expect(after(0)).toMatchObject({
     server: 1,
     mode: "leader",
@@ -120,10 +125,12 @@ test("the charts command returns only new steps", () => {
     packets_received: 16,
   });
   expect(after(0).steps).toHaveLength(2);
+
   expect(after(1999).steps).toEqual([
     [2500, "peer", "leading.synchronization", "NEWLEADER_ACKED", "leading.broadcast"],
   ]);
   expect(after(2000).steps).toEqual([]);
+
   // The client passes a step number from before the server's restart.
   expect(after(9000).steps).toHaveLength(2);
 });

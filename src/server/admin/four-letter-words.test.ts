@@ -181,11 +181,13 @@ describe("the whitelist", () => {
     new FourLetterWords(
       exampleServer("standalone", parseConfig(`dataDir=/d\nclientPort=1\n${line}`, "f").config),
     );
+
   test("allows only srvr by default", () => {
     expect(words("").answer("srvr", NOTHING)).toContain("Mode: standalone");
     expect(words("").answer("ruok", NOTHING)).toBe(
       "ruok is not executed because it is not in the whitelist.\n",
     );
+
     expect(words("4lw.commands.whitelist=ruok,mntr").answer("ruok", NOTHING)).toBe("imok");
     expect(words("4lw.commands.whitelist=ruok,mntr").answer("stat", NOTHING)).toContain(
       "not in the whitelist",
@@ -194,6 +196,7 @@ describe("the whitelist", () => {
       "Mode: standalone",
     );
   });
+
   test("allows isro if read-only mode is enabled", () => {
     expect(words("readonlymode.enabled=true").answer("isro", NOTHING)).toBe("rw");
   });

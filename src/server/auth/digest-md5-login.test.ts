@@ -17,6 +17,7 @@ test("the hashes are those of RFC 2831's example", () => {
     uri: "imap/elwood.innosoft.com",
     authzid: null,
   };
+
   expect(digestResponse(fields, "secret", "AUTHENTICATE", md5)).toBe(
     "d388dad90d4bbd760a152321f2143af7",
   );
@@ -36,6 +37,7 @@ describe("a DIGEST-MD5 login", () => {
     const exchange = login();
     const first = exchange.step(EMPTY);
     if (first.state !== "more") throw new Error("no challenge");
+
     const answer = answerChallenge(
       first.reply,
       { username, password },
@@ -43,6 +45,7 @@ describe("a DIGEST-MD5 login", () => {
       "cnonce",
       md5,
     );
+
     const last = exchange.step(Buffer.from(change(String(answer?.token))));
     return { exchange, last, confirmation: answer?.confirmation };
   }

@@ -31,6 +31,7 @@ function failure(text: string, myid?: string | null): ConfigError {
 describe("a standard zoo.cfg", () => {
   test("of an ensemble gives each server its role and the defaults of the administrator's guide", () => {
     const { config, warnings } = withMyId(parseConfig(ensemble, "zoo.cfg"), "2\n");
+
     expect(warnings).toEqual([]);
     expect(config).toMatchObject({
       serverId: 2,
@@ -48,6 +49,7 @@ describe("a standard zoo.cfg", () => {
       fourLetterWordWhitelist: ["srvr"],
       juteMaxBuffer: 0xfffff,
     });
+
     expect(config.servers.map((server) => server.id)).toEqual([1, 2, 3]);
   });
 
@@ -256,6 +258,7 @@ describe("myid", () => {
         "expected a file with this server's number, one of 1, 2, 3.",
     );
   });
+
   test("not a number, or not in the configuration", () => {
     expect(failure(ensemble, "one").message).toContain(
       "myid=one is wrong; expected the id of a server.N line",
@@ -264,6 +267,7 @@ describe("myid", () => {
       "myid=4 is wrong; expected the id of a server.N line: 1, 2, 3",
     );
   });
+
   test("a server line that contradicts the client port", () => {
     expect(failure(ensemble.replace("zoo1:2888:3888", "zoo1:2888:3888;2199"), "1")).toMatchObject({
       key: "clientPort",
@@ -282,12 +286,14 @@ describe("warnings are given for", () => {
     expect(warnings("tickTimes=3")).toEqual([
       "zoo.cfg line 10: unknown key tickTimes is ignored. Did you mean tickTime?",
     ]);
+
     expect(warnings("zookeeper.tickTime=3")).toEqual([
       "zoo.cfg line 10: unknown key zookeeper.tickTime is ignored. Did you mean tickTime?",
     ]);
     expect(warnings("watchManagerName=x")).toEqual([
       "zoo.cfg line 10: watchManagerName is a setting of Apache ZooKeeper that has no effect here.",
     ]);
+
     expect(warnings("tickTime=3000")).toEqual([
       "zoo.cfg line 10: tickTime was already set on line 2; this line is used.",
     ]);
@@ -301,6 +307,7 @@ describe("warnings are given for", () => {
     expect(() => parseConfig(text, "zoo.cfg")).toThrow(
       "true, because server.4 has several addresses",
     );
+
     const server = parseConfig(`${text}\nmultiAddress.enabled=true`, "zoo.cfg").config.servers[3]!;
     const others = [{ host: "::1", quorumPort: 3, electionPort: 4 }];
     expect(server).toMatchObject({
@@ -330,6 +337,7 @@ describe("warnings are given for", () => {
       true,
       false,
     ]);
+
     const both = parseConfig(
       `${ensemble}zookeeper.observer.syncEnabled=false\nreconfigEnabled=true`,
       "zoo.cfg",
@@ -342,16 +350,19 @@ describe("warnings are given for", () => {
       ],
     });
   });
+
   test("an even number of voters, which has no advantage", () => {
     expect(warnings("server.4=zoo4:2888:3888")).toEqual([
       "zoo.cfg: 4 voters tolerate no more failed servers than 3 voters do.",
     ]);
   });
+
   test("a peerType that differs from its server.N line", () => {
     expect(warnings("peerType=observer")).toEqual([
       "zoo.cfg: peerType=observer differs from server.1, which is used: participant.",
     ]);
   });
+
   test("too few snapshots to keep", () => {
     const parsed = parseConfig(`${ensemble}autopurge.snapRetainCount=1`, "zoo.cfg");
     expect(parsed).toMatchObject({
@@ -558,8 +569,10 @@ describe("incomplete protection prevents the start", () => {
       users: "ann=known\nbob=other",
       nobody: "# ann=known",
     };
+
     const usersIn = (lines: string) =>
       parseConfig(`${ensemble}${lines}`, "zoo.cfg", (file) => String(files[file])).config.saslUsers;
+
     expect(usersIn("java.security.auth.login.config=jaas")).toEqual(new Map([["bob", "secret"]]));
     expect(usersIn("zoetrope.sasl.users=users")).toEqual(
       new Map([
@@ -567,6 +580,7 @@ describe("incomplete protection prevents the start", () => {
         ["bob", "other"],
       ]),
     );
+
     expect(usersIn("")).toBeNull();
     expect(() => usersIn("sessionRequireClientSASLAuth=true\nzoetrope.sasl.users=nobody")).toThrow(
       "a SASL user in nobody is missing",

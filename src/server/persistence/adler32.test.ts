@@ -46,6 +46,7 @@ test("no sum overflows on the largest bytes", () => {
 test("the vector version is used and gives the same result as plain JavaScript", () => {
   const vectors = vectorAdler();
   expect(vectors).not.toBeNull();
+
   fc.assert(
     fc.property(fc.nat(4096), fc.nat(65_520), fc.nat(65_520), fc.nat(255), (units, a, b, seed) => {
       const bytes = Buffer.alloc(units * 16, seed);
@@ -53,6 +54,7 @@ test("the vector version is used and gives the same result as plain JavaScript",
         bytes[i] = (i * 7919 + (i >> 7) * seed) & 0xff;
       }
       vectors?.memory.set(bytes);
+
       const start = ((b << 16) | a) >>> 0;
       expect((vectors?.extend(start, bytes.length) ?? 0) >>> 0).toBe(
         adler32Plain(start, bytes, 0, bytes.length),
@@ -65,6 +67,7 @@ test("the vector version is used and gives the same result as plain JavaScript",
 test("input can be longer than the memory of the vector version", () => {
   const bytes = Buffer.alloc(200_000);
   for (let i = 0; i < bytes.length; i++) bytes[i] = (i * 31 + (i >> 9)) & 0xff;
+
   for (const [from, to] of [
     [0, 200_000],
     [0, 65_536],

@@ -31,16 +31,20 @@ const text = (server: StorageHarness, path: string) => {
 
 test("snapshot and log give the same tree as in Apache ZooKeeper", () => {
   const server = StorageHarness.started(apacheDisk(), CONFIG);
+
   expect(server.lastZxid).toBe(LAST_ZXID);
   expect(server.loggedCodes).toEqual(["REPLAYED"]);
   expect(server.replayed).toHaveLength(9);
   expect(server.database.nodeCount).toBe(15);
+
   // Without extendedTypesEnabled, the owner of the TTL node is read as a session, as in Apache
   // ZooKeeper.
   expect(server.database.ephemeralCount).toBe(2);
+
   expect(text(server, "/a")).toBe("three");
   expect(text(server, "/ünï")).toBe("dätä");
   expect(text(server, "/cont/child")).toBe("x");
+
   expect(text(server, "/tx")).toBeNull();
   expect(text(server, "/ty")).toBeNull();
   expect(text(server, "/e")).toBeNull();

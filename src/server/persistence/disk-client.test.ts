@@ -10,13 +10,16 @@ test("a write that found the disk full is retried one attempt at a time, however
     logger: () => {},
     environment: { monotonicMs: () => nowMs },
   });
+
   const waitTenSeconds = (): void => {
     for (const endMs = nowMs + 10_000; nowMs < endMs; nowMs += 100) disk.retry();
   };
+
   disk.write("log", "log.1", 0, [Buffer.from("txn")], { sync: true, retryOnFullDisk: true }, (it) =>
     outcomes.push(it),
   );
   const { id } = attempts[0]!;
+
   for (const [failures, code] of ["ENOSPC", "EDQUOT", "ENOSPC"].entries()) {
     disk.input({ type: "DISK_FAILED", id, code, message: "full" });
     waitTenSeconds();
@@ -24,6 +27,7 @@ test("a write that found the disk full is retried one attempt at a time, however
     expect(disk.isFull).toBe(true);
     expect(outcomes).toEqual([]);
   }
+
   disk.input({ type: "DISK_DONE", id });
   waitTenSeconds();
   expect(attempts).toHaveLength(4);

@@ -86,11 +86,14 @@ test("lastCommitted follows every commit at first, and a long burst with fewer w
     server.settle();
     return Number.parseInt(String(server.disk.files("log").get("lastCommitted")), 16);
   };
+
   for (let zxid = 1; zxid <= 500; zxid++) expect(commit(zxid)).toBe(zxid);
   for (let zxid = 501; zxid < 600; zxid++) expect(commit(zxid)).toBeLessThan(505);
+
   server.storage.log.catchUpMark();
   expect(commit(600)).toBe(600);
   expect(commit(601)).toBe(600);
+
   server.msPerClockRead = 100;
   expect(commit(602)).toBe(602);
 });

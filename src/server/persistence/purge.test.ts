@@ -30,6 +30,7 @@ describe("file names", () => {
       "snapshot-5.tmp",
       "myid",
     );
+
     expect(logsOf(strange)).toEqual([]);
     expect(
       snapshotsOf([...strange, ...files("snapshot.1.zip", "snapshot.1.tmp", "snapshot.")]),
@@ -91,6 +92,7 @@ describe("a purge", () => {
 
   test("removes files that no recovery needs", () => {
     const server = aged();
+
     server.storage.purge();
     server.settle();
     expect(server.names("snap").filter((name) => name.startsWith("snapshot"))).toEqual([
@@ -99,8 +101,10 @@ describe("a purge", () => {
       "snapshot.3c",
     ]);
     expect(server.logNames()).toEqual(["log.1f", "log.29", "log.33", "log.3d"]);
+
     const again = server.restarted();
     expect(again.treeState).toBe(server.treeState);
+
     // This also holds if the two newest snapshots are lost.
     server.disk.remove("snap", "snapshot.3c");
     server.disk.remove("snap", "snapshot.32");
@@ -138,21 +142,25 @@ describe("a purge", () => {
     for (let steps = 0; ; steps++) {
       const server = StorageHarness.fresh();
       server.logDurably(1, 10);
+
       server.database.lastProcessedZxid = makeZxid(1, 9);
       server.storage.snapshots.storeReceivedTree();
       for (const kind of ["acceptedEpoch", "currentEpoch"] as const) {
         server.storage.epochs.writeEpoch(kind, 2 as Epoch);
       }
       server.settle();
+
       for (let round = 0; round < 3; round++) {
         server.logDurably(makeZxid(2, round * 10 + 1), makeZxid(2, round * 10 + 10));
         server.takeSnapshot();
       }
+
       server.storage.purge();
       let taken = 0;
       while (taken < steps && server.disk.step()) taken++;
       const again = server.restarted();
       expect(again.treeState).toBe(server.treeState);
+
       const zxids: number[] = [];
       let end: LogReadingEnd | null = null;
       const visitor = {
@@ -168,6 +176,7 @@ describe("a purge", () => {
         `after ${steps} steps`,
       ).toEqual([]);
       expect(end).toBeOneOf(["gap", "missing"]);
+
       if (taken < steps) break;
     }
   });

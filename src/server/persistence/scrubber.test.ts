@@ -30,6 +30,7 @@ class Run {
   step(): void {
     const { random, server } = this;
     const { storage, database, disk } = server;
+
     if (random.chance(0.1)) this.#append();
     if (random.chance(0.1) && this.#applied < this.#appended) {
       database.apply(createTxn(++this.#applied).txn);
@@ -38,6 +39,7 @@ class Run {
     if (random.chance(0.02)) storage.snapshots.takeIfDue();
     if (random.chance(0.05)) server.resumeSnapshot();
     if (random.chance(0.01)) storage.purge();
+
     storage.scrubber.step();
     for (let steps = random.below(4); steps > 0; steps--) disk.step();
   }
@@ -59,12 +61,14 @@ class Run {
   damage(): void {
     const { random, server } = this;
     server.settle();
+
     const area = random.chance(0.7) ? "log" : "snap";
     const files = [...server.disk.files(area)].filter(([name]) =>
       /^(log|snapshot)\.[0-9a-f]+(\.gz|\.snappy)?$/.test(name),
     );
     const [name, content] = random.pick(files.slice(-3));
     const at = random.below(content.findLastIndex((byte) => byte !== 0));
+
     if (random.chance(0.3)) {
       server.disk.remove(area, name);
     } else {
@@ -81,14 +85,17 @@ class Run {
 
 test("after a repair, or some rounds without a finding, a restart has every txn", () => {
   let repairs = 0;
+
   for (const seed of SEEDS) {
     const run = new Run(seed);
     const { server } = run;
     run.run(150);
+
     run.damage();
     const isRepaired = () => server.loggedCodes.includes("SCRUB_REPAIRED");
     run.run(1500, isRepaired);
     repairs += Number(isRepaired());
+
     const { durable } = server.storage.log;
     const again = server.restarted(CONFIG);
     expect(again.failure, `seed ${seed}`).toBeUndefined();
@@ -96,6 +103,7 @@ test("after a repair, or some rounds without a finding, a restart has every txn"
     const txns = Array.from({ length: again.lastZxid! }, (_, at) => createTxn(at + 1).txn);
     expect(again.treeState, `seed ${seed}`).toBe(treeAfter(txns));
   }
+
   expect(repairs).toBeGreaterThan(SEEDS.length / 2);
 });
 
@@ -220,16 +228,19 @@ test("a damaged snapshot is set aside also if the new one of the same txn is com
   const first = StorageHarness.fresh();
   first.logDurably(1, 10);
   first.takeSnapshot();
+
   const server = first.restarted({ compression: "gzip" });
   server.disk.put(
     "snap",
     "snapshot.a",
     Buffer.from(server.disk.files("snap").get("snapshot.a")!).fill(7, 99, 100),
   );
+
   for (let steps = 0; steps < 200; steps++) {
     server.storage.scrubber.step();
     server.settle();
   }
+
   expect(server.loggedCodes.filter((code) => code === "SCRUB_REPAIRED")).toHaveLength(1);
   expect(server.names("snap").filter((name) => name.startsWith("snapshot"))).toEqual([
     "snapshot.a.gz",

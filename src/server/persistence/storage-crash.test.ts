@@ -205,14 +205,17 @@ class Run {
 
   #append(op: "create" | "setData", bytes: number): void {
     if (!this.#ready) return;
+
     const { last, epochs } = this.expected;
     const epoch = epochs.acceptedEpoch.acked;
     const zxid = makeZxid(epoch, 0) > last ? makeZxid(epoch, 1) : ((last + 1) as Zxid);
+
     // Changes nodes that were created early, some of which a running snapshot has not reached yet.
     const txn =
       op === "create"
         ? createTxn(zxid, bytes)
         : setDataTxn(zxid, 1 + (zxid % NODES_AT_FIRST), bytes);
+
     this.expected.history.push(txn);
     this.#server.storage.log.append(zxid, txn.entry);
     this.#server.database.apply(txn.txn);
@@ -236,12 +239,14 @@ class Run {
 
   #hear(): void {
     const { facts, logMessages } = this.#server;
+
     if (logMessages.splice(0).some(({ data }) => data?.["code"] === "PURGE")) {
       const [, secondNewest] = snapshotsOf(
         [...this.disk.files("snap").keys()].map((name) => ({ name, size: 0 })),
       );
       this.#purgedUpTo = secondNewest!.zxid;
     }
+
     for (; this.#heard < facts.length; this.#heard++) {
       const fact = facts[this.#heard]!;
       switch (fact.type) {
@@ -275,11 +280,14 @@ class Run {
     const { expected } = this;
     this.recoveries++;
     this.#recovering = false;
+
     expect(fact.lastZxid).toBeGreaterThanOrEqual(expected.acked);
     expect(fact.lastZxid).toBeOneOf([0, ...expected.history.map((txn) => txn.zxid)]);
+
     expected.cutAfter(fact.lastZxid);
     expected.acked = fact.lastZxid;
     expect(this.#server.treeState).toBe(treeAfter(expected.history.map(({ txn }) => txn)));
+
     for (const kind of ["acceptedEpoch", "currentEpoch"] as const) {
       const epoch = expected.epochs[kind];
       expect(fact[kind]).toBeGreaterThanOrEqual(epoch.acked);
@@ -294,6 +302,7 @@ class Run {
 
 test("after a crash at any moment, recovery restores a prefix that contains everything acknowledged", () => {
   let recoveries = 0;
+
   fc.assert(
     fc.property(
       fc.array(anyOp, { minLength: 5, maxLength: 60, size: "max" }),
@@ -308,11 +317,13 @@ test("after a crash at any moment, recovery restores a prefix that contains ever
     ),
     { numRuns: 150 },
   );
+
   expect(recoveries).toBeGreaterThan(300);
 });
 
 test("a txn is never on disk without the epoch metadata that was written before it", () => {
   const found = new Set<string>();
+
   for (let seed = 1; seed <= 60; seed++) {
     const disk = new FakeDisk({ random: new Random(seed) });
     const server = StorageHarness.started(disk);
@@ -320,13 +331,16 @@ test("a txn is never on disk without the epoch metadata that was written before 
       server.storage.epochs.writeEpoch(kind, 1 as Epoch);
     }
     server.logDurably(1, 1);
+
     server.storage.epochs.writeEpochMetadata(1 as Epoch, "later");
     server.log(2, 2);
     server.storage.log.flush();
+
     for (let steps = seed % 12; steps > 0; steps--) disk.step();
     disk.crash();
     const recovered = StorageHarness.started(disk).last("RECOVERED");
     found.add(`${recovered?.lastZxid} ${recovered?.epochMetadata}`);
   }
+
   expect([...found].sort()).toEqual(["1 later", "1 undefined", "2 later"]);
 });

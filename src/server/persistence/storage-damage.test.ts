@@ -48,6 +48,7 @@ function flipInEveryByte(
 ): { detected: number; bytes: number } {
   const whole = server.disk.files(area).get(file)!;
   let detected = 0;
+
   for (let byte = 0; byte < whole.length; byte++) {
     const bit = (byte * 5) % 8;
     const again = restartedWith(server, area, file, flipped(whole, byte * 8 + bit));
@@ -57,6 +58,7 @@ function flipInEveryByte(
       expect(again.treeState, `bit ${bit} of byte ${byte}`).toBe(server.treeState);
     }
   }
+
   return { detected, bytes: whole.length };
 }
 
@@ -71,6 +73,7 @@ test("a flipped bit in a log prevents the start or changes nothing", () => {
 test("a flipped bit in a length never makes a complete record look incomplete", () => {
   const server = small(0);
   const whole = server.disk.files("log").get("log.1")!;
+
   for (const at of [
     16,
     16 + (whole.length - 64 - 16) / 3,
@@ -110,9 +113,11 @@ test("a truncated snapshot is skipped", () => {
   const server = small(2);
   const whole = server.disk.files("snap").get("snapshot.2")!;
   let accepted = 0;
+
   for (let length = 0; length < whole.length; length++) {
     const again = restartedWith(server, "snap", "snapshot.2", whole.subarray(0, length));
     expect(again.treeState, `${length} bytes`).toBe(server.treeState);
+
     // A file that ends right after a seal is a valid snapshot without the later sections.
     if (again.loggedCodes.includes("SNAPSHOT_SKIPPED")) {
       expect(again.replayed).toEqual([1, 2, 3]);
@@ -120,12 +125,14 @@ test("a truncated snapshot is skipped", () => {
       accepted++;
     }
   }
+
   expect(accepted).toBeLessThanOrEqual(2);
 });
 
 test("a file of random bytes never leads to other data", () => {
   const random = new Random(5);
   const server = small(2);
+
   for (let round = 0; round < 300; round++) {
     // Not the last record: with a damaged length it can look like an unfinished write.
     const [area, file] = (
@@ -135,6 +142,7 @@ test("a file of random bytes never leads to other data", () => {
     const from = random.below(content.length);
     const to = Math.min(content.length, from + 1 + random.below(40));
     for (let at = from; at < to; at++) content[at] = random.below(256);
+
     const again = restartedWith(server, area as DiskArea, file!, content);
     if (again.failure === undefined) {
       expect(again.treeState, `${file} ${from}-${to}`).toBe(server.treeState);
@@ -144,6 +152,7 @@ test("a file of random bytes never leads to other data", () => {
 
 test("the simulated disk loses and tears unsynced writes", () => {
   const outcomes = new Set<string>();
+
   for (let seed = 0; seed < 200; seed++) {
     const disk = new FakeDisk({ random: new Random(seed) });
     disk.perform({
@@ -156,6 +165,7 @@ test("the simulated disk loses and tears unsynced writes", () => {
       sync: true,
     });
     disk.step();
+
     disk.perform({
       type: "disk.write",
       id: 2,
@@ -174,10 +184,12 @@ test("the simulated disk loses and tears unsynced writes", () => {
       bytes: [Buffer.from("x")],
       sync: false,
     });
+
     while (disk.step());
     disk.crash();
     outcomes.add(`${disk.files("log").get("f")} ${disk.files("log").get("new") ?? "gone"}`);
   }
+
   expect([...outcomes].sort()).toEqual([
     "abc ",
     "abc gone",

@@ -31,6 +31,7 @@ function compare<T>(
   const plain: string[] = [];
   const kept = core(plain);
   for (const step of script) run(kept, step);
+
   const resumed: string[] = [];
   let current = core(resumed);
   for (const step of script) {
@@ -39,6 +40,7 @@ function compare<T>(
     current = fresh;
     run(current, step);
   }
+
   expect(resumed).toEqual(plain);
 }
 
@@ -50,13 +52,16 @@ test("the leader's bookkeeping", () => {
         kind: "participant",
         send: (type, at) => void said.push(`${sid} ${type} ${at}`),
       });
+
       const links = new Map<string[], ForwardingLink[]>();
       const linksOf = (said: string[]) => {
         const known = links.get(said) ?? [link(2, said), link(3, said)];
         links.set(said, known);
         return known;
       };
+
       const saidBy = new Map<LeaderBroadcast, string[]>();
+
       compare(
         script,
         (said) => {
@@ -69,6 +74,7 @@ test("the leader's bookkeeping", () => {
               deliver: (proposal) => void said.push(`deliver ${proposal.zxid}`),
             },
           );
+
           for (const one of linksOf(said)) core.forward(one);
           saidBy.set(core, said);
           return core;

@@ -23,12 +23,14 @@ test("a leader keeps no committed proposal", async () => {
   const self = 1 as ServerId;
   const options = { log: { append: () => {} }, deliver: () => {} };
   const broadcast = new LeaderBroadcast(self, { voters: [self] }, ZERO_ZXID, options);
+
   const propose = (): WeakRef<object> => {
     const zxid = broadcast.nextZxid();
     const txn = makeTxn(0n as SessionId, 0, zxid, 0, { type: OpCode.error, err: 0 }, null);
     broadcast.propose({ zxid, txn, entry: Buffer.alloc(10), proposedAtMs: 0 });
     return new WeakRef(txn);
   };
+
   const txns = Array.from({ length: COUNT + 1 }, propose);
   broadcast.appended(COUNT as Zxid);
   expect(await areCollected(txns)).toEqual([true, true, true, false]);
@@ -44,11 +46,13 @@ test("a learner keeps no committed proposal", async () => {
     ack: nothing,
     broken: nothing,
   });
+
   const propose = (_: unknown, at: number): WeakRef<object> => {
     const entry = Buffer.alloc(10);
     broadcast.proposal((at + 1) as Zxid, entry);
     return new WeakRef(entry);
   };
+
   const entries = Array.from({ length: COUNT + 1 }, propose);
   for (let zxid = 1; zxid <= COUNT; zxid++) broadcast.commit(zxid as Zxid);
   expect(await areCollected(entries)).toEqual([true, true, true, false]);

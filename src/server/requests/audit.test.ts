@@ -20,12 +20,14 @@ function audited(): { server: StandaloneServer; lines: string[] } {
 test("each write has a line, including refused ones; reads have none", () => {
   const { server, lines } = audited();
   const client = server.connect();
+
   client.one(...op.create("/c"));
   client.one(...op.create("/c/d", { flags: 2 }));
   client.one(...op.create("/c"));
   client.one(...op.getData("/c"));
   client.one(...op.setData("/c", "x"));
   client.one(...op.remove("/nope"));
+
   const who = "user=127.0.0.1\tip=127.0.0.1\t";
   expect(lines).toEqual([
     `${who}operation=create\tznode=/c\tznode_type=persistent\tresult=success`,
@@ -73,12 +75,14 @@ test("a write is logged although its client has left, with the identities that i
   const { server, lines } = audited();
   const client = server.connect();
   client.one(...op.create("/a"));
+
   server.immediate = false;
   client.ask(...op.remove("/a"));
   client.ask(...op.remove("/b"));
   client.ask(...op.auth("digest", "later:secret"));
   client.hangUp();
   server.commit();
+
   expect(lines.slice(1)).toEqual([
     "user=127.0.0.1\tip=127.0.0.1\toperation=delete\tznode=/a\tresult=success",
     "user=127.0.0.1\tip=127.0.0.1\toperation=delete\tznode=/b\tresult=failure",

@@ -45,10 +45,12 @@ test("a read waits for earlier writes of its own session and sees exactly these"
     op.getData("/n"),
     op.ping,
   ];
+
   expect(pipeline(client, requests)).toEqual([]);
   const first = commitOne(server, client);
   expect(xids(first)).toEqual([100, 101, 102]);
   expect(first.slice(1).map(dataIn)).toEqual(["1", "1"]);
+
   const second = commitOne(server, client);
   expect(xids(second)).toEqual([103, 104, -2]);
   expect(dataIn(second[1])).toBe("2");
@@ -84,6 +86,7 @@ test("a sync is answered in order with its path, and later reads wait for it", (
 
 test("a write after a sync is submitted only when the sync is complete, so that a read in between cannot see it", () => {
   const { server, client } = pair();
+
   pipeline(client, [
     op.sync("/"),
     op.getData("/n"),
@@ -93,11 +96,13 @@ test("a write after a sync is submitted only when the sync is complete, so that 
   ]);
   const submitted = server.entries.length;
   expect(client.paused).toBe(true);
+
   const first = commitOne(server, client);
   expect(xids(first)).toEqual([100, 101]);
   expect(dataIn(first[1])).toBe("0");
   expect(server.entries.length).toBe(submitted + 2);
   expect(client.paused).toBe(false);
+
   server.commit();
   server.endTurn();
   const rest = client.replies();
@@ -122,12 +127,14 @@ test("syncs of several clients are completed in the order of the requests", () =
 test("auth is answered before waiting requests and applies only to later ones", () => {
   const { server, client } = pair();
   const mine = [{ perms: 31, scheme: "auth", id: "" }];
+
   const replies = pipeline(client, [
     op.create("/before", { acl: mine }),
     op.auth("digest", "me:pw"),
     op.create("/after", { acl: mine }),
   ]);
   expect(replies).toMatchObject([{ xid: 101, zxid: 0, err: ErrorCode.OK }]);
+
   server.commit();
   server.endTurn();
   expect(client.replies()).toMatchObject([
@@ -154,6 +161,7 @@ test.each([
     const { server, client } = pair();
     const requests = [op.setData("/n", "1"), op.empty(type), op.setData("/n", "never")];
     expect(pipeline(client, requests)).toEqual([]);
+
     const replies = commitOne(server, client);
     expect(replies).toMatchObject([
       { xid: 100, err: ErrorCode.OK },
@@ -161,6 +169,7 @@ test.each([
     ]);
     expect(client.closed).toBe(true);
     expect(server.database.sessions.has(client.sessionId)).toBe(true);
+
     server.commit();
     expect(server.database.tree.version(server.database.tree.get("/n")!)).toBe(1);
   },
@@ -168,6 +177,7 @@ test.each([
 
 test("requests after closeSession are not read", () => {
   const { server, client } = pair();
+
   pipeline(client, [
     op.create("/e1", { flags: 1 }),
     op.closeSession,
@@ -175,6 +185,7 @@ test("requests after closeSession are not read", () => {
   ]);
   server.commit();
   server.endTurn();
+
   expect(xids(client.replies())).toEqual([100, 101]);
   expect(client.closed).toBe(true);
   expect(server.database.tree.get("/e1")).toBeUndefined();
@@ -278,20 +289,24 @@ test("a learner reports each active session to its leader once", () => {
   const { server, client } = pair();
   Object.assign(server, { mode: "follower" });
   server.service.open(server);
+
   const touched = (): bigint[] => {
     const ids: bigint[] = [];
     (server as Upstream).renew = (sessions) => {
       ids.push(...sessions.map(({ sessionId }) => sessionId));
       server.service.renewed();
     };
+
     server.service.leases.tick();
     server.endTurn();
     return ids;
   };
+
   client.ask(...op.ping);
   client.ask(...op.ping);
   expect(touched()).toEqual([client.sessionId]);
   expect(touched()).toEqual([]);
+
   client.ask(...op.ping);
   client.hangUp();
   expect(touched()).toEqual([client.sessionId]);
@@ -300,6 +315,7 @@ test("a learner reports each active session to its leader once", () => {
 test.each([1, 2, 3, 5, 7, 11, 64])("requests can be divided into chunks of %i bytes", (size) => {
   const { server, client } = pair();
   server.immediate = true;
+
   const requests = [
     op.setData("/n", "1"),
     op.getData("/n"),
@@ -307,10 +323,12 @@ test.each([1, 2, 3, 5, 7, 11, 64])("requests can be divided into chunks of %i by
     op.exists("/n"),
     op.multi([op.create("/x")]),
   ];
+
   const bytes = Buffer.concat(requests.map(([type, write], at) => request(100 + at, type, write)));
   for (let at = 0; at < bytes.length; at += size) {
     client.send(Buffer.from(bytes.subarray(at, at + size)));
   }
+
   expect(xids(client.replies())).toEqual([100, 101, -2, 103, 104]);
 });
 
@@ -319,13 +337,16 @@ test("a txn that was proposed before this server served again does not answer a 
   server.mode = "follower";
   server.service.open(server, 1);
   const client = server.connect();
+
   server.immediate = false;
   client.ask(...op.create("/old"), 1);
   server.service.suspend(1000);
+
   // The same leader: it may have the request, or not.
   server.service.open(server, 1, server.zxid);
   server.endTurn();
   expect(client.closed).toBe(true);
+
   const again = server.accept();
   again.connect({ sessionId: client.sessionId });
   again.ask(...op.create("/new"), 1);

@@ -121,6 +121,7 @@ class Player {
       }
       return request(this.#xid, type, write);
     });
+
     const bytes = Buffer.concat(frames);
     const at = Math.min(cutAt, bytes.length);
     for (const part of [bytes.subarray(0, at), bytes.subarray(at)]) {
@@ -219,5 +220,6 @@ test("random requests, chunk sizes and times of commits violate no rule", () => 
     ),
     { numRuns: 150 },
   );
+
   expect(answered).toBeGreaterThan(1500);
 });

@@ -108,10 +108,13 @@ test("only the server to which a session moved can write; a late request through
   const sessions = tracker();
   sessions.create(id(1), 4000, A, 0);
   sessions.applied(opened(1));
+
   expect(sessions.check(id(1), A)).toBe(ErrorCode.OK);
+
   expect(sessions.revalidate(id(1), 4000, B, 100)).toBe(true);
   expect(sessions.check(id(1), A)).toBe(ErrorCode.SESSIONMOVED);
   expect(sessions.check(id(1), B)).toBe(ErrorCode.OK);
+
   expect(sessions.revalidate(id(1), 4000, A, 200)).toBe(true);
   expect(sessions.check(id(1), B)).toBe(ErrorCode.SESSIONMOVED);
   expect([...sessions.views()]).toMatchObject([

@@ -55,9 +55,11 @@ describe("a path is looked up", () => {
 test("nodes are found while many others are created and deleted", () => {
   const { database, tree, txns } = fresh();
   database.apply(txns.create("/d"));
+
   const names = Array.from({ length: 20_000 }, (_, i) => `child-${i}`);
   for (const name of names) database.apply(txns.create(`/d/${name}`, name));
   expect(tree.numChildren(tree.get("/d")!)).toBe(20_000);
+
   for (const name of names.filter((_, i) => i % 3 !== 0)) database.apply(txns.delete(`/d/${name}`));
   const left = names.filter((_, i) => i % 3 === 0);
   expect(tree.childNames(tree.get("/d")!).sort()).toEqual(left.sort());
@@ -91,8 +93,10 @@ describe("what a client reads", () => {
       tree.writeData(writer, tree.get(path)!);
       return new JuteReader(writer.take()).buffer();
     };
+
     expect(read("/null")).toBeNull();
     expect(read("/empty")).toEqual(Buffer.alloc(0));
+
     database.apply(txns.setData("/null", "now", 1));
     expect(read("/null")!.toString()).toBe("now");
     expect(tree.dataLength(tree.get("/null")!)).toBe(3);

@@ -51,6 +51,7 @@ describe("a fresh database", () => {
     const { database, tree, txns } = fresh();
     database.apply(txns.of({ type: OpCode.createSession, timeOut: 5 }));
     database.apply(txns.create("/a", "x".repeat(10_000), { ephemeral: true, acl: READ_ONLY }));
+
     database.clear();
     expect(tree.get("/a")).toBeUndefined();
     expect(database.nodeCount).toBe(5);
@@ -59,6 +60,7 @@ describe("a fresh database", () => {
     expect(database.sessions.size).toBe(0);
     expect(database.lastProcessedZxid).toBe(0);
     expect(database.acls.size).toBe(1);
+
     expect(database.apply(txns.create("/a")).err).toBe(ErrorCode.OK);
   });
 
@@ -192,12 +194,14 @@ describe("sessions", () => {
     const { database, tree, txns } = fresh();
     database.apply(txns.of({ type: OpCode.createSession, timeOut: 4000 }));
     expect(database.sessions.get(SESSION)).toBe(4000);
+
     for (const path of ["/a", "/b", "/c"]) {
       database.apply(txns.create(path, "", { ephemeral: true }));
     }
     database.apply(txns.create("/stays"));
     expect(database.ephemeralsOf(SESSION).sort()).toEqual(["/a", "/b", "/c"]);
     expect([...database.ephemeralOwners()]).toEqual([SESSION]);
+
     const close = txns.closeSession(["/a", "/gone"]);
     database.apply(close);
     expect(tree.childNames(tree.root).sort()).toEqual(["stays", "zookeeper"]);
@@ -227,6 +231,7 @@ describe("a multi", () => {
       { type: OpCode.check, path: "/a", version: 1 },
       deleteBody("/a"),
     );
+
     const result = database.apply(txn);
     expect(result.results!.map(({ type, err, path }) => [type, err, path])).toEqual([
       [OpCode.create2, 0, "/a"],
@@ -234,6 +239,7 @@ describe("a multi", () => {
       [OpCode.check, 0, "/a"],
       [OpCode.delete, 0, "/a"],
     ]);
+
     const lengths = result.results!.slice(0, 2).map((sub) => {
       const writer = new JuteWriter();
       sub.writeStat(writer);
@@ -268,17 +274,20 @@ describe("containers and TTL nodes", () => {
     const { ephemeral: _, type: __, ...fields } = createBody("/c");
     database.apply(txns.of({ type: OpCode.createContainer, ...fields }));
     database.apply(txns.of({ type: OpCode.createTTL, ...fields, path: "/t", ttl: 2 ** 40 - 1 }));
+
     const found: string[] = [];
     database.forEachContainer((node) => found.push(tree.path(node)));
     database.forEachTtl((node, ttlMs) => found.push(`${tree.path(node)} ${ttlMs}`));
     expect(found).toEqual(["/c", "/t 1099511627775"]);
     expect(tree.ephemeralKind(tree.get("/c")!)).toBe("container");
     expect(tree.ephemeralKind(tree.get("/t")!)).toBe("ttl");
+
     for (const path of ["/c", "/t"]) {
       const writer = new JuteWriter();
       tree.writeStat(writer, tree.get(path)!);
       expect(writer.take().readBigInt64BE(44)).toBe(0n);
     }
+
     database.apply(txns.of({ type: OpCode.deleteContainer, path: "/c" }));
     database.apply(txns.of({ type: OpCode.deleteContainer, path: "/t" }));
     database.forEachContainer(() => found.push("left"));

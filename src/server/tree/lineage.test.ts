@@ -77,10 +77,12 @@ class Ensemble {
 
 test("a wrong tree and its copies never outvote a right one", () => {
   let verdicts = 0;
+
   for (let seed = 1; seed <= 20_000; seed++) {
     const random = new Random(seed);
     const ensemble = new Ensemble();
     const faultAt = random.below(6);
+
     for (let step = 0; step < 14; step++) {
       if (step === faultAt) random.pick(ensemble.servers).tree = 1;
       if (random.chance(0.3)) {
@@ -88,11 +90,13 @@ test("a wrong tree and its copies never outvote a right one", () => {
       } else {
         ensemble[random.pick(["write", "diff", "snap", "elect"] as const)](random.below(3));
       }
+
       const { outvoted } = ensemble;
       verdicts += outvoted.length;
       if (outvoted.some(({ tree }) => tree === RIGHT)) expect.fail(`seed ${seed}, step ${step}`);
     }
   }
+
   expect(verdicts).toBeGreaterThan(1000);
 });
 

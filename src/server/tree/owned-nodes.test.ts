@@ -8,11 +8,14 @@ test("a listing of ephemeral nodes skips those that are deleted meanwhile, and e
   for (const path of ["/a", "/b", "/c", "/d"]) {
     database.apply(txns.create(path, "", { ephemeral: true }));
   }
+
   const nodes = database.owned.nodesOf(SESSION);
   expect(database.tree.path(nodes.next().value)).toBe("/d");
+
   for (const path of ["/d", "/c"]) database.apply(txns.of(deleteBody(path)));
   database.apply(txns.create("/other"));
   expect(database.tree.path(nodes.next().value)).toBe("/b");
+
   database.owned.reset();
   expect(nodes.next().done).toBe(true);
 });

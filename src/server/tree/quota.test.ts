@@ -32,15 +32,20 @@ describe("usage", () => {
     const { database, txns, usage } = withQuota("count=9,bytes=9");
     database.apply(txns.create("/a/c", "1234"));
     expect(usage()).toBe("count=3,bytes=12");
+
     database.apply(txns.setData("/a/c", "1", 1));
     expect(usage()).toBe("count=3,bytes=9");
+
     database.apply(txns.delete("/a/b"));
     expect(usage()).toBe("count=2,bytes=6");
+
     database.apply(txns.setData("/a", null, 1));
     expect(usage()).toBe("count=2,bytes=1");
+
     // Null and empty data both count as 0 bytes.
     database.apply(txns.setData("/a", "12", 2));
     expect(usage()).toBe("count=2,bytes=3");
+
     const node = database.tree.get(`${QUOTA}/a/zookeeper_stats`)!;
     expect(database.tree.version(node)).toBe(0);
   });
@@ -123,6 +128,7 @@ test("limits are parsed as in Apache, and invalid ones mean no limit", () => {
     byteHardLimit: 10,
     countHardLimit: 5,
   });
+
   expect(parseStats("count=,bytes=x")).toEqual({
     count: -1,
     bytes: -1,
@@ -139,6 +145,7 @@ test("text that is not a valid limit is detected", () => {
     "count=3,bytes=-1=;byteHardLimit=10;countHardLimit=5",
     "count=,bytes=7",
   ];
+
   expect(readable.filter((text) => !isValidLimitsText(Buffer.from(text)))).toEqual([]);
   expect(
     ["10", "count=ten", "count", "count=1 bytes=2"].filter((text) =>

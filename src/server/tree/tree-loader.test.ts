@@ -82,12 +82,16 @@ describe("an invalid body is refused with the location:", () => {
     const counts = Buffer.alloc(8);
     counts.writeInt32BE(-5, 0);
     expect(failureOf(() => load(counts)).data).toEqual({ offset: 0, length: -5 });
+
     const path = Buffer.concat([Buffer.alloc(8), Buffer.from("fffffff0", "hex")]);
     expect(failureOf(() => load(path)).data).toEqual({ offset: 8, length: -16 });
+
     const acls = Buffer.from(`0000000000000001${"0000000000000001"}7fffffff`, "hex");
     expect(failureOf(() => load(acls)).code).toBe("BAD_LENGTH");
+
     const data = Buffer.concat([Buffer.alloc(8), Buffer.from("000000022f617fffffff", "hex")]);
     expect(failureOf(() => load(data)).data).toEqual({ path: "/a", offset: 8, length: 0x7fffffff });
+
     const body = new Body()
       .node("")
       .node("/a", { data: "x".repeat(101) })
@@ -145,6 +149,7 @@ describe("valid content written by other servers", () => {
     const writer = new JuteWriter();
     writer.int(0);
     writer.int(2);
+
     for (const key of [3, 3]) {
       writer.long(key);
       writer.int(1);
@@ -152,6 +157,7 @@ describe("valid content written by other servers", () => {
       writer.ustring("digest");
       writer.ustring("ann:x");
     }
+
     const nodes = new Body().node("").end().subarray(8);
     const { database } = load(Buffer.concat([writer.take(), nodes]));
     // The ACL of /zookeeper/config.
@@ -237,12 +243,14 @@ test("an ACL of any length can be read, because it was acknowledged", () => {
   }));
   const written = new Database();
   written.edits.create("/x", null, acl, 0n, 0, 1, 0);
+
   const snapshot = new TreeSnapshotter(written);
   const database = new Database();
   const loader = new TreeLoader(database);
   for (let slice = snapshot.next(100); slice !== null; slice = snapshot.next(100)) {
     loader.push(slice);
   }
+
   expect(database.tree.acl(database.tree.get("/x")!)).toEqual(acl);
 });
 
@@ -272,15 +280,18 @@ test("a tree replaces one of any size", () => {
       .reduce((body: Body, _, at) => body.node(`/n${at}`), new Body().node(""))
       .end();
   const count = fc.nat(40).map((hundreds) => hundreds * 100);
+
   fc.assert(
     fc.property(count, fc.option(count), (before, after) => {
       const { database } = load(bodyOf(before));
       const fresh = after === null ? new Database() : load(bodyOf(after)).database;
+
       if (after === null) {
         database.clear();
       } else {
         new TreeLoader(database).push(bodyOf(after));
       }
+
       for (const each of [database, fresh]) each.edits.create("/x", null, OPEN_ACL, 0n, 0, 1, 0);
       expect(database.nodeCount).toBe(fresh.nodeCount);
       expect(database.digest).toEqual(fresh.digest);

@@ -31,10 +31,12 @@ test("the snapshot of a new database contains sessions, ACLs, four nodes and the
   const { database, txns } = fresh();
   database.apply(txns.of({ type: OpCode.createSession, timeOut: 4000 }));
   const body = finish(new TreeSnapshotter(database));
+
   expect(body.subarray(0, 16).toString("hex")).toBe(
     `00000001${SESSION.toString(16).padStart(16, "0")}00000fa0`,
   );
   expect(body.subarray(16, 32).toString("hex")).toBe("00000001000000000000000100000001");
+
   const root = body.indexOf(Buffer.from("anyone")) + 6;
   // Path "", empty data, ACL -1, sixty bytes of stat.
   expect(body.subarray(root, root + 16).toString("hex")).toBe("0000000000000000ffffffffffffffff");
@@ -79,12 +81,16 @@ describe("while the tree changes", () => {
   test("two concurrent snapshots do not influence each other", () => {
     const { database, txns } = fresh();
     for (let i = 0; i < 20; i++) database.apply(txns.create(`/n${i}`));
+
     const first = new TreeSnapshotter(database);
     const firstParts = [first.next(1)!, first.next(3)!];
+
     database.apply(txns.create("/between"));
     const second = new TreeSnapshotter(database);
     const secondParts = [second.next(1)!, second.next(5)!];
+
     for (let i = 0; i < 20; i++) database.apply(txns.delete(`/n${i}`));
+
     const names = [load(finish(first, firstParts)), load(finish(second, secondParts))].map(
       ({ database: loaded }) => loaded.tree.childNames(loaded.tree.root),
     );

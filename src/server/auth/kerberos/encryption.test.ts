@@ -63,12 +63,15 @@ test.each([17, 18, 19, 20])(
   (type) => {
     const keyOf = (byte: number) => ({ type, value: Buffer.alloc(type % 2 === 1 ? 16 : 32, byte) });
     const key = new UsageKey(simCryptography, keyOf(1), 11);
+
     for (const length of [0, 1, 15, 16, 17, 31, 32, 33, 500]) {
       const message = Buffer.alloc(length, "abc");
       const encrypted = key.encrypt(message);
       expect(key.decrypt(encrypted)).toEqual(message);
+
       expect(new UsageKey(simCryptography, keyOf(2), 11).decrypt(encrypted)).toBeNull();
       expect(new UsageKey(simCryptography, keyOf(1), 12).decrypt(encrypted)).toBeNull();
+
       for (const at of [0, 16, encrypted.length - 1]) {
         const changed = Buffer.from(encrypted);
         changed[at]! ^= 1;

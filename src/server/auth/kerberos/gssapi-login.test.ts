@@ -78,16 +78,19 @@ describe.each(recorded)("the login of $client", (login) => {
   test("is refused if any byte of it is changed, or the end of a token is missing", () => {
     const { timeMs } = login;
     const whole = tokensOf(login);
+
     for (const [index, token] of whole.entries()) {
       for (let at = 0; at < token.length; at++) {
         // Options of the request, and a ticket's key version for a service with a single key, are
         // not protected.
         const changed = Buffer.from(token);
         changed[at]! ^= 0x5a;
+
         const step = play(serviceOf(login), whole.with(index, changed), timeMs);
         if (step.state !== "refused") {
           expect(step).toMatchObject({ state: "done", identities: [{ scheme: "sasl" }] });
         }
+
         expect(play(serviceOf(login), whole.with(index, token.subarray(0, at)), timeMs).state).toBe(
           "refused",
         );

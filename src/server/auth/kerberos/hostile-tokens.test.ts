@@ -29,6 +29,7 @@ function newLogin(): GssapiLogin {
     removesHost: false,
     removesRealm: false,
   };
+
   const service = new KerberosService(login, simCryptography);
   return new GssapiLogin(service, simCryptography, { wallMs: () => timeMs }, (id) => [
     { scheme: "sasl", id },
@@ -84,6 +85,7 @@ type Change = typeof change extends fc.Arbitrary<infer T> ? T : never;
 function apply(root: DerNode, { at, kind, tag, value, copies }: Change): void {
   const nodes = nodesIn(root);
   const node = nodes[at % nodes.length] as DerNode;
+
   if (kind === "tag") {
     node.tag = tag;
   } else if (kind === "content") {
@@ -113,6 +115,7 @@ test("an unchanged login succeeds", () => {
 
 test("whatever a token contains, the login is decided without an exception", () => {
   const seen = new Map<AuthStep["state"], number>();
+
   fc.assert(
     fc.property(
       fc.array(change, { minLength: 1, maxLength: 3 }),
@@ -124,11 +127,13 @@ test("whatever a token contains, the login is decided without an exception", () 
         }
         const request = client.request();
         for (const one of changes) if (one.part === "request") apply(request, one);
+
         const login = newLogin();
         let step = login.step(client.firstToken(request));
         if (step.state === "more" && isMutual) step = login.step(Buffer.alloc(0));
         if (step.state === "more") step = login.step(client.lastToken());
         seen.set(step.state, (seen.get(step.state) ?? 0) + 1);
+
         if (step.state === "refused") {
           expect(step.reason.length).toBeLessThan(1000);
         }
@@ -140,6 +145,7 @@ test("whatever a token contains, the login is decided without an exception", () 
     ),
     { numRuns: 500 },
   );
+
   expect([...seen.keys()].sort()).toEqual(["done", "refused"]);
 });
 
@@ -151,9 +157,11 @@ test("a request with many thousand values or a long name is refused without read
     const step = newLogin().step(client.firstToken(request));
     return step.state === "refused" ? step.reason : step.state;
   };
+
   expect(reasonFor(1, Buffer.alloc(60_000, "a0020500", "hex"))).toBe(
     "an invalid GSSAPI token: More than 16 values.",
   );
+
   const realm = nodesIn(client.request()).findIndex(
     ({ content }) => String(content) === "HOME.TEST",
   );
@@ -170,10 +178,12 @@ test("two principals never have the same name", () => {
     const step = first.state === "more" ? login.step(client.lastToken()) : first;
     return step.state === "done" ? (step.identities[0]?.id as string) : "refused";
   };
+
   expect(nameOf("zk", "host")).toBe("zk/host@HOME.TEST");
   expect(nameOf("zk/host")).toBe("refused");
   expect(nameOf("bob@OTHER.TEST")).toBe("refused");
   expect(nameOf("müller")).toBe("müller@HOME.TEST");
+
   // Not UTF-8: "müller" and "möller" in ISO 8859-1.
   expect(nameOf(Buffer.from("müller", "latin1"))).toBe("refused");
   expect(nameOf(Buffer.from("möller", "latin1"))).toBe("refused");

@@ -28,7 +28,9 @@ test("a reconfig may use addresses that it has freed, but no text that peers wou
       { joiningServers, leavingServers: null, newMembers: null, curConfigId: -1 },
       { standaloneEnabled: false },
     );
+
   expect(join("1=b:1:2;3,2=a:1:2;3")).toHaveProperty("servers.length", 2);
+
   expect(join("1=b:1:2;3,2=b:2:4;3")).toHaveProperty(
     "reason",
     "server 1 already has an address of server 2",

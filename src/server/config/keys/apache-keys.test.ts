@@ -65,6 +65,7 @@ test.each(["/a b/jaas", "file:/a%20b/jaas", "file:///a%20b/jaas", "=file://local
       ["java.security.auth.login.config", name],
       ["secret", "s"],
     ]);
+
     // biome-ignore lint/suspicious/noTemplateCurlyInString: JAAS
     const users = ['user_a="${secret}${/}"', "user_b='${zookeeper.mine}'"];
     const jaas = `Server { a.PlainLoginModule required ${users.join(" ")}; };`;
@@ -74,6 +75,7 @@ test.each(["/a b/jaas", "file:/a%20b/jaas", "file:///a%20b/jaas", "=file://local
       (file) => (file === "/a b/jaas" ? jaas : ""),
       properties,
     );
+
     expect([...config.saslUsers!]).toEqual([
       ["a", "s/"],
       ["b", "m"],

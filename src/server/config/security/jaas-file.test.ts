@@ -12,6 +12,7 @@ test("a JAAS file is read as Java reads it", () => {
     Empty { };
     QuorumLearner { x.DigestLoginModule required username="zk" password="pw"; y.Other optional; };
   `);
+
   expect([...sections.keys()]).toEqual(["Server", "Empty", "QuorumLearner"]);
   expect(
     sections.get("Server")?.map(({ name, options }) => [name, Object.fromEntries(options)]),
@@ -21,6 +22,7 @@ test("a JAAS file is read as Java reads it", () => {
       { user_bob: "secret", user_al: 'p"qA', "user_a@b": "plain" },
     ],
   ]);
+
   expect(sections.get("QuorumLearner")).toHaveLength(2);
 });
 

@@ -42,11 +42,13 @@ test("the default realm is that of krb5.conf, or else that of the service", () =
       keys: Buffer.from(keytab, "base64").toString("latin1"),
       ...configurations,
     };
+
     const read = (file: string): string => {
       const text = files[file];
       if (text === undefined) throw new Error(`There is no ${file}.`);
       return text;
     };
+
     const text = `dataDir=/data\nclientPort=2181\njava.security.auth.login.config=jaas\n${line}`;
     return parseConfig(text, "zoo.cfg", read).config.kerberos?.defaultRealm;
   };

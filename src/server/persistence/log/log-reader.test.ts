@@ -22,6 +22,7 @@ function read(
 ): Read {
   const zxids: number[] = [];
   const entries: Buffer[] = [];
+
   const visitor = {
     entry: (zxid: Zxid, entry: Buffer) => {
       zxids.push(zxid);
@@ -32,12 +33,14 @@ function read(
       result.outcome = outcome;
     },
   };
+
   const result: Read = {
     zxids,
     entries,
     outcome: null,
     reading: { resume: () => {}, cancel: () => {} },
   };
+
   result.reading = server.storage.log.readLog(from as Zxid, to as Zxid, visitor, options.maxBytes);
   return result;
 }
@@ -145,13 +148,16 @@ describe("reading the log for a learner", () => {
     server.database.lastProcessedZxid = makeZxid(1, 9);
     server.storage.snapshots.storeReceivedTree();
     server.settle();
+
     const inOneFile = read(server, 28, makeZxid(1, 9));
     server.settle();
+
     server.logDurably(makeZxid(1, 10), makeZxid(1, 12));
     const before = read(server, 5, makeZxid(1, 11), { pauseAfter: 1 });
     const inTail = read(server, 30, makeZxid(1, 11));
     const behind = read(server, makeZxid(1, 10), makeZxid(1, 11));
     server.settle();
+
     for (const { zxids, outcome } of [inOneFile, before, inTail]) {
       expect(zxids).toEqual([]);
       expect(outcome).toBe("gap");
@@ -218,17 +224,20 @@ describe("reading the log for a learner", () => {
       for (let steps = 0; ; steps++) {
         const server = threeLogs();
         const result = read(server, 8, 25);
+
         let taken = 0;
         while (taken < steps && result.outcome === null && server.disk.step()) taken++;
         if (result.outcome !== null) {
           expect(taken).toBeGreaterThan(5);
           break;
         }
+
         if (over === "cancel") {
           result.reading.cancel();
         } else {
           server.storage.truncate(27 as Zxid);
         }
+
         const handedOut = result.zxids.length;
         result.reading.resume();
         server.settle();

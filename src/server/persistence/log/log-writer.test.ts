@@ -29,14 +29,18 @@ describe("group commit", () => {
     const server = StorageHarness.fresh();
     server.log(1, 1);
     server.storage.log.flush();
+
     for (let zxid = 2; zxid <= 9; zxid++) {
       server.log(zxid, zxid);
       server.storage.log.flush();
     }
+
     expect(writes(server)).toHaveLength(1);
+
     server.disk.step();
     expect(appended(server)).toEqual([1]);
     expect(writes(server)).toHaveLength(2);
+
     server.settle();
     expect(appended(server)).toEqual([1, 9]);
   });

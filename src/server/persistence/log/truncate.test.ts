@@ -31,15 +31,19 @@ describe("TRUNC", () => {
   ] as const) {
     test(`to ${zxid} removes all later txns on disk and in memory`, () => {
       const harness = server();
+
       harness.storage.truncate(zxid as never);
       harness.settle();
+
       const kept = treeAfter(txns(...range(1, zxid)));
       expect(harness.lastZxid).toBe(zxid);
       expect(harness.treeState).toBe(kept);
       expect(harness.logNames()).toEqual(logs);
       expect(harness.names("snap").filter((name) => name.startsWith("snap"))).toEqual(snapshots);
+
       const again = harness.restarted();
       expect(again.treeState).toBe(kept);
+
       // Another history replaces the truncated txns.
       again.logDurably(zxid + 1, zxid + 2, 3);
       expect(again.restarted().lastZxid).toBe(zxid + 2);
@@ -51,10 +55,12 @@ describe("TRUNC", () => {
       const harness = server();
       harness.storage.truncate(3 as never);
       for (let taken = 0; taken < steps && !over; taken++) over = !harness.disk.step();
+
       const again = harness.restarted();
       expect(again.failure, `after ${steps} steps`).toBeUndefined();
       const kept = range(1, again.lastZxid!);
       expect(again.treeState).toBe(treeAfter(txns(...kept)));
+
       // The txns must be in the log too, not only in a snapshot, because learners are synchronized
       // from it.
       const logged: number[] = [];
@@ -62,6 +68,7 @@ describe("TRUNC", () => {
       again.storage.log.readLog(1 as Zxid, again.lastZxid as Zxid, visitor);
       again.settle();
       expect(logged, `after ${steps} steps`).toEqual(kept);
+
       // Another history can follow at once.
       again.logDurably(again.lastZxid! + 1, again.lastZxid! + 2);
       expect(again.restarted().treeState).toBe(again.treeState);
@@ -84,6 +91,7 @@ describe("TRUNC", () => {
     const harness = server();
     harness.log(12, 14);
     harness.storage.snapshots.request();
+
     harness.storage.truncate(11 as never);
     harness.settle();
     expect(harness.lastZxid).toBe(11);
@@ -125,11 +133,13 @@ describe("TRUNC", () => {
   test("does not use a snapshot that contains parts of removed txns", () => {
     const harness = StorageHarness.fresh();
     harness.logDurably(1, 200);
+
     harness.msPerClockRead = 3;
     harness.storage.snapshots.request();
     // The first slice is being written; later slices will show a newer tree.
     harness.logDurably(201, 205);
     expect(harness.names("snap")).toContain("snapshot.c8");
+
     harness.storage.truncate(203 as never);
     harness.settle();
     expect(harness.treeState).toBe(treeAfter(txns(...range(1, 203))));

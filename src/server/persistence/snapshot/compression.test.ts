@@ -26,6 +26,7 @@ function compressed(method: SnapshotCompression, plain: Buffer, pieceBytes: numb
     wait((resume) => resume(null, deflateRawSync(bytes, { finishFlush: constants.Z_SYNC_FLUSH }))),
   );
   const pieces: Buffer[] = [];
+
   for (let at = 0; at < plain.length; at += pieceBytes) {
     run(
       compress([plain.subarray(at, at + pieceBytes)], at + pieceBytes >= plain.length),
@@ -33,6 +34,7 @@ function compressed(method: SnapshotCompression, plain: Buffer, pieceBytes: numb
       ({ message }) => expect.fail(message),
     );
   }
+
   return Buffer.concat(pieces);
 }
 
@@ -70,6 +72,7 @@ test("damage to snappy gives some bytes or a SnapshotError", () => {
     Buffer.concat([snapshotHeader(), Buffer.alloc(900, "abc"), new Random(1).bytes(90)]),
     400,
   );
+
   for (let at = 0; at < whole.length; at++) {
     for (const value of [0, 0x7f, 0xfc, 0xff]) {
       try {
@@ -83,5 +86,6 @@ test("damage to snappy gives some bytes or a SnapshotError", () => {
       }
     }
   }
+
   expect(() => through(decompressor, whole.subarray(0, -1), 100)).toThrow("ends");
 });

@@ -56,6 +56,7 @@ test("a snapshot is due after few txns if they have many operations", () => {
   const log = { txns: 0, bytes: 0 };
   const environment = { wallMs: () => 0, monotonicMs: () => 0, random: () => 0 };
   const schedule = new SnapshotSchedule(DEFAULT_STORAGE_CONFIG, environment, database, log);
+
   const txns = Array(10_000).fill({ type: OpCode.check, path: "/", version: -1 });
   while (!schedule.isDue && log.txns < 100) {
     database.apply(
@@ -63,6 +64,7 @@ test("a snapshot is due after few txns if they have many operations", () => {
     );
   }
   expect(log.txns).toBe(50);
+
   schedule.chooseThresholds();
   expect(schedule.isDue).toBe(false);
 });

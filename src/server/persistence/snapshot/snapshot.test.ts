@@ -33,6 +33,7 @@ describe("a snapshot", () => {
     const server = slow();
     server.storage.snapshots.request();
     expect(snapshotWrites(server)).toHaveLength(1);
+
     let steps = 0;
     while (server.last("SNAPSHOT_TAKEN") === undefined) {
       server.disk.step();
@@ -40,6 +41,7 @@ describe("a snapshot", () => {
       const pending = snapshotWrites(server).length - steps;
       expect(pending).toBeLessThanOrEqual(1);
     }
+
     expect(snapshotWrites(server).length).toBeGreaterThan(4);
     expect(server.last("SNAPSHOT_TAKEN")?.zxid).toBe(300);
   });
@@ -51,10 +53,12 @@ describe("a snapshot", () => {
       if (effect.type === "disk.rename") durableAtRename = server.storage.log.durable;
       return null;
     };
+
     server.log(301, 301);
     server.storage.snapshots.request();
     server.log(302, 302);
     server.settle();
+
     expect(durableAtRename).toBe(302);
     expect(server.last("SNAPSHOT_TAKEN")?.zxid).toBe(301);
     expect(snapshotWrites(server).at(-1)).toMatchObject({ sync: true });
@@ -63,6 +67,7 @@ describe("a snapshot", () => {
   test("is fuzzy, and replay makes it consistent", () => {
     const server = slow();
     server.storage.snapshots.request();
+
     for (let zxid = 301; zxid <= 320; zxid++) {
       const { entry, txn } = setDataTxn(zxid, 1 + (zxid % 3) * 140);
       server.storage.log.append(txn.zxid, entry);
@@ -70,8 +75,10 @@ describe("a snapshot", () => {
       server.storage.log.flush();
       server.disk.step();
     }
+
     server.settle();
     expect(server.last("SNAPSHOT_TAKEN")?.zxid).toBe(300);
+
     const again = server.restarted();
     expect(again.replayed).toEqual(range(301, 320));
     expect(again.treeState).toBe(server.treeState);
@@ -198,7 +205,9 @@ describe("a snapshot", () => {
         } else {
           server.storage[call]();
         }
+
         server.settle();
+
         const effects = server.effects.length;
         resume(server);
         const files = server.names("snap").filter((name) => !name.includes("Epoch"));
@@ -219,12 +228,14 @@ describe("a snapshot", () => {
   test("is abandoned if the disk is full, and the server continues", () => {
     const server = StorageHarness.fresh();
     server.logDurably(1, 5);
+
     server.disk.fault = (effect) =>
       effect.type === "disk.write" && effect.area === "snap"
         ? { code: "ENOSPC", torn: true }
         : null;
     server.takeSnapshot();
     server.disk.fault = null;
+
     expect(server.failure).toBeUndefined();
     expect(server.names("snap")).toEqual([
       "acceptedEpoch",
@@ -232,6 +243,7 @@ describe("a snapshot", () => {
       "currentEpoch",
       "snapshot.0",
     ]);
+
     server.logDurably(6, 7);
     server.takeSnapshot();
     expect(server.names("snap")).toContain("snapshot.7");
@@ -240,10 +252,12 @@ describe("a snapshot", () => {
 
   test("is abandoned if the database is emptied meanwhile", () => {
     const server = slow();
+
     server.storage.snapshots.request();
     server.disk.step();
     server.database.clear();
     server.settle();
+
     expect(server.last("SNAPSHOT_TAKEN")).toBeUndefined();
     expect(server.names("snap")).toEqual([
       "acceptedEpoch",
@@ -342,12 +356,14 @@ describe("after a leader's SNAP", () => {
     server.logDurably(1, 60);
     server.takeSnapshot();
     server.logDurably(61, 70);
+
     receive(server, 50);
     server.disk.fault = (effect) => {
       if (effect.type === "disk.rename") expect(server.logNames()).toEqual(["log.1"]);
       return null;
     };
     server.settle();
+
     expect(server.names("snap")).toEqual([
       "acceptedEpoch",
       "acceptedEpoch.copy",
@@ -355,6 +371,7 @@ describe("after a leader's SNAP", () => {
       "snapshot.0",
       "snapshot.32",
     ]);
+
     server.logDurably(51, 52);
     const again = server.restarted();
     expect(again.replayed).toEqual([51, 52]);
@@ -367,14 +384,17 @@ describe("after a leader's SNAP", () => {
     server.log(61, 65);
     server.storage.log.flush();
     server.log(66, 70);
+
     receive(server, 50);
     server.log(51, 53);
     server.storage.log.flush();
     server.settle();
+
     expect(server.facts.slice(2)).toEqual([
       { type: "LOG_APPENDED", upTo: 53 },
       { type: "SNAPSHOT_TAKEN", reason: "received", zxid: 50 },
     ]);
+
     const again = server.restarted();
     expect(again.lastZxid).toBe(53);
     expect(again.treeState).toBe(server.treeState);
@@ -478,10 +498,12 @@ describe("formats", () => {
       server.takeSnapshot();
       return server;
     });
+
     const small = servers[0]!.disk.files("snap").get(name)!;
     const plain = servers[1]!.disk.files("snap").get("snapshot.12c")!;
     expect(small.length).toBeLessThan(plain.length / 4);
     if (compression === "gzip") expect(gunzipSync(small).equals(plain)).toBe(true);
+
     const again = servers[0]!.restarted();
     expect(again.replayed).toEqual([]);
     expect(again.treeState).toEqual(servers[1]!.treeState);
@@ -521,8 +543,10 @@ describe("formats", () => {
       const server = StorageHarness.fresh();
       server.logDurably(1, 100);
       server.takeSnapshot();
+
       const whole = compress(server.disk.files("snap").get("snapshot.64")!);
       server.disk.remove("snap", "snapshot.64");
+
       for (let length = 0; length < whole.length; length += 97) {
         const disk = server.disk.clone();
         disk.put("snap", `snapshot.64.${suffix}`, whole.subarray(0, length));
@@ -552,9 +576,11 @@ function snappyOf(plain: Buffer): Buffer {
 
 function snappyBlock(plain: Buffer): Buffer {
   const out: number[] = [(plain.length & 0x7f) | 0x80, plain.length >> 7];
+
   for (let at = 0; at < plain.length; ) {
     let run = 1;
     while (run < 11 && plain[at + run] === plain[at]) run++;
+
     if (at > 0 && run >= 4 && plain[at - 1] === plain[at]) {
       out.push(((run - 4) << 2) | 1, 1);
       at += run;
@@ -567,5 +593,6 @@ function snappyBlock(plain: Buffer): Buffer {
       at += 1;
     }
   }
+
   return Buffer.from(out);
 }

@@ -50,15 +50,18 @@ function introduction(sid: number): Buffer {
 
 test("a connection that does not introduce itself is closed", () => {
   const { it, done, clock } = channels(2);
+
   it.accepted(1, "10.0.0.9:40000");
   clock.ms = LIMIT_MS;
   it.accepted(3, "10.0.0.9:40000");
   it.tick();
   expect(done).toEqual([]);
+
   clock.ms = LIMIT_MS + 1;
   it.tick();
   it.tick();
   expect(done).toEqual(["destroy 1"]);
+
   // An incomplete introduction does not extend the time limit.
   it.data(3, introduction(3).subarray(0, 10));
   clock.ms = 3 * LIMIT_MS;
@@ -73,12 +76,15 @@ test("a peer that sends too many messages is disconnected, because each would be
     writeNotification(writer, { state: "LOOKING", vote: VOTE, version: 2, config: "" });
   }
   const messages = writer.take();
+
   it.accepted(1, "10.0.0.3:40000");
   it.data(1, introduction(3));
   it.data(1, messages);
+  // A second later, the peer may send as many messages again.
   clock.ms += 1000;
   it.data(1, messages);
   expect(done).toEqual(["up 3"]);
+
   it.data(1, messages);
   expect(done).toEqual(["up 3", "destroy 1", "down 3"]);
 });
@@ -110,16 +116,20 @@ test("if a server with a smaller id connects, it has lost our connection, and ge
 
 test("the server with the larger id opens a broken channel again and repeats its last message", () => {
   const { it, done, written, clock } = channels(3);
+
   it.send(1 as ServerId, { state: "LOOKING", vote: VOTE, version: 2, config: "" });
   it.connected(100);
   it.closed(100);
   expect(done).toEqual(["connect s1", "up 1", "down 1", "connect s1"]);
+
   it.connected(101);
   // The introduction and the notification.
   expect(written).toEqual([100, 100, 101, 101]);
+
   clock.ms += 1000;
   it.closed(101);
   it.closed(102);
+
   // The peer does not listen, so the channel is opened again only by the next election.
   expect(done.slice(4)).toEqual(["up 1", "down 1", "connect s1", "down 1"]);
 });
@@ -135,13 +145,16 @@ test("a message that was forgotten is not repeated", () => {
 
 test("a channel that the other side closes at once is not opened endlessly", () => {
   const { it, done, clock } = channels(3);
+
   it.connect(1 as ServerId);
   for (let socket = 100; socket < 200; socket++) {
     it.connected(socket);
     it.closed(socket);
   }
+
   const opened = () => done.filter((what) => what === "connect s1").length;
   expect(opened()).toBe(2);
+
   clock.ms += 1001;
   it.connect(1 as ServerId);
   it.connected(102);
@@ -157,6 +170,7 @@ test("invalid messages and long configurations count towards a peer's limit", ()
     version: 2,
     config: "x".repeat(60_000),
   });
+
   for (const [message, allowed] of [
     [Buffer.from([0, 0, 0, 1, 0]), 1000],
     [writer.take(), 8],
@@ -174,19 +188,23 @@ test("a channel that leaves a vote unanswered for a second is replaced, and thos
   const { it, done, written, clock } = channels(3);
   const peer = 1 as ServerId;
   const vote = () => it.send(peer, { state: "LOOKING", vote: VOTE, version: 2, config: "" });
+
   vote();
   it.connected(100);
   vote();
   clock.ms += 999;
   it.connect(peer);
   expect(done).toEqual(["connect s1", "up 1"]);
+
   clock.ms += 1;
   it.connect(peer);
   it.connected(101);
   expect(done.slice(2)).toEqual(["connect s1", "up 1"]);
   expect(written.at(-1)).toBe(101);
+
   it.renew(peer);
   expect(done.slice(4), "the new one may only be slow").toEqual([]);
+
   clock.ms += 1000;
   it.renew(peer);
   it.connected(102);

@@ -8,10 +8,12 @@ import { ContainerManager, type ContainerRules } from "./container-manager.ts";
 function managerOf(nodes: number, length: number, rules: Partial<ContainerRules>) {
   const database = new Database({ extendedTypes: true });
   const txns = new Txns();
+
   for (let i = 0; i < nodes; i++) {
     const { ephemeral: _, ...fields } = createBody(`/${String(i).padEnd(length, "x")}`);
     database.apply(txns.of({ ...fields, type: OpCode.createTTL, ttl: 1 }));
   }
+
   const all = {
     containerCheckIntervalMs: 60_000,
     containersPerMinute: 10_000,

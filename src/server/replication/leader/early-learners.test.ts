@@ -25,6 +25,7 @@ function looking() {
 test("what a learner sends during the election is kept until the server leads", () => {
   const { early, effects, did } = looking();
   expect(early.accepted(7, REMOTE)).toBe(true);
+
   early.data(7, Buffer.from("in"));
   early.data(7, Buffer.from("fo"));
   expect(early.take()).toEqual([{ socket: 7, remote: REMOTE, received: Buffer.from("info") }]);
@@ -34,6 +35,7 @@ test("what a learner sends during the election is kept until the server leads", 
     `${EARLY_LEARNERS} ${MAX_WAIT_MS}`,
     `${EARLY_LEARNERS} null`,
   ]);
+
   // The port stays open for the leader.
   early.close();
   expect(did).not.toContain("close quorum");

@@ -10,6 +10,7 @@ import { HistorySender } from "./history-sender.ts";
 function toldAbout(readLog: "missing" | "foreign" | "whole" | "lost"): string[] {
   const told: string[] = [];
   const link = { congested: false, hold: () => {}, sendBulk: () => {}, sendRaw: () => {} };
+
   const sender = new HistorySender(link, {
     committedLog: new CommittedLog(),
     lastProcessed: () => 9 as Zxid,
@@ -26,6 +27,7 @@ function toldAbout(readLog: "missing" | "foreign" | "whole" | "lost"): string[] 
     scheduleMore: () => {},
     planChosen: (plan, upTo) => told.push(`${plan} ${upTo}`),
   });
+
   sender.start(7 as Zxid);
   return told;
 }

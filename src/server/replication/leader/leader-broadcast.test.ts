@@ -30,11 +30,13 @@ function leading(voters = 3, lastZxid = makeZxid(1, 0)) {
       deliver: ({ zxid }) => out.push(`deliver ${counter(zxid)}`),
     },
   );
+
   const link = (sid: number, kind: "participant" | "observer" = "participant"): ForwardingLink => ({
     sid: sid as ServerId,
     kind,
     send: (type, zxid) => out.push(`${sid} ${packetName(type)} ${counter(zxid)}`),
   });
+
   return {
     broadcast,
     link,

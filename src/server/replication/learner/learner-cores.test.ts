@@ -34,12 +34,14 @@ describe("the history of a synchronization", () => {
   // ZOOKEEPER-4394: uncommitted txns must be found by a COMMIT that follows NEWLEADER.
   test("does not log uncommitted proposals, but remembers them and their commits", () => {
     const { it, out } = history();
+
     it.proposal(z(1), ENTRY);
     it.commit(z(1));
     it.proposal(z(2), ENTRY);
     it.logCommitted();
     it.appended(z(1));
     expect(out()).toEqual(["log 1", "deliver 1", "logged"]);
+
     it.commit(z(2));
     it.proposal(z(3), ENTRY);
     expect(it.takeRest()).toMatchObject({
@@ -126,6 +128,7 @@ describe("a learner's broadcast phase", () => {
   test("acknowledges and applies thousands of proposals once each, and still notices a missing one", () => {
     const { it, out } = broadcast();
     const told: string[] = [];
+
     for (let counter = 1; counter <= 5000; counter++) {
       it.proposal(z(counter), ENTRY);
       if (counter % 1250 !== 0) continue;
@@ -133,6 +136,7 @@ describe("a learner's broadcast phase", () => {
       for (let done = counter - 1249; done <= counter; done++) it.commit(z(done));
       told.push(...out());
     }
+
     const numbers = Array.from({ length: 5000 }, (_, i) => i + 1);
     expect(told.filter((line) => line.startsWith("ack"))).toEqual(
       numbers.map((counter) => `ack ${counter}`),
@@ -140,6 +144,7 @@ describe("a learner's broadcast phase", () => {
     expect(told.filter((line) => line.startsWith("deliver"))).toEqual(
       numbers.map((counter) => `deliver ${counter}`),
     );
+
     it.proposal(z(5002), ENTRY);
     expect(out()).toEqual(["proposal 0x10000138a does not follow 0x100001388"]);
   });

@@ -131,15 +131,20 @@ test("followers take turns, and the leader is spared", () => {
 test("the leader is used if no follower can be reached, or if all have refused for a while", () => {
   const { state, choose, connected, accepted, pass } = observer([3]);
   expect(choose(3)).toBe(3);
+
   accepted();
   state.reachable = [1, 2, 3];
   expect(choose(3)).toBe(1);
+
   pass(TRY_FOLLOWERS_FOR_MS + 1);
   expect(choose(3)).toBe(3);
+
   accepted();
   expect(choose(3)).toBe(2);
+
   pass(TRY_FOLLOWERS_FOR_MS + 1);
   expect(choose(3)).toBe(3);
+
   // This leader fails before it serves.
   connected();
   expect(choose(2)).toBe(1);
@@ -148,14 +153,17 @@ test("the leader is used if no follower can be reached, or if all have refused f
 test("a server that accepts the connection and is silent is left for another one", () => {
   const { state, choose, connected, pass } = observer([1, 2, 3]);
   expect(choose(3)).toBe(1);
+
   connected();
   pass(4999);
   expect(state.log).toEqual([]);
+
   pass(1);
   expect(state.log).toEqual(["leave"]);
   expect(state.logMessages[0]?.message).toContain(
     "server 1 does not serve observers on its observerMasterPort 2191",
   );
+
   // The leader may wait for a quorum.
   expect(choose(3)).toBe(3);
   connected();
@@ -166,23 +174,30 @@ test("a server that accepts the connection and is silent is left for another one
 test("an observer leaves the leader for a follower that accepts observers, once its clients are answered", () => {
   const { state, observed, choose, accepted, pass, endTurn } = observer([3]);
   expect(choose(3)).toBe(3);
+
   accepted();
   expect(state.log).toEqual([]);
+
   pass(INQUIRY_INTERVAL_MS);
   expect(state.log.splice(0)).toEqual(["connect 1"]);
+
   state.answered = false;
   observed.connected(71);
   expect(state.log.splice(0)).toEqual(["socket.write 71"]);
+
   const answer = leaderInfo();
   observed.data(71, answer.subarray(0, 10));
   endTurn();
   expect(state.log).toEqual([]);
+
   observed.data(71, answer.subarray(10));
   endTurn();
   expect(state.log.splice(0)).toEqual(["socket.destroy 71", "pause"]);
+
   state.answered = true;
   endTurn();
   expect(state.log).toEqual(["leave"]);
+
   // Even if another follower is next in turn.
   state.reachable = [1, 2, 3];
   expect(choose(3)).toBe(1);
@@ -222,6 +237,7 @@ test("a port that another program uses is named, and tried more and more rarely"
 
   expect(asked[1]! - asked[0]!).toBeGreaterThanOrEqual(10_000);
   expect(asked[2]! - asked[1]!).toBeGreaterThanOrEqual(20_000);
+
   expect(state.logMessages.map(({ message }) => message)).toEqual(
     Array(3).fill(
       "server 3 does not serve observers on its observerMasterPort 2191; " +
@@ -234,6 +250,7 @@ test("a port that another program uses is named, and tried more and more rarely"
     { answer: "nothing for 5000 ms", nextAttemptInMs: 40_000 },
   ]);
   expect(state.log).not.toContain("leave");
+
   // An observer that has lost its leader does not try it either.
   expect(choose(2)).toBe(2);
 });
@@ -243,22 +260,27 @@ test("the delays apply to an observer that has lost its leader, not to one that 
     random: 0.5,
   });
   expect(delayMs()).toBe(0);
+
   choose(3);
   accepted();
   expect(delayMs()).toBe(100);
+
   // As in Apache ZooKeeper, it connects to the first follower at once, and waits when all have
   // refused.
   choose(3);
   expect(delayMs()).toBe(600);
+
   state.reachable = [];
   choose(3);
   accepted();
   pass(INQUIRY_INTERVAL_MS);
+
   for (const socket of [71, 72]) {
     observed.connected(socket);
     observed.data(socket, leaderInfo());
   }
   endTurn();
   expect(delayMs()).toBe(0);
+
   expect(observer([1, 3], { observerMasterPort: null, random: 0.5 }).delayMs()).toBe(500);
 });

@@ -85,14 +85,17 @@ test("a confirmation counts from when the reported client was heard, however lat
 
 test("without a confirmation, an owner is sent away after half of its timeout, and cannot come back", () => {
   const { server, client, wait, tick } = follower();
+
   server.pass(1000);
   client.ask(...ping);
   tick();
   wait(1999);
   expect(client.closed).toBe(false);
+
   wait(1);
   expect(client.closed).toBe(true);
   expect(server.logMessages).toMatchObject([{ level: "warn", data: { count: 1 } }]);
+
   const again = server.accept();
   expect(again.connect({ sessionId: client.sessionId })).toBeNull();
   expect(again.closed).toBe(true);

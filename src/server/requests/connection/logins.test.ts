@@ -34,10 +34,12 @@ describe("a SASL login", () => {
     const client = server.connect();
     const challenge = tokenIn(client.one(...sasl(EMPTY)).body);
     expect(client.one(...op.create("/early")).err).toBe(ErrorCode.OK);
+
     const { err, zxid, body } = client.one(...sasl(response(challenge, "secret")));
     expect(err).toBe(0);
     expect(zxid).toBe(0);
     expect(String(tokenIn(body))).toMatch(/^rspauth=[0-9a-f]{32}$/);
+
     const mine = [{ perms: 31, scheme: "sasl", id: "bob" }];
     expect(client.one(...op.create("/mine", { acl: mine })).err).toBe(ErrorCode.OK);
     expect(client.one(...op.getData("/mine")).err).toBe(ErrorCode.OK);
@@ -67,11 +69,13 @@ describe("a SASL login", () => {
   test("can fail many times in one packet, but leaves room for other clients", () => {
     const server = new StandaloneServer({ saslUsers, allowSaslFailedClients: true });
     const client = server.connect();
+
     client.send(
       Buffer.concat(Array.from({ length: 200 }, (_, xid) => request(xid, ...sasl(EMPTY)))),
     );
     let answered = client.replies().length;
     expect(answered).toBeLessThan(20);
+
     for (let turn = 0; turn < 50; turn++) {
       server.endTurn();
       answered += client.replies().length;
@@ -138,12 +142,15 @@ describe("if clients must log in", () => {
     const writer = server.connect();
     const client = server.connect();
     logIn(writer);
+
     server.immediate = false;
     writer.ask(...op.create("/a"));
+
     const logins = Array.from({ length: 250 }, (_, i) =>
       request(i, ...op.auth("digest", `user${i}:x`)),
     );
     client.send(Buffer.concat(logins));
+
     expect(client.replies()).toHaveLength(250);
     expect(server.counters.unexpectedEvents).toBe(0);
   });

@@ -20,11 +20,14 @@ function turn(outbox: Outbox<ClientConnection>, all: readonly ClientConnection[]
       connection.endMessage();
     }
   }
+
   expect(outbox.dirty.splice(0)).toEqual(all);
+
   const memory = new Set<unknown>();
   let right = 0;
   const effects: Parameters<ClientConnection["flush"]>[0] = [];
   for (const connection of all) connection.flush(effects);
+
   const told = new Map<number, number>();
   for (const effect of effects) {
     if (effect.type !== "socket.write") continue;
@@ -32,8 +35,10 @@ function turn(outbox: Outbox<ClientConnection>, all: readonly ClientConnection[]
     if (effect.bytes.every((byte) => byte === effect.socket % 256)) right++;
     memory.add(effect.bytes.buffer);
   }
+
   expect([...told.values()]).toEqual(all.map(() => bytes));
   expect(right).toBe(effects.filter(({ type }) => type === "socket.write").length);
+
   for (const effect of effects) if (effect.type === "socket.write") effect.slab?.release();
   return [...memory].reduce<number>((sum, buffer) => sum + (buffer as ArrayBuffer).byteLength, 0);
 }

@@ -87,6 +87,7 @@ test("a client reconnects to its session with the same password and a newly nego
   const first = server.connect(10_000);
   first.one(...create("/e", { flags: 1 }));
   const { zxid } = server;
+
   first.hangUp();
   const again = server.accept().connect({ sessionId: first.sessionId, timeOut: 20_000 });
   expect(again).toMatchObject({
@@ -126,10 +127,12 @@ test("with a secret, only the password that the client got continues its session
   const server = new StandaloneServer({ sessionSecret: SECRET });
   const owner = server.accept();
   const { sessionId, passwd } = owner.connect()!;
+
   const elsewhere = new StandaloneServer({ sessionSecret: `another ${SECRET}` })
     .accept()
     .connect()!;
   expect(elsewhere.sessionId).toBe(sessionId);
+
   const guesses = [
     sessionPassword(sessionId),
     server.accept().connect()!.passwd,
@@ -140,6 +143,7 @@ test("with a secret, only the password that the client got continues its session
     expect(server.accept().connect({ sessionId, passwd: guess })?.timeOut).toBe(0);
   }
   expect(owner.closed).toBe(false);
+
   expect(server.accept().connect({ sessionId, passwd })).toMatchObject({ sessionId, passwd });
 });
 
@@ -149,9 +153,12 @@ test("while servers are restarted with a secret, no client is told that its sess
   );
   const { sessionId: older } = without!.connect();
   const { sessionId: newer, passwd } = within!.accept().connect()!;
+
   within!.tracker.create(older, 10_000, within!.serverId, within!.time.ms);
   without!.apply({ ...decodeTxn(within!.entries[0]!), zxid: 2 as Zxid });
+
   expect(within!.accept().connect({ sessionId: older })?.sessionId).toBe(older);
+
   for (const tried of [passwd, sessionPassword(newer)]) {
     const client = without!.accept();
     expect(client.connect({ sessionId: newer, passwd: tried })).toBeNull();
@@ -197,11 +204,13 @@ test("requests sent together with the ConnectRequest are answered after the sess
   const server = new StandaloneServer();
   server.immediate = false;
   const client = server.accept();
+
   client.send(
     Buffer.concat([connectFrame(), Buffer.from([0, 0, 0, 8, 0xff, 0xff, 0xff, 0xfe, 0, 0, 0, 11])]),
   );
   expect(client.received).toEqual([]);
   expect(client.paused).toBe(true);
+
   server.commit();
   server.endTurn();
   expect(client.paused).toBe(false);
@@ -213,11 +222,14 @@ test("a session that is closed while it is being confirmed is refused", () => {
   const first = server.connect(4000);
   first.hangUp();
   server.revalidates = false;
+
   const again = server.accept();
   expect(again.connect({ sessionId: first.sessionId })).toBeNull();
+
   server.pass(100_000);
   expect(again.frames()).toHaveLength(1);
   expect(again.closed).toBe(true);
+
   server.service.revalidated(first.sessionId, true);
   server.endTurn();
   expect(again.received).toEqual([]);
@@ -240,15 +252,19 @@ test("a server that does not serve answers only four-letter words", () => {
   const server = new StandaloneServer();
   const client = server.connect();
   const effects: Parameters<typeof server.service.close>[0] = [];
+
   server.service.close(effects);
   server.perform(effects);
   expect(client.closed).toBe(true);
+
   const late = server.accept();
   expect(late.connect()).toBeNull();
   expect(late.closed).toBe(true);
+
   const operator = server.accept().send(Buffer.from("ruok"));
   expect(Buffer.concat(operator.received).toString()).toBe("imok");
   expect(operator.closed).toBe(true);
+
   server.service.open(server);
   expect(server.accept().connect({ sessionId: client.sessionId })?.sessionId).toBe(
     client.sessionId,
@@ -324,15 +340,18 @@ test("a waiting connection is not confirmed by the answer for its predecessor, a
     authInfo: [],
     owner: server.serverId,
   };
+
   server.revalidates = false;
   server.accept().connect({ sessionId });
   const waiting = server.accept();
   waiting.connect({ sessionId });
+
   server.submit(move);
   server.service.revalidated(sessionId, true);
   server.endTurn();
   expect(waiting.connectResponse()).toBeNull();
   expect(waiting.closed).toBe(false);
+
   server.submit(move);
   server.endTurn();
   expect(waiting.connectResponse()).toBeNull();

@@ -12,6 +12,7 @@ const ignore = (): void => {};
 function answering() {
   const connections = new Connections(new ServerCounters(0), ignore, 10_000, ignore);
   const words = new WordAnswers(connections);
+
   const ask = (socket: number, text: Iterable<string>): ClientConnection => {
     const connection = new ClientConnection(
       socket,
@@ -24,16 +25,19 @@ function answering() {
     words.add(connection, text);
     return connection;
   };
+
   const turn = (): string[] => {
     const effects: Effects = [];
     const again = words.endTurn(0, effects) ? ["again"] : [];
     connections.flush(effects, () => false);
     connections.takeEffects(effects);
+
     return [
       ...effects.map((it) => `${it.type.replace("socket.", "")} ${"socket" in it && it.socket}`),
       ...again,
     ];
   };
+
   return { connections, ask, turn };
 }
 

@@ -72,7 +72,9 @@ test("a multi stops causing events at the limit of memory; a client with few eve
   modest.one(...op.exists("/last", true));
   const watchers = Array.from({ length: 20 }, () => server.connect());
   for (const watcher of watchers) watcher.one(...op.addWatch(PATH, AddWatchMode.persistent));
+
   writer.one(...op.multi([...Array(1000).fill(op.setData(PATH, "")), op.create("/last")]));
+
   expect(server.counters.watchesFired).toBeLessThan(2100);
   expect(watchers.filter(({ closed }) => !closed).length, "open connections").toBe(0);
   expect(server.logMessages.at(-1)?.message).toContain("zoetrope.clientMemory");
@@ -84,6 +86,7 @@ test("thousands of watches of a client that left are removed over several turns,
   const writer = server.connect();
   const watcher = server.connect();
   const { watches } = server.service;
+
   watcher.ask(
     ...op.setWatches(
       0,
@@ -93,10 +96,12 @@ test("thousands of watches of a client that left are removed over several turns,
     ),
   );
   while (watcher.paused) server.endTurn();
+
   watcher.hangUp();
   writer.one(...op.create("/0"));
   expect(watches.watchCount).toBeGreaterThan(1000);
   expect(server.counters.watchesFired).toBe(0);
+
   for (let turn = 0; turn < 5; turn++) server.endTurn();
   expect(watches.watchCount).toBe(0);
 });
@@ -120,14 +125,17 @@ test.each(["role", "connection"])(
     const client = server.connect();
     client.one(...op.create(PATH));
     client.one(...op.addWatch(PATH, AddWatchMode.persistent));
+
     server.immediate = false;
     client.ask(...op.multi(Array(50).fill(op.setData(PATH, ""))));
     server.commit();
+
     if (ending === "role") {
       server.restartRole();
     } else {
       server.service.disconnectAnswered([]);
     }
+
     server.endTurn();
     expect(client.closed).toBe(true);
     expect(client.replies().length).toBe(0);

@@ -38,14 +38,17 @@ test("requests in one chunk get the same answers as single ones", () => {
   const ahead = stage();
   const single = stage();
   let xid = 1;
+
   fc.assert(
     fc.property(fc.array(asked, { minLength: 1, maxLength: 250 }), fc.nat(200), (requests, cut) => {
       const frames = requests.map(([type, write]) => request(xid++, type, write));
       const bytes = Buffer.concat(frames);
       const a = ahead.connect();
       const b = single.connect();
+
       a.send(bytes.subarray(0, cut)).send(bytes.subarray(cut));
       for (const frame of frames) b.send(frame);
+
       expect(a.replies().map(({ xid, err, body }) => [xid, err, body.toString("hex")])).toEqual(
         b.replies().map(({ xid, err, body }) => [xid, err, body.toString("hex")]),
       );
@@ -58,12 +61,14 @@ test("prefetching arbitrary bytes throws nothing and changes nothing", () => {
   const { database } = stage();
   const before = database.digest;
   const { warmer } = database.tree;
+
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 400 }), fc.nat(400), (bytes, at) => {
       warmer.announce(bytes, Math.min(at, bytes.length), bytes.length);
       warmer.warm();
     }),
   );
+
   const server = stage();
   fc.assert(
     fc.property(
@@ -76,5 +81,6 @@ test("prefetching arbitrary bytes throws nothing and changes nothing", () => {
       },
     ),
   );
+
   expect(database.digest).toEqual(before);
 });

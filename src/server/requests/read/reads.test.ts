@@ -33,6 +33,7 @@ function stage(): { server: StandaloneServer; client: StandaloneClient } {
     op.create("/adminOnly", { acl: onlyPerms(Perms.ADMIN) }),
     op.create("/sealed", { acl: onlyPerms(Perms.WRITE) }),
   ];
+
   for (const request of made) expect(client.one(...request).err).toBe(ErrorCode.OK);
   return { server, client };
 }
@@ -119,13 +120,16 @@ test("exists, getChildren, getChildren2 and getAllChildrenNumber", () => {
     version: 0,
     numChildren: 2,
   });
+
   const names = GetChildrenResponse.read(reader(client.one(...op.getChildren("/a")))).children;
   expect([...names].sort()).toEqual(["b", "eph"]);
+
   const two = GetChildren2Response.read(
     reader(client.one(...op.getChildren("/a", false, OpCode.getChildren2))),
   );
   expect([...two.children].sort()).toEqual(["b", "eph"]);
   expect(two.stat.numChildren).toBe(2);
+
   expect(reader(client.one(...op.plain(OpCode.getAllChildrenNumber, "/a"))).int()).toBe(2);
   expect(reader(client.one(...op.plain(OpCode.getAllChildrenNumber, "/"))).int()).toBe(9);
 });
@@ -147,11 +151,13 @@ test("getEphemerals returns the session's own nodes whose path starts with the p
   const { server, client } = stage();
   server.connect().one(...op.create("/theirs", { flags: 1 }));
   client.one(...op.create("/eph2", { flags: 1 }));
+
   const list = (prefix: string | null) =>
     [
       ...GetEphemeralsResponse.read(reader(client.one(...op.plain(OpCode.getEphemerals, prefix))))
         .ephemerals,
     ].sort();
+
   for (const all of [null, "", "/", "  "]) expect(list(all)).toEqual(["/a/eph", "/eph2"]);
   expect(list("/a")).toEqual(["/a/eph"]);
   expect(list("/e")).toEqual(["/eph2"]);
@@ -178,6 +184,7 @@ test("each read of a multiRead succeeds or fails separately and sets no watch", 
     op.getData("/no"),
     op.getData("/unreadable"),
   ];
+
   const results = readMultiResponse(reader(client.one(...op.multi(reads, OpCode.multiRead))));
   expect(results).toMatchObject([
     { type: OpCode.getData, data: Buffer.from("one") },
@@ -185,6 +192,7 @@ test("each read of a multiRead succeeds or fails separately and sets no watch", 
     { type: OpCode.error, err: ErrorCode.NONODE },
     { type: OpCode.error, err: ErrorCode.NOAUTH },
   ]);
+
   expect(client.ask(...op.setData("/a", ""))).toHaveLength(1);
 });
 
@@ -211,11 +219,13 @@ function heard(replies: readonly Reply[]): Heard[] {
 
 test("an event precedes the reply to the write that caused it, and any read that shows the change", () => {
   const { client } = stage();
+
   client.one(...op.getData("/a", true));
   expect(heard(client.ask(...op.setData("/a", "two"), 50))).toEqual([
     { event: "dataChanged /a" },
     { xid: 50 },
   ]);
+
   const { server } = client;
   const writer = server.connect();
   client.one(...op.getData("/a", true));
@@ -240,10 +250,12 @@ test("watches fire once, for their kind of change, on the node before its parent
     for (const request of requests) writer.ask(...request);
     return heard(client.replies()).map(({ event }) => event);
   };
+
   client.one(...op.exists("/new", true));
   client.one(...op.getChildren("/", true));
   expect(after(op.create("/new"))).toEqual(["created /new", "childrenChanged /"]);
   expect(after(op.setData("/new", "x"), op.create("/new2"))).toEqual([]);
+
   client.one(...op.getData("/new", true));
   client.one(...op.getChildren("/new", true));
   client.one(...op.getChildren("/", true));
@@ -255,6 +267,7 @@ test("watches fire once, for their kind of change, on the node before its parent
 test("a failed read sets no watch, except for exists of a missing node", () => {
   const { server, client } = stage();
   const writer = server.connect();
+
   for (const request of [
     op.getData("/new", true),
     op.getChildren("/new", true),
@@ -262,6 +275,7 @@ test("a failed read sets no watch, except for exists of a missing node", () => {
   ]) {
     client.one(...request);
   }
+
   writer.one(...op.create("/new"));
   writer.one(...op.setData("/unreadable", ""));
   expect(client.replies()).toEqual([]);
@@ -344,6 +358,7 @@ test("clients receive no events for nodes that they may not read", () => {
   const other = server.connect();
   const hidden = { acl: onlyPerms(Perms.ALL & ~Perms.READ) };
   expect(client.one(...op.addWatch("/", AddWatchMode.persistentRecursive)).err).toBe(ErrorCode.OK);
+
   for (const request of [
     op.create("/a/hidden", hidden),
     op.setData("/a/hidden", "x"),
@@ -353,6 +368,7 @@ test("clients receive no events for nodes that they may not read", () => {
   ]) {
     expect(other.one(...request).err).toBe(ErrorCode.OK);
   }
+
   const events = client.replies().map((reply) => WatcherEvent.read(reader(reply)));
   expect(events.map(({ type, path }) => [type, path])).toEqual([
     [EventType.created, "/a/hidden/seen"],

@@ -90,17 +90,21 @@ describe("the estimated work", () => {
 describe("limits of time:", () => {
   test("two hundred costly requests in one chunk are answered in order over many turns, while another client waits one turn", () => {
     const { server, greedy, witness } = withEphemerals(2500);
+
     flood(greedy, 200, op.plain(OpCode.getEphemerals, "/none"));
     const answered = greedy.replies().map(({ xid }) => xid);
     expect(answered.length).toBeLessThan(5);
     expect(greedy.paused).toBe(true);
+
     for (let turn = 0; turn < 200 && answered.length < 200; turn++) {
       expect(witness.one(...op.getData("/e0")).err).toBe(ErrorCode.OK);
       const now = greedy.replies().map(({ xid }) => xid);
       expect(now.length).toBeLessThan(5);
       answered.push(...now);
     }
+
     expect(answered).toEqual(Array.from({ length: 200 }, (_, i) => i + 1));
+
     server.endTurn();
     expect(greedy.paused).toBe(false);
     expect(server.unexpected).toEqual([]);
@@ -110,6 +114,7 @@ describe("limits of time:", () => {
     const server = new StandaloneServer();
     const client = server.connect();
     client.one(...op.create("/a"));
+
     flood(client, 10_000, op.getData("/a"));
     const counts = [client.replies().length];
     while (client.paused && counts.length < 100) {
@@ -117,6 +122,7 @@ describe("limits of time:", () => {
       if (client.drainAsked) client.drain();
       counts.push(client.replies().length);
     }
+
     expect(Math.max(...counts)).toBeLessThan(2200);
     expect(counts.reduce((sum, count) => sum + count)).toBe(10_000);
   });
@@ -125,9 +131,11 @@ describe("limits of time:", () => {
     const server = new StandaloneServer();
     const client = server.connect();
     const other = server.connect();
+
     client.one(...op.create("/a"));
     for (let read = 0; read < 2; read++) other.one(...op.getData("/a"));
     flood(client, 1000, op.getData("/a"));
+
     for (let answered = client.replies().length; answered < 1000; ) {
       expect(other.one(...op.getData("/a")).err).toBe(ErrorCode.OK);
       const now = client.replies().length;
@@ -139,12 +147,14 @@ describe("limits of time:", () => {
 
   test("costly reads that wait for a write are not all executed in the turn in which it is applied", () => {
     const { server, greedy } = withEphemerals(2500);
+
     server.immediate = false;
     greedy.ask(...op.setData("/e0", "x"));
     flood(greedy, 200, op.plain(OpCode.getEphemerals, "/none"));
     server.commit();
     server.endTurn();
     expect(greedy.replies().length).toBeLessThan(8);
+
     for (let turn = 0, left = 200; turn < 1000 && left > 0; turn++) {
       server.endTurn();
       left -= greedy.replies().length;
@@ -172,15 +182,18 @@ describe("limits of time:", () => {
     const clients = Array.from({ length: 20 }, () => server.connect());
     const witness = server.connect();
     witness.one(...op.multi(names));
+
     const effects: Effects = [];
     for (const client of clients) {
       server.service.data(client.socket, request(1, ...op.getChildren("/")), effects);
     }
+
     const answered: number[] = [];
     for (let turn = 0; turn < 20; turn++) {
       expect(witness.one(...op.getData("/1")).err).toBe(ErrorCode.OK);
       answered.push(clients.reduce((sum, client) => sum + client.replies().length, 0));
     }
+
     expect(Math.max(...answered)).toBeLessThan(8);
     expect(answered.reduce((sum, count) => sum + count)).toBe(20);
   });
@@ -221,10 +234,12 @@ describe("limits of time:", () => {
       server.connect().one(...op.addWatch("/a", AddWatchMode.persistent));
     }
     client.one(...op.setData("/a", "x"));
+
     server.immediate = false;
     const before = server.entries.length;
     flood(client, 500, op.setData("/a", "x"));
     expect(server.entries.length - before).toBeLessThan(30);
+
     for (let turn = 0; turn < 100; turn++) {
       server.commit();
       server.endTurn();
@@ -267,14 +282,17 @@ describe("limits of time:", () => {
     const client = server.connect();
     const witness = server.connect();
     client.one(...op.create("/a"));
+
     server.immediate = false;
     flood(client, 3, op.multi(Array.from({ length: 3000 }, () => op.check("/a"))));
     const before = server.entries.length;
     server.commit();
     server.endTurn();
     expect(server.entries.length).toBe(before);
+
     witness.ask(...op.setData("/a", "x"));
     expect(server.entries.length).toBe(before + 2);
+
     server.commit();
     for (let turn = 0; turn < 4; turn++) {
       server.commit();
@@ -290,17 +308,21 @@ describe("limits of time:", () => {
     const path = `/${"x".repeat(17_000)}`;
     streamer.one(...op.create(path));
     other.one(...op.create("/a"));
+
     server.immediate = false;
     flood(streamer, 300, op.setData(path, "x"));
     flood(other, 1, op.multi(Array.from({ length: 3000 }, () => op.check("/a"))));
+
     const endTurns = (count: number): void => {
       for (let turn = 0; turn < count; turn++) {
         server.commit();
         server.endTurn();
       }
     };
+
     endTurns(10);
     expect(other.replies()).toHaveLength(1);
+
     endTurns(300);
     expect(streamer.replies().map(({ xid }) => xid)).toEqual(
       Array.from({ length: 300 }, (_, i) => i + 1),
@@ -312,6 +334,7 @@ describe("limits of time:", () => {
     const clients = Array.from({ length: 3 }, () => server.connect());
     server.immediate = false;
     const before = server.entries.length;
+
     for (const [at, client] of clients.entries()) {
       const data = Buffer.alloc(50_000);
       client.ask(
@@ -322,6 +345,7 @@ describe("limits of time:", () => {
         ]),
       );
     }
+
     expect(server.entries.length).toBe(before + 3);
   });
 
@@ -329,17 +353,21 @@ describe("limits of time:", () => {
     const server = new StandaloneServer();
     const client = server.connect();
     let path = "";
+
     for (let level = 0; level < 3000; level++) {
       path += "/d";
       client.ask(...op.create(path));
       if (client.drainAsked) client.drain();
     }
     server.endTurn();
+    // Discard the replies so far.
     client.replies();
+
     server.immediate = false;
     const before = server.entries.length;
     flood(client, 100, op.setData(path, "x"));
     expect(server.entries.length - before).toBeLessThan(10);
+
     for (let turn = 0; turn < 100; turn++) {
       server.commit();
       server.endTurn();
@@ -365,17 +393,20 @@ describe("limits of time:", () => {
     const first = server.connect();
     const second = server.connect();
     const costly = op.setWatches(server.zxid, [`/${"x".repeat(200_000)}`], [], []);
+
     const effects: Effects = [];
     server.service.data(first.socket, request(1, ...costly), effects);
     const three = [1, 2, 3].map((xid) => request(xid, ...costly));
     server.service.data(second.socket, Buffer.concat(three), effects);
     server.perform(effects);
+
     for (let again = true; again; ) {
       const turn: Effects = [];
       server.service.flush(turn);
       server.perform(turn);
       again = turn.some(({ type }) => type === "timer.set");
     }
+
     expect(second.replies().filter(({ xid }) => xid > 0)).toHaveLength(3);
   });
 
@@ -387,6 +418,7 @@ describe("limits of time:", () => {
       const paths = Array.from({ length: 40_000 }, (_, i) => `/w${i}`);
       other.one(...op.create("/w39999"));
       const since = server.zxid;
+
       server.immediate = !behindWrite;
       const requests = [
         request(2, ...op.setWatches(since, [], paths.slice(0, -1), ["/w39999"])),
@@ -397,16 +429,19 @@ describe("limits of time:", () => {
       );
       server.immediate = true;
       server.commit();
+
       other.one(...op.create("/w39998"));
       other.one(...op.create("/w39999/child"));
       other.one(...op.create("/w0"));
       expect(server.service.watches.watchCount).toBeLessThan(10_000);
+
       let turns = 0;
       const replies = client.replies();
       for (; !replies.some(({ xid }) => xid === 2) && turns < 100; turns++) {
         server.endTurn();
         replies.push(...client.replies());
       }
+
       expect(turns).toBeGreaterThan(30);
       expect(replies.map(({ xid }) => xid)).toEqual([
         ...(behindWrite ? [1] : []),
@@ -455,10 +490,12 @@ describe("limits of memory:", () => {
   test("the log warns once before a limit of memory acts", () => {
     const server = new StandaloneServer({ watchMemoryBytes: 4 * MIB, clientMemoryBytes: 4 * MIB });
     const client = server.connect();
+
     for (let i = 0; i < 40; i++) {
       client.ask(...op.exists(`/${i}${"x".repeat(100_000)}`, true));
       server.service.memory.enforceLimit();
     }
+
     expect(client.closed).toBe(false);
     expect(
       server.logMessages.filter(({ level }) => level === "warn").map(({ message }) => message),
@@ -499,9 +536,11 @@ describe("limits of memory:", () => {
     const client = server.connect();
     client.one(...op.create("/a"));
     server.immediate = false;
+
     const before = server.service.memory.usage().totalBytes;
     for (let i = 0; i < 3; i++) client.ask(...op.setData("/a", Buffer.alloc(MIB - 1000)));
     expect(server.service.memory.usage().totalBytes - before).toBeGreaterThan(2.9 * MIB);
+
     const checks = op.multi(Array.from({ length: 20_000 }, () => op.check("/a")));
     const first = server.connect();
     const second = server.connect();

@@ -13,12 +13,15 @@ test("a session whose ephemeral paths have reached the limit gets no more until 
   const client = server.connect();
   const other = server.connect();
   const path = (i: number): string => `/${i}`.padEnd(512, "x");
+
   const errors = [0, 1, 2].map((i) => client.one(...op.create(path(i), EPHEMERAL)).err);
   expect(errors).toEqual([ErrorCode.OK, ErrorCode.OK, ErrorCode.BADARGUMENTS]);
   expect(client.one(...op.create(path(3))).err).toBe(ErrorCode.OK);
   expect(other.one(...op.create(path(4), EPHEMERAL)).err).toBe(ErrorCode.OK);
+
   other.one(...op.remove(path(0)));
   expect(client.one(...op.create(path(2), EPHEMERAL)).err).toBe(ErrorCode.OK);
+
   client.one(...op.closeSession);
   expect(server.database.ephemeralPathBytes).toBe(512);
 });
@@ -28,6 +31,7 @@ test("the end of a session considers pending changes of its nodes, but not those
   const client = server.connect();
   const other = server.connect();
   for (const path of ["/changed", "/taken", "/same"]) client.one(...op.create(path, EPHEMERAL));
+
   server.immediate = false;
   other.ask(
     ...op.multi([op.setData("/changed", "x"), op.remove("/taken"), op.create("/taken", EPHEMERAL)]),
@@ -40,8 +44,10 @@ test("the end of a session considers pending changes of its nodes, but not those
       op.check("/none"),
     ]),
   );
+
   client.ask(...op.closeSession);
   server.commit();
+
   const { tree } = server.database;
   expect(tree.childNames(tree.root).sort()).toEqual(["taken", "zookeeper"]);
 });
@@ -52,6 +58,7 @@ test("new quotas are counted one at a time, and one multi cannot have a tree cou
   const other = server.connect();
   client.one(...op.create("/zookeeper/quota/a"));
   server.connect().one(...op.multi(Array.from({ length: 2000 }, (_, i) => op.create(`/${i}`))));
+
   const changes = (count: number) =>
     Array.from({ length: count }, () => [op.create(STATS), op.remove(STATS)]).flat();
   server.connect().one(...op.multi([...changes(1000), op.create("/many")]));
@@ -59,6 +66,7 @@ test("new quotas are counted one at a time, and one multi cannot have a tree cou
   expect(["/many", "/few"].filter((path) => server.database.tree.get(path) !== undefined)).toEqual([
     "/few",
   ]);
+
   server.immediate = false;
   const before = server.entries.length;
   client.send(Buffer.concat(changes(20).map((change, at) => request(at + 1, ...change))));

@@ -67,13 +67,16 @@ test("above the limit of pending requests, connections with pending requests are
   const busy = server.connect();
   const quiet = server.connect();
   busy.one(...op.create("/n"));
+
   server.immediate = false;
   flood(busy, 30, op.setData("/n", ""));
   expect(busy.paused).toBe(true);
   expect(server.counters.outstanding).toBe(11);
   expect(quiet.ask(...op.getData("/n"))).toHaveLength(1);
+
   quiet.ask(...op.setData("/n", ""));
   expect(quiet.paused).toBe(true);
+
   for (let commits = 0; commits < 31; commits++) {
     server.commit(1);
     server.endTurn();
@@ -90,12 +93,14 @@ test("paused writers fill the limit of pending requests over several turns, so t
   clients[0]!.one(...op.create("/n"));
   server.immediate = false;
   for (const client of clients) flood(client, 50, op.setData("/n", ""));
+
   server.commit();
   const pending = [1, 2, 3, 4, 5].map(() => {
     server.endTurn();
     return Math.round(server.counters.outstanding / 100);
   });
   expect(pending).toEqual([3, 6, 9, 10, 10]);
+
   for (let turn = 0; turn < 10; turn++) {
     server.commit();
     server.endTurn();
@@ -111,6 +116,7 @@ test("a client that does not read its watch events is disconnected when they exc
   for (const client of [slow, writer]) {
     client.one(...op.addWatch("/", AddWatchMode.persistentRecursive));
   }
+
   let changes = 0;
   for (; changes < 1000 && !slow.closed; changes++) {
     const create = changes % 2 === 0;
@@ -118,6 +124,7 @@ test("a client that does not read its watch events is disconnected when they exc
     writer.drain();
     takeBytes(writer);
   }
+
   const sent = takeBytes(slow);
   expect(slow.closed).toBe(true);
   expect(sent).toBeGreaterThan(OVERFLOW_BYTES - KB);
@@ -151,6 +158,7 @@ test.each([
     const server = new StandaloneServer();
     const client = server.connect();
     const other = server.connect();
+
     client.send(Buffer.from(hex, "hex"));
     expect(client.closed).toBe(true);
     expect(server.counters.malformedRequests).toBe(1);
@@ -158,6 +166,7 @@ test.each([
       level: "warn",
       data: { remote: { host: "127.0.0.1" } },
     });
+
     expect(other.ask(...op.ping)).toHaveLength(1);
     expect(server.database.sessions.has(client.sessionId)).toBe(true);
   },
@@ -205,11 +214,13 @@ test("the connection of a vanished client is closed, though its session may cont
   const gone = server.connect(4000);
   gone.one(...op.getData("/", true));
   const touch = (): unknown => server.tracker.touch(gone.sessionId, 4000, server.time.ms);
+
   for (let seconds = 0; seconds < 9; seconds++) {
     expect(touch()).toBe(true);
     expect(gone.closed).toBe(false);
     server.pass(1000);
   }
+
   server.pass(1000);
   expect(gone.closed).toBe(true);
   expect(server.service.watches.watchCount).toBe(0);
@@ -220,14 +231,17 @@ test("the holder of a lock gets its answers after a slow write, although its pin
   const server = new StandaloneServer();
   const client = server.connect(12_000);
   client.one(...op.create("/lock", { data: Buffer.alloc(20 * KB), flags: 1 }));
+
   server.immediate = false;
   flood(client, 1, op.setData("/", ""));
   flood(client, 1500, op.getData("/lock"));
   for (let turn = 0; turn < 10; turn++) server.pass(500);
   expect(client.paused).toBe(true);
+
   server.commit();
   server.endTurn();
   expect(takeBytes(client)).toBeGreaterThan(HIGH_WATER_BYTES.value / 2);
+
   // If it does not accept them, nothing keeps its session alive.
   server.immediate = true;
   for (let second = 0; second < 15; second++) server.pass(1000);

@@ -56,6 +56,7 @@ test("request_throttle_max_requests: further requests wait in order, and none is
   const clients = [server.connect(), server.connect(), server.connect()];
   clients[0]!.one(...op.create("/n"));
   server.immediate = false;
+
   for (const client of clients) {
     client.send(
       Buffer.concat([1, 2, 3, 4].map((xid) => request(xid, ...op.setData("/n", String(xid))))),
@@ -63,11 +64,13 @@ test("request_throttle_max_requests: further requests wait in order, and none is
     expect(server.counters.outstanding).toBeLessThanOrEqual(5);
   }
   expect(server.counters.outstanding).toBe(5);
+
   for (let commits = 0; commits < 12; commits++) {
     server.commit(1);
     server.endTurn();
     expect(server.counters.outstanding).toBeLessThanOrEqual(5);
   }
+
   for (const client of clients) {
     expect(client.replies().map(({ xid, err }) => [xid, err])).toEqual(
       [1, 2, 3, 4].map((xid) => [xid, 0]),
@@ -119,6 +122,7 @@ test("throttled_op_wait_time: a request that waited longer is refused in order a
   ]);
   expect(server.counters.throttledOps).toBe(2);
   expect(new JuteReader(client.one(...op.getData("/n")).body).buffer()?.toString()).toBe("6");
+
   // Nothing waits any longer, and the end of a session is never refused.
   send(9);
   server.time.ms += 101;
@@ -135,16 +139,20 @@ test("largeRequestThreshold, largeRequestMaxBytes: large requests together take 
   const second = server.connect();
   const third = server.connect();
   const large = request(1, ...op.create("/a", { data: Buffer.alloc(6000) }));
+
   first.send(large.subarray(0, 100));
   second.send(large.subarray(0, 100));
   expect(first.closed).toBe(false);
   expect(second.closed).toBe(true);
   expect(server.counters.largeRequestsRejected).toBe(1);
+
   first.send(large.subarray(100));
   expect(first.replies()).toMatchObject([{ xid: 1, err: 0 }]);
   expect(third.one(...op.create("/b", { data: Buffer.alloc(6000) })).err).toBe(0);
+
   third.send(request(2, ...op.create("/c", { data: Buffer.alloc(12_000) })));
   expect(third.closed).toBe(true);
+
   const small = server.connect();
   expect(small.one(...op.create("/d", { data: Buffer.alloc(500) })).err).toBe(0);
 });
@@ -185,10 +193,12 @@ test("the weight of local sessions applies if sessions are local", () => {
       throttleWeighted: true,
       ...settings,
     });
+
     const clients = [server.accept(), server.accept(), server.accept(), server.accept()];
     for (const client of clients) client.connect({ timeOut: 10_000 });
     return clients.filter((client) => !client.closed).length;
   };
+
   expect(admitted({})).toBe(1);
   expect(admitted({ localSessionsEnabled: true })).toBe(3);
 });
@@ -199,10 +209,12 @@ test("under constant load, refusals become random, and end with the load", () =>
     throttleFillTimeMs: 100,
     throttleFreezeTimeMs: 10,
   });
+
   blue.admits("new");
   clock.ms = 20;
   expect(blue.admits("new")).toBe(false);
   expect(blue.dropProbability).toBe(0.02);
+
   for (let round = 0; round < 10; round++) {
     clock.ms += 150;
     blue.admits("new");

@@ -33,12 +33,14 @@ test("a local session causes no txns except for its writes", () => {
 test("its first ephemeral znode makes it a session of the ensemble, once, and the client does not notice", () => {
   const server = new StandaloneServer(LOCAL);
   const client = server.connect();
+
   server.immediate = false;
   client.send(
     Buffer.concat([1, 2, 3].map((xid) => request(xid, ...op.create(`/e${xid}`, { flags: 1 })))),
   );
   server.commit();
   server.endTurn();
+
   expect(client.replies().map(({ xid, err }) => [xid, err])).toEqual(
     [1, 2, 3].map((xid) => [xid, ErrorCode.OK]),
   );
@@ -89,6 +91,7 @@ test("requests of a closed session are not treated as those of a local one", () 
   client.one(...op.create("/e", { flags: 1 }));
   client.one(...op.closeSession);
   const body = op.bytesOf(op.create("/late")[1]);
+
   server.submit({
     sessionId: client.sessionId,
     cxid: 9,
@@ -97,6 +100,7 @@ test("requests of a closed session are not treated as those of a local one", () 
     authInfo: [],
     owner: server.serverId,
   });
+
   expect(server.database.tree.get("/late")).toBeUndefined();
 });
 

@@ -29,6 +29,7 @@ const results = (client: RawClient, ops: readonly op.RawRequest[]) => {
 
 test("a txn contains the request's number, the time, and the resulting versions and counters", () => {
   const { server, client } = stage();
+
   server.time.ms += 1000;
   client.one(...op.setData("/m", "1", 0), 77);
   expect(last(server)).toMatchObject({
@@ -40,8 +41,10 @@ test("a txn contains the request's number, the time, and the resulting versions 
     body: { path: "/m", version: 1 },
     digest: { version: 2 },
   });
+
   client.one(...op.create("/m/x", { flags: 1 }));
   expect(last(server).body).toMatchObject({ path: "/m/x", ephemeral: true, parentCVersion: 1 });
+
   client.one(...op.setAcl("/m", onlyPerms(Perms.ALL), 0));
   expect(last(server).body).toMatchObject({ path: "/m", version: 1 });
 });
@@ -59,6 +62,7 @@ test("the digest is right if a leader's first write is outside it", () => {
   const digests = [true, false].map((immediate) => {
     const server = new StandaloneServer();
     const client = server.connect();
+
     // An earlier leadership has left the digest of a txn that was never committed.
     const lost = {
       sessionId: client.sessionId,
@@ -73,6 +77,7 @@ test("the digest is right if a leader's first write is outside it", () => {
       0,
     );
     server.prepare.reset();
+
     server.immediate = immediate;
     client.ask(...op.setData("/zookeeper/quota", "x"));
     client.ask(...op.create("/x"));
@@ -91,6 +96,7 @@ test("digests can be disabled", () => {
 test("in a multi, later ops see earlier ones, all share one zxid, and each Stat is that of its own op", () => {
   const { server, client } = stage();
   const { zxid } = server;
+
   const made = results(client, [
     op.create("/m/t", { type: OpCode.create2, data: "12" }),
     op.setData("/m/t", "123", 0),
@@ -99,6 +105,7 @@ test("in a multi, later ops see earlier ones, all share one zxid, and each Stat 
     op.remove("/m/t/u", 0),
     op.create("/m/s-", { flags: 2 }),
   ]);
+
   expect(server.zxid).toBe(zxid + 1);
   expect(made).toMatchObject([
     { type: OpCode.create2, path: "/m/t", stat: { version: 0, dataLength: 2, numChildren: 0 } },
@@ -129,6 +136,7 @@ test("an empty multi succeeds and is a txn", () => {
 test("if one op fails, all fail (0 before it, its code, -2 after it), and nothing changes", () => {
   const { server, client } = stage();
   const before = server.database.digest;
+
   const ops = [
     op.create("/m/a"),
     op.setData("/m", "x", 0),
@@ -136,6 +144,7 @@ test("if one op fails, all fail (0 before it, its code, -2 after it), and nothin
     op.create("/m/b"),
     op.create("/m/c"),
   ];
+
   expect(results(client, ops)).toEqual(
     [ErrorCode.OK, ErrorCode.OK, ErrorCode.NONODE, -2, -2].map((err) => ({
       type: OpCode.error,
@@ -143,6 +152,7 @@ test("if one op fails, all fail (0 before it, its code, -2 after it), and nothin
     })),
   );
   expect(server.database.digest).toEqual(before);
+
   expect(last(server).body).toMatchObject({
     type: OpCode.multi,
     txns: [0, 0, -101, -2, -2].map((err) => ({ err })),
@@ -199,6 +209,7 @@ test("a pending change counts until it is applied itself", () => {
   client.ask(...op.setData("/m", "1"));
   client.ask(...op.setData("/m", "2"));
   client.ask(...op.create("/m/a"));
+
   server.commit(1);
   client.ask(...op.setData("/m", "3", 2));
   client.ask(...op.create("/m/s-", { flags: 2 }));
@@ -206,6 +217,7 @@ test("a pending change counts until it is applied itself", () => {
     { version: 3 },
     { path: "/m/s-0000000001" },
   ]);
+
   server.commit();
 });
 
@@ -222,6 +234,7 @@ test("closeSession lists the session's nodes, including those that are created b
   const { server, client } = stage();
   client.one(...op.create("/m/old", { flags: 1 }));
   client.one(...op.create("/m/gone", { flags: 1 }));
+
   server.immediate = false;
   client.ask(...op.create("/m/new", { flags: 1 }));
   client.ask(...op.remove("/m/gone"));
@@ -231,6 +244,7 @@ test("closeSession lists the session's nodes, including those that are created b
     "/m/new",
     "/m/old",
   ]);
+
   server.commit();
   expect(server.database.ephemeralsOf(client.sessionId)).toEqual([]);
   expect(server.database.tree.get("/m/new")).toBeUndefined();
@@ -273,6 +287,7 @@ test("nodes of an ending session can be created again, changed and deleted befor
 test("requests of a session after its closeSession are refused, so that none of its nodes remains (ZOOKEEPER-1208)", () => {
   const { server, client } = stage();
   server.immediate = false;
+
   const from = { sessionId: client.sessionId, authInfo: [], owner: server.serverId };
   server.submit({ ...from, cxid: 8, op: OpCode.closeSession, body: Buffer.alloc(0) });
   server.submit({
@@ -285,6 +300,7 @@ test("requests of a session after its closeSession are refused, so that none of 
     type: OpCode.error,
     err: ErrorCode.SESSIONEXPIRED,
   });
+
   server.commit();
   expect(server.database.tree.get("/late")).toBeUndefined();
 });
@@ -304,11 +320,13 @@ test("the parent of an ephemeral node can be deleted directly after the closeSes
 test("only the owner of a session can write for it, or close it", () => {
   const { server, client } = stage();
   const from = { sessionId: client.sessionId, cxid: 5, authInfo: [], owner: 9 as ServerId };
+
   server.submit({ ...from, op: OpCode.create, body: recordOf(op.create("/x")) });
   expect(bodyOf(server.entries.at(-1))).toEqual({
     type: OpCode.error,
     err: ErrorCode.SESSIONMOVED,
   });
+
   server.submit({ ...from, cxid: 0, op: OpCode.closeSession, body: Buffer.alloc(0) });
   expect(bodyOf(server.entries.at(-1))).toEqual({
     type: OpCode.error,
@@ -331,6 +349,7 @@ test("a client whose session has moved on loses its connection, and never sees S
 test("an empty or invalid write from another server is refused as moved, too", () => {
   const { server, client } = stage();
   const invalid = op.create("/x", { flags: 99 });
+
   for (const request of [
     op.multi([]),
     invalid,
@@ -488,10 +507,12 @@ test.each([
             lazy.commit(made.commits);
             continue;
           }
+
           const [type, write] = made.request;
           for (const [at, server] of servers.entries()) {
             const sessionId = sessions[at]?.[cxid % 2] ?? (0n as never);
             const body = recordOf([type, write]);
+
             server.submit({
               sessionId,
               cxid,

@@ -31,13 +31,16 @@ describe("every txn can be read by any server with the same settings:", () => {
     for (let i = 0; i < 300; i++) {
       client.one(...op.create(`${i < 290 ? "/a" : "/b"}/ephemeral-${i}`, { flags: 1 }));
     }
+
     const { zxid } = server;
     client.ask(...op.closeSession);
     expect(longest(server)).toBeLessThanOrEqual(4096);
     expect(server.database.ephemeralCount).toBe(0);
+
     const body = bodyOf(server.entries.at(-1));
     const paths = body.type === OpCode.closeSession ? (body.paths ?? []) : [];
     expect(new Set(paths.map((path) => path.slice(0, 2)))).toEqual(new Set(["/a", "/b"]));
+
     // On a server whose snapshot no longer contains the children, the parents must have the same
     // stat afterwards.
     const { tree } = server.database;
@@ -59,14 +62,17 @@ describe("every txn can be read by any server with the same settings:", () => {
     for (let i = 0; i < 20; i++) client.one(...op.auth("digest", `user${i}:x`));
     const acl = (entries: number): Acl[] =>
       Array.from({ length: entries }, (_, i) => ({ perms: 31, scheme: "auth", id: `${i}` }));
+
     expect(client.one(...op.create("/m/x", { acl: acl(10) })).err).toBe(ErrorCode.INVALIDACL);
     expect(client.one(...op.setAcl("/m", acl(10))).err).toBe(ErrorCode.INVALIDACL);
+
     const ops = Array.from({ length: 10 }, (_, i) => op.create(`/m/${i}`, { acl: acl(1) }));
     expect(
       readMultiResponse(new JuteReader(client.one(...op.multi(ops)).body)).at(-1),
     ).toMatchObject({
       type: OpCode.error,
     });
+
     expect(client.one(...op.create("/m/x", { acl: acl(2) })).err).toBe(ErrorCode.OK);
     expect(longest(server)).toBeLessThanOrEqual(5120);
   });

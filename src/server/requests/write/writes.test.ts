@@ -51,6 +51,7 @@ test("paths with surrogates in Java's encoding are refused", () => {
     w.ustring("anyone");
     w.int(0);
   });
+
   expect(create.err).toBe(ErrorCode.BADARGUMENTS);
   expect(client.one(...op.create("/\u{1f600}")).err).toBe(ErrorCode.BADARGUMENTS);
 });
@@ -65,6 +66,7 @@ test("create returns the path, create2 and createContainer the path and a Stat",
 
   const reply = client.one(...op.create("/y", { type: OpCode.create2, data: "abc" }));
   const { zxid } = server;
+
   expect(Create2Response.read(new JuteReader(reply.body))).toEqual({
     path: "/y",
     stat: {
@@ -94,6 +96,7 @@ test("create returns the path, create2 and createContainer the path and a Stat",
 test("setData and setACL return the new Stat; delete and closeSession return nothing", () => {
   const { client } = stage();
   const stat = (request: op.RawRequest) => Stat.read(new JuteReader(client.one(...request).body));
+
   expect(stat(op.setData("/a", "longer", 0))).toMatchObject({
     version: 1,
     dataLength: 6,
@@ -102,6 +105,7 @@ test("setData and setACL return the new Stat; delete and closeSession return not
   });
   expect(stat(op.setData("/a", null, 1))).toMatchObject({ version: 2, dataLength: 0 });
   expect(stat(op.setAcl("/a", READ_ONLY, 0))).toMatchObject({ version: 2, aversion: 1 });
+
   expect(client.one(...op.remove("/a/b", 0)).body).toHaveLength(0);
   const last = client.one(...op.closeSession);
   expect(last).toMatchObject({ err: ErrorCode.OK, body: Buffer.alloc(0) });
@@ -113,6 +117,7 @@ test("sequence numbers count the parent's creates, including txns that are not a
   server.immediate = false;
   const path = (flags: number) =>
     client.send(Buffer.alloc(0)).ask(...op.create("/s/n-", { flags }));
+
   client.ask(...op.create("/s"));
   path(2);
   client.ask(...op.create("/s/other"));
@@ -120,6 +125,7 @@ test("sequence numbers count the parent's creates, including txns that are not a
   path(3);
   client.ask(...op.remove("/s/other"));
   path(2);
+
   server.commit();
   server.endTurn();
   const replies = client.replies();
@@ -142,6 +148,7 @@ test("the name of a sequential node can consist of its number alone", () => {
 test("checks see txns that are prepared but not applied yet", () => {
   const { server, client } = stage();
   server.immediate = false;
+
   const requests: readonly (readonly [op.RawRequest, number])[] = [
     [op.create("/p"), ErrorCode.OK],
     [op.create("/p"), ErrorCode.NODEEXISTS],
@@ -158,6 +165,7 @@ test("checks see txns that are prepared but not applied yet", () => {
     [op.remove("/q"), ErrorCode.NONODE],
     [op.create("/q"), ErrorCode.OK],
   ];
+
   for (const [request] of requests) client.ask(...request);
   server.commit();
   server.endTurn();
@@ -171,17 +179,21 @@ test("identities of the connection: digest users, expanded `auth`, unrestricted 
   const bob = server.connect();
   const root = server.connect();
   const ok = { zxid: 0, err: ErrorCode.OK, xid: -4 };
+
   expect(alice.one(...op.auth("digest", "alice:secret"), -4)).toMatchObject(ok);
   expect(bob.one(...op.auth("digest", "bob:secret"), -4)).toMatchObject(ok);
+
   expect(
     alice.one(...op.create("/hers", { acl: [{ perms: 31, scheme: "auth", id: "ignored" }] })).err,
   ).toBe(0);
   expect(bob.one(...op.setData("/hers", "")).err).toBe(ErrorCode.NOAUTH);
   expect(alice.one(...op.setData("/hers", "")).err).toBe(ErrorCode.OK);
+
   const { acl } = GetACLResponse.read(new JuteReader(alice.one(...op.getAcl("/hers")).body));
   expect(acl).toEqual([
     { perms: 31, scheme: "digest", id: expect.stringMatching(/^alice:.{28}$/) },
   ]);
+
   expect(root.one(...op.auth("digest", "super:test"), -4)).toMatchObject(ok);
   expect(root.one(...op.setData("/hers", "")).err).toBe(ErrorCode.OK);
 });
@@ -231,6 +243,7 @@ test("hard quotas are enforced only if this is enabled", () => {
       op.create("/q/one", { data: "12345" }),
     ];
     for (const request of setup) expect(client.one(...request).err).toBe(ErrorCode.OK);
+
     const exceeded = enforceQuota ? ErrorCode.QUOTAEXCEEDED : ErrorCode.OK;
     expect(client.one(...op.create("/q/big", { data: "123456" })).err).toBe(exceeded);
     expect(client.one(...op.setData("/q/one", "12345678901")).err).toBe(exceeded);

@@ -89,7 +89,9 @@ describe("what a node stores", () => {
       id: String(i),
     }));
     const ids = Array.from({ length: 50 }, (_, i) => ({ scheme: "digest", id: `user${i}:hash` }));
+
     expect(fixupAcl(acl, ids, plenty())).toBeNull();
+
     const one = acl.slice(0, 1);
     const growth = plenty();
     expect(fixupAcl(one, ids, growth)).toHaveLength(50);
@@ -130,9 +132,11 @@ test.each([2, 100])(
         return id;
       },
     });
+
     const many = Array.from({ length: 100 }, (_, i) => identity(`${i}:x`));
     const clients = [ann, bob, address, { scheme: "super", id: "" }].map((id) => [...many, id]);
     const acl = [allFor(address), ...Array(count - 1).fill(allFor(ann))];
+
     for (const _ of [1, 2]) {
       looks = 0;
       expect(clients.map((ids) => checkAcl(acl, Perms.READ, ids))).toEqual([

@@ -21,10 +21,12 @@ test("cells never overlap, in whatever order they are allocated and freed", () =
     fc.constantFrom(0, 8192, 8193, 20_000),
   );
   const step = fc.oneof(fc.record({ allocate: size }), fc.record({ free: fc.nat() }));
+
   fc.assert(
     fc.property(fc.array(step, { maxLength: 300, size: "max" }), (steps) => {
       const arena = new Arena();
       const cells: { ref: number; size: number; letter: number }[] = [];
+
       steps.forEach((each, index) => {
         if ("allocate" in each) {
           const cell = {
@@ -39,6 +41,7 @@ test("cells never overlap, in whatever order they are allocated and freed", () =
           arena.free(cell!.ref);
         }
       });
+
       for (const { ref, size: bytes, letter } of cells) {
         expect(holds(arena, ref, bytes, letter)).toBe(true);
       }

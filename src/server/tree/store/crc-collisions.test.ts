@@ -22,6 +22,7 @@ test("names with the same CRC-32 are found and removed without a search through 
   const names = collidingNames(10_000).map((name) => Buffer.from(`/${name}`));
   expect(new Set(names.map((name) => crc32(name, 0, name.length, 0))).size).toBe(1);
   expect(new Set(names.map(String)).size).toBe(names.length);
+
   const store = new CountingStore(true);
   const nodes = names.map((name) =>
     store.append(ROOT, name, 0, name.length, new DataView(name.buffer), 0, 0),
@@ -30,12 +31,14 @@ test("names with the same CRC-32 are found and removed without a search through 
   for (const [at, name] of names.entries()) {
     expect(store.find(name, 0, name.length)).toBe(nodes[at]);
   }
+
   for (const [at, name] of names.entries()) {
     if (at % 2 === 0) store.remove(store.findChild(ROOT, name, 0, name.length));
   }
   // With unbounded chains, each search visits thousands of records.
   expect(store.visits / names.length).toBeGreaterThan(1);
   expect(store.visits / names.length).toBeLessThan(1000);
+
   const found = names.map((name) => store.find(name, 0, name.length) !== NO_NODE);
   expect(found).toEqual(names.map((_, at) => at % 2 === 1));
 });
@@ -56,9 +59,11 @@ test("among equal CRCs, a search for a child builds no path, and only exact path
   const last = names.at(-1)!;
   const parent = names.map((name) => store.insert(ROOT, name, 0, name.length, null)).at(-1)!;
   const child = names.map((name) => store.insert(parent, name, 0, name.length, null)).at(-1)!;
+
   const built = vi.spyOn(store, "writePathBefore");
   expect(store.findChild(child, last, 0, last.length)).toBe(NO_NODE);
   expect(built.mock.calls.length).toBe(0);
+
   expect([`${last}`, `${last}${last}`].map(find)).toEqual([parent, child]);
   for (const path of [`${last}/`, `/${last}`, `x${last.subarray(1)}`, `/none${last}`]) {
     expect(find(path)).toBe(NO_NODE);

@@ -22,20 +22,24 @@ test.each([
     fc.property(steps, (steps) => {
       const tested = create();
       const map = new Map<string, number>();
+
       for (const [at, { key, sets, probe }] of steps.entries()) {
         if (sets) {
           for (const each of [tested, map]) each.set(prefix + key, at);
         } else {
           expect(tested.delete(prefix + key)).toBe(map.delete(prefix + key));
         }
+
         expect(tested.get(prefix + probe)).toEqual(map.get(prefix + probe));
         expect(tested.size).toBe(map.size);
+
         if (tested instanceof RadixTree) {
           expect(tested.prefixesOf(probe)).toEqual(
             [...map.keys()].filter((key) => probe.startsWith(key)).sort(),
           );
         }
       }
+
       expect(new Map(tested.entries())).toEqual(map);
     }),
     { numRuns },

@@ -30,6 +30,7 @@ function reconnectingClient() {
         missed.push(`${type} ${path}`);
       },
     );
+
     expect(pieces.next().done).toBe(true);
     return missed.splice(0);
   };
@@ -52,11 +53,13 @@ test("missed changes are reported at once in the order of the lists, and these w
   database.apply(txns.create("/old/child"));
   database.apply(txns.setData("/old", "x", 1));
   database.apply(txns.create("/new"));
+
   const lists = {
     dataWatches: ["/old", "/gone"],
     existWatches: ["/new"],
     childWatches: ["/old", "/gone"],
   };
+
   expect(resume(lists)).toEqual([
     `${EventType.dataChanged} /old`,
     `${EventType.deleted} /gone`,
@@ -76,6 +79,7 @@ test("a changed list of children does not trigger data watches, and vice versa",
 
 test("persistent watches are registered without reporting earlier changes", () => {
   const { database, watches, relativeZxid } = reconnectingClient();
+
   const pieces = setWatches(
     database.tree,
     watches,
@@ -90,6 +94,7 @@ test("persistent watches are registered without reporting earlier changes", () =
     },
     () => expect.unreachable(),
   );
+
   pieces.next();
   expect(watches.has(client, "/p", "persistent")).toBe(true);
   expect(watches.has(client, "/r", "persistentRecursive")).toBe(true);

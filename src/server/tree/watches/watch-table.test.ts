@@ -70,12 +70,14 @@ describe("a persistent watch", () => {
   test("receives all events of its node permanently", () => {
     const { watches, take } = table();
     watches.add(ann, "/a", "persistent");
+
     watches.nodeCreated("/a", ZXID);
     watches.nodeCreated("/a/b", ZXID);
     watches.nodeDataChanged("/a", ZXID);
     watches.nodeDataChanged("/a/b", ZXID);
     watches.nodeDeleted("/a/b", ZXID);
     watches.nodeDeleted("/a", ZXID);
+
     expect(take()).toEqual([
       "ann: created /a",
       "ann: childrenChanged /a",
@@ -227,6 +229,7 @@ class PlainWatches {
 
   trigger(path: string, type: string, watchers: readonly Connection[]): string[] {
     const told: string[] = [];
+
     for (const watcher of watchers) {
       const own = this.key(watcher, path);
       const here = { deleted: ["d", "c", "pd", "pc", "rd"], childrenChanged: ["c", "pc"] }[
@@ -237,9 +240,11 @@ class PlainWatches {
       const hearsAbove = ancestors(path).some((other) =>
         above.some((bit) => this.key(watcher, other).has(bit)),
       );
+
       if (hears || hearsAbove) told.push(`${watcher.name}: ${type} ${path}`);
       for (const bit of here) if (bit === "d" || bit === "c") own.delete(bit);
     }
+
     return told;
   }
 
@@ -262,6 +267,7 @@ test("the table behaves like a simple set of registrations", () => {
   const watcher = fc.constantFrom(...connections);
   const path = fc.constantFrom("/", "/a", "/b", "/a/a", "/a/b", "/a/a/a");
   const kind = fc.constantFrom<WatchKind[]>("data", "child", "persistent", "persistentRecursive");
+
   const selection = fc.constantFrom<WatchSelection[]>(
     "data",
     "child",
@@ -318,11 +324,14 @@ test("a hundred thousand watches are added and removed without iterating over al
     events += watchers.length;
   });
   const connections = Array.from({ length: 10_000 }, (_, i): Connection => ({ name: `c${i}` }));
+
   for (const connection of connections) watches.add(connection, "/hot", "data");
   for (let i = 0; i < 100_000; i++) watches.add(connections[i % 10_000]!, `/node-${i}`, "data");
+
   for (const connection of connections.slice(0, 5000)) watches.removeWatcher(connection);
   watches.nodeDataChanged("/hot", ZXID);
   expect(events).toBe(5000);
+
   while (watches.sweep());
   expect(watches.watchCount).toBe(50_000);
 });
