@@ -53,17 +53,20 @@ test("a wrong argument is a TypeError that names it, and has no effect", async (
   const before = await ensemble.tree();
   const naming = (name: string) =>
     expect.objectContaining({ name: "TypeError", message: expect.stringContaining(name) });
+
   for (const client of [zk, lease.zk]) {
     for (const [method, args, named] of OPERATIONS) {
       expect(() => Reflect.get(client, method).apply(client, args), method).toThrow(naming(named));
     }
   }
+
   for (const [recipe, args, named] of RECIPES) {
     await expect(Reflect.get(recipes, recipe)(zk, ...args), recipe).rejects.toThrow(naming(named));
   }
   await expect(recipes.acquireLock(lease.zk as never, "/b")).rejects.toThrow(
     naming("the zk of a lease"),
   );
+
   await zk.sync("/");
   expect(await ensemble.tree()).toEqual(before);
 });

@@ -15,18 +15,22 @@ test.for(["zod", "effect"] as const)(
   async (name, t) => {
     const zk = (await TestEnsemble.for(t)).connect();
     const as = SCHEMAS[name];
+
     await zk.set("/app/config", { port: 80 }, { as });
     const { value } = await zk.get("/app/config", { as });
     expectTypeOf(value.port).toBeNumber();
     expect(value).toEqual({ port: 80 });
+
     // @ts-expect-error: the port is a number
     await expect(zk.set("/app/config", { port: "x" }, { as })).rejects.toThrow(
       /^Invalid value for \/app\/config: port: /,
     );
     expect((await zk.get("/app/config")).value).toBe('{"port":80}');
+
     await zk.setData("/app/config", "{");
     await expect(zk.get("/app/config", { as })).rejects.toBeInstanceOf(InvalidValue);
     await expect(followNode(zk, "/app/config", { as }).next()).rejects.toBeInstanceOf(InvalidValue);
+
     const onInvalid = () => void zk.setData("/app/config", '{"port":81}');
     expect((await followNode(zk, "/app/config", { as, onInvalid }).next()).value.value).toEqual({
       port: 81,
@@ -45,11 +49,14 @@ test("concurrent updates are all applied, and `set` with a version is refused af
   const ensemble = await TestEnsemble.for(t, { servers: 3 });
   const zk = ensemble.connect();
   const other = ensemble.connect();
+
   const updates = [zk, other, zk, other].map((it) =>
     it.update("/a/n", (n = 0) => n + 1, { as: z.number() }),
   );
   expect((await Promise.all(updates)).sort()).toEqual([1, 2, 3, 4]);
+
   await expect(zk.set("/a/n", "0", { version: 0 })).rejects.toBeInstanceOf(BadVersion);
+
   const never = () => new Promise<string>(() => {});
   await expect(zk.with({ timeoutMs: 10 }).update("/a/n", never)).rejects.toMatchObject({
     name: "OperationTimeout",
@@ -69,6 +76,7 @@ test("JSON.stringify accepts the Stat of every reply", async (t) => {
     await zk.transaction().setData("/e", "").commit(),
     await zk.multiRead([{ type: "getData", path: "/e" }]),
   ];
+
   for (const reply of replies) {
     expect(JSON.stringify(reply)).toContain(`"ephemeralOwner":"0x${zk.sessionId.toString(16)}"`);
   }
@@ -78,18 +86,22 @@ test("nodes are created with their parents, and deleted with their children", as
   const ensemble = await TestEnsemble.for(t, { tree: { "/a/mine": "" } });
   const zk = ensemble.connect();
   await zk.setAcl("/a", READ_ACL);
+
   const paths = ["x", "y", "z/deep"].map((name) => `/a/mine/b/c/${name}`);
   expect(await Promise.all(paths.map((path) => zk.create(path, "", { parents: true })))).toEqual(
     paths,
   );
   await expect(zk.create(paths[0]!, "", { parents: true })).rejects.toBeInstanceOf(NodeExists);
+
   await Promise.all([
     zk.deleteAll("/a/mine/b"),
     zk.deleteAll("/a/mine/b"),
     zk.deleteAll("/missing"),
   ]);
   expect(await ensemble.tree()).toEqual({ "/a": null, "/a/mine": "" });
+
   await expect(zk.deleteAll("/")).rejects.toThrow("The root cannot be deleted");
+
   const lost = connect(`${ensemble.connectString}/nowhere`);
   await expect(lost.create("/a/b", "", { parents: true })).rejects.toBeInstanceOf(NoNode);
 });

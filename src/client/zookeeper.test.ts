@@ -39,12 +39,14 @@ describe("requests and replies", () => {
               .sent()
               .map(({ xid }, i) => replyFrame(xid, { body: data(`value ${i}`), zxid: 10 + i })),
           );
+
           let at = 0;
           for (const cut of cuts) {
             runtime.receive(stream.subarray(at, at + cut));
             at += cut;
           }
           runtime.receive(stream.subarray(at));
+
           const values = (await Promise.all(reads)).map((result) => result.data?.toString());
           expect(values).toEqual(["value 0", "value 1", "value 2", "value 3"]);
           expect(runtime.zk.lastZxid).toBe(13);
@@ -71,6 +73,7 @@ describe("requests and replies", () => {
   test("a failed multi is rejected with the code of the failed op, and has the result of each op", async () => {
     const runtime = connected();
     const multi = runtime.zk.transaction().create("/a").check("/b", 4).delete("/c").commit();
+
     runtime.reply(runtime.sent()[0], {
       body: (writer) => {
         for (const code of [0, ErrorCode.BADVERSION, ErrorCode.RUNTIMEINCONSISTENCY]) {
@@ -79,11 +82,13 @@ describe("requests and replies", () => {
           writer.int(code);
           writer.int(code);
         }
+
         writer.int(-1);
         writer.bool(true);
         writer.int(-1);
       },
     });
+
     await expect(multi).rejects.toMatchObject({ name: "BadVersion", results: [0, -103, -2] });
   });
 
@@ -148,8 +153,10 @@ describe("watches", () => {
     const runtime = connected();
     const seen: string[] = [];
     watching(runtime, seen);
+
     const write = runtime.zk.setData("/data", "y").then(() => seen.push("reply"));
     const [request] = runtime.sent();
+
     runtime.receive(
       Buffer.concat([
         eventFrame(EventType.dataChanged, "/data"),
@@ -190,12 +197,14 @@ describe("watches", () => {
   test("are set again on a new connection before requests are sent, with the last zxid seen", () => {
     const runtime = connected();
     watching(runtime, []);
+
     // The zxid of an event does not count: its txn may have caused more events, which were lost
     // with the connection.
     runtime.event(EventType.dataChanged, "/other", 0x99);
     runtime.failOver();
     void runtime.zk.exists("/later").catch(() => {});
     expect(runtime.serve().lastZxidSeen).toBe(0x12);
+
     const [again, later] = runtime.sent();
     expect(again).toMatchObject({ xid: Xid.setWatches, op: OpCode.setWatches });
     expect(SetWatches.read(again!.record)).toEqual({
@@ -205,6 +214,7 @@ describe("watches", () => {
       childWatches: ["/child"],
     });
     expect(later!.op).toBe(OpCode.exists);
+
     runtime.reply(again, {});
     runtime.reply(later, { err: ErrorCode.NONODE });
     expect(runtime.zk.state).toBe("connected");
@@ -259,11 +269,13 @@ describe("watches", () => {
     const runtime = connected();
     const seen: string[] = [];
     watching(runtime, seen);
+
     const removal = runtime.zk.removeWatches("/data", "data");
     runtime.reply(runtime.sent()[0]);
     await removal;
     await turn();
     expect(seen).toEqual(["data DataWatchRemoved /data"]);
+
     await expect(runtime.zk.removeWatches("/data", "data")).rejects.toMatchObject({
       name: "NoWatcher",
     });
@@ -308,6 +320,7 @@ describe("a chroot", () => {
 
     runtime.reply(requests[0], { body: (writer) => writer.ustring("/app/n-0000000000") });
     runtime.reply(requests[1], { body: (writer) => writer.vectorCount(0) });
+
     runtime.reply(requests[2], {
       body: (writer) => {
         writer.int(OpCode.create2);
@@ -315,11 +328,13 @@ describe("a chroot", () => {
         writer.int(0);
         writer.ustring("/app/m");
         Stat.write(writer, STAT);
+
         writer.int(-1);
         writer.bool(true);
         writer.int(-1);
       },
     });
+
     expect(await created).toBe("/n-0000000000");
     expect(await root).toEqual([]);
     expect(await multi).toEqual([{ type: "create", path: "/m", stat: STAT }]);
@@ -327,6 +342,7 @@ describe("a chroot", () => {
     runtime.failOver();
     runtime.serve();
     expect(SetWatches.read(runtime.sent()[0]!.record).childWatches).toEqual(["/app"]);
+
     runtime.event(EventType.childrenChanged, "/app");
     await turn();
     expect(seen).toEqual([{ type: "NodeChildrenChanged", state: "SyncConnected", path: "/" }]);
@@ -376,12 +392,15 @@ describe("the observer", () => {
     const runtime = connected("a:1,b:2", {
       observer: { requested: note("asked"), replied: note("told") },
     });
+
     const read = runtime.zk.getData("/x", () => {});
     runtime.reply(runtime.sent()[0], { body: data("one") });
     await read;
+
     runtime.failOver();
     runtime.serve();
     runtime.reply(runtime.sent()[0]);
+
     const { getData, setWatches } = OpCode;
     expect(seen).toEqual([
       `asked 1 op ${getData} on 1`,

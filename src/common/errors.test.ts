@@ -9,6 +9,7 @@ test("an operating error has its code, data and cause, and a message of one line
     { code: "TORN_RECORD", file: "log.100000001", offset: 4096 },
     { cause },
   );
+
   expect(error).toMatchObject({
     name: "LogError",
     code: "TORN_RECORD",
@@ -16,6 +17,7 @@ test("an operating error has its code, data and cause, and a message of one line
     message: "TORN_RECORD: file log.100000001, offset 4096",
     cause,
   });
+
   expect(new LogError({ code: "LOG_MISSING" }).message).toBe("LOG_MISSING");
 });
 

@@ -22,15 +22,19 @@ test("a session expires after its timeout, unless its client is connected", asyn
   const ensemble = await TestEnsemble.for(t, { servers: 3 });
   const zk = ensemble.connect({ renewSession: false });
   const witness = ensemble.connect();
+
   await zk.create("/here", "", { ephemeral: true });
   await ensemble.advance("5 min");
   expect(await witness.exists("/here")).not.toBeNull();
+
   const gone = new Promise((resolve) => witness.exists("/here", resolve));
   ensemble.isolate(zk);
   await ensemble.advance("29 s");
   expect(await witness.exists("/here")).not.toBeNull();
+
   await ensemble.advance("2 s");
   expect(await gone).toMatchObject({ type: "NodeDeleted", path: "/here" });
+
   ensemble.heal();
   await expect(zk.connected()).rejects.toBeInstanceOf(SessionExpired);
 });
@@ -43,9 +47,11 @@ test("a test can expire a session at once; a disconnected client keeps its sessi
     doomed.create("/a", "", { ephemeral: true }),
     dropped.create("/b", "", { ephemeral: true }),
   ]);
+
   await ensemble.expire(doomed);
   await ensemble.drop(dropped);
   expect(Object.keys(await ensemble.tree())).toEqual(["/b"]);
+
   await dropped.setData("/b", "still here");
   expect(dropped.generation).toBe(2);
   await expect(doomed.exists("/a")).rejects.toBeInstanceOf(SessionExpired);
@@ -56,13 +62,16 @@ describe("faults", () => {
     const ensemble = await TestEnsemble.for(t, { servers: 3 });
     const zk = ensemble.connect();
     await zk.create("/a", "1");
+
     const first = ensemble.leader as number;
     ensemble.kill(first, { power: true });
     await ensemble.ready();
     expect(ensemble.leader).not.toBe(first);
+
     await zk.setData("/a", "2");
     ensemble.restart(first);
     await ensemble.ready();
+
     for (const server of [1, 2, 3]) if (server !== first) ensemble.kill(server);
     ensemble.restart(first === 1 ? 2 : 1);
     await ensemble.ready();
@@ -75,10 +84,13 @@ describe("faults", () => {
     const others = [1, 2, 3].filter((server) => server !== old);
     const zk = connect(ensemble.connectString.split(",")[old - 1] as string);
     await zk.create("/a");
+
     ensemble.partition([old], others);
     await expect(zk.setData("/a", "lost")).rejects.toBeInstanceOf(ConnectionLoss);
+
     await ensemble.advance("30 s");
     expect(others).toContain(ensemble.leader);
+
     ensemble.heal();
     await ensemble.ready();
     expect(await ensemble.tree()).toEqual({ "/a": null });
@@ -88,10 +100,12 @@ describe("faults", () => {
     const ensemble = await TestEnsemble.for(t, { servers: 3 });
     const zk = ensemble.connect();
     await zk.connected();
+
     for (const server of [1, 2, 3]) ensemble.slowDisk(server, "200 ms");
     const before = ensemble.nowMs;
     await zk.create("/slow");
     expect(ensemble.nowMs - before).toBeGreaterThanOrEqual(200);
+
     for (const server of [1, 2, 3]) ensemble.slowDisk(server, 0);
     const follower = [1, 2, 3].find(
       (server) => server !== ensemble.leader && !zk.server.startsWith(`s${server}.`),
@@ -120,16 +134,19 @@ test("`reset` restores the tree and earlier clients", async (t) => {
   const zk = ensemble.connect({ renewSession: false });
   await zk.connected();
   const clean = ensemble.snapshot();
+
   for (const name of ["one", "two"]) {
     await zk.create(`/users/${name}`);
     await zk.setData("/users/ada", name);
     const late = ensemble.connect({ renewSession: false });
     await late.connected();
+
     await ensemble.reset(clean);
     expect(await ensemble.tree()).toEqual({ "/users": null, "/users/ada": "1" });
     expect((await zk.getData("/users/ada")).stat.version).toBe(0);
     await expect(late.exists("/")).rejects.toBeInstanceOf(SessionExpired);
   }
+
   await ensemble.reset();
   await expect(zk.exists("/")).rejects.toBeInstanceOf(SessionExpired);
 });
@@ -157,15 +174,18 @@ test("an ensemble works even if a test replaces the process's timers", async (t)
 test("with ports, clients in other processes are served, and remain connected when time is advanced", async (t) => {
   const ensemble = await TestEnsemble.for(t, { servers: 3, ports: true });
   expect(ensemble.connectString).toMatch(/^(127\.0\.0\.1:\d+,?){3}$/);
+
   const outside = connect(ensemble.connectString);
   await outside.create("/a", "", { ephemeral: true });
   await ensemble.advance("2 min");
   expect(outside.state).toBe("connected");
+
   const port = Number(/:(\d+)/.exec(ensemble.connectString)?.[1]);
   const socket = connectSocket(port, "127.0.0.1", () => socket.write("ruok"));
   expect(
     await new Promise((resolve) => socket.once("data", (answer) => resolve(String(answer)))),
   ).toBe("imok");
+
   await outside.close();
   expect(await ensemble.tree()).toEqual({});
 });
@@ -175,12 +195,14 @@ test("with ports, the shortest session of a silent client outlives an advance", 
   const port = Number(/:(\d+)/.exec(ensemble.connectString)?.[1]);
   const socket = connectSocket(port, "127.0.0.1");
   t.onTestFinished(() => void socket.destroy());
+
   // A ConnectRequest with a timeout of 1000 ms and an empty password.
   const request = Buffer.alloc(32);
   request.writeInt32BE(28, 0);
   request.writeInt32BE(1000, 16);
   socket.write(request);
   await new Promise((resolve) => socket.once("data", resolve));
+
   await ensemble.advance("20 s");
   const asking = connectSocket(port, "127.0.0.1", () => asking.write("cons"));
   expect(String(await asking.toArray())).toContain("to=1000");
@@ -229,16 +251,19 @@ test.for([1, 2, 3])(
   "`ready` waits for a leader of the majority when server %i is cut off or paused",
   async (id, t) => {
     const ensemble = await TestEnsemble.for(t, { servers: 3 });
+
     ensemble.partition(
       [id],
       [1, 2, 3].filter((other) => other !== id),
     );
     await ensemble.ready();
     expect(ensemble.leader).not.toBe(id);
+
     await ensemble.advance("30 s");
     await ensemble.ready();
     ensemble.heal();
     await ensemble.ready();
+
     ensemble.pause(id);
     await ensemble.ready();
     expect(ensemble.leader).not.toBe(id);

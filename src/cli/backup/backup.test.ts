@@ -41,13 +41,17 @@ describe("a backup", () => {
     const server = StorageHarness.fresh();
     const { pass, stateAt, told } = backupOf(server);
     expect(await pass()).toEqual({ txns: 0, snapshots: [], lastZxid: 0 });
+
     server.logDurably(1, 5);
     expect(await pass()).toEqual({ txns: 5, snapshots: [], lastZxid: 5 });
+
     server.logDurably(6, 7);
     server.takeSnapshot();
     server.logDurably(8, 9);
     expect(await pass()).toEqual({ txns: 4, snapshots: ["snapshot.7"], lastZxid: 9 });
+
     expect(await pass()).toEqual({ txns: 0, snapshots: [], lastZxid: 9 });
+
     for (const zxid of range(1, 9)) expect(await stateAt(zxid)).toBe(treeOf(...range(1, zxid)));
     expect(told).toEqual([]);
   });
@@ -56,10 +60,12 @@ describe("a backup", () => {
     for (const seed of range(1, 25)) {
       const server = StorageHarness.fresh();
       server.logDurably(1, 4);
+
       const disk = new FakeDisk({ random: new Random(seed) });
       let left = seed;
       disk.fault = ({ type }) =>
         type !== "disk.write" || --left > 0 ? null : { code: "EIO", torn: true };
+
       for (const zxid of [5, 8]) {
         await backupOf(server, disk)
           .pass()
@@ -67,8 +73,10 @@ describe("a backup", () => {
         server.logDurably(zxid, zxid + 2);
         server.takeSnapshot();
       }
+
       disk.crash();
       disk.fault = null;
+
       const again = backupOf(server, disk);
       await again.pass();
       expect(await again.stateAt(10)).toBe(treeOf(...range(1, 10)));
@@ -82,13 +90,17 @@ describe("a backup", () => {
     const { aside, pass, stateAt, told } = backupOf(server);
     server.logDurably(makeZxid(1, 1), makeZxid(1, 5));
     await pass();
+
     server.storage.truncate(makeZxid(1, 3));
     server.settle();
+
     // At this point it is not known that the last two txns are lost for good.
     expect((await pass()).txns).toBe(0);
+
     server.logDurably(makeZxid(2, 1), makeZxid(2, 2));
     expect(await pass()).toMatchObject({ txns: 2, lastZxid: makeZxid(2, 2) });
     expect(told).toEqual(["SOURCE_BEHIND", "COPY_CUT"]);
+
     expect(await directoryOfRunningServer(aside).lastZxid()).toBe(makeZxid(1, 5));
     expect(await stateAt(null)).toBe(server.treeState);
   });
@@ -98,13 +110,16 @@ describe("a backup", () => {
     const { pass, stateAt, told } = backupOf(server);
     server.logDurably(1, 3);
     await pass();
+
     // These txns came from a leader as a snapshot.
     for (const zxid of range(4, 8)) server.database.apply(createTxn(zxid).txn);
     server.storage.snapshots.storeReceivedTree();
     server.settle();
     server.logDurably(9, 10);
+
     expect(await pass()).toMatchObject({ txns: 2, lastZxid: 10 });
     expect(told).toEqual(["COPY_GAP"]);
+
     expect(await stateAt(10)).toBe(server.treeState);
     expect(await stateAt(3)).toBe(treeOf(1, 2, 3));
     expect(await stateAt(9)).toBe(treeOf(...range(1, 9)));
@@ -143,6 +158,7 @@ describe("a restored server", () => {
     const disk = emptyDisk();
     const { database } = await source.treeAt(zxid as Zxid);
     const first = firstZxidAfter(await source.lastZxid());
+
     await writeNewDirectory({
       database,
       subtree,
@@ -150,6 +166,7 @@ describe("a restored server", () => {
       target: directoryOn(disk),
       environment: CLOCK,
     });
+
     return StorageHarness.started(disk);
   };
 
@@ -158,6 +175,7 @@ describe("a restored server", () => {
     server.logDurably(makeZxid(4, 1), makeZxid(4, 6));
     const { disk, pass } = backupOf(server);
     await pass();
+
     const again = await restored(disk, makeZxid(4, 2));
     expect(again.last("RECOVERED")).toMatchObject({
       lastZxid: makeZxid(1004, 0),

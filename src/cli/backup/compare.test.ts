@@ -10,8 +10,10 @@ test("configurations are compared only if a reconfig wrote both", () => {
     return database;
   };
   const found = (one: Database, other: Database) => [...differences(one.tree, other.tree)];
+
   const three = withConfiguration("server.1=a", makeZxid(3, 0));
   const four = withConfiguration("server.1=b", makeZxid(4, 0));
+
   expect(found(three, four)).toEqual([]);
   expect(found(new Database({ extendedTypes: true }), four)).toEqual([]);
   expect(

@@ -12,12 +12,14 @@ test("a subtree is restored into a running ensemble, with ACLs, containers and s
     tree: { "/app": "1", "/app/a": "a", "/other": "o" },
   });
   await using zk = connect(ensemble.connectString);
+
   await zk.create("/app/jobs");
   for (let i = 0; i < 5; i++) await zk.create("/app/jobs/job-", null, { sequential: true });
   await zk.delete("/app/jobs/job-0000000001");
   await zk.create("/app/locked", "x", { acl: READ_ONLY });
   await zk.create("/app/box", null, { container: true });
   await zk.create("/app/mine", null, { ephemeral: true });
+
   const { czxid } = (await zk.create2("/marker")).stat;
   const disk = ensemble.snapshot().disks[0]!;
 
@@ -36,6 +38,7 @@ test("a subtree is restored into a running ensemble, with ACLs, containers and s
 
   const { tree } = (await directoryOfRunningServer(disk).treeAt(czxid as Zxid)).database;
   const changes = await compareWithLive(tree, "/app", zk);
+
   expect(changes.created.map((node) => tree.path(node)).sort()).toEqual([
     "/app/box",
     "/app/jobs",
@@ -50,6 +53,7 @@ test("a subtree is restored into a running ensemble, with ACLs, containers and s
     deleted: ["/app/new/child", "/app/new"],
     ephemerals: 1,
   });
+
   await applyChanges(changes, tree, zk);
 
   expect(await compareWithLive(tree, "/app", zk)).toEqual({

@@ -27,10 +27,12 @@ test("Bitnami's image sets its ports, and any key with ZOO_CFG_", () => {
     ALLOW_ANONYMOUS_LOGIN: "yes",
     ZOO_CFG_admin_serverAddress: "127.0.0.1",
   };
+
   const expected = {
     clientPort: "2182",
     "admin.serverPort": "8081",
     "admin.serverAddress": "127.0.0.1",
   };
+
   expect(settingsOf(bitnami, environment)).toMatchObject(expected);
 });

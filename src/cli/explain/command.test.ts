@@ -64,6 +64,7 @@ test("logs are recognised and combined with a trace in the order of time", async
     "trace",
     HEADER.replace('"beganMs":1000', `"beganMs":${Date.parse("2026-12-24T13:03:10Z")}`),
   );
+
   expect(
     await explainCommand([trace, recorded("zoetrope-outages-2"), recorded("zoetrope-outages-3")]),
   ).toBe(0);
@@ -76,6 +77,7 @@ test("logs are recognised and combined with a trace in the order of time", async
 
 test("--json prints one object per finding", async () => {
   expect(await explainCommand(["--json", recorded("apache-troubles-2")])).toBe(0);
+
   const findings = out
     .trimEnd()
     .split("\n")
@@ -125,9 +127,11 @@ test("a hanging disk and an election by heartbeats are told", async () => {
     "ERROR Nobody can lead: only this server reaches a quorum. code=HISTORY_ELSEWHERE ahead=[2]",
     "INFO  heartbeats have decided the election leader=2",
   ];
+
   await explainCommand([
     file("gray", lines.map((line, at) => `2026-12-26T13:00:0${at}.000Z ${line}\n`).join("")),
   ]);
+
   for (const text of [
     "The disk of server 1 hangs.",
     "only server 1 reaches a quorum",
@@ -147,9 +151,11 @@ test("damage and its repair are told", async () => {
       "code=SCRUB_FOUND_DAMAGE cause=BAD_SNAPSHOT",
     "ERROR After txn 0x5, the digest differs. code=DAMAGED cause=TREE_DIFFERS file=snap offset=0",
   ];
+
   await explainCommand([
     file("rot", lines.map((line, at) => `2026-12-26T13:00:0${at}.000Z ${line}\n`).join("")),
   ]);
+
   for (const words of [
     "files of server 1 are damaged",
     "has set its files aside",

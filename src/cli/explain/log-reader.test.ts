@@ -58,15 +58,18 @@ test("an observer that changes from the leader to a follower was not away", () =
     at("55.696", 'a learner left sid=4 reason="the learner closed its connection"'),
     at("59.000", "synchronizing a learner sid=1 plan=DIFF learnerZxid=0x1 upTo=0x1"),
   ];
+
   const observer = [
     at("35.355", "Zoetrope 0.1.0 starts server=4 voters=[1,2,3] config=4.cfg pid=4"),
     at("39.592", "serving server=4 leader=3 epoch=3 tookMs=57"),
     at("55.694", "changing from the leader to a follower that accepts observers follower=1"),
     at("55.732", "serving server=4 leader=3 epoch=3 tookMs=45"),
   ];
+
   const { lives: incarnations, incidents } = read(leader.join("\n"), observer.join("\n"));
   expect(incidents).toEqual([]);
   expect(unexplainedOutagesOf(incarnations, incidents)).toEqual([]);
+
   // Without the observer's log, nobody knows why it left.
   expect(told(leader.join("\n"))).toEqual([
     "Server 4 was lost for an unknown reason and has not come back.",
@@ -109,20 +112,24 @@ test.for([
   ([ensemble, servers]) => {
     const all = read(...outages(ensemble)).incidents;
     const { incidents } = read(...outages(ensemble, [...servers]));
+
     // Server 1 never leads, and its log alone shows no incident.
     if (servers.some((id) => id !== 1)) expect(incidents).not.toEqual([]);
     else expect(incidents).toEqual([]);
+
     for (const incident of incidents) {
       const sentence = sentenceOf(incident);
       if (incident.kind === "leads no longer") {
         for (const { cause } of incident.faults) expect(cause).toBe("unknown");
         continue;
       }
+
       const truth = all.find(
         ({ kind, fromMs }) => kind === incident.kind && Math.abs(fromMs - incident.fromMs) < 100,
       );
       expect(truth, sentence).toBeDefined();
       expect(Math.abs((truth?.toMs ?? 0) - (incident.toMs ?? 0)), sentence).toBeLessThan(100);
+
       for (const fault of incident.faults) {
         if (fault.cause !== "unknown") expect(truth?.faults, sentence).toContainEqual(fault);
       }
@@ -176,6 +183,7 @@ test("the output of several containers names the container in each line, but rar
         text: block.replaceAll(/^/gm, `zoo${id}  | `),
       })),
   );
+
   const merged = blocks.sort((a, b) => a.time.localeCompare(b.time)).map(({ text }) => text);
   const { incidents, notes } = read(merged.join("\n"));
   const apart = read(...[1, 2, 3].map((id) => recorded(`apache-3.9-${id}`)));
@@ -288,11 +296,13 @@ test("a leader that a reconfig removed from the voters", () => {
     `2026-12-24T13:06:25.930Z INFO  the configuration has changed ${configuration}`,
     "2026-12-24T13:06:25.988Z INFO  leading no longer reason=QUORUM_LOST",
   ];
+
   const successor = [
     "2026-12-24T13:06:20.435Z INFO  serving server=2 leader=3 epoch=1 tookMs=595",
     '2026-12-24T13:06:26.001Z INFO  the leader is lost reason="the leader closed the connection"',
     "2026-12-24T13:06:26.106Z INFO  leading server=2 epoch=2 tookMs=105",
   ];
+
   expect(told(leader.join("\n"), successor.join("\n"))).toEqual([
     "No leader for 118 ms: server 3, the leader, was removed from the voters.",
   ]);
@@ -306,6 +316,7 @@ test("an observer that has lost its observer master serves no longer", () => {
     '2026-12-24T13:06:26.001Z INFO  the observer master is lost master=2 reason="server 2 ' +
       'closed the connection"',
   ];
+
   const steps = read(observer.join("\n")).lives.flatMap((incarnation) => incarnation.steps);
   expect(steps.at(-1)).toMatchObject({
     from: "observing.broadcast",

@@ -24,12 +24,14 @@ test("followers are replaced first, the leader last", () => {
   const listed = [1, 2, 3];
   const next = (members: readonly Member[]) =>
     planFor({ members, listed }, "Zoetrope", null).next?.id;
+
   expect(next(three)).toBe(2);
   expect(next([three[0]!, member(2, "follower", ours), three[2]!])).toBe(3);
   expect(next([three[0]!, member(2, "follower", ours), member(3, "follower", ours)])).toBe(1);
   expect(
     next([member(1, "follower", ours), member(2, "leader", ours), member(3, "follower", ours)]),
   ).toBeUndefined();
+
   expect(planFor({ members: three, listed }, "Zoetrope", 3).next?.id).toBe(3);
   expect(planFor({ members: three, listed }, "Zoetrope", 1).problems).toEqual([
     "Server 1 (zk1:2181) leads: replace it last. Server 2 (zk2:2181) is next.",
@@ -39,6 +41,7 @@ test("followers are replaced first, the leader last", () => {
 test("nothing is replaced while a server is missing, behind, unknown or too old", () => {
   const problems = (members: readonly Member[], listed = [1, 2, 3]) =>
     planFor({ members, listed }, "Zoetrope", null).problems;
+
   expect(problems(three, [1, 2, 3, 4, 5])).toEqual([
     "The ensemble has servers 4 and 5 too: add them to the addresses.",
   ]);
@@ -48,10 +51,12 @@ test("nothing is replaced while a server is missing, behind, unknown or too old"
       member(3, "follower", { problem: "does not answer: refused" }),
     ]),
   ).toEqual(["Server 3 (zk3:2181) does not answer: refused."]);
+
   expect(problems([...three.slice(0, 2), member(3, "follower", { version: "3.5.9" })])).toEqual([
     "Server 3 (zk3:2181) runs ZooKeeper 3.5.9. " +
       "Zoetrope is tested beside 3.8 and 3.9: upgrade ZooKeeper first.",
   ]);
+
   expect(problems([...three, member(1, "leader", { address: "10.0.0.1:2181" })])).toEqual([
     "Several of the addresses belong to server 1: give only one.",
   ]);
@@ -68,6 +73,7 @@ test("a server that refuses srvr is told apart from one that does not serve", as
     const { port } = server.address() as { port: number };
     return (await survey(`127.0.0.1:${port}`)).members[0]?.problem;
   };
+
   expect(await problemWith("srvr is not executed because it is not in the whitelist.\n")).toBe(
     "does not answer the four-letter word srvr; add it to 4lw.commands.whitelist in its zoo.cfg",
   );
@@ -82,6 +88,7 @@ test("the zoo.cfg and the data of the next server are checked", async () => {
   onTestFinished(() => rmSync(home, { recursive: true }));
   const file = join(home, "zoo.cfg");
   const members = [1, 2, 3].map((id) => `server.${id}=zk${id}:2888:3888`);
+
   const write = (...more: readonly string[]): void =>
     writeFileSync(
       file,
@@ -100,6 +107,7 @@ test("the zoo.cfg and the data of the next server are checked", async () => {
     join(home, "java.env"),
     'JVMFLAGS="-Xmx1g -Dzookeeper.authProvider.1=com.example.Provider"',
   );
+
   write(
     "ssl.ocsp=true",
     "snapCuont=5",
@@ -126,6 +134,7 @@ test("the zoo.cfg and the data of the next server are checked", async () => {
   expect((await checkFiles(file)).differs).toEqual(
     containing("There is no log", "snapshot.100000000 is not a usable"),
   );
+
   writeFileSync(join(home, "version-2", "log.100000001"), "");
   expect((await checkFiles(file)).stops).toEqual([
     expect.stringMatching(/^The data cannot be used\. No snapshot can be loaded/),

@@ -22,13 +22,16 @@ async function cli(ensemble: TestEnsemble, ...args: readonly string[]): Promise<
 
 test("quotas are set and printed as in zkCli", async (t) => {
   const ensemble = await TestEnsemble.for(t, { servers: 3, tree: { "/q/x": "1" } });
+
   expect(await cli(ensemble, "setquota", "-n", "5", "/q")).toBe("");
   expect(await cli(ensemble, "setquota", "-B", "200", "/q")).toBe("");
+
   const limits = "absolute path is /zookeeper/quota/q/zookeeper_limits\n";
   expect(await cli(ensemble, "listquota", "/q")).toBe(
     `${limits}Output quota for /q count=5,bytes=-1=;byteHardLimit=200;countHardLimit=-1\n` +
       "Output stat for /q count=2,bytes=1\n",
   );
+
   expect(await cli(ensemble, "setquota", "-n", "3", "/q/x")).toBe(
     "/q/x has a parent /q which has a quota\n1",
   );
@@ -36,9 +39,11 @@ test("quotas are set and printed as in zkCli", async (t) => {
   expect(await cli(ensemble, "setquota", "-N", "1", "/q")).toBe(
     "[Warning]: the count quota you create is less than the existing count:2\n",
   );
+
   expect(await cli(ensemble, "delquota", "-N", "/q")).toBe("");
   expect(await cli(ensemble, "delquota", "-n", "/q")).toBe("");
   expect(await cli(ensemble, "listquota", "/q")).toContain("count=-1,bytes=-1=;byteHardLimit=200");
+
   expect(await cli(ensemble, "delquota", "/q")).toBe("");
   expect(await cli(ensemble, "delquota", "/q")).toBe("Quota does not exist for /q\n");
   expect(await cli(ensemble, "ls", "/zookeeper/quota")).toBe("[]\n");
@@ -73,14 +78,17 @@ test("`tree` shows a subtree, and --json prints results for programs", async (t)
   const ensemble = await TestEnsemble.for(t, {
     tree: { "/app/config": "on\noff", "/app/workers/one": "" },
   });
+
   expect(await cli(ensemble, "tree", "/app")).toBe(
     ["/app", "├── config  on off", "└── workers", "    └── one", ""].join("\n"),
   );
+
   const got = JSON.parse(await cli(ensemble, "--json", "get", "/app/config")) as {
     data: string;
     stat: object;
   };
   expect(got).toMatchObject({ data: "on\noff", stat: { version: 0, ephemeralOwner: "0x0" } });
+
   expect(JSON.parse(await cli(ensemble, "--json", "ls", "/app"))).toMatchObject({
     children: ["config", "workers"],
   });

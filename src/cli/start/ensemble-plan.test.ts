@@ -46,6 +46,7 @@ test("a member's generated configuration causes no warning", () => {
     ),
     "2",
   );
+
   expect(warnings).toEqual([]);
   expect(config).toMatchObject({
     serverId: 2,

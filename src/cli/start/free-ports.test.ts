@@ -12,14 +12,17 @@ test("ports between servers are the usual ones, or others with a message if thos
     clientPort: clientPort!,
     data: "data",
   });
+
   const busy = createServer().listen(customary.members[1]!.quorumPort, "127.0.0.1");
   onTestFinished(() => void busy.close());
+
   const { plan, notes } = await choosePorts(customary);
   const ports = plan.members.flatMap((member) => [
     member.clientPort,
     member.quorumPort,
     member.electionPort,
   ]);
+
   expect(new Set(ports).size).toBe(9);
   expect(plan.members[1]!.quorumPort).not.toBe(customary.members[1]!.quorumPort);
   expect(notes.at(-1)).toMatch(

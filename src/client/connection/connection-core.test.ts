@@ -57,6 +57,7 @@ describe("a new list of servers", () => {
 describe("opening a session", () => {
   test("the first connection requests a new session and uses the granted timeout", () => {
     const runtime = new ScriptedClientRuntime("a:1", { sessionTimeoutMs: 9000 });
+
     const request = runtime.serve({ timeOut: 6000 });
     expect(request).toMatchObject({
       sessionId: 0n,
@@ -64,6 +65,7 @@ describe("opening a session", () => {
       lastZxidSeen: 0,
       readOnly: false,
     });
+
     expect(runtime.zk.state).toBe("connected");
     expect(runtime.zk.sessionId).toBe(SESSION);
     expect(runtime.zk.sessionTimeoutMs).toBe(6000);
@@ -75,11 +77,13 @@ describe("opening a session", () => {
     const runtime = new ScriptedClientRuntime("a:1");
     const first = runtime.zk.getData("/x");
     const second = runtime.zk.create("/y", "why");
+
     runtime.endTurn();
     runtime.serve();
     const requests = runtime.sent();
     expect(requests.map(({ op }) => op)).toEqual([OpCode.getData, OpCode.create]);
     expect(runtime.socket.writes).toBe(2); // the handshake, then the requests
+
     runtime.reply(requests[0], { body: data("ex") });
     runtime.reply(requests[1], { body: (writer) => writer.ustring("/y") });
     expect((await first).data?.toString()).toBe("ex");
@@ -89,14 +93,18 @@ describe("opening a session", () => {
   test("requests wait until every server was tried, then all fail in order", async () => {
     const runtime = new ScriptedClientRuntime("a:1,b:2");
     const list = outcomes(runtime.zk.exists("/x"), runtime.zk.exists("/y"));
+
     runtime.refuse();
     await turn();
     expect(list).toEqual([]);
+
     runtime.advance(1000);
     expect(runtime.socket.server).toBe("b:2");
+
     runtime.refuse();
     await turn();
     expect(list).toEqual(["0 ConnectionLoss", "1 ConnectionLoss"]);
+
     runtime.advance(1000);
     runtime.serve();
     expect(runtime.sent()).toEqual([]);
@@ -107,12 +115,14 @@ describe("opening a session", () => {
     async (readOnly) => {
       const runtime = new ScriptedClientRuntime("a:1,b:2", { readOnly });
       runtime.serve({ readOnly });
+
       runtime.disconnect("ECONNRESET");
       const list = outcomes(runtime.zk.exists("/x"));
       runtime.advance(1000);
       runtime.refuse();
       await turn();
       expect(list).toEqual([]);
+
       runtime.advance(1000);
       runtime.refuse();
       await turn();
@@ -133,8 +143,10 @@ describe("opening a session", () => {
   test("the delay between attempts is random and grows up to a limit", () => {
     const runtime = new ScriptedClientRuntime("a:1", { backoff: { firstMs: 100, maxMs: 400 } });
     const delays: number[] = [];
+
     for (let i = 0; i < 5; i++) {
       runtime.refuse();
+
       const before = runtime.sockets.length;
       let waited = 0;
       while (runtime.sockets.length === before) {
@@ -143,6 +155,7 @@ describe("opening a session", () => {
       }
       delays.push(waited);
     }
+
     expect(delays).toEqual([100, 200, 200, 200, 200]); // half (random is 0.5) of 200, 400, 400 …
   });
 });
@@ -153,12 +166,14 @@ describe("a connection is lost", () => {
     const list = outcomes(runtime.zk.create("/a"), runtime.zk.create("/b"));
     const [first] = runtime.sent();
     const unsent = outcomes(runtime.zk.create("/c"));
+
     runtime.reply(first, { zxid: 0x500, body: (writer) => writer.ustring("/a") });
     runtime.disconnect("ECONNRESET");
     await turn();
     expect(list).toEqual(["0 /a", "1 ConnectionLoss"]);
     expect(unsent).toEqual(["0 ConnectionLoss"]);
     expect(runtime.zk.state).toBe("disconnected");
+
     runtime.advance(1000);
     expect(runtime.socket.server).toBe("b:2");
     expect(runtime.serve()).toMatchObject({
@@ -289,13 +304,17 @@ describe("the end of a session", () => {
     void runtime.zk.getData("/x", (event) => seen.push(event));
     runtime.reply(runtime.sent()[0], { body: data("x") });
     runtime.disconnect();
+
     for (let i = 0; i < 200; i++) {
       runtime.advance(10_000);
       if (runtime.socket.state === "connecting") runtime.refuse();
     }
     expect(runtime.states).toEqual(["SyncConnected", "Disconnected"]);
+
+    // The client reaches a server at last, and hears that the session has expired.
     while (runtime.socket.state !== "connecting") runtime.advance(100);
     const waiting = outcomes(runtime.zk.exists("/y"));
+
     runtime.accept();
     runtime.connectRequest();
     runtime.expire();
@@ -312,8 +331,10 @@ describe("the end of a session", () => {
     const runtime = connected();
     const list = outcomes(runtime.zk.create("/a"), runtime.zk.close());
     await expect(runtime.zk.create("/b")).rejects.toBeInstanceOf(ClientClosed);
+
     const requests = runtime.sent();
     expect(requests.map(({ op }) => op)).toEqual([OpCode.create, OpCode.closeSession]);
+
     runtime.reply(requests[0], { body: (writer) => writer.ustring("/a") });
     runtime.reply(requests[1]);
     await turn();
@@ -321,6 +342,8 @@ describe("the end of a session", () => {
     expect(runtime.socket.state).toBe("destroyed");
     expect(runtime.armedTimers).toBe(0);
     expect(runtime.states.at(-1)).toBe("Closed");
+
+    // A second close does no harm.
     await runtime.zk.close();
   });
 
@@ -358,14 +381,17 @@ describe("credentials", () => {
     const runtime = new ScriptedClientRuntime("a:1,b:2");
     const added = runtime.zk.addAuth("digest", "user:secret");
     void runtime.zk.exists("/x").catch(() => {});
+
     runtime.serve();
     let requests = runtime.sent();
     expect(requests.map(({ xid, op }) => [xid, op])).toEqual([
       [Xid.auth, OpCode.auth],
       [1, OpCode.exists],
     ]);
+
     runtime.reply(requests[0], { zxid: 0 });
     await added;
+
     runtime.failOver();
     runtime.serve();
     requests = runtime.sent();
@@ -379,11 +405,13 @@ describe("credentials", () => {
     const lost = outcomes(runtime.zk.addAuth("digest", "ann:secret"));
     runtime.serve();
     runtime.sent();
+
     runtime.failOver();
     runtime.serve();
     const list = outcomes(runtime.zk.addAuth("digest", "bob:secret"));
     const requests = runtime.sent();
     expect(requests.map(({ op }) => op)).toEqual([OpCode.auth, OpCode.auth]);
+
     for (const request of requests) runtime.reply(request, { zxid: 0 });
     await turn();
     expect(lost).toEqual(["0 ConnectionLoss"]);

@@ -50,22 +50,29 @@ test("events between two iterations are kept; the loop ends with its signal or i
   const zk = ensemble.connect();
   const events = zk.watch("/a", { recursive: true });
   await ensemble.advance(0);
+
   await Promise.all([zk.create("/a/x"), zk.create("/a/y"), zk.delete("/a/x")]);
+
   const received: (string | null)[] = [];
   for (let i = 0; i < 4; i++) {
     received.push(((await events.next()) as IteratorYieldResult<WatchedEvent>).value.path);
   }
   expect(received).toEqual([null, "/a/x", "/a/y", "/a/x"]);
+
+  // A loop with a signal ends with that signal.
   const stopped = new AbortController();
   const aborted = zk.watch("/a", { signal: stopped.signal });
   await aborted.next();
   stopped.abort(new Error("enough"));
   await expect(aborted.next()).rejects.toThrow("enough");
   expect(await aborted.next()).toMatchObject({ done: true });
+
   await ensemble.expire(zk);
   expect((await events.next()).value).toMatchObject({ type: "None" });
+
   await zk.create("/a/z");
   expect((await events.next()).value).toMatchObject({ type: "NodeCreated", path: "/a/z" });
+
   await zk.close();
   expect(await events.next()).toMatchObject({ done: true });
 
@@ -80,10 +87,12 @@ test("all states are yielded in order, and the loop ends after the last one", as
   const ensemble = await TestEnsemble.for(t, { servers: 3 });
   const zk = ensemble.connect();
   const states = zk.states();
+
   await zk.connected();
   await ensemble.drop(zk);
   await zk.connected();
   await zk.close();
+
   const seen: string[] = [];
   for await (const state of states) seen.push(state);
   expect(seen).toEqual([
@@ -122,6 +131,7 @@ test("ConnectionLoss tells whether a write may have taken effect and why the con
   const ensemble = await TestEnsemble.for(t, { servers: 1 });
   const zk = ensemble.connect();
   await zk.create("/a");
+
   ensemble.pause(1);
   const sent = zk.setData("/a", "1").catch((error) => error);
   await ensemble.advance(0);
@@ -133,9 +143,11 @@ test("ConnectionLoss tells whether a write may have taken effect and why the con
     message: expect.stringContaining("may have taken effect"),
   });
   expect(String(loss.cause)).toContain("connection reset");
+
   const unsent = await zk.setData("/a", "2").catch((error) => error);
   expect(unsent.outcomeUnknown).toBe(false);
   expect(unsent.path).toBe("/a");
+
   setTimeout(() => ensemble.restart(1), 1);
   const { data } = await zk.with({ retry: true }).getData("/a");
   expect(String(data)).not.toBe("2");
@@ -146,17 +158,20 @@ test("subscribers receive every operation; without subscribers nothing is comput
   const zk = ensemble.connect();
   await zk.connected();
   const received: unknown[] = [];
+
   const listener = (message: unknown): void => {
     const { operation, path, err, durationMs } = message as RequestDiagnostics;
     received.push([operation, path, err, durationMs]);
   };
   subscribe("zoetrope:request", listener);
+
   try {
     await zk.create("/a");
     await zk.getData("/b").catch(() => {});
   } finally {
     unsubscribe("zoetrope:request", listener);
   }
+
   await zk.getData("/a");
   expect(received).toEqual([
     ["create", "/a", 0, 0],
@@ -172,6 +187,7 @@ test("several reads are executed at the same moment, and getConfig returns the c
     { type: "getChildren", path: "/a" },
     { type: "getData", path: "/nowhere" },
   ]);
+
   expect(results).toMatchObject([
     { type: "getData", data: Buffer.from("1") },
     { type: "getChildren", children: ["b"] },
@@ -185,12 +201,16 @@ test("a client that is cut off gives its session up after 4/3 of the timeout, an
   const zk = ensemble.connect({ sessionTimeoutMs: 6000 });
   const states: string[] = [];
   zk.onState((state) => states.push(state));
+
   await zk.addAuth("digest", "ann:secret");
   await zk.create("/own", "1", { acl: CREATOR_ALL_ACL });
   const first = zk.sessionId;
+
   ensemble.isolate(zk);
   await ensemble.advance(7999);
   expect(states).toEqual(["SyncConnected", "Disconnected"]);
+
+  // One more millisecond makes it 4/3 of the timeout.
   const retrying = zk.with({ retry: true });
   const read = retrying.get("/own");
   const write = retrying.setData("/own", "2").catch((error) => error);
@@ -198,6 +218,7 @@ test("a client that is cut off gives its session up after 4/3 of the timeout, an
   await ensemble.advance(1);
   expect(states.at(-1)).toBe("Expired");
   expect(await write).toMatchObject({ name: "SessionExpired", outcomeUnknown: false });
+
   ensemble.heal();
   expect((await read).value).toBe("1");
   expect(await update).toMatchObject({ name: "SessionExpired", outcomeUnknown: false });
@@ -269,12 +290,14 @@ test("a linearizable read sees what another server has acknowledged", async (t) 
     connect(ensemble.connectString.split(",")[id - 1]!),
   );
   await reader!.sync("/");
+
   ensemble.partition(
     [follower],
     [1, 2, 3].filter((id) => id !== follower),
   );
   await writer!.setData("/a", "new");
   expect((await reader!.get("/a")).value).toBe("old");
+
   const read = reader!.with({ linearizable: true, retry: true }).get("/a");
   await ensemble.advance(100);
   ensemble.heal();
@@ -285,6 +308,7 @@ test("connected() says why it does not connect", async (t) => {
   const ensemble = await TestEnsemble.for(t, { servers: 2 });
   ensemble.kill(1);
   ensemble.pause(2);
+
   const error = await ensemble
     .connect()
     .connected()
@@ -293,6 +317,7 @@ test("connected() says why it does not connect", async (t) => {
     /^Timed out after 30000 ms without a connection \(.*s1[^;]*refused/i,
   );
   expect(error.message).toMatch(/s2[^;]*no answer/);
+
   expect(() => ensemble.connect({ timeoutMs: 1 } as object)).toThrow(
     "connect takes sessionTimeoutMs",
   );

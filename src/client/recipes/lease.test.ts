@@ -40,9 +40,12 @@ test.for(Object.entries(WRITES))(
     const ensemble = await TestEnsemble.for(t, { tree });
     const zk = ensemble.connect();
     const locks = await acquireLocks(zk, ["/kept", "/lock"]);
+    // The holder does not notice the loss, so only the server can refuse the write.
     for (const { guard } of locks.leases.values()) guard.loss = () => null;
+
     await ensemble.connect().deleteAll("/lock");
     const before = await ensemble.tree();
+
     await expect(write(locks.zk)).rejects.toMatchObject({
       name: "LeaseLost",
       path: "/lock",
@@ -73,10 +76,13 @@ test.for(["aborted", "reason", "throwIfAborted"] as const)(
       (await acquireLock(zk, "/a")).lost,
       (await acquireLocks(zk, ["/b", "/c"])).lost,
     ];
+
+    // The clock jumps past the timeout, but no timer fires.
     const laterMs = zk.core.environment.monotonicMs() + zk.sessionTimeoutMs;
     Object.defineProperty(zk.core, "environment", {
       value: { ...zk.core.environment, monotonicMs: () => laterMs },
     });
+
     for (const lost of signals) {
       if (way === "throwIfAborted") {
         expect(() => lost.throwIfAborted()).toThrow(LeaseLost);
@@ -112,6 +118,7 @@ test.for(Object.entries(FAILURES))(
       sessionTimeoutMs: fc.constantFrom(6000, 10_000, 30_000),
       backlog: fc.constantFrom(0, 100),
     });
+
     const property = fc.asyncProperty(runs, async ({ seed, server, sessionTimeoutMs, backlog }) => {
       await using ensemble = await TestEnsemble.start({
         servers: 3,
@@ -119,21 +126,25 @@ test.for(Object.entries(FAILURES))(
         tree,
         config: HEARTBEATS,
       });
+
       const leases = [];
       // So the failure meets them at all points between two renewals.
       for (let count = 0; count < 8; count++) {
         await ensemble.advance(sessionTimeoutMs / 40);
         leases.push(await lead(ensemble.connect({ sessionTimeoutMs }), `/leader${count}`, ""));
       }
+
       fail(ensemble, server);
       const reads = leases.flatMap(({ zk }) =>
         Array.from({ length: backlog }, () => zk.with({ retry: true }).get("/data")),
       );
       const answers = Promise.allSettled(reads);
       await ensemble.advance(sessionTimeoutMs);
+
       expect(leases.map(({ state }) => state)).toEqual(leases.map(() => "holding"));
       expect((await answers).filter(({ status }) => status === "rejected")).toEqual([]);
     });
+
     await fc.assert(property, { numRuns: Number(process.env["RECIPE_RUNS"] ?? 8) });
   },
 );
@@ -142,12 +153,14 @@ test("a renewal overtakes the holder's own writes, which keep their order throug
   const ensemble = await TestEnsemble.for(t, { servers: 3, tree });
   const client = ensemble.connect({ sessionTimeoutMs: 10_000, shuffle: false });
   const { zk, lost } = await acquireLock(client, "/lock");
+
   for (const server of SERVERS) ensemble.slowDisk(server, "300 ms");
   const writes = Promise.all(
     Array.from({ length: 2000 }, (_, version) => zk.setData("/data", "", version)),
   );
   await ensemble.advance("2 s");
   expect(client.core.stream.window.holdsBack).toBe(true);
+
   for (const server of SERVERS) ensemble.slowDisk(server, 0);
   ensemble.kill(ensemble.leader!);
   expect((await writes).at(-1)?.version).toBe(2000);

@@ -56,9 +56,11 @@ describe("locks", () => {
     const held = await acquireLock(one, "/locks/a");
     const next = acquireLock(two, "/locks/a");
     await ensemble.advance("1 min");
+
     ensemble.isolate(one);
     await ensemble.advance("11 s");
     expect(held.lost.aborted).toBe(false);
+
     await ensemble.advance("7 s");
     expect(held.lost.reason).toMatchObject({ name: "LeaseLost", path: "/locks/a" });
     expect(await settled(ensemble, next)).toBe("waits");
@@ -70,15 +72,18 @@ describe("locks", () => {
     const zk = ensemble.connect();
     const operator = ensemble.connect();
     const lease = await acquireLock(zk, "/lock");
+
     const dropped = ensemble.drop(zk);
     // Before the client can reconnect, which it may do at once.
     ensemble.isolate(zk);
     await dropped;
     await ensemble.advance("10 s");
     expect(lease.state).toBe("suspended");
+
     ensemble.heal();
     await ensemble.advance("1 min");
     expect(lease.state).toBe("holding");
+
     const [node] = await operator.getChildren("/lock");
     await operator.setData(`/lock/${node}`, "uses up the watch");
     await ensemble.advance(0);
@@ -106,6 +111,7 @@ describe("locks", () => {
     const ensemble = await TestEnsemble.for(t);
     const zk = ensemble.connect();
     const { signal } = new AbortController();
+
     const use = async (index: number) => {
       const lease = await acquireLock(zk, `/locks/${index}`, { signal, timeoutMs: 60_000 });
       await acquireLock(zk, `/locks/${index}`, { signal, timeoutMs: 1 }).catch(() => {});
@@ -113,6 +119,7 @@ describe("locks", () => {
       return new WeakRef(lease.lost);
     };
     const references = await Promise.all(Array.from({ length: 50 }, (_, index) => use(index)));
+
     await ensemble.advance("3 min");
     // The engine may still refer to the last one.
     expect((await areCollected(references)).filter((is) => !is).length).toBeLessThan(2);
@@ -174,15 +181,19 @@ describe("locks", () => {
     const one = ensemble.connect();
     const two = ensemble.connect();
     const held = await acquireLock(one, "/locks/b");
+
     const impatient = acquireLocks(two, ["/locks/b", "/locks/a"], { timeoutMs: 5000 }).catch(
       (error) => error,
     );
     expect(await settled(ensemble, impatient)).toBe("waits");
+
     await ensemble.advance("5 s");
     expect(await impatient).toBeInstanceOf(OperationTimeout);
+
     await ensemble.advance(0);
     expect(await one.getChildren("/locks/a")).toEqual([]);
     expect(await one.getChildren("/locks/b")).toHaveLength(2);
+
     await held.release();
     const { leases } = await acquireLocks(two, ["/locks/b", "/locks/a"]);
     expect([...leases.keys()]).toEqual(["/locks/a", "/locks/b"]);
@@ -193,6 +204,7 @@ describe("locks", () => {
     const clients = Array.from({ length: 5 }, () => ensemble.connect());
     let holders = 0;
     let most = 0;
+
     await Promise.all(
       clients.map(async (zk) => {
         const permit = await acquirePermit(zk, "/permits", 2);
@@ -202,6 +214,7 @@ describe("locks", () => {
         await permit.release();
       }),
     );
+
     expect(most).toBe(2);
   });
 });
@@ -223,17 +236,22 @@ test("barriers block clients until all have arrived, and until all have finished
   const one = ensemble.connect();
   const two = ensemble.connect();
   const three = ensemble.connect();
+
   await closeBarrier(one, "/gate");
   const passing = passBarrier(two, "/gate");
   expect(await settled(ensemble, passing)).toBe("waits");
+
   await openBarrier(one, "/gate");
   await passing;
+
   const first = enterBarrier(one, "/work", 3);
   const second = enterBarrier(two, "/work", 3);
   expect(await settled(ensemble, first)).toBe("waits");
+
   const members = await Promise.all([first, second, enterBarrier(three, "/work", 3)]);
   const left = members[0]?.leave();
   expect(await settled(ensemble, left as Promise<void>)).toBe("waits");
+
   const alsoLeft = members[1]?.leave();
   // The third never leaves: its session ends.
   await ensemble.expire(three);
@@ -270,7 +288,9 @@ test("a cache is up to date again after a lost connection", async (t) => {
   const other = ensemble.connect();
   const cache = await TreeCache.of(zk, "/t");
   const changes = cache.changes();
+
   expect([...cache.entries()].map(([path]) => path).sort()).toEqual(["/t", "/t/a", "/t/b"]);
+
   await other.setData("/t/a", "2");
   await ensemble.advance(0);
   await ensemble.drop(zk);
@@ -279,6 +299,7 @@ test("a cache is up to date again after a lost connection", async (t) => {
   await ensemble.advance(0);
   expect(String(cache.get("/t/a")?.data)).toBe("4");
   expect([...cache.entries()].map(([path]) => path).sort()).toEqual(["/t", "/t/a", "/t/c"]);
+
   cache.close();
   const told: string[] = [];
   for await (const { type, path, node } of changes) told.push(`${type} ${path} ${node.data}`);
@@ -295,12 +316,16 @@ test("a node is followed through creation, change and deletion", async (t) => {
     const { value } = await states.next();
     return value == null ? null : String(value.data);
   };
+
   expect(await next()).toBeNull();
+
   await other.create("/config", "1");
   expect(await next()).toBe("1");
+
   await other.setData("/config", "2");
   await other.setData("/config", "3");
   expect(await next()).toBe("3");
+
   await other.delete("/config");
   expect(await next()).toBeNull();
 });
@@ -340,6 +365,7 @@ test("a group's members are those whose sessions live", async (t) => {
   const ensemble = await ensembleOf(t);
   const one = ensemble.connect();
   const two = ensemble.connect();
+
   await joinGroup(one, "/group", "one", "1");
   const second = await joinGroup(two, "/group", "two", "2");
   expect(new Map(await groupMembers(one, "/group"))).toEqual(
@@ -348,6 +374,7 @@ test("a group's members are those whose sessions live", async (t) => {
       ["two", Buffer.from("2")],
     ]),
   );
+
   await second.release();
   expect([...(await groupMembers(one, "/group")).keys()]).toEqual(["one"]);
 });
@@ -356,11 +383,13 @@ test("a member waits for the node of a crashed predecessor, and never takes the 
   const ensemble = await ensembleOf(t);
   const one = ensemble.connect();
   const two = ensemble.connect();
+
   await joinGroup(one, "/group", "name", "one");
   await expect(joinGroup(two, "/group", "name", "two")).rejects.toThrow(
     "/group/name exists and belongs to the session",
   );
   expect((await two.exists("/group"))?.cversion).toBe(1);
+
   ensemble.isolate(one);
   await joinGroup(two, "/group", "name", "two");
   ensemble.heal();
@@ -386,13 +415,16 @@ test("a loop that begins while another on its path ends stays current, and all e
   const ensemble = await TestEnsemble.for(t, { tree: { "/a": "0" } });
   const zk = ensemble.connect();
   const stop = new AbortController();
+
   await followNode(zk, "/a", { signal: stop.signal }).next();
   const loop = followNode(zk, "/a");
   const first = loop.next();
   stop.abort();
   expect((await first).value.value).toBe("0");
+
   await zk.setData("/a", "1");
   expect((await loop.next()).value.value).toBe("1");
+
   const cache = await TreeCache.of(zk, "/a");
   const ends = [loop.next(), cache.changes().next()];
   await zk.close();
@@ -406,12 +438,14 @@ test("without a connection, every call ends on time, and none has an effect late
   const zk = ensemble.connect();
   const lease = await acquireLock(zk, "/held");
   const member = await joinGroup(zk, "/joined", "a");
+
   ensemble.isolate(zk);
   await ensemble.drop(zk);
 
   const before = ensemble.nowMs;
   const limits = { timeoutMs: 2500 };
   await Promise.all([lease.release(), member.release()]);
+
   const outcomes = await Promise.allSettled([
     ...[acquireLock, acquireReadLock, tryLock, closeBarrier, openBarrier, passBarrier].map((it) =>
       it(zk, "/a", limits),
@@ -454,14 +488,17 @@ test.for(["abort, close", "close, abort", "close"])(
     const zk = ensemble.connect();
     await enqueue(zk, "/q", "a");
     ensemble.slowDisk(1, "1 s");
+
     const stop = new AbortController();
     const taken = dequeue(zk, "/q", { signal: stop.signal }).then(String, () => null);
     await ensemble.advance("100 ms");
+
     if (order.startsWith("close")) {
       void zk.close();
       await expect(zk.create("/late")).rejects.toBeInstanceOf(ClientClosed);
     }
     if (order.includes("abort")) stop.abort();
+
     const item = await taken;
     await zk.close();
     expect([item, ...Object.values(await ensemble.tree("/q"))].filter(Boolean)).toEqual(["a"]);
@@ -472,6 +509,7 @@ test("work continues in a new session when the old one has expired", async (t) =
   const ensemble = await ensembleOf(t);
   const seen: bigint[] = [];
   const stop = new AbortController();
+
   const work = inSessions(
     ensemble.connectString,
     async (zk, lost) => {
@@ -484,11 +522,14 @@ test("work continues in a new session when the old one has expired", async (t) =
     },
     { signal: stop.signal },
   ).catch((error) => error);
+
   while (seen.length < 2) await ensemble.advance("1 s");
   expect(await ensemble.tree("/group")).toEqual({ "/group": null, "/group/worker": null });
+
   stop.abort(new Error("shut down"));
   expect(await settled(ensemble, work)).toMatchObject({ message: "shut down" });
   expect(await ensemble.tree("/group")).toEqual({ "/group": null });
+
   await expect(acquireLock(await closed(ensemble), "/x")).rejects.toBeInstanceOf(ClientClosed);
 });
 

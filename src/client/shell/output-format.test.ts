@@ -100,10 +100,12 @@ test("error messages are those of zkCli", () => {
   expect(errorText(errorFor(-101, "/a$$b$&"))).toBe("Node does not exist: /a$$b$&");
   expect(errorText(errorFor(-103, "/a"))).toBe("version No is not valid : /a");
   expect(errorText(errorFor(-4, "/a"))).toBe("KeeperErrorCode = ConnectionLoss for /a");
+
   expect(errorText(new ConnectionLoss("/a", new Error("zk1:2181: connect ECONNREFUSED")))).toBe(
     "KeeperErrorCode = ConnectionLoss for /a\nzk1:2181: connect ECONNREFUSED",
   );
   expect(errorText(errorFor(-6, null))).toBe("KeeperErrorCode = Unimplemented");
+
   expect(errorText(errorFor(-8, "/a"))).toBe("Arguments are not valid : /a");
   expect(errorText(new BadArguments("a", "Path must start with / character"))).toBe(
     "Path must start with / character",

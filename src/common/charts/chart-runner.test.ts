@@ -69,6 +69,7 @@ function door() {
       handlers: { "door.knock": (how: string) => void log.push(`knocked ${how}`) },
     },
   );
+
   const seen = () => log.splice(0);
   return { runner, seen, log };
 }
@@ -116,7 +117,9 @@ describe("ChartRunner", () => {
     const { runner, seen } = door();
     runner.start();
     runner.send({ type: "OPEN" });
+    // Discard the effects so far.
     seen();
+
     runner.send({ type: "OPEN" });
     expect(seen()).toEqual([
       "light.off",
@@ -188,8 +191,10 @@ describe("ChartRunner", () => {
       timer: (_, delayMs) => log.push(delayMs === null ? "clear" : "set"),
       unexpected: (state, event) => log.push(`unexpected ${event} in ${state}`),
     });
+
     runner.start();
     runner.send({ type: "OPEN" });
+
     expect(log).toEqual([
       "light.on in open",
       "bell.ring in open",
@@ -203,9 +208,11 @@ describe("ChartRunner", () => {
   test("the trace hook is called for every step before its effects", () => {
     const { runner, log } = door();
     runner.onTransition = (from, event, to) => log.push(`${from} -${event.type}-> ${to}`);
+
     runner.start();
     runner.send({ type: "OPEN" });
     runner.fire(TIMER);
+
     expect(log).toEqual([
       " -xstate.init-> shut",
       "shut -OPEN-> open",

@@ -32,6 +32,7 @@ test("a chart's messages are those of Stately's own adapter", () => {
     send: (message) => sent.push(JSON.parse(JSON.stringify(message))),
     machines: { door: doorMachine },
   });
+
   const chart = new ChartRunner(doorMachine, {
     name: "door",
     input: DOOR_INPUT,
@@ -40,8 +41,10 @@ test("a chart's messages are those of Stately's own adapter", () => {
     unexpected: () => {},
   });
   chart.onTransition = (_, event, to) => inspection.step("door", to, chart, event);
+
   chart.start();
   for (const event of DOOR_EVENTS) chart.send(event);
+
   const recording = new URL("fixtures/stately-inspect-0.7.1.json", import.meta.url);
   expect(comparable(sent)).toEqual(comparable(JSON.parse(readFileSync(recording, "utf8"))));
 });
@@ -54,8 +57,10 @@ test("a chart that ran before is introduced with its present state, once", () =>
     send: (message) => sent.push(message as Message),
   });
   const content = { context: { sid: 2 }, done: false };
+
   inspection.actor("learner.8", "streaming", content);
   inspection.step("learner.8", "closed", { ...content, done: true }, { type: "LINK_CLOSED" });
+
   expect(sent.map(({ type, sessionId }) => `${type} ${sessionId}`)).toEqual([
     "@xstate.actor 3.learner.8",
     "@xstate.event 3.learner.8",

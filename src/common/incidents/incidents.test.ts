@@ -185,6 +185,7 @@ test("a leader that a reconfig removed from the voters is reported", () => {
       ["leading.broadcast", { type: "QUORUM_LOST" }, "settling", 1900],
     ),
   ];
+
   expect(incidentsOf(lives).map(sentenceOf)).toEqual([
     "No leader for 100 ms: server 3, the leader, was removed from the voters.",
   ]);

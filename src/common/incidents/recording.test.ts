@@ -11,11 +11,13 @@ function traced(
 ): readonly Incarnation[] {
   const reader = new IncarnationReader();
   const header = { format: 1, standalone: false, kind: "participant", forceSync: true } as const;
+
   reader.readLine([
     1,
     "server",
     { ...header, self: server, beganMs, quorum: { voters: [1, 2, 3] } },
   ]);
+
   let from = "";
   for (const [to, atMs] of steps) {
     const event =
@@ -25,6 +27,7 @@ function traced(
     reader.readLine([2, "step", "peer", from, event, to, atMs - beganMs]);
     from = to;
   }
+
   return reader.incarnations;
 }
 

@@ -17,15 +17,19 @@ test("released slabs are reused, the last one first", () => {
 test("every `take` of a writer returns a separate slab", () => {
   const pool = new SlabPool(8192, 8);
   const writer = new JuteWriter(pool);
+
   writer.int(1);
   const first = writer.take();
   const firstSlab = writer.takenSlab;
+
   writer.int(2);
   const second = writer.take();
   const secondSlab = writer.takenSlab;
+
   expect(second.buffer).not.toBe(first.buffer);
   expect(first.readInt32BE(0)).toBe(1);
   expect(second.readInt32BE(0)).toBe(2);
+
   secondSlab?.release();
   firstSlab?.release();
   writer.int(3);
@@ -36,18 +40,22 @@ test("every `take` of a writer returns a separate slab", () => {
 test("a message that does not fit into a slab gets its own memory, and the slab is released", () => {
   const pool = new SlabPool(16, 8);
   const writer = new JuteWriter(pool);
+
   writer.int(7);
   writer.raw(Buffer.alloc(100, 5));
   expect(pool.freeCount).toBe(1);
+
   const large = writer.take();
   expect(writer.takenSlab).toBeNull();
   expect(large).toHaveLength(104);
   expect(large.readInt32BE(0)).toBe(7);
   expect(large[4]).toBe(5);
   expect(large[103]).toBe(5);
+
   writer.raw(Buffer.alloc(17, 1));
   expect(writer.take()).toHaveLength(17);
   expect(writer.takenSlab).toBeNull();
+
   writer.int(8);
   expect(writer.take().readInt32BE(0)).toBe(8);
   expect(writer.takenSlab).not.toBeNull();

@@ -113,22 +113,28 @@ function bodyOf(frame: Frame): Field<unknown> | null {
 describe("a session with Apache ZooKeeper 3.8.0", () => {
   test("every frame is read to its last byte and written back as it was", () => {
     const seen = new Set<string>();
+
     for (const frame of frames) {
       const bytes = Buffer.from(frame.bytes, "hex");
       const reader = new JuteReader(bytes);
       const writer = new JuteWriter();
+
       if (!frame.record?.startsWith("Connect")) {
         const header = (
           frame.from === "client" ? records.RequestHeader : records.ReplyHeader
         ) as Field<unknown>;
         header.write(writer, header.read(reader));
       }
+
       const body = bodyOf(frame);
       body?.write(writer, body.read(reader));
+
       expect(writer.take().toString("hex"), frame.record ?? "error").toBe(frame.bytes);
       expect(reader.remaining).toBe(0);
+
       seen.add(frame.record ?? "error");
     }
+
     expect(seen.size).toBe(43);
   });
 
@@ -192,12 +198,14 @@ test("an op that is not allowed in a multi causes an error with its type", () =>
 test("repeated entries of an ACL are read as often as they were written", () => {
   const a: Acl = { perms: 31, scheme: "sasl", id: "a" };
   const b: Acl = { perms: 31, scheme: "sasl", id: "b" };
+
   for (const acl of [[a, a, a, b, a, a], [a, a], [b]]) {
     const bytes = Buffer.concat([encode(records.aclList, acl), encode(records.aclList, acl)]);
     const reader = new JuteReader(bytes);
     expect(records.aclList.read(reader)).toEqual(acl);
     expect(records.aclList.read(reader)).toEqual(acl);
     expect(reader.remaining).toBe(0);
+
     expect(() =>
       records.aclList.read(new JuteReader(encode(records.aclList, acl).subarray(0, -1))),
     ).toThrow(JuteError);

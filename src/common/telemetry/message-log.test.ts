@@ -82,8 +82,10 @@ test("a learner's first packet is recorded under the name that it gives", () => 
     next,
     () => {},
   );
+
   link.received("FOLLOWERINFO", 0);
   expect(names(messages)).toEqual([]);
+
   sid = 2;
   link.sent("LEADERINFO", EPOCH);
   expect(names(messages)).toEqual(["from 2: FOLLOWERINFO 1", "to 2: LEADERINFO 1"]);

@@ -8,14 +8,18 @@ test("the time does not change during a step", () => {
     wallMs: () => 1000 + ++reads,
     random: () => 0.25,
   });
+
   expect(clock.monotonicMs()).toBe(1);
   expect(clock.wallMs()).toBe(1002);
   expect(clock.monotonicMs()).toBe(1);
   expect(clock.wallMs()).toBe(1002);
+
   clock.beginStep();
   expect(clock.monotonicMs()).toBe(3);
   expect(clock.wallMs()).toBe(1004);
   expect(clock.monotonicMs()).toBe(3);
+
+  // A step in which nobody asks for the time does not read the clock.
   clock.beginStep();
   clock.beginStep();
   expect(reads).toBe(4);

@@ -18,10 +18,12 @@ test("java.env adds to the variables, the command line has precedence, and the r
   vi.stubEnv("SERVER_JVMFLAGS", "-Da=1 -Db=1 -javaagent:jmx.jar=secret");
   const lines =
     'echo hello\nSERVER_JVMFLAGS="$SERVER_JVMFLAGS -Dc=$ZOOCFGDIR/jaas.conf"\nJMXPORT=9999';
+
   const { directory, properties, warnings } = flagsBeside(
     `${lines}\nZOO_DATADIR_AUTOCREATE_DISABLE=1`,
     "-Db=2",
   );
+
   const expected = {
     a: "1",
     b: "2",

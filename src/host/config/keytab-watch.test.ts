@@ -13,10 +13,12 @@ test("the keys are replaced when their file changes, and kept if it cannot be us
   ).map(({ keytab }) => Buffer.from(keytab, "base64")) as [Buffer, Buffer];
   const directory = mkdtempSync(join(tmpdir(), "zoetrope-keytab-"));
   const file = join(directory, "keytab");
+
   // The file has changed since it was loaded.
   writeFileSync(file, second);
   const keytab = new Keytab(file, first);
   const end = watchKeytab(keytab, () => {}, 5);
+
   try {
     await until("the new keys", () => keytab.keys[0]?.principal === "zookeeper/zk.test@NEW.TEST");
     writeFileSync(file, "nothing");

@@ -38,17 +38,20 @@ test("a missing configuration file is reported in one sentence", () => {
 test("missing data directories are created, or the error names the one that cannot be created", () => {
   prepareDirectories({ dataDir, dataLogDir: join(directory, "log") });
   writeFileSync(join(directory, "file"), "");
+
   let error: unknown;
   try {
     prepareDirectories({ dataDir, dataLogDir: join(directory, "file") });
   } catch (caught) {
     error = caught;
   }
+
   expect(error).toBeInstanceOf(StartError);
   expect(startFailure(error)).toBe(
     `Cannot use ${join(directory, "file", "version-2")} (dataLogDir): ` +
       "a part of the path is not a directory.",
   );
+
   expect(startFailure(new Error("ours"))).toBe(null);
 });
 

@@ -34,11 +34,14 @@ function started(text: string) {
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const file = join(folder, "zoo.cfg");
   writeFileSync(file, text);
+
   const reports: string[] = [];
+
   const dataDir = mkdtempSync(join(tmpdir(), "zoetrope-lists-"));
   onTestFinished(() => rmSync(dataDir, { recursive: true }));
   mkdirSync(join(dataDir, "version-2"));
   writeFileSync(join(dataDir, "version-2", "currentEpoch"), "1");
+
   const start = () => {
     const config = withMyId(
       parseConfig(readFileSync(file, "utf8"), file, (name) => readFileSync(name, "utf8")),
@@ -48,6 +51,7 @@ function started(text: string) {
       reports.push(message),
     );
   };
+
   const files = start();
   const read = (name: string) => readFileSync(join(folder, name), "utf8");
   return { folder, file, files, reports, read, start };

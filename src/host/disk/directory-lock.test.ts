@@ -50,13 +50,17 @@ test.skipIf(process.platform !== "linux")(
   async () => {
     const data = temporaryDirectory();
     const { PATH } = process.env;
+    // With this PATH, flock cannot be found.
     process.env["PATH"] = join(data, "nothing");
     onTestFinished(() => void Object.assign(process.env, { PATH }));
+
     const release = await lockDirectories([data], options);
     await expect(lockDirectories([data], options)).rejects.toThrow(`process ${process.pid} on`);
+
     const file = join(data, "zoetrope.lock");
     const record = JSON.parse(readFileSync(file, "utf8"));
     release();
+
     // An earlier process with the same process id.
     writeFileSync(file, JSON.stringify({ ...record, life: record.life.replace(/\d+$/, "1") }));
     warnings.length = 0;

@@ -12,6 +12,7 @@ async function used() {
   const root = mkdtempSync(join(tmpdir(), "zoetrope-marks-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
   const shell = (command: string) => execaSync(command, { shell: true, cwd: root });
+
   /** @returns the warnings, or the refusal */
   const start = async (data: string, log: string): Promise<string> => {
     const dataDir = join(root, data);
@@ -22,6 +23,7 @@ async function used() {
     await claimDirectories(diskDirs(dataDir, dataLogDir), tell).catch(tell);
     return told.join();
   };
+
   await start("data", "log");
   shell("touch data/version-2/snapshot.0 log/version-2/log.1");
   return { root, shell, start };

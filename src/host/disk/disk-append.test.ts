@@ -110,6 +110,7 @@ test("reads return earlier writes and end at the end of the file", async () => {
   const disk = newDisk();
   await disk.made();
   for (const [i, text] of ["ab", "cd", "ef"].entries()) void disk.append("log.1", i * 2, text);
+
   const read = await disk.perform({
     type: "disk.read",
     area: "log",
@@ -118,6 +119,7 @@ test("reads return earlier writes and end at the end of the file", async () => {
     length: 100,
   });
   expect(read).toMatchObject({ type: "DISK_DONE", bytes: Buffer.from("bcdef") });
+
   await disk.append("log.1", 6, "gh");
   expect(disk.content("log.1")).toBe("abcdefgh");
 });
@@ -159,12 +161,14 @@ test("a file name can be reused after a removal or a rename", async () => {
 test("a failure is answered with the name of errno, and the next effect on the file is still performed", async () => {
   const disk = newDisk();
   await disk.made();
+
   expect(
     await disk.perform({ type: "disk.read", area: "log", file: "none", offset: 0, length: 1 }),
   ).toMatchObject({
     type: "DISK_FAILED",
     code: "ENOENT",
   });
+
   writeFileSync(join(disk.directory, "file"), "");
   const inside = {
     area: "log",
@@ -173,6 +177,7 @@ test("a failure is answered with the name of errno, and the next effect on the f
     bytes: [Buffer.from("x")],
     sync: true,
   } as const;
+
   expect(await disk.perform({ type: "disk.write", ...inside })).toMatchObject({
     type: "DISK_FAILED",
     code: "ENOTDIR",

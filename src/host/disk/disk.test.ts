@@ -85,6 +85,7 @@ test("reads return the right bytes at any offset up to the end of the file", asy
   await perform(list("log"));
   const content = Array.from({ length: 5000 }, (_, i) => `${i},`).join("");
   await perform(write("f", 0, content));
+
   const from = 77;
   const window = 8192;
   const seen: Buffer[] = [];
@@ -94,6 +95,7 @@ test("reads return the right bytes at any offset up to the end of the file", asy
     seen.push(bytes as Buffer);
     if ((bytes as Buffer).length < window) break;
   }
+
   expect(Buffer.concat(seen).toString()).toBe(content.slice(from));
 });
 
@@ -192,7 +194,9 @@ test("a file that is created again after its removal is a new one", async () => 
 
 test("failures have the error codes of the operating system", async () => {
   await perform(list("log"));
+  // Every write to /dev/full fails with ENOSPC.
   symlinkSync("/dev/full", path("full"));
+
   const answers = await perform(read("nothing", 0, 1), write("full", 0, "x"), {
     type: "disk.rename",
     area: "log",
@@ -204,6 +208,7 @@ test("failures have the error codes of the operating system", async () => {
     "ENOSPC",
     "ENOENT",
   ]);
+
   // Later effects on the same file are still performed.
   expect(await perform(write("f", 0, "x"))).toMatchObject([{ type: "DISK_DONE" }]);
 });

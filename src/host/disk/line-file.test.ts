@@ -11,12 +11,15 @@ afterAll(() => rmSync(directory, { recursive: true, force: true }));
 test("lines are in the file at the end of their turn, and a restarted server appends to them", () => {
   const path = join(directory, "trace");
   const first = new LineFile(path, "trace", () => {});
+
   first.add("[1]\n");
   first.add("[2]\n");
   expect(readFileSync(path, "utf8")).toBe("");
+
   first.flush();
   expect(readFileSync(path, "utf8")).toBe("[1]\n[2]\n");
   first.close();
+
   const second = new LineFile(path, "trace", () => {});
   second.add("[1]\n");
   second.close();
@@ -26,6 +29,7 @@ test("lines are in the file at the end of their turn, and a restarted server app
 test("the incomplete line of a process that was killed is removed", () => {
   const path = join(directory, "torn");
   const torn = `[2,"${"x".repeat(100_000)}`;
+
   for (const [before, kept] of [
     [`[1]\n${torn}`, "[1]\n"],
     [torn, ""],
@@ -61,10 +65,12 @@ test.each(["/dev/full", "/dev/null/file"])(
       () => {},
       (text) => lines.push(text),
     );
+
     for (const line of ["a\n", "b\n"]) {
       file.add(line);
       file.flush();
     }
+
     expect(lines).toEqual(["a\n", "b\n"]);
   },
 );
@@ -80,13 +86,16 @@ test("other users cannot read a new file", () => {
 test("after the file was renamed, lines go to a new one, and none is lost", () => {
   const path = join(directory, "rotated");
   const file = new LineFile(path, "audit file", () => expect.fail());
+
   renameSync(path, `${path}.1`);
   file.add("soon\n");
   file.flush();
+
   const later = vi.spyOn(performance, "now").mockReturnValue(performance.now() + 1001);
   onTestFinished(() => later.mockRestore());
   file.add("later\n");
   file.close();
+
   expect([`${path}.1`, path].map((name) => readFileSync(name, "utf8"))).toEqual([
     "soon\n",
     "later\n",

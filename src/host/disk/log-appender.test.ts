@@ -117,11 +117,13 @@ onLinux("a log in a file that was made long enough", () => {
     const { path, handle } = await preallocated("", size);
     const appender = (await openAppender({ path, handle, end: 0, size })) as LogAppender;
     let expected: Buffer = Buffer.alloc(0);
+
     for (let i = 0; appender.canAppend(expected.length, 3000); i++) {
       const group = pattern(3000, i);
       await append(appender, group, expected.length);
       expected = Buffer.concat([expected, group]);
     }
+
     expect(expected.length).toBeGreaterThan(size - 4096 - 3000);
     const content = readFileSync(path);
     expect(content.length).toBe(size);
@@ -129,6 +131,7 @@ onLinux("a log in a file that was made long enough", () => {
     expect(content.subarray(expected.length).equals(Buffer.alloc(size - expected.length))).toBe(
       true,
     );
+
     await appender.close();
   });
 
@@ -165,12 +168,14 @@ onLinux("what goes wrong", () => {
     const path = "/dev/full";
     const handle = await open(path, constants.O_RDWR);
     onTestFinished(() => handle.close());
+
     const appender = (await openAppender({
       path,
       handle,
       end: Number.POSITIVE_INFINITY,
       size: 0,
     })) as LogAppender;
+
     await expect(append(appender, Buffer.from("text"), 0)).rejects.toMatchObject({
       code: "ENOSPC",
     });
@@ -194,6 +199,7 @@ onLinux("what goes wrong", () => {
   test("remains unchanged if its last block cannot be read completely", async () => {
     const { path } = await preallocated("header");
     const other = await preallocated("hea", 0);
+
     const appender = (await openAppender({
       path,
       handle: other.handle,
@@ -201,6 +207,7 @@ onLinux("what goes wrong", () => {
       size: SIZE,
     })) as LogAppender;
     expect(readFileSync(path).toString("latin1", 0, 6)).toBe("header");
+
     await append(appender, Buffer.from("!"), 6);
     expect(readFileSync(path).toString("latin1", 0, 8)).toBe("header!\0");
     await appender.close();
@@ -247,6 +254,7 @@ onLinux("what goes wrong", () => {
       await handle.close();
       rmSync(path, { force: true });
     });
+
     const appender = (await openAppender({ path, handle, end: 0, size: SIZE })) as LogAppender;
     await append(appender, Buffer.from("text"), 0);
     expect(readFileSync(path).toString("latin1", 0, 5)).toBe("text\0");

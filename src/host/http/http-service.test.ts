@@ -72,6 +72,7 @@ async function opened(
     https,
     failed: (error) => failures.push(error),
   });
+
   const port = await service.open();
   onTestFinished(() => service.close());
   return { port, failures, url: (path) => `http://127.0.0.1:${port}${path}` };
@@ -165,11 +166,14 @@ test("an endless answer does not block the event loop, whether it is read or not
   const { port, url } = await opened();
   const reader = await connected(port);
   const idler = await connected(port);
+
   for (const socket of [reader, idler]) socket.write("GET /endless HTTP/1.1\r\nhost: x\r\n\r\n");
+
   let bytes = 0;
   reader.on("data", (chunk) => {
     bytes += chunk.length;
   });
+
   while (bytes < 1_000_000) {
     expect((await fetch(url("/hello"))).status).toBe(200);
     await sleep(20);
@@ -228,6 +232,7 @@ function asked(port: number, options: object): Promise<string> {
         answer.on("end", () => resolve(body)).on("error", failed);
       },
     );
+
     ask.on("error", failed).end();
   });
 }

@@ -31,6 +31,7 @@ async function ask({ view, method = "POST", query = "?server=2" }: Asked) {
     order: (successor) => ordered.push(successor),
   });
   const request = { method };
+
   const answer = await route.handle(
     request as IncomingMessage,
     new URL(`http://localhost/commands/lead${query}`),
@@ -40,6 +41,7 @@ async function ask({ view, method = "POST", query = "?server=2" }: Asked) {
     answer.body === ""
       ? { error: "" }
       : (JSON.parse(answer.body as string) as { error: string | null });
+
   return { status: answer.status ?? 200, error, ordered };
 }
 

@@ -39,6 +39,7 @@ test("a tree that arrives while another one is being restored is refused", async
       method: "POST",
       headers: {},
     });
+
     return route!.handle(
       request as unknown as IncomingMessage,
       new URL("http://localhost/"),

@@ -16,6 +16,7 @@ function log(level: LogMessage["level"] = "info") {
 
 test("one line per report: time, level, message, data", () => {
   const { lines, logger } = log();
+
   logger({
     level: "info",
     message: "leading",
@@ -26,6 +27,7 @@ test("one line per report: time, level, message, data", () => {
     message: "log record torn",
     data: { file: "log.1", reason: "bad checksum" },
   });
+
   expect(lines).toEqual([
     "2026-11-22T19:52:29.123Z INFO  leading epoch=3 followers=[1,2] session=0x1000012dbfc0000\n",
     '2026-11-22T19:52:29.123Z WARN  log record torn file=log.1 reason="bad checksum"\n',

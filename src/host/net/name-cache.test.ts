@@ -24,15 +24,19 @@ test("a name that has moved leads to its new address", async () => {
 
 test("while the name service fails or hangs, the last address is used, and it is asked once at a time", async () => {
   const { questions, ask, answer } = nameService();
+
   const first = ask();
   questions.shift()!(new Error("EAI_AGAIN"), []);
   expect(await first).toBe("EAI_AGAIN");
+
   void ask();
   answer("10.0.0.1");
+
   const failing = ask();
   questions.shift()!(new Error("EAI_AGAIN"), []);
   expect(await Promise.all([failing, ask(), ask()])).toEqual(["10.0.0.1", "10.0.0.1", "10.0.0.1"]);
   expect(questions).toHaveLength(1);
+
   // The late answer serves the next connection.
   answer("10.0.0.2");
   expect(await ask()).toBe("10.0.0.2");

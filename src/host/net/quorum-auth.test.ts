@@ -24,6 +24,7 @@ function member(port: "election" | "quorum", password: string | null, inner = pl
   const log: string[] = [];
   const login = password === null ? null : { username: "zk", password };
   const auth = { login, users: new Map([["zk", "right"]]), required: true };
+
   return {
     log,
     ...withLogins(inner, {
@@ -42,6 +43,7 @@ function member(port: "election" | "quorum", password: string | null, inner = pl
 async function call(transport: Transport, server: Server): Promise<string> {
   onTestFinished(() => void server.close());
   await once(server.listen(0, "127.0.0.1"), "listening");
+
   let received = "";
   const ready = () => {
     socket.write(Buffer.alloc(20));
@@ -55,6 +57,7 @@ async function call(transport: Transport, server: Server): Promise<string> {
       received += chunk;
     },
   );
+
   await new Promise((closed) => socket.on("error", () => {}).on("close", closed));
   return received;
 }
@@ -84,6 +87,7 @@ describe.each(["election", "quorum"] as const)("logins on the %s port", (port) =
   ])("a server that answers with %s is not heard and is told nothing", async (_, packets) => {
     const answers = [...packets];
     let told = "";
+
     const impostor = createServer((socket) =>
       socket
         .on("error", () => {})
@@ -96,6 +100,7 @@ describe.each(["election", "quorum"] as const)("logins on the %s port", (port) =
           }
         }),
     );
+
     const caller = member(port, "right");
     expect(await call(caller, impostor)).toBe("");
     expect(told).not.toContain("hello");
@@ -136,6 +141,7 @@ test("after a refused login, late data is dropped and a late error does not end 
         refused.push(socket);
       }),
   };
+
   const passedOn = vi.fn();
   await call(plain, member("quorum", "right", withLateData).server(passedOn, passedOn));
   expect(() => refused[0]!.emit("error", new Error("EPIPE"))).not.toThrow();

@@ -25,6 +25,7 @@ function pair(strange = false): Promise<Pair> {
     const chunks: Buffer[] = [];
     const lent: Buffer[] = [];
     let accepted: Socket;
+
     const listener = sharedBufferServer(
       (server) => {
         accepted = server;
@@ -37,6 +38,7 @@ function pair(strange = false): Promise<Pair> {
         chunks.push(Buffer.from(chunk));
       },
     );
+
     let client: Socket;
     listener.listen(0, "127.0.0.1", () => {
       if (strange) makeStrange(listener);

@@ -11,6 +11,7 @@ import { plain } from "./transport.ts";
 function sockets(): { sockets: Sockets; inputs: Input[]; told: string[] } {
   const inputs: Input[] = [];
   const told: string[] = [];
+
   const made = new Sockets({
     deliver: (input) => void inputs.push(input),
     logger: ({ message }) => void told.push(message),
@@ -25,6 +26,7 @@ function sockets(): { sockets: Sockets; inputs: Input[]; told: string[] } {
     clientBacklog: -1,
     bindRetries: 1,
   });
+
   onTestFinished(() => made.closeAll());
   return { sockets: made, inputs, told };
 }
@@ -32,6 +34,7 @@ function sockets(): { sockets: Sockets; inputs: Input[]; told: string[] } {
 test("a server whose host name cannot be resolved yet listens as soon as it can", async () => {
   const [port] = await freePorts(1);
   let resolves = false;
+
   const lookup = vi.spyOn(dns, "lookup").mockImplementation(((
     _host: string,
     ...rest: unknown[]
@@ -59,6 +62,7 @@ test("a server whose host name cannot be resolved yet listens as soon as it can"
   resolves = true;
   await vi.waitUntil(() => inputs.length > 0, { timeout: 5000 });
   expect(inputs).toEqual([{ type: "LISTENING", port: "client" }]);
+
   const client = connect(port!, "127.0.0.1");
   await vi.waitUntil(() => inputs.length > 1);
   client.destroy();
@@ -77,16 +81,19 @@ test("a port between servers is open at each of its addresses until it is closed
   const [port] = await freePorts(1);
   const { sockets: host, inputs } = sockets();
   const hosts = ["127.0.0.1", "127.0.0.2"];
+
   for (const address of hosts) {
     host.listen({ type: "listen", port: "quorum", host: address, number: port! });
   }
   await vi.waitUntil(() => inputs.length === 2);
+
   const reached = (address: string) =>
     new Promise<boolean>((resolve) => {
       const client = connect(port!, address, () => resolve(client.destroy() !== null));
       client.on("error", () => resolve(false));
     });
   expect(await Promise.all(hosts.map(reached))).toEqual([true, true]);
+
   host.unlisten("quorum");
   expect(await Promise.all(hosts.map(reached))).toEqual([false, false]);
 });
@@ -130,10 +137,13 @@ test("a connection that this server closes while output waits is reported withou
   const { sockets: host, inputs } = sockets();
   host.listen({ type: "listen", port: "client", host: "127.0.0.1", number: port! });
   await vi.waitUntil(() => inputs.length > 0);
+
+  // The client reads nothing, so the output stays in the server.
   const client = connect(port!, "127.0.0.1").pause();
   onTestFinished(() => void client.destroy());
   await vi.waitUntil(() => inputs.length > 1);
   const { socket } = inputs[1] as Extract<Input, { type: "SOCKET_ACCEPTED" }>;
+
   for (let i = 0; i < 32; i++) host.write(socket, Buffer.alloc(2 ** 20), null);
   host.destroy(socket);
   await vi.waitUntil(() => inputs.length > 2);
@@ -147,6 +157,7 @@ test("a paused connection can be written to after the other side's end, until it
     read: () => {},
     write: (_, __, done) => done(),
   });
+
   host.join(stream, new Socket());
   host.pause(1);
   stream.push(null);
@@ -154,6 +165,7 @@ test("a paused connection can be written to after the other side's end, until it
   await new Promise(setImmediate);
   expect(stream.readableEnded).toBe(true);
   expect(stream.writableEnded).toBe(false);
+
   host.resume(1);
   expect(stream.writableEnded).toBe(true);
 });

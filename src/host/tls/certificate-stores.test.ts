@@ -32,6 +32,7 @@ test.skipIf(!openssl)(
     const file = (name: string) => join(directory, name);
     const authority = new Authority(directory);
     const pem = authority.issue("server", "/CN=server");
+
     const store = (name: string, ...args: readonly string[]) =>
       execaSync("openssl", [
         "pkcs12",
@@ -46,6 +47,7 @@ test.skipIf(!openssl)(
     store("key.p12", "-in", pem);
     store("trust.p12", "-nokeys", "-in", authority.certificate);
     writeFileSync(file("old.jks"), Buffer.from("feedfeed00000002", "hex"));
+
     const settings = {
       ...DEFAULTS.clientTls,
       keyStoreLocation: file("key.p12"),
@@ -56,6 +58,7 @@ test.skipIf(!openssl)(
 
     const { options } = readCertificates(settings, "ssl.");
     createSecureContext(options);
+
     const base64 = (text: string) => text.replace(/-----[^-]+-----|\s/g, "");
     expect((options.ca as string[]).map(base64)).toEqual([
       base64(readFileSync(authority.certificate, "utf8")),
@@ -67,10 +70,12 @@ test.skipIf(!openssl)(
     expect(() =>
       readCertificates({ ...settings, keyStoreLocation: file("old.jks") }, "ssl."),
     ).toThrow("or it is damaged");
+
     const key =
       /-----BEGIN [A-Z ]*PRIVATE KEY.+PRIVATE KEY-----/s.exec(readFileSync(pem, "utf8"))?.[0] ?? "";
     writeFileSync(file("key.pem"), key);
     writeFileSync(file("text"), "dataDir=/data");
+
     for (const [keyStoreLocation, why] of [
       [authority.certificate, "it has no private key"],
       [file("trust.p12"), "it has no private key"],
@@ -96,14 +101,17 @@ test.skipIf(!openssl).each(["AES-256-CBC", "PBE-SHA1-3DES", "DES-EDE3-CBC", "NON
     const authority = new Authority(temporaryDirectory());
     const pem = authority.issue("server", "/CN=server");
     const keyStoreLocation = authority.keyStore("server", "-keypbe", cipher, "-certpbe", cipher);
+
     const read = (keyStorePassword: string) =>
       readCertificates({ ...DEFAULTS.clientTls, keyStoreLocation, keyStorePassword }, "ssl.")
         .options;
+
     const { key, cert, ca } = read("secret");
     expect(`${key}${cert}`).toBe(
       readFileSync(pem, "utf8") + readFileSync(authority.certificate, "utf8"),
     );
     expect(ca).toEqual([]);
+
     expect(() => read("guess")).toThrow("the password is wrong");
   },
 );
@@ -152,6 +160,7 @@ test.skipIf(!openssl)(
       crl: true,
       crlLocation: authority.certificate,
     };
+
     expect(() => readCertificates(settings, "ssl.")).toThrow(
       "(zoetrope.ssl.crl.location): it holds no revocation list",
     );

@@ -25,9 +25,11 @@ test.skipIf(!openssl)(
       keyStoreLocation: authority.issue("server", "/CN=home"),
       trustStoreLocation: authority.certificate,
     };
+
     const told: string[] = [];
     const logger = ({ message }: { message: string }) => told.push(message);
     const context = new LiveContext(settings, "ssl.", logger);
+
     const transport = new TlsTransport({
       context,
       settings,
@@ -37,6 +39,7 @@ test.skipIf(!openssl)(
       logger,
       portName: "client port",
     });
+
     const server = transport
       .server(
         (socket) => socket.end("welcome"),
@@ -60,6 +63,7 @@ test.skipIf(!openssl)(
         key: bytes,
         rejectUnauthorized: false,
       });
+
       let answer = "";
       socket.on("data", (chunk) => {
         answer += chunk;
@@ -72,6 +76,7 @@ test.skipIf(!openssl)(
     expect(await answerTo(authority.issue("client", "/CN=home"))).toBe("welcome");
     expect(await answerTo(authority.issue("expired", "/CN=home", { days: 0 }))).toBe("");
     expect(await answerTo(new Authority(other, "home").issue("unknown", "/CN=home"))).toBe("");
+
     const refusals = told.flatMap(
       (message) => message.split('its certificate of "home" is refused: ')[1] ?? [],
     );

@@ -67,6 +67,7 @@ test.skipIf(!openssl)(
       keyStoreLocation: authority.issue("server", "/CN=server"),
       trustStoreLocation,
     };
+
     const logMessages: LogMessage[] = [];
     const logger = (line: LogMessage) => void logMessages.push(line);
     const context = new LiveContext(server, "ssl.quorum.", logger);
@@ -82,6 +83,7 @@ test.skipIf(!openssl)(
       logger,
       portName: "port for servers",
     } as const;
+
     const accepted: unknown[] = [];
     const listening = new TlsTransport({ ...options, acceptedHosts: () => ["zk1"] }).server(
       (_, peer) => void accepted.push(peer),
@@ -101,15 +103,18 @@ test.skipIf(!openssl)(
         rejectUnauthorized: false,
       });
       socket.on("error", () => {});
+
       await expect
         .poll(() => accepted.length + logMessages.length)
         .toBe(host === "localhost" ? 1 : 2);
       socket.destroy();
     }
+
     expect(accepted).toHaveLength(1);
     expect(logMessages[0]!.message).toMatch(
       /certificate of "elsewhere" is refused: it was made for DNS:elsewhere, not for/,
     );
+
     listening.close();
     context.close();
   },

@@ -13,9 +13,11 @@ test("writes and resizes give the same bytes as a plain buffer, and do not chang
     fc.property(fc.array(changes, { maxLength: 8 }), offsets, offsets, (steps, offset, length) => {
       let plain = Buffer.alloc(0);
       let paged = PagedBytes.EMPTY;
+
       for (const step of steps) {
         const before = Buffer.from(plain);
         const earlier = paged;
+
         if ("size" in step) {
           plain = Buffer.concat([plain, Buffer.alloc(step.size)]).subarray(0, step.size);
           paged = paged.resize(step.size);
@@ -28,6 +30,7 @@ test("writes and resizes give the same bytes as a plain buffer, and do not chang
           bytes.copy(plain, step.offset);
           paged = paged.write(step.offset, bytes);
         }
+
         expect(before.equals(earlier.whole())).toBe(true);
       }
       expect(plain.equals(paged.whole())).toBe(true);

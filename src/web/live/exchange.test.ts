@@ -56,6 +56,7 @@ test("the clocks of two servers are compared by their messages", () => {
     end(2, "to", 1, "votes for 2", 52),
     end(1, "from", 2, "votes for 2", 13),
   ];
+
   const { arrows, marks } = exchangeOf(records, [
     { lane: "Server 2", atMs: 54, text: "broadcast" },
   ]);
@@ -108,6 +109,7 @@ test("proposals, acks and commits between two answers of the leader are counted"
     answer(2000, 10_010, 10, 8),
     (atMs) => atMs,
   );
+
   expect(
     arrows.map(
       ({ from, to, name, detail }) => `${from.at(-1)}→${to.at(-1)} ${name} ${detail ?? ""}`,
@@ -119,10 +121,12 @@ test("proposals, acks and commits between two answers of the leader are counted"
     "1→2 COMMIT ×9,990 0x100002710",
     "1→3 INFORM ×9,990 0x100002710",
   ]);
+
   for (const { sentMs } of arrows) {
     expect(sentMs).toBeGreaterThan(1000);
     expect(sentMs).toBeLessThan(2000);
   }
+
   expect(broadcastBetween(answer(1000, 10, 0, 3), answer(2000, 10, 0, 3), (atMs) => atMs)).toEqual(
     [],
   );

@@ -50,6 +50,7 @@ const leader = source(3, "leader", 2000, [...LOST, [5040, "NEWLEADER_ACKED", "le
 test("if a leader transferred the leadership, it is named as the cause, whatever the servers' clocks say", () => {
   const former = source(1, "follower", 1000, [[5005, "LEADERSHIP_TRANSFERRED", "settling"]]);
   const other = source(2, "follower", 0, LOST);
+
   for (const sources of [
     [former, other, leader],
     [leader, other, former],
@@ -93,15 +94,18 @@ test("a leader that was killed is named as the cause: before and after its resta
   const killed = "because server 4, the leader, was killed or crashed at 5003.";
   const restarted = source(4, "follower", 5500, [[5590, "RECOVERED", "looking.voting"]]);
   expect(headlineOf([follower, leader, restarted])).toContain(killed);
+
   const survivor = source(2, "follower", 0, LOST, [[1000, "UPTODATE", 4]]);
   const down = { ...source(4, "leader", 0, []), problem: UNREACHABLE };
   for (const former of [down, { ...down, status: null }]) {
     expect(headlineOf([survivor, leader, former])).toContain(killed);
   }
+
   const looking = { ...survivor, status: { server: 2, mode: null } as Status };
   expect(headlineOf([looking, down])).toBe(
     `There is no leader, so no writes are accepted. The election began ${killed}`,
   );
+
   // Without a word from its machine, the page does not know that its process has ended.
   expect(headlineOf([survivor, leader])).toContain(
     "server 4, the leader, lost its connections at 5003, as if",
@@ -129,11 +133,14 @@ test("a leader that does not answer any more is not called the leader", () => {
   };
   expect(headlineOf([stopped, leader])).toMatch(/^Server 3 has led/);
   expect(headlineOf([stopped])).toBe("No server answers.");
+
   const notAsked = { ...stopped, status: null, problem: NOT_ASKED };
   expect(headlineOf([notAsked])).toBe("Asking the servers …");
+
   // Another question was answered before that for the state, or the leader may be the one that has
   // not answered yet.
   expect(headlineOf([{ ...notAsked, problem: null }])).toBe("Asking the servers …");
+
   const looking = { ...leader, status: { server: 3, mode: null } as Status };
   expect(headlineOf([looking, notAsked])).toBe("Asking the servers …");
   expect(headlineOf([looking, stopped])).toMatch(
@@ -154,8 +161,10 @@ test("what a silent server has said about an earlier election is no cause, and a
   const dead = { ...source(2, "follower", 0, LOST, [[1000, "UPTODATE", 4]]), problem: UNREACHABLE };
   const started = source(1, "", 60_000, [[60_100, "RECOVERED", "looking.voting"]]);
   expect(headlineOf([dead, started])).toBe("There is no leader, so no writes are accepted.");
+
   const frozen = source(1, "leader", 0, [[100, "NEWLEADER_ACKED", "leading.broadcast"]]);
   expect(headlineOf([frozen, leader])).toMatch(/^Server 3 has led/);
+
   const follower = {
     ...source(2, "follower", 0, []),
     status: { server: 2, mode: "follower", leader: 1 } as Status,

@@ -69,8 +69,10 @@ test("inspect lists files, txns and nodes, compressed snapshots too", async () =
   const files = await run("inspect", "@server");
   expect(files).toContain("snapshot.f  1124 bytes  10 nodes, 0 sessions, changes up to 0xf\n");
   expect(files).toContain("log.10  1787 bytes  9 transactions, 0x10 to 0x18, ");
+
   expect(await run("inspect", "@server/version-2/log.1")).toContain("multi that failed");
   expect(await run("inspect", "@server", "--txns")).toMatch(/ failed with NO[A-Z]+\n/);
+
   const folder = join(directory, "server", "version-2");
   writeFileSync(join(folder, "snapshot.f.gz"), gzipSync(readFileSync(join(folder, "snapshot.f"))));
   expect(await run("inspect", "@server/version-2/snapshot.f.gz")).toBe(
@@ -85,13 +87,16 @@ test("a backup has the same nodes, and a restored directory has those of the cho
   expect(await run("compare", "@server", "@copy")).toContain(
     "The nodes are the same.\nexit code 0",
   );
+
   expect(
     await run("restore", "@copy", "--to", "@new", "--at", "2026-11-22T21:14:45.604Z"),
   ).toContain("The tree at 0x6 has");
   expect(await run("inspect", "@new", "--nodes")).toMatch(/\/empty /);
+
   expect(await run("restore", "@copy", "--to", "@new")).toContain(
     "is not empty: it contains snapshot.3e800000000.\nexit code 1",
   );
+
   const beyond = await run("restore", "@copy", "--to", "@other", "--at", "2026-11-23");
   expect(beyond).toMatch(
     /The logs end at 2026-11-22T21:14:55.106Z, before 2026-11-23.*\nexit code 1/,
@@ -125,6 +130,7 @@ test("cut reports that no snapshot can be loaded", async () => {
     bytes.fill(0x58, bytes.indexOf("/zookeeper") - 4, bytes.indexOf("/zookeeper"));
     writeFileSync(join(folder, name), bytes);
   }
+
   expect(await run("cut", "@server")).toMatch(
     new RegExp(
       String.raw`^@server/version-2/snapshot\.f .*BAD_LENGTH.*\n` +
@@ -139,6 +145,7 @@ test("cut reports the txns after the damage and keeps a copy of them", async () 
   const bytes = readFileSync(log);
   bytes[bytes.indexOf("/ttl")]! ^= 1;
   writeFileSync(log, bytes);
+
   expect(await run("cut", "@server")).toMatch(
     new RegExp(
       String.raw`^@server/version-2/log\.10 is damaged at offset \d+.* ` +
@@ -147,8 +154,10 @@ test("cut reports the txns after the damage and keeps a copy of them", async () 
         String.raw`.*cut --after 0x11 @server\nexit code 1$`,
     ),
   );
+
   expect(await run("cut", "--after", "0x11", "@server")).toContain("exit code 0");
   expect(await run("cut", "@server")).toBe("Nothing is damaged.\nexit code 0");
+
   expect(
     readFileSync(join(directory, "server", "set-aside-after-0x11", "version-2", "log.10")),
   ).toEqual(bytes);
@@ -161,6 +170,7 @@ test("cut does not call the end of a log damaged that a running server is writin
   const partly = Buffer.from(whole);
   partly.fill(0, whole.indexOf("/ttl"), whole.indexOf("/ttl") + 4);
   writeFileSync(log, partly);
+
   // The write is completed between the command's two looks.
   const { recover } = Storage.prototype;
   const looks = vi.spyOn(Storage.prototype, "recover").mockImplementation(function (this: Storage) {
@@ -168,6 +178,7 @@ test("cut does not call the end of a log damaged that a running server is writin
     recover.call(this);
   });
   onTestFinished(() => looks.mockRestore());
+
   expect(await run("cut", "@server")).toMatch(/^A server is writing to @server: .*\nexit code 0$/);
 });
 
@@ -195,6 +206,7 @@ test("only the owner can read copies of the data", async () => {
   await run("backup", "--once", "@server", "@copy");
   await run("restore", "@copy", "--to", "@new");
   await run("cut", "--after", "0x11", "@server");
+
   const modeOf = (...path: string[]): number => statSync(join(directory, ...path)).mode & 0o777;
   for (const copy of ["copy", "new", "server/set-aside-after-0x11"]) {
     expect(modeOf(copy)).toBe(0o700);
@@ -202,6 +214,7 @@ test("only the owner can read copies of the data", async () => {
     const files = readdirSync(join(directory, copy, "version-2"));
     expect(new Set(files.map((name) => modeOf(copy, "version-2", name)))).toEqual(new Set([0o600]));
   }
+
   expect(modeOf("server/version-2/snapshot.3e800000000")).toBe(
     modeOf("server/version-2/snapshot.f"),
   );

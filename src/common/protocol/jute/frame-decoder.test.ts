@@ -68,14 +68,17 @@ test("a frame inside one chunk is not copied", () => {
   const chunk = stream(Buffer.from("one"), Buffer.from("two"));
   const decoder = new FrameDecoder();
   decoder.push(chunk);
+
   expect(decoder.next()).toBe(true);
   expect(decoder.bytes).toBe(chunk);
   expect(decoder.start).toBe(4);
   expect(decoder.end).toBe(7);
+
   expect(decoder.next()).toBe(true);
   expect(decoder.bytes).toBe(chunk);
   expect(decoder.start).toBe(11);
   expect(decoder.end).toBe(14);
+
   expect(decoder.next()).toBe(false);
 });
 
@@ -99,16 +102,21 @@ test("frames are complete even if the memory of chunks is reused", () => {
       (frames, sizes) => {
         const decoder = new FrameDecoder();
         const seen: string[] = [];
+
         for (const chunk of cut(stream(...frames.map((frame) => Buffer.from(frame))), sizes)) {
           const lent = Buffer.from(chunk);
           decoder.push(lent);
+
           // Some frames are left to be read after `copyUnread`.
           while (lent.length % 3 !== 0 && decoder.next()) {
             seen.push(decoder.bytes.toString("hex", decoder.start, decoder.end));
           }
+
+          // The owner of the chunk may overwrite it once the decoder has copied the rest.
           decoder.copyUnread();
           lent.fill(0xa5);
         }
+
         while (decoder.next()) seen.push(decoder.bytes.toString("hex", decoder.start, decoder.end));
         expect(seen).toEqual(frames.map((frame) => Buffer.from(frame).toString("hex")));
       },
@@ -142,15 +150,19 @@ test("bytes after the last frame can be read without being consumed", () => {
   const bytes = stream(Buffer.from("one"), Buffer.from("two"), Buffer.from("three"));
   const decoder = new FrameDecoder();
   decoder.push(bytes.subarray(0, 12));
+
   decoder.peek();
   expect(decoder.bytes.subarray(decoder.start, decoder.end)).toEqual(bytes.subarray(0, 12));
   expect(decoder.next()).toBe(true);
+
   decoder.peek();
   expect(decoder.bytes.subarray(decoder.start, decoder.end)).toEqual(bytes.subarray(7, 12));
+
   // This call has consumed the length of the second frame.
   expect(decoder.next()).toBe(false);
   decoder.peek();
   expect(decoder.start).toBe(decoder.end);
+
   decoder.push(bytes.subarray(12));
   expect(decoder.next()).toBe(true);
   expect(decoder.next()).toBe(true);

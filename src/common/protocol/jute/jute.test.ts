@@ -59,6 +59,7 @@ describe("reading", () => {
     const long = fc.maxSafeInteger();
     const int64 = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
     const text = fc.option(fc.oneof(fc.string(), fc.string({ unit: "binary", maxLength: 40 })));
+
     fc.assert(
       fc.property(
         fc.integer(),
@@ -77,6 +78,7 @@ describe("reading", () => {
             w.buffer(data);
             w.int64(b);
           });
+
           const reader = new JuteReader(bytes);
           expect(reader.bool()).toBe(f);
           expect(reader.int()).toBe(i);

@@ -38,6 +38,7 @@ test("a vote that asks for heartbeats, and a heartbeat, are read as they were wr
     config: "",
     wantsHeartbeats: true,
   } as const;
+
   for (const heartbeat of [
     HEARTBEAT,
     { ...HEARTBEAT, pace: "asked" as const },

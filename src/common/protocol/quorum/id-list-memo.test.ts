@@ -34,15 +34,18 @@ test("the last list of thousands of ids is decoded once", () => {
     encoded(...Array.from({ length: 5000 }, (_, i) => ["digest", `${name}${i}`]).flat());
   const a = ids("a");
   const b = ids("b");
+
   const first = memo.find(a, 0, a.length);
   expect(first?.list).toHaveLength(5000);
   expect(first?.bytes).toBe(a.length);
+
   const short = encoded("ip", "127.0.0.1");
   expect(memo.find(short, 0, short.length)).toEqual({
     list: [{ scheme: "ip", id: "127.0.0.1" }],
     bytes: short.length,
   });
   expect(memo.find(Buffer.concat([encoded(), a]), 4, 4 + a.length)).toBe(first);
+
   expect(memo.find(b, 0, b.length)?.list?.[4999]).toEqual({ scheme: "digest", id: "b4999" });
   expect(memo.find(a, 0, a.length)).toEqual(first);
 });

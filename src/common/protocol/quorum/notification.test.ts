@@ -53,6 +53,7 @@ function encode(initial: InitialMessage | null, notifications: readonly Notifica
 function decode(side: "acceptor" | "initiator", chunks: readonly Buffer[]): unknown[] {
   const decoder = new ElectionDecoder(side);
   const messages: unknown[] = [];
+
   try {
     for (const chunk of chunks) {
       decoder.push(chunk);
@@ -65,6 +66,7 @@ function decode(side: "acceptor" | "initiator", chunks: readonly Buffer[]): unkn
     expect(() => decoder.next()).toThrow(error as JuteError);
     messages.push((error as JuteError).code);
   }
+
   return messages;
 }
 
@@ -256,12 +258,14 @@ describe("what servers of Apache ZooKeeper 3.8.0 sent", () => {
         notification: Notification;
       }[];
       expect(messages.map((message) => message.type)).toEqual(["NOTIFICATION", "NOTIFICATION"]);
+
       expect(
         encode(
           null,
           messages.map((message) => message.notification),
         ).toString("hex"),
       ).toBe(captured[name]);
+
       // The last message answers a server that joined after the election was decided.
       expect(messages[1]!.notification).toMatchObject({
         state: name.endsWith("2") ? "LEADING" : "FOLLOWING",

@@ -41,6 +41,7 @@ function encode(...packets: readonly QuorumPacket[]): Buffer {
 function decode(chunks: readonly Buffer[], limit?: number): unknown[] {
   const decoder = new QuorumPacketDecoder(limit);
   const packets: unknown[] = [];
+
   try {
     for (const chunk of chunks) {
       decoder.push(chunk);
@@ -53,6 +54,7 @@ function decode(chunks: readonly Buffer[], limit?: number): unknown[] {
     expect(() => decoder.next()).toThrow(error as JuteError);
     packets.push((error as JuteError).code);
   }
+
   return packets;
 }
 
@@ -69,6 +71,7 @@ test("frames are complete even if the memory of chunks is reused", () => {
     fc.property(fc.array(packetArbitrary, { maxLength: 8 }), cutsArbitrary, (packets, sizes) => {
       const decoder = new QuorumPacketDecoder();
       const seen: QuorumPacket[] = [];
+
       for (const chunk of cut(encode(...packets), sizes)) {
         const lent = Buffer.from(chunk);
         decoder.push(lent);
@@ -78,6 +81,7 @@ test("frames are complete even if the memory of chunks is reused", () => {
         decoder.copyUnread();
         lent.fill(0xa5);
       }
+
       expect(seen).toEqual(packets);
     }),
   );
@@ -131,6 +135,7 @@ test("a learner accepts any txn of its leader, and requests of clients with many
     { type: PacketType.REQUEST, zxid: -1 as never, data, authinfo },
   ];
   const decoder = new QuorumPacketDecoder();
+
   for (const packet of packets) {
     decoder.push(encode(packet));
     const { data: read, authinfo: ids, ...others } = decoder.next()!;
