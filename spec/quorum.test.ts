@@ -48,7 +48,8 @@ test("any two quorums of one configuration share a server", () => {
   fc.assert(
     fc.property(fc.constantFrom(...configs), members, members, (config, a, b) => {
       if (!containsQuorum(config, ids(...a)) || !containsQuorum(config, ids(...b))) return;
-      expect(a.some((id) => b.includes(id) && config.voters.includes(id as ServerId))).toBe(true);
+      const shared = a.filter((id) => b.includes(id) && config.voters.includes(id as ServerId));
+      expect(shared).not.toEqual([]);
     }),
   );
 });
@@ -59,6 +60,7 @@ test("the commit point is the highest zxid that a quorum has reached", () => {
     fc.constantFrom("1", "2", "3", "4", "5", "6", "7", "8", "9"),
     zxid,
   );
+
   fc.assert(
     fc.property(
       fc.constantFrom({ voters: ids(1, 2, 3, 4, 5) }, grouped),
@@ -73,6 +75,7 @@ test("the commit point is the highest zxid that a quorum has reached", () => {
               isQuorum(config, (id) => (position(id) ?? NO_ZXID) >= candidate),
           )
           .reduce((a, b) => Math.max(a, b) as Zxid);
+
         expect(commitPoint(config, position)).toBe(expected);
       },
     ),

@@ -9,6 +9,7 @@ test("an operating error has its code, data and cause, and a message of one line
     { code: "TORN_RECORD", file: "log.100000001", offset: 4096 },
     { cause },
   );
+
   expect(error).toMatchObject({
     name: "LogError",
     code: "TORN_RECORD",
@@ -16,9 +17,11 @@ test("an operating error has its code, data and cause, and a message of one line
     message: "TORN_RECORD: file log.100000001, offset 4096",
     cause,
   });
+
   expect(new LogError({ code: "LOG_MISSING" }).message).toBe("LOG_MISSING");
 });
 
 test("every thrown value has a message, even if it is not an Error", () => {
-  expect([messageOf(new Error("boom")), messageOf("plain")]).toEqual(["boom", "plain"]);
+  expect(messageOf(new Error("boom"))).toBe("boom");
+  expect(messageOf("plain")).toBe("plain");
 });

@@ -34,11 +34,14 @@ function started(text: string) {
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const file = join(folder, "zoo.cfg");
   writeFileSync(file, text);
+
   const reports: string[] = [];
+
   const dataDir = mkdtempSync(join(tmpdir(), "zoetrope-lists-"));
   onTestFinished(() => rmSync(dataDir, { recursive: true }));
   mkdirSync(join(dataDir, "version-2"));
   writeFileSync(join(dataDir, "version-2", "currentEpoch"), "1");
+
   const start = () => {
     const config = withMyId(
       parseConfig(readFileSync(file, "utf8"), file, (name) => readFileSync(name, "utf8")),
@@ -48,6 +51,7 @@ function started(text: string) {
       reports.push(message),
     );
   };
+
   const files = start();
   const read = (name: string) => readFileSync(join(folder, name), "utf8");
   return { folder, file, files, reports, read, start };
@@ -84,18 +88,17 @@ test("the configuration is written to its own file, and the rest of zoo.cfg is u
     parseConfig(read("zoo.cfg"), file, (name) => readFileSync(name, "utf8")),
     "1",
   );
-  expect([config.servers.map(({ host }) => host), config.clientPort, config.tickTimeMs]).toEqual([
-    ["a", "b"],
-    2181,
-    2000,
-  ]);
+  expect(config.servers.map(({ host }) => host)).toEqual(["a", "b"]);
+  expect(config.clientPort).toBe(2181);
+  expect(config.tickTimeMs).toBe(2000);
 });
 
 test("a removed server keeps the last configuration that contains it", async () => {
   const { files, read, folder } = started(STATIC);
   files.store("server.2=b:2888:3888:participant\nversion=100000000");
   await files.settled();
-  expect([read("zoo.cfg"), readdirSync(folder)]).toEqual([STATIC, ["zoo.cfg"]]);
+  expect(read("zoo.cfg")).toBe(STATIC);
+  expect(readdirSync(folder)).toEqual(["zoo.cfg"]);
 });
 
 test("a file that cannot be written is a warning", async () => {

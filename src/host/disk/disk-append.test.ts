@@ -110,6 +110,7 @@ test("reads return earlier writes and end at the end of the file", async () => {
   const disk = newDisk();
   await disk.made();
   for (const [i, text] of ["ab", "cd", "ef"].entries()) void disk.append("log.1", i * 2, text);
+
   const read = await disk.perform({
     type: "disk.read",
     area: "log",
@@ -118,6 +119,7 @@ test("reads return earlier writes and end at the end of the file", async () => {
     length: 100,
   });
   expect(read).toMatchObject({ type: "DISK_DONE", bytes: Buffer.from("bcdef") });
+
   await disk.append("log.1", 6, "gh");
   expect(disk.content("log.1")).toBe("abcdefgh");
 });
@@ -149,7 +151,8 @@ test("a file name can be reused after a removal or a rename", async () => {
   for (let i = 0; i < 3; i++) await disk.append("log.1", i, "a");
   void disk.perform({ type: "disk.rename", area: "log", from: "log.1", to: "log.2" });
   for (let i = 0; i < 3; i++) await disk.append("log.1", i, "b");
-  expect([disk.content("log.1"), disk.content("log.2")]).toEqual(["bbb", "aaa"]);
+  expect(disk.content("log.1")).toBe("bbb");
+  expect(disk.content("log.2")).toBe("aaa");
   void disk.perform({ type: "disk.remove", area: "log", file: "log.1" });
   await disk.append("log.1", 0, "c");
   expect(disk.content("log.1")).toBe("c");
@@ -158,12 +161,14 @@ test("a file name can be reused after a removal or a rename", async () => {
 test("a failure is answered with the name of errno, and the next effect on the file is still performed", async () => {
   const disk = newDisk();
   await disk.made();
+
   expect(
     await disk.perform({ type: "disk.read", area: "log", file: "none", offset: 0, length: 1 }),
   ).toMatchObject({
     type: "DISK_FAILED",
     code: "ENOENT",
   });
+
   writeFileSync(join(disk.directory, "file"), "");
   const inside = {
     area: "log",
@@ -172,6 +177,7 @@ test("a failure is answered with the name of errno, and the next effect on the f
     bytes: [Buffer.from("x")],
     sync: true,
   } as const;
+
   expect(await disk.perform({ type: "disk.write", ...inside })).toMatchObject({
     type: "DISK_FAILED",
     code: "ENOTDIR",

@@ -42,15 +42,16 @@ describe("a fresh database", () => {
       tree.writeStat(writer, tree.get(path)!);
       return writer.take().readInt32BE(36);
     };
-    expect([cversionOf("/"), cversionOf("/zookeeper"), cversionOf("/zookeeper/quota")]).toEqual([
-      -1, -2, 0,
-    ]);
+    expect(cversionOf("/")).toBe(-1);
+    expect(cversionOf("/zookeeper")).toBe(-2);
+    expect(cversionOf("/zookeeper/quota")).toBe(0);
   });
 
   test("is also the result of `clear`", () => {
     const { database, tree, txns } = fresh();
     database.apply(txns.of({ type: OpCode.createSession, timeOut: 5 }));
     database.apply(txns.create("/a", "x".repeat(10_000), { ephemeral: true, acl: READ_ONLY }));
+
     database.clear();
     expect(tree.get("/a")).toBeUndefined();
     expect(database.nodeCount).toBe(5);
@@ -59,6 +60,7 @@ describe("a fresh database", () => {
     expect(database.sessions.size).toBe(0);
     expect(database.lastProcessedZxid).toBe(0);
     expect(database.acls.size).toBe(1);
+
     expect(database.apply(txns.create("/a")).err).toBe(ErrorCode.OK);
   });
 
@@ -148,7 +150,8 @@ describe("a txn that is replayed over its own result", () => {
       database.apply(txns.create(path, "x", { ephemeral: true }));
     }
     expect(database.apply(txns.delete("/a")).err).toBe(ErrorCode.OK);
-    expect([database.nodeCount, database.ephemeralCount]).toEqual([5, 0]);
+    expect(database.nodeCount).toBe(5);
+    expect(database.ephemeralCount).toBe(0);
     database.apply(txns.create("/a"));
     expect(tree.numChildren(tree.get("/a")!)).toBe(0);
     expect(tree.get("/a/b")).toBeUndefined();
@@ -191,12 +194,14 @@ describe("sessions", () => {
     const { database, tree, txns } = fresh();
     database.apply(txns.of({ type: OpCode.createSession, timeOut: 4000 }));
     expect(database.sessions.get(SESSION)).toBe(4000);
+
     for (const path of ["/a", "/b", "/c"]) {
       database.apply(txns.create(path, "", { ephemeral: true }));
     }
     database.apply(txns.create("/stays"));
     expect(database.ephemeralsOf(SESSION).sort()).toEqual(["/a", "/b", "/c"]);
     expect([...database.ephemeralOwners()]).toEqual([SESSION]);
+
     const close = txns.closeSession(["/a", "/gone"]);
     database.apply(close);
     expect(tree.childNames(tree.root).sort()).toEqual(["stays", "zookeeper"]);
@@ -226,6 +231,7 @@ describe("a multi", () => {
       { type: OpCode.check, path: "/a", version: 1 },
       deleteBody("/a"),
     );
+
     const result = database.apply(txn);
     expect(result.results!.map(({ type, err, path }) => [type, err, path])).toEqual([
       [OpCode.create2, 0, "/a"],
@@ -233,6 +239,7 @@ describe("a multi", () => {
       [OpCode.check, 0, "/a"],
       [OpCode.delete, 0, "/a"],
     ]);
+
     const lengths = result.results!.slice(0, 2).map((sub) => {
       const writer = new JuteWriter();
       sub.writeStat(writer);
@@ -267,19 +274,20 @@ describe("containers and TTL nodes", () => {
     const { ephemeral: _, type: __, ...fields } = createBody("/c");
     database.apply(txns.of({ type: OpCode.createContainer, ...fields }));
     database.apply(txns.of({ type: OpCode.createTTL, ...fields, path: "/t", ttl: 2 ** 40 - 1 }));
+
     const found: string[] = [];
     database.forEachContainer((node) => found.push(tree.path(node)));
     database.forEachTtl((node, ttlMs) => found.push(`${tree.path(node)} ${ttlMs}`));
     expect(found).toEqual(["/c", "/t 1099511627775"]);
-    expect([tree.ephemeralKind(tree.get("/c")!), tree.ephemeralKind(tree.get("/t")!)]).toEqual([
-      "container",
-      "ttl",
-    ]);
+    expect(tree.ephemeralKind(tree.get("/c")!)).toBe("container");
+    expect(tree.ephemeralKind(tree.get("/t")!)).toBe("ttl");
+
     for (const path of ["/c", "/t"]) {
       const writer = new JuteWriter();
       tree.writeStat(writer, tree.get(path)!);
       expect(writer.take().readBigInt64BE(44)).toBe(0n);
     }
+
     database.apply(txns.of({ type: OpCode.deleteContainer, path: "/c" }));
     database.apply(txns.of({ type: OpCode.deleteContainer, path: "/t" }));
     database.forEachContainer(() => found.push("left"));
@@ -301,9 +309,10 @@ test("the configuration is in /zookeeper/config, which is not part of the digest
   database.setConfigText("server.1=a:1:2\nversion=0", 0x2a as Zxid, 77);
   const node = tree.get("/zookeeper/config")!;
   expect(tree.data(node)!.toString()).toBe("server.1=a:1:2\nversion=0");
-  expect([tree.version(node), tree.mzxid(node), tree.mtime(node), tree.czxid(node)]).toEqual([
-    -1, 0x2a, 77, 0,
-  ]);
+  expect(tree.version(node)).toBe(-1);
+  expect(tree.mzxid(node)).toBe(0x2a);
+  expect(tree.mtime(node)).toBe(77);
+  expect(tree.czxid(node)).toBe(0);
   expect(database.digest!.lo).toBe(0x51c6d660);
 });
 

@@ -26,18 +26,21 @@ test("a local session causes no txns except for its writes", () => {
   expect(client.one(...op.create("/n")).err).toBe(ErrorCode.OK);
   expect(client.one(...op.closeSession).err).toBe(ErrorCode.OK);
   expect(client.closed).toBe(true);
-  expect([server.database.lastProcessedZxid, server.service.localSessionCount]).toEqual([1, 0]);
+  expect(server.database.lastProcessedZxid).toBe(1);
+  expect(server.service.localSessionCount).toBe(0);
 });
 
 test("its first ephemeral znode makes it a session of the ensemble, once, and the client does not notice", () => {
   const server = new StandaloneServer(LOCAL);
   const client = server.connect();
+
   server.immediate = false;
   client.send(
     Buffer.concat([1, 2, 3].map((xid) => request(xid, ...op.create(`/e${xid}`, { flags: 1 })))),
   );
   server.commit();
   server.endTurn();
+
   expect(client.replies().map(({ xid, err }) => [xid, err])).toEqual(
     [1, 2, 3].map((xid) => [xid, ErrorCode.OK]),
   );
@@ -88,6 +91,7 @@ test("requests of a closed session are not treated as those of a local one", () 
   client.one(...op.create("/e", { flags: 1 }));
   client.one(...op.closeSession);
   const body = op.bytesOf(op.create("/late")[1]);
+
   server.submit({
     sessionId: client.sessionId,
     cxid: 9,
@@ -96,6 +100,7 @@ test("requests of a closed session are not treated as those of a local one", () 
     authInfo: [],
     owner: server.serverId,
   });
+
   expect(server.database.tree.get("/late")).toBeUndefined();
 });
 
