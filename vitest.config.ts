@@ -103,7 +103,15 @@ export default defineConfig({
           globalSetup: "test/global-setup.ts",
         },
       })),
-      { extends: true, test: { name: "unit", exclude: Object.values(PROJECTS).flat() } },
+      {
+        extends: true,
+        plugins: [fromBuild()],
+        test: {
+          name: "unit",
+          exclude: Object.values(PROJECTS).flat(),
+          globalSetup: "test/global-setup.ts",
+        },
+      },
     ],
     exclude: ["node_modules/**", "build/**", "data/**", "runs/**"],
     coverage: {

@@ -144,8 +144,12 @@ function buildInBackground(name) {
   child.unref();
 
   process.on("exit", () => {
-    const isRunning = child.exitCode === null && child.signalCode === null;
-    if (isRunning) process.kill(-child.pid);
+    if (child.exitCode !== null || child.signalCode !== null) return;
+    try {
+      process.kill(-child.pid);
+    } catch {
+      // It has just ended, or the system has no process groups. Then it ends by itself.
+    }
   });
 }
 

@@ -9,7 +9,7 @@ import type { Setting } from "./setting.ts";
 const PATIENCE = { timeout: 400_000 };
 
 /**
- * Whether the chart's paths take too long for `npm test`. `npm run check -- slow-tests` runs them.
+ * Whether the chart's paths take too long for `npm test`. `npm run check -- model-based` runs them.
  */
 export function isSlow({ machine }: ChartUnderTest): boolean {
   return ["peer", "election", "leadership-transfer"].includes(machine.id);
