@@ -133,10 +133,8 @@ beforeAll(async () => {
   // The backup contains everything that its server had when it was stopped.
   const [backup] = backups;
   backup!.signal("SIGTERM");
-  expect([await backup!.ended(), backup!.transcript]).toEqual([
-    0,
-    expect.stringContaining("Copied."),
-  ]);
+  expect(await backup!.ended()).toBe(0);
+  expect(backup!.transcript).toContain("Copied.");
 }, 90_000);
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -149,7 +147,9 @@ describe("a run of real processes, its leader killed", () => {
     expect(stdout).toMatch(/traces +accepted/);
     expect(status).toBe(0);
     const blind = judge(original, "black");
-    expect([blind.verdict, found(blind), blind.doubts]).toEqual(["valid", [], []]);
+    expect(blind.verdict).toBe("valid");
+    expect(found(blind)).toEqual([]);
+    expect(blind.doubts).toEqual([]);
   });
 
   test("has a backup that restores exactly what was acknowledged by a given second", async () => {
@@ -261,16 +261,15 @@ describe("a run of real processes, its leader killed", () => {
     for (let part = 1; part <= 12; part++) {
       writeLines(path, lines.slice(0, Math.floor((lines.length * part) / 13)));
       const judged = judge(path);
-      expect([part, judged.verdict, found(judged)]).toEqual([part, "unknown", []]);
+      expect(judged.verdict, `part ${part}`).toBe("unknown");
+      expect(found(judged), `part ${part}`).toEqual([]);
     }
     writeLines(path, lines);
     rmSync(serverPath(path, 2), { recursive: true });
     const judged = judge(path);
-    expect([judged.verdict, found(judged), judged.doubts[0]!.reason]).toEqual([
-      "unknown",
-      [],
-      "files missing",
-    ]);
+    expect(judged.verdict).toBe("unknown");
+    expect(found(judged)).toEqual([]);
+    expect(judged.doubts[0]!.reason).toBe("files missing");
   });
 
   test("is not sufficient evidence if its history was truncated or the leader was not affected", () => {
@@ -287,10 +286,8 @@ describe("a run of real processes, its leader killed", () => {
     const calm = linesIn(original).filter(({ kind }) => kind !== "server");
     writeLines(path, calm);
     const judged = judge(path);
-    expect([judged.verdict, judged.doubts.map(({ reason }) => reason)]).toEqual([
-      "unknown",
-      ["too little happened"],
-    ]);
+    expect(judged.verdict).toBe("unknown");
+    expect(judged.doubts.map(({ reason }) => reason)).toEqual(["too little happened"]);
   });
 });
 

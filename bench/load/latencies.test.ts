@@ -14,10 +14,8 @@ test("percentiles of small values are exact, and the curve ends where the values
   const { count, percentiles, curve } = latenciesOf(histogramOf(THOUSAND));
   expect(count).toBe(1000);
   expect(percentiles).toEqual({ p50: 500, p95: 950, p99: 990, p999: 999, max: 1000 });
-  expect([curve[0], curve.at(-1)]).toEqual([
-    [0, 1],
-    [99.75, 998],
-  ]);
+  expect(curve[0]).toEqual([0, 1]);
+  expect(curve.at(-1)).toEqual([99.75, 998]);
 });
 
 test("large values are accurate to 0.1 % and never too small", () => {

@@ -61,7 +61,8 @@ test.for([
     return goalsOf(runs, "zoetrope", "zookeeper").find((goal) => goal.what === what)?.met;
   };
 
-  expect([isMet(near), isMet(far)]).toEqual([true, false]);
+  expect(isMet(near)).toBe(true);
+  expect(isMet(far)).toBe(false);
 });
 
 test("the page contains its plots, and no number is missing", () => {

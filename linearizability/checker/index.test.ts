@@ -117,7 +117,8 @@ test("an answer on a connection that was lost puts the connections in doubt", ()
     on(conn, set(1, "/ready", "yes")),
   ];
   const verdictOf = (conn: number) => check(...writes(conn), sync(2), get(2, "/a", "0")).verdict;
-  expect([verdictOf(1), verdictOf(2)]).toEqual(["unknown", "valid"]);
+  expect(verdictOf(1)).toBe("unknown");
+  expect(verdictOf(2)).toBe("valid");
 });
 
 test("an ephemeral node that is seen after its session's reported expiry leaves a doubt", () => {

@@ -38,7 +38,7 @@ test("a hundred valid histories with broken connections and expired sessions cau
     const { history, logs } = generateRun(optionsOf(seed), 150);
     expect(history.ending).toBe("whole");
     const verdict = checkHistory(history, { logs, tickTimeMs: TICK_MS });
-    expect([seed, alarms(verdict)]).toEqual([seed, []]);
+    expect(alarms(verdict), `seed ${seed}`).toEqual([]);
     expect(verdict.search!.operations).toBeGreaterThan(40);
   }
 });
@@ -47,7 +47,7 @@ test("two hundred valid histories without logs cause no false alarm", () => {
   for (let seed = 1; seed <= 200; seed++) {
     const { history } = generateRun({ ...optionsOf(seed), writesReturn: true }, 150);
     const verdict = checkByWitness(history, { logs: null, tickTimeMs: TICK_MS });
-    expect([seed, alarms(verdict)]).toEqual([seed, []]);
+    expect(alarms(verdict), `seed ${seed}`).toEqual([]);
   }
 });
 
@@ -56,7 +56,9 @@ test("without logs, the orders of all znodes are merged into one, with zxids or 
     const { history } = generateRun({ ...optionsOf(seed), writesReturn: true }, 400);
     for (const triesZxids of [true, false]) {
       const { result, skipped } = checkBySearch(history, { triesZxids });
-      expect([seed, triesZxids, result, skipped]).toEqual([seed, triesZxids, "valid", []]);
+      const label = `seed ${seed}, triesZxids ${triesZxids}`;
+      expect(result, label).toBe("valid");
+      expect(skipped, label).toEqual([]);
     }
   }
 }, 60_000);
@@ -71,5 +73,6 @@ test("without zxids, a session that sees one write must see the earlier write to
       tickTimeMs: TICK_MS,
       only: "search",
     }).verdict;
-  expect([verdictOf("legal"), verdictOf("bad")]).toEqual(["valid", "violation"]);
+  expect(verdictOf("legal")).toBe("valid");
+  expect(verdictOf("bad")).toBe("violation");
 });

@@ -135,7 +135,8 @@ const TAMPERINGS: readonly Tampering[] = [
       const [, chart, from, event] = (follower.lines[at] as readonly unknown[]).slice(1);
       follower.change(at, 5, "leading.discovery.awaitingFollowers");
       follower.change(at, 4, event);
-      expect([chart, from]).toEqual(["peer", "looking.voting"]);
+      expect(chart).toBe("peer");
+      expect(from).toBe("looking.voting");
     },
   ],
   [

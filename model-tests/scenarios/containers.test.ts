@@ -74,9 +74,12 @@ test.for(["refreshed", "created anew"])(
       outcomes.add(settled[0]!.status);
 
       await ensemble.run(150);
-      expect((await ensemble.get(zk.exists(path))) !== null, path).toBe(
-        settled.at(-1)!.status === "fulfilled",
-      );
+      const stat = await ensemble.get(zk.exists(path));
+      if (settled.at(-1)!.status === "fulfilled") {
+        expect(stat, path).not.toBeNull();
+      } else {
+        expect(stat, path).toBeNull();
+      }
     }
 
     expect(outcomes.size).toBe(2);

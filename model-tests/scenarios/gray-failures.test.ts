@@ -7,8 +7,8 @@ import type { Notification } from "../../spec/election/counting.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { epochOf, serving, untilReplaced } from "./serving-ensemble.ts";
 
-const logged = (server: SimServer, text: string): boolean =>
-  server.logMessages.some(({ message }) => message.includes(text));
+const logOf = (server: SimServer): string =>
+  server.logMessages.map(({ message }) => message).join("\n");
 
 function cutBothWays(ensemble: ScenarioEnsemble, one: SimServer, other: SimServer): void {
   ensemble.network.cut(one.name, other.name);
@@ -240,15 +240,14 @@ test("a hanging disk is reported, its server is not ready, and it follows when t
   writeAt(ensemble, followers[0]!);
   leader.isDiskStalled = true;
   await ensemble.run(5000);
-  expect([logged(leader, "The disk hangs"), leader.server?.view.mode()]).toEqual([true, "leader"]);
+  expect(logOf(leader)).toContain("The disk hangs");
+  expect(leader.server?.view.mode()).toBe("leader");
   await ensemble.run(17_000);
   expect(leader.server?.view.mode()).toBeNull();
   leader.isDiskStalled = false;
   await ensemble.run(1000);
-  expect([logged(leader, "The disk works again"), leader.server?.view.mode()]).toEqual([
-    true,
-    "follower",
-  ]);
+  expect(logOf(leader)).toContain("The disk works again");
+  expect(leader.server?.view.mode()).toBe("follower");
 });
 
 test("if all disks hang, the leader stays", async () => {
@@ -323,7 +322,8 @@ test("if only one server reaches a quorum and it lacks txns, it says so, and lea
   await ensemble.run(100);
   for (const other of followers) ensemble.network.join(hub.name, other.name);
   await ensemble.run(25_000);
-  expect([logged(hub, "No leader can be elected"), ensemble.leader()]).toEqual([true, undefined]);
+  expect(logOf(hub)).toContain("No leader can be elected");
+  expect(ensemble.leader()).toBeUndefined();
 });
 
 test("a leader that has stepped down with a hanging disk no longer says that it leads", async () => {

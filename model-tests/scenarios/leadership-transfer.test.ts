@@ -300,7 +300,8 @@ test("a new election connection does not tell the successor that the old leader 
   ensemble.network.reset(leader.name, successor.name);
   await ensemble.run(50);
   // Only the introduction.
-  expect([opened.size, writes]).toEqual([1, 1]);
+  expect(opened.size).toBe(1);
+  expect(writes).toBe(1);
 });
 
 test("a leader that is stopped transfers the leadership first: no client of another server notices", async () => {

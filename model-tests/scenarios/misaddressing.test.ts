@@ -175,7 +175,8 @@ test.for(["missing", "damaged"])(
     ensemble.start();
     await ensemble.run(1000);
     expect(id).toMatch(/^[0-9a-f]{16}$/);
-    expect([ensemble.leader(), ...ensemble.servers.map(idOf)]).toEqual([leader, id, id, id]);
+    expect(ensemble.leader()).toBe(leader);
+    expect(ensemble.servers.map(idOf)).toEqual([id, id, id]);
   },
 );
 
@@ -192,7 +193,8 @@ test("an id is chosen without an election as soon as a quorum knows of ids, as a
   expect(ensemble.servers.map(idOf)).toEqual(Array(4).fill(null));
   for (const follower of followers) follower.isDiskStalled = false;
   await ensemble.run(4000);
-  expect([epochOf(ensemble.leader()), idOf(leader)?.length]).toEqual([1, 16]);
+  expect(epochOf(ensemble.leader())).toBe(1);
+  expect(idOf(leader)).toHaveLength(16);
   expect(ensemble.servers.map(idOf)).toEqual(Array(4).fill(idOf(leader)));
 });
 

@@ -126,11 +126,8 @@ test.for(
   async ([late, from]) => {
     for (const meanwhile of keysOf(MEANWHILE)) {
       for (let seed = SEED; seed < SEED + SEEDS; seed++) {
-        expect([meanwhile, seed, await moveAway(from, late, meanwhile, seed)]).toEqual([
-          meanwhile,
-          seed,
-          "new",
-        ]);
+        const data = await moveAway(from, late, meanwhile, seed);
+        expect(data, `${meanwhile}, seed ${seed}`).toBe("new");
       }
     }
   },
@@ -201,7 +198,8 @@ test("a local session ends if its observer's last master may still have its writ
   await writer.send(SET_OLD);
   ensemble.network.reset(observer.name, master.name);
   await ensemble.run(3000);
-  expect([(await connect(writer.id)).id, (await connect(idle.id)).id]).toEqual([0n, idle.id]);
+  expect((await connect(writer.id)).id).toBe(0n);
+  expect((await connect(idle.id)).id).toBe(idle.id);
 });
 
 test("a local session is not resumed while the leader has its write from before a broken link", async () => {
@@ -298,9 +296,8 @@ test.for([true, false])(
     await returned(greeting(sessionId, master.server!.database.lastProcessedZxid));
     const replies = await returned(request(3, ...op.create("/n-", { flags: 2 })));
     // Under Apache's leader, the server cannot know whose txn it is, and closes the connection.
-    expect([replies.length, master.server!.service.connectionCount]).toEqual(
-      recorded ? [1, 1] : [0, 0],
-    );
+    expect(replies).toHaveLength(recorded ? 1 : 0);
+    expect(master.server!.service.connectionCount).toBe(recorded ? 1 : 0);
   },
 );
 
@@ -311,10 +308,8 @@ test("an idle connection stays when its session moves, and reads, but cannot wri
   await second(greeting(sessionIn(await first(greeting(0n)))));
   const errorOf = async (send: typeof first, frame: Buffer) => headerOf((await send(frame))[0]).err;
   expect(await errorOf(first, request(1, ...op.getData("/")))).toBe(ErrorCode.OK);
-  expect([await first(SET_OLD), ensemble.server(1).server!.service.connectionCount]).toEqual([
-    [],
-    0,
-  ]);
+  expect(await first(SET_OLD)).toEqual([]);
+  expect(ensemble.server(1).server!.service.connectionCount).toBe(0);
   expect(await errorOf(second, SET_OLD)).toBe(ErrorCode.OK);
 });
 
@@ -342,6 +337,7 @@ test.for(["leader", "follower", "observer"])(
     for (const server of ensemble.servers) server.isDiskStalled = false;
     await ensemble.run(100);
     const [read, written] = await moved();
-    expect([read?.includes("old"), headerOf(written).err]).toEqual([true, ErrorCode.OK]);
+    expect(read?.toString("latin1")).toContain("old");
+    expect(headerOf(written).err).toBe(ErrorCode.OK);
   },
 );

@@ -66,7 +66,8 @@ test("observers learn from followers, and their clients miss nothing", async () 
 test("a session moves between an observer, another one and their master", async () => {
   const ensemble = await startScenario({ seed: 2, servers: 2 });
   const [, , s3, s4] = ensemble.servers as [SimServer, SimServer, SimServer, SimServer];
-  expect([masterOf(s3), masterOf(s4)]).toEqual([1, 1]);
+  expect(masterOf(s3)).toBe(1);
+  expect(masterOf(s4)).toBe(1);
   const zk = ensemble.client({ servers: "s3:2181,s1:2181,s4:2181", timeoutMs: 20_000 });
   await ensemble.get(zk.create("/e", "0", { ephemeral: true }));
   const { sessionId } = zk;
@@ -125,7 +126,8 @@ test("when its master dies, an observer continues with another one, and idle cli
     working = false;
     await ensemble.run(100);
     const second = masterOf(observer);
-    expect([first, ensemble.leader()?.id]).not.toContain(second);
+    expect(second).not.toBe(first);
+    expect(second).not.toBe(ensemble.leader()?.id);
     expect({ seed, violations, lost, complaints: ensemble.complaints() }).toEqual({
       seed,
       violations: [],

@@ -254,7 +254,7 @@ test("a power failure at any moment of a repair gives the server no vote before 
     victim.start();
     await ensemble.run(100);
     const { currentEpoch, lastZxid, acceptedEpoch } = victim.server!.member.peer.context;
-    expect(currentEpoch === -1 || lastZxid === last, `after ${ms} ms`).toBe(true);
+    if (currentEpoch !== -1) expect(lastZxid, `after ${ms} ms`).toBe(last);
     expect(acceptedEpoch).toBe(1);
     for (const other of [leader, lagging]) other.resume();
     await allServe(ensemble, 5000);

@@ -469,7 +469,8 @@ test.for([
     chart.send({ type: "APPOINTED", vote: s4.server!.member.election!.chart.context.proposal });
     s1.input({ type: "TURN_ENDED" });
     await reaches(s1, "looking", "following.synchronization.awaitingUpToDate");
-    expect(s1.server!.storage.health.damage !== null).toBe(isRepaired);
+    const isDamaged = s1.server!.storage.health.damage !== null;
+    expect(isDamaged, "the storage is marked as damaged").toBe(isRepaired);
     crash(s4, s1);
 
     start(s1, s2, s3);

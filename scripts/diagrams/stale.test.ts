@@ -72,7 +72,8 @@ test.for(VIEWS.filter(({ role }) => role !== ""))(
       phases
         .slice(1)
         .every((phase, index) => phase[at] > phases[index]![at] + phases[index]![size]);
-    expect(follow("x", "width") || follow("y", "height")).toBe(true);
+    const isInOrder = follow("x", "width") || follow("y", "height");
+    expect(isInOrder, "the phases go from left to right, or from top to bottom").toBe(true);
   },
 );
 

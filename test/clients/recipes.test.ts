@@ -117,7 +117,8 @@ for (const { name, classPath } of SERVERS) {
       const lease = await acquireLock(zk, "/filling");
       proxy.link.back.disturb({ bytesPerSecond: 2e6 });
       await using cache = await TreeCache.of(zk, "/large");
-      expect([cache.size, lease.state]).toEqual([1001, "holding"]);
+      expect(cache.size).toBe(1001);
+      expect(lease.state).toBe("holding");
     });
 
     test("loops and watchers of every kind share a path, in either order", async () => {

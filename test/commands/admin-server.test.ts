@@ -97,10 +97,8 @@ test("probes, commands, metrics, and a snapshot that is restored", {
   await zk.create("/a", "1");
 
   const ready = await get("/readyz");
-  expect([ready.status, await ready.text()]).toEqual([
-    200,
-    expect.stringMatching(/^ok: in state standalone for /),
-  ]);
+  expect(ready.status).toBe(200);
+  expect(await ready.text()).toMatch(/^ok: in state standalone for /);
   expect(await (await get("/commands/srvr")).json()).toMatchObject({
     command: "server_stats",
     node_count: 6,

@@ -83,14 +83,12 @@ test("a mistyped command or option is answered with the name that was meant", as
 test("a wrong option is answered with a sentence that names it", async () => {
   const outcomes = await Promise.all(COMMANDS.map((args) => run([...args, "--no-such-option"])));
   for (const [index, { code, output, errors }] of outcomes.entries()) {
-    const name = COMMANDS[index];
-    expect([name, output, errors]).toEqual([
-      name,
-      "",
-      expect.stringMatching(/^[A-Z].*--no-such-option/),
-    ]);
+    const command = COMMANDS[index]!;
+    const name = command.join(" ");
+    expect(output, name).toBe("");
+    expect(errors, name).toMatch(/^[A-Z].*--no-such-option/);
     // The shell has the exit codes of zkCli.sh.
-    expect([name, code]).toEqual([name, name?.includes("cli") ? 1 : 2]);
+    expect(code, name).toBe(command.includes("cli") ? 1 : 2);
     expect(errors).not.toMatch(/^\s+at /m);
   }
 });
@@ -128,7 +126,8 @@ test("`zoetrope server` loads neither effect nor the other commands", async () =
 
 test("an invalid server id is named", async () => {
   const { code, errors } = await run(["bin/zoetrope", "lead", "two"]);
-  expect([code, errors]).toEqual([2, expect.stringContaining('not "two"')]);
+  expect(code).toBe(2);
+  expect(errors).toContain('not "two"');
 });
 
 test("every npm script parses its arguments and prints its usage with runTool", () => {
@@ -141,7 +140,7 @@ test("every npm script parses its arguments and prints its usage with runTool", 
   expect(modules.length).toBeGreaterThan(15);
   for (const module of modules) {
     const source = readFileSync(inCheckout(`${module}.ts`), "utf8");
-    expect([module, source]).toEqual([module, expect.stringMatching(/^await runTool\(/m)]);
+    expect(source, module).toMatch(/^await runTool\(/m);
   }
 });
 

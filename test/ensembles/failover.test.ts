@@ -167,7 +167,8 @@ test("with db.autocreate=false a server without data does not vote, and joins th
   // Writes that the two remaining servers had committed together with the third may be exactly
   // those that the emptied server has lost.
   await sleep(3000);
-  expect([await emptied!.mode(), await leader.mode()]).toEqual([null, null]);
+  expect(await emptied!.mode()).toBeNull();
+  expect(await leader.mode()).toBeNull();
 
   other!.start();
   await ensemble.serves();

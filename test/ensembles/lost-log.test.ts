@@ -64,7 +64,8 @@ describe("servers that lose their logs", { timeout: 120_000 }, () => {
       loser.start();
       await expect.poll(() => loser.log.match(/cause=LOG_LOST/g)).toHaveLength(starts);
       await sleep(2000);
-      expect([await loser.mode(), await behind.mode()]).toEqual([null, null]);
+      expect(await loser.mode()).toBeNull();
+      expect(await behind.mode()).toBeNull();
       await loser.kill();
     }
     ensemble.startAll();

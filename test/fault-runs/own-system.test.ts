@@ -196,10 +196,8 @@ test("the demo ends in the report of a violation, which the list of all runs lin
     [inCheckout("build/scripts/mutants/demo-main.js"), `--out=${out}`],
     { reject: false },
   );
-  expect([exitCode, stdout]).toEqual([
-    0,
-    expect.stringContaining("verdict: violation of linearizable writes"),
-  ]);
+  expect(stdout).toContain("verdict: violation of linearizable writes");
+  expect(exitCode).toBe(0);
 
   const [, link] = /<a href="(.*?)"/.exec(readFileSync(join(out, "all-runs.html"), "utf8"))!;
   expect(readFileSync(join(out, link!), "utf8")).toContain("<h1>Violation of linearizable writes");

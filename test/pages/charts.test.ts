@@ -84,7 +84,9 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
         .poll(async () => (await drawing()).scale, { message: name })
         .toBeGreaterThan(0.85);
       const { x, y, right } = await drawing();
-      expect([x > -1, y > 0, right < SCREEN.width + 1], name).not.toContain(false);
+      expect(x, name).toBeGreaterThan(-1);
+      expect(y, name).toBeGreaterThan(0);
+      expect(right, name).toBeLessThan(SCREEN.width + 1);
       await button("Fit").click();
       await expect.poll(async () => (await drawing()).bottom).toBeLessThan(SCREEN.height + 1);
 
@@ -131,7 +133,8 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
       /^ *\{ *guard: "epochAboveAccepted"/,
     );
     const line = await page.locator("mark").first().boundingBox();
-    expect(line!.y > 0 && line!.y < SCREEN.height).toBe(true);
+    expect(line!.y).toBeGreaterThan(0);
+    expect(line!.y).toBeLessThan(SCREEN.height);
     await page.keyboard.press("Escape");
     await page.getByRole("dialog").waitFor({ state: "detached" });
     expect(await details().count()).toBe(1);

@@ -79,7 +79,10 @@ describe.skipIf(executablePath === "")("the lab (needs chromium)", () => {
       .click();
     const chart = page.getByRole("group", { name: "follower: following.broadcast" });
     const { x, y, width, height } = (await chart.locator("rect.paper").first().boundingBox())!;
-    expect([x >= 0, y >= 0, x + width <= 1280, y + height <= 720]).not.toContain(false);
+    expect(x).toBeGreaterThanOrEqual(0);
+    expect(y).toBeGreaterThanOrEqual(0);
+    expect(x + width).toBeLessThanOrEqual(1280);
+    expect(y + height).toBeLessThanOrEqual(720);
     await chart.locator(".active[aria-label]").click();
     await page.getByRole("complementary", { name: "Details" }).getByText("learner.open").waitFor();
     expect(errors).toEqual([]);

@@ -81,7 +81,8 @@ test.for([0, 1])(
       stderr: "",
       stdout: expect.not.stringMatching(/NaN|Infinity/),
     });
-    expect([await zk.getChildren(chroot), await zk.exists("/")]).toEqual([[], outside]);
+    expect(await zk.getChildren(chroot)).toEqual([]);
+    expect(await zk.exists("/")).toEqual(outside);
 
     if (exitCode === 0) {
       expect(readFileSync(out.replace(/json$/, "html"), "utf8")).toContain(

@@ -46,7 +46,15 @@ test.each([20, 320])("a list of %i children is compared with each child", (child
   lists(historyWriter, children);
   const lines = historyWriter.end();
   const { result, partitions } = checkBySearch(historyOf(lines));
-  expect([result, partitions > 1]).toEqual(["valid", children > 300]);
+  expect(result).toBe("valid");
+
+  // Only a long list is split into partitions.
+  if (children > 300) {
+    expect(partitions).toBeGreaterThan(1);
+  } else {
+    expect(partitions).toBeLessThanOrEqual(1);
+  }
+
   const missing = checkBySearch(historyOf(without(lines, "7")));
   expect(missing.result).toBe("invalid");
   expect(missing.stuck!.partition.name).toBe(children > 300 ? "/set/7" : "/set");
@@ -128,7 +136,8 @@ test("znodes connected by multis are searched nearly as fast as separate ones", 
 
   const lines = historyWriter.end();
   const { result, partitions } = checkBySearch(historyOf(lines), { budgets: [2000] });
-  expect([result, partitions]).toEqual(["valid", 1]);
+  expect(result).toBe("valid");
+  expect(partitions).toBe(1);
 
   const at = lines.findLastIndex((line) => line.kind === "ok");
   const last = lines[at] as Line & { kind: "ok"; res: { stat: { version: number } } };
@@ -143,7 +152,8 @@ test("a lost write is not skipped if its version is read, even much later", () =
   const options = { seed: 4, mix, procs: 20, pipeline: 5, breaks: 0.001, expires: 0.1 };
   new LegalHistoryGenerator(options, (line) => lines.push(line)).run(6000);
   const { result, operations } = checkBySearch(historyOf(lines), { budgets: [10_000] });
-  expect([result, operations > 5000]).toEqual(["valid", true]);
+  expect(result).toBe("valid");
+  expect(operations).toBeGreaterThan(5000);
 });
 
 test("a search stops at its budget even if most attempts lead to known states", () => {

@@ -255,7 +255,11 @@ test("charts compiled to integers are equivalent to the original", () => {
         expect(table.handlerNames(state)).toEqual(admitted);
         const column = table.events[event.type] as number;
         const reached = table.next(state, column);
-        expect(reached === UNEXPECTED).toBe(!lists(event.type));
+        if (lists(event.type)) {
+          expect(reached, event.type).not.toBe(UNEXPECTED);
+        } else {
+          expect(reached, event.type).toBe(UNEXPECTED);
+        }
         ({ snapshot, actions } = step(machine, snapshot, event));
         expect(table.effects(state, column)).toEqual(effectsOf(actions));
         const before = table.timers[state];

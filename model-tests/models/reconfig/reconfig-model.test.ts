@@ -14,6 +14,9 @@ test("servers that are in the same configurations can change their names, which 
       symmetry,
     }),
   );
-  expect([whole, reduced].map((report) => report && verdictOf(report))).toEqual(["holds", "holds"]);
-  expect([whole?.distinct, reduced?.distinct]).toEqual([1882, 966]);
+
+  expect(verdictOf(whole!)).toBe("holds");
+  expect(verdictOf(reduced!)).toBe("holds");
+  expect(whole?.distinct).toBe(1882);
+  expect(reduced?.distinct).toBe(966);
 });

@@ -43,5 +43,6 @@ test("an aim has the ingredients that a place needs, and no others", () => {
   });
 
   expect(aimAt(0, runs)).toEqual([INGREDIENTS[2], INGREDIENTS[5]]);
-  expect([aimAt(1, runs), aimAt(2, runs)]).toEqual([[], []]);
+  expect(aimAt(1, runs)).toEqual([]);
+  expect(aimAt(2, runs)).toEqual([]);
 });
