@@ -44,11 +44,13 @@ const doorMachine = setup({
 function door() {
   const chart = new ChartMachine(doorMachine);
   const at = { state: chart.initial().state };
+
   const send = (event: DoorEvent | { readonly type: "TIMER_FIRED"; readonly id: string }) => {
     const transition = chart.parts.step(at.state, chart.parts.events.intern(event));
     at.state = chart.parts.next(transition);
     return chart.parts.outputs(transition);
   };
+
   return {
     chart,
     send,

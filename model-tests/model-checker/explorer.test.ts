@@ -18,6 +18,7 @@ function jugs() {
     steps: ({ small, big }) => {
       const toBig = Math.min(small, 5 - big);
       const toSmall = Math.min(big, 3 - small);
+
       return [
         { action: "fill", detail: "small", next: { small: 3, big } },
         { action: "fill", detail: "big", next: { small, big: 5 } },
@@ -154,6 +155,7 @@ test("a forbidden step is found even if it leads to a known state", () => {
       neverStep: [neverStep<number>("it falls back", (before, after) => after < before)],
     },
   });
+
   const [violation] = explore(model).violations;
   expect(violation).toMatchObject({ property: "it falls back", kind: "neverStep" });
   expect(violation?.trace.map(({ words }) => words[0])).toEqual([0, 1, 2, 3, 0]);
@@ -178,6 +180,7 @@ test("liveness: the counterexample is the nearest state from which no goal can b
     },
     properties: { reachable: [reachable("home", (at) => at === 2)] },
   });
+
   const [violation] = explore(model).violations;
   expect(violation).toMatchObject({ property: "home", kind: "reachable" });
   // ids of the states 0 and 3

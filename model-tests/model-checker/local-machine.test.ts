@@ -32,9 +32,11 @@ test("a local machine runs its step once per pair of snapshot and event", () => 
       return { next: { count: next % 4 }, outputs: [`${count} ${event}`] };
     },
   });
+
   const inc = machine.events.intern("INC");
   let snapshot = machine.snapshots.intern({ count: 0 });
   for (let i = 0; i < 100; i++) snapshot = machine.next(machine.step(snapshot, inc));
+
   expect(machine.snapshots.get(snapshot)).toEqual({ count: 0 });
   expect(machine.runs).toBe(4);
   expect(machine.outputs(machine.step(snapshot, inc))).toEqual(["0 INC"]);

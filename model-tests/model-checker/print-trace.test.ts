@@ -68,8 +68,10 @@ test.each([12, 13, 20, 40])("a trace is printed in at most 25 lines (limit %i)",
   const [violation] = explore(model).violations;
   const lines = printTrace(model, violation!);
   const steps = violation!.trace.length - 1;
+
   expect(lines.length).toBeLessThanOrEqual(25);
   expect(lines.at(-1)).toContain(`${steps}  break`);
+
   // No step is missing: the numbers of the lines cover 1 to `steps`.
   const covered = lines.slice(1).flatMap((line) => {
     const [first, last = first] = line.trim().split(" ", 1)[0]!.split("–").map(Number);

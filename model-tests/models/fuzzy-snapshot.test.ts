@@ -53,9 +53,12 @@ function run(txns: readonly Txn[], { start, slices }: Cuts, begin: (database: Da
   const applyUpTo = (end: number): void => {
     for (; at < Math.min(end, txns.length); at++) database.apply(txns[at]!);
   };
+
   applyUpTo(start);
+
   const zxid = database.lastProcessedZxid;
   const next = begin(database);
+
   const parts: Buffer[] = [];
   for (let turn = 0; ; turn++) {
     const slice = slices[turn % slices.length]!;
@@ -64,6 +67,7 @@ function run(txns: readonly Txn[], { start, slices }: Cuts, begin: (database: Da
     parts.push(part);
     applyUpTo(at + slice.txns);
   }
+
   const atEnd = at;
   applyUpTo(txns.length);
   return { database, body: Buffer.concat(parts), zxid, atEnd };
@@ -74,15 +78,18 @@ type Slicer = (nodes: number) => Buffer | null;
 function load(body: Buffer, sizes: readonly number[]) {
   const database = newDatabase();
   const loader = new TreeLoader(database);
+
   const trailer = Buffer.from("what follows");
   const bytes = Buffer.concat([body, trailer]);
   let at = 0;
+
   for (let i = 0; !loader.done; i++) {
     const chunk = bytes.subarray(at, at + sizes[i % sizes.length]!);
     expect(chunk.length, "the loader wants more than there is").toBeGreaterThan(0);
     loader.push(Buffer.from(chunk));
     at += chunk.length;
   }
+
   expect(loader.bodyBytes).toBe(body.length);
   expect(Buffer.concat([loader.rest(), bytes.subarray(at)])).toEqual(trailer);
   return { loaded: database, missingAcls: loader.missingAcls };
@@ -103,8 +110,11 @@ function checkEveryCut(begin: (database: Database) => Slicer, mayMissAcls: boole
     fc.property(listedSteps, cuts, chunkSizes, (all, cut, sizes) => {
       const { txns } = performAll(all);
       const { database, body, zxid, atEnd } = run(txns, cut, begin);
+
       const { loaded, missingAcls } = load(body, sizes);
       if (!mayMissAcls) expect(missingAcls).toBe(0);
+
+      // Recovery replays every txn after the zxid at which the snapshot began.
       loaded.lastProcessedZxid = zxid;
       const pure = newDatabase();
       txns.forEach((txn, index) => {

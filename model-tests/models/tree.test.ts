@@ -160,11 +160,13 @@ function expectCounts(database: Database, model: ZnodeTree): void {
   const ephemerals = [...model.nodes.values()].filter((node) => typeof node.owner === "bigint");
   const bytes = [...model.nodes.values()].map((node) => Buffer.byteLength(node.data ?? ""));
   const pathBytes = paths.map((path) => Buffer.byteLength(path));
+
   expect(database.nodeCount).toBe(paths.length + 1);
   expect(database.ephemeralCount).toBe(ephemerals.length);
   expect(database.approximateDataSize).toBe(
     [...bytes, ...pathBytes].reduce((sum, size) => sum + size, 0),
   );
+
   for (const path of paths) {
     const node = database.tree.get(path)!;
     expect(database.tree.descendantCount(node)).toBe(

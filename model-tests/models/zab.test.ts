@@ -80,8 +80,10 @@ test("after a truncation, a server votes with the epoch on its disk", () => {
     bounds: { ...ALL_FAULTS, apacheLearners: true },
     everyTake: true,
   });
+
   let words: Words = new Int32Array(model.width);
   model.initial((start) => words.set(start));
+
   for (const text of EPOCH_PUT_RIGHT.trim().split("\n")) {
     const taken: Words[] = [];
     model.successors(words, (next, action) => {
@@ -90,6 +92,7 @@ test("after a truncation, a server votes with the epoch on its disk", () => {
     expect(taken, text).toHaveLength(1);
     words = taken[0]!;
   }
+
   const state = model.decode(words, undefined);
   expect(
     model.properties.always.filter((property) => !property.holds(state)).map(({ name }) => name),

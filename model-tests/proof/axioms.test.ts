@@ -43,6 +43,7 @@ test("the axioms hold for any logs with reconfigs, and for majorities, groups an
     fc.property(logs, fc.tuple(config, config), (all, configs: QuorumConfig[]) => {
       const histories = new Histories();
       for (const txns of all) add(histories, txns);
+
       const small = smallStructure([0, 1, 2]);
       const interpretation = interpret({
         ...small,
@@ -55,6 +56,7 @@ test("the axioms hold for any logs with reconfigs, and for majorities, groups an
           Servers: Array.from({ length: 2 ** SERVERS.length }, (_, bits) => bits << 1),
         },
       });
+
       expect(findViolation(new State(interpretation), PROTOCOL.axioms)).toBeNull();
     }),
   );

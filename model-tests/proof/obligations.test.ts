@@ -27,6 +27,7 @@ test("a false claim fails where it is false", async () => {
     // An induction over epochs may not assume the claim for the same epoch.
     { uses: [EPOCH_AXIOMS], inductionOver: e, theorems: { "all begin": begun(e) } },
   ];
+
   const refuted: string[] = [];
   await withSolver(async (solve) => {
     for (const { group, commands } of obligations({ proof })) {
@@ -36,5 +37,6 @@ test("a false claim fails where it is false", async () => {
       "refuses a command",
     );
   });
+
   expect(refuted).toEqual(["win", "start", "theorems", "start", "lead", "theorems", "theorems"]);
 });

@@ -9,6 +9,7 @@ test("empty containers and expired TTL nodes are deleted on every server, and no
   });
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+
   const zk = ensemble.client({ timeoutMs: 20_000 });
   const nothing = Buffer.alloc(0);
   for (const path of ["/used", "/full", "/fresh"]) {
@@ -18,9 +19,11 @@ test("empty containers and expired TTL nodes are deleted on every server, and no
   await ensemble.get(zk.delete("/used/x"));
   await ensemble.get(zk.create("/short", nothing, { ttlMs: 100 }));
   await ensemble.get(zk.create("/long", nothing, { ttlMs: 3_600_000 }));
+
   await ensemble.run(11_000);
   const names = [...(await ensemble.get(zk.getChildren("/")))].sort();
   expect(names).toEqual(["fresh", "full", "long", "zookeeper"]);
+
   const digests = ensemble.servers.map(({ server }) => JSON.stringify(server?.database.digest));
   expect(new Set(digests).size).toBe(1);
   expect(ensemble.complaints()).toEqual([]);
@@ -36,11 +39,14 @@ test("the check is as frequent as it is set, whatever the tick, and removes unus
     tickTimeMs: 10_000,
     config: `${config.join("")}extendedTypesEnabled=true`,
   });
+
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+
   const zk = ensemble.client({ timeoutMs: 20_000 });
   await ensemble.get(zk.create("/unused", "", { container: true }));
   await ensemble.get(zk.create("/short", "", { ttlMs: 10 }));
+
   for (const left of [["unused"], []]) {
     await ensemble.run(350);
     expect([...(await ensemble.get(zk.getChildren("/")))].sort()).toEqual([...left, "zookeeper"]);

@@ -21,8 +21,10 @@ test.each([
   });
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+
   const server = ensemble.server(3);
   const { database } = server.server!;
+
   const zk = ensemble.client({ servers: "s3:2181" });
   const paths = Array.from({ length: 600 }, (_, at) => `/n${at}`);
   await ensemble.get(
@@ -30,10 +32,12 @@ test.each([
   );
   await ensemble.run(100);
   const before = database.lastProcessedZxid;
+
   // The snapshot takes a millisecond for each node.
   database.sliceBytes = 1;
   server.input({ type: "SNAPSHOT_ORDERED" });
   await ensemble.run(20);
+
   if (accident === "setACL") {
     await ensemble.get(Promise.all(paths.map((path) => zk.setAcl(path, READ_ONLY))));
   } else {
@@ -61,11 +65,14 @@ test("before a snapshot from a later leader, the last txns are doubtful, and the
     config: "commitLogCount=1",
     disk,
   });
+
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+
   const { member, storage } = ensemble.server(3).server!;
   const early = ensemble.client({ servers: "s3:2181", timeoutMs: 1000 });
   await ensemble.get(early.create("/a"));
+
   for (const other of ["s1", "s2"]) {
     ensemble.network.cut("s3", other);
     ensemble.network.cut(other, "s3");
@@ -76,12 +83,16 @@ test("before a snapshot from a later leader, the last txns are doubtful, and the
     10_000,
   );
   const uncommitted = storage.log.durable;
+
   const zk = ensemble.client({ servers: "s2:2181", timeoutMs: 1000 });
   for (let count = 0; count < 20; count++) await ensemble.get(zk.setData("/a", "missed"));
   const missed = await ensemble.get(zk.setData("/a", "missed"));
+
+  // With this limit, the leader sends server 3 a snapshot instead of txns from its log.
   Object.defineProperty(ensemble.server(2).server!.replica, "maxLogBytes", { value: 1 });
   ensemble.network.heal();
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+
   const logged = await ensemble.get(zk.setData("/a", "logged"));
   await ensemble.get(zk.setData("/a", "last"));
   await ensemble.run(100);

@@ -45,6 +45,7 @@ function garbled(packet: Packet, earlier: Packet, random: Random): readonly Pack
   const [type, zxid, data] = packet;
   const otherZxid = random.pick([-1, 0, zxid - 1, zxid + 1, zxid + 2 ** 32, earlier[1]]);
   const otherType = random.pick(Object.values(PacketType));
+
   return random.pick<readonly Packet[]>([
     [],
     [packet, packet],
@@ -63,6 +64,7 @@ function garblePackets(random: Random): () => number {
   const share = random.pick([0.01, 0.03, 0.1]);
   const sent: Packet[] = [];
   let count = 0;
+
   for (const method of ["send", "sendBulk"] as const) {
     const send: PacketLink["send"] = PacketLink.prototype[method];
     replace(
@@ -79,6 +81,7 @@ function garblePackets(random: Random): () => number {
       },
     );
   }
+
   return () => count;
 }
 

@@ -19,6 +19,7 @@ function cutBothWays(ensemble: ScenarioEnsemble, one: SimServer, other: SimServe
 function writeAt(ensemble: ScenarioEnsemble, { name }: SimServer): { done: number } {
   const zk = ensemble.client({ servers: `${name}:2181`, timeoutMs: 40_000 });
   const writes = { done: 0 };
+
   const next = (): void =>
     void zk
       .setData("/", "x")
@@ -27,6 +28,7 @@ function writeAt(ensemble: ScenarioEnsemble, { name }: SimServer): { done: numbe
         () => {},
       )
       .finally(() => ensemble.clock.after(20, next));
+
   next();
   return writes;
 }
@@ -69,10 +71,13 @@ describe.for([3, 5])("of %i servers", (servers) => {
           observers: 1,
           traced: recorder.traced,
         });
+
         const writes = writeAt(ensemble, followers[0]!);
         await ensemble.run(200);
+
         strike(ensemble, leader);
         expect(await untilReplaced(ensemble), `seed ${seed}`).toBeLessThanOrEqual(limitMs);
+
         const epoch = epochOf(ensemble.leader());
         const before = writes.done;
         await ensemble.run(1500);
@@ -139,14 +144,17 @@ test("a server that has lost its history does not help to give up a leader", asy
   const { ensemble, leader, followers } = await serving(3, { config: "preAllocSize=64" });
   const [wiped, other] = followers as [SimServer, SimServer];
   writeAt(ensemble, other);
+
   wiped.crash({ losesPower: false });
   leader.isDiskStalled = true;
   await ensemble.run(22_000);
+
   for (const area of ["log", "snap"] as const) {
     for (const file of [...wiped.disk.files(area).keys()]) wiped.disk.remove(area, file);
   }
   wiped.configure(configOf(wiped.id, [1, 2, 3], { servers: 3, config: "db.autocreate=false" }));
   wiped.start();
+
   await ensemble.run(8000);
   // It has got the history from the old leader first.
   expect(ensemble.serving()).toEqual([wiped, other]);
@@ -219,6 +227,7 @@ test("with zoetrope.suspectAfter=0, a frozen leader is replaced after syncLimit"
 
 test("a leader without heartbeats, as Apache's, is judged by syncLimit", async () => {
   const { ensemble } = await serving(3);
+
   for (const server of ensemble.servers) server.crash({ losesPower: false });
   ensemble.server(3).configure(
     configOf(3, [1, 2, 3], {
@@ -228,9 +237,11 @@ test("a leader without heartbeats, as Apache's, is judged by syncLimit", async (
       config: "zoetrope.suspectAfter=0",
     }),
   );
+
   ensemble.start();
   await ensemble.run(1000);
   expect(ensemble.leader()?.id).toBe(3);
+
   ensemble.server(3).pause();
   expect(await untilReplaced(ensemble)).toBeGreaterThan(9000);
 });
@@ -242,8 +253,10 @@ test("a hanging disk is reported, its server is not ready, and it follows when t
   await ensemble.run(5000);
   expect(logOf(leader)).toContain("The disk hangs");
   expect(leader.server?.view.mode()).toBe("leader");
+
   await ensemble.run(17_000);
   expect(leader.server?.view.mode()).toBeNull();
+
   leader.isDiskStalled = false;
   await ensemble.run(1000);
   expect(logOf(leader)).toContain("The disk works again");
@@ -263,6 +276,8 @@ test("a pause of all servers, or of all links, causes no election", async () => 
   for (let seed = 1; seed <= 10; seed++) {
     const { ensemble } = await serving(3, { seed });
     const epoch = epochOf(ensemble.leader());
+
+    // First all servers are paused together.
     for (const server of ensemble.servers) server.pause();
     await ensemble.run(3000);
     for (const server of ensemble.servers) {
@@ -270,6 +285,8 @@ test("a pause of all servers, or of all links, causes no election", async () => 
       await ensemble.run(30);
     }
     await ensemble.run(500);
+
+    // Then all links stall together.
     for (const a of ensemble.servers) {
       for (const b of ensemble.servers) {
         ensemble.network.stall(a.name, b.name, 2500 + ensemble.random.below(90));

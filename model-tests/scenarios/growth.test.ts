@@ -70,10 +70,12 @@ test("a quorum of the new configuration cannot lead without a quorum of the old 
   const ensemble = new ScenarioEnsemble({ seed: 5, servers: 5, listed: 3, ...QUICK });
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+
   ensemble.server(1).crash({ losesPower: false });
   await ensemble.run(3000);
   const zk = ensemble.client({ servers: "s2:2181", timeoutMs: 4000 });
   await ensemble.get(zk.create("/without-1", "1"));
+
   for (const id of [2, 3]) ensemble.server(id).crash({ losesPower: false });
   for (const id of [1, 4, 5]) {
     ensemble.relist(id, NEW);
@@ -81,6 +83,7 @@ test("a quorum of the new configuration cannot lead without a quorum of the old 
   }
   await ensemble.run(20_000);
   expect(ensemble.serving()).toEqual([]);
+
   ensemble.server(2).start();
   await ensemble.until(() => ensemble.serving().length === 4, 20_000);
   const late = ensemble.client({ servers: "s5:2181" });
@@ -106,17 +109,20 @@ test("a standalone server does not replace its history by that of an ensemble fo
   const ensemble = new ScenarioEnsemble({ seed: 3, servers: 3, listed: 1, ...QUICK });
   ensemble.start();
   await written(ensemble, "/alone");
+
   for (const id of [2, 3]) {
     ensemble.relist(id, [1, 2, 3]);
     ensemble.server(id).start();
   }
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+
   const s1 = ensemble.server(1);
   s1.crash({ losesPower: false });
   ensemble.relist(1, [1, 2, 3]);
   s1.start();
   await ensemble.until(() => s1.exit !== null, 10_000);
   expect(s1.exit?.reason).toContain("It has acknowledged them as a standalone server");
+
   ensemble.relist(1, [1]);
   s1.start();
   await ensemble.until(() => s1.server?.view.mode() === "standalone", 10_000);
@@ -127,12 +133,14 @@ test("a former member of three does not start as a standalone server, because it
   const ensemble = new ScenarioEnsemble({ seed: 4, servers: 3, listed: 3, ...QUICK });
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+
   for (const server of ensemble.servers) server.crash({ losesPower: false });
   const s1 = ensemble.server(1);
   ensemble.relist(1, [1]);
   s1.start();
   await ensemble.until(() => s1.exit !== null, 10_000);
   expect(s1.exit?.reason).toContain("an ensemble of the servers 1, 2, 3");
+
   for (const file of ["currentEpoch", "acceptedEpoch"]) s1.disk.remove("snap", file);
   s1.start();
   await ensemble.until(() => s1.server?.view.mode() === "standalone", 10_000);

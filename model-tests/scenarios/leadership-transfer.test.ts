@@ -79,6 +79,7 @@ test("each server becomes the leader in turn, and no client of any server notice
   const recorder = new TraceRecorder();
   const load = await loaded({ seed: 1, observers: 1, traced: recorder.traced });
   const { ensemble } = load;
+
   for (const successor of [1, 2, 3, 1]) {
     const before = load.answered;
     const leader = ensemble.leader()!;
@@ -94,6 +95,7 @@ test("each server becomes the leader in turn, and no client of any server notice
     // connections.
     await ensemble.until(() => ensemble.serving().length === 4, 200);
   }
+
   await load.stop();
   expect({ violations: load.violations, lost: load.lost }).toEqual({ violations: [], lost: [] });
   expect(checkTraces(recorder.sources()).violation).toBeNull();
@@ -106,6 +108,7 @@ test("if the successor is killed at any moment, the others continue with a leade
     const { ensemble } = load;
     const leader = ensemble.leader()!;
     const successor = ensemble.servers.find((server) => server !== leader)!;
+
     order(leader, successor.id);
     await ensemble.run(seed * 2.7);
     if (ensemble.leader() === leader) {
@@ -113,12 +116,15 @@ test("if the successor is killed at any moment, the others continue with a leade
     } else {
       leaders.add(ensemble.leader() === successor ? "new" : "none");
     }
+
     successor.crash({ losesPower: seed % 2 === 0 });
     const before = load.answered;
     await ensemble.run(600);
     await load.stop();
+
     const { violations } = load;
     const lost = load.lost.filter((name) => name !== successor.name);
+
     // Nobody knows whether a session has moved in an epoch that these servers have not served in.
     const served = ensemble.logMessages.filter(({ logMessage }) =>
       ["serving", "leading"].includes(logMessage.message),
@@ -130,6 +136,7 @@ test("if the successor is killed at any moment, the others continue with a leade
     const others = ensemble.servers
       .filter((server) => server !== successor)
       .map(({ name }) => name);
+
     expect({ seed, violations, lost: new Set(lost), serving: ensemble.serving().length }).toEqual({
       seed,
       violations: [],
@@ -138,6 +145,7 @@ test("if the successor is killed at any moment, the others continue with a leade
     });
     expect(load.answered).toBeGreaterThan(before + 20);
   }
+
   // The successor was killed at every phase of the transfer.
   expect([...leaders].sort()).toEqual(["new", "none", "old"]);
 });
@@ -157,14 +165,17 @@ test.each([
       const leader = ensemble.leader()!;
       const epoch = leader.server?.member.peer.context.newEpoch;
       const successor = ensemble.servers.find((server) => server !== leader)!;
+
       order(leader, successor.id);
       await ensemble.until(() => due(leader), 100);
       successor.pause();
       await ensemble.run(600);
+
       const reason =
         `server ${successor.id} is not caught up: ` +
         "it did not acknowledge everything within 500 ms";
       expect(refusalOf(leader)).toBe(reason);
+
       successor.resume();
       const before = load.answered;
       await ensemble.run(200);
@@ -174,9 +185,11 @@ test.each([
         epoch,
         epoch,
       ]);
+
       order(leader, successor.id);
       await ensemble.run(200);
       expect(ensemble.leader()).toBe(successor);
+
       await load.stop();
       expect({ seed, violations: load.violations, lost: load.lost }).toEqual({
         seed,
@@ -194,11 +207,13 @@ test.each([3, 5])(
     const { ensemble } = load;
     const leader = ensemble.leader()!;
     const successor = ensemble.servers.find((server) => server !== leader)!;
+
     order(leader, successor.id);
     await ensemble.until(
       () => leader.server?.member.leaderRole?.follower(successor.id as ServerId) === undefined,
       100,
     );
+
     // Longer than the others wait for a better vote. An Apache server may need as long to end its
     // role.
     successor.pause();
@@ -209,6 +224,7 @@ test.each([3, 5])(
       leads: successor.id,
       serving: servers,
     });
+
     await load.stop();
     expect({ violations: load.violations, lost: load.lost }).toEqual({ violations: [], lost: [] });
   },
@@ -257,14 +273,18 @@ test("the old leader counts the successor's first vote, which arrives while it s
   const ensemble = new ScenarioEnsemble({ seed: 1, servers: 3 });
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+
   const leader = ensemble.leader()!;
   const successor = ensemble.servers.find((server) => server !== leader)!;
   const { member } = leader.server!;
+
   order(leader, successor.id);
   await ensemble.until(() => !member.peer.matches("leading"), 100);
+
   // An Apache server sends its vote only once in 200 ms.
   ensemble.network.cut(successor.name, leader.name);
   await ensemble.run(20);
+
   expect(member.election?.chart.context.proposal.leader).toBe(successor.id);
   expect(member.election?.chart.context.ballots[successor.id]?.vote.leader).toBe(successor.id);
 });
@@ -334,12 +354,15 @@ test("a leader that is stopped answers the requests that it has read before it d
   const ensemble = new ScenarioEnsemble({ seed: 4, servers: 3 });
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+
   const leader = ensemble.leader()!;
   const zk = ensemble.client({ servers: `${leader.name}:2181` });
   await ensemble.get(zk.create("/node", ""));
+
   const writes = Array.from({ length: 50 }, () => zk.setData("/node", ""));
   await ensemble.until(() => leader.server?.counters.outstanding === 50, 100);
   leader.input({ type: "STOP" });
+
   const results = await ensemble.get(Promise.all(writes));
   expect(results.at(-1)?.version).toBe(50);
   await ensemble.until(() => !leader.running, 300);
@@ -359,18 +382,22 @@ test("a leader stops without a successor if nobody is caught up, if all servers 
     expect(leader.exit).toMatchObject({ code: 0 });
     return ensemble.clock.nowMs - fromMs;
   };
+
   const others = (ensemble: ScenarioEnsemble, leader: SimServer) =>
     ensemble.servers.filter((server) => server !== leader);
+
   expect(
     await stopped((ensemble, leader) => {
       for (const server of others(ensemble, leader)) server.pause();
     }),
   ).toBeLessThanOrEqual(2500);
+
   expect(
     await stopped((ensemble, leader) => {
       for (const server of others(ensemble, leader)) server.input({ type: "STOP" });
     }),
   ).toBeLessThan(300);
+
   expect(await stopped((_, leader) => leader.input({ type: "STOP" }))).toBe(0);
 });
 
@@ -411,19 +438,23 @@ test("all writes that have waited for a transfer that fails take effect, in orde
   const ensemble = new ScenarioEnsemble({ seed: 1, servers: 3 });
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+
   const leader = ensemble.leader()!;
   const zk = ensemble.client({ servers: `${leader.name}:2181` });
   await ensemble.get(zk.create("/a"));
+
   const successor = ensemble.servers.find((server) => server !== leader)!;
   order(leader, successor.id);
   await ensemble.until(() => leader.server!.transfer.chart.matches("running.transfer.paused"), 100);
   successor.pause();
+
   const versions: number[] = [];
   for (let count = 0; count < 3; count++) {
     void zk.setData("/a", "").then(({ version }) => versions.push(version));
   }
   await ensemble.run(100);
   expect(versions).toEqual([]);
+
   await ensemble.run(600);
   expect(versions).toEqual([1, 2, 3]);
 });

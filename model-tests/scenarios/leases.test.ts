@@ -41,6 +41,7 @@ function cutOff(
     }
   }
   if (reset !== "outside") return;
+
   for (const server of outside) {
     for (const [socket, peer] of server.peers) {
       if (inside.some(({ name }) => name === peer)) {
@@ -121,6 +122,7 @@ async function holdLock({ at, strike, saved }: Fault, seed: number): Promise<str
   const timeoutMs = [6000, 4000, 18_000][seed % 3]!;
   let session = -1n as SessionId;
   let answeredMs = 0;
+
   const ensemble: ScenarioEnsemble = new ScenarioEnsemble({
     seed,
     servers: 5,
@@ -138,6 +140,7 @@ async function holdLock({ at, strike, saved }: Fault, seed: number): Promise<str
       }
     },
   });
+
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === 6, 10_000);
 

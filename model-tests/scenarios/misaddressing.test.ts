@@ -63,6 +63,7 @@ async function twoEnsembles(seed: number, settings: string) {
     await ensemble.get(zk.close());
   }
   await ensemble.run(100);
+
   return {
     ensemble,
     mislead(from: SimServer, meant: SimServer, found: SimServer, ports = [2888, 3888]): void {
@@ -97,6 +98,7 @@ async function confused(seed: number): Promise<string> {
   const settings = ["", "zoetrope.suspectAfter=0", "reconfigEnabled=true"][seed % 3]!;
   const { ensemble, mislead, outcome } = await twoEnsembles(seed, settings);
   const { random, servers } = ensemble;
+
   for (let round = 0; round < 12; round++) {
     const server = random.pick(servers);
     server.crash({ losesPower: false });
@@ -112,6 +114,7 @@ async function confused(seed: number): Promise<string> {
     if (random.chance(0.7) && server.exit === null) server.start();
     await ensemble.run(random.below(700));
   }
+
   return outcome();
 }
 
@@ -145,9 +148,11 @@ test.for([true, false])(
   async (differ) => {
     if (!differ) withoutIdentities();
     const { ensemble, mislead, outcome } = await twoEnsembles(1, "");
+
     for (const id of [1, 2, 3, 6]) ensemble.server(id).crash({ losesPower: false });
     await ensemble.run(1000);
     expect(ensemble.leader()?.name).toBe("s5");
+
     mislead(ensemble.server(3), ensemble.server(2), ensemble.server(5));
     ensemble.server(3).start();
     await ensemble.run(10_000);
@@ -164,6 +169,7 @@ test.for(["missing", "damaged"])(
   async (how) => {
     const { ensemble, leader } = await serving(3);
     const id = idOf(leader);
+
     for (const server of ensemble.servers) server.crash({ losesPower: false });
     const bytes = Buffer.from(leader.disk.files("snap").get("ensembleId")!);
     bytes[0] = bytes[0] === 0x30 ? 0x31 : 0x30;
@@ -172,8 +178,10 @@ test.for(["missing", "damaged"])(
     } else {
       leader.disk.put("snap", "ensembleId", bytes);
     }
+
     ensemble.start();
     await ensemble.run(1000);
+
     expect(id).toMatch(/^[0-9a-f]{16}$/);
     expect(ensemble.leader()).toBe(leader);
     expect(ensemble.servers.map(idOf)).toEqual([id, id, id]);
@@ -183,14 +191,17 @@ test.for(["missing", "damaged"])(
 test("an id is chosen without an election as soon as a quorum knows of ids, as at the end of an upgrade", async () => {
   const likeApache = vi.spyOn(LeaderRole.prototype, "identitiesOf").mockReturnValue(new Map());
   onTestFinished(() => likeApache.mockRestore());
+
   const { ensemble, leader, followers } = await serving(3, {
     observers: 1,
     config: "observerMasterPort=2191",
   });
+
   likeApache.mockRestore();
   for (const follower of followers) follower.isDiskStalled = true;
   await ensemble.run(4000);
   expect(ensemble.servers.map(idOf)).toEqual(Array(4).fill(null));
+
   for (const follower of followers) follower.isDiskStalled = false;
   await ensemble.run(4000);
   expect(epochOf(ensemble.leader())).toBe(1);
@@ -204,6 +215,7 @@ test("a server that is in no configuration changes nothing, even if it knows the
 
   const sender = { sid: 99, ensemble: idOf(leader) };
   const vote = { leader: 99, zxid: 0, electionEpoch: 1, peerEpoch: epoch };
+
   const claims = {
     hearsUs: true,
     isQuorumConnected: true,
@@ -236,6 +248,7 @@ test("a server that is in no configuration changes nothing, even if it knows the
         config: "server.99=stranger:2888:3888",
         wantsHeartbeats: true,
       } as Notification);
+
       writeHeartbeat(writer, {
         isLooking: false,
         isEstablished: false,
@@ -244,6 +257,7 @@ test("a server that is in no configuration changes nothing, even if it knows the
         ...history,
         sender,
       } as Heartbeat);
+
       stream.write(writer.take());
       ensemble.clock.after(5, send);
     };
@@ -274,11 +288,14 @@ test("servers that list themselves as 0.0.0.0 keep each other's addresses, throu
     const hosts = ensemble.servers.map((it) => (it === server ? "0.0.0.0" : it.name));
     configure(server, server.id, hosts, "reconfigEnabled=true\nskipACL=yes");
   }
+
   ensemble.start();
   await ensemble.run(1000);
+
   await ensemble.get(
     ensemble.client().reconfig({ joining: ["server.4=s4:2888:3888:observer;2181"] }),
   );
+
   for (let round = 0; round < 4; round++) {
     const leader = ensemble.leader()!;
     leader.crash({ losesPower: false });

@@ -34,8 +34,10 @@ test("the metrics of synchronization, log and start count what each server has d
     metricsOf(ensemble.server(id).server!.view).find(({ name }) => name === wanted);
   const leader = ensemble.leader()!.id;
   const follower = (leader % 3) + 1;
+
   await ensemble.get(ensemble.client().create("/a"));
   await ensemble.run(100);
+
   for (const [id, follows] of [
     [leader, 0],
     [follower, 1],
@@ -46,6 +48,7 @@ test("the metrics of synchronization, log and start count what each server has d
     expect(metric(id, "sync_processor_batch_size")).toMatchObject({ series: { sum: 2 } });
     expect(metric(id, "revalidate_count")).toMatchObject({ value: 0 });
   }
+
   ensemble.server(follower).crash({ losesPower: false });
   ensemble.server(follower).start();
   await ensemble.run(1000);

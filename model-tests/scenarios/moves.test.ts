@@ -33,6 +33,7 @@ async function dial(ensemble: ScenarioEnsemble, { name }: SimServer) {
     closed: () => {},
   });
   await ensemble.run(10);
+
   /** Returns the frames that arrive soon afterwards. */
   return async (...frames: Buffer[]): Promise<Buffer[]> => {
     client.send(Buffer.concat(frames));
@@ -139,9 +140,11 @@ test("a write behind a ConnectRequest that is older than the last move is refuse
     (await dial(ensemble, ensemble.server(id)))(...frames);
   const sessionId = sessionIn(await at(1, greeting(0n)));
   await at(2, greeting(sessionId));
+
   const { err, zxid } = headerOf((await at(3, greeting(sessionId), SET_OLD))[1]);
   expect(err).toBe(ErrorCode.CONNECTIONLOSS);
   expect(headerOf((await at(4, greeting(sessionId, zxid), SET_OLD))[1]).err).toBe(ErrorCode.OK);
+
   // A client that waits for the answer is evidently there.
   const patient = await dial(ensemble, ensemble.server(5));
   await patient(greeting(sessionId));
@@ -188,16 +191,19 @@ test("a local session ends if its observer's last master may still have its writ
   const ensemble = await startEnsemble(1, "localSessionsEnabled=true");
   const observer = ensemble.servers.find(({ server }) => server?.view.mode() === "observer")!;
   const master = ensemble.server(observer.server!.member.learnsFrom!);
+
   const connect = async (id: bigint) => {
     const send = await dial(ensemble, observer);
     return { send, id: sessionIn(await send(greeting(id))) };
   };
   const writer = await connect(0n);
   const idle = await connect(0n);
+
   master.pause();
   await writer.send(SET_OLD);
   ensemble.network.reset(observer.name, master.name);
   await ensemble.run(3000);
+
   expect((await connect(writer.id)).id).toBe(0n);
   expect((await connect(idle.id)).id).toBe(idle.id);
 });
@@ -208,14 +214,17 @@ test("a local session is not resumed while the leader has its write from before 
   const old = await dial(ensemble, follower);
   const sessionId = sessionIn(await old(greeting(0n)));
   const leader = ensemble.leader()!;
+
   for (const server of ensemble.servers) {
     if (server !== follower) ensemble.network.stall(server.name, leader.name, 1500);
   }
   await old(SET_OLD);
   ensemble.network.reset(follower.name, leader.name);
   await ensemble.run(500);
+
   const resumed = await dial(ensemble, follower);
   expect(await resumed(greeting(sessionId))).toEqual([]);
+
   await ensemble.run(1500);
   expect(sessionIn(await resumed())).toBe(sessionId);
 });
@@ -274,6 +283,7 @@ test.for([true, false])(
     const master = ensemble.server(observer.server!.member.learnsFrom!);
     const old = await dial(ensemble, master);
     const sessionId = sessionIn(await old(greeting(0n)));
+
     if (!recorded) {
       const { revalidateFor } = Primary.prototype;
       const apache = vi.spyOn(Primary.prototype, "revalidateFor");
@@ -286,6 +296,7 @@ test.for([true, false])(
       });
       onTestFinished(() => apache.mockRestore());
     }
+
     ensemble.leader()!.pause();
     await (await dial(ensemble, observer))(greeting(sessionId));
     await old(SET_OLD);
@@ -319,8 +330,10 @@ test.for(["leader", "follower", "observer"])(
     const ensemble = await startEnsemble(1);
     const old = await dial(ensemble, ensemble.server(2));
     const sessionId = sessionIn(await old(greeting(0n)));
+
     for (const server of ensemble.servers) server.isDiskStalled = true;
     await old(SET_OLD);
+
     const moved = await dial(
       ensemble,
       ensemble.servers.find(({ server }) => server?.view.mode() === mode)!,
@@ -328,12 +341,14 @@ test.for(["leader", "follower", "observer"])(
     await moved(greeting(sessionId));
     await ensemble.run(200);
     expect(sessionIn(await moved())).toBe(sessionId);
+
     const early = await moved(
       request(4, ...op.getData("/")),
       request(5, ...op.setData("/", "new")),
       request(-2, ...op.ping),
     );
     expect(early.map((reply) => headerOf(reply).xid)).toEqual([-2]);
+
     for (const server of ensemble.servers) server.isDiskStalled = false;
     await ensemble.run(100);
     const [read, written] = await moved();

@@ -45,6 +45,7 @@ test("a follower that has moved is found by the others when it leads", async () 
   const zk = clientOf(ensemble, "s1:2181");
   await ensemble.get(zk.reconfig({ joining: ["server.2=s2:2999:3999;2181"] }));
   await ensemble.run(500);
+
   ensemble.server(1).crash({ losesPower: false });
   ensemble.server(3).crash({ losesPower: false });
   ensemble.server(1).start();
@@ -52,6 +53,7 @@ test("a follower that has moved is found by the others when it leads", async () 
     () => ensemble.leader()?.id === 2 && ensemble.serving().length === 2,
     10_000,
   );
+
   await ensemble.get(clientOf(ensemble, "s1:2181").create("/a", "1"));
   expect(ensemble.complaints()).toEqual([]);
 });
@@ -61,9 +63,11 @@ test("a leader that has moved keeps its followers, and others find it", async ()
   const leader = ensemble.leader()!;
   const lost: string[] = [];
   const zk = clientOf(ensemble, "s1:2181", lost);
+
   await ensemble.get(zk.reconfig({ joining: ["server.3=s3:2999:3999;2181"] }));
   await ensemble.run(2000);
   expect(ensemble.leader()).toBe(leader);
+
   ensemble.server(2).crash({ losesPower: false });
   ensemble.server(2).start();
   ensemble.server(4).start();
@@ -77,10 +81,12 @@ test("a port that cannot be opened at its new address stays at the old one", asy
   ensemble.network.listen("s1:2182", "s1", () =>
     expect.fail("The other program gets no connection."),
   );
+
   const zk = clientOf(ensemble, "s2:2181");
   await ensemble.get(zk.reconfig({ joining: ["server.1=s1:2888:3888;2182"] }));
   await ensemble.run(100);
   await ensemble.get(clientOf(ensemble, "s1:2181").create("/a", "1"));
+
   expect(ensemble.complaints()).toEqual([
     expect.stringContaining(
       "cannot open the client port at its new address 0.0.0.0:2182: the port is in use. " +

@@ -68,10 +68,12 @@ test("a session moves between an observer, another one and their master", async 
   const [, , s3, s4] = ensemble.servers as [SimServer, SimServer, SimServer, SimServer];
   expect(masterOf(s3)).toBe(1);
   expect(masterOf(s4)).toBe(1);
+
   const zk = ensemble.client({ servers: "s3:2181,s1:2181,s4:2181", timeoutMs: 20_000 });
   await ensemble.get(zk.create("/e", "0", { ephemeral: true }));
   const { sessionId } = zk;
   const visited = new Set<string>();
+
   for (let i = 0; i < 8; i++) {
     const late = zk.setData("/e", "late").catch(() => null);
     const left = ensemble.servers.find(({ server }) =>
@@ -85,6 +87,7 @@ test("a session moves between an observer, another one and their master", async 
     expect(String((await ensemble.get(zk.getData("/e"))).data)).toBe(String(i));
     expect(zk.sessionId).toBe(sessionId);
   }
+
   expect([...visited].sort()).toEqual(["s1", "s3", "s4"]);
   expect(ensemble.complaints()).toEqual([]);
 });
@@ -95,7 +98,9 @@ test("when its master dies, an observer continues with another one, and idle cli
     const observer = ensemble.server(5);
     const first = masterOf(observer)!;
     expect(first).not.toBe(ensemble.leader()?.id);
+
     await ensemble.get(ensemble.client({ servers: "s5:2181" }).create(SHARED, ""));
+
     let working = true;
     const violations: string[] = [];
     let answered = 0;
@@ -105,6 +110,7 @@ test("when its master dies, an observer continues with another one, and idle cli
       observer: { stateChanged: (state) => void (state === "disconnected" && lost++) },
     });
     await ensemble.get(idle.exists(SHARED));
+
     for (const path of ["/a", "/b"]) {
       void writeInPipelines({
         ensemble,
@@ -117,14 +123,17 @@ test("when its master dies, an observer continues with another one, and idle cli
       });
     }
     await ensemble.run(30 + seed * 0.7);
+
     ensemble.server(first).crash({ losesPower: false });
     await ensemble.run(200);
     const before = answered;
     await ensemble.run(100);
     expect(answered).toBeGreaterThan(before + 20);
+
     await ensemble.get(idle.create("/idle", "1"));
     working = false;
     await ensemble.run(100);
+
     const second = masterOf(observer);
     expect(second).not.toBe(first);
     expect(second).not.toBe(ensemble.leader()?.id);
@@ -140,11 +149,13 @@ test("when its master dies, an observer continues with another one, and idle cli
 test("when the leader dies, observers find the followers of the next one, and their writes happen once", async () => {
   for (let seed = 1; seed <= 3; seed++) {
     const ensemble = await startScenario({ seed, observers: 1 });
+
     const violations: string[] = [];
     let lost = 0;
     let answered = 0;
     let working = true;
     await ensemble.get(ensemble.client().create(SHARED, ""));
+
     const zk = ensemble.client({
       servers: "s4:2181",
       observer: { stateChanged: (state) => void (state === "disconnected" && working && lost++) },
@@ -159,12 +170,14 @@ test("when the leader dies, observers find the followers of the next one, and th
       answered: () => void answered++,
     });
     await ensemble.run(30 + seed * 0.7);
+
     ensemble.leader()!.crash({ losesPower: false });
     await ensemble.run(300);
     const before = answered;
     await ensemble.run(200);
     expect(answered).toBeGreaterThan(before + 20);
     expect(masterOf(ensemble.server(4))).not.toBe(ensemble.leader()?.id);
+
     working = false;
     await ensemble.run(100);
     violations.push(...ensemble.complaints());
@@ -183,6 +196,7 @@ test("an observer returns from the leader to a follower, and its clients notice 
   const followers = ensemble.servers.filter(
     (each) => each !== observer && each !== ensemble.leader(),
   );
+
   // With one follower left, the ensemble goes on, but that one does not serve observers.
   const [stopped, other] = followers as [SimServer, SimServer];
   const { config } = other.server!;
@@ -190,15 +204,18 @@ test("an observer returns from the leader to a follower, and its clients notice 
   other.configure({ ...config, observerMasterPort: null });
   other.start();
   await ensemble.until(() => ensemble.serving().length === 4, 5000);
+
   stopped.crash({ losesPower: false });
   await ensemble.until(() => masterOf(observer) === ensemble.leader()?.id, 5000);
   await ensemble.until(() => ensemble.serving().includes(observer), 5000);
 
   await ensemble.get(ensemble.client({ servers: "s4:2181" }).create(SHARED, ""));
+
   const violations: string[] = [];
   let working = true;
   let answered = 0;
   let lost = 0;
+
   for (const path of ["/a", "/b"]) {
     void writeInPipelines({
       ensemble,
@@ -213,14 +230,18 @@ test("an observer returns from the leader to a follower, and its clients notice 
       answered: () => void answered++,
     });
   }
+
   await ensemble.run(300);
   expect(masterOf(observer)).toBe(ensemble.leader()?.id);
+
   stopped.start();
   await ensemble.until(() => masterOf(observer) === stopped.id, 20_000);
   expect(observersOf(ensemble.leader()!)).toEqual([]);
+
   const before = answered;
   await ensemble.run(300);
   expect(answered).toBeGreaterThan(before + 5);
+
   working = false;
   await ensemble.run(100);
   violations.push(...ensemble.complaints());
@@ -307,10 +328,12 @@ test("an observer hears of a reconfig from its master, and becomes a voter by it
   const ensemble = await startScenario({ seed: 5, observers: 1, config });
   const zk = ensemble.client({ servers: "s4:2181" });
   const member = (id: number, role: string): string => `server.${id}=s${id}:2888:3888:${role};2181`;
+
   await ensemble.get(zk.reconfig({ joining: [member(5, "observer")] }));
   await ensemble.run(500);
   const { membership, peer } = ensemble.server(4).server!.member;
   expect(membership.text).toContain("server.5=s5:2888:3888:observer");
+
   await ensemble.get(zk.reconfig({ leaving: ["4", "5"] }));
   await ensemble.until(() => peer.matches("following.broadcast"), 10_000);
   await ensemble.get(zk.reconfig({ joining: [member(4, "participant")] }));

@@ -24,14 +24,17 @@ async function cutOff(
   const ensemble = new ScenarioEnsemble({ seed: 5, servers: 3, config });
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === 3, 30_000);
+
   const zk = ensemble.client();
   await ensemble.get(zk.create("/a", "1"));
   await ensemble.get(zk.close());
   await ensemble.run(2000);
+
   const alone = ensemble.servers.find((server) => server !== ensemble.leader()) as SimServer;
   await before(ensemble, alone);
   const others = ensemble.servers.filter((server) => server !== alone);
   for (const server of others) server.crash({ losesPower: false });
+
   return { ensemble, alone, others } satisfies Cut;
 }
 
@@ -41,12 +44,14 @@ test("clients that allow read-only servers can read, their writes are refused, a
   const { ensemble, alone, others } = await cutOff();
   await ensemble.run(1500);
   expect(modeOf(alone)).toBe(null);
+
   await ensemble.until(() => modeOf(alone) === "read-only", 2000);
   const zk = ensemble.client({ readOnly: true });
   const other = ensemble.client();
   await ensemble.get(zk.connected());
   expect(zk.state).toBe("readOnly");
   expect(String((await ensemble.get(zk.getData("/a"))).data)).toBe("1");
+
   const refused = { code: ErrorCode.NOTREADONLY };
   await expect(ensemble.get(zk.create("/b", "", { ephemeral: true }))).rejects.toMatchObject(
     refused,
@@ -119,9 +124,11 @@ test("the txns of a standalone server count as committed, also after it has join
   ensemble.relist(1, [1]);
   server.start();
   await ensemble.until(() => modeOf(server) === "standalone", 1000);
+
   const zk = ensemble.client({ servers: "s1:2181" });
   await ensemble.get(zk.create("/a"));
   await ensemble.get(zk.close());
+
   server.crash({ losesPower: false });
   ensemble.relist(1, [1, 2, 3]);
   server.start();
@@ -152,9 +159,11 @@ test("sessions of the ensemble are neither served nor ended", async () => {
     await ensemble.get(session.create("/e", "", { ephemeral: true }));
   });
   const { sessionId } = session!;
+
   await ensemble.until(() => modeOf(alone) === "read-only", 5000);
   await ensemble.run(5000);
   expect(session?.state).not.toBe("readOnly");
+
   for (const server of others) server.start();
   await ensemble.until(() => session?.state === "connected", 30_000);
   expect(session?.sessionId).toBe(sessionId);

@@ -74,10 +74,13 @@ test("joiners that list themselves as observers can be made voters as soon as th
   });
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === 2, 10_000);
+
   const zk = clientOf(ensemble, 1);
   await ensemble.get(zk.create("/a", "1"));
+
   for (const id of [3, 4]) ensemble.server(id).start();
   await ensemble.until(() => ensemble.serving().length === 4, 10_000);
+
   await ensemble.get(zk.reconfig({ joining: [member(3), member(4)] }));
   await ensemble.run(100);
   for (const id of [1, 2, 3, 4]) expect(votersOf(ensemble, id)).toEqual([1, 2, 3, 4]);
@@ -92,13 +95,16 @@ test("an observer that is removed and added again becomes a voter, as Kubernetes
   await ensemble.run(2000);
   const { peer } = ensemble.server(4).server!.member;
   expect(peer.state).toMatch(/^observing\./);
+
   await ensemble.get(zk.reconfig({ leaving: ["4"] }));
   await ensemble.run(1000);
   // The server has no vote, but still follows.
   expect(peer.state).toBe("following.broadcast");
+
   const { sinceMs } = ensemble.server(4).server!.view.peerChart();
   await ensemble.run(1000);
   expect(ensemble.server(4).server!.view.peerChart().sinceMs).toBe(sinceMs);
+
   await ensemble.get(zk.reconfig({ joining: [member(4)] }));
   await ensemble.run(1000);
   for (const id of [1, 2, 3, 4]) expect(votersOf(ensemble, id)).toEqual([1, 2, 3, 4]);
@@ -136,6 +142,7 @@ test("invalid changes, and changes without an up-to-date quorum, are refused wit
 test("a configuration with which a server would not start is refused", async () => {
   const ensemble = await startScenario(2);
   const zk = clientOf(ensemble, 2);
+
   for (const [lines, reason] of [
     ["server.4=s4:2888:3888|t4:2888:3888;2181", "multiAddress.enabled"],
     ["server.4=s4:2888:2888;2181", "two different ports"],
@@ -163,6 +170,7 @@ test("a client that may not change the configuration cannot fill the leader's lo
   });
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+
   const refused = clientOf(ensemble, 2).reconfig({ leaving: ["1", "2"] });
   expect(await ensemble.get(refused.catch((error: Error) => error.name))).toBe("BadArguments");
   expect(
@@ -176,20 +184,25 @@ test("a leader whose change was not committed still needs a quorum of the old co
   await ensemble.until(() => ensemble.serving().length === 5, 10_000);
   const last = ensemble.server(5);
   expect(ensemble.leader()).toBe(last);
+
   const zk = clientOf(ensemble, 5);
   await ensemble.get(zk.create("/a"));
+
   const { member } = last.server!;
   const { broadcast } = member.primary!;
   const before = broadcast.lastProposed;
   zk.reconfig({ leaving: ["1", "2", "3"] }).catch(() => {});
   await ensemble.until(() => broadcast.lastProposed > before, 1000);
+
   for (const id of [1, 2, 3, 4]) ensemble.server(id).crash({ losesPower: false });
   await ensemble.until(() => !member.peer.matches("leading"), 10_000);
+
   for (const id of [3, 4]) ensemble.server(id).start();
   await ensemble.until(() => member.peer.matches("leading"), 10_000);
   ensemble.server(3).crash({ losesPower: false });
   expect(member.membership.text).not.toContain("server.3");
   expect(await ensemble.untilOrTimeout(() => ensemble.leader() !== undefined, 5000)).toBe(false);
+
   ensemble.server(1).start();
   await ensemble.until(() => ensemble.leader() === last, 20_000);
 });
@@ -201,15 +214,18 @@ test("if the leader dies before a change is committed, the next leader either co
     const ensemble = await startScenario(seed, 4);
     ensemble.server(4).start();
     await ensemble.until(() => ensemble.serving().length === 4, 10_000);
+
     const zk = clientOf(ensemble, 1);
     const asked = zk.reconfig({ joining: [member(4)], leaving: ["2"] }).catch(() => null);
     await ensemble.run(0.3 * (seed - 9));
     ensemble.server(3).crash({ losesPower: false });
     await ensemble.get(asked);
     await ensemble.until(() => ensemble.leader() !== undefined, 20_000);
+
     ensemble.server(3).start();
     await ensemble.until(() => ensemble.serving().length === 4, 20_000);
     await ensemble.run(1000);
+
     const configurations = [1, 2, 3, 4].map(
       (id) => ensemble.server(id).server?.database.configText,
     );
@@ -271,10 +287,12 @@ test("a leader that removes itself is replaced without a lost connection or writ
     ensemble.start();
     await ensemble.until(() => ensemble.serving().length === 3, 10_000);
     await ensemble.get(clientOf(ensemble, 1).create(SHARED, ""));
+
     const violations: string[] = [];
     let working = true;
     let lost = 0;
     let answered = 0;
+
     for (const id of [1, 2, 3]) {
       void writeInPipelines({
         ensemble,
@@ -293,11 +311,13 @@ test("a leader that removes itself is replaced without a lost connection or writ
       });
     }
     await ensemble.run(50);
+
     await ensemble.get(clientOf(ensemble, 1).reconfig({ leaving: ["3"] }));
     await ensemble.until(() => ensemble.leader()?.name === "s2", 500);
     const before = answered;
     await ensemble.run(100);
     expect(answered).toBeGreaterThan(before + 20);
+
     working = false;
     await ensemble.run(100);
     violations.push(...ensemble.complaints());
@@ -318,14 +338,17 @@ test("if a leader removes itself and the last server crashes just then, that one
     const last = ensemble.server(1);
     const leader = ensemble.server(2);
     expect(ensemble.leader()).toBe(leader);
+
     const zk = clientOf(ensemble, 2);
     await ensemble.get(zk.create("/a"));
+
     const removed = zk.reconfig({ leaving: ["2"] }).catch(() => null);
     const writing = (async () => {
       for (let i = 0; i < 50; i++) await zk.setData("/a", String(i)).catch(() => null);
     })();
     await ensemble.get(removed);
     await ensemble.run(seed * 4);
+
     last.crash({ losesPower: false });
     last.start();
     await ensemble.until(() => ensemble.leader() === last, 10_000);
@@ -368,9 +391,11 @@ test("an observer that has missed its promotion votes for a leader that needs it
   const ensemble = new ScenarioEnsemble({ seed: 1, servers: 2, observers: 1, ...IN_STEPS });
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+
   ensemble.server(3).crash({ losesPower: true });
   await ensemble.get(clientOf(ensemble, 2).reconfig({ joining: [member(3)] }));
   await ensemble.run(100);
+
   ensemble.server(2).crash({ losesPower: true });
   ensemble.server(3).start();
   await ensemble.until(
@@ -395,16 +420,20 @@ test("a voter that has missed a reconfig votes for the joiner that the others pr
   const ensemble = new ScenarioEnsemble({ seed: 1, servers: 4, listed: 3, ...IN_STEPS });
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+
   ensemble.server(4).start();
   await ensemble.until(() => ensemble.serving().length === 4, 10_000);
+
   const zk = clientOf(ensemble, 3);
   await ensemble.get(zk.create("/a"));
   await ensemble.run(100);
+
   ensemble.network.cut("s3", "s2");
   zk.reconfig({ joining: [member(4)] }).catch(() => {});
   // Servers 1 and 4 log the change, and hear no commit. Server 2 does not even know the address of
   // server 4.
   await ensemble.run(2.5);
+
   ensemble.server(3).crash({ losesPower: true });
   await ensemble.until(
     () => ensemble.leader()?.name === "s4" && ensemble.serving().length === 3,
@@ -424,13 +453,17 @@ test("a learner needs no quorum of the old configuration after a reconfig that c
     });
     ensemble.start();
     await ensemble.until(() => ensemble.serving().length === 5, 10_000);
+
     const zk = clientOf(ensemble, 5);
     ensemble.server(1).crash({ losesPower: true });
     for (const path of ["/a", "/b", "/c"]) await ensemble.get(zk.create(path));
+
+    // With this limit, the leader sends server 1 a snapshot instead of txns from its log.
     Object.defineProperty(ensemble.server(5).server!.replica, "maxLogBytes", { value: 1 });
     ensemble.server(1).start();
     await ensemble.until(() => ensemble.server(1).server!.member.peer.matches("following"), 10_000);
     await ensemble.run(ms);
+
     await ensemble.get(zk.reconfig({ leaving: ["2"] }));
     await ensemble.run(100);
     expect(ensemble.server(1).server!.member.quorum, `after ${ms} ms`).toEqual({

@@ -158,9 +158,11 @@ describe.for(Object.entries(DAMAGES))("%s", ([, damage]) => {
     const [victim, lagging] = followers as [SimServer, SimServer];
     lagging.crash({ losesPower: false });
     const paths = await write(ensemble, 30, `${leader.name}:2181`);
+
     for (const server of [leader, victim]) server.crash({ losesPower: false });
     damage(victim);
     const before = filesOf(victim);
+
     for (const server of [victim, lagging]) server.start();
     expect(await ensemble.untilOrTimeout(() => ensemble.serving().length > 0, 12_000)).toBe(false);
     expect(filesOf(victim)).toEqual(before);
@@ -170,6 +172,7 @@ describe.for(Object.entries(DAMAGES))("%s", ([, damage]) => {
     expect(victim.logMessages.find(({ level }) => level === "error")?.message).toMatch(
       /up to at least 0x10000002[a-f]/,
     );
+
     leader.start();
     await allServe(ensemble, 5000);
     await expectKept(ensemble, paths);
@@ -238,27 +241,35 @@ test("a power failure at any moment of a repair gives the server no vote before 
     "following.synchronization",
     "following.broadcast",
   ] as const);
+
   for (let ms = 0; ms < 60; ms += 0.5) {
     const { ensemble, leader, followers } = await written({ seed: 1 + 2 * ms }, 2);
     const [victim, lagging] = followers as [SimServer, SimServer];
+
     victim.crash({ losesPower: false });
     flip("log.")(victim);
     victim.start();
     await ensemble.run(ms);
+
     for (const phase of unreached) {
       if (victim.server!.member.peer.matches(phase)) unreached.delete(phase);
     }
     const last = leader.server!.database.lastProcessedZxid;
+
+    // The other servers are paused, so the victim comes back with only what its disk holds.
     victim.crash({ losesPower: true });
     for (const other of [leader, lagging]) other.pause();
     victim.start();
     await ensemble.run(100);
+
     const { currentEpoch, lastZxid, acceptedEpoch } = victim.server!.member.peer.context;
     if (currentEpoch !== -1) expect(lastZxid, `after ${ms} ms`).toBe(last);
     expect(acceptedEpoch).toBe(1);
+
     for (const other of [leader, lagging]) other.resume();
     await allServe(ensemble, 5000);
   }
+
   expect([...unreached]).toEqual([]);
 });
 
@@ -267,6 +278,7 @@ test.for(["acceptedEpoch", "acceptedEpoch.copy"])(
   async (file) => {
     const { ensemble, followers } = await written();
     const victim = followers[0]!;
+
     for (const damage of [put(file, "x"), put(file, "0"), () => victim.disk.remove("snap", file)]) {
       victim.crash({ losesPower: false });
       damage(victim);
@@ -274,6 +286,7 @@ test.for(["acceptedEpoch", "acceptedEpoch.copy"])(
       await allServe(ensemble);
       expect(String(filesOf(victim).get(file))).toBe("1");
     }
+
     expect(
       [...filesOf(victim)]
         .filter(([name]) => name.startsWith("damaged-"))
@@ -305,10 +318,12 @@ test.for([
 ] as const)("a damaged server that %s stops, and names the file", async ([, servers, removed]) => {
   const { ensemble } = await written({ servers });
   const victim = ensemble.server(1);
+
   victim.crash({ losesPower: false });
   flip("log.")(victim);
   for (const file of removed) victim.disk.remove("snap", file);
   const before = filesOf(victim);
+
   victim.start();
   await ensemble.run(1000);
   expect(victim.running).toBe(false);
@@ -333,15 +348,20 @@ test("a leader does not send a learner a log whose damage hides the end of an ep
     config: "preAllocSize=4\ncommitLogCount=1",
   });
   const [lagging, other] = followers as [SimServer, SimServer];
+
   lagging.crash({ losesPower: false });
   const paths = await write(ensemble, 40, `${leader.name}:2181`);
+
+  // A restart ends the epoch.
   for (const server of [leader, other]) server.crash({ losesPower: false });
   for (const server of [leader, other]) server.start();
   await ensemble.until(() => ensemble.serving().length === 2, 5000);
   await write(ensemble, 3, `${leader.name}:2181`);
+
   const { disk } = ensemble.leader()!;
   const [name, bytes] = [...disk.files("log")].find(([file]) => file.startsWith("log."))!;
   disk.put("log", name, flipped(Buffer.from(bytes), bytes.length - 200));
+
   lagging.start();
   await allServe(ensemble);
   await expectKept(ensemble, paths);
@@ -364,8 +384,10 @@ test.for([
       ensemble.start();
       await allServe(ensemble);
     };
+
     await restart();
     await write(ensemble, 2);
+
     const victim = ensemble.server(3);
     await restart(() => {
       // The snapshot of the last start would make the old log unnecessary.
@@ -411,10 +433,12 @@ describe("a tree that differs", () => {
       const started = await written({ servers, observers: 1 });
       const { ensemble, paths } = started;
       const victim = choose(started);
+
       corrupt(victim, paths[3]!);
       const zk = ensemble.client();
       await ensemble.get(zk.exists("/"));
       await ensemble.until(() => codes(victim).includes("DAMAGED"), 400);
+
       await allServe(ensemble);
       await expectKept(ensemble, paths);
       expect(ensemble.servers.filter(({ server }) => server?.counters.repairs !== 0)).toEqual([
@@ -469,12 +493,14 @@ describe("under a lasting fault of the disk", () => {
   test("a follower stops collecting txns, and joins again when the disk answers", async () => {
     const { ensemble, leader, followers, paths } = await written();
     const victim = followers[0]!;
+
     victim.isDiskStalled = true;
     const zk = ensemble.client({ servers: `${leader.name}:2181` });
     for (let i = 0; i < 80; i++) {
       await ensemble.get(zk.setData("/", megabyte));
       await ensemble.run(500);
     }
+
     expect(codes(victim)).toContain("DISK_BEHIND");
     expect(
       victim.server!.storage.log.lastAppended - victim.server!.storage.log.durable,
@@ -483,6 +509,7 @@ describe("under a lasting fault of the disk", () => {
       ok: false,
       why: expect.stringContaining("Its disk hangs."),
     });
+
     victim.isDiskStalled = false;
     await allServe(ensemble, 10_000);
     await expectKept(ensemble, paths);
@@ -490,6 +517,7 @@ describe("under a lasting fault of the disk", () => {
 
   test("the syncs of a follower that joins do not grow with the tree", async () => {
     const syncs = [0, 0];
+
     for (const [at, megabytes] of [10, 20].entries()) {
       const { ensemble, leader, followers } = await written({
         config: "preAllocSize=4\ncommitLogCount=1",
@@ -507,6 +535,7 @@ describe("under a lasting fault of the disk", () => {
       victim.start();
       await allServe(ensemble);
     }
+
     expect(syncs).toEqual([1, 1]);
   });
 
@@ -540,6 +569,7 @@ describe.for([1, 3])("among %i servers, the scrubber", (servers) => {
     async ([, damage]) => {
       const { ensemble, paths } = await written({ servers });
       const victim = ensemble.server(1);
+
       damage(victim);
       await ensemble.run(70_000);
       expect(victim.server?.counters).toMatchObject({
@@ -547,6 +577,7 @@ describe.for([1, 3])("among %i servers, the scrubber", (servers) => {
         elections: servers === 1 ? 0 : 1,
       });
       expect(victim.server?.counters.scrubRounds).toBeGreaterThan(1);
+
       for (const server of ensemble.servers) server.crash({ losesPower: true });
       ensemble.start();
       await allServe(ensemble);
@@ -562,6 +593,7 @@ describe.for([1, 3])("among %i servers, the scrubber", (servers) => {
       config: "preAllocSize=4\nsnapCount=20",
     });
     const purging = ensemble.server(1);
+
     for (let round = 0; round < 30; round++) {
       await write(ensemble, 15);
       await ensemble.run(150);
@@ -571,6 +603,7 @@ describe.for([1, 3])("among %i servers, the scrubber", (servers) => {
       purging.server!.storage.purge();
     }
     await ensemble.run(150);
+
     expect(codes(purging).filter((code) => code === "PURGE").length).toBeGreaterThan(10);
     expect(filesOf(purging).has("snapshot.0")).toBe(false);
     expect(purging.server?.counters.scrubRounds).toBeGreaterThan(1);

@@ -27,8 +27,10 @@ test.each([
   const ensemble = new ScenarioEnsemble({ seed: 6, servers, config: CONFIG });
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === servers, 10_000);
+
   const zk = ensemble.client({ timeoutMs: 20_000 });
   for (let i = 0; i < 12; i++) await ensemble.get(zk.create(`/n${i}`, Buffer.from(String(i))));
+
   const server = ensemble.server(1);
   const states = new Set<string>();
   for (let steps = 0; steps < 400 && !states.has(last); steps++) {
@@ -37,6 +39,7 @@ test.each([
   }
   expect([...states]).toContain("recovering");
   expect([...states]).toContain(last);
+
   server.start();
   await ensemble.until(() => ensemble.serving().length === servers, 30_000);
   expect(await ensemble.get(zk.getChildren("/"))).toHaveLength(13);

@@ -179,10 +179,12 @@ test("syncEnabled=false: an observer does not change its disk, and is synchroniz
       .filter(([name]) => !name.startsWith("acceptedEpoch"))
       .map(([name, bytes]) => [name, String(bytes).replace(/\0+$/, "")]);
   };
+
   const isCurrent = () => {
     const { lastProcessedZxid } = ensemble.leader()!.server!.database;
     return observer.server!.database.lastProcessedZxid === lastProcessedZxid;
   };
+
   const write = async (path: string) => {
     // Writes through the observer, which must answer its own clients.
     await ensemble.get(ensemble.client({ servers: "s4:2181" }).create(path, Buffer.alloc(1000)));
@@ -333,8 +335,10 @@ test.each([false, true])(
       config,
       disk,
     });
+
     ensemble.start();
     await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+
     const { database, member } = ensemble.server(3).server!;
     const zk = ensemble.client({ servers: "s3:2181", timeoutMs: 1000 });
     const paths = Array.from({ length: 600 }, (_, at) => `/n${at}`);
@@ -342,6 +346,7 @@ test.each([false, true])(
       paths.reduce((all, path) => all.create(path, "old"), zk.transaction()).commit(),
     );
     await ensemble.run(100);
+
     // The next snapshot takes a millisecond for each node.
     database.sliceBytes = 1;
     for (let count = 0; count < 5; count++) await ensemble.get(zk.setData("/", ""));
@@ -352,6 +357,7 @@ test.each([false, true])(
         ensemble.network.cut(other, "s3");
       }
     };
+
     isolate();
     const written = paths.reduce((all, path) => all.setData(path, "uncommitted"), zk.transaction());
     written.commit().catch(() => {});
@@ -359,12 +365,14 @@ test.each([false, true])(
       () => member.peer.matches("looking") && ensemble.leader()?.name === "s2",
       10_000,
     );
+
     // It applies its whole log when it has found the new leader, but reaches that leader only after
     // the snapshot.
     ensemble.network.heal();
     await ensemble.until(() => member.peer.matches("following"), 10_000);
     isolate();
     await ensemble.run(1000);
+
     ensemble.network.heal();
     await ensemble.until(() => ensemble.serving().length === 3, 20_000);
     expect(
@@ -434,16 +442,20 @@ test.for([
       SimServer,
       SimServer,
     ];
+
     const start = (...servers: SimServer[]) => servers.map((server) => server.start());
     const crash = (...servers: SimServer[]) =>
       servers.map((server) => server.crash({ losesPower: true }));
     const reaches = async ({ server }: SimServer, ...states: PeerStateName[]) =>
       await ensemble.until(() => states.some((state) => server!.member.peer.matches(state)), 5000);
+
     start(s2, s3, s4, s5);
     const zk = ensemble.client({ servers: "s5:2181" });
     await reaches(s5, "leading.broadcast");
     await ensemble.get(zk.create("/kept", null));
     await ensemble.run(50);
+
+    // Only server 5 logs this txn.
     crash(s2, s3, s4);
     void zk.create("/lone", null).catch(() => {});
     await ensemble.run(10);
@@ -463,12 +475,14 @@ test.for([
         Object.assign(handler, { identity: undefined, historyEnd: null }),
       );
     }
+
     start(s1);
     await reaches(s1, "looking");
     const { chart } = s1.server!.member.election!;
     chart.send({ type: "APPOINTED", vote: s4.server!.member.election!.chart.context.proposal });
     s1.input({ type: "TURN_ENDED" });
     await reaches(s1, "looking", "following.synchronization.awaitingUpToDate");
+
     const isDamaged = s1.server!.storage.health.damage !== null;
     expect(isDamaged, "the storage is marked as damaged").toBe(isRepaired);
     crash(s4, s1);

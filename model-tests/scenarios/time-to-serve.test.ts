@@ -33,6 +33,7 @@ test("an ensemble whose servers start one by one serves shortly after the last s
 
 test("a follower reconnects at once when its connections to the leader break", async () => {
   const tookMs: number[] = [];
+
   for (let seed = 1; seed <= 20; seed++) {
     const ensemble = new ScenarioEnsemble({ seed, servers: 3 });
     ensemble.start();
@@ -43,6 +44,7 @@ test("a follower reconnects at once when its connections to the leader break", a
     await ensemble.until(() => ensemble.serving().length === 3, 10_000);
     tookMs.push(Math.round(ensemble.clock.nowMs - brokenMs));
   }
+
   expect(Math.max(...tookMs), tookMs.join(" ")).toBeLessThan(60);
 });
 
@@ -50,15 +52,19 @@ test("a sync that waits for a quorum is answered as soon as a follower joins", a
   const ensemble = new ScenarioEnsemble({ seed: 1, servers: 3, config: "zoetrope.suspectAfter=0" });
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+
   const [silent, late] = ensemble.servers.filter((server) => server !== ensemble.leader());
   const zk = ensemble.client({ servers: `${ensemble.leader()!.name}:2181` });
   await ensemble.get(zk.connected());
+
   late!.crash({ losesPower: false });
   await ensemble.run(10);
+
   const synced = zk.sync("/");
   // It answers no ping, but still tells who leads.
   ensemble.network.path(silent!.name, ensemble.leader()!.name, 2888).forth.disturb({ hold: true });
   await ensemble.run(10);
+
   late!.start();
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   await ensemble.get(synced, 20);

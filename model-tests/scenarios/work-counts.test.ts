@@ -52,6 +52,7 @@ test("the work of three servers is what docs/evidence/work-counts.md says", asyn
   const activeClients = new Set<ClientInputs>();
   const clock = new AutoAdvancingClock(activeClients, { advancesForWaits: false });
   const sim = new SimEnsemble(1, { minDelayMs: 0.25, maxDelayMs: 0.25 }, clock);
+
   let counts = SERVER_NAMES.map(nothing);
   const observed = ({ id }: SimServer, input: Input, effects: readonly Effect[]) =>
     add(counts[id - 1]!, input, effects);
@@ -59,15 +60,18 @@ test("the work of three servers is what docs/evidence/work-counts.md says", asyn
     sim.add({ config: memberConfig(id, 3, 0, DEFAULTS), diskDelayMs: () => 1, observed });
   }
   for (const server of sim.servers) server.start();
+
   const onClientInput = (): void => {
     clock.applicationMayReact = true;
   };
   const runtime = sim.clientRuntime({ host: () => "client", activeClients, onClientInput });
   const clientOf = (id: number) =>
     connect(`s${id}:${CLIENT_PORT}`, { runtime, sessionTimeoutMs: 600_000 });
+
   const waitUntil = (atMs: number) => clock.untilOrTimeout(() => false, atMs - clock.nowMs);
   const steps = () => sim.servers.map(({ server }) => server!.counters.chartSteps);
   const rows = [["work", "server", ...COLUMNS]];
+
   /** Begins just after a beat and a tick, so that a short window has none of them. */
   const count = async (
     work: string,
@@ -85,14 +89,17 @@ test("the work of three servers is what docs/evidence/work-counts.md says", asyn
       rows.push([at === 0 ? work : "", SERVER_NAMES[at], ...Object.values(own)].map(String));
     }
   };
+
   const write = (zk: ZooKeeper) => zk.setData("/node", Buffer.alloc(100));
 
   await waitUntil(2500);
   expect(sim.leader()?.id).toBe(3);
   await count("an idle second", 1000, async () => {});
+
   await using atFollower = clientOf(1);
   await using atLeader = clientOf(3);
   await atLeader.create("/node");
+
   await count("a write at the leader", 80, () => write(atLeader));
   await count("a write at follower 1", 80, () => write(atFollower));
   await count("a read at follower 1", 80, () => atFollower.getData("/node"));
@@ -103,6 +110,7 @@ test("the work of three servers is what docs/evidence/work-counts.md says", asyn
     await using zk = clientOf(1);
     await zk.create("/visitor", null, { ephemeral: true });
   });
+
   const steadyWrites = async (number: number): Promise<void> => {
     for (let left = number; left > 0; left--) {
       await Promise.all([write(atLeader), waitUntil(clock.nowMs + 10)]);

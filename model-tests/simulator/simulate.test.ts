@@ -61,11 +61,13 @@ test.each(WORKLOADS.map(({ name }) => name))(
       ...step(act, 1),
       waitMs: 2500,
     }));
+
     const { failures, counts, states } = await simulate({
       ...FAULT_FREE,
       workloads: [name],
       steps,
     });
+
     expect(failures).toEqual([]);
     expect(states).toContain("peer: settling");
     expect(counts.get("AnswerFollowsModel")).toBeGreaterThan(50);
@@ -79,11 +81,13 @@ test("a step that is aimed at a state of the charts hits a server in that state"
     server: "the last to act",
     waitMs: 5000,
   } as const;
+
   const lines: string[] = [];
   await simulate(
     { ...FAULT_FREE, steps: [step("kill-leader", 1), aimed] },
     { tell: (line) => lines.push(line) },
   );
+
   const between = lines.join("\n").split(/>>> kill-\w+/)[1];
   expect(between).toContain("synchronizing a learner");
   expect(between).not.toContain(": leading {");

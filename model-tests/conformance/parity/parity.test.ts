@@ -131,6 +131,7 @@ describe.for(subjects)("$machine.id", { timeout: 90_000 }, ({ machine, samples =
   test("the fast step is equivalent to xstate's transition()", () => {
     const table = compileHotTable(machine);
     const unseen = new Set(restingPlaces(machine));
+
     const compare = ({ input, next }: Walker): void => {
       const [initial, initialActions] = initialTransition(machine, input);
       const start = initialStep(machine, input);
@@ -139,6 +140,7 @@ describe.for(subjects)("$machine.id", { timeout: 90_000 }, ({ machine, samples =
 
       let slow: AnyMachineSnapshot = initial;
       let fast: AnyMachineSnapshot = frozen(start.snapshot);
+
       for (let i = 0; i < STEPS && slow.status === "active"; i++) {
         unseen.delete(table.of(fast).path);
         const event = next(slow);
@@ -152,8 +154,10 @@ describe.for(subjects)("$machine.id", { timeout: 90_000 }, ({ machine, samples =
         slow = publicNext;
         fast = frozen(ours.snapshot);
       }
+
       unseen.delete(table.of(fast).path);
     };
+
     everywhere(unseen, (round) => walks(machine, samples, compare, round));
   });
 
@@ -198,6 +202,7 @@ describe.for(subjects)("$machine.id", { timeout: 90_000 }, ({ machine, samples =
       const performed: unknown[] = [];
       const timers = new Timers();
       const armed = new Set<string>();
+
       const runner = new ChartRunner<AnyStateMachine, unknown>(machine, {
         name: "r",
         input,
@@ -208,8 +213,10 @@ describe.for(subjects)("$machine.id", { timeout: 90_000 }, ({ machine, samples =
         unexpected: (_, type) => performed.push(`unexpected ${type}`),
       });
       runner.start();
+
       let [snapshot, actions]: readonly [AnyMachineSnapshot, readonly ChartAction[]] =
         initialTransition(machine, input);
+
       for (let i = 0; ; i++) {
         timers.follow(actions);
         same(meaning(runner.snapshot), meaning(snapshot));
@@ -220,6 +227,7 @@ describe.for(subjects)("$machine.id", { timeout: 90_000 }, ({ machine, samples =
         actions = [];
         const event = next(snapshot);
         if ((runner.hot as Record<string, unknown>)[event.type] !== undefined) continue;
+
         if (event.type.startsWith("xstate.after.")) {
           const timerId = `r:${event.type}`;
           armed.delete(timerId);
@@ -245,14 +253,17 @@ test("charts compiled to integers are equivalent to the original", () => {
   for (const { machine } of compiled) {
     const table = compileTable(machine, { runsTimers: true });
     const configurations = compileHotTable(machine);
+
     walks(machine, chartSamples[machine.id] as ChartSamples, ({ next }) => {
       let { snapshot, actions } = initialStep(machine);
       let state = table.initial;
       expect(table.initialEffects).toEqual(effectsOf(actions));
+
       for (let i = 0; i < STEPS && snapshot.status === "active"; i++) {
         const event: EventObject = next(snapshot);
         const { handlerNames: admitted, hasTransitionFor: lists } = configurations.of(snapshot);
         expect(table.handlerNames(state)).toEqual(admitted);
+
         const column = table.events[event.type] as number;
         const reached = table.next(state, column);
         if (lists(event.type)) {
@@ -260,8 +271,10 @@ test("charts compiled to integers are equivalent to the original", () => {
         } else {
           expect(reached, event.type).toBe(UNEXPECTED);
         }
+
         ({ snapshot, actions } = step(machine, snapshot, event));
         expect(table.effects(state, column)).toEqual(effectsOf(actions));
+
         const before = table.timers[state];
         if (reached !== UNEXPECTED) state = reached;
         const timer = table.timers[state];
@@ -274,6 +287,7 @@ test("charts compiled to integers are equivalent to the original", () => {
         );
         const isCleared = before !== undefined && timer !== before;
         expect(actions.some(({ type }) => type === "xstate.cancel")).toBe(isCleared);
+
         expect(table.states[state]).toBe(configurations.of(snapshot).path);
         expect(table.isFinal(state)).toBe(snapshot.status === "done");
       }

@@ -85,6 +85,7 @@ describe("the rules for charts", () => {
       after: { 10: { target: "A_b" } },
       invoke: { src: "x" },
     };
+
     expect(broken({ initial: "a", states: { a, A_b: { description: "B." } } })).toEqual([
       "m a: charts do not invoke: N of something are N snapshots in a table",
       "m a, go: events are UPPER_SNAKE",

@@ -30,6 +30,7 @@ test("histories in the same order give the same graph, and other orders give gra
   const values = [0, 1].flatMap((epoch) => [0, 1].map((zxid) => [epoch, zxid] as const));
   const orders = new Set<string>();
   const sizes = new Set<string>();
+
   for (const one of values) {
     for (const two of values) {
       for (const three of values) {
@@ -42,6 +43,7 @@ test("histories in the same order give the same graph, and other orders give gra
       }
     }
   }
+
   expect(orders.size).toBe(6);
   expect([...sizes]).toHaveLength(1);
 });

@@ -43,6 +43,7 @@ export class ClientWire {
     this.#core = core;
     this.#clock = clock;
     this.#habit = habit;
+
     this.#perform = runtime.open({
       socketConnected: (socket) => core.socketConnected(socket),
       socketData: (socket, chunk) => {

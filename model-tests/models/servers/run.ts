@@ -224,11 +224,13 @@ class Run implements FaultTarget {
     this.#ghost.watch(machine.server!);
     this.#refinement.watch(machine.server!, machine.disk);
     this.#servers[id - 1]!.servedMs = Number.POSITIVE_INFINITY;
+
     if (this.#setting.sleepless?.includes(id)) {
       const { chart } = machine.server!.member.suspicion;
       const accepts = chart.accepts.bind(chart);
       chart.accepts = (type) => type !== "PEER_ALARMED" && type !== "ALL_QUIET" && accepts(type);
     }
+
     if (this.#setting.snapshots) {
       Object.defineProperty(machine.server!.replica, "maxLogBytes", { value: 1 });
     }

@@ -143,6 +143,7 @@ export class ScriptedClient {
 
     const runtime = ensemble.clientRuntime({ host: () => name });
     let lastPhase = "";
+
     this.#core = new ConnectionCore({
       servers: options.servers.map((id) => ({ host: `s${id}`, port: CLIENT_PORT })),
       shuffle: false,

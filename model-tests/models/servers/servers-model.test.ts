@@ -11,6 +11,7 @@ test("a schedule determines its run, and the run can be read", () => {
     return lines;
   });
   expect(first).toEqual(second);
+
   const steps = [
     "A asks #4 set /a",
     ">>> Crash s3, back after 400 ms",

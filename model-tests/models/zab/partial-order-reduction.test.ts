@@ -30,24 +30,29 @@ function compareSearches(
     everyTake: true,
     elections,
   });
+
   const { at, machines, states, actions } = ensemble;
   const quiet = new rules(machines, states);
   const fingerprinter = new Fingerprinter(at.width, zabSymmetry(machines, at));
+
   const keyOf = (words: Words): string => {
     fingerprinter.of(words);
     return `${fingerprinter.lo}.${fingerprinter.hi}`;
   };
+
   const afterQuietSteps = (words: Words): Words => {
     const after = words.slice();
     machines.takeQuietly(after, quiet);
     machines.renumber(after);
     return after;
   };
+
   const stepsOf = (words: Words): Words[] => {
     const steps: Words[] = [];
     actions.successors(words, (next) => steps.push(next.slice()));
     return steps;
   };
+
   const looks = (words: Words): number =>
     ensemble.read(words, new ZabState(states, at.servers)).number;
 
@@ -57,6 +62,7 @@ function compareSearches(
   const reduced = new Set<string>();
   const waiting: Words[] = [start];
   let missing = 0;
+
   for (let state = waiting.pop(); state !== undefined; state = waiting.pop()) {
     const instead = afterQuietSteps(state);
     const own = keyOf(instead);
@@ -73,6 +79,7 @@ function compareSearches(
       if (!known.has(wanted)) missing += 1;
     }
   }
+
   return { states: seen.size, reduced: reduced.size, missing };
 }
 

@@ -247,10 +247,12 @@ export function lockModel(stage: Stage): RecipeModel {
         holders.acquire(zk, timeoutMs, (options) => acquireLock(zk, path, options), add, queue);
         return;
       }
+
       if (choice % 5 === 2) {
         holders.acquire(zk, timeoutMs, (options) => tryLock(zk, path, options), add, queue);
         return;
       }
+
       if (choice % 5 === 3) {
         holders.acquire(
           zk,

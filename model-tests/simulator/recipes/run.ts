@@ -68,9 +68,11 @@ function commandsOf(): fc.Arbitrary<Command>[] {
         recipe.use(stage.actors[index]!, chosen, ms),
       ),
     );
+
   const pause = fc
     .constantFrom(0, 1, 2, 5, 20, 100, 300, 1000)
     .map((ms) => command(`pause(${ms})`, ({ context }) => context.sleep(ms)));
+
   const release = choice.map((chosen) =>
     command(`release(${chosen})`, ({ stage }) => nth(stage.releases, chosen)),
   );
