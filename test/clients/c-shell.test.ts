@@ -36,6 +36,7 @@ async function children(zk: InteractiveProgram): Promise<void> {
   await zk.say("create /c/eph/child", /\[\/c\/eph\/child\]: rc = -108\n/);
   await zk.say("create +s /c/seq-", /name = \/c\/seq-0000000002\n/);
   await zk.say("create +es /c/es-", /name = \/c\/es-0000000003\n/);
+
   await zk.say(
     "ls /c",
     new RegExp(
@@ -44,6 +45,7 @@ async function children(zk: InteractiveProgram): Promise<void> {
     ),
   );
   await zk.say("ls2 /c", /\/c: rc = 0\n(\t[a-z0-9-]+\n){4}[\s\S]*version=1\t/);
+
   await zk.say("delete /c", /\/c: rc = -111\n/);
   await zk.say("delete /c/seq-0000000002", /seq-0000000002: rc = 0\n/);
 }
@@ -104,11 +106,14 @@ describe.skipIf(cShell === null)(`the C client's shell${unless(cShell !== null, 
       await using ensemble = await startEnsemble({ servers: 3, kind });
       const leader = await ensemble.leader();
       await using zk = shell(`${leader.address},${ensemble.addresses}`, clientIdFile());
+
       await basics(zk);
       await children(zk);
       await watches(zk);
+
       await leader.kill();
       await ensemble.leader();
+
       // While the shell looks for a server, requests fail with ConnectionLoss (-4).
       const code = await until("an answer of a server", async () => {
         const [, rc] = await zk.say("get /c/eph", /\/c\/eph: rc = (-?\d+)\n/);

@@ -46,16 +46,19 @@ function comparable(text: string): {
   readonly events: readonly string[];
 } {
   const unannounced = text.replace(ANNOUNCEMENT, "");
+
   // The event for the end of the session is ignored, since Apache's shell may have exited before
   // printing it.
   const events = (unannounced.match(EVENT) ?? []).filter(
     (event) => !event.includes("state:Closed"),
   );
+
   const answers = unannounced
     .replace(EVENT, "")
     .replace(/0x[0-9a-f]+/g, "0xN")
     .replace(/time = .*/g, "time = T")
     .replace(/Connecting to .*/g, "Connecting to S");
+
   return { answers, events };
 }
 
@@ -150,10 +153,12 @@ for (const { kind, installed, what } of KINDS) {
             "WatchedEvent state:SyncConnected type:None path:null\n",
           errors: "Created /one\n",
         });
+
         expect((await at("get", "/one")).output).toMatch(/^hello there\n$/m);
         expect((await at("-timeout", "5000", "-waitforconnection", "ls", "/")).output).toMatch(
           /^\[one, zookeeper\]\n$/m,
         );
+
         expect(await at("delete", "/one")).toMatchObject({ code: 0, errors: "" });
       });
 
@@ -162,10 +167,12 @@ for (const { kind, installed, what } of KINDS) {
           code: 1,
           errors: "Node does not exist: /none\n",
         });
+
         expect(await at("set", "-v", "x", "/", "y")).toMatchObject({
           code: 1,
           errors: 'For input string: "x"\n',
         });
+
         const unknown = await at("frobnicate");
         expect(unknown.code).toBe(127);
         expect(unknown.errors).toMatch(
@@ -207,6 +214,7 @@ for (const { kind, installed, what } of KINDS) {
           "",
         ];
         const { output } = await cli(["-server", ensemble.addresses], lines.join("\n"));
+
         expect(output).toMatch(/\tsetAcl \[-s\] \[-v version\] \[-R\] path acl\n/);
         expect(output).toMatch(/^ls \[-s\] \[-w\] \[-R\] path$/m);
         expect(output).toMatch(
@@ -224,6 +232,7 @@ for (const { kind, installed, what } of KINDS) {
           let theirs: Omit<Outcome, "code"> = { output: "", errors: "" };
           const script = `${SCRIPT.join("\n")}\n`;
           const sides = (attempt: number) => [`/ours${attempt}`, `/theirs${attempt}`] as const;
+
           // On a very busy machine, Apache's shell may lose its connection; then the comparison is
           // repeated.
           let attempt = 0;
@@ -236,6 +245,7 @@ for (const { kind, installed, what } of KINDS) {
             theirs = await apacheShell(`${ensemble.addresses}${sides(attempt)[1]}`, script);
             if (!LOST_CONNECTION.test(theirs.output + theirs.errors)) break;
           }
+
           const ours = await cli(["-server", `${ensemble.addresses}${sides(attempt)[0]}`], script);
           expect(comparable(ours.output)).toEqual(comparable(theirs.output));
 
@@ -263,14 +273,17 @@ test("wrong options are named", async () => {
     code: 1,
     errors: "Error: no argument found for option -server\n",
   });
+
   expect(await cli(["-serve", "x"])).toMatchObject({
     code: 1,
     errors: "Unrecognized option: -serve\nDid you mean -server?\n",
   });
+
   expect(await cli(["-timeout", "soon", "ls"])).toMatchObject({
     code: 1,
     errors: "-timeout takes milliseconds\n",
   });
+
   expect((await cli(["-server", "localhost:99999", "ls"])).errors).toBe(
     'The port must be a number from 1 to 65535: "localhost:99999"\n',
   );

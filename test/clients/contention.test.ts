@@ -34,6 +34,7 @@ async function play(zk: ZooKeeper, role: string, path: string, round: number): P
     await log(`begin ${role}`);
     await log(`end ${role}`);
   };
+
   switch (role) {
     case "lock":
       return hold(recipes.acquireLock(zk, path, WAIT));
@@ -70,6 +71,7 @@ async function play(zk: ZooKeeper, role: string, path: string, round: number): P
 function judge(log: readonly string[]): void {
   const holders: string[] = [];
   const got: number[] = [];
+
   for (const [at, entry] of log.entries()) {
     const [what, detail] = entry.split(" ") as [string, string];
     const before = (kind: string) =>
@@ -83,6 +85,7 @@ function judge(log: readonly string[]): void {
       expect(holders.length, entry).toBeLessThanOrEqual(detail === "permit" ? 2 : 1);
     }
   }
+
   expect(log.length).toBeGreaterThanOrEqual(TURNS.length);
   if (got.length > 0) expect(got.sort((a, b) => a - b)).toEqual(TURNS);
 }
@@ -139,11 +142,13 @@ for (const { name, command, casts, queues } of LIBRARIES) {
       proxy.link.back.disturb({ jitterMs: 20 });
       await using fast = connect(ensemble.addresses);
       await using slow = connect(proxy.address);
+
       const path = `/${cast}`;
       const [first = "", second = first] = cast.split("+");
       await Promise.all([fast.create(path), fast.create(`${path}-log`), slow.connected()]);
       if (cast === "count") await new recipes.Counter(fast, path).add(0);
       if (cast === "SharedCount") await new recipes.Counter(fast, path, { bytes: 4 }).add(0);
+
       const member = async (zk: ZooKeeper, role: string): Promise<void> => {
         // A reader of kazoo 2.8 also waits for later writers, which wait for it.
         rivals.tell(`${name === "kazoo" ? second : role} ${path} ${ROUNDS}`);
@@ -154,6 +159,7 @@ for (const { name, command, casts, queues } of LIBRARIES) {
           await recipes.enqueue(fast, path, `${item}`);
         }
       };
+
       await Promise.all([member(fast, first), member(slow, second), produce()]);
       await rivals.waitFor(/finished.*finished/s);
       judge(sortBySequence(await fast.getChildren(`${path}-log`)));

@@ -75,6 +75,7 @@ function shape(word: string, text: string): readonly string[] {
     .replace(/0x[0-9a-f]+/g, "HEX")
     .split("\n")
     .map(numberFormats);
+
   if (word === "envi") return lines.map((line) => line.replace(/=.*/, ""));
   if (word === "dump") return lines.filter((line) => line !== "N expire at DATE:").sort();
   return ["cons", "stat", "wchc", "wchp"].includes(word) ? lines.sort() : lines;

@@ -20,11 +20,13 @@ async function session(ensemble: Ensemble): Promise<void> {
   ];
   const args = [...options, "-cp", apacheClassPath!, SOURCE, ensemble.addresses];
   await using java = new InteractiveProgram("java", args, { timeoutMs: 60_000 });
+
   const [, sessionId] = await java.waitFor(/^kill the server of session ([0-9a-f]+)$/m);
   const server = await serverOf(ensemble, sessionId!);
   await server.kill();
   if (ensemble.servers.length === 1) server.start();
   java.tell("killed");
+
   await java.waitFor(/^ok closes$/m);
   expect(await java.ended()).toBe(0);
 }

@@ -13,15 +13,18 @@ const CONNECTED = /state:SyncConnected type:None path:null/;
 
 async function basics(zk: InteractiveProgram): Promise<void> {
   await zk.waitFor(CONNECTED);
+
   await zk.say('create /app "hello"', /Created \/app\n/);
   await zk.say("create /app again", /Node already exists: \/app/);
   await zk.say(
     "get -s /app",
     /hello\ncZxid = 0x[0-9a-f]+\n[\s\S]*dataVersion = 0\n[\s\S]*dataLength = 5\nnumChildren = 0\n/,
   );
+
   await zk.say("set -v 0 -s /app world", /dataVersion = 1\n/);
   await zk.say("set -v 0 /app never", /version No is not valid : \/app/);
   await zk.say("get /app", /^world\n/m);
+
   await zk.say("create /app/a/b x", /Node does not exist: \/app\/a\/b/);
   await zk.say("get /nothing", /Node does not exist: \/nothing/);
   await zk.say("create /app//b x", /Invalid path string/);
@@ -30,8 +33,10 @@ async function basics(zk: InteractiveProgram): Promise<void> {
 async function children(zk: InteractiveProgram): Promise<void> {
   await zk.say("create -e /app/mine me", /Created \/app\/mine\n/);
   await zk.say("create /app/mine/child x", /Ephemerals cannot have children: \/app\/mine\/child/);
+
   await zk.say("create -s /app/job- x", /Created \/app\/job-0000000001\n/);
   await zk.say("create -s -e /app/job- x", /Created \/app\/job-0000000002\n/);
+
   await zk.say("ls /app", /\[job-0000000001, job-0000000002, mine\]\n/);
   await zk.say("ls -R /app", /\/app\n\/app\/job-0000000001\n\/app\/job-0000000002\n\/app\/mine\n/);
   await zk.say("ls -s /app", /cversion = 3\n[\s\S]*numChildren = 3\n/);
@@ -40,6 +45,7 @@ async function children(zk: InteractiveProgram): Promise<void> {
     "getEphemerals",
     /\[\/app\/job-0000000002, \/app\/mine\]|\[\/app\/mine, \/app\/job-0000000002\]/,
   );
+
   await zk.say(
     "delete -v 7 /app/job-0000000001",
     /version No is not valid : \/app\/job-0000000001/,
@@ -72,6 +78,7 @@ async function accessControl(zk: InteractiveProgram): Promise<void> {
 /** The shell's session survives the death of its server. */
 async function reconnect(zk: InteractiveProgram, ensemble: Ensemble): Promise<void> {
   await zk.say("get -w /app", /^fired\n/m);
+
   if (ensemble.servers.length === 1) {
     await ensemble.servers[0]!.kill();
     await zk.waitFor(/state:Disconnected type:None path:null/);
@@ -81,9 +88,11 @@ async function reconnect(zk: InteractiveProgram, ensemble: Ensemble): Promise<vo
   }
   await ensemble.leader();
   if (ensemble.servers.length === 1) await zk.waitFor(CONNECTED);
+
   // If the shell was connected to a server that was not killed, it receives no event, or
   // Disconnected while there is no leader.
   await sayUntil(zk, "get /app", /^fired\n/m);
+
   await zk.say(
     "getEphemerals",
     /\[\/app\/job-0000000002, \/app\/mine\]|\[\/app\/mine, \/app\/job-0000000002\]/,

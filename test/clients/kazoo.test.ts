@@ -28,20 +28,24 @@ async function session(ensemble: Ensemble): Promise<void> {
 async function readOnly(ensemble: Ensemble): Promise<void> {
   await (await ensemble.leader()).kill();
   const [alone] = ensemble.running;
+
   // It is a follower until it notices the end of its leader.
   await until("the read-only mode", async () => (await alone!.mode()) === "read-only", {
     timeoutMs: 30_000,
   });
   expect(await alone!.ask("isro")).toBe("ro");
+
   const { addresses } = ensemble;
   await using kazoo = new InteractiveProgram(kazooPython!, [READ_ONLY, addresses], {
     timeoutMs: 40_000,
   });
   await using java =
     apacheClassPath === null ? null : apacheShell(apacheClassPath, ["-r", "-server", addresses]);
+
   await java?.waitFor(/state:ConnectedReadOnly type:None path:null/);
   await java?.say("create /b", /Not a read-only call: \/b/);
   await kazoo.waitFor(/^ok read-only$/m);
+
   ensemble.startAll();
   await kazoo.waitFor(/^ok writable$/m);
   await java?.waitFor(/state:SyncConnected type:None path:null/);

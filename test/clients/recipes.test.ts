@@ -72,16 +72,19 @@ for (const { name, classPath } of SERVERS) {
       async (fault, { expect }) => {
         await using proxy = await openProxy(ensemble.addresses);
         await using zk = connect(proxy.address, { sessionTimeoutMs: SESSION_MS });
+
         await joinGroup(zk, `/${fault}/group`, "member");
         const { lost } = await lead(zk, `/${fault}/leader`, "first");
         const config = followNode(zk, `/${fault}/config`);
         await config.next();
         const successor = lead(other, `/${fault}/leader`, "second").then(() => lost.aborted);
+
         const heal =
           fault === "delay" ? proxy.link.back.disturb({ delayMs: SESSION_MS }) : proxy[fault]();
         for await (const state of zk.states()) if (state === "Expired") break;
         await other.set(`/${fault}/config`, "while away");
         heal();
+
         expect(await successor).toBe(true);
         expect((await config.next()).value.value).toBe("while away");
         await expect
@@ -94,6 +97,7 @@ for (const { name, classPath } of SERVERS) {
       await using proxy = await openProxy(ensemble.addresses);
       await using client = connect(proxy.address, { sessionTimeoutMs: SESSION_MS });
       await other.set("/counted", "0");
+
       const increment = withLock(client, "/counting", async ({ zk }) => {
         const { value } = await zk.get("/counted");
         const heal = proxy.cut();
@@ -102,6 +106,7 @@ for (const { name, classPath } of SERVERS) {
         await client.connected({ timeoutMs: 20_000 });
         await zk.set("/counted", `${Number(value) + 1}`);
       });
+
       await expect(increment).rejects.toMatchObject({ name: "LeaseLost" });
       expect((await other.with({ linearizable: true }).get("/counted")).value).toBe("100");
     });
@@ -112,9 +117,11 @@ for (const { name, classPath } of SERVERS) {
       await Promise.all(
         Array.from({ length: 1000 }, (_, index) => other.create(`/large/${index}`, data)),
       );
+
       await using proxy = await openProxy(ensemble.addresses);
       await using zk = connect(proxy.address, { sessionTimeoutMs: 6000 });
       const lease = await acquireLock(zk, "/filling");
+
       proxy.link.back.disturb({ bytesPerSecond: 2e6 });
       await using cache = await TreeCache.of(zk, "/large");
       expect(cache.size).toBe(1001);
@@ -126,6 +133,7 @@ for (const { name, classPath } of SERVERS) {
         await using zk = connect(ensemble.addresses);
         const root = await other.create(`/shared-${cacheFirst}`, "0");
         const heard: string[] = [];
+
         const early = cacheFirst ? await TreeCache.of(zk, root) : null;
         const node = followNode(zk, root);
         const events = zk.watch(root);
@@ -136,6 +144,7 @@ for (const { name, classPath } of SERVERS) {
           zk.getChildren(root, () => heard.push("children")),
         ]);
         const cache = early ?? (await TreeCache.of(zk, root));
+
         for (const value of ["1", "2"]) {
           await other.create(`${root}/${value}`);
           await other.setData(root, value);
@@ -148,6 +157,7 @@ for (const { name, classPath } of SERVERS) {
           expect((await group.next()).value.has(value)).toBe(true);
         }
         expect(heard).toEqual(["children", "data"]);
+
         await Promise.all([node.return(), events.return(), group.return()]);
         await other.create(`${root}/2/deep`);
         await expect.poll(() => cache.size).toBe(4);
@@ -190,6 +200,7 @@ for (const { name, classPath } of SERVERS) {
           join(import.meta.dirname, "kazoo_locks.py"),
           ensemble.addresses,
         ]);
+
         type Acquire = (zk: ZooKeeper, path: string, options?: WaitOptions) => Promise<Lease>;
         const elect: Acquire = (zk, path, options) =>
           lead(zk, path, "ours", { ...options, peers: "kazoo" });
@@ -201,6 +212,7 @@ for (const { name, classPath } of SERVERS) {
           ["ReadLock", acquireReadLock, true],
           ["Election", elect, false],
         ];
+
         for (const [index, [kind, acquire, isShared]] of pairs.entries()) {
           const ours = await acquire(other, `/kazoo/${index}`);
           expect((await kazoo.say(`${kind} /kazoo/${index}`, /holds|taken/))[0]).toBe(

@@ -54,6 +54,7 @@ for (const { kind, installed, what } of KINDS) {
         await zk.setData("/loop", String(values.length));
       }
       expect(values).toEqual(["None 0", "NodeDataChanged 1", "NodeDataChanged 2"]);
+
       const reads = await zk.multiRead([
         { type: "getData", path: "/loop" },
         { type: "getChildren", path: "/nowhere" },
@@ -67,13 +68,16 @@ for (const { kind, installed, what } of KINDS) {
       const { data, stat } = await zk.getData("/node");
       expect(data?.toString()).toBe("one");
       expect(stat).toMatchObject({ version: 0, dataLength: 3, numChildren: 0, ephemeralOwner: 0n });
+
       expect((await zk.setData("/node", Buffer.from("two"), 0)).version).toBe(1);
       await expect(zk.setData("/node", "three", 0)).rejects.toBeInstanceOf(BadVersion);
       await expect(zk.create("/node")).rejects.toMatchObject({ name: "NodeExists", path: "/node" });
+
       await zk.create("/node/child", null);
       expect((await zk.getData("/node/child")).data).toBe(null);
       expect(await zk.getChildren("/node")).toEqual(["child"]);
       await expect(zk.delete("/node")).rejects.toBeInstanceOf(NotEmpty);
+
       await zk.delete("/node/child", 0);
       await zk.delete("/node", 1);
       expect(await zk.exists("/node")).toBe(null);
@@ -126,15 +130,19 @@ for (const { kind, installed, what } of KINDS) {
       const seen: string[] = [];
       const tell = (name: string) => (event: WatchedEvent) =>
         seen.push(`${name} ${event.type} ${event.path}`);
+
       await zk.exists("/w", tell("exists"));
       await zk.create("/w").then(() => seen.push("created"));
+
       await zk.getData("/w", tell("data"));
       await zk.getChildren("/w", tell("children"));
       await zk.setData("/w", "x").then(() => seen.push("set"));
       await zk.setData("/w", "y").then(() => seen.push("set again"));
       await zk.create("/w/a").then(() => seen.push("child"));
+
       await zk.delete("/w/a");
       await zk.delete("/w");
+
       expect(seen).toEqual([
         "exists NodeCreated /w",
         "created",
@@ -159,12 +167,14 @@ for (const { kind, installed, what } of KINDS) {
         { perms: Perms.ALL, scheme: "digest" },
       ]);
       await expect(zk.getData("/mine")).rejects.toBeInstanceOf(NoAuth);
+
       const readable = [...CREATOR_ALL_ACL, { perms: Perms.READ, scheme: "world", id: "anyone" }];
       expect((await owner.setAcl("/mine", readable, 0)).aversion).toBe(1);
       expect((await zk.getData("/mine")).data?.toString()).toBe("private");
       await expect(zk.create("/bad", null, { acl: [] })).rejects.toMatchObject({
         name: "InvalidACL",
       });
+
       await owner.delete("/mine");
       await owner.close();
     });
@@ -180,6 +190,7 @@ for (const { kind, installed, what } of KINDS) {
       await zk.create("/app");
       const app = connect(`${ensemble.addresses}/app`, { sessionTimeoutMs: 6000 });
       const event = new Promise<WatchedEvent>((resolve) => void app.getChildren("/", resolve));
+
       expect(await app.create("/n-", "x", { sequential: true })).toBe("/n-0000000000");
       expect(await event).toEqual({
         type: "NodeChildrenChanged",
@@ -188,6 +199,7 @@ for (const { kind, installed, what } of KINDS) {
       });
       expect(await zk.getChildren("/app")).toEqual(["n-0000000000"]);
       expect(await app.exists("/app")).toBe(null);
+
       await app.delete("/n-0000000000");
       await app.close();
       await zk.delete("/app");
@@ -228,18 +240,22 @@ for (const { kind, installed, what } of KINDS) {
       await zk.create("/kept", "before", { ephemeral: true });
       await zk.getData("/kept", (event) => seen.push(event));
       const { sessionId, generation } = zk;
+
       await server!.kill();
       await until("the loss to be seen", () => zk.state !== "connected");
       const waiting = zk.getData("/kept").catch((error: unknown) => error);
+
       server!.start();
       await server!.serves();
       await zk.connected();
       expect(zk.sessionId).toBe(sessionId);
       expect(zk.generation).toBeGreaterThan(generation);
+
       const early = await waiting;
       if (early instanceof Error) expect(early).toBeInstanceOf(ConnectionLoss);
       expect((await zk.exists("/kept"))?.ephemeralOwner).toBe(sessionId);
       expect(seen).toEqual([]);
+
       await zk.setData("/kept", "after");
       expect(seen).toEqual([{ type: "NodeDataChanged", state: "SyncConnected", path: "/kept" }]);
     });
@@ -283,13 +299,16 @@ for (const { kind, installed, what } of KINDS) {
       const one = connect(ensemble.addresses);
       const two = connect(ensemble.addresses);
       expect(await currentLeader(zk, "/election")).toBe(null);
+
       const leadership = await lead(one, "/election", "host one");
       const candidacy = lead(two, "/election", "host two");
       expect((await currentLeader(zk, "/election"))?.toString()).toBe("host one");
+
       await leadership.resign();
       const second = await candidacy;
       expect(second.fence).toBeGreaterThan(leadership.fence);
       expect((await currentLeader(zk, "/election"))?.toString()).toBe("host two");
+
       await one.close();
       await two.close();
       expect(await currentLeader(zk, "/election")).toBe(null);
@@ -303,8 +322,10 @@ for (const { kind, installed, what } of KINDS) {
       await using ensemble = await startEnsemble({ servers: 3, kind });
       const zk = connect(ensemble.addresses, { sessionTimeoutMs: 8000 });
       const seen: WatchedEvent[] = [];
+
       await zk.create("/here", null, { ephemeral: true });
       await zk.exists("/there", (event) => seen.push(event));
+
       for (let i = 0; i < 2; i++) {
         const { sessionId, server } = zk;
         const serving = ensemble.running.find(({ address }) => address === server)!;
@@ -315,6 +336,7 @@ for (const { kind, installed, what } of KINDS) {
         serving.start();
         await ensemble.serves();
       }
+
       await until("a write", () =>
         zk.create("/there").catch(() => zk.exists("/there").catch(() => null)),
       );

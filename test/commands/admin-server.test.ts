@@ -60,16 +60,20 @@ test("the ACL of the root gives nobody the whole tree, and no other site may ask
 }, async () => {
   const [port] = (await freePorts(1)) as [number];
   await using ensemble = await startEnsemble({ servers: 1, settings: settingsFor(port) });
+
   await expectRefused(port, {}, 401);
   await expectRefused(port, { authorization: "ip" }, 401);
   await expectRefused(port, NOBODY, 403);
+
   const zk = connect(ensemble.addresses);
   await zk.addAuth("digest", "nobody:nothing");
   await zk.setAcl("/", [{ scheme: "auth", id: "", perms: 31 }]);
   await zk.close();
+
   await expectRefused(port, NOBODY, 403);
   await expectRefused(port, { ...SUPER_HEADERS, host: "example.org" }, 403);
   await expectRefused(port, { ...SUPER_HEADERS, origin: "http://example.org" }, 403);
+
   expect(await statusOf(port, "GET", "ruok", { connection: "upgrade", upgrade: "h2c" })).toBe(200);
   expect(ensemble.logs).toContain(
     "user=nobody,127.0.0.1\tip=127.0.0.1\toperation=lead\tresult=failure",
@@ -124,9 +128,11 @@ test("probes, commands, metrics, and a snapshot that is restored", {
       headers,
       body: new Uint8Array(body),
     });
+
   await zk.delete("/a");
   await zk.create("/b");
   expect((await restore(file)).status).toBe(401);
+
   const restored = await restore(file, SUPER_HEADERS);
   expect(await restored.json()).toEqual({
     last_zxid: 1000 * 2 ** 32,
@@ -136,10 +142,12 @@ test("probes, commands, metrics, and a snapshot that is restored", {
   await expect(zk.with({ retry: true, timeoutMs: 20_000 }).exists("/")).rejects.toMatchObject({
     name: "SessionExpired",
   });
+
   await using next = connect(ensemble.addresses);
   const { children } = await next.getChildren2("/");
   expect([...children].sort()).toEqual(["a", "zookeeper"]);
   expect((await restore(file, SUPER_HEADERS)).status).toBe(429);
+
   for (const operation of ["snapshot", "restore"]) {
     expect(ensemble.logs).toContain(
       `user=super,127.0.0.1\tip=127.0.0.1\toperation=${operation}\tresult=success`,

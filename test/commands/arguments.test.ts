@@ -102,10 +102,12 @@ test("an option without its value does not take the next option as one", async (
     "127.0.0.1:1",
     "--replace",
   ];
+
   expect(await run([...restore, "--auth", "--dry-run"])).toMatchObject({
     code: 2,
     errors: expect.stringMatching(/^Option '--auth .*' argument missing/),
   });
+
   expect((await run([...restore, "--auth=-x:y"])).errors).toContain(
     "no-such-backup does not exist",
   );
@@ -150,15 +152,18 @@ test("a test ensemble keeps running when its output is no longer read, and obeys
     cwd: inCheckout("."),
   });
   onTestFinished(() => void child.kill());
+
   const [line] = (await once(child.stdout, "data")) as [Buffer];
   child.stdout.destroy();
   const { control } = JSON.parse(line.toString()) as { readonly control: string };
+
   expect((await fetch(`${control}/ready`, { method: "POST" })).status).toBe(200);
   expect((await fetch(`${control}/reset`)).status).toBe(405);
   expect(
     (await fetch(`${control}/reset`, { method: "POST", headers: { origin: "http://example.org" } }))
       .status,
   ).toBe(403);
+
   const unknown = await fetch(`${control}/nope`, { method: "POST" });
   expect(await unknown.json()).toEqual({
     error: expect.stringMatching(

@@ -78,6 +78,7 @@ test("a damaged trace is rejected", async () => {
   expect(await run({ trace }, "bin/zoetrope", "explain", "trace")).toBe(
     "2: trace:2: field [5] (to): expected string, actual 7",
   );
+
   const torn = '[1,"in","leader","PING",0]\n[2,"step","pe\n[3,"in","leader","PING",0]\n';
   expect(await run({ torn }, "bin/zoetrope", "explain", "torn")).toMatch(/^2: torn:2: /);
 });

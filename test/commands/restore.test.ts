@@ -19,18 +19,22 @@ describe("an earlier state", { timeout: 60_000 }, () => {
       await using ensemble = await startEnsemble({ servers: 1, settings: SETTINGS });
       const server = ensemble.server(1);
       await using zk = connect(server.address, { sessionTimeoutMs: 40_000, renewSession: false });
+
       await zk.create("/config");
       const at = formatZxid(
         (await zk.create2("/member", null, { ephemeral: true })).stat.czxid as Zxid,
       );
       await zk.create("/lock", null, { ephemeral: true });
+
       await server.kill();
       const restored = join(server.directory, "restored");
       const options = command === "cut" ? ["--after", at] : ["--at", at, "--to", restored];
       expect(await zoetrope(command, server.directory, ...options)).toMatchObject({ exitCode: 0 });
+
       if (command === "restore") server.set("dataDir", restored);
       server.start();
       await server.serves();
+
       await using other = connect(server.address);
       expect((await other.getChildren("/")).toSorted()).toEqual(["config", "zookeeper"]);
       await expect(zk.with(PATIENT).exists("/lock")).rejects.toMatchObject({
@@ -119,15 +123,18 @@ describe("an earlier state", { timeout: 60_000 }, () => {
     const server = ensemble.server(1);
     const backup = join(server.directory, "backup");
     await server.kill();
+
     expect((await zoetrope("backup", "--once", server.directory, backup)).output).toContain(
       "give its zoo.cfg",
     );
     expect(
       (await zoetrope("backup", "--once", join(server.directory, "zoo.cfg"), backup)).exitCode,
     ).toBe(0);
+
     rmSync(join(server.directory, "log"), { recursive: true });
     server.start();
     await expect(server.serves()).rejects.toThrow("is not the log directory that belongs to");
+
     for (const key of ["dataDir", "dataLogDir"]) server.set(key, backup);
     server.start();
     await expect(server.serves()).rejects.toThrow(`zoetrope restore ${backup} --to`);
@@ -139,14 +146,17 @@ test("cut tells how far the history of each member reaches, and advises no cut",
   await using zk = connect(ensemble.addresses);
   await zk.create("/a");
   const last = formatZxid((await zk.setData("/a", "last")).mzxid);
+
   const { directory } = await ensemble.leader();
   const files = join(directory, "version-2");
   await expect
     .poll(() => readFileSync(join(files, "lastCommitted"), "latin1"))
     .toContain(last.slice(2));
+
   await ensemble.killAll();
   const whole = `Nothing is damaged. The history is complete up to ${last}.`;
   expect(await zoetrope("cut", directory)).toMatchObject({ exitCode: 0, output: whole });
+
   for (const name of readdirSync(files)) if (name.startsWith("log.")) rmSync(join(files, name));
   const { exitCode, output } = await zoetrope("cut", directory);
   expect(exitCode).toBe(1);

@@ -35,8 +35,10 @@ test("SIGTERM ends the server cleanly, and it can be restarted with the same dat
   );
   expect(server.log).toMatch(line("INFO", "binding to port /127.0.0.1:\\d+ setting=clientPort"));
   expect(server.log).toMatch(line("INFO", "the server stops reason=SIGTERM"));
+
   server.start();
   expect(await server.serves()).toBe("standalone");
+
   await server.kill();
   server.start();
   expect(await server.serves()).toBe("standalone");
@@ -62,6 +64,7 @@ test("a missing configuration and a missing myid are reported in one line each",
       "Cannot read the configuration /nowhere/zoo.cfg: there is no such file or directory\\.",
     ),
   );
+
   const { file, directory } = configured(
     "initLimit=5",
     "syncLimit=2",
@@ -75,6 +78,7 @@ test("a missing configuration and a missing myid are reported in one line each",
         "expected a file with this server's number, one of 1, 2\\.",
     ),
   );
+
   writeFileSync(join(directory, "myid"), "7");
   expect((await zoetrope("server", file)).output).toMatch(
     line(
@@ -90,12 +94,14 @@ test("unknown keys cause a warning that names them", async () => {
     settings: ["ticktime=2000", "watchManagerName=x"],
   });
   const { log } = ensemble.servers[0]!;
+
   expect(log).toMatch(
     line(
       "WARN",
       ".*/zoo.cfg line \\d+: unknown key ticktime is ignored\\. Did you mean tickTime\\?",
     ),
   );
+
   expect(log).toMatch(
     line(
       "WARN",
@@ -115,6 +121,7 @@ test("a configuration in dynamicConfigFile makes one ensemble of three servers",
   });
   const modes = await Promise.all(ensemble.servers.map((server) => server.mode()));
   expect(modes.sort()).toEqual(["follower", "follower", "leader"]);
+
   // Files as Apache ZooKeeper writes them, because operators' scripts read them.
   const configFile = join(ensemble.servers[0]!.directory, "zoo.cfg");
   const [, file = ""] = await until("zoo.cfg to name the list in force", () =>
@@ -133,12 +140,15 @@ test("a copied configuration with another port does not start a second server in
   const [port] = await freePorts(1);
   await using ensemble = await startEnsemble({ servers: 1 });
   const { directory, pid } = ensemble.servers[0]!;
+
   const { file } = configured(`clientPort=${port}`, `dataLogDir=${directory}`);
   const { exitCode, output } = await zoetrope("server", file);
+
   expect(exitCode).toBe(1);
   expect(output).toMatch(
     line("ERROR", `${directory} is in use by process ${pid} on .*/zoo.cfg, since .*`),
   );
+
   await ensemble.killAll();
   const ports = (await serverPorts(1))[0]!;
   const zooCfg = `dataDir=${directory}\nclientPort=${ports.client}\nclientPortAddress=127.0.0.1\n`;

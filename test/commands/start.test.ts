@@ -35,6 +35,7 @@ test("three servers run until Ctrl-C and keep their data", {
 }, async () => {
   const data = temporaryDirectory();
   const port = await clientPort();
+
   for (const run of ["first", "second"]) {
     await using start = zoetropeConversation("start", "--client-port", port, "--data", data);
     const [summary] = await start.waitFor(READY);
@@ -65,9 +66,11 @@ test("the printed command chooses the leader, with a private password", {
     "--data",
     data,
   );
+
   const [summary] = await start.waitFor(READY);
   const [, id] = /server (\d) .* follows /.exec(summary)!;
   const [, options] = await start.waitFor(/bin\/zoetrope lead 1 (.*)\n/);
+
   const { stdout } = await execa("sh", ["-c", `bin/zoetrope lead ${id} ${options}`]);
   expect(stdout).toBe(`Server ${id} leads.`);
   expect(statSync(join(data, "super-password")).mode & 0o077).toBe(0);
@@ -113,6 +116,7 @@ test("a killed server is reported and restarted, and the others continue", {
   );
   const [summary] = await start.waitFor(READY);
   const [, id, pid] = /server (\d) .* leads .*\(pid (\d+)\)/.exec(summary)!;
+
   process.kill(Number(pid), "SIGKILL");
   await start.waitFor(
     new RegExp(`Server ${id} was killed \\(SIGKILL\\), 2 of 3 run. It is restarted in 5 s.\n`),
@@ -120,6 +124,7 @@ test("a killed server is reported and restarted, and the others continue", {
   await start.waitFor(/Zoetrope is running: 2 of 3 servers/);
   const [again] = await start.waitFor(READY);
   expect(again).toContain(`server ${id} `);
+
   start.signal("SIGTERM");
   // How to connect is printed only once.
   const [rest] = await start.waitFor(/[\s\S]*Stopping\./);
@@ -140,6 +145,7 @@ test("a server that is stopped by itself does not blame the command", {
   );
   const [summary] = await start.waitFor(READY);
   const [, pid] = / follows .*\(pid (\d+)\)/.exec(summary)!;
+
   process.kill(Number(pid), "SIGTERM");
   const [log] = await start.waitFor(/[\s\S]*has ended \(exit code 0\), 2 of 3 run/);
   expect(log).toContain("the server stops reason=SIGTERM");
@@ -158,6 +164,7 @@ test("the servers end with the command, even after kill -9", { timeout: 60_000 }
     temporaryDirectory(),
   );
   await start.waitFor(/Zoetrope is running: one server/);
+
   start.signal("SIGKILL");
   await until(
     "the server to go",
@@ -212,6 +219,7 @@ test("a data directory that another ensemble uses is refused with one sentence; 
 test("a data directory that cannot be created is refused with one sentence", async () => {
   const file = join(temporaryDirectory(), "file");
   writeFileSync(file, "");
+
   const { exitCode, output } = await zoetrope(
     "start",
     "--client-port",
@@ -219,6 +227,7 @@ test("a data directory that cannot be created is refused with one sentence", asy
     "--data",
     file,
   );
+
   expect(exitCode).toBe(2);
   expect(output).toMatch(
     new RegExp(
@@ -255,6 +264,7 @@ test("each server's configuration is stored in its data directory", {
     "--data",
     data,
   );
+
   await start.waitFor(/Zoetrope is running/);
   expect(readFileSync(join(data, "1", "zoo.cfg"), "utf8")).toContain(`clientPort=${port}\n`);
 });

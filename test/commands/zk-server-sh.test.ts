@@ -16,22 +16,28 @@ import { connect } from "../../src/client/index.ts";
 test("zkCleanup.sh keeps the newest snapshots of a running server, and all of its data", async () => {
   await using ensemble = await startEnsemble({ servers: 1, settings: ["snapCount=20"] });
   const { dataDir } = ensemble.server(1);
+
   const snapshots = () =>
     readdirSync(join(dataDir, "version-2")).filter((name) => /^snapshot\.\w+$/.test(name));
   const cleanUp = (count: string, ...directory: string[]) =>
     execa(inCheckout("bin/zkCleanup.sh"), [...directory, "-n", count], {
       env: { ZOOCFGDIR: dataDir },
     });
+
   await using zk = connect(ensemble.addresses);
   let created = 0;
   while (snapshots().length < 7) await zk.create(`/kept/${created++}`, "", { parents: true });
+
   await expect(cleanUp("2")).rejects.toMatchObject({ exitCode: 2 });
   await expect(cleanUp("3", "/elsewhere")).rejects.toThrow("is not the dataDir");
+
   await cleanUp("5");
   await cleanUp("4", dataDir);
   expect(snapshots()).toHaveLength(4);
+
   await cleanUp("3", dataDir, dataDir);
   expect(snapshots()).toHaveLength(3);
+
   await ensemble.killAll();
   ensemble.startAll();
   expect(await zk.with({ retry: true }).getChildren("/kept")).toHaveLength(created);
@@ -44,6 +50,7 @@ test("a stale pid file does not prevent a start, and stop does not kill the proc
   const data = join(root, "data");
   const pidFile = join(data, "zookeeper_server.pid");
   const [port] = await freePorts(1);
+
   mkdirSync(data);
   const settings = [
     `dataDir=${data}`,
@@ -52,13 +59,16 @@ test("a stale pid file does not prevent a start, and stop does not kill the proc
     "admin.enableServer=false",
   ];
   writeFileSync(join(root, "zoo.cfg"), settings.join("\n"));
+
   mkdirSync(join(root, "logs"));
   writeFileSync(join(root, "logs", "server.out"), "the last words of the previous server\n");
+
   const other = execa("sleep", ["60"], { reject: false, stdio: "ignore" });
   const zkServer = async (command: string): Promise<string> => {
     const env = { ZOOCFGDIR: root, ZOO_LOG_DIR: join(root, "logs"), ZOO_LOG_FILE: "server.out" };
     return (await execa(inCheckout("bin/zkServer.sh"), [command], { env, reject: false })).stdout;
   };
+
   onTestFinished(async () => {
     await zkServer("stop");
     other.kill();
@@ -108,17 +118,20 @@ test("a stale pid file does not prevent a start, and stop does not kill the proc
 test("the server gets the flags for a JVM, also from a java.env that does not export them", async () => {
   const root = mkdtempSync(join(tmpdir(), "zoetrope-zk-server-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
+
   mkdirSync(join(root, "conf"));
   writeFileSync(
     join(root, "conf", "java.env"),
     'SERVER_JVMFLAGS="-Xmx1g -Dzookeeper.datadir.autocreate=false"',
   );
   writeFileSync(join(root, "zoo.cfg"), `dataDir=${root}/data`);
+
   const args = ["--config", join(root, "conf"), "start-foreground", join(root, "zoo.cfg")];
   const { stdout } = await execa(inCheckout("bin/zkServer.sh"), args, {
     reject: false,
     timeout: 30_000,
   });
+
   expect(stdout).toContain("have no effect: -Xmx1g");
   expect(stdout).toContain(`Cannot use ${root}/data/version-2 (dataDir): there is no such file`);
 });

@@ -51,6 +51,7 @@ beforeAll(async () => {
   mkdirSync(project);
   writeAliases(place);
   await writeClientPackage(join(place, "client"));
+
   const folders = [
     inCheckout("."),
     ...["client", "node-zookeeper-client", "zookeeper"].map((it) => join(place, it)),
@@ -58,6 +59,7 @@ beforeAll(async () => {
   await execa("npm", ["pack", "--ignore-scripts", "--pack-destination", place, ...folders], {
     cwd: place,
   });
+
   const guide = JSON.parse(
     blocksOf("from-another-client.md", "json")[0]!
       .replaceAll("DIRECTORY", place)
@@ -68,6 +70,7 @@ beforeAll(async () => {
     "package.json",
     JSON.stringify({ name: "consumer", private: true, ...guide, devDependencies: TOOLS }),
   );
+
   await succeeds("npm", "install", "--ignore-scripts", "--no-audit", "--no-fund");
 }, 400_000);
 
@@ -106,6 +109,7 @@ old.getState() === State.SYNC_CONNECTED, typeof startServer, ZooKeeper.constants
        });
      });`,
     );
+
     await succeeds(
       "tsc",
       "--strict",
@@ -118,6 +122,7 @@ old.getState() === State.SYNC_CONNECTED, typeof startServer, ZooKeeper.constants
       "node",
       "program.ts",
     );
+
     expect(await succeeds("node", "program.js")).toBe("1 0 1 0 true function 0");
   },
 );
@@ -139,12 +144,14 @@ test("Jest runs the guide's test, also with fake timers, and starts a server", {
 
   const [port] = await freePorts(1);
   write("guide.test.ts", example("@jest/globals"));
+
   const settings = {
     dataDir: join(place, "data"),
     clientPort: port,
     clientPortAddress: "127.0.0.1",
     "admin.enableServer": false,
   };
+
   write(
     "server.test.js",
     `test("a server", async () => {

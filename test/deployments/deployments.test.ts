@@ -92,11 +92,13 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
     expect(await deployment.containers[0]!.exec("zkCleanup.sh", "-n", "3")).toMatchObject({
       ok: true,
     });
+
     await deployment.replace(specs);
     await deployment.ready();
     expect((await shell(deployment.containers.at(-1), ...server, "get", "/kept")).output).toContain(
       "before",
     );
+
     const modes = await Promise.all(
       deployment.containers.map((it) => it.exec("zkServer.sh", "status")),
     );
@@ -218,6 +220,7 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
     async (user) => {
       await using deployment = new Deployment(engine);
       const data = join(deployment.directory, "data-zk-0/data");
+
       {
         await using before = await startEnsemble({
           servers: 1,
@@ -231,6 +234,7 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
           recursive: true,
         });
       }
+
       await execa("chown", ["-R", "1001:1001", join(deployment.directory, "data-zk-0")]);
 
       await survives(
@@ -300,6 +304,7 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
         entrypoint,
       },
     ]);
+
     await expect
       .poll(() => shell(deployment.containers[0], "create", "/node"))
       .toMatchObject({ ok: true });
@@ -316,6 +321,7 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
   const inShell = (script: string) => ({
     command: ["bash", "-ec", `cd /etc/confluent/docker; ${script}`],
   });
+
   test.each<[string, Service, Record<string, string>]>([
     [
       "Bitnami's zoo.cfg",
@@ -361,10 +367,12 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
     ],
   ])("%s keeps clients out, also at the second start", async (_, more, files) => {
     await using deployment = new Deployment(engine);
+
     const volumes = Object.entries(files).map(([at, text]) => {
       writeFileSync(join(deployment.directory, "file"), text);
       return `${deployment.directory}/file:${at}:ro`;
     });
+
     for (const _ of [1, 2]) {
       await deployment.replace([{ ...single("official", {}), ...more, volumes }]);
       const [container] = deployment.containers;

@@ -71,6 +71,7 @@ events_logger = "file", lock_type = "file" }`,
       stdin: "ignore",
       timeout: 60_000,
     } as const;
+
     const { failed, all } = await execa(
       "podman",
       ["--url", this.env["DOCKER_HOST"]!, ...args],

@@ -64,6 +64,7 @@ describe.skipIf(!hasHelm)("the Helm chart (needs conda-forge)", () => {
         { spec: { storageClassName: "ssd", resources: { requests: { storage: "50Gi" } } } },
       ],
     });
+
     expect(spec.template.spec).toMatchObject({
       ...passedOn,
       imagePullSecrets: [{ name: "pull" }],
@@ -77,6 +78,7 @@ describe.skipIf(!hasHelm)("the Helm chart (needs conda-forge)", () => {
         },
       ],
     });
+
     expect(manifest).toContain("server.5=zoetrope-4.zoetrope-servers:2888:3888;2181\n");
     expect(manifest).toContain("snapCount=10000000\n");
   });

@@ -69,6 +69,7 @@ export async function buildImages({ directory, env }: Engine): Promise<void> {
   await execa("npm", ["pack", "--ignore-scripts", "--pack-destination", context], {
     cwd: inCheckout("."),
   });
+
   for (const options of [
     ["--tag=zoetrope"],
     ...TARGETS.map((target) => [`--target=${target}`, `--tag=zoetrope:${target}`]),

@@ -53,6 +53,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
 
   test("opening a session", async () => {
     const dialogue = new Dialogue(sides);
+
     for (const timeOut of [0, -1, 1, 4000, 4001, 5_000_000]) {
       const client = await dialogue.open();
       await client.connect({ timeOut });
@@ -60,10 +61,13 @@ function compare(reference: (typeof REFERENCES)[number]): void {
       // one has no clock.
       await client.ask(op.closeSession);
     }
+
     const old = await dialogue.open();
     await old.connect({ readOnly: null });
+
     await (await dialogue.open()).connect({ passwd: null });
     await (await dialogue.open()).connect({ passwd: Buffer.alloc(0), readOnly: true });
+
     await (await dialogue.open()).connect({ lastZxidSeen: 0x7fffffffffffffffn });
     await (await dialogue.open()).connect({ lastZxidSeen: 0x7fffffffn });
     await (await dialogue.open()).connect({ lastZxidSeen: -1n });
@@ -73,14 +77,17 @@ function compare(reference: (typeof REFERENCES)[number]): void {
     const dialogue = new Dialogue(sides);
     const first = await dialogue.connect();
     await first.ask(op.create("/back", { flags: 1 }));
+
     const second = await dialogue.open();
     await second.connect({ of: first, timeOut: 5000 });
     expect(await first.closes()).toBe(true);
     await second.ask(op.exists("/back"));
+
     // Not compared: Apache then disconnects the session's owner, which remains connected here
     // (docs/deviations.md).
     const thief = await dialogue.open();
     await thief.connect({ of: second, passwd: Buffer.alloc(16, 1) });
+
     const third = await dialogue.open();
     await third.connect({ of: first });
     await third.ask(op.closeSession);
@@ -139,6 +146,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
       }),
       op.create("/r/ünïcödé→", { data: "ü" }),
     ];
+
     for (const request of made) await client.ask(request);
 
     const paths = [
@@ -160,6 +168,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
       "/\ud83d",
     ];
     const unreadable = ["/r/hidden", "/r/sealed"];
+
     for (const path of paths) {
       // 3.8.0 asks for no permission.
       if (!isOld || !unreadable.includes(path)) await client.ask(op.exists(path));
@@ -183,6 +192,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
   test("truncated reads", async () => {
     const client = await new Dialogue(sides).connect();
     await client.ask(op.create("/short"));
+
     const requests = [
       op.cut(op.getData("/short"), 1),
       op.cut(op.exists("/short"), 3),
@@ -195,25 +205,30 @@ function compare(reference: (typeof REFERENCES)[number]): void {
       op.addWatch("/short", 7),
       op.checkWatches("/short", 9),
     ];
+
     for (const request of requests) await client.ask(request, { zxid: true });
   });
 
   test("sequential nodes and the parent's Stat", async () => {
     const client = await new Dialogue(sides).connect();
     await client.ask(op.create("/seq"));
+
     for (const flags of [2, 3, 0, 2, 1, 3]) {
       await client.ask(op.create(`/seq/f${flags}-`, { flags, type: OpCode.create2, data: "abc" }));
       await client.ask(op.exists("/seq"));
     }
     await client.ask(op.create("/seq/", { flags: 2 }));
+
     await client.ask(op.create("/seq/c", { flags: 4, type: OpCode.createContainer }));
     await client.ask(op.create("/seq/c/x"));
     await client.ask(op.remove("/seq/f0-", 0));
     await client.ask(op.exists("/seq"));
+
     await client.ask(op.setData("/seq", "x", 0));
     await client.ask(op.setData("/seq", null, 1));
     await client.ask(op.setData("/seq", "y"));
     await client.ask(op.setAcl("/seq", onlyPerms(31), 0));
+
     await client.ask(op.getData("/seq"));
     await client.ask(op.getAcl("/seq"));
     await client.ask(op.create("/", { flags: 2 }));
@@ -222,6 +237,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
   test("valid and invalid multis", async () => {
     const client = await new Dialogue(sides).connect();
     const { create, check, remove, setData, multi } = op;
+
     // Without create2: 3.8.0 treats it as create and answers without the Stat that the C client
     // expects.
     const requests = [
@@ -448,6 +464,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
 
   test("a long pipeline of all kinds of requests", async () => {
     const client = await new Dialogue(sides).connect();
+
     const requests: op.RawRequest[] = [op.create("/pipe")];
     for (let n = 0; n < 50; n++) {
       requests.push(
@@ -465,6 +482,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
         op.create("/pipe/s", { flags: 2 }),
       );
     }
+
     const replies = await client.askAll(requests);
     expect(replies).toHaveLength(requests.length);
     expect(replies.some(({ err }) => err === ErrorCode.BADVERSION)).toBe(true);
@@ -479,6 +497,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
         w.raw(frame(() => {}));
       },
     ];
+
     for (const request of [
       op.create("/more"),
       op.getData("/more"),

@@ -119,6 +119,7 @@ async function programOn(library: Library, options: Partial<original.Option> = {
       const callback = (...results: unknown[]) =>
         resolve(void said.push(`${method} ${path}: ${JSON.stringify(results.map(shown))}`));
       const data = Buffer.from(method);
+
       if (method === "multi") {
         client
           .transaction()
@@ -188,6 +189,7 @@ async function play(
     heal();
     await answered;
   }
+
   await reconnected;
   await rest();
 }
@@ -208,6 +210,7 @@ async function compare(
       await program.proxy[Symbol.asyncDispose]();
     }
   });
+
   const [theirs, ours] = await Promise.all(transcripts);
   expect(ours).toEqual(theirs);
   return theirs!;
@@ -242,8 +245,10 @@ test("a watcher that sets itself again with exists and getData is called once fo
       client.exists("/a", watcher, () => {});
       client.getData("/a", watcher, () => {});
     };
+
     await call({ method: "create", path: "/a", watcher: null });
     watcher();
+
     for (let count = 0; count < 4; count++) {
       await rest()
         .then(() => other.setData(`${chroot}/a`, "x"))
@@ -267,12 +272,15 @@ test("an expired session is reported, and ends the client", async () => {
     const ended = new Promise<void>((resolve) =>
       client.once("expired", () => client.once("disconnected", resolve)),
     );
+
+    // Another client takes over the session and closes it, while this one is cut off.
     const heal = proxy.cut();
     const heir = connect(ensemble.addresses, {
       session: { id, password: client.getSessionPassword() },
     });
     await heir.connected();
     await heir.close();
+
     said.length = 0;
     heal();
     await ended;

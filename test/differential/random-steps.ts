@@ -219,12 +219,14 @@ const persistentWatches = (
           op.addWatch(`${root}${below}`, mode),
         );
       }
+
       // 3.8.0 finds the watches of other sessions too.
       if (kind === 2 && types.length > 1) {
         return described(`checkWatches ${below} ${type}`, (root) =>
           op.checkWatches(`${root}${below}`, type),
         );
       }
+
       return described(`removeWatches ${below} ${type}`, (root) =>
         op.removeWatches(`${root}${below}`, type),
       );

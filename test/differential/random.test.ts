@@ -53,6 +53,7 @@ async function play(sides: Sides, root: string, script: readonly Act[]): Promise
 
 async function perform(dialogue: Dialogue, clients: Pair[], act: Act, root: string): Promise<void> {
   const client = clients[act.client] as Pair;
+
   switch (act.act) {
     case "ask":
       await client.ask(act.request(root), { eventOrder: true });
@@ -84,6 +85,7 @@ async function perform(dialogue: Dialogue, clients: Pair[], act: Act, root: stri
       await client.ask(op.closeSession, { eventOrder: true });
       clients[act.client] = await dialogue.connect();
   }
+
   for (const other of clients) if (other !== client) await other.hear({ eventOrder: true });
 }
 

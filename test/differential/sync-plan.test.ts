@@ -34,6 +34,7 @@ const LEARNERS = EPOCHS.flatMap((epoch) =>
  */
 function history(random: Random): FakeDisk {
   const server = StorageHarness.fresh();
+
   for (const epoch of EPOCHS) {
     for (const kind of ["acceptedEpoch", "currentEpoch"] as const) {
       server.storage.epochs.writeEpoch(kind, epoch);
@@ -43,6 +44,7 @@ function history(random: Random): FakeDisk {
       if (random.chance(0.12)) server.takeSnapshot();
     }
   }
+
   server.settle();
   return server.disk;
 }
@@ -55,7 +57,9 @@ async function planFor(last: Zxid, port: number): Promise<string> {
     writeQuorumPacket(writer, type, zxid, Buffer.from(Int32Array.from(words).buffer).swap32());
     socket.write(writer.take());
   };
+
   send(PacketType.OBSERVERINFO, makeZxid(epochOf(last), 0), 0, 2, LEARNER_PROTOCOL_VERSION, 0, 0);
+
   const decoder = new QuorumPacketDecoder();
   const plan: string[] = [];
   for await (const chunk of socket) {
@@ -69,6 +73,7 @@ async function planFor(last: Zxid, port: number): Promise<string> {
       if (type === PacketType.TRUNC || type === PacketType.PROPOSAL) plan.push(formatZxid(zxid));
     }
   }
+
   throw new Error(`The leader has closed the connection of a learner at ${formatZxid(last)}.`);
 }
 
@@ -86,9 +91,11 @@ async function plansOf(kind: ServerKind, disk: FakeDisk): Promise<Record<string,
       }
     },
   });
+
   const leader = ensemble.server(1);
   leader.start();
   await leader.serves();
+
   const plans: Record<string, string> = {};
   for (const last of LEARNERS) plans[formatZxid(last)] = await planFor(last, leader.ports.quorum);
   return plans;

@@ -98,6 +98,7 @@ async function admittedBy(
     "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory",
     ...lines,
   ];
+
   const launcher =
     kind === "apache" ? { launcher: apacheLauncher(undefined, referenceClassPath) } : {};
   await using _ = await startEnsemble({
@@ -107,8 +108,10 @@ async function admittedBy(
     timeoutMs: 60_000,
     ...launcher,
   });
+
   // Apache opens this port after the other.
   await expect.poll(() => execa("bash", ["-c", `: >/dev/tcp/127.0.0.1/${port}`])).toBeDefined();
+
   const admitted: string[] = [];
   for (const [name, files] of Object.entries(clients)) {
     if (await isAdmitted(port!, files)) admitted.push(name);
@@ -137,6 +140,7 @@ const SIGNERS = {
  */
 async function generateChains(): Promise<typeof CLIENTS> {
   const chains: Record<string, string[]> = {};
+
   const make = async (
     name: string,
     subject: string,
@@ -153,11 +157,13 @@ async function generateChains(): Promise<typeof CLIENTS> {
     });
     chains[name] = [name, ...(chains[issuer ?? ""] ?? [])];
   };
+
   const trust = (name: string) =>
     appendFileSync(file("generated.pem"), String(new X509Certificate(pem(name))));
 
   for (const name of ["known", "unknown"]) await make(name, name, null, SIGNERS.authority);
   trust("known");
+
   for (const [kind, extensions] of Object.entries(SIGNERS)) {
     for (const [place, issuer] of Object.entries({
       root: null,
@@ -173,6 +179,7 @@ async function generateChains(): Promise<typeof CLIENTS> {
       await make(`${signer}.impostor`, signer, null, extensions);
     }
   }
+
   return chains;
 }
 
@@ -256,8 +263,10 @@ describe.skipIf(!installed)(
         `ssl.keyStore.location=${file("server.pem")}`,
         `ssl.trustStore.location=${file("generated.pem")}`,
       ];
+
       const ours = await admittedBy("zoetrope", lines, chains);
       const theirs = await admittedBy("apache", lines, chains);
+
       expect(ours).toEqual(
         expect.arrayContaining(["root.authority.admin", "root.authority.namesake", "listed.host"]),
       );
@@ -290,8 +299,10 @@ describe.skipIf(!installed)(
           `ssl.${store}.password=${PASSWORD}`,
         ],
       );
+
       const ours = await admittedBy("zoetrope", [...lines, ...more]);
       const theirs = await admittedBy("apache", [...lines, ...more]);
+
       expect(theirs).toEqual(expect.arrayContaining(ours));
       expect(ours).toEqual(expected);
       // Java lets a trusted certificate sign others, even if it is no authority's

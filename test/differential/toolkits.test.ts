@@ -107,6 +107,7 @@ describe.skipIf(!installed)(`the toolkits${unless(installed, "Apache ZooKeeper 3
       const path = join(above, name);
       return [`${path} ${asize}`, ...children.flatMap((child) => pathsIn(child, path))].sort();
     };
+
     const { stdout } = await ours("zkSnapShotToolkit", "-json", snapshot);
     expect(pathsIn(JSON.parse(stdout)[3], "").filter((path) => path.includes("app"))).toEqual([
       "/app 3",

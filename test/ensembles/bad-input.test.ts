@@ -201,18 +201,22 @@ describe("damaged disks", () => {
     timeout: 60_000,
   }, async () => {
     await using ensemble = await startEnsemble({ servers: 1 });
+
     const { server, file } = await killedAfter(ensemble, 50, "log");
     const end = usedBytes(file);
     // Half a record, as after a crash during a write; it was never acknowledged.
     const descriptor = openSync(file, "r+");
+
     // The log has txns for opening the session, creating 50 znodes and closing the session; this
     // would be the next one.
     const nextZxid = 53n;
     const entry = Buffer.concat([long(0n), int(1), long(nextZxid), garbage(40)]);
     writeSync(descriptor, Buffer.concat([long(12345n), int(200), entry]), 0, 72, end);
+
     server.start();
     await server.serves();
     expect(await countOf(server)).toBe(50);
+
     await written(ensemble, 50, 60);
     await server.stop();
     server.start();

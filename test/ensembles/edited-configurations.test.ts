@@ -74,14 +74,17 @@ describe.each([
   test("a copy with other addresses does not join the original ensemble", async () => {
     await using original = await used(reconfigured);
     await using other = await startEnsemble({ servers: 3, settings: SETTINGS, start: false });
+
     await original.server(1).kill();
     copyData(original.server(1), other.server(1));
     other.server(1).start();
     await until("its data", async () =>
       other.server(1).log.includes("Snapshot and log are loaded"),
     );
+
     other.server(2).start();
     await other.serves(15_000);
+
     await using zk = connect(other.server(1).address);
     await zk.delete("/a");
     expect(await configurationOf(original.server(2))).toHaveLength(reconfigured ? 4 : 3);
@@ -89,12 +92,15 @@ describe.each([
 
   test("the last server names the command with which it continues alone", async () => {
     await using ensemble = await used(reconfigured);
+
     await ensemble.killAll();
     const last = ensemble.server(3);
     last.configure((text) => text.replace(/^server\.[12]=.*\n/gm, ""));
+
     last.start();
     await until("the advice", async () => ADVICE.test(last.log), { timeoutMs: 10_000 });
     expect(await last.mode()).toBe(null);
+
     await last.kill();
     await followAdvice(last);
     for (let start = 0; start < 2; start++) {
@@ -109,6 +115,7 @@ test("a zoo.cfg that is generated at each start does not undo a reconfig", {
   timeout: 60_000,
 }, async () => {
   await using ensemble = await used(true);
+
   for (let start = 0; start < 2; start++) {
     await ensemble.killAll();
     ensemble.startAll();
@@ -116,6 +123,7 @@ test("a zoo.cfg that is generated at each start does not undo a reconfig", {
       expect(await configurationOf(server)).toContain(OBSERVER);
     }
   }
+
   await ensemble.killAll();
   for (const server of ensemble.servers) await followAdvice(server);
   ensemble.startAll();

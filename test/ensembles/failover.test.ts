@@ -44,6 +44,7 @@ async function undisturbed(server: ServerProcess): Promise<{ lost(): Promise<str
   });
   await zk.connected();
   states.length = 0;
+
   return {
     lost: async () => {
       await zk.setData("/load", server.address);
@@ -72,6 +73,7 @@ test("after repeated kill -9 of the leader, no acknowledged write is lost and al
   await using ensemble = await startEnsemble({ servers: 3 });
   const writers = await startWriters(ensemble);
   const sessions = writers.map(({ zk }) => zk.sessionId);
+
   for (let kill = 0; kill < LEADER_KILLS; kill++) {
     await moreWrites(writers);
     const leader = await ensemble.leader();
@@ -82,11 +84,13 @@ test("after repeated kill -9 of the leader, no acknowledged write is lost and al
     leader.start();
     await ensemble.serves();
   }
+
   await Promise.all(writers.map((writer) => writer.stop()));
   expect(writers.map(({ zk }) => zk.sessionId)).toEqual(sessions);
   for (const { zk, ephemeral } of writers) {
     expect((await zk.exists(ephemeral))?.ephemeralOwner).toBe(zk.sessionId);
   }
+
   await expectNothingLost(ensemble, writers);
   await Promise.all(writers.map(({ zk }) => zk.close()));
 });
@@ -96,6 +100,7 @@ test("after kill -9 of all three servers, every acknowledged write is still ther
 }, async () => {
   await using ensemble = await startEnsemble({ servers: 3 });
   const writers = await startWriters(ensemble);
+
   for (let round = 0; round < 2; round++) {
     await moreWrites(writers);
     await ensemble.killAll();
@@ -103,10 +108,12 @@ test("after kill -9 of all three servers, every acknowledged write is still ther
     await ensemble.serves();
     await moreWrites(writers);
   }
+
   await Promise.all(writers.map((writer) => writer.stop()));
   for (const { zk, ephemeral } of writers) {
     expect((await zk.exists(ephemeral))?.ephemeralOwner).toBe(zk.sessionId);
   }
+
   await expectNothingLost(ensemble, writers);
   await Promise.all(writers.map(({ zk }) => zk.close()));
 });
@@ -121,15 +128,19 @@ test("a follower with an empty data directory receives all data again", {
   });
   const writers = await startWriters(ensemble);
   await moreWrites(writers, 300);
+
   const [follower] = await ensemble.followers();
   await follower!.kill();
   follower!.wipe();
   await moreWrites(writers, 100);
+
   follower!.start();
   await follower!.serves();
   await moreWrites(writers);
+
   await Promise.all(writers.map((writer) => writer.stop()));
   await expectNothingLost(ensemble, writers);
+
   // The restarted server can vote and lead as before.
   await Promise.all(writers.map(({ zk }) => zk.close()));
   for (const server of ensemble.servers) if (server !== follower) await server.kill();
@@ -181,11 +192,13 @@ test("a follower that was stopped receives only its missing txns", {
 }, async () => {
   await using ensemble = await startEnsemble({ servers: 3 });
   const writers = await startWriters(ensemble);
+
   const [follower] = await ensemble.followers();
   await follower!.stop();
   await moreWrites(writers, 30);
   follower!.start();
   await follower!.serves();
+
   // A server that is paused for longer than syncLimit is disconnected by its leader, and joins
   // again.
   await moreWrites(writers);
@@ -194,6 +207,7 @@ test("a follower that was stopped receives only its missing txns", {
   follower!.resume();
   await moreWrites(writers);
   await follower!.serves();
+
   await Promise.all(writers.map((writer) => writer.stop()));
   await expectNothingLost(ensemble, writers);
   await Promise.all(writers.map(({ zk }) => zk.close()));
@@ -202,13 +216,17 @@ test("a follower that was stopped receives only its missing txns", {
 test("observers serve without a vote", { timeout: 90_000 }, async () => {
   await using ensemble = await startEnsemble({ servers: 4, observers: [4] });
   expect(await ensemble.server(4).serves()).toBe("observer");
+
   const writers = await startWriters(ensemble);
   const viaObserver = await SteadyWriter.start(ensemble.server(4).address, "observer");
   await moreWrites([...writers, viaObserver]);
+
   await (await ensemble.leader()).kill();
   await moreWrites([...writers, viaObserver]);
+
   ensemble.startAll();
   await ensemble.serves();
+
   const all = [...writers, viaObserver];
   await Promise.all(all.map((writer) => writer.stop()));
   await expectNothingLost(ensemble, all);

@@ -19,6 +19,7 @@ test.for(["the same leader", "a new leader"])(
         return [`zoetrope.sessionSecretFile=${home}.secret`];
       },
     });
+
     const leader = await ensemble.leader();
     const [frozen, other] = await ensemble.followers();
     const zk = connect(`${frozen!.address},${other!.address}`, {
@@ -27,13 +28,16 @@ test.for(["the same leader", "a new leader"])(
     });
     onTestFinished(() => zk.close());
     await zk.create("/node", "");
+
     frozen!.pause();
     await expect(Promise.all([zk.sync("/"), zk.setData("/node", "old")])).rejects.toThrow(
       ConnectionLoss,
     );
+
     await zk.setData("/node", "new");
     if (under === "a new leader") await leader.kill();
     frozen!.resume();
+
     // A write through the frozen server comes after whatever has waited there.
     const reader = connect(frozen!.address);
     onTestFinished(() => reader.close());

@@ -9,13 +9,16 @@ test("a frozen leader is replaced long before syncLimit, a follower's client sta
     // These limits are ten minutes, far more than the test may take.
     settings: ["tickTime=2000", "initLimit=300", "syncLimit=300"],
   });
+
   const leader = await ensemble.leader();
   const [follower] = await ensemble.followers();
   const zk = connect(follower!.address, { sessionTimeoutMs: 40_000 });
   await zk.create("/app", "before");
+
   process.kill(leader.pid, "SIGSTOP");
   await zk.setData("/app", "after").finally(() => process.kill(leader.pid, "SIGCONT"));
   expect(follower!.log).toContain("and a quorum misses it too");
   await expect.poll(() => leader.mode()).toBe("follower");
+
   await zk.close();
 });

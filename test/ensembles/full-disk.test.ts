@@ -55,12 +55,15 @@ test.runIf(mayMount)(
       start: false,
       settings: ["preAllocSize=64"],
     });
+
     using _disks = new SmallDisks(ensemble.servers);
     ensemble.startAll();
     await ensemble.serves();
+
     const zk = connect(ensemble.addresses);
     await zk.create("/load", null);
     await zk.close();
+
     const writer = await SteadyWriter.start(ensemble.addresses, "w");
     const moreWrites = async (): Promise<void> => {
       const enough = writer.acknowledged.size + MORE_WRITES;
@@ -82,10 +85,13 @@ test.runIf(mayMount)(
     }
 
     await moreWrites();
+
     // Uses its own session, because reads after a write wait for it.
     const reader = connect(ensemble.addresses);
     await reader.exists("/load");
+
     for (const server of ensemble.servers) fillDisk(server.filesDir);
+
     // Writes still succeed while the logs have allocated blocks. After that, there is no write for
     // longer than syncLimit, and sessions must survive.
     for (let before = -1; writer.acknowledged.size !== before; ) {
@@ -94,6 +100,7 @@ test.runIf(mayMount)(
     }
     expect((await reader.exists("/load"))?.version).toBe(0);
     expect(ensemble.running).toHaveLength(3);
+
     for (const server of ensemble.servers) freeDisk(server.filesDir);
     await moreWrites();
     await writer.stop();
@@ -103,6 +110,7 @@ test.runIf(mayMount)(
         invented: [],
       });
     }
+
     await writer.zk.close();
     await reader.close();
   },

@@ -24,6 +24,7 @@ test("every id that zoo.cfg accepts can leave, join and be made the leader", {
       "admin.serverAddress=127.0.0.1",
     ],
   });
+
   for (const server of ensemble.servers) {
     server.configure((text) => text.replace(/^server\.(\d)/gm, (_, id) => `server.${IDS[id - 1]}`));
     server.wrap = (launch) => {
@@ -33,6 +34,7 @@ test("every id that zoo.cfg accepts can leave, join and be made the leader", {
   }
   ensemble.startAll();
   await ensemble.serves();
+
   const admins = ensemble.servers.map(({ ports }) => `127.0.0.1:${ports.admin}`).join();
   const lead = (id: number) =>
     execa`${inCheckout("bin/zoetrope")} lead ${id} --admin ${admins} --auth digest:super:test`;

@@ -14,6 +14,7 @@ const DATA = Buffer.alloc(3_000_000, "large");
 async function createEphemerals(zk: ZooKeeper): Promise<void> {
   await zk.create("/locks");
   const multis = [];
+
   for (let first = 0; first < EPHEMERALS; first += OPS_OF_MULTI) {
     const transaction = zk.transaction();
     for (let i = first; i < first + OPS_OF_MULTI; i++) {
@@ -23,6 +24,7 @@ async function createEphemerals(zk: ZooKeeper): Promise<void> {
     }
     multis.push(transaction.commit());
   }
+
   await Promise.all(multis);
 }
 

@@ -40,9 +40,11 @@ async function operated({
     ownSettings: ({ id }) => [`admin.serverPort=${ports[id - 1]}`],
     ...options,
   });
+
   const zk = connect(ensemble.addresses);
   await zk.create("/load", null);
   await zk.close();
+
   return { ensemble, admin: ports.map((port) => `127.0.0.1:${port}`).join(",") };
 }
 
@@ -146,6 +148,7 @@ test.skipIf(apacheClassPath === null)(
   async () => {
     const { ensemble, admin } = await operated({ kind: ["apache", "apache", "zoetrope"] });
     await using _ = ensemble;
+
     // The servers start with equal histories, so the largest number leads or an earlier quorum
     // without it.
     while ((await ensemble.leader()).id !== 3) {
@@ -154,6 +157,7 @@ test.skipIf(apacheClassPath === null)(
       ensemble.startAll();
       await ensemble.serves();
     }
+
     const outcome = await lead("1", "--admin", admin);
     expect(outcome, ensemble.logs).toEqual({ exitCode: 0, output: "Server 1 leads." });
     expect((await ensemble.leader()).id).toBe(1);

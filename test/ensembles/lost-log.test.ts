@@ -35,15 +35,18 @@ describe("servers that lose their logs", { timeout: 120_000 }, () => {
   test("in turn keep the data, and refuse the old log afterwards", async () => {
     await using ensemble = await three();
     await write(ensemble.server(1));
+
     for (const server of ensemble.servers) {
       await unmount(server);
       server.start();
       await ensemble.serves();
     }
+
     await ensemble.stopAll();
     ensemble.startAll();
     await ensemble.serves();
     for (const server of ensemble.servers) expect(await hasIt(server)).toBe(true);
+
     await mount(ensemble.server(1));
     ensemble.server(1).start();
     await expect(ensemble.server(1).serves()).rejects.toThrow("not used at the last start");
@@ -54,12 +57,17 @@ describe("servers that lose their logs", { timeout: 120_000 }, () => {
     const loser = ensemble.server(1);
     const keeper = ensemble.server(2);
     const behind = ensemble.server(3);
+
+    // Server 3 misses the write.
     await behind.kill();
     await ensemble.leader();
     await write(loser);
+
+    // Of the two servers that have the write, one is down and the other loses its log.
     await keeper.kill();
     await unmount(loser);
     behind.start();
+
     for (const starts of [1, 2]) {
       loser.start();
       await expect.poll(() => loser.log.match(/cause=LOG_LOST/g)).toHaveLength(starts);
@@ -68,6 +76,7 @@ describe("servers that lose their logs", { timeout: 120_000 }, () => {
       expect(await behind.mode()).toBeNull();
       await loser.kill();
     }
+
     ensemble.startAll();
     await ensemble.serves();
     expect(await hasIt(loser)).toBe(true);

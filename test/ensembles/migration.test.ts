@@ -28,6 +28,7 @@ test.skipIf(!isInstalled)(
     const move = async (kind: ServerKind, ...options: readonly string[]): Promise<void> => {
       const check = (...more: readonly string[]) =>
         zoetrope("check-migration", ...options, ...more, ensemble.addresses);
+
       for (let left = 3; left > 0; left--) {
         const { exitCode, output } = await check();
         expect(exitCode, output).toBe(0);
@@ -35,22 +36,26 @@ test.skipIf(!isInstalled)(
           Number(/Replace this server next: Server (\d)/.exec(output)?.[1]),
         );
         expect(await server.mode()).toBe(left === 1 ? "leader" : "follower");
+
         if (left === 3) {
           const withFiles = await check("--config", join(server.directory, "zoo.cfg"));
           expect(withFiles.output).toMatch(/The data in .* is complete, up to transaction 0x\w+\./);
           expect(withFiles.exitCode, withFiles.output).toBe(0);
         }
+
         await server.stop();
         if (left === 3) {
           const whileItIsAway = await check();
           expect(whileItIsAway.exitCode).toBe(1);
           expect(whileItIsAway.output).toContain(`${server.address} does not answer`);
         }
+
         server.kind = kind;
         server.start();
         // After a change of the leader, another server may be the last to serve.
         await ensemble.serves();
       }
+
       const { exitCode, output } = await check();
       expect(output).toContain("Nothing is left to replace.");
       expect(exitCode).toBe(0);

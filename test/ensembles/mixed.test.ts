@@ -28,16 +28,19 @@ describe.skipIf(apacheClassPath === null)(
       const other = connect(ensemble.server(leader.id === 2 ? 3 : 2).address, {
         sessionTimeoutMs: 15_000,
       });
+
       await zk.create("/mixed", "through Zoetrope");
       await zk.create("/mixed/e", null, { ephemeral: true });
       await other.sync("/mixed");
       for (const client of [zk, other]) expect(await client.sync(SYNC_QUESTION)).toBe(false);
       expect((await other.getData("/mixed")).data?.toString()).toBe("through Zoetrope");
+
       const seen: WatchedEvent[] = [];
       await zk.getData("/mixed", (event) => seen.push(event));
       await other.setData("/mixed", "through Apache");
       await until("the watch", () => seen.length > 0);
       expect((await zk.getData("/mixed")).data?.toString()).toBe("through Apache");
+
       const sets = Array.from({ length: 500 }, (_, i) => zk.setData("/mixed", `value ${i}`, i + 1));
       expect((await Promise.all(sets)).at(-1)).toMatchObject({ version: 501 });
       const stats = await Promise.all([
@@ -73,13 +76,16 @@ describe.skipIf(apacheClassPath === null)(
         servers: 3,
         kind: ["zoetrope", "apache", "apache"],
       });
+
       const zk = connect(ensemble.addresses);
       await zk.create("/kept", "1");
       for (let i = 0; i < 300; i++) await zk.setData("/kept", String(i));
       await zk.close();
+
       await ensemble.killAll();
       ensemble.startAll();
       await ensemble.serves();
+
       for (const server of ensemble.servers) {
         const reader = connect(server.address);
         await reader.sync("/kept");

@@ -32,6 +32,7 @@ test.for(["zoetrope", "apache"] as const)(
   },
   async (kind, { skip }) => {
     skip(kind === "apache" && apacheClassPath === null, "Apache ZooKeeper is not installed");
+
     await using ensemble = await startEnsemble({
       servers: 3,
       kind,
@@ -39,12 +40,14 @@ test.for(["zoetrope", "apache"] as const)(
     });
     const [clientPort, quorumPort, electionPort] = (await freePorts(3)) as [number, number, number];
     const moved = ensemble.server(1);
+
     const zk = clientOf(moved.clientPort);
     await zk.create("/a", "0", { ephemeral: true });
     let lost = 0;
     void (async () => {
       for await (const state of zk.states()) if (state === "Disconnected") lost++;
     })();
+
     await zk.reconfig({
       joining: [
         `server.1=127.0.0.1:${quorumPort}:${electionPort}:participant;127.0.0.1:${clientPort}`,
@@ -52,6 +55,7 @@ test.for(["zoetrope", "apache"] as const)(
     });
     await until("the new client port", async () => (await modeOf(clientPort)) === "follower");
     expect(await modeOf(moved.clientPort)).toBe(undefined);
+
     await clientOf(clientPort).setData("/a", "1");
     await zk.sync("/a");
     expect(String((await zk.getData("/a")).data)).toBe("1");

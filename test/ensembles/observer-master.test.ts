@@ -140,13 +140,16 @@ describe.skipIf(apacheClassPath === null)(
       const leader = await ensemble.leader();
       const follower = ensemble.server(1);
       const observed = async () => (await syncedObservers(follower).catch(() => "")) === "1";
+
       await learnsFromFollower(ensemble);
       await workTogether(ensemble, "/a");
+
       await follower.kill();
       await until(
         "the leader to serve the observer",
         async () => (await syncedObservers(leader)) === "1",
       );
+
       follower.start();
       await until("the observer to return", observed, { timeoutMs: 60_000 });
       await workTogether(ensemble, "/b");
@@ -159,10 +162,13 @@ describe.skipIf(apacheClassPath === null)(
       const master = ensemble.server(1);
       expect(await syncedObservers(master)).toBe("1");
       expect(await syncedObservers(await ensemble.leader())).toBe("0");
+
       await workTogether(ensemble, "/a");
+
       await master.kill();
       const zk = clientOf(ensemble.server(3));
       for (let i = 0; i < 20; i++) await zk.create(`/b${i}`, "1");
+
       master.start();
       await until(
         "the observer to return",
@@ -172,6 +178,7 @@ describe.skipIf(apacheClassPath === null)(
         },
       );
       await workTogether(ensemble, "/c");
+
       const reader = clientOf(ensemble.server(4));
       expect(await reader.getChildren("/")).toEqual(expect.arrayContaining(["b0", "b19", "c"]));
     });

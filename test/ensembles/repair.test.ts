@@ -152,20 +152,24 @@ test.skipIf(apacheClassPath === null)(
       start: false,
       settings: ["preAllocSize=64"],
     });
+
     for (const server of ensemble.servers) {
       server.wrap = (launch) => ({
         ...launch,
         env: { ...launch.env, _JAVA_OPTIONS: "-Dfile.encoding=US-ASCII" },
       });
     }
+
     for (const [index, kind] of (["apache", "apache", "zoetrope", "zoetrope"] as const).entries()) {
       for (const server of ensemble.servers) server.kind = kind;
       ensemble.startAll();
       await ensemble.serves();
+
       await using zk = connect(ensemble.addresses);
       await zk.create(`/n${index}-café`);
       await zk.close();
       expect(await countAt(ensemble.server(1))).toBe(index + 1);
+
       if (index === 0) {
         expect(
           (
@@ -180,6 +184,7 @@ test.skipIf(apacheClassPath === null)(
       }
       await ensemble.killAll();
     }
+
     expect(ensemble.logs).toContain("code=DIGEST_MISMATCH");
     expect(ensemble.logs).not.toContain("code=DAMAGED");
   },
@@ -194,8 +199,10 @@ test("a running server finds a flipped bit, and later starts from its own files"
   });
   const server = ensemble.server(1);
   await write(server);
+
   flipBit(server);
   await until("the scrubber", () => server.log.includes("code=SCRUB_REPAIRED"));
+
   await server.kill();
   server.start();
   await server.serves();

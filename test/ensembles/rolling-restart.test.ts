@@ -22,6 +22,7 @@ test("all servers are restarted in turn: clients of the others do not notice, an
   const leader = await ensemble.leader();
   const pauses: number[] = [];
   const leaders = new Set([leader.id]);
+
   // The leader comes first, so its successor is restarted too, or is one that had its turn.
   for (const server of [leader, ...(await ensemble.followers())]) {
     await everybodyWrites(writers);
@@ -39,6 +40,7 @@ test("all servers are restarted in turn: clients of the others do not notice, an
     await ensemble.serves();
     leaders.add((await ensemble.leader()).id);
   }
+
   expect(leaders.size).toBeGreaterThan(1);
 
   await Promise.all(writers.map((writer) => writer.stop()));

@@ -20,10 +20,12 @@ test.for(Object.entries(WATCHES))(
     const launcher = zoetropeLauncher({ nodeArgs: ["--max-old-space-size=64"] });
     await using ensemble = await startEnsemble({ servers: 1, launcher });
     const port = ensemble.server(1).clientPort;
+
     let watches = 0;
     const untilDisconnected = async (): Promise<void> => {
       const client = await TcpClient.open({ port });
       let unanswered = 0;
+
       const send = (): void => {
         unanswered = 500;
         client.send(
@@ -31,12 +33,15 @@ test.for(Object.entries(WATCHES))(
         );
       };
       client.onReply = () => void (--unanswered === 0 && send());
+
       send();
       await new Promise<void>((resolve) => {
         client.onLost = resolve;
       });
     };
+
     await Promise.all(Array.from({ length: 4 }, untilDisconnected));
+
     await (await TcpClient.open({ port })).close();
     expect(ensemble.server(1).log).toContain("CLIENT_MEMORY_LOW");
   },

@@ -34,11 +34,13 @@ test("a given ensemble with other data is judged with its logs under a module's 
     await zk.create("/theirs");
     for (let i = 0; i < 60; i++) await zk.setData("/theirs", String(i));
   });
+
   const signal = (name: string) => `({ id }) => process.kill([${pids}][id - 1], "${name}")`;
   writeFileSync(
     join(folder, "adapter.mjs"),
     `export const isolate = ${signal("SIGSTOP")}, rejoin = ${signal("SIGCONT")};`,
   );
+
   const running = faults(
     `--connect=${addresses}`,
     "--adapter=adapter.mjs",
@@ -47,10 +49,12 @@ test("a given ensemble with other data is judged with its logs under a module's 
     `--data-dirs=${servers.map((it) => it.dataDir)}`,
   );
   await expect.poll(() => childrenOf(addresses, "/")).toHaveLength(3);
+
   await inSession(addresses, (zk) => zk.create("/theirs/e", null, { ephemeral: true }));
   const { all, exitCode } = await running;
   expect(exitCode, all).toBe(0);
   expect((await childrenOf(addresses, "/")).toSorted()).toEqual(["theirs", "zookeeper"]);
+
   const { all: judged } = await check();
   expect(judged).toMatch(/ 1 fault, [1-9] leader change.*atomic broadcast/s);
   expect(judged).toMatch(/atomic broadcast +[\d,]+ transactions +holds.*verdict: valid under/s);
@@ -76,6 +80,7 @@ test("after a start has failed, no other server is stopped", async () => {
     "--start=echo no such unit >&2; false",
     "--out=failed",
   );
+
   for await (const line of running) {
     if (line.includes("heal: no more faults")) running.kill("SIGINT");
   }
@@ -89,10 +94,12 @@ test.each(["Ctrl-C", "a closed output"])(
     await using ensemble = await startEnsemble({ servers: 1 });
     const { addresses } = ensemble;
     await inSession(addresses, (zk) => zk.create("/mine"));
+
     const running = faults(`--connect=${addresses}/mine`, "--stop=false", "--start=false");
     await expect
       .poll(() => inSession(addresses, (zk) => zk.getAllChildrenNumber("/mine")))
       .toBeGreaterThan(20);
+
     if (how === "Ctrl-C") {
       running.kill("SIGINT");
     } else {
@@ -119,11 +126,13 @@ test.skipIf(referenceClassPath === null)(
       "--workload=set",
       "--out=command",
     );
+
     expect(exitCode, all).toBe(0);
     // Apache's answers may be wrong on a busy machine, so the verdict is not required.
     expect((await check("--under=command")).all).toMatch(
       /atomic broadcast +[\d,]+ transactions +(holds|nothing found)/,
     );
+
     const repeat = openRun(newestRuns(join(folder, "command"))[0]!).manifest.command.replace(
       "npm run faults --",
       `node ${FAULTS} --list`,

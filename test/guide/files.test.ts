@@ -97,6 +97,7 @@ describe("the procedures of the page", { timeout: 120_000 }, () => {
         return shell(member, 'zoetrope restore backup --to "$DATA"');
       },
     ];
+
     for (const way of ways) {
       // With all servers stopped, the member takes part in the next election.
       await ensemble.stopAll();

@@ -73,15 +73,18 @@ describe.each(pages)("%s", (page) => {
     async (index, source) => {
       await using ensemble = await TestEnsemble.start({ servers: 3, hosts: ["127.0.0.1"] });
       expect(ensemble.leader).not.toBeNull();
+
       mkdirSync(EXTRACTED, { recursive: true });
       const file = join(EXTRACTED, `${page}-${index}.ts`);
       writeFileSync(file, source);
+
       const printed: string[] = [];
       const log = vi.spyOn(console, "log").mockImplementation((...values: unknown[]) => {
         printed.push(
           values.map((value) => (typeof value === "string" ? value : inspect(value))).join(" "),
         );
       });
+
       try {
         await import(/* @vite-ignore */ file);
       } finally {

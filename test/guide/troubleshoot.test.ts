@@ -152,6 +152,7 @@ async function type(title: string, ensemble: Ensemble): Promise<string> {
   for (const { id, log } of ensemble.servers) {
     writeFileSync(join(first.directory, "..", `zk${id}.log`), log);
   }
+
   let output = "";
   for (const line of /```sh\n(.*?)\n```/s.exec(SECTIONS.get(title)!)![1]!.split("\n")) {
     const command = line
@@ -159,6 +160,7 @@ async function type(title: string, ensemble: Ensemble): Promise<string> {
       .replace("ZXID", /--after (\w+)/.exec(output)?.[1] ?? "");
     output += await shell(first, command);
   }
+
   return output;
 }
 
@@ -168,6 +170,7 @@ describe.skipIf(!curl)(`the commands${unless(curl, "curl")}`, { timeout: 90_000 
     await expect(
       execa(ZOETROPE, ["compare", ensemble.server(1).dataDir, ensemble.server(2).dataDir]),
     ).rejects.toThrow("give its zoo.cfg");
+
     let output = "";
     for (const [title, text] of SECTIONS) {
       if (text.includes("```sh") && !SITUATIONS.some((it) => it.title === title)) {
@@ -189,11 +192,13 @@ describe.skipIf(!curl)(`the commands${unless(curl, "curl")}`, { timeout: 90_000 
     async ({ title, hasLogDir, servers, says, cause, mend, kept }) => {
       await using ensemble = await filled(servers, hasLogDir);
       const first = ensemble.server(1);
+
       await ensemble.stopAll();
       await cause(first, ensemble);
       first.start();
       expect(PAGE).toContain(`\`${says}\``);
       await expect.poll(() => first.log).toContain(says);
+
       await ensemble.stopAll();
       await type(title, ensemble);
       mend?.(first);

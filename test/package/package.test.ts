@@ -52,6 +52,7 @@ async function install(cwd: string, ...packages: string[]): Promise<void> {
   for (const folder of stdout.slice(1)) {
     cpSync(folder, join(cwd, relative(ROOT, folder)), { recursive: true });
   }
+
   writeFileSync(join(cwd, "package.json"), '{ "name": "user", "version": "1.0.0" }');
   await execa(
     "npm",
@@ -117,6 +118,7 @@ const EXPORTED = Object.keys(EXPORTS);
 
 test("every export can be imported, and required, without a warning", async () => {
   const names = EXPORTED.map((name) => `zoetrope${name.slice(1)}`);
+
   const imported = await run(
     "import.mjs",
     `for (const name of ${JSON.stringify(names)}) console.log(name, ` +
@@ -127,6 +129,7 @@ test("every export can be imported, and required, without a warning", async () =
     `for (const name of ${JSON.stringify(names)}) console.log(name, ` +
       "Object.keys(require(name)).length > 0);",
   );
+
   expect(imported).toBe(names.map((name) => `${name} true`).join("\n"));
   expect(required).toBe(imported);
 });
@@ -134,11 +137,13 @@ test("every export can be imported, and required, without a warning", async () =
 test("every module can be parsed by this version of Node.js", async () => {
   const modules = shipped().filter((file) => file.endsWith(".js"));
   expect(modules).toContain("bundle/main.js");
+
   const source = `const { readFileSync } = require("node:fs"); \
 const { SourceTextModule } = require("node:vm");
     for (const file of process.argv.slice(2)) \
 new SourceTextModule(readFileSync(file, "utf8"), { identifier: file });`;
   writeFileSync(join(project, "parse.cjs"), source);
+
   const options = ["--experimental-vm-modules", "--no-warnings", "parse.cjs"];
   const { stderr } = await execa(
     process.execPath,
@@ -377,14 +382,17 @@ test("the client package works alone, has no server, has source maps, and instal
   expect(
     bundledSources(clientFolder).filter((file) => !/^(spec|src\/(client|common))\//.test(file)),
   ).toEqual([]);
+
   const files = readdirSync(cwd, { recursive: true, encoding: "utf8" });
   expect(files.reduce((bytes, file) => bytes + statSync(join(cwd, file)).size, 0)).toBeLessThan(
     5e6,
   );
+
   const args = ["--enable-source-maps", "--eval", 'require("zoetrope-client").connect("")'];
   expect((await execa(process.execPath, args, { cwd, reject: false })).stderr).toMatch(
     /client\/connect\.ts:\d+/,
   );
+
   const source = `import { connect } from "zoetrope-client"; \
 import { acquireLock } from "zoetrope-client/recipes";
     console.log(typeof connect, typeof acquireLock);`;

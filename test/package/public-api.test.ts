@@ -31,6 +31,7 @@ test("the API of all entry points is exported and documented", async () => {
 test("the check finds hidden types at any depth, and missing docstrings", () => {
   const root = temporaryFolder();
   const entryPoint = join(root, "index.d.ts");
+
   writeFileSync(entryPoint, 'export { Client, open } from "./client.js";');
   writeFileSync(
     join(root, "client.d.ts"),

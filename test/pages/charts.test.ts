@@ -28,6 +28,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     browser = await chromium.launch({ executablePath });
   });
   afterAll(() => browser?.close());
+
   beforeEach(async () => {
     errors = [];
     page = await browser.newPage({ viewport: SCREEN });
@@ -37,6 +38,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
       (request) => request.url().startsWith("file:") || errors.push(request.url()),
     );
   });
+
   afterEach(async () => {
     await page.close();
     expect(errors).toEqual([]);
@@ -128,13 +130,16 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     ]) {
       await details().getByText(text).waitFor();
     }
+
     await button(/^spec\/peer\/learner.states.ts:\d+$/).click();
     expect((await page.getByRole("dialog").locator("mark").allTextContents()).join("")).toMatch(
       /^ *\{ *guard: "epochAboveAccepted"/,
     );
+
     const line = await page.locator("mark").first().boundingBox();
     expect(line!.y).toBeGreaterThan(0);
     expect(line!.y).toBeLessThan(SCREEN.height);
+
     await page.keyboard.press("Escape");
     await page.getByRole("dialog").waitFor({ state: "detached" });
     expect(await details().count()).toBe(1);
@@ -199,19 +204,24 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
   test("a box closes and opens, also by keyboard, and a role opens as its own view", async () => {
     await page.goto(`${INDEX}#follower`);
     const inner = button("following.synchronization.awaitingPlan");
+
     await button("Fit").click();
     await button("Close following.synchronization").click();
     await inner.waitFor({ state: "detached" });
+
     await button("following.synchronization").press(" ");
     await inner.press("Enter");
     await details().getByText("The leader compares the histories").waitFor();
     await page.keyboard.press("Tab");
     expect(await labels(":focus")).toEqual(["following.synchronization.truncating"]);
+
     await page.keyboard.press("Escape");
     await details().waitFor({ state: "detached" });
+
     await page.getByLabel("Other charts").selectOption("peer");
     await button("Open leading").click();
     await pane("leader").waitFor();
+
     await page.goBack();
     await pane("peer").waitFor();
   });
@@ -219,21 +229,26 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
   test("a search leads to a state of another chart, and its address leads there again", async () => {
     await page.goto(`${INDEX}#follower`);
     await pane("follower").waitFor();
+
     await page.keyboard.press("/");
     await page.keyboard.type("no such thing");
     await page.getByText("No state, event, guard or effect has these words.").waitFor();
+
     await page.getByLabel("Search").fill("unconnected");
     await page.keyboard.press("Enter");
     const path = "running.transfer.paused.awaitingVote.unconnected";
     await expect.poll(() => labels(".selected")).toEqual([path]);
     expect(page.url()).toBe(`${INDEX}#leadership-transfer/${path}`);
+
     await page.keyboard.press("Escape");
     await details().waitFor({ state: "detached" });
     await page.getByLabel("Search").fill("voterHasNewerHistory");
     await page.keyboard.press("Enter");
     await pane("leader").waitFor();
+
     await page.reload();
     await expect.poll(() => labels(".selected")).toEqual(["EPOCH_ACKED to settling"]);
+
     await page.goto(`${INDEX}#leader/%E0%A4%A/gone`);
     await details().waitFor({ state: "detached" });
   });
@@ -270,6 +285,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     ]) {
       await fire(name);
     }
+
     expect(await labels(".walked")).toEqual(["following.broadcast"]);
     await expect
       .poll(async () => (await button("following.broadcast").boundingBox())!.y)
@@ -345,17 +361,20 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
         "--diagrams",
         folder,
       ]);
+
       await page.goto(
         pathToFileURL(join(folder, readdirSync(folder).find((name) => name.endsWith(".html"))!))
           .href,
       );
       await pane(/^(leader|follower): /).waitFor();
       expect(await button("Next step").isDisabled()).toBe(true);
+
       await page.locator("g.step").first().click();
       await page.getByText(/^1 of \d+: elect s\d/).waitFor();
       await expect
         .poll(() => labels(".active"))
         .toEqual([expect.stringMatching(/^(leading|following)\.discovery\./)]);
+
       await page.locator(".active[aria-label]").click();
       await button("Step back").click();
       await pane("peer: looking.voting").waitFor();

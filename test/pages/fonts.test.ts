@@ -40,6 +40,7 @@ test.skipIf(browser === "")(
       const drawings = pictures.map((name) => readFileSync(join(charts, name), "utf8"));
       const page = `<meta charset="utf-8">${drawings.join("")}`;
       writeFileSync(join(folder, "page.html"), `${page}<script>${MEASURE}</script>`);
+
       const { stdout } = await execa(browser, [
         "--headless",
         "--disable-gpu",
@@ -53,6 +54,7 @@ test.skipIf(browser === "")(
         "--dump-dom",
         pathToFileURL(join(folder, "page.html")).href,
       ]);
+
       const measured = JSON.parse(/MEASURED (\{.*\})/.exec(stdout)?.[1] ?? "{}") as {
         texts: number;
         wide: string[];

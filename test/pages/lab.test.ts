@@ -47,6 +47,7 @@ describe.skipIf(executablePath === "")("the lab (needs chromium)", () => {
     await page.getByLabel("Pace").selectOption({ label: "real time" });
     const logs = page.getByRole("table", { name: "Logs" });
     await logs.getByTitle("epoch 1, transaction 3: committed", { exact: true }).nth(4).waitFor();
+
     await page.getByRole("button", { name: "Cut off the leader" }).click();
     await logs
       .getByTitle("epoch 2, transaction 2: committed", { exact: true })
@@ -56,6 +57,7 @@ describe.skipIf(executablePath === "")("the lab (needs chromium)", () => {
       .getByTitle(/^epoch 1.*logged/)
       .last()
       .getAttribute("title");
+
     await page.getByRole("button", { name: "Reconnect all cables" }).click();
     await logs.getByTitle(lost!.replace("logged", "replaced by SNAP")).waitFor({ timeout: 60_000 });
   }, 150_000);
@@ -77,12 +79,14 @@ describe.skipIf(executablePath === "")("the lab (needs chromium)", () => {
       .getByRole("button", { name: /^Server \d: follower$/ })
       .first()
       .click();
+
     const chart = page.getByRole("group", { name: "follower: following.broadcast" });
     const { x, y, width, height } = (await chart.locator("rect.paper").first().boundingBox())!;
     expect(x).toBeGreaterThanOrEqual(0);
     expect(y).toBeGreaterThanOrEqual(0);
     expect(x + width).toBeLessThanOrEqual(1280);
     expect(y + height).toBeLessThanOrEqual(720);
+
     await chart.locator(".active[aria-label]").click();
     await page.getByRole("complementary", { name: "Details" }).getByText("learner.open").waitFor();
     expect(errors).toEqual([]);
@@ -122,12 +126,14 @@ describe.skipIf(executablePath === "")("the lab (needs chromium)", () => {
         const { zoetrope } = globalThis as unknown as {
           zoetrope: { LabEnsemble: typeof LabEnsemble };
         };
+
         const trace: string[] = [];
         const inPage = new zoetrope.LabEnsemble({
           seed,
           servers: 3,
           traced: (id, line) => trace.push(`${id} ${line}`),
         });
+
         await inPage.run(untilMs);
         inPage.stop();
         return trace;

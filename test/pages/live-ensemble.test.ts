@@ -120,6 +120,7 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
     const page = await browser.newPage();
     const rebound = admin[0]!.replace("127.0.0.1", "foreign.example");
     await page.goto(`http://${rebound}/`);
+
     for (const address of [rebound, admin[0]]) {
       const got = await page.evaluate(async (address) => {
         const socket = new WebSocket(`ws://${address}/client`);

@@ -26,13 +26,17 @@ describe.skipIf(executablePath === "")("the live page (needs chromium)", () => {
         "zoetrope.adminClients": "local",
       },
     });
+
     const zk = connect(`127.0.0.1:${clientPort}`);
     const browser = await chromium.launch({ executablePath });
+
     try {
       await zk.connected();
       const page = await browser.newPage();
       const errors: string[] = [];
       page.on("pageerror", (error) => errors.push(String(error)));
+
+      // The answers are held back, so that the page can be seen while it waits.
       let answer = (): void => {};
       const held = new Promise<void>((resolve) => {
         answer = resolve;
@@ -41,10 +45,12 @@ describe.skipIf(executablePath === "")("the live page (needs chromium)", () => {
         await held;
         await route.continue();
       });
+
       await page.goto(`http://127.0.0.1:${adminPort}/`);
       // For the headline, the server's card, its charts and its clients.
       await expect.poll(() => page.getByText(/Asking the servers? …/).count()).toBe(4);
       expect(await page.getByText(/down|silent|No client/).count()).toBe(0);
+
       answer();
       await page.getByText("Server 0 runs alone.").waitFor();
       await page.getByRole("group", { name: "peer: standalone" }).waitFor();
@@ -52,10 +58,12 @@ describe.skipIf(executablePath === "")("the live page (needs chromium)", () => {
         await page.locator("figure text").getByText(text, { exact: true }).first().waitFor();
       }
       await page.getByText(/standalone since \d\d:\d\d:\d\d\.\d{3},/).waitFor();
+
       // Opens a connection without a session, like a port check.
       const silent = createConnection(clientPort, "127.0.0.1");
       await page.getByText("none yet").waitFor();
       silent.destroy();
+
       await zk.create("/app", '{"colour": "green"}');
       await zk.create("/app/worker", "", { ephemeral: true });
       await page

@@ -46,6 +46,7 @@ describe.skipIf(executablePath === "")("the report of a violation (needs chromiu
         .join(""),
     );
     const file = await writeReport(checkRun(openRun(history)), folder);
+
     browser = await chromium.launch({ executablePath });
     page = await browser.newPage();
     page.on("pageerror", (error) => errors.push(String(error)));
@@ -75,13 +76,16 @@ describe.skipIf(executablePath === "")("the report of a violation (needs chromiu
       await expect.poll(period).not.toBe(from);
       return period();
     };
+
     await page.getByRole("button", { name: "the violation" }).click();
     const home = await period();
     const closer = await changes(page.getByRole("button", { name: "closer" }).click(), home);
+
     const lanes = page.locator("svg.lanes");
     await lanes.hover();
     const zoomed = await changes(page.mouse.wheel(0, -100), closer);
     await changes(lanes.dragTo(lanes, { targetPosition: { x: 300, y: 30 } }), zoomed);
+
     await page.getByRole("button", { name: "the violation" }).click();
     await expect.poll(period).toBe(home);
     expect(errors).toEqual([]);

@@ -194,12 +194,14 @@ describe.skipIf(executablePath === "")("the site (needs chromium)", { timeout: 1
   }, async () => {
     const prose = "Write <name> or {{ name }} in `{{ a.b }}` {c}";
     const first = `# A\n\n${prose}\n\n## 1. What's \`zoo.cfg\`?\n\n## Again\n\n## Again\n`;
+
     const second = [
       "# B",
       "[good](a.md#1-whats-zoocfg) [good](a.md#again-1) [good](#b) [good](../../LICENSE)",
       "[page](c.md) [anchor](a.md#gone) [own anchor](#gone) [source](../../src/gone.ts)",
       "![picture](https://example.com/a.png)",
     ].join("\n\n");
+
     const content = {
       pages: [
         { path: "docs/README.md", markdown: "# Home", frontMatter: { layout: "home" } },

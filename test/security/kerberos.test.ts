@@ -77,6 +77,7 @@ describe.skipIf(!possible)(`Kerberos logins${unless(possible, missing)}`, () => 
       jaas,
       `Server { com.sun.security.auth.module.Krb5LoginModule required ${options}; };`,
     );
+
     const files = [
       `java.security.auth.login.config=${jaas}`,
       `java.security.krb5.conf=${realm.config}`,
@@ -122,10 +123,12 @@ describe.skipIf(!possible)(`Kerberos logins${unless(possible, missing)}`, () => 
       "aes256-cts-hmac-sha1-96",
     );
     realm.keytab("alice");
+
     await using ensemble = await serverOf(realm, realm.keytab(SERVICE), undefined, [
       "kerberos.removeRealmFromPrincipal=true",
     ]);
     expect(await shell(realm, "alice", ensemble.addresses, "whoami")).toContain("sasl: alice");
+
     realm.keytab(SERVICE);
     await until("the server to read the keytab", () =>
       ensemble.logs.includes("The changed keytab was read"),
@@ -145,11 +148,14 @@ describe.skipIf(!possible)(`Kerberos logins${unless(possible, missing)}`, () => 
         name,
         "aes256-cts-hmac-sha1-96",
       );
+
       // The name that MIT's library derives from the address.
       await using ensemble = await serverOf(realm, realm.keytab("zookeeper/127.0.0.1"), "*");
+
       const script = join(import.meta.dirname, "kazoo_kerberos.py");
       const args = [script, ensemble.addresses.replace(/^.*:/, ""), "/own", `alice@${name}`];
       const env = realm.environmentOf("alice");
+
       const { all } = await execa(kazooPython as string, args, {
         all: true,
         reject: false,

@@ -60,11 +60,13 @@ describe.skipIf(!openssl)(
         agent: false,
         ca: readFileSync(authority.certificate),
       };
+
       const showing = (pem: string) => ({
         ...options,
         key: readFileSync(pem),
         cert: readFileSync(pem),
       });
+
       const scrapers = {
         plain: () => getPlain(options),
         anonymous: () => getSecure(options),

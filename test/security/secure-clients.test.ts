@@ -58,10 +58,12 @@ describe.skipIf(!openssl)(`a server with TLS and SASL${unless(openssl, "openssl"
       ca: readFileSync(authority.certificate),
       ...options,
     });
+
     let answer = "";
     socket.on("data", (chunk) => {
       answer += chunk;
     });
+
     const common = await new Promise<string>((resolve) => {
       socket.once("secureConnect", () => {
         resolve(String(socket.getPeerCertificate().subject.CN));
@@ -169,6 +171,7 @@ username="bob" password="secret"; };`,
       "-CAfile",
       file("unknown.pem"),
     ];
+
     await execa("openssl", ["s_client", ...options], {
       reject: false,
       stdin: "ignore",
@@ -195,12 +198,14 @@ username="bob" password="secret"; };`,
       ...client("ann"),
     });
     await new Promise((resolve) => old.once("secureConnect", resolve));
+
     symlinkSync("second", file("..data_tmp"));
     renameSync(file("..data_tmp"), file("..data"));
     await until(
       "the new certificate",
       async () => (await ask(securePort, client("ann"))).common === "second",
     );
+
     const answer = new Promise((resolve) => old.once("data", (chunk) => resolve(String(chunk))));
     old.write("ruok");
     expect(await answer).toBe("imok");
@@ -265,6 +270,7 @@ java.security.auth.login.config=${file("jaas.conf")}\n`;
         "trustStore.location=authority.pem",
         "trustStore.type=PEM",
       ];
+
       const options = [
         "-XX:TieredStopAtLevel=1",
         "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
@@ -273,6 +279,7 @@ java.security.auth.login.config=${file("jaas.conf")}\n`;
         "-Djava.security.auth.login.config=jaas.conf",
         ...stores.map((store) => `-Dzookeeper.ssl.${store}`),
       ];
+
       const { all } = await execa(
         "java",
         [

@@ -78,12 +78,15 @@ describe.skipIf(!openssl)(`servers with TLS between them${unless(openssl, "opens
         settings: ["tickTime=1000", ...stores()],
         start: false,
       });
+
       // Half-way through the migration: one server still connects without TLS.
       set(ensemble.server(1), "takesBoth");
       set(ensemble.server(2), "connectsSecurely");
       set(ensemble.server(3), "connectsSecurely");
+
       ensemble.startAll();
       await ensemble.serves();
+
       await restart(ensemble, ensemble.server(1), "connectsSecurely");
       for (const server of ensemble.servers) await restart(ensemble, server, "onlySecure");
     },

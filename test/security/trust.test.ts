@@ -65,6 +65,7 @@ function transport(port: ListenPort, settings: Settings, log: string[] = []) {
   const ensemble =
     "dataDir=d\ninitLimit=5\nsyncLimit=2\nserver.1=192.0.2.1:2:3\nserver.2=member.test:2:3\n";
   const { config } = parseConfig(ensemble + tls, "zoo.cfg");
+
   const transports = transportsFor(
     config,
     () => config.servers,
@@ -134,6 +135,7 @@ function openAdminServer(settings: Settings): Promise<number> {
   const { config } = parseConfig(`dataDir=d\n${lines("ssl.quorum.", settings)}`, "zoo.cfg");
   const context = new LiveContext(config.quorumTls, "ssl.quorum.", ignore);
   context.close();
+
   const https = { context, required: true, needsCertificate: true };
   const site = { names: [], origins: [], allowsOtherNames: true };
   const service = new HttpService({
@@ -145,6 +147,7 @@ function openAdminServer(settings: Settings): Promise<number> {
     https,
     failed: ignore,
   });
+
   onTestFinished(() => service.close());
   return service.open();
 }
@@ -185,9 +188,11 @@ describe.skipIf(!openssl)(`trust${unless(openssl, "openssl")}`, () => {
   beforeAll(() => {
     directory = mkdtempSync(join(tmpdir(), "zoetrope-trust-"));
     const here = { hosts: `IP:${HOST}` };
+
     const own = new Authority(directory, "own");
     for (const name of ["server", "sibling"]) own.issue(name, `/CN=${name}`, here);
     own.keyStore("server");
+
     const trusted = new Authority(directory, "trusted");
     for (const name of ["good", "revoked"]) trusted.issue(name, `/CN=${name}`, here);
     trusted.issue("expired", "/CN=expired", { ...here, days: 0 });
@@ -195,6 +200,7 @@ describe.skipIf(!openssl)(`trust${unless(openssl, "openssl")}`, () => {
     trusted.issue("named", "/CN=named", { hosts: "DNS:localhost" });
     trusted.issue("member", "/CN=member", { hosts: "DNS:member.test" });
     trusted.revoke("revoked");
+
     new Authority(directory, "intermediate", own).issue("below", "/CN=below", here);
   }, 60_000);
 
@@ -323,6 +329,7 @@ describe.skipIf(!openssl)(`trust${unless(openssl, "openssl")}`, () => {
     expect(() => readClientConfiguration(null, new Map([["zookeeper.ssl.ocsp", "true"]]))).toThrow(
       "not supported",
     );
+
     const tls = { pfx: readFileSync(file("server.p12")), passphrase: "secret" };
     expect(() => connectClient(HOST, { tls })).toThrow("Use tls.key and tls.cert");
   });
@@ -360,6 +367,7 @@ describe.skipIf(!openssl)(`trust${unless(openssl, "openssl")}`, () => {
   // Without a listener the error is uncaught on Node 20.19, which fails the run.
   test("an invalid record after CONNECT does not end the AdminServer", async () => {
     const port = await openAdminServer({});
+
     const raw = connectPlain(port, HOST).on("error", ignore);
     let suffix = Buffer.alloc(0);
     const carrier = new Duplex({
@@ -367,15 +375,19 @@ describe.skipIf(!openssl)(`trust${unless(openssl, "openssl")}`, () => {
       write: (chunk, _, done) => raw.write(Buffer.concat([chunk, suffix]), done),
     });
     raw.on("data", (chunk) => carrier.push(chunk));
+
     const socket = connect({
       socket: carrier,
       rejectUnauthorized: false,
       ...peer("good", { maxVersion: "TLSv1.2" }),
     });
     await once(socket.on("error", ignore), "secureConnect");
+
+    // The invalid record arrives in the same write as the request.
     suffix = BAD_RECORD;
     socket.write("CONNECT a:1 HTTP/1.1\r\nHost: a\r\n\r\n");
     await new Promise((closed) => raw.on("close", closed));
+
     expect(await isAnswered(port, peer("good"))).toBe(true);
   });
 

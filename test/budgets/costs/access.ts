@@ -112,8 +112,10 @@ export const ACCESS: readonly Cost[] = [
           scheme: "digest",
           id: `${node}${i.toString(36)}:x`,
         }));
+
       for (const node of range(10)) await client.call([create(`/acl${node}`, { acl: acl(node) })]);
       await authenticate(client, 250);
+
       client.repeat(1000, getData("/acl1"));
       client.repeat(100, getAcl("/acl1"));
       await client.answered();
