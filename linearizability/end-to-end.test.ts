@@ -128,8 +128,10 @@ beforeAll(async () => {
       zoetropeConversation("backup", join(serverPath(original, 2), "data"), join(folder, "backup")),
     );
   };
+
   const { findings } = await run({ ...options, say: () => {}, started });
   expect(findings).toEqual([]);
+
   // The backup contains everything that its server had when it was stopped.
   const [backup] = backups;
   backup!.signal("SIGTERM");
@@ -156,6 +158,7 @@ describe("a run of real processes, its leader killed", () => {
     const { history, witness } = judge(original);
     const { operations, startedAt } = history;
     const { timeline } = witness!;
+
     // The time is in the middle of the run, while clients write at full speed.
     const second = Math.floor((startedAt + history.endedAt / 2000) / 1000) * 1000;
     const directory = join(folder, "restored");
@@ -174,6 +177,7 @@ describe("a run of real processes, its leader killed", () => {
     const early: number[] = [];
     const late: number[] = [];
     let acknowledged = 0;
+
     for (let row = 0; row < timeline.count; row++) {
       const zxid = timeline.zxids[row]!;
       const op = timeline.op[row]!;
@@ -190,8 +194,10 @@ describe("a run of real processes, its leader killed", () => {
       const session = operations.sessions.ids[timeline.session[row]!] as SessionId;
       if (write !== null) model.write(write, { session, zxid, time: timeline.time[row]! });
     }
+
     expect({ early, late }).toEqual({ early: [], late: [] });
     expect(acknowledged).toBeGreaterThan(50);
+
     // A restore ends all sessions.
     const restored = treeIn(directory);
     for (const session of [...model.sessions.keys()]) {
@@ -204,6 +210,7 @@ describe("a run of real processes, its leader killed", () => {
     const path = copy("lost-write");
     const { logs, witness } = judge(path);
     const lost = witness!.log!.find(lastWrite(linesIn(path)).zxid);
+
     for (const { server } of logs!) {
       rmSync(join(serverPath(path, server), "data"), { recursive: true });
     }
@@ -215,6 +222,7 @@ describe("a run of real processes, its leader killed", () => {
       writeFileSync(log, logOf(kept.map((row) => witness!.log!.txn(row))));
       writeFileSync(join(serverPath(path, server), "snapshot.0"), "");
     }
+
     const { status, stdout } = command("--no-traces", path);
     expect(stdout).toContain("VIOLATION durability: lost write");
     expect(status).toBe(1);
@@ -258,12 +266,15 @@ describe("a run of real processes, its leader killed", () => {
   test("causes no false alarm if it was killed at any moment, or if the servers' files are missing", () => {
     const path = copy("by-force");
     const lines = linesIn(original);
+
     for (let part = 1; part <= 12; part++) {
       writeLines(path, lines.slice(0, Math.floor((lines.length * part) / 13)));
       const judged = judge(path);
       expect(judged.verdict, `part ${part}`).toBe("unknown");
       expect(found(judged), `part ${part}`).toEqual([]);
     }
+
+    // The history is whole again, but one server's files are missing.
     writeLines(path, lines);
     rmSync(serverPath(path, 2), { recursive: true });
     const judged = judge(path);
@@ -278,11 +289,15 @@ describe("a run of real processes, its leader killed", () => {
     const { status, stdout } = command("--no-traces", path);
     expect(stdout).toContain("verdict: unknown, cut off");
     expect(status).toBe(2);
+
+    // The history lacks the final digest of one server.
     const silent = linesIn(original).filter((line) => line.kind !== "digest" || line.server !== 2);
     writeLines(path, silent);
     expect(judge(path).doubts.map(({ summary }) => summary)).toEqual([
       "The final digest of the tree is missing for server 2.",
     ]);
+
+    // The history records no change of any server.
     const calm = linesIn(original).filter(({ kind }) => kind !== "server");
     writeLines(path, calm);
     const judged = judge(path);
@@ -310,10 +325,12 @@ test("the exit codes for histories of other systems are correct", () => {
     "1 :info :cas :timed-out",
   ];
   const read = (value: number): string[] => ["2 :invoke :read nil", `2 :ok :read ${value}`];
+
   const judged = (...lines: string[]): number | null => {
     writeFileSync(jepsen, lines.map((line) => `INFO  jepsen.util - ${line}\n`).join(""));
     return command("--model", "register", "--format", "jepsen", jepsen).status;
   };
+
   expect(judged(...cas, ...read(1), ...read(2))).toBe(0);
   expect(judged(...cas, ...read(2), ...read(1))).toBe(1);
   expect(judged()).toBe(2);

@@ -24,6 +24,7 @@ function compared(seed: number, slower: number): Verdict {
   const random = new Random(seed);
   const cost = (): number =>
     Math.exp(0.1 * normal(random)) * (random.chance(1 / 12) ? 1 + random.next() : 1);
+
   const blocks: number[][] = [];
   for (;;) {
     // One pass of three blocks, each in order and in reverse.
@@ -56,6 +57,7 @@ test("a figure is unchanged only if its whole range is within 10 %, in both dire
   const estimates = [-0.3, -0.12, -0.06, 0, 0.06, 0.12, 0.3].flatMap((change) =>
     [0.008, 0.03, 0.09].map((error) => ({ change, error })),
   );
+
   for (const first of estimates) {
     for (const second of estimates) {
       const { change, error } = pooled([first, second]);

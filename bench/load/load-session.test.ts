@@ -15,6 +15,7 @@ async function responder(
   const server = createServer({ noDelay: true }, (socket) => {
     let rest: Buffer = Buffer.alloc(0);
     let greeted = false;
+
     socket.on("data", (chunk) => {
       rest = Buffer.concat([rest, chunk]);
       const replies: Buffer[] = [];
@@ -27,6 +28,7 @@ async function responder(
     });
     socket.on("error", () => {});
   });
+
   const replyTo = (asked: number): Buffer => {
     const { xid, err, bytes } = answer(asked);
     const reply = Buffer.alloc(20 + bytes);
@@ -35,6 +37,7 @@ async function responder(
     reply.writeInt32BE(err, 16);
     return reply;
   };
+
   await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
   onTestFinished(() => void server.close());
   return (server.address() as { port: number }).port;
@@ -79,11 +82,14 @@ test.each([1, 7, 19, 20, 21, 100, 1_000_000])(
       outstanding: 5,
       tally,
     });
+
     session.start(100);
     await session.idle();
+
     expect(tally.reads.count + tally.writes.count).toBe(100);
     expect(tally.reads.count).toBe(50);
     expect(tally.errors).toBe(0);
+
     await session.close();
   },
 );
@@ -97,10 +103,13 @@ test("errors are counted, and a reply out of order ends the run", async () => {
   const tally = newTally();
   const session = await LoadSession.open({ port, ring, first: 0, outstanding: 2, tally });
   const failure = new Promise<Error>((resolve) => session.onFailure(resolve));
+
   session.start();
+
   expect((await failure).message).toBe("The reply to request 3 where that to 9 is next");
   expect(tally.errors).toBe(1);
   expect(tally.firstError).toBe(-101);
+
   await session.close();
 });
 

@@ -39,6 +39,7 @@ test("goals are met, missed or not measured", () => {
   expect(goals.get("reads, pipelined, 1 server")).toBe(true);
   expect(goals.get("kill -9 of the leader to the next write")).toBe(true);
   expect(goals.get("memory per idle session")).toBe(null);
+
   const slow = [
     loadMeasurement("1-50x50-r100", "zoetrope", 1),
     loadMeasurement("1-50x50-r100", "zookeeper", 7),
@@ -80,6 +81,7 @@ test("the page contains its plots, and no number is missing", () => {
     measurements,
     goals,
   });
+
   for (const title of [
     "Throughput by share of reads",
     "Latency percentiles",
@@ -106,6 +108,7 @@ test("the page of a comparison shows every figure, also one that could not be me
     verdict: "slower",
     passes: [{ change: 0.5, error: 0.02 }],
   } as const;
+
   const unknown = {
     ...slower,
     name: "writes",
@@ -114,6 +117,7 @@ test("the page of a comparison shows every figure, also one that could not be me
     verdict: "undecided",
     passes: [],
   } as const;
+
   const speeds = [
     { ...slower, name: THROUGHPUT, unit: "/s", change: -0.5 },
     { ...unknown, name: P99_LATENCY },
@@ -128,6 +132,7 @@ test("the page of a comparison shows every figure, also one that could not be me
     p99Micros: 4500,
   };
   const later = { ...speed, committed: "2026-01-01T10:00:00.000Z", changes: [] };
+
   const recorded = [
     {
       ...speed,
@@ -138,6 +143,7 @@ test("the page of a comparison shows every figure, also one that could not be me
     },
     { ...later, revision: "1234567890", p99Micros: Number.NaN },
   ];
+
   const drifts = [
     { ...slower, change: 1.25, best: "0123456789", since: "0123456789", isUnexplained: true },
   ];
@@ -153,6 +159,7 @@ test("the page of a comparison shows every figure, also one that could not be me
     },
     recorded,
   );
+
   for (const text of [
     "operations per second",
     "latency (ms)",
@@ -168,6 +175,7 @@ test("the page of a comparison shows every figure, also one that could not be me
   expect(html).toContain(
     "REGRESSION: &lt;b>reads costs +50.0 % (95 % confidence interval +44.2 % to +56.0 %)",
   );
+
   for (const text of ["UNDECIDED", "+125.0 % (0123456)", "a good reason"]) {
     expect(html).toContain(text);
   }

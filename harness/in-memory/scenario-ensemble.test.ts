@@ -7,8 +7,10 @@ test("three servers elect a leader, and a client is served before and after its 
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   const zk = ensemble.client();
   await ensemble.get(zk.create("/a", Buffer.from("1")));
+
   const first = ensemble.leader();
   first?.crash({ losesPower: true });
+
   // Without a leader, connections are lost and refused, so the application retries.
   for (let done = false; !done; ) {
     await ensemble.get(zk.setData("/a", Buffer.from("2"))).then(
@@ -19,6 +21,7 @@ test("three servers elect a leader, and a client is served before and after its 
     );
   }
   expect(ensemble.leader()?.id).not.toBe(first?.id);
+
   first?.start();
   await ensemble.until(() => ensemble.serving().length === 3, 20_000);
   const { data } = await ensemble.get(zk.getData("/a"));
@@ -30,13 +33,17 @@ test("a leader whose disk fails stops, and the others continue", async () => {
   const ensemble = new ScenarioEnsemble({ seed: 2, servers: 3 });
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+
   const first = ensemble.leader();
   if (first === undefined) throw new Error("Somebody leads.");
+
   first.disk.fault = (effect) => (effect.type === "disk.write" ? { code: "EIO" } : null);
   const zk = ensemble.client();
+
   await ensemble.until(() => first.exit !== null, 10_000);
   await ensemble.until(() => ensemble.leader() !== undefined, 20_000);
   await ensemble.get(zk.create("/a", Buffer.from("1")));
+
   const complaints = ensemble
     .complaints()
     .filter((complaint) => !complaint.includes("the server stops: EIO"));
@@ -50,10 +57,12 @@ test("a client authenticates, and other clients cannot read its nodes", async ()
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === 1, 10_000);
   const zk = ensemble.client();
+
   await ensemble.get(zk.addAuth("digest", Buffer.from("ben:secret")));
   await ensemble.get(
     zk.create("/mine", Buffer.from("1"), { acl: [{ perms: 31, scheme: "auth", id: "" }] }),
   );
+
   expect(String((await ensemble.get(zk.getData("/mine"))).data)).toBe("1");
   await expect(ensemble.get(ensemble.client().getData("/mine"))).rejects.toMatchObject({
     name: "NoAuth",

@@ -12,14 +12,20 @@ test("the clock runs while processes sleep, but not while they wait for a proces
     onTestFinished(() => void child.kill("SIGKILL"));
     return child.pid!;
   };
+
   const sleeping = start("0", "exec sleep 60");
   const starved = start("8", "while :; do :; done");
   start("0", "while :; do :; done");
+
   await wait(300);
+
   const own = new CpuAdjustedClock(() => [sleeping]);
   const theirs = new CpuAdjustedClock(() => [starved]);
+
+  // The first reading is the starting point of each clock.
   for (const time of [own, theirs]) time.nowMs();
   await wait(500);
+
   // The kernel adds a wait when it ends, which may take more than one interval if other processes
   // are busy too.
   await vi.waitFor(() => expect(own.nowMs()).toBeGreaterThan(2 * theirs.nowMs()), {

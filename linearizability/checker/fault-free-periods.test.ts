@@ -40,6 +40,7 @@ test("the time without writes is the longest gap of each fault, in which reads a
     write(104),
     write(110),
   );
+
   expect(timesWithoutWrites(history, [band(10, 20), band(100, 100)], 112)).toEqual([70, 6]);
   expect(timesWithoutWrites(history, [band(1, 2), band(13, 14)], 112)).toEqual([7, 69]);
 });

@@ -36,6 +36,7 @@ function contents({ operations, ...rest }: History): unknown {
       completed,
       zxid,
     } = operations;
+
     const numbers = [
       id,
       proc,
@@ -51,6 +52,7 @@ function contents({ operations, ...rest }: History): unknown {
       completed,
       zxid,
     ];
+
     const { path, created, data, err, extra, invokeLine, completeLine, sessions, session } =
       operations;
     const texts = [
@@ -61,6 +63,7 @@ function contents({ operations, ...rest }: History): unknown {
       extra[i],
       sessions.text(sessions.ids[session[i]!]!),
     ];
+
     return [
       ...numbers.map((column) => column[i]),
       ...texts,

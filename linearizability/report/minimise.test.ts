@@ -79,11 +79,13 @@ test("a wrong NOTEMPTY is shown with the child and the close that has removed it
     1 set /p 1
     2 close
     1 delete /p`;
+
   const { lines } = play(script, "legal");
   const last = lines.findLastIndex(({ kind }) => kind === "ok");
   const history = historyOf(
     lines.with(last, { ...lines[last], kind: "fail", err: "NOTEMPTY", res: undefined } as never),
   );
+
   const { proof } = minimise(history, checkHistory(history, OPTIONS).violations[0]!, OPTIONS);
   expect(proof!.ops.map((i) => describeOp(history.operations, i))).toEqual([
     'p1: create /p "0" → ok',
@@ -129,9 +131,11 @@ function planted(seed: number, plant: Plant): Line[] {
     (line) => lines.push(line),
   );
   generator.run(500);
+
   const asked = new Map<number, Loose>();
   const loose = structuredClone(lines) as unknown as Loose[];
   for (const line of loose) if (line.kind === "invoke") asked.set(line.id, line);
+
   for (const line of loose.slice(loose.length / 2)) {
     if (line.kind === "ok" && plant(line, asked.get(line.id)!)) break;
   }

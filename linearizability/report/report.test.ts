@@ -138,7 +138,9 @@ test("a violation that is not visible in operations is explained without them", 
     line: -1,
     zxid: -1,
   };
+
   const { page, story, data } = await report("legal", [strayed]);
+
   expect(page).toContain("Violation of atomic broadcast: gap in a log");
   expect(page).not.toContain("The smallest history");
   expect(story).toContain("No client has seen this");

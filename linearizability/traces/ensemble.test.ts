@@ -18,20 +18,25 @@ test("traces of three processes, one of which is killed and restarted, are accep
     servers: 3,
     ownSettings: ({ id }) => [`zoetrope.traceFile=${files[id - 1]}`],
   });
+
   const zk = connect(ensemble.addresses, { sessionTimeoutMs: 10_000 });
   await zk.connected();
   const write = (name: string) =>
     Promise.all(
       Array.from({ length: 100 }, (_, i) => zk.create(`/${name}-${i}`, name).catch(() => {})),
     );
+
   await write("before");
+
   const leader = await ensemble.leader();
   await leader.kill();
   await ensemble.leader();
   await write("between");
+
   leader.start();
   await leader.serves();
   await write("after");
+
   await zk.close();
   await Promise.all(ensemble.servers.map((server) => server.stop()));
 
@@ -45,6 +50,7 @@ test("logins between processes are traced without the password, and a false proo
   timeout: 60_000,
 }, async () => {
   const files = [1, 2].map((id) => join(directory, `login${id}.trace`));
+
   const jaas = join(directory, "jaas.conf");
   const module = "org.apache.zookeeper.server.auth.DigestLoginModule required";
   writeFileSync(
@@ -55,6 +61,7 @@ test("logins between processes are traced without the password, and a false proo
   const logins = ["enableSasl", "learnerRequireSasl", "serverRequireSasl"].map(
     (key) => `quorum.auth.${key}=true`,
   );
+
   await using ensemble = await startEnsemble({
     servers: 2,
     settings: [...logins, `java.security.auth.login.config=${jaas}`],

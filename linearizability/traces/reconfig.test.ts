@@ -13,9 +13,11 @@ test("the traces of reconfigs are accepted, and a leader that hides its removal 
     config: "reconfigEnabled=true\nskipACL=yes",
     traced: recorder.traced,
   });
+
   ensemble.start();
   const allServe = async () => await ensemble.until(() => ensemble.serving().length === 4, 10_000);
   await allServe();
+
   const zk = ensemble.client({ servers: "s2:2181" });
   for (const change of [
     { joining: ["server.1=s1:2888:3888:observer;2181"] },

@@ -17,11 +17,13 @@ beforeAll(async () => {
     traced: recorder.traced,
   });
   ensemble.start();
+
   const zk = ensemble.client();
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   for (let i = 0; i < 20; i++) await ensemble.get(zk.create(`/n${i}`));
   await ensemble.get(zk.close());
   await ensemble.run(1000);
+
   recorded = recorder.sources();
 }, 60_000);
 

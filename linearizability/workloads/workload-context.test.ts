@@ -11,6 +11,7 @@ async function crowdOf(
 ) {
   const tally = new Tally();
   tally.line({ kind: "phase", t: 0, phase: "load" });
+
   for (let i = 1; i <= 4 * answered; i++) {
     const t = (i / answered) * 1e6;
     tally.line({

@@ -30,9 +30,11 @@ describe.for(atlas.charts)("$id", (chart) => {
       // A long description is written as several strings that are joined by `+`.
       expect(textAt(place).replaceAll(/" \+\s+"/g, ""), path).toContain(description);
     }
+
     for (const [name, place] of Object.entries(chart.guards)) {
       expect(textAt(place)).toMatch(new RegExp(`^ *${name}\\b`, "m"));
     }
+
     for (const { key, event, guard, place } of chart.transitions) {
       const words = [
         event === AT_ONCE ? "always" : event.split(" ")[event.startsWith("after ") ? 1 : 0],
@@ -101,11 +103,14 @@ test("a walk by hand can repeat each step of running servers", async () => {
   await ensemble.run(1000);
   ensemble.act({ do: "kill", server: 3 });
   await ensemble.run(3000);
+
   const steps = [1, 2]
     .flatMap((server) => ensemble.chartHistory.historyOf(server)?.steps ?? [])
     .filter(({ from }) => from !== "");
   ensemble.stop();
+
   expect(new Set(steps.map(({ to }) => to)).size).toBeGreaterThan(20);
+
   for (const step of steps) {
     const chart = chartOf(step.chart.replace(/^learner\..*/, "learner-handler"));
     const after = (leaves: readonly string[], event: string): string[] =>
@@ -131,10 +136,12 @@ test("the messages between leader and follower name effects and events that the 
     ];
     return { effects, events: transitions.map(({ event }) => event) };
   };
+
   for (const [from, effect, to, events] of MESSAGES) {
     expect(partsOf(from).effects).toContain(effect);
     expect(partsOf(to).events).toEqual(expect.arrayContaining([...events]));
   }
+
   for (const name of ["leader", "learner-handler", "follower"]) {
     const listed = MESSAGES.filter(([from]) => from === name).map(([, effect]) => effect);
     expect(listed).toEqual(

@@ -44,6 +44,7 @@ test("edges point down unless they return to an earlier state", () => {
   const states = [state("", ["a"]), state("a"), state("b"), state("c")];
   const back = (...edges: ReturnType<typeof edge>[]) =>
     arrows({ edges: [...backEdges(edges, states)] });
+
   expect(back(edge("a", "b"), edge("b", "c"), edge("c", "b"))).toEqual(["c → b"]);
   expect(back(edge("c", "b"))).toEqual([]);
   expect(back(edge("c", "a"))).toEqual(["c → a"]);

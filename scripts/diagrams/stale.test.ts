@@ -98,6 +98,7 @@ test.for(VIEWS)(
           start.y - y - height,
         );
         expect(Math.abs(outside), `${edge.from} → ${edge.to}`).toBeLessThan(1);
+
         const words = label!.content.blocks[0]!.rows.flatMap(({ line }) =>
           line.spans.map(({ text }) => text),
         ).join(" ");
@@ -135,6 +136,7 @@ test("an illegible figure is detected", () => {
     states: placed.states.map((it) => (it.state.path === path ? { ...it, ...by } : it)),
   });
   const end = placed.states.find(({ state }) => state.path === "end");
+
   expect(findFlaws(moved("beginning", { x: end?.x, y: end?.y }))).toContain(
     "beginning overlaps end",
   );

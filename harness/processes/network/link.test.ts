@@ -87,11 +87,13 @@ describe("a link", () => {
     });
     socket.write("a");
     await eventually(() => echoed === "a");
+
     const lift = link.back.disturb({ hold: true });
     socket.write("b");
     await eventually(() => text() === "ab");
     await sleep(50);
     expect(echoed).toBe("a");
+
     lift();
     await eventually(() => echoed === "ab");
   });
@@ -112,14 +114,17 @@ describe("a link", () => {
 
   test("holds back new connections, and forgets those whose client has given up", async () => {
     const lift = link.back.disturb({ hold: true });
+
     const patient = client();
     patient.write("patient");
     const hasty = client();
     hasty.write("hasty");
     await eventually(() => link.connections === 2);
+
     hasty.destroy();
     await eventually(() => link.connections === 1);
     expect(taken).toHaveLength(0);
+
     lift();
     await eventually(() => text() === "patient");
     expect(taken).toHaveLength(1);
@@ -130,17 +135,21 @@ describe("a link", () => {
     client();
     await eventually(() => errors.includes("ECONNRESET"));
     lift();
+
     const socket = client();
     socket.write("a");
     await eventually(() => text() === "a");
+
     errors = [];
     link.reset();
     await eventually(() => errors.includes("ECONNRESET"));
+
     const serve = link.forth.disturb({ halfOpen: true });
     const silent = client();
     silent.write("b");
     await sleep(50);
     expect(text()).toBe("a");
+
     errors = [];
     serve();
     await eventually(() => errors.includes("ECONNRESET"));
@@ -150,15 +159,19 @@ describe("a link", () => {
     const { port } = server.address() as AddressInfo;
     server.close();
     await once(server, "close");
+
     const socket = client();
     socket.write("early");
     await sleep(100);
+
     server.listen({ host: "127.0.0.1", port });
     await eventually(() => text() === "early");
+
     for (const one of taken) one.destroy();
     server.close();
     await once(server, "close");
     errors = [];
+
     client();
     await eventually(() => errors.includes("ECONNRESET"));
   });

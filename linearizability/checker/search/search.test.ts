@@ -65,15 +65,19 @@ test("if a hundred concurrent writes are lost, the later answers determine how m
     const historyWriter = new HistoryWriter();
     const actor = historyWriter.actor(1);
     historyWriter.answer(historyWriter.ask(actor, create("/log", "", "persistent")));
+
     const lost = Array.from({ length: 100 }, (_, i) =>
       historyWriter.ask(actor, setData("/log", String(i))),
     );
     for (const asking of lost.slice(0, happened)) historyWriter.order(asking);
     historyWriter.lose(actor);
     historyWriter.connect(actor, 2);
+
     historyWriter.answer(historyWriter.ask(actor, setData("/log", "after")));
     const lines = historyWriter.end();
     expect(checkBySearch(historyOf(lines)).result).toBe("valid");
+
+    // No number of lost writes explains a version that is higher by 200.
     const wrong = lines.map((line) => {
       if (line.kind !== "ok" || !("stat" in line.res) || line.res.stat === undefined) return line;
       const { stat } = line.res;
@@ -92,14 +96,18 @@ test("the lost writes of many clients are only counted, so that too many are rep
     const reader = historyWriter.actor(1);
     historyWriter.answer(historyWriter.ask(reader, create("/log", "", "persistent")));
     const writers = Array.from({ length: 40 }, (_, i) => historyWriter.actor(2 + i));
+
     const lost = writers.map((writer, i) =>
       historyWriter.ask(writer, setData("/log", String(i % 20))),
     );
     for (const asking of lost.slice(0, happened)) historyWriter.order(asking);
     for (const writer of writers) historyWriter.lose(writer);
+
     historyWriter.answer(historyWriter.ask(reader, setData("/log", "after")));
     const lines = historyWriter.end();
     expect(checkBySearch(historyOf(lines), { budgets: [20_000] }).result).toBe("valid");
+
+    // Forty lost writes and one more cannot make version 42.
     const wrong = lines.map((line) => {
       if (line.kind !== "ok" || !("stat" in line.res) || line.res.stat === undefined) return line;
       const { stat } = line.res;
@@ -166,16 +174,19 @@ test("a search stops at its budget even if most attempts lead to known states", 
     touches: [],
     previousTwin: -1,
   };
+
   // Thirty operations that can take effect in any order, and a thousand that never can.
   const entries = Array.from({ length: 1030 }, (_, op): Entry => {
     return { ...entry, op, call: op, optional: op < 30, pure: false };
   });
+
   const search = new Search(entries, {
     apply: (index) => index < 30,
     undo: () => {},
     high: 0,
     low: 0,
   });
+
   expect(search.run(1000)).toBe("open");
   expect(search.steps).toBe(100_000);
   expect(search.size).toBeLessThan(1000);

@@ -161,6 +161,7 @@ describe("a tail that only an emptied server had", () => {
       compression: "gzip",
       read: () => Buffer.alloc(0),
     } as const;
+
     expect(judged(lines, [{ ...back, snapshots: [received] }, log(1, txns), log(2, txns)])).toEqual(
       ["valid"],
     );

@@ -34,6 +34,7 @@ test("for many small histories, both checkers agree with a search of all orders"
   timeout: 600_000,
 }, () => {
   const counted: Counted = { legal: 0, illegal: 0, wrongZxids: 0, missed: 0 };
+
   for (let seed = SEED; seed < SEED + HISTORIES; seed++) {
     const small = smallHistory(seed);
     const history = historyOf(small.lines.map(unintroduced));
@@ -42,6 +43,7 @@ test("for many small histories, both checkers agree with a search of all orders"
       expect.fail(`seed ${seed}: ${disagreement}\n${describeSmall(history)}`);
     }
   }
+
   expect(counted.legal).toBeGreaterThan(HISTORIES * 0.4);
   expect(counted.illegal + counted.wrongZxids).toBeGreaterThan(HISTORIES * 0.4);
   // Without logs, uncertain changes after lost answers are not checked for a free zxid
@@ -89,6 +91,7 @@ function compare(small: SmallHistory, history: History, counted: Counted): strin
   const traced = hasWitness(history, null);
   const black = checkHistory(history, { logs: null, tickTimeMs: TICK_MS, only: "witness" });
   const both = black.verdict === "valid" && search === "valid";
+
   if (!both && traced) {
     const summary = black.violations[0]?.summary;
     return `without logs the checkers refuse what the oracle takes: ${summary}`;
@@ -96,6 +99,7 @@ function compare(small: SmallHistory, history: History, counted: Counted): strin
   if (logged && !traced) return "with logs the oracle takes what it refuses without";
   if (traced && !ordered) return "there is a witness, but no order";
   if (!small.altered && !logged) return "it was legal when it was made";
+
   if (logged) {
     counted.legal++;
   } else if (ordered) {

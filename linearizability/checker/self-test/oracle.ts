@@ -245,6 +245,7 @@ class TinyTree {
     const path = operations.path[i]!;
     const version = operations.version[i]!;
     const at = zxid ?? 0;
+
     switch (operations.op[i]!) {
       case Op.create:
         return this.#create(path, operations.data[i]!, MODES[operations.mode[i]!]!, at);

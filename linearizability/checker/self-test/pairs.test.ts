@@ -39,15 +39,18 @@ function judge({ script, property, black = property, search = false }: Pair): vo
   const legal = play(script, "legal");
   expect(findings(legal.lines, legal.logs), "the legal twin, with logs").toEqual([]);
   expect(findings(legal.lines, null), "the legal twin, without logs").toEqual([]);
+
   const bad = play(script, "bad");
   expect(findings(bad.lines, bad.logs), "the bad twin, with logs").toContainEqual(
     expect.stringMatching(`^${property} `),
   );
+
   if (black !== null) {
     expect(findings(bad.lines, null), "the bad twin, without logs").toContainEqual(
       expect.stringMatching(`^${black} `),
     );
   }
+
   if (search) {
     expect(
       checkHistory(historyOf(bad.lines), { logs: null, tickTimeMs: 1000, only: "search" }).search

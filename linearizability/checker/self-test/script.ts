@@ -295,6 +295,7 @@ class Player {
       cversion: 0,
       aversion: 0,
     };
+
     return statRecord(
       stat ?? ({ ...blank, ephemeralOwner: 0n, dataLength: 0, numChildren: 0 } as ClientStat),
     );

@@ -26,10 +26,13 @@ function judge(writer: HistoryWriter) {
 function lateRequest(err: number) {
   const writer = new HistoryWriter();
   const actor = writer.actor(1);
+
   const late = writer.ask(actor, create("/late", "1", "persistent"));
   writer.lose(actor);
   writer.connect(actor, 2);
   writer.answer(writer.ask(actor, create("/next", "2", "persistent")));
+
+  // The request from the lost connection is logged after the next one, as an error.
   const zxid = makeZxid(1, writer.txns.length + 1);
   const body = { type: OpCode.error, err } as const;
   writer.txns.push({
@@ -50,6 +53,7 @@ test("a late request of a session that has moved is refused and does not violate
 test("the same applies to a late multi", () => {
   const writer = new HistoryWriter();
   const actor = writer.actor(1);
+
   const late = writer.ask(actor, {
     op: "multi",
     args: { ops: [create("/late", "1", "persistent"), create("/later", "1", "persistent")] },
@@ -57,6 +61,7 @@ test("the same applies to a late multi", () => {
   writer.lose(actor);
   writer.connect(actor, 2);
   writer.answer(writer.ask(actor, create("/next", "2", "persistent")));
+
   const zxid = makeZxid(1, writer.txns.length + 1);
   const errors = [ErrorCode.SESSIONMOVED, ErrorCode.RUNTIMEINCONSISTENCY];
   const txns = errors.map((err) => ({ type: OpCode.error, err }) as const);
@@ -69,6 +74,7 @@ test("the same applies to a late multi", () => {
     body,
     digest: null,
   });
+
   expect(judge(writer)).toEqual([]);
 });
 

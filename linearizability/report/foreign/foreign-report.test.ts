@@ -57,17 +57,20 @@ async function report(text: string, kind: Foreign) {
 test("a stale read of a register is reported with the actual and the expected value", async () => {
   const kind = { model: "register", format: "jepsen" } as const;
   const { page, story, files, smallest, data } = await report(REGISTER, kind);
+
   expect(files).toEqual(["index.html", "report.json", "smallest.jepsen", "story.txt"]);
   expect(page).toContain("Violation of linearizability: the register");
   expect(page).toContain(`class="bar ok culprit"`);
   expect(story.length).toBeLessThanOrEqual(10);
   expect(story.join("\n")).toMatch(/10–11 {2}process 3 {2}read → 3 {2}← this answer is impossible/);
+
   expect(data.explanation.smallest.map(({ is }) => is)).toEqual([
     "process 0: write 3 → ok (line 1)",
     "process 0: write 5 → ok (line 6)",
     "process 3: read → 3 (line 10)",
   ]);
   expect(data.explanation.expected).toBe("read → 5");
+
   expect(checkForeign(smallest, kind.model, kind.format)).toMatchObject({
     verdict: "violation",
     operations: 3,
@@ -77,6 +80,7 @@ test("a stale read of a register is reported with the actual and the expected va
 test("for a value of several appends, only the wrong part is reported", async () => {
   const kind = { model: "kv", format: "edn" } as const;
   const { page, smallest, data } = await report(STORE, kind);
+
   expect(data.explanation.smallest.map(({ is }) => is)).toEqual([
     `process 1: append "[b]" → ok (line 3)`,
     `process 7: get → "" (line 7)`,
@@ -85,6 +89,7 @@ test("for a value of several appends, only the wrong part is reported", async ()
     verdict: "violation",
     operations: 2,
   });
+
   // The script and its licences name addresses, but load nothing: see test/pages/report.test.ts.
   expect(page.split("<script>")[0]).not.toMatch(/(src|href)=(?!"data:)|https?:|@import|url\((?!#)/);
   expect(page.match(/<\/script>/g)).toHaveLength(1);
@@ -118,6 +123,7 @@ function legalHistory(seed: number, model: ModelName): ForeignOperation[] {
     const call = moment - random.next() * 4;
     const end = outcome === "info" ? Number.POSITIVE_INFINITY : moment + random.next() * 4;
     const process = String(operations.length);
+
     operations.push({
       process,
       f,
@@ -139,6 +145,7 @@ function legalHistory(seed: number, model: ModelName): ForeignOperation[] {
     const text = random.chance(0.5) ? `[${moment}]` : random.pick(["a", "ab", "b", ""]);
     const from = random.below(3);
     const to = random.below(3);
+
     switch (
       random.pick(
         model === "register" ? ["read", "write", "cas", "cas"] : ["get", "put", "append", "append"],

@@ -96,13 +96,16 @@ function falsehoodsIn(view: View, layout: Layout): string[] {
         (it) =>
           it.event === event && it.from !== from && isWithin(it.from, from) && !isElsewhere(it),
       );
+
       const rows = wordsOf([
         ...(isHidden(from) ? [] : (boxOf(from)?.rows ?? [])),
         ...layout.anywhere.flatMap(({ lines }) => lines),
       ]);
+
       const staysUnseen = elsewhere.some(
         (it) => !drawn.has(it) && !isIgnored(it) && !isElsewhere(it),
       );
+
       if (isOverridden) {
         mustSay("unless a state inside takes it", "that states inside take its event first");
       } else if (staysUnseen && !rows.includes(eventOf(transition))) {
