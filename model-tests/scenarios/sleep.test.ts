@@ -184,7 +184,8 @@ test("servers stay awake while a member is down, and sleep again when it is back
   const [down, up] = followers as [SimServer, SimServer];
   down.crash({ losesPower: false });
   await ensemble.run(5000);
-  expect([leader, up].map(isAsleep)).toEqual([false, false]);
+  expect(isAsleep(leader)).toBe(false);
+  expect(isAsleep(up)).toBe(false);
 
   down.start();
   await ensemble.until(() => ensemble.servers.every(isAsleep), 5000);

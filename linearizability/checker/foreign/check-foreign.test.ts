@@ -76,7 +76,9 @@ describe("a register", () => {
   test("can begin with a value", () => {
     const verdictAfter = (value: string) =>
       checkForeign(ok("read", "nil", value).join("\n"), "register", "jepsen", 0).verdict;
-    expect(["0", "0N", "nil"].map(verdictAfter)).toEqual(["valid", "valid", "violation"]);
+    expect(verdictAfter("0")).toBe("valid");
+    expect(verdictAfter("0N")).toBe("valid");
+    expect(verdictAfter("nil")).toBe("violation");
   });
 
   test.each([
