@@ -17,11 +17,13 @@ beforeAll(async () => {
     traced: recorder.traced,
   });
   ensemble.start();
+
   const zk = ensemble.client();
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   for (let i = 0; i < 20; i++) await ensemble.get(zk.create(`/n${i}`));
   await ensemble.get(zk.close());
   await ensemble.run(1000);
+
   recorded = recorder.sources();
 }, 60_000);
 
@@ -135,7 +137,8 @@ const TAMPERINGS: readonly Tampering[] = [
       const [, chart, from, event] = (follower.lines[at] as readonly unknown[]).slice(1);
       follower.change(at, 5, "leading.discovery.awaitingFollowers");
       follower.change(at, 4, event);
-      expect([chart, from]).toEqual(["peer", "looking.voting"]);
+      expect(chart).toBe("peer");
+      expect(from).toBe("looking.voting");
     },
   ],
   [

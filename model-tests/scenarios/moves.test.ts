@@ -33,6 +33,7 @@ async function dial(ensemble: ScenarioEnsemble, { name }: SimServer) {
     closed: () => {},
   });
   await ensemble.run(10);
+
   /** Returns the frames that arrive soon afterwards. */
   return async (...frames: Buffer[]): Promise<Buffer[]> => {
     client.send(Buffer.concat(frames));
@@ -126,11 +127,8 @@ test.for(
   async ([late, from]) => {
     for (const meanwhile of keysOf(MEANWHILE)) {
       for (let seed = SEED; seed < SEED + SEEDS; seed++) {
-        expect([meanwhile, seed, await moveAway(from, late, meanwhile, seed)]).toEqual([
-          meanwhile,
-          seed,
-          "new",
-        ]);
+        const data = await moveAway(from, late, meanwhile, seed);
+        expect(data, `${meanwhile}, seed ${seed}`).toBe("new");
       }
     }
   },
@@ -142,9 +140,11 @@ test("a write behind a ConnectRequest that is older than the last move is refuse
     (await dial(ensemble, ensemble.server(id)))(...frames);
   const sessionId = sessionIn(await at(1, greeting(0n)));
   await at(2, greeting(sessionId));
+
   const { err, zxid } = headerOf((await at(3, greeting(sessionId), SET_OLD))[1]);
   expect(err).toBe(ErrorCode.CONNECTIONLOSS);
   expect(headerOf((await at(4, greeting(sessionId, zxid), SET_OLD))[1]).err).toBe(ErrorCode.OK);
+
   // A client that waits for the answer is evidently there.
   const patient = await dial(ensemble, ensemble.server(5));
   await patient(greeting(sessionId));
@@ -191,17 +191,21 @@ test("a local session ends if its observer's last master may still have its writ
   const ensemble = await startEnsemble(1, "localSessionsEnabled=true");
   const observer = ensemble.servers.find(({ server }) => server?.view.mode() === "observer")!;
   const master = ensemble.server(observer.server!.member.learnsFrom!);
+
   const connect = async (id: bigint) => {
     const send = await dial(ensemble, observer);
     return { send, id: sessionIn(await send(greeting(id))) };
   };
   const writer = await connect(0n);
   const idle = await connect(0n);
+
   master.pause();
   await writer.send(SET_OLD);
   ensemble.network.reset(observer.name, master.name);
   await ensemble.run(3000);
-  expect([(await connect(writer.id)).id, (await connect(idle.id)).id]).toEqual([0n, idle.id]);
+
+  expect((await connect(writer.id)).id).toBe(0n);
+  expect((await connect(idle.id)).id).toBe(idle.id);
 });
 
 test("a local session is not resumed while the leader has its write from before a broken link", async () => {
@@ -210,14 +214,17 @@ test("a local session is not resumed while the leader has its write from before 
   const old = await dial(ensemble, follower);
   const sessionId = sessionIn(await old(greeting(0n)));
   const leader = ensemble.leader()!;
+
   for (const server of ensemble.servers) {
     if (server !== follower) ensemble.network.stall(server.name, leader.name, 1500);
   }
   await old(SET_OLD);
   ensemble.network.reset(follower.name, leader.name);
   await ensemble.run(500);
+
   const resumed = await dial(ensemble, follower);
   expect(await resumed(greeting(sessionId))).toEqual([]);
+
   await ensemble.run(1500);
   expect(sessionIn(await resumed())).toBe(sessionId);
 });
@@ -276,6 +283,7 @@ test.for([true, false])(
     const master = ensemble.server(observer.server!.member.learnsFrom!);
     const old = await dial(ensemble, master);
     const sessionId = sessionIn(await old(greeting(0n)));
+
     if (!recorded) {
       const { revalidateFor } = Primary.prototype;
       const apache = vi.spyOn(Primary.prototype, "revalidateFor");
@@ -288,6 +296,7 @@ test.for([true, false])(
       });
       onTestFinished(() => apache.mockRestore());
     }
+
     ensemble.leader()!.pause();
     await (await dial(ensemble, observer))(greeting(sessionId));
     await old(SET_OLD);
@@ -298,9 +307,8 @@ test.for([true, false])(
     await returned(greeting(sessionId, master.server!.database.lastProcessedZxid));
     const replies = await returned(request(3, ...op.create("/n-", { flags: 2 })));
     // Under Apache's leader, the server cannot know whose txn it is, and closes the connection.
-    expect([replies.length, master.server!.service.connectionCount]).toEqual(
-      recorded ? [1, 1] : [0, 0],
-    );
+    expect(replies).toHaveLength(recorded ? 1 : 0);
+    expect(master.server!.service.connectionCount).toBe(recorded ? 1 : 0);
   },
 );
 
@@ -311,10 +319,8 @@ test("an idle connection stays when its session moves, and reads, but cannot wri
   await second(greeting(sessionIn(await first(greeting(0n)))));
   const errorOf = async (send: typeof first, frame: Buffer) => headerOf((await send(frame))[0]).err;
   expect(await errorOf(first, request(1, ...op.getData("/")))).toBe(ErrorCode.OK);
-  expect([await first(SET_OLD), ensemble.server(1).server!.service.connectionCount]).toEqual([
-    [],
-    0,
-  ]);
+  expect(await first(SET_OLD)).toEqual([]);
+  expect(ensemble.server(1).server!.service.connectionCount).toBe(0);
   expect(await errorOf(second, SET_OLD)).toBe(ErrorCode.OK);
 });
 
@@ -324,8 +330,10 @@ test.for(["leader", "follower", "observer"])(
     const ensemble = await startEnsemble(1);
     const old = await dial(ensemble, ensemble.server(2));
     const sessionId = sessionIn(await old(greeting(0n)));
+
     for (const server of ensemble.servers) server.isDiskStalled = true;
     await old(SET_OLD);
+
     const moved = await dial(
       ensemble,
       ensemble.servers.find(({ server }) => server?.view.mode() === mode)!,
@@ -333,15 +341,18 @@ test.for(["leader", "follower", "observer"])(
     await moved(greeting(sessionId));
     await ensemble.run(200);
     expect(sessionIn(await moved())).toBe(sessionId);
+
     const early = await moved(
       request(4, ...op.getData("/")),
       request(5, ...op.setData("/", "new")),
       request(-2, ...op.ping),
     );
     expect(early.map((reply) => headerOf(reply).xid)).toEqual([-2]);
+
     for (const server of ensemble.servers) server.isDiskStalled = false;
     await ensemble.run(100);
     const [read, written] = await moved();
-    expect([read?.includes("old"), headerOf(written).err]).toEqual([true, ErrorCode.OK]);
+    expect(read?.toString("latin1")).toContain("old");
+    expect(headerOf(written).err).toBe(ErrorCode.OK);
   },
 );

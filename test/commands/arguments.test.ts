@@ -83,14 +83,12 @@ test("a mistyped command or option is answered with the name that was meant", as
 test("a wrong option is answered with a sentence that names it", async () => {
   const outcomes = await Promise.all(COMMANDS.map((args) => run([...args, "--no-such-option"])));
   for (const [index, { code, output, errors }] of outcomes.entries()) {
-    const name = COMMANDS[index];
-    expect([name, output, errors]).toEqual([
-      name,
-      "",
-      expect.stringMatching(/^[A-Z].*--no-such-option/),
-    ]);
+    const command = COMMANDS[index]!;
+    const name = command.join(" ");
+    expect(output, name).toBe("");
+    expect(errors, name).toMatch(/^[A-Z].*--no-such-option/);
     // The shell has the exit codes of zkCli.sh.
-    expect([name, code]).toEqual([name, name?.includes("cli") ? 1 : 2]);
+    expect(code, name).toBe(command.includes("cli") ? 1 : 2);
     expect(errors).not.toMatch(/^\s+at /m);
   }
 });
@@ -104,10 +102,12 @@ test("an option without its value does not take the next option as one", async (
     "127.0.0.1:1",
     "--replace",
   ];
+
   expect(await run([...restore, "--auth", "--dry-run"])).toMatchObject({
     code: 2,
     errors: expect.stringMatching(/^Option '--auth .*' argument missing/),
   });
+
   expect((await run([...restore, "--auth=-x:y"])).errors).toContain(
     "no-such-backup does not exist",
   );
@@ -128,7 +128,8 @@ test("`zoetrope server` loads neither effect nor the other commands", async () =
 
 test("an invalid server id is named", async () => {
   const { code, errors } = await run(["bin/zoetrope", "lead", "two"]);
-  expect([code, errors]).toEqual([2, expect.stringContaining('not "two"')]);
+  expect(code).toBe(2);
+  expect(errors).toContain('not "two"');
 });
 
 test("every npm script parses its arguments and prints its usage with runTool", () => {
@@ -141,7 +142,7 @@ test("every npm script parses its arguments and prints its usage with runTool", 
   expect(modules.length).toBeGreaterThan(15);
   for (const module of modules) {
     const source = readFileSync(inCheckout(`${module}.ts`), "utf8");
-    expect([module, source]).toEqual([module, expect.stringMatching(/^await runTool\(/m)]);
+    expect(source, module).toMatch(/^await runTool\(/m);
   }
 });
 
@@ -151,15 +152,18 @@ test("a test ensemble keeps running when its output is no longer read, and obeys
     cwd: inCheckout("."),
   });
   onTestFinished(() => void child.kill());
+
   const [line] = (await once(child.stdout, "data")) as [Buffer];
   child.stdout.destroy();
   const { control } = JSON.parse(line.toString()) as { readonly control: string };
+
   expect((await fetch(`${control}/ready`, { method: "POST" })).status).toBe(200);
   expect((await fetch(`${control}/reset`)).status).toBe(405);
   expect(
     (await fetch(`${control}/reset`, { method: "POST", headers: { origin: "http://example.org" } }))
       .status,
   ).toBe(403);
+
   const unknown = await fetch(`${control}/nope`, { method: "POST" });
   expect(await unknown.json()).toEqual({
     error: expect.stringMatching(

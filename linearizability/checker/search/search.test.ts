@@ -46,7 +46,15 @@ test.each([20, 320])("a list of %i children is compared with each child", (child
   lists(historyWriter, children);
   const lines = historyWriter.end();
   const { result, partitions } = checkBySearch(historyOf(lines));
-  expect([result, partitions > 1]).toEqual(["valid", children > 300]);
+  expect(result).toBe("valid");
+
+  // Only a long list is split into partitions.
+  if (children > 300) {
+    expect(partitions).toBeGreaterThan(1);
+  } else {
+    expect(partitions).toBeLessThanOrEqual(1);
+  }
+
   const missing = checkBySearch(historyOf(without(lines, "7")));
   expect(missing.result).toBe("invalid");
   expect(missing.stuck!.partition.name).toBe(children > 300 ? "/set/7" : "/set");
@@ -57,15 +65,19 @@ test("if a hundred concurrent writes are lost, the later answers determine how m
     const historyWriter = new HistoryWriter();
     const actor = historyWriter.actor(1);
     historyWriter.answer(historyWriter.ask(actor, create("/log", "", "persistent")));
+
     const lost = Array.from({ length: 100 }, (_, i) =>
       historyWriter.ask(actor, setData("/log", String(i))),
     );
     for (const asking of lost.slice(0, happened)) historyWriter.order(asking);
     historyWriter.lose(actor);
     historyWriter.connect(actor, 2);
+
     historyWriter.answer(historyWriter.ask(actor, setData("/log", "after")));
     const lines = historyWriter.end();
     expect(checkBySearch(historyOf(lines)).result).toBe("valid");
+
+    // No number of lost writes explains a version that is higher by 200.
     const wrong = lines.map((line) => {
       if (line.kind !== "ok" || !("stat" in line.res) || line.res.stat === undefined) return line;
       const { stat } = line.res;
@@ -84,14 +96,18 @@ test("the lost writes of many clients are only counted, so that too many are rep
     const reader = historyWriter.actor(1);
     historyWriter.answer(historyWriter.ask(reader, create("/log", "", "persistent")));
     const writers = Array.from({ length: 40 }, (_, i) => historyWriter.actor(2 + i));
+
     const lost = writers.map((writer, i) =>
       historyWriter.ask(writer, setData("/log", String(i % 20))),
     );
     for (const asking of lost.slice(0, happened)) historyWriter.order(asking);
     for (const writer of writers) historyWriter.lose(writer);
+
     historyWriter.answer(historyWriter.ask(reader, setData("/log", "after")));
     const lines = historyWriter.end();
     expect(checkBySearch(historyOf(lines), { budgets: [20_000] }).result).toBe("valid");
+
+    // Forty lost writes and one more cannot make version 42.
     const wrong = lines.map((line) => {
       if (line.kind !== "ok" || !("stat" in line.res) || line.res.stat === undefined) return line;
       const { stat } = line.res;
@@ -128,7 +144,8 @@ test("znodes connected by multis are searched nearly as fast as separate ones", 
 
   const lines = historyWriter.end();
   const { result, partitions } = checkBySearch(historyOf(lines), { budgets: [2000] });
-  expect([result, partitions]).toEqual(["valid", 1]);
+  expect(result).toBe("valid");
+  expect(partitions).toBe(1);
 
   const at = lines.findLastIndex((line) => line.kind === "ok");
   const last = lines[at] as Line & { kind: "ok"; res: { stat: { version: number } } };
@@ -143,7 +160,8 @@ test("a lost write is not skipped if its version is read, even much later", () =
   const options = { seed: 4, mix, procs: 20, pipeline: 5, breaks: 0.001, expires: 0.1 };
   new LegalHistoryGenerator(options, (line) => lines.push(line)).run(6000);
   const { result, operations } = checkBySearch(historyOf(lines), { budgets: [10_000] });
-  expect([result, operations > 5000]).toEqual(["valid", true]);
+  expect(result).toBe("valid");
+  expect(operations).toBeGreaterThan(5000);
 });
 
 test("a search stops at its budget even if most attempts lead to known states", () => {
@@ -156,16 +174,19 @@ test("a search stops at its budget even if most attempts lead to known states", 
     touches: [],
     previousTwin: -1,
   };
+
   // Thirty operations that can take effect in any order, and a thousand that never can.
   const entries = Array.from({ length: 1030 }, (_, op): Entry => {
     return { ...entry, op, call: op, optional: op < 30, pure: false };
   });
+
   const search = new Search(entries, {
     apply: (index) => index < 30,
     undo: () => {},
     high: 0,
     low: 0,
   });
+
   expect(search.run(1000)).toBe("open");
   expect(search.steps).toBe(100_000);
   expect(search.size).toBeLessThan(1000);
