@@ -5,7 +5,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import type { SessionId } from "../../spec/vocabulary.ts";
-import { LeadershipProof } from "../../src/server/replication/leader/leadership-proof.ts";
+import { ReadIndex } from "../../src/server/replication/leader/read-index.ts";
 import { Leases } from "../../src/server/requests/connection/leases.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 
@@ -196,10 +196,7 @@ test.for([
   [
     "a leader confirms without a quorum",
     "its follower and the leader are cut off together",
-    () =>
-      vi
-        .spyOn(LeadershipProof.prototype, "confirm")
-        .mockImplementation((_, complete) => complete()),
+    () => vi.spyOn(ReadIndex.prototype, "confirm").mockImplementation((_, complete) => complete()),
   ],
 ] as const)("two holders are noticed if %s", { timeout: 300_000 }, async ([, fault, plant]) => {
   const planted = plant();

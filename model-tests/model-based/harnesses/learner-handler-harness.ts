@@ -309,7 +309,7 @@ const nothing = (): void => {};
 const NO_LINKS = { connect: () => null, listen: nothing, unlisten: nothing };
 /** Serving clients is covered by other tests. */
 const PRIMARY = {
-  proof: { pinged: nothing, progress: nothing },
+  readIndex: { pinged: nothing, progress: nothing },
   closeLostSessions: nothing,
   tick: nothing,
 };

@@ -228,7 +228,7 @@ export class LeaderRole extends LearnerMaster {
    * begun without this learner, and may need its answer for a quorum.
    */
   served(handler: LearnerHandler): void {
-    if (this.primary?.proof.isInRound) this.ping(handler);
+    if (this.primary?.readIndex.isInRound) this.ping(handler);
   }
 
   /**
@@ -279,7 +279,7 @@ export class LeaderRole extends LearnerMaster {
       syncedFollowers,
       syncedNonVotingFollowers,
       syncedObservers,
-      pendingSyncs: this.primary.proof.pendingCount,
+      pendingSyncs: this.primary.readIndex.pendingCount,
       establishedAtMs: this.primary.establishedAtMs,
       lastProposed: this.primary.broadcast.lastProposed,
       synced: this.views(),
@@ -407,7 +407,7 @@ export class LeaderRole extends LearnerMaster {
     const primary = this.serving;
 
     // The answer may complete the round of pings that a sync waits for.
-    primary.proof.advance(primary.broadcast.lastCommitted);
+    primary.readIndex.advance(primary.broadcast.lastCommitted);
     if (sessions === null) return;
 
     // Only the leader expires sessions, and it does not see the clients of other servers.
@@ -439,7 +439,7 @@ export class LeaderRole extends LearnerMaster {
     } else if (isRenewal && timeoutMs === ANY_ORDER_TIMEOUT) {
       // Does a leader with a quorum have the learner's reports of active sessions? Any answer means
       // yes, and renews the leases of these sessions.
-      primary.proof.confirm(primary.broadcast.lastCommitted, () => answer(false));
+      primary.readIndex.confirm(primary.broadcast.lastCommitted, () => answer(false));
     } else {
       // May a client resume its session at this learner? This is Apache's only use of the packet.
       primary.revalidateFor(handler.sid, sessionId, timeoutMs, answer);
@@ -475,7 +475,7 @@ export class LeaderRole extends LearnerMaster {
 
   protected ping(handler: LearnerHandler): void {
     handler.ping(this.broadcast?.lastProposed ?? makeZxid(this.chart.context.newEpoch, 0));
-    this.primary?.proof.pinged(handler);
+    this.primary?.readIndex.pinged(handler);
   }
 
   /** Pings a follower for a round that confirms the leadership. */

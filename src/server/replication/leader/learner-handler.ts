@@ -46,7 +46,7 @@ import type { PacketLink } from "../packet-link.ts";
 import { implausibleHistory } from "../plausibility-checks.ts";
 import type { RoleServices } from "../role-services.ts";
 import type { ForwardingLink } from "./leader-broadcast.ts";
-import type { PingedLink } from "./leadership-proof.ts";
+import type { PingedLink } from "./read-index.ts";
 
 /** The peer chart's hot events that come from a learner. Packets are valid only during the call. */
 export interface LearnerFunctions {

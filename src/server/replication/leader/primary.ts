@@ -29,7 +29,7 @@ import { SessionTracker } from "../../sessions/session-tracker.ts";
 import type { Replica } from "../replica.ts";
 import { ContainerManager, type ContainerRules } from "./container-manager.ts";
 import type { LeaderBroadcast, Proposal } from "./leader-broadcast.ts";
-import { LeadershipProof, type PingedLink } from "./leadership-proof.ts";
+import { type PingedLink, ReadIndex } from "./read-index.ts";
 
 /** What a primary needs to know about its role. */
 export interface Leadership {
@@ -84,7 +84,7 @@ export class Primary implements Upstream {
   readonly mode: "leader" | "standalone";
   readonly serverId: ServerId;
   readonly broadcast: LeaderBroadcast;
-  readonly proof: LeadershipProof;
+  readonly readIndex: ReadIndex;
   readonly tracker: SessionTracker;
 
   /** Monotonic time in ms at which this server began to order writes. */
@@ -129,7 +129,7 @@ export class Primary implements Upstream {
     this.tracker.restart(replica.database.sessions, this.establishedAtMs);
 
     this.#prepare = options.prepare(this.tracker);
-    this.proof = new LeadershipProof(options.self, broadcast, leadership.voters, leadership.ping);
+    this.readIndex = new ReadIndex(options.self, broadcast, leadership.voters, leadership.ping);
   }
 
   get preparesKeeperWrites(): boolean {
@@ -259,7 +259,7 @@ export class Primary implements Upstream {
    */
   syncFor(complete: () => void): void {
     this.#waitingSyncs++;
-    this.proof.awaitSync(this.broadcast.lastProposed, this.broadcast.lastCommitted, () => {
+    this.readIndex.awaitSync(this.broadcast.lastProposed, this.broadcast.lastCommitted, () => {
       this.#waitingSyncs--;
       complete();
     });
@@ -327,7 +327,7 @@ export class Primary implements Upstream {
   checkSession({ sessionId, timeoutMs }: ActiveSession, answer: (isAlive: boolean) => void): void {
     const nowMs = this.#options.environment.monotonicMs();
     const isAlive = this.tracker.touch(sessionId, timeoutMs, nowMs);
-    this.proof.confirm(this.broadcast.lastCommitted, () => answer(isAlive));
+    this.readIndex.confirm(this.broadcast.lastCommitted, () => answer(isAlive));
   }
 
   /** Starts the timeouts of these sessions again. */
@@ -340,7 +340,7 @@ export class Primary implements Upstream {
    * from `touch`, but that helps only if no other leader has taken over.
    */
   renew(): void {
-    this.proof.confirm(this.broadcast.lastCommitted, () => this.#options.service.renewed());
+    this.readIndex.confirm(this.broadcast.lastCommitted, () => this.#options.service.renewed());
   }
 
   /** The session's client was active, so its timeout starts again. */
@@ -398,7 +398,7 @@ export class Primary implements Upstream {
     const skippedChecks = Math.round((nowMs - last.atMs) / intervalMs - 1);
     this.tracker.postpone(skippedChecks * intervalMs, nowMs);
 
-    this.#lastExpiryCheck = { atMs: nowMs, isAnswered: this.proof.watchPings() };
+    this.#lastExpiryCheck = { atMs: nowMs, isAnswered: this.readIndex.watchPings() };
     return true;
   }
 
@@ -445,7 +445,7 @@ export class Primary implements Upstream {
     this.#options.replica.deliverTxn(txn, entry);
 
     // A sync is answered once everything before it is committed and applied.
-    if (this.#waitingSyncs > 0) this.proof.advance(this.broadcast.lastCommitted);
+    if (this.#waitingSyncs > 0) this.readIndex.advance(this.broadcast.lastCommitted);
   }
 
   #countCommit({ proposedAtMs }: Proposal): void {

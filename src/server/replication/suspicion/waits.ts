@@ -30,7 +30,7 @@ export class Waits {
     const primary = roles.leader?.primary;
     if (primary == null) return service.awaitsEnsemble;
 
-    return primary.broadcast.outstandingCount > 0 || primary.proof.isInRound;
+    return primary.broadcast.outstandingCount > 0 || primary.readIndex.isInRound;
   }
 
   /** Whether something that was awaited at the last call of `watch` has made no progress since. */
@@ -47,11 +47,11 @@ export class Waits {
     // slow network, where the answer to an alarm would come too late to prevent a suspicion.
     const primary = roles.leader?.primary;
     if (primary != null) {
-      const { broadcast, proof } = primary;
+      const { broadcast, readIndex } = primary;
       const { lastCommitted, outstandingCount } = broadcast;
       if (outstandingCount > 0) watched.push(() => broadcast.lastCommitted === lastCommitted);
 
-      const isAnswered = proof.watchPings();
+      const isAnswered = readIndex.watchPings();
       if (!isAnswered()) watched.push(() => !isAnswered());
     }
 

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
 import type { ServerId, Zxid } from "../../../../spec/vocabulary.ts";
-import { LeadershipProof, type PingedLink } from "./leadership-proof.ts";
+import { type PingedLink, ReadIndex } from "./read-index.ts";
 
 const at = (zxid: number) => zxid as Zxid;
 
-function proof(voters: number) {
+function readIndex(voters: number) {
   const links: PingedLink[] = [];
   for (let sid = 2; sid <= voters; sid++) {
     links.push({ sid: sid as ServerId, pingsSent: 0, pingsAnswered: 0 });
@@ -12,7 +12,7 @@ function proof(voters: number) {
 
   const quorum = { voters: Array.from({ length: voters }, (_, i) => (i + 1) as ServerId) };
   const completed: string[] = [];
-  const it = new LeadershipProof(
+  const it = new ReadIndex(
     1 as ServerId,
     { quorum },
     () => links,
@@ -36,7 +36,7 @@ function proof(voters: number) {
 }
 
 test("a single voter completes a sync without asking others", () => {
-  const { sync, completed } = proof(1);
+  const { sync, completed } = readIndex(1);
   sync("a");
   sync("b");
   expect(completed).toEqual(["a", "b"]);
@@ -45,7 +45,7 @@ test("a single voter completes a sync without asking others", () => {
 // ZOOKEEPER-1675: a deposed leader that does not know it yet answers a sync, and the read after it
 // misses a committed write.
 test("a sync waits until a quorum has answered a ping that was sent after it", () => {
-  const { sync, answer, completed, links } = proof(3);
+  const { sync, answer, completed, links } = readIndex(3);
   (links[0] as PingedLink).pingsSent = 1; // a ping sent before the sync and not answered yet
   sync("a");
   expect(completed).toEqual([]);
@@ -56,7 +56,7 @@ test("a sync waits until a quorum has answered a ping that was sent after it", (
 });
 
 test("a sync that arrives during a round waits for the next one", () => {
-  const { sync, answer, completed } = proof(3);
+  const { sync, answer, completed } = readIndex(3);
   sync("a");
   sync("b");
   answer(0);
@@ -66,7 +66,7 @@ test("a sync that arrives during a round waits for the next one", () => {
 });
 
 test("a sync waits for the writes before it", () => {
-  const { it, sync, answer, completed } = proof(3);
+  const { it, sync, answer, completed } = readIndex(3);
   sync("a", 7, 5);
   answer(0, 5);
   expect(completed).toEqual([]);
@@ -75,7 +75,7 @@ test("a sync waits for the writes before it", () => {
 });
 
 test("syncs complete in the order of their arrival", () => {
-  const { it, sync, answer, completed } = proof(3);
+  const { it, sync, answer, completed } = readIndex(3);
   sync("late", 9, 5);
   sync("early", 5, 5);
   answer(0, 5);
@@ -86,7 +86,7 @@ test("syncs complete in the order of their arrival", () => {
 });
 
 test("a learner that joins during the round counts from its next ping on", () => {
-  const { it, sync, answer, completed, links } = proof(3);
+  const { it, sync, answer, completed, links } = readIndex(3);
   const [, third] = links.splice(0);
   sync("a");
   links.push(third as PingedLink);

@@ -1,7 +1,8 @@
 /**
  * Confirms that a leader still leads, before it answers a `sync` or renews the leases of sessions.
  * A leader that was deposed without knowing it would otherwise answer from an outdated state
- * (ZOOKEEPER-1675). Raft's ReadIndex works in the same way.
+ * (ZOOKEEPER-1675). This is Raft's ReadIndex: see Ongaro's thesis, "Consensus: Bridging Theory and
+ * Practice", section 6.4.
  *
  * The leader pings all its followers: this is a "round". Once a quorum has answered a round that
  * began after a request arrived, no newer leader can have been established before that request.
@@ -17,7 +18,7 @@ export interface PingedLink {
   pingsAnswered: number;
 }
 
-/** Something that waits until the round with this number is proven. */
+/** Something that waits until the round with this number is confirmed. */
 interface Confirmation {
   readonly round: number;
   readonly complete: () => void;
@@ -28,7 +29,7 @@ interface PendingSync extends Confirmation {
   readonly after: Zxid;
 }
 
-export class LeadershipProof {
+export class ReadIndex {
   readonly #self: ServerId;
   readonly #rule: { readonly quorum: QuorumConfig };
   readonly #links: () => Iterable<PingedLink>;
@@ -47,7 +48,7 @@ export class LeadershipProof {
    */
   #roundsWanted = 0;
   #roundsStarted = 0;
-  #roundsProven = 0;
+  #roundsConfirmed = 0;
 
   /** For the current round: the number of the ping that each link must have answered. */
   #awaitedPings = new Map<PingedLink, number>();
@@ -71,7 +72,7 @@ export class LeadershipProof {
 
   /** Whether a round has begun that a quorum has not answered yet. */
   get isInRound(): boolean {
-    return this.#roundsStarted > this.#roundsProven;
+    return this.#roundsStarted > this.#roundsConfirmed;
   }
 
   /** The number of syncs that wait. */
@@ -131,11 +132,11 @@ export class LeadershipProof {
 
   /** Completes all that need not wait any longer. Called after an answered ping or a commit. */
   advance(committed: Zxid): void {
-    // This is a loop because a quorum of one proves a round as soon as it has started.
-    while (this.#roundsProven < this.#roundsWanted) {
+    // This is a loop because a quorum of one confirms a round as soon as it has started.
+    while (this.#roundsConfirmed < this.#roundsWanted) {
       if (!this.isInRound) this.#startRound();
       if (!this.#isRoundAnswered()) break;
-      this.#roundsProven = this.#roundsStarted;
+      this.#roundsConfirmed = this.#roundsStarted;
     }
 
     this.#completeConfirmations();
@@ -145,7 +146,7 @@ export class LeadershipProof {
   #completeConfirmations(): void {
     for (;;) {
       const confirmation = this.#confirmations[0];
-      if (confirmation === undefined || confirmation.round > this.#roundsProven) return;
+      if (confirmation === undefined || confirmation.round > this.#roundsConfirmed) return;
 
       // It is removed first, because `complete` may ask for the next confirmation.
       this.#confirmations.shift();
@@ -156,7 +157,7 @@ export class LeadershipProof {
   #completeSyncs(committed: Zxid): void {
     for (;;) {
       const sync = this.#syncs[this.#oldest];
-      if (sync === undefined || sync.round > this.#roundsProven || sync.after > committed) break;
+      if (sync === undefined || sync.round > this.#roundsConfirmed || sync.after > committed) break;
 
       this.#oldest++;
       sync.complete();
