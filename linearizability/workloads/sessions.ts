@@ -76,7 +76,7 @@ async function live(
     await createEphemeral(client, random, home, i);
   }
 
-  for (let act = 0; act < 4 && client.alive && context.running; act++) {
+  for (let round = 0; round < 4 && client.alive && context.running; round++) {
     const end: End = random.weighted({ close: 30, expire: 20, move: 35, nearly: 15 });
     if (end === "close") break;
     await disturb(context, client, random, links, home, end);

@@ -8,7 +8,7 @@ import { STATES } from "./coverage.ts";
 import { EXCUSES, excuseName } from "./oracle/excuses.ts";
 import { REQUEST_NAMES } from "./oracle/messages.ts";
 import { RULES } from "./oracle/rules.ts";
-import { ACT_NAMES, type Schedule } from "./schedule.ts";
+import { OPERATION_NAMES, type Schedule } from "./schedule.ts";
 import type { Outcome } from "./simulate.ts";
 
 /** Real time after which a run is given up. The average run takes half a second. */
@@ -112,7 +112,7 @@ export class Campaign {
     return {
       rules: absent(Object.keys(RULES)),
       "successful requests": REQUEST_NAMES.filter((name) => !this.counts.has(`${name} OK`)),
-      acts: absent(ACT_NAMES),
+      operations: absent(OPERATION_NAMES),
       excuses: absent(EXCUSES.map(excuseName)),
       states: STATES.filter((state) => !this.#states.has(state)),
     };

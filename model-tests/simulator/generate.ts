@@ -1,12 +1,12 @@
 /**
  * Generates the schedule of a simulated run (schedule.ts) from a seed.
  *
- * Each schedule has only a few kinds of acts, so that these meet each other often (swarm testing:
- * Groce et al., ISSTA 2012). A theme decides which kinds these are. The steps of the schedule
- * repeat an episode, a short sequence of these acts, with random variations.
+ * Each schedule has only a few kinds of operations, so that these meet each other often (swarm
+ * testing: Groce et al., ISSTA 2012). A theme decides which kinds these are. The steps of the
+ * schedule repeat an episode, a short sequence of these operations, with random variations.
  *
- * Chance alone would leave out some acts for minutes. So every second seed has the next act in
- * turn, and any `SEEDS_PER_ROUND` consecutive seeds have them all.
+ * Chance alone would leave out some operations for minutes. So every second seed has the next
+ * operation in turn, and any `SEEDS_PER_ROUND` consecutive seeds have them all.
  *
  * A value that occurs several times in a list is drawn more often. Any change to the order of the
  * draws changes the run of every seed.
@@ -17,16 +17,22 @@ import { NEMESES } from "../../linearizability/nemeses/index.ts";
 import { WORKLOADS } from "../../linearizability/workloads/index.ts";
 import { THRESHOLDS } from "../../src/common/threshold.ts";
 import { Random } from "../../src/testing/random.ts";
-import { EXACT_FAULTS, hasReconfigs, LONE_ACTS, ORDINARY_ACTS, RECONFIGS } from "./acts.ts";
 import { drawGroups } from "./groups.ts";
+import {
+  EXACT_FAULTS,
+  EXCLUSIVE_OPERATIONS,
+  hasReconfigs,
+  ORDINARY_OPERATIONS,
+  RECONFIGS,
+} from "./operations.ts";
 import { KEEPER, MIXES, TOPIC_NAMES } from "./requests.ts";
 import {
-  ACT_NAMES,
   AIMABLE,
   CUES,
   ENDINGS,
   FEATURES,
   FUZZY_SNAPSHOTS,
+  OPERATION_NAMES,
   PHASES,
   PREFERS_SNAPSHOTS,
   REUSED_ENTRIES,
@@ -37,10 +43,10 @@ import {
 
 const EXACT = Object.keys(EXACT_FAULTS);
 
-/** The order in which the acts take turns. It is mixed, to keep similar acts apart. */
-const TURNS = new Random(1).shuffled(ACT_NAMES);
+/** The order in which the operations take turns. It is mixed, to keep similar operations apart. */
+const TURNS = new Random(1).shuffled(OPERATION_NAMES);
 
-/** Any this many consecutive seeds have every act. */
+/** Any this many consecutive seeds have every operation. */
 export const SEEDS_PER_ROUND = 2 * TURNS.length;
 
 const CRASHES = [
@@ -61,7 +67,7 @@ const DELAYS = [
   "late client",
 ];
 
-/** Acts that tend to change the leader, or the followers that it has. */
+/** Operations that tend to change the leader, or the followers that it has. */
 const UPHEAVALS = [
   "kill-leader",
   "kill-leader",
@@ -81,7 +87,8 @@ const BRIEF_FAULTS = ["move between writes", "outage right after a commit"];
 const REQUESTS = ["request", "all request", "pipeline"];
 const ANY_NEMESIS = [...AIMABLE, ...NEMESES.map(({ name }) => name)];
 
-const disruptsEnsemble = (act: string) => [...CRASHES, ...UPHEAVALS, "wrong leader"].includes(act);
+const disruptsEnsemble = (operation: string) =>
+  [...CRASHES, ...UPHEAVALS, "wrong leader"].includes(operation);
 
 /** What a run is mostly about. */
 interface Theme {
@@ -91,15 +98,15 @@ interface Theme {
   /** The choices for `Schedule.longestMs`. */
   readonly longestMs: readonly number[];
 
-  /** The episode of a run has one act from each of these lists. */
-  readonly acts: readonly (readonly string[])[];
+  /** The episode of a run has one operation from each of these lists. */
+  readonly operations: readonly (readonly string[])[];
 }
 
 const THEMES = {
   requests: {
     steps: 70,
     longestMs: [5, 30],
-    acts: [
+    operations: [
       ["pipeline"],
       ["all request"],
       ["move", "move between writes", "close", "close", "request"],
@@ -111,7 +118,7 @@ const THEMES = {
   sessions: {
     steps: 14,
     longestMs: [800, 1500],
-    acts: [
+    operations: [
       ["steady requests"],
       [...DELAYS, "silence"],
       REQUESTS,
@@ -122,7 +129,7 @@ const THEMES = {
   moves: {
     steps: 44,
     longestMs: [30, 60, 300],
-    acts: [
+    operations: [
       [...DELAYS, "all request"],
       ["request"],
       ["move", "several moves", "move between writes", "link breaks behind writes"],
@@ -133,7 +140,7 @@ const THEMES = {
   failovers: {
     steps: 30,
     longestMs: [30, 100],
-    acts: [
+    operations: [
       [...DELAYS, "late input", "late disk"],
       ["all request"],
       [...UPHEAVALS, ...CRASHES],
@@ -144,7 +151,7 @@ const THEMES = {
   leaders: {
     steps: 44,
     longestMs: [30, 100],
-    acts: [
+    operations: [
       ["request", "late disk"],
       REQUESTS,
       [...CRASHES, "txn that nobody gets", "broken links"],
@@ -155,7 +162,7 @@ const THEMES = {
   members: {
     steps: 30,
     longestMs: [40, 300],
-    acts: [
+    operations: [
       [...DELAYS, "late disk", "request"],
       [...RECONFIGS, "transfer", "failed transfer"],
       ["all request"],
@@ -165,7 +172,7 @@ const THEMES = {
   observers: {
     steps: 20,
     longestMs: [30, 100],
-    acts: [
+    operations: [
       ["moves to an observer and its master"],
       ["syncs between writes", "syncs behind a late link"],
       [...DELAYS, "move", "close", "restart between writes", "observer without followers"],
@@ -176,7 +183,7 @@ const THEMES = {
   minorities: {
     steps: 8,
     longestMs: [5000],
-    acts: [
+    operations: [
       REQUESTS,
       ["kill-quorum", "partition-one", "read-only minority", "read-only minority"],
       ["steady requests"],
@@ -186,7 +193,7 @@ const THEMES = {
   files: {
     steps: 30,
     longestMs: [30, 150],
-    acts: [
+    operations: [
       ["pipeline", "steady requests"],
       ["snapshot", "purge", "late disk", "late input"],
       [...CRASHES, "restart between writes", "restart between writes"],
@@ -197,12 +204,12 @@ const THEMES = {
   rot: {
     steps: 12,
     longestMs: [30, 150],
-    acts: [["pipeline"], ["snapshot", "snapshot", "purge", "all request"], ["silent damage"]],
+    operations: [["pipeline"], ["snapshot", "snapshot", "purge", "all request"], ["silent damage"]],
   },
   outages: {
     steps: 10,
     longestMs: [1500, 6000],
-    acts: [
+    operations: [
       ["steady requests"],
       ANY_NEMESIS,
       REQUESTS,
@@ -250,16 +257,20 @@ const ENDING_SHARES = {
 /** By theme, the factor for the probability of the ending "files". */
 const FILE_CHECKS: Partial<Record<ThemeName, number>> = { files: 2, rot: 2.5 };
 
-/** The features without which an act would do little. */
-const FEATURES_OF_ACTS: Readonly<Record<string, string>> = {
+/** The features without which an operation would do little. */
+const FEATURES_OF_OPERATIONS: Readonly<Record<string, string>> = {
   "read-only minority": "read-only mode",
   "observer without followers": "observers learn from followers",
   "moves to an observer and its master": "observers learn from followers",
   "syncs behind a late link": "observers learn from followers",
 };
 
-/** These acts take long, so few episodes have them. */
-const SLOW_ACTS = [...LONE_ACTS, "read-only minority", "observer without followers"];
+/** These operations take long, so few episodes have them. */
+const SLOW_OPERATIONS = [
+  ...EXCLUSIVE_OPERATIONS,
+  "read-only minority",
+  "observer without followers",
+];
 
 /** A storm of connections costs as much in 100 ms as a whole run does. */
 const MAX_HOLDS_MS: Readonly<Record<string, number>> = { "connection-storm": 40 };
@@ -303,7 +314,9 @@ const NOT_WITH_LARGE = [
   "little room for large requests",
 ];
 
-/** Acts that cut the power or change files, after which a log without syncs may lack anything. */
+/**
+ * Operations that cut the power or change files, after which a log without syncs may lack anything.
+ */
 const NEED_SYNCED_LOG = [
   "power-one",
   "lost-writes",
@@ -318,8 +331,8 @@ const NEED_SYNCED_LOG = [
 const NOT_WITH_WRONG_TREE = ["no digests", "syncLimit alone", SHORT_EPOCHS];
 
 /**
- * Each of these acts relies on who the voters are, or on the files of the other servers. So a run
- * has at most one of them.
+ * Each of these operations relies on who the voters are, or on the files of the other servers. So a
+ * run has at most one of them.
  */
 const RIVALS = [
   BIT_ROT.name,
@@ -335,11 +348,11 @@ const RIVALS = [
 const VOTER_COUNTS = [1, 2, 3, 4, 5];
 
 /**
- * The names of all that a schedule can have, and that a focus can ask for: the acts, and names of
- * the form `KIND:NAME`.
+ * The names of all that a schedule can have, and that a focus can ask for: the operations, and
+ * names of the form `KIND:NAME`.
  */
 export const INGREDIENTS: readonly string[] = [
-  ...ACT_NAMES,
+  ...OPERATION_NAMES,
   ...tagged("theme", Object.keys(THEMES)),
   ...tagged("mix", MIXES),
   ...tagged("topic", TOPIC_NAMES),
@@ -366,7 +379,7 @@ export function ingredientsOf(schedule: Schedule): string[] {
   };
 
   return [
-    ...new Set(schedule.acts),
+    ...new Set(schedule.operations),
     ...tagged("theme", theme === undefined ? [] : [theme]),
     `mix:${schedule.mix}`,
     ...tagged("topic", topic === undefined ? [] : [topic]),
@@ -383,8 +396,8 @@ export function ingredientsOf(schedule: Schedule): string[] {
 
 interface ScheduleOptions {
   /**
-   * `INGREDIENTS` that the schedule has, as far as they go together. Without any, it has the act
-   * whose turn it is.
+   * `INGREDIENTS` that the schedule has, as far as they go together. Without any, it has the
+   * operation whose turn it is.
    */
   readonly focus?: readonly string[] | undefined;
 }
@@ -395,32 +408,37 @@ export function scheduleOf(seed: number, { focus = [] }: ScheduleOptions = {}): 
   const hasTurn = focus.length === 0 && seed % 2 === 0;
   const wanted = hasTurn ? [TURNS[(seed / 2) % TURNS.length]!] : focus;
   const wants = (kind: string, name: string | number) => wanted.includes(`${kind}:${name}`);
-  const wantedActs = wanted.filter((name) => ACT_NAMES.includes(name));
-  const wantsFault = wantedActs.some(
-    (act) => !(act in ORDINARY_ACTS || BRIEF_FAULTS.includes(act)),
+  const wantedOperations = wanted.filter((name) => OPERATION_NAMES.includes(name));
+  const wantsFault = wantedOperations.some(
+    (operation) => !(operation in ORDINARY_OPERATIONS || BRIEF_FAULTS.includes(operation)),
   );
 
   const name = drawTheme(wanted, { wantsFault }, random);
   const theme = THEMES[name];
   const hasFewFaults = name === "requests";
 
-  // The episode has the theme's acts, and up to three others, so that any two acts can meet.
-  const others = [random.pick(Object.keys(ORDINARY_ACTS))];
+  // The episode has the theme's operations, and up to three others, so that any two operations can
+  // meet.
+  const others = [random.pick(Object.keys(ORDINARY_OPERATIONS))];
   if (hasFewFaults && random.chance(0.15)) others.push(random.pick(BRIEF_FAULTS));
   if (!hasFewFaults && random.chance(0.3)) others.push(random.pick(EXACT));
   if (!hasFewFaults && !wantsFault && random.chance(0.1)) others.push(random.pick(NEMESES).name);
-  const drawnActs = [...wantedActs, ...theme.acts.map((list) => random.pick(list)), ...others];
+  const drawnOperations = [
+    ...wantedOperations,
+    ...theme.operations.map((list) => random.pick(list)),
+    ...others,
+  ];
 
   const { voters, observers } = drawServers(name, wanted, { wantsFault }, random);
   const withGroups = wants("with", "groups");
-  const acts = compatible(drawnActs, voters, observers).filter(
-    (act) =>
-      !(withGroups && RIVALS.includes(act)) &&
-      !(wants("feature", UNSYNCED_LOG) && NEED_SYNCED_LOG.includes(act)),
+  const operations = compatible(drawnOperations, voters, observers).filter(
+    (operation) =>
+      !(withGroups && RIVALS.includes(operation)) &&
+      !(wants("feature", UNSYNCED_LOG) && NEED_SYNCED_LOG.includes(operation)),
   );
 
-  // The acts that rely on the voters assume that any majority of them is a quorum.
-  const hasRival = acts.some((act) => RIVALS.includes(act));
+  // The operations that rely on the voters assume that any majority of them is a quorum.
+  const hasRival = operations.some((operation) => RIVALS.includes(operation));
   const groups =
     voters > 2 && !hasRival && (withGroups || random.chance(0.15))
       ? drawGroups(voters, random)
@@ -430,7 +448,7 @@ export function scheduleOf(seed: number, { focus = [] }: ScheduleOptions = {}): 
   const hasWorkload =
     wants("with", "workload") || (name === "outages" && wanted.length === 0 && random.chance(0.2));
   const workloads = hasWorkload ? [random.pick(WORKLOADS).name] : [];
-  const hasWrongTree = acts.includes("wrong tree");
+  const hasWrongTree = operations.includes("wrong tree");
   const wantedTopic = TOPIC_NAMES.find((topic) => wants("topic", topic));
   const needsVariety = wantedTopic !== undefined || wants("feature", KEEPER);
   const wantedMix = MIXES.find((mix) => wants("mix", mix)) ?? (needsVariety ? "varied" : undefined);
@@ -444,22 +462,24 @@ export function scheduleOf(seed: number, { focus = [] }: ScheduleOptions = {}): 
     ...(topic === "quotas" && { [FUZZY_SNAPSHOTS]: 0.9, "constant snapshots": 0.6 }),
   };
 
-  // Some features and thresholds do not work with these acts and clients.
-  const hasLargeValues = mix === "large" || hasWorkload || acts.includes("slow-readers");
+  // Some features and thresholds do not work with these operations and clients.
+  const hasLargeValues = mix === "large" || hasWorkload || operations.includes("slow-readers");
   const hasProductionClients =
     hasWorkload ||
-    NEMESES.some((nemesis) => nemesis.kind === "clients" && acts.includes(nemesis.name));
+    NEMESES.some((nemesis) => nemesis.kind === "clients" && operations.includes(nemesis.name));
   const clients = drawClients(name, wanted, random);
   const fits = (option: string) =>
     !(hasLargeValues && NOT_WITH_LARGE.includes(option)) &&
     !(hasProductionClients && NOT_WITH_WORKLOADS.includes(option)) &&
     !(hasWrongTree && NOT_WITH_WRONG_TREE.includes(option)) &&
-    !(option === UNSYNCED_LOG && acts.some((act) => NEED_SYNCED_LOG.includes(act))) &&
+    !(
+      option === UNSYNCED_LOG && operations.some((operation) => NEED_SYNCED_LOG.includes(operation))
+    ) &&
     (option !== "frequent removals" || (hasFewFaults && clients > 1)) &&
     (option !== SLICED_SET_WATCHES || (clients === 1 && !hasProductionClients)) &&
     !(voters < 3 && option === "the leader serves no clients");
 
-  const neededFeatures = acts.flatMap((act) => FEATURES_OF_ACTS[act] ?? []);
+  const neededFeatures = operations.flatMap((operation) => FEATURES_OF_OPERATIONS[operation] ?? []);
   const features = Object.keys(FEATURES).filter((feature) => {
     const share = (featureShares as Record<string, number>)[feature] ?? FEATURES[feature]![0];
     const isNeeded = wants("feature", feature) || neededFeatures.includes(feature);
@@ -483,11 +503,13 @@ export function scheduleOf(seed: number, { focus = [] }: ScheduleOptions = {}): 
   });
 
   // A lasting fault shows who is a quorum, so it matters most where that is unusual.
-  const lastingShare = name === "outages" || hasReconfigs(acts) || groups ? 0.4 : 0.03;
+  const lastingShare = name === "outages" || hasReconfigs(operations) || groups ? 0.4 : 0.03;
   const hasLasting = voters > 2 && (random.chance(lastingShare) || wants("with", "lasting fault"));
-  const lastingFaults = AIMABLE.filter((act) => isSynced || !NEED_SYNCED_LOG.includes(act));
+  const lastingFaults = AIMABLE.filter(
+    (operation) => isSynced || !NEED_SYNCED_LOG.includes(operation),
+  );
 
-  // With a cold start, the steps may be over before an act finds the leader that it needs.
+  // With a cold start, the steps may be over before an operation finds the leader that it needs.
   const mayBeginCold = !hasFewFaults && !hasWorkload && !hasTurn;
   const tickTimeMs =
     name === "sessions" ? 100 : random.pick(name === "outages" ? [200, 500, 2000] : [100, 200]);
@@ -501,7 +523,7 @@ export function scheduleOf(seed: number, { focus = [] }: ScheduleOptions = {}): 
     mix,
     ...(topic && { topic }),
     workloads,
-    acts,
+    operations,
     tickTimeMs,
     steps: [],
     longestMs: random.pick(theme.longestMs),
@@ -519,9 +541,9 @@ export function scheduleOf(seed: number, { focus = [] }: ScheduleOptions = {}): 
   };
 
   // Only additional connections can reach the limit of this feature.
-  if (features.includes("few connections")) acts.push("guests");
+  if (features.includes("few connections")) operations.push("guests");
   const count = random.int(theme.steps / 2, theme.steps);
-  return { ...schedule, steps: stepsOf(schedule, count, wantedActs, random) };
+  return { ...schedule, steps: stepsOf(schedule, count, wantedOperations, random) };
 }
 
 function drawTheme(
@@ -559,16 +581,17 @@ function drawServers(
     wanted.includes("with:groups") ||
     wanted.includes("with:lasting fault");
 
-  const wantedActs = wanted.filter((name) => ACT_NAMES.includes(name));
+  const wantedOperations = wanted.filter((name) => OPERATION_NAMES.includes(name));
   const usual =
     theme === "requests" ? [1, 1, 1, 1, 3] : [...new Array<number>(14).fill(3), 5, 5, 4, 2, 1];
   const drawn = Math.max(random.pick(usual), needsEnsemble ? 3 : 1);
   const voters =
     VOTER_COUNTS.find((count) => wanted.includes(`voters:${count}`)) ??
-    (wantedActs.every((act) => canRun(act, drawn, 0)) ? drawn : 5);
+    (wantedOperations.every((operation) => canRun(operation, drawn, 0)) ? drawn : 5);
 
   const observers = random.pick(wantsObservers ? [1, 1, 2] : [0, 0, 0, 0, 0, 1, 1, 1, 2]);
-  const mayHaveObservers = voters > 1 && wantedActs.every((act) => canRun(act, voters, observers));
+  const mayHaveObservers =
+    voters > 1 && wantedOperations.every((operation) => canRun(operation, voters, observers));
   return { voters, observers: mayHaveObservers ? observers : 0 };
 }
 
@@ -599,12 +622,12 @@ type Pace = "now" | "soon" | "later" | "turns" | "phase" | "recovery";
 /**
  * Draws episodes until there are at least `count` steps. An episode concerns one client. Most
  * episodes begin only when the ensemble has recovered from the one before, because faults on top of
- * faults would meet no requests. The first episode has all of the `wantedActs`.
+ * faults would meet no requests. The first episode has all of the `wantedOperations`.
  */
 function stepsOf(
-  { acts, longestMs, networkMs, diskMs, workloads }: Schedule,
+  { operations, longestMs, networkMs, diskMs, workloads }: Schedule,
   count: number,
-  wantedActs: readonly string[],
+  wantedOperations: readonly string[],
   random: Random,
 ): Step[] {
   const rounded = (ms: number) => Math.round(ms * 100) / 100;
@@ -615,11 +638,11 @@ function stepsOf(
   const riskyPhases = PHASES.filter((phase) => /logging|persistingCurrent/i.test(phase));
   const phases = [random.pick(PHASES), random.pick(riskyPhases)];
 
-  const drawPace = (act: string, earlierActs: readonly string[]): Pace => {
-    if (earlierActs.length === 0) return random.chance(recoveryShare) ? "recovery" : "later";
+  const drawPace = (operation: string, earlierOperations: readonly string[]): Pace => {
+    if (earlierOperations.length === 0) return random.chance(recoveryShare) ? "recovery" : "later";
 
     // Servers go through the phases of Zab only after a disruption.
-    const canAimAtPhase = disruptsEnsemble(act) && earlierActs.some(disruptsEnsemble);
+    const canAimAtPhase = disruptsEnsemble(operation) && earlierOperations.some(disruptsEnsemble);
     return random.weighted({ now: 2, soon: 4, turns: 3, later: 1, phase: canAimAtPhase ? 7 : 0 });
   };
   const maxWaitsMs: Record<Pace, number> = {
@@ -639,24 +662,26 @@ function stepsOf(
   while (steps.length < count) {
     const client = random.below(12);
     const aim = random.weighted({ "the leader": 1, "the client's server": 2 });
-    const episode = (random.chance(0.3) ? random.shuffled(acts) : acts).filter((act) => {
-      if (steps.length === 0 && wantedActs.includes(act)) return true;
-      return random.chance(SLOW_ACTS.includes(act) ? 0.3 : 0.8);
-    });
+    const episode = (random.chance(0.3) ? random.shuffled(operations) : operations).filter(
+      (operation) => {
+        if (steps.length === 0 && wantedOperations.includes(operation)) return true;
+        return random.chance(SLOW_OPERATIONS.includes(operation) ? 0.3 : 0.8);
+      },
+    );
 
-    for (const [index, act] of episode.entries()) {
-      const pace = drawPace(act, episode.slice(0, index));
-      const maxHoldMs = Math.min(longestMs, MAX_HOLDS_MS[act] ?? longestMs);
+    for (const [index, operation] of episode.entries()) {
+      const pace = drawPace(operation, episode.slice(0, index));
+      const maxHoldMs = Math.min(longestMs, MAX_HOLDS_MS[operation] ?? longestMs);
       steps.push({
         waitMs: rounded(maxWaitsMs[pace] * (pace === "recovery" ? 1 : random.next())),
         ...(pace === "recovery" && { until: pace }),
         ...(pace === "phase" && { until: random.pick(phases) }),
         ...(pace === "turns" && { until: random.int(1, random.pick([4, 20, 70])) }),
-        ...(DELAYS.includes(act) &&
+        ...(DELAYS.includes(operation) &&
           random.chance(0.5) && {
             endsAt: random.pick([...Object.keys(CUES), "the end of a session"]),
           }),
-        act,
+        operation,
         client,
         seed: random.below(2 ** 31),
         server: random.weighted({
@@ -673,17 +698,23 @@ function stepsOf(
   return steps;
 }
 
-/** Whether an act can run on an ensemble of this size. */
-function canRun(act: string, voters: number, observers: number): boolean {
-  if (RIVALS.includes(act) && voters === 1) return false;
-  if (["wrong tree", "silent damage"].includes(act) && voters < 3) return false;
-  if (act === "resize" && observers > 0) return false;
-  return !NEMESES.find(({ name }) => name === act)?.lacks?.({ kind: "zoetrope", servers: voters });
+/** Whether an operation can run on an ensemble of this size. */
+function canRun(operation: string, voters: number, observers: number): boolean {
+  if (RIVALS.includes(operation) && voters === 1) return false;
+  if (["wrong tree", "silent damage"].includes(operation) && voters < 3) return false;
+  if (operation === "resize" && observers > 0) return false;
+  return !NEMESES.find(({ name }) => name === operation)?.lacks?.({
+    kind: "zoetrope",
+    servers: voters,
+  });
 }
 
-/** Leaves out the acts that cannot run on this ensemble, or together with an earlier act. */
-function compatible(acts: readonly string[], voters: number, observers: number): string[] {
-  const possible = acts.filter((act) => canRun(act, voters, observers));
-  const firstRival = possible.find((act) => RIVALS.includes(act));
-  return possible.filter((act) => !RIVALS.includes(act) || act === firstRival);
+/**
+ * Leaves out the operations that cannot run on this ensemble, or together with an earlier
+ * operation.
+ */
+function compatible(operations: readonly string[], voters: number, observers: number): string[] {
+  const possible = operations.filter((operation) => canRun(operation, voters, observers));
+  const firstRival = possible.find((operation) => RIVALS.includes(operation));
+  return possible.filter((operation) => !RIVALS.includes(operation) || operation === firstRival);
 }

@@ -236,7 +236,7 @@ async function steeringOf({ changed, reach, record }: Options): Promise<Steering
   return new Survey({ records: record === true });
 }
 
-/** Prints the rules, acts, states and so on that no run of the search has reached. */
+/** Prints the rules, operations, states and so on that no run of the search has reached. */
 function printMissing({ missing }: Campaign, { counts }: Options): void {
   for (const [kind, names] of Object.entries(missing)) {
     if (names.length === 0) continue;

@@ -208,7 +208,7 @@ interface RequestOptions {
   readonly seed: number;
   readonly mix: Mix;
   readonly topic?: string | undefined;
-  readonly acts: readonly string[];
+  readonly operations: readonly string[];
   readonly features: readonly string[];
 }
 
@@ -239,7 +239,10 @@ export class RequestSource {
   /** The share of the requests that are Keeper's. */
   readonly #keeperShare: number;
 
-  constructor({ seed, mix, topic: topicName, acts, features }: RequestOptions, ledger: Ledger) {
+  constructor(
+    { seed, mix, topic: topicName, operations, features }: RequestOptions,
+    ledger: Ledger,
+  ) {
     const random = Random.of(seed, "requests");
     const chosen = Object.keys(KINDS).map((kind) => [
       kind,
@@ -277,7 +280,7 @@ export class RequestSource {
       ["a", "ab"],
       ["a", "b", "é€"],
       [longName, `${longName}é`],
-      acts.includes("wrong tree") ? ["zookeepers"] : ["zookeepers", "zookeeper"],
+      operations.includes("wrong tree") ? ["zookeepers"] : ["zookeepers", "zookeeper"],
     ]);
 
     this.#flags =

@@ -1,7 +1,7 @@
 /**
  * The schedule: everything that decides a simulated run, as plain data. It describes the ensemble
- * and its settings, and lists steps. Each step waits, and then performs one act: something that a
- * client does, or a fault.
+ * and its settings, and lists steps. Each step waits, and then performs one operation: something
+ * that a client does, or a fault.
  *
  * generate.ts draws schedules, simulate.ts runs them, and shrink.ts makes a failing one smaller.
  * Schedules are saved as JSON (regressions/), so all fields and names here are a file format.
@@ -15,8 +15,8 @@ import { STATES } from "./coverage.ts";
 import "../../src/server/server.ts";
 import { NEMESES } from "../../linearizability/nemeses/index.ts";
 import { WORKLOADS } from "../../linearizability/workloads/index.ts";
-import { ACTS } from "./acts.ts";
 import { Groups, settingsOfGroups } from "./groups.ts";
+import { OPERATIONS } from "./operations.ts";
 import { KEEPER, MIXES, TOPIC_NAMES } from "./requests.ts";
 
 /**
@@ -99,9 +99,9 @@ export const FEATURES: Readonly<Record<string, readonly [share: number, ...setti
 /** The checks that may follow when all servers serve again, in this order (endings.ts). */
 export const ENDINGS = ["calm", "files", "clients vanish", "outage", "restore"] as const;
 
-/** All that a step can do: the simulator's own acts, and the nemeses. */
-export const ACT_NAMES: readonly string[] = [
-  ...Object.keys(ACTS),
+/** All that a step can do: the simulator's own operations, and the nemeses. */
+export const OPERATION_NAMES: readonly string[] = [
+  ...Object.keys(OPERATIONS),
   ...NEMESES.map(({ name }) => name),
 ];
 
@@ -140,7 +140,7 @@ const Step = S.Struct({
    * peer chart, or after this number of turns in which a server's charts or files have changed.
    */
   until: S.optional(S.Union(oneOf(["recovery", ...PHASES]), Natural)),
-  act: oneOf(ACT_NAMES),
+  operation: oneOf(OPERATION_NAMES),
 
   /** Counted from 0, and taken modulo the number of clients. */
   client: Natural,
@@ -151,7 +151,7 @@ const Step = S.Struct({
   holdMs: S.NonNegative,
   endsAt: S.optional(oneOf(Object.keys(CUES))),
 
-  /** Seeds the act's own random choices. */
+  /** Seeds the operation's own random choices. */
   seed: Natural,
 });
 export type Step = typeof Step.Type;
@@ -162,8 +162,8 @@ export const Schedule = S.Struct({
   /** The theme from which the schedule was drawn (generate.ts). It has no effect on the run. */
   theme: S.optional(S.String),
 
-  /** The acts from which steps are drawn. The servers have the settings that they need. */
-  acts: S.Array(oneOf(ACT_NAMES)),
+  /** The operations from which steps are drawn. The servers have the settings that they need. */
+  operations: S.Array(oneOf(OPERATION_NAMES)),
 
   /** The longest wait and fault of a step that is drawn. */
   longestMs: S.Positive,
@@ -236,7 +236,7 @@ export function describeSchedule(schedule: Schedule): string[] {
 
 /** Clients are named by their hosts, from g2 on. */
 function describeStep(step: Step, clients: number): string {
-  const { waitMs, until, act, client, server, holdMs, endsAt } = step;
+  const { waitMs, until, operation, client, server, holdMs, endsAt } = step;
 
   let wait = `${waitMs.toFixed(1)} ms`;
   if (typeof until === "string") wait += ` or ${until}`;
@@ -245,5 +245,5 @@ function describeStep(step: Step, clients: number): string {
   const host = `g${2 + (client % clients)}`;
   const target = typeof server === "number" ? `s${server}` : server;
   const duration = endsAt ? `${holdMs} ms or until ${endsAt}` : `${holdMs} ms`;
-  return `  after ${wait}: ${act} (${host}, ${target}, ${duration})`;
+  return `  after ${wait}: ${operation} (${host}, ${target}, ${duration})`;
 }

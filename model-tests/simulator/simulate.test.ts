@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
 import { WORKLOADS } from "../../linearizability/workloads/index.ts";
 import { INGREDIENTS, ingredientsOf, SEEDS_PER_ROUND, scheduleOf } from "./generate.ts";
-import { ACT_NAMES, FEATURES, type Schedule, type Step } from "./schedule.ts";
+import { FEATURES, OPERATION_NAMES, type Schedule, type Step } from "./schedule.ts";
 import { simulate } from "./simulate.ts";
 
 const FAULT_FREE: Schedule = {
   steps: [],
-  acts: [],
+  operations: [],
   longestMs: 500,
   beginsCold: false,
   lasting: null,
@@ -26,8 +26,8 @@ const FAULT_FREE: Schedule = {
   networkMs: 1,
   diskMs: 1,
 };
-const step = (act: string, seed: number): Step => ({
-  act,
+const step = (operation: string, seed: number): Step => ({
+  operation,
   seed,
   waitMs: 300,
   holdMs: 200,
@@ -43,22 +43,22 @@ test("the same seed gives the same run", async () => {
   expect(await told()).toEqual(await told());
 });
 
-test.each(ACT_NAMES)("servers bear the act %s", async (act) => {
+test.each(OPERATION_NAMES)("servers withstand the operation %s", async (operation) => {
   const { failures, counts } = await simulate({
     ...FAULT_FREE,
     voters: 5,
-    acts: [act],
-    steps: ["pipeline", act, "pipeline"].map(step),
+    operations: [operation],
+    steps: ["pipeline", operation, "pipeline"].map(step),
   });
   expect(failures).toEqual([]);
-  expect(counts.get(act)).toBeGreaterThan(0);
+  expect(counts.get(operation)).toBeGreaterThan(0);
 });
 
 test.each(WORKLOADS.map(({ name }) => name))(
   "the workload %s runs through a change of the leader",
   async (name) => {
-    const steps = ["request", "kill-leader", "request"].map((act) => ({
-      ...step(act, 1),
+    const steps = ["request", "kill-leader", "request"].map((operation) => ({
+      ...step(operation, 1),
       waitMs: 2500,
     }));
     const { failures, counts, states } = await simulate({
@@ -89,15 +89,18 @@ test("a step that is aimed at a state of the charts hits a server in that state"
   expect(between).not.toContain(": leading {");
 });
 
-test.for([0, 1, 987_654_321])("a round of seeds from %i on has a step with every act", (from) => {
-  const schedules = Array.from({ length: SEEDS_PER_ROUND }, (_, at) => scheduleOf(from + at));
-  const stepped = new Set(
-    schedules
-      .filter(({ workloads }) => workloads.length === 0)
-      .flatMap(({ steps }) => steps.map(({ act }) => act)),
-  );
-  expect(ACT_NAMES.filter((act) => !stepped.has(act))).toEqual([]);
-});
+test.for([0, 1, 987_654_321])(
+  "a round of seeds from %i on has a step with every operation",
+  (from) => {
+    const schedules = Array.from({ length: SEEDS_PER_ROUND }, (_, at) => scheduleOf(from + at));
+    const stepped = new Set(
+      schedules
+        .filter(({ workloads }) => workloads.length === 0)
+        .flatMap(({ steps }) => steps.map(({ operation }) => operation)),
+    );
+    expect(OPERATION_NAMES.filter((operation) => !stepped.has(operation))).toEqual([]);
+  },
+);
 
 test("most schedules have the ingredient that their focus names", () => {
   const isMostlyMissing = (name: string) => {
@@ -107,16 +110,16 @@ test("most schedules have the ingredient that their focus names", () => {
   expect(INGREDIENTS.filter(isMostlyMissing)).toEqual([]);
 });
 
-test("some thousand seeds have every act, feature and workload", () => {
+test("some thousand seeds have every operation, feature and workload", () => {
   const drawn = new Set(
     Array.from({ length: 20_000 }, (_, seed) => scheduleOf(seed)).flatMap((it) => [
-      ...it.acts,
+      ...it.operations,
       ...it.features,
       ...it.workloads,
     ]),
   );
   expect(
-    [...ACT_NAMES, ...Object.keys(FEATURES), ...WORKLOADS.map(({ name }) => name)].filter(
+    [...OPERATION_NAMES, ...Object.keys(FEATURES), ...WORKLOADS.map(({ name }) => name)].filter(
       (name) => !drawn.has(name),
     ),
   ).toEqual([]);

@@ -29,10 +29,15 @@ import { makeZxid } from "../../spec/vocabulary.ts";
 import { ZooKeeperError } from "../../src/client/index.ts";
 import { THRESHOLDS } from "../../src/common/threshold.ts";
 import { Random } from "../../src/testing/random.ts";
-import { ACTS, hasReconfigs, LONE_ACTS, ORDINARY_ACTS } from "./acts.ts";
 import { Coverage } from "./coverage.ts";
 import { Disaster } from "./disaster.ts";
 import { describeServers, Endings } from "./endings.ts";
+import {
+  EXCLUSIVE_OPERATIONS,
+  hasReconfigs,
+  OPERATIONS,
+  ORDINARY_OPERATIONS,
+} from "./operations.ts";
 import type { Failure } from "./oracle/rules.ts";
 import { RequestSource } from "./requests.ts";
 import {
@@ -84,8 +89,8 @@ export interface Outcome {
   readonly failures: readonly Failure[];
 
   /**
-   * How often each rule was evaluated, each excuse used, each act done and each request answered
-   * with each result.
+   * How often each rule was evaluated, each excuse used, each operation done and each request
+   * answered with each result.
    */
   readonly counts: ReadonlyMap<string, number>;
 
@@ -141,10 +146,10 @@ class Simulation {
   #steps = 0;
 
   constructor(schedule: Schedule, options: SimulateOptions) {
-    const { tickTimeMs, syncLimitTicks, sessionMs, features, acts, seed } = schedule;
+    const { tickTimeMs, syncLimitTicks, sessionMs, features, operations, seed } = schedule;
     this.#schedule = schedule;
     this.#options = options;
-    this.#nemeses = NEMESES.filter(({ name }) => acts.includes(name));
+    this.#nemeses = NEMESES.filter(({ name }) => operations.includes(name));
     this.#workloads = WORKLOADS.filter(({ name }) => schedule.workloads.includes(name));
 
     const needed = [...this.#workloads, ...this.#nemeses].flatMap(({ settings = {} }) =>
@@ -166,7 +171,7 @@ class Simulation {
         SUPER_SETTING,
         "znode.container.checkIntervalMs=400",
         "znode.container.maxPerMinute=1000000",
-        ...(hasReconfigs(acts) ? ["reconfigEnabled=true", "standaloneEnabled=false"] : []),
+        ...(hasReconfigs(operations) ? ["reconfigEnabled=true", "standaloneEnabled=false"] : []),
         ...features.flatMap((name) => FEATURES[name]!.slice(1) as string[]),
         ...needed.map(([key, value]) => `${key}=${value}`),
       ],
@@ -206,11 +211,13 @@ class Simulation {
 
   async #run(): Promise<void> {
     const cluster = this.#cluster;
-    const { seed, endings, acts, features, beginsCold, sessionMs } = this.#schedule;
+    const { seed, endings, operations, features, beginsCold, sessionMs } = this.#schedule;
 
     // The files of an old ensemble, and those that a nemesis needs, must be there before the start.
     const isOld =
-      features.includes(OLD_ENSEMBLE) && cluster.voters.length > 1 && !acts.includes("zxid-end");
+      features.includes(OLD_ENSEMBLE) &&
+      cluster.voters.length > 1 &&
+      !operations.includes("zxid-end");
     const firstEpoch = isOld ? Random.of(seed, OLD_ENSEMBLE).pick(OLD_EPOCHS) : 0;
     if (isOld) {
       for (const { files } of cluster.servers) seedDataDir(files, makeZxid(firstEpoch, 1));
@@ -218,7 +225,7 @@ class Simulation {
     for (const nemesis of this.#nemeses) nemesis.prepare?.(cluster, Random.of(seed, nemesis.name));
 
     for (const server of cluster.servers) server.start();
-    if (acts.includes("second ensemble")) {
+    if (operations.includes("second ensemble")) {
       this.#secondEnsemble = new SecondEnsemble(cluster, firstEpoch, Random.of(seed, "second"));
     }
     if (!beginsCold) await this.#endings.recovery();
@@ -229,8 +236,8 @@ class Simulation {
       cluster.voters.length > 1 &&
       !isOld &&
       !features.includes("sessions that stay local") &&
-      !hasReconfigs(acts) &&
-      !acts.includes("silent damage") &&
+      !hasReconfigs(operations) &&
+      !operations.includes("silent damage") &&
       !this.#nemeses.some(({ exclusive, prepare }) => exclusive || prepare);
     const disaster =
       endings.includes("restore") && canRestore
@@ -285,12 +292,12 @@ class Simulation {
     const end = new AbortController();
     void disaster?.keepBackup(longestMs, end.signal).catch(this.#crashed);
 
-    // A step does not wait for the acts before it, so faults can overlap.
+    // A step does not wait for the operations before it, so faults can overlap.
     const begun: Promise<void>[] = [];
     for (const step of steps) {
       await this.#wait(step);
       this.#steps++;
-      begun.push(this.#act(step, context, this.#endOf(step, end.signal)).catch(this.#crashed));
+      begun.push(this.#perform(step, context, this.#endOf(step, end.signal)).catch(this.#crashed));
     }
 
     await Promise.race([Promise.all(begun), this.#time.sleep(longestMs)]);
@@ -353,11 +360,11 @@ class Simulation {
     return end.signal;
   }
 
-  /** Performs the act or the nemesis of a step. The signal ends its fault. */
-  async #act(step: Step, workloadContext: WorkloadContext, signal: AbortSignal): Promise<void> {
+  /** Performs the operation or the nemesis of a step. The signal ends its fault. */
+  async #perform(step: Step, workloadContext: WorkloadContext, signal: AbortSignal): Promise<void> {
     const cluster = this.#cluster;
-    const { act, holdMs } = step;
-    const nemesis = NEMESES.find(({ name }) => name === act);
+    const { operation, holdMs } = step;
+    const nemesis = NEMESES.find(({ name }) => name === operation);
     const random = new Random(step.seed);
     const client = this.#clients[step.client % this.#clients.length];
 
@@ -368,18 +375,20 @@ class Simulation {
     }
 
     // The oracle must know of a fault, and a fault that removes data must not overlap another one.
-    const alone = nemesis?.exclusive === true || LONE_ACTS.includes(act);
+    const alone = nemesis?.exclusive === true || EXCLUSIVE_OPERATIONS.includes(operation);
     const lifts =
-      act in ORDINARY_ACTS ? [] : [cluster.disturb(), await this.#admission.enter({ alone })];
+      operation in ORDINARY_OPERATIONS
+        ? []
+        : [cluster.disturb(), await this.#admission.enter({ alone })];
     const server = this.#target(step, client, random);
 
     if (!signal.aborted) {
-      cluster.oracle.verdict.count(act);
-      this.#tell(`>>> ${act} (${client?.host}, s${server.id}, ${holdMs} ms)`);
+      cluster.oracle.verdict.count(operation);
+      this.#tell(`>>> ${operation} (${client?.host}, s${server.id}, ${holdMs} ms)`);
 
       if (nemesis === undefined) {
         const sleep = (ms: number) => this.#time.sleep(ms, signal);
-        await ACTS[act]!({
+        await OPERATIONS[operation]!({
           cluster,
           requests: this.#requests,
           clients: this.#clients,
@@ -399,14 +408,14 @@ class Simulation {
           aim,
           random,
           recorder: this.#recorder,
-          nemesis: act,
+          nemesis: operation,
           say: this.#tell,
         });
         await nemesis.strike(context, holdMs).catch((error: Error) => {
           // A nemesis may give up, for example if no leader appears. Any other error, such as a
           // failed assertion, is a failure of the run.
           if (error.name !== "Error" && !(error instanceof ZooKeeperError)) throw error;
-          this.#tell(`${act} did not come about: ${error.message}`);
+          this.#tell(`${operation} did not come about: ${error.message}`);
         });
       }
     }
@@ -437,15 +446,15 @@ class Simulation {
    * take writes.
    */
   async #lastingFault(context: WorkloadContext): Promise<void> {
-    const { seed, lasting: act, acts, sessionMs, longestMs } = this.#schedule;
+    const { seed, lasting: operation, operations, sessionMs, longestMs } = this.#schedule;
     const cluster = this.#cluster;
-    if (act === null) return;
+    if (operation === null) return;
 
     // A reconfig or a repair may still be under way, which would change who can be a quorum.
     const isUnsettled = ["reconfig", "bit-rot", "silent damage"].some((name) =>
-      acts.includes(name),
+      operations.includes(name),
     );
-    if (hasReconfigs(acts) || isUnsettled) {
+    if (hasReconfigs(operations) || isUnsettled) {
       await this.#endings.recovery();
     }
 
@@ -466,8 +475,8 @@ class Simulation {
     const faults = cluster.servers
       .filter((server) => !healthy.includes(server))
       .map(({ id }) =>
-        this.#act(
-          { waitMs: 0, act, client: 0, server: id, holdMs: 1e9, seed: random.below(2 ** 31) },
+        this.#perform(
+          { waitMs: 0, operation, client: 0, server: id, holdMs: 1e9, seed: random.below(2 ** 31) },
           context,
           end.signal,
         ),
@@ -482,7 +491,7 @@ class Simulation {
       await this.#time.sleep(pauseMs);
       await this.#endings.writes(
         [client],
-        `with ${act} on all servers but ${client.servers.join(", ")}`,
+        `with ${operation} on all servers but ${client.servers.join(", ")}`,
       );
     }
 

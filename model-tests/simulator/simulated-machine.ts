@@ -1,8 +1,8 @@
 /**
- * One simulated server as nemeses and acts see it (`Machine` in ../../harness/processes/testbed.ts): a process
- * that can be killed or paused, a clock that can drift, and a disk that can be slow, fail or be
- * damaged. It reports all that the process does to the oracle, together with the faults that excuse
- * an error.
+ * One simulated server as nemeses and operations see it (`Machine` in
+ * ../../harness/processes/testbed.ts): a process that can be killed or paused, a clock that can
+ * drift, and a disk that can be slow, fail or be damaged. It reports all that the process does to
+ * the oracle, together with the faults that excuse an error.
  */
 
 import { poisonedMemory } from "../../harness/poisoned-memory.ts";

@@ -30,9 +30,9 @@ export const CLIENTS = 3;
  * One step of a script. A request is a function that creates it, given the root path of the script.
  * Everything else is plain data, so that failures are readable.
  */
-export type Act =
+export type Step =
   | {
-      readonly act: "ask";
+      readonly kind: "ask";
       readonly client: number;
       readonly what: string;
       readonly request: (root: string) => RawRequest;
@@ -41,7 +41,7 @@ export type Act =
    * 3.8.0 requires no permission for this, and is asked only about readable nodes (ZOOKEEPER-2590).
    */
   | {
-      readonly act: "exists";
+      readonly kind: "exists";
       readonly client: number;
       readonly path: string;
       readonly watch: boolean;
@@ -50,9 +50,9 @@ export type Act =
    * The client drops its connection and comes back to its session, with the watches that it
    * remembers.
    */
-  | { readonly act: "reconnect"; readonly client: number; readonly watched: readonly string[] }
+  | { readonly kind: "reconnect"; readonly client: number; readonly watched: readonly string[] }
   /** The client closes its session and opens another. */
-  | { readonly act: "close"; readonly client: number };
+  | { readonly kind: "close"; readonly client: number };
 
 /** Paths below the script's root. */
 const NAMES = ["", "/a", "/b", "/a/a", "/a/b", "/b/a", "/é", "/a/a/a"];
@@ -288,9 +288,9 @@ const declared: fc.Arbitrary<DescribedRequest> = fc.oneof(
 );
 
 const client = fc.nat({ max: CLIENTS - 1 });
-const asked = (request: fc.Arbitrary<DescribedRequest>): fc.Arbitrary<Act> =>
+const asked = (request: fc.Arbitrary<DescribedRequest>): fc.Arbitrary<Step> =>
   fc.tuple(client, request).map(([who, { what, request: make }]) => ({
-    act: "ask" as const,
+    kind: "ask" as const,
     client: who,
     what,
     request: make,
@@ -301,7 +301,7 @@ const asked = (request: fc.Arbitrary<DescribedRequest>): fc.Arbitrary<Act> =>
  * One random step of a script. `modes` are the kinds of persistent watches that it may set. In
  * Apache 3.8 (`isOld`), a watch replaces one of another kind, so a script has only one kind.
  */
-function acts(modes: readonly AddWatchMode[], isOld: boolean): fc.Arbitrary<Act> {
+function steps(modes: readonly AddWatchMode[], isOld: boolean): fc.Arbitrary<Step> {
   const persistent = isOld && modes.length > 0;
   const types = isOld ? [WatcherType.any] : Object.values(WatcherType);
 
@@ -316,7 +316,7 @@ function acts(modes: readonly AddWatchMode[], isOld: boolean): fc.Arbitrary<Act>
     {
       weight: 2,
       arbitrary: fc.record({
-        act: fc.constant("exists" as const),
+        kind: fc.constant("exists" as const),
         client,
         path,
         watch: persistent ? fc.constant(false) : fc.boolean(),
@@ -329,18 +329,18 @@ function acts(modes: readonly AddWatchMode[], isOld: boolean): fc.Arbitrary<Act>
     {
       weight: 1,
       arbitrary: fc.record({
-        act: fc.constant("reconnect" as const),
+        kind: fc.constant("reconnect" as const),
         client,
         watched: fc.array(fc.constantFrom(...NAMES), { maxLength: persistent ? 0 : 3 }),
       }),
     },
-    { weight: 1, arbitrary: fc.record({ act: fc.constant("close" as const), client }) },
+    { weight: 1, arbitrary: fc.record({ kind: fc.constant("close" as const), client }) },
   );
 }
 
-export function scripts(length: number, isOld: boolean): fc.Arbitrary<readonly Act[]> {
+export function scripts(length: number, isOld: boolean): fc.Arbitrary<readonly Step[]> {
   const script = (...modes: AddWatchMode[]) =>
-    fc.array(acts(modes, isOld), { minLength: length / 2, maxLength: length, size: "max" });
+    fc.array(steps(modes, isOld), { minLength: length / 2, maxLength: length, size: "max" });
   if (!isOld) return script(...Object.values(AddWatchMode));
   return fc.oneof(
     { weight: 4, arbitrary: script() },

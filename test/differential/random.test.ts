@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, test } from "vitest";
 import * as op from "../../harness/wire/raw-requests.ts";
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { Dialogue, type Pair, REFERENCES, type Sides, startSides } from "./dialogue.ts";
-import { type Act, CLIENTS, scripts } from "./random-steps.ts";
+import { CLIENTS, type Step, scripts } from "./random-steps.ts";
 
 const SEED = Number(process.env["TEST_SEED"] ?? 8421);
 const SCRIPTS = Number(process.env["DIFFERENTIAL_SCRIPTS"] ?? 300);
@@ -39,31 +39,37 @@ for (const reference of REFERENCES) {
 }
 
 /**
- * Compares what every client hears after every act. `root`: a path that no earlier script has used.
+ * Compares what every client hears after every step. `root`: a path that no earlier script has
+ * used.
  */
-async function play(sides: Sides, root: string, script: readonly Act[]): Promise<void> {
+async function play(sides: Sides, root: string, script: readonly Step[]): Promise<void> {
   const dialogue = new Dialogue(sides);
   const clients: Pair[] = [];
   for (let i = 0; i < CLIENTS; i++) clients.push(await dialogue.connect());
   const [first] = clients as [Pair, ...Pair[]];
   await first.ask(op.create(root));
-  for (const act of script) await perform(dialogue, clients, act, root);
+  for (const step of script) await perform(dialogue, clients, step, root);
   for (const client of clients) await client.leave();
 }
 
-async function perform(dialogue: Dialogue, clients: Pair[], act: Act, root: string): Promise<void> {
-  const client = clients[act.client] as Pair;
-  switch (act.act) {
+async function perform(
+  dialogue: Dialogue,
+  clients: Pair[],
+  step: Step,
+  root: string,
+): Promise<void> {
+  const client = clients[step.client] as Pair;
+  switch (step.kind) {
     case "ask":
-      await client.ask(act.request(root), { eventOrder: true });
+      await client.ask(step.request(root), { eventOrder: true });
       // Rejected credentials and forbidden requests end a connection, which was compared with the
       // answer.
-      if (await client.closes()) clients[act.client] = await dialogue.connect();
+      if (await client.closes()) clients[step.client] = await dialogue.connect();
       break;
     case "exists": {
-      const path = `${root}${act.path}`;
+      const path = `${root}${step.path}`;
       if (!dialogue.isOld || (await mayRead(client, path))) {
-        await client.ask(op.exists(path, act.watch), { eventOrder: true });
+        await client.ask(op.exists(path, step.watch), { eventOrder: true });
       }
       break;
     }
@@ -71,10 +77,10 @@ async function perform(dialogue: Dialogue, clients: Pair[], act: Act, root: stri
       const back = await dialogue.open();
       client.drop();
       await back.connect({ of: client });
-      clients[act.client] = back;
+      clients[step.client] = back;
       // Only Apache reports missed events of other nodes.
       const watched: string[] = [];
-      for (const below of act.watched) {
+      for (const below of step.watched) {
         if (await mayRead(back, `${root}${below}`)) watched.push(`${root}${below}`);
       }
       await back.askEach((base) => op.setWatches(base, watched, watched, watched));
@@ -82,7 +88,7 @@ async function perform(dialogue: Dialogue, clients: Pair[], act: Act, root: stri
     }
     case "close":
       await client.ask(op.closeSession, { eventOrder: true });
-      clients[act.client] = await dialogue.connect();
+      clients[step.client] = await dialogue.connect();
   }
   for (const other of clients) if (other !== client) await other.hear({ eventOrder: true });
 }

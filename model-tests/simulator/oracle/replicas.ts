@@ -15,7 +15,7 @@ import type { Conversation } from "./conversation.ts";
 import { hex, type Version } from "./facts.ts";
 import { difference } from "./messages.ts";
 
-/** The node that the act "wrong tree" changes. The clients of such a run leave it alone. */
+/** The node that the operation "wrong tree" changes. The clients of such a run leave it alone. */
 export const SPOILED_PATH = "/zookeeper";
 
 /** Compares one znode. The configuration is skipped, because each server writes its own. */

@@ -1,6 +1,6 @@
 /**
- * Finds out which ingredients of a schedule (acts, theme, features and so on; see generate.ts) lead
- * to a place in the code. Such a list of ingredients is an aim.
+ * Finds out which ingredients of a schedule (operations, theme, features and so on; see
+ * generate.ts) lead to a place in the code. Such a list of ingredients is an aim.
  */
 import type { Reach } from "../campaign.ts";
 import { INGREDIENTS, ingredientsOf } from "../generate.ts";

@@ -86,7 +86,7 @@ export class ChangedCode implements Steering {
       this.#places.map(describePlace),
     );
     printList(
-      "Earlier searches have reached this code most often with these acts and settings:",
+      "Earlier searches have reached this code most often with these operations and settings:",
       this.#aims.map((aim) => aim.join(" + ")),
     );
     if (this.#aims.length === 0) {

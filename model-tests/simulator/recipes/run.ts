@@ -12,8 +12,8 @@ import type {
 import { ZooKeeperError } from "../../../src/client/index.ts";
 import type { Disturbance } from "../../../src/testing/host/wire.ts";
 import { Random } from "../../../src/testing/random.ts";
-import { ACTS } from "../acts.ts";
 import { scheduleOf } from "../generate.ts";
+import { OPERATIONS } from "../operations.ts";
 import type { Schedule } from "../schedule.ts";
 import { simulate } from "../simulate.ts";
 import type { SimulatedCluster } from "../simulated-cluster.ts";
@@ -142,10 +142,13 @@ function scheduleFor(seed: number, strikes: number): Schedule {
       server: "any server",
       seed: random.below(2 ** 31),
     } as const),
-    act:
+    operation:
       at === strikes
         ? "request"
-        : random.pick(["kill-leader", ...drawn.acts.filter((act) => !(act in ACTS))]),
+        : random.pick([
+            "kill-leader",
+            ...drawn.operations.filter((operation) => !(operation in OPERATIONS)),
+          ]),
     holdMs: random.pick([20, 500, 4000]) * random.next(),
   }));
 

@@ -1,9 +1,10 @@
 /**
- * The acts of the simulator. An act is what one step of a schedule (schedule.ts) does: something
- * that a client or an operator does, or a fault that needs more control than real processes allow.
- * A step can also run a nemesis (../nemeses), which works on processes too.
+ * The operations of the simulator. An operation is what one step of a schedule (schedule.ts) does:
+ * something that a client or an operator does, or a fault that needs more control than real
+ * processes allow. A step can also run a nemesis (linearizability/nemeses), which works on
+ * processes too.
  *
- * Saved schedules refer to acts by name, so the names must not change.
+ * Saved schedules refer to operations by name, so the names must not change.
  */
 
 import { SUPER_LOGIN } from "../../harness/processes/super-user.ts";
@@ -26,13 +27,13 @@ import type { SimulatedMachine } from "./simulated-machine.ts";
 import { PORTS } from "./simulated-routes.ts";
 import type { WireClient } from "./wire-client.ts";
 
-/** What an act works with. simulate.ts builds one for each step. */
-interface ActContext {
+/** What an operation works with. simulate.ts builds one for each step. */
+interface OperationContext {
   readonly cluster: SimulatedCluster;
   readonly requests: RequestSource;
   readonly clients: readonly WireClient[];
 
-  /** null unless the schedule has the act "second ensemble". */
+  /** null unless the schedule has the operation "second ensemble". */
   readonly secondEnsemble: SecondEnsemble | null;
 
   /** The client and the server that the step names. */
@@ -47,8 +48,8 @@ interface ActContext {
   sleep(ms: number): Promise<void>;
 }
 
-/** An act that takes time returns a promise. */
-type Act = (context: ActContext) => unknown;
+/** An operation that takes time returns a promise. */
+type Operation = (context: OperationContext) => unknown;
 
 const FOUR_LETTER_WORDS = COMMANDS.flatMap(({ word }) => word ?? []);
 const STEADY_REQUEST_COUNT = 12;
@@ -67,13 +68,20 @@ const NOISE = {
 const WITHIN_MS = 8000;
 
 /** Sends `count` random requests, and rarely one more that lacks its last few bytes. */
-function sendRequests({ requests, random }: ActContext, client: WireClient, count: number): void {
+function sendRequests(
+  { requests, random }: OperationContext,
+  client: WireClient,
+  count: number,
+): void {
   client.send(Array.from({ length: count }, () => requests.next(random)).flat());
   if (requests.rarely) client.send(requests.next(random), random.int(1, 9));
 }
 
 /** Lets random clients send one request after the other, faster than the servers answer. */
-async function sendStream(context: ActContext, draw: () => readonly Request[]): Promise<void> {
+async function sendStream(
+  context: OperationContext,
+  draw: () => readonly Request[],
+): Promise<void> {
   const { clients, cluster, random, sleep } = context;
   for (let left = random.int(8, 24); left > 0; left--) {
     random.pick(clients).send(draw());
@@ -82,12 +90,14 @@ async function sendStream(context: ActContext, draw: () => readonly Request[]): 
 }
 
 /** Lets each client send a few requests. */
-function sendFromAll(context: ActContext): void {
+function sendFromAll(context: OperationContext): void {
   for (const client of context.clients) sendRequests(context, client, context.random.int(1, 3));
 }
 
-/** These acts are not faults: the servers must handle them without loss or delay for others. */
-export const ORDINARY_ACTS = {
+/**
+ * These operations are not faults: the servers must handle them without loss or delay for others.
+ */
+export const ORDINARY_OPERATIONS = {
   request: (context) => sendRequests(context, context.client, context.random.int(1, 3)),
 
   pipeline: (context) => sendRequests(context, context.client, context.random.int(4, 24)),
@@ -211,10 +221,13 @@ export const ORDINARY_ACTS = {
   snapshot: ({ server }) => server.process.input({ type: "SNAPSHOT_ORDERED" }),
 
   purge: ({ server }) => server.purge(),
-} satisfies Record<string, Act>;
+} satisfies Record<string, Operation>;
 
 /** Waits for as long as the step's fault lasts, and then calls the functions that end the fault. */
-async function holdThenLift({ sleep, holdMs }: ActContext, lifts: readonly Lift[]): Promise<void> {
+async function holdThenLift(
+  { sleep, holdMs }: OperationContext,
+  lifts: readonly Lift[],
+): Promise<void> {
   await sleep(holdMs);
   for (const lift of lifts) lift();
 }
@@ -223,7 +236,7 @@ async function holdThenLift({ sleep, holdMs }: ActContext, lifts: readonly Lift[
  * Chooses among the links between the step's server and other servers: all of its quorum links or
  * about half of them, and sometimes its election links too.
  */
-function chooseLinks({ cluster, server: { id }, random }: ActContext): Route[] {
+function chooseLinks({ cluster, server: { id }, random }: OperationContext): Route[] {
   const share = random.pick([1, 1, 0.5]);
   const withElections = random.chance(0.3);
   return cluster.network.peerLinks.filter(
@@ -233,7 +246,7 @@ function chooseLinks({ cluster, server: { id }, random }: ActContext): Route[] {
 }
 
 /** Holds back the bytes that the step's server sends to other servers, or receives from them. */
-function holdTraffic(context: ActContext, direction: "outgoing" | "incoming"): Lift[] {
+function holdTraffic(context: OperationContext, direction: "outgoing" | "incoming"): Lift[] {
   return chooseLinks(context).map(({ from, forth, back }) => {
     const isOpenedByServer = from === context.server.id;
     const wires = isOpenedByServer
@@ -249,7 +262,7 @@ function restart(server: SimulatedMachine): void {
 }
 
 /** The lines of all members, in which the step's server and some others have changed roles. */
-function changeRoles({ cluster, server, random }: ActContext): {
+function changeRoles({ cluster, server, random }: OperationContext): {
   all: string[];
   changed: string[];
 } {
@@ -267,7 +280,7 @@ function changeRoles({ cluster, server, random }: ActContext): {
 }
 
 /** Sends a reconfig with these fields, mostly after the login that it needs. */
-function sendReconfig({ client, random }: ActContext, fields: object): void {
+function sendReconfig({ client, random }: OperationContext, fields: object): void {
   const login = { type: OpCode.auth, kind: 0, scheme: "digest", auth: Buffer.from(SUPER_LOGIN) };
   const reconfig = {
     type: OpCode.reconfig,
@@ -281,7 +294,7 @@ function sendReconfig({ client, random }: ActContext, fields: object): void {
 }
 
 /** Orders each leader to transfer its leadership, and returns the successor. */
-function orderTransfer({ cluster, server, random }: ActContext): SimulatedMachine {
+function orderTransfer({ cluster, server, random }: OperationContext): SimulatedMachine {
   const successor = cluster.role(server) === "leading" ? random.pick(cluster.servers) : server;
 
   for (const other of cluster.servers) {
@@ -296,7 +309,10 @@ function orderTransfer({ cluster, server, random }: ActContext): SimulatedMachin
  * Lets a client write until the condition holds, and returns whether that has happened in time. An
  * error txn would not do, because it carries no digest.
  */
-function writeUntil({ cluster, clients }: ActContext, condition: () => boolean): Promise<boolean> {
+function writeUntil(
+  { cluster, clients }: OperationContext,
+  condition: () => boolean,
+): Promise<boolean> {
   const write = { type: OpCode.setData, path: "/", data: null, version: -1 };
   const holdsOrWrite = (): boolean => {
     if (condition()) return true;
@@ -307,7 +323,7 @@ function writeUntil({ cluster, clients }: ActContext, condition: () => boolean):
 }
 
 /** Waits until all servers serve and have applied a new digest. Returns whether they have. */
-async function commitEverywhere(context: ActContext): Promise<boolean> {
+async function commitEverywhere(context: OperationContext): Promise<boolean> {
   const { cluster } = context;
   if (!(await cluster.untilOrTimeout(() => cluster.isWhole, WITHIN_MS))) return false;
 
@@ -460,7 +476,7 @@ export const EXACT_FAULTS = {
   /** Syncs from several servers wait behind one link, with commits between their answers. */
   "syncs behind a late link": async (context) => {
     const { cluster, clients, random, sleep } = context;
-    ORDINARY_ACTS["moves to an observer and its master"](context);
+    ORDINARY_OPERATIONS["moves to an observer and its master"](context);
     await cluster.untilOrTimeout(() => clients.every(({ isIdle }) => isIdle), 30, 0.5);
 
     const server = cluster.servers[clients.at(1 % clients.length)!.server - 1]!;
@@ -760,16 +776,21 @@ export const EXACT_FAULTS = {
     for (const [from] of detours) network.detours.delete(from);
     for (const id of cluster.ids) network.reset(`s${server.id}`, `f${id}`);
   },
-} satisfies Record<string, Act>;
+} satisfies Record<string, Operation>;
 
-/** These acts require something of the servers that holds only while there is no other fault. */
-export const LONE_ACTS: readonly string[] = ["hung disk", "wrong tree"];
+/**
+ * These operations require something of the servers that holds only while there is no other fault.
+ */
+export const EXCLUSIVE_OPERATIONS: readonly string[] = ["hung disk", "wrong tree"];
 
-/** The acts that send a reconfig from a client of the simulator. */
+/** The operations that send a reconfig from a client of the simulator. */
 export const RECONFIGS: readonly string[] = ["other roles", "new members", "interrupted reconfig"];
 
-export const hasReconfigs = (acts: readonly string[]): boolean =>
-  acts.some((act) => RECONFIGS.includes(act));
+export const hasReconfigs = (operations: readonly string[]): boolean =>
+  operations.some((operation) => RECONFIGS.includes(operation));
 
-/** All acts by name. */
-export const ACTS: Readonly<Record<string, Act>> = { ...ORDINARY_ACTS, ...EXACT_FAULTS };
+/** All operations by name. */
+export const OPERATIONS: Readonly<Record<string, Operation>> = {
+  ...ORDINARY_OPERATIONS,
+  ...EXACT_FAULTS,
+};
