@@ -2,8 +2,8 @@
  * Generates the schedule of a simulated run (schedule.ts) from a seed.
  *
  * Each schedule has only a few kinds of operations, so that these meet each other often (swarm
- * testing: Groce et al., ISSTA 2012). A theme decides which kinds these are. The steps of the
- * schedule repeat an episode, a short sequence of these operations, with random variations.
+ * testing: Groce et al., ISSTA 2012). A swarm profile decides which kinds these are. The steps of
+ * the schedule repeat an episode, a short sequence of these operations, with random variations.
  *
  * Chance alone would leave out some operations for minutes. So every second seed has the next
  * operation in turn, and any `SEEDS_PER_ROUND` consecutive seeds have them all.
@@ -90,8 +90,8 @@ const ANY_NEMESIS = [...AIMABLE, ...NEMESES.map(({ name }) => name)];
 const disruptsEnsemble = (operation: string) =>
   [...CRASHES, ...UPHEAVALS, "wrong leader"].includes(operation);
 
-/** What a run is mostly about. */
-interface Theme {
+/** What a run is mostly about: the kinds of operations that it draws from, and its length. */
+interface SwarmProfile {
   /** A run has about this many steps at most, and at least half as many. */
   readonly steps: number;
 
@@ -102,7 +102,7 @@ interface Theme {
   readonly operations: readonly (readonly string[])[];
 }
 
-const THEMES = {
+const PROFILES = {
   requests: {
     steps: 70,
     longestMs: [5, 30],
@@ -217,11 +217,11 @@ const THEMES = {
       [...CRASHES, "kill-quorum", "partition-one"],
     ],
   },
-} satisfies Record<string, Theme>;
-type ThemeName = keyof typeof THEMES;
+} satisfies Record<string, SwarmProfile>;
+type ProfileName = keyof typeof PROFILES;
 
-/** The relative frequency of each theme. */
-const THEME_SHARES = {
+/** The relative frequency of each profile. */
+const PROFILE_SHARES = {
   requests: 11,
   sessions: 2,
   moves: 3,
@@ -235,8 +235,8 @@ const THEME_SHARES = {
   outages: 1,
 };
 
-/** The probability of a feature under a theme, where it differs from that in `FEATURES`. */
-const FEATURE_SHARES: Partial<Record<ThemeName, Record<string, number>>> = {
+/** The probability of a feature under a profile, where it differs from that in `FEATURES`. */
+const FEATURE_SHARES: Partial<Record<ProfileName, Record<string, number>>> = {
   sessions: { "local sessions": 0.3, "syncLimit alone": 0.7 },
   moves: { "local sessions": 0.25, "sessions that stay local": 0.15 },
   leaders: { "syncLimit alone": 0.75, [PREFERS_SNAPSHOTS]: 0.6 },
@@ -254,8 +254,8 @@ const ENDING_SHARES = {
   restore: 0.03,
 };
 
-/** By theme, the factor for the probability of the ending "files". */
-const FILE_CHECKS: Partial<Record<ThemeName, number>> = { files: 2, rot: 2.5 };
+/** By profile, the factor for the probability of the ending "files". */
+const FILE_CHECKS: Partial<Record<ProfileName, number>> = { files: 2, rot: 2.5 };
 
 /** The features without which an operation would do little. */
 const FEATURES_OF_OPERATIONS: Readonly<Record<string, string>> = {
@@ -353,7 +353,7 @@ const VOTER_COUNTS = [1, 2, 3, 4, 5];
  */
 export const INGREDIENTS: readonly string[] = [
   ...OPERATION_NAMES,
-  ...tagged("theme", Object.keys(THEMES)),
+  ...tagged("profile", Object.keys(PROFILES)),
   ...tagged("mix", MIXES),
   ...tagged("topic", TOPIC_NAMES),
   ...tagged("feature", Object.keys(FEATURES)),
@@ -369,7 +369,7 @@ function tagged(kind: string, names: readonly (string | number)[]): string[] {
 
 /** The `INGREDIENTS` of a schedule. */
 export function ingredientsOf(schedule: Schedule): string[] {
-  const { theme, topic } = schedule;
+  const { profile, topic } = schedule;
   const extras = {
     observers: schedule.observers > 0,
     groups: schedule.groups !== undefined,
@@ -380,7 +380,7 @@ export function ingredientsOf(schedule: Schedule): string[] {
 
   return [
     ...new Set(schedule.operations),
-    ...tagged("theme", theme === undefined ? [] : [theme]),
+    ...tagged("profile", profile === undefined ? [] : [profile]),
     `mix:${schedule.mix}`,
     ...tagged("topic", topic === undefined ? [] : [topic]),
     ...tagged("feature", schedule.features),
@@ -413,19 +413,19 @@ export function scheduleOf(seed: number, { focus = [] }: ScheduleOptions = {}): 
     (operation) => !(operation in ORDINARY_OPERATIONS || BRIEF_FAULTS.includes(operation)),
   );
 
-  const name = drawTheme(wanted, { wantsFault }, random);
-  const theme = THEMES[name];
+  const name = drawProfile(wanted, { wantsFault }, random);
+  const profile = PROFILES[name];
   const hasFewFaults = name === "requests";
 
-  // The episode has the theme's operations, and up to three others, so that any two operations can
-  // meet.
+  // The episode has the profile's operations, and up to three others, so that any two operations
+  // can meet.
   const others = [random.pick(Object.keys(ORDINARY_OPERATIONS))];
   if (hasFewFaults && random.chance(0.15)) others.push(random.pick(BRIEF_FAULTS));
   if (!hasFewFaults && random.chance(0.3)) others.push(random.pick(EXACT));
   if (!hasFewFaults && !wantsFault && random.chance(0.1)) others.push(random.pick(NEMESES).name);
   const drawnOperations = [
     ...wantedOperations,
-    ...theme.operations.map((list) => random.pick(list)),
+    ...profile.operations.map((list) => random.pick(list)),
     ...others,
   ];
 
@@ -516,7 +516,7 @@ export function scheduleOf(seed: number, { focus = [] }: ScheduleOptions = {}): 
 
   const schedule: Schedule = {
     seed,
-    theme: name,
+    profile: name,
     voters,
     observers,
     ...(groups && { groups }),
@@ -526,7 +526,7 @@ export function scheduleOf(seed: number, { focus = [] }: ScheduleOptions = {}): 
     operations,
     tickTimeMs,
     steps: [],
-    longestMs: random.pick(theme.longestMs),
+    longestMs: random.pick(profile.longestMs),
     beginsCold: mayBeginCold && (random.chance(0.15) || wants("with", "cold start")),
     lasting: hasLasting ? random.pick(lastingFaults) : null,
     endings,
@@ -542,34 +542,34 @@ export function scheduleOf(seed: number, { focus = [] }: ScheduleOptions = {}): 
 
   // Only additional connections can reach the limit of this feature.
   if (features.includes("few connections")) operations.push("guests");
-  const count = random.int(theme.steps / 2, theme.steps);
+  const count = random.int(profile.steps / 2, profile.steps);
   return { ...schedule, steps: stepsOf(schedule, count, wantedOperations, random) };
 }
 
-function drawTheme(
+function drawProfile(
   wanted: readonly string[],
   { wantsFault }: { wantsFault: boolean },
   random: Random,
-): ThemeName {
+): ProfileName {
   if (wanted.includes("with:workload")) return "outages";
 
-  const names = Object.keys(THEMES) as ThemeName[];
+  const names = Object.keys(PROFILES) as ProfileName[];
   const needsFaults = wantsFault || wanted.includes("with:cold start");
   return (
-    names.find((name) => wanted.includes(`theme:${name}`)) ??
-    random.weighted({ ...THEME_SHARES, ...(needsFaults && { requests: 0 }) })
+    names.find((name) => wanted.includes(`profile:${name}`)) ??
+    random.weighted({ ...PROFILE_SHARES, ...(needsFaults && { requests: 0 }) })
   );
 }
 
 /** Draws the size of the ensemble, such that it has what is wanted. */
 function drawServers(
-  theme: ThemeName,
+  profile: ProfileName,
   wanted: readonly string[],
   { wantsFault }: { wantsFault: boolean },
   random: Random,
 ): Pick<Schedule, "voters" | "observers"> {
   const wantsObservers =
-    theme === "observers" ||
+    profile === "observers" ||
     wanted.includes("with:observers") ||
     wanted.includes("moves to an observer and its master") ||
     wanted.includes("syncs behind a late link") ||
@@ -577,13 +577,13 @@ function drawServers(
   const needsEnsemble =
     wantsFault ||
     wantsObservers ||
-    theme === "rot" ||
+    profile === "rot" ||
     wanted.includes("with:groups") ||
     wanted.includes("with:lasting fault");
 
   const wantedOperations = wanted.filter((name) => OPERATION_NAMES.includes(name));
   const usual =
-    theme === "requests" ? [1, 1, 1, 1, 3] : [...new Array<number>(14).fill(3), 5, 5, 4, 2, 1];
+    profile === "requests" ? [1, 1, 1, 1, 3] : [...new Array<number>(14).fill(3), 5, 5, 4, 2, 1];
   const drawn = Math.max(random.pick(usual), needsEnsemble ? 3 : 1);
   const voters =
     VOTER_COUNTS.find((count) => wanted.includes(`voters:${count}`)) ??
@@ -595,21 +595,21 @@ function drawServers(
   return { voters, observers: mayHaveObservers ? observers : 0 };
 }
 
-function drawClients(theme: ThemeName, wanted: readonly string[], random: Random): number {
+function drawClients(profile: ProfileName, wanted: readonly string[], random: Random): number {
   if (wanted.includes(`threshold:${SLICED_SET_WATCHES}`)) return 1;
-  if (theme === "leaders") return random.int(1, 2);
-  return theme === "moves" || random.chance(0.3) ? random.int(1, 4) : random.int(2, 4);
+  if (profile === "leaders") return random.int(1, 2);
+  return profile === "moves" || random.chance(0.3) ? random.int(1, 4) : random.int(2, 4);
 }
 
-function drawMix(theme: ThemeName, random: Random): Schedule["mix"] {
-  const simpleShares: Partial<Record<ThemeName, number>> = { requests: 0, files: 2 };
-  return random.weighted({ simple: simpleShares[theme] ?? 12, varied: 6, large: 1 });
+function drawMix(profile: ProfileName, random: Random): Schedule["mix"] {
+  const simpleShares: Partial<Record<ProfileName, number>> = { requests: 0, files: 2 };
+  return random.weighted({ simple: simpleShares[profile] ?? 12, varied: 6, large: 1 });
 }
 
 /** The choices for `Schedule.diskMs`. */
-function diskDelaysMs(theme: ThemeName, tickTimeMs: number): number[] {
-  if (theme === "outages") return [0.3, 1, tickTimeMs / 100];
-  if (theme === "requests") return [0.3, 2, 4];
+function diskDelaysMs(profile: ProfileName, tickTimeMs: number): number[] {
+  if (profile === "outages") return [0.3, 1, tickTimeMs / 100];
+  if (profile === "requests") return [0.3, 2, 4];
   return [0.1, 0.3, 1];
 }
 

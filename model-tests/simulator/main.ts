@@ -87,8 +87,8 @@ const command = commandLine(
   )
   .option(
     "--focus <name>",
-    "includes this kind of step in every run, or a theme such as theme:files; may be repeated; " +
-      "--focus '?' lists the names",
+    "includes this operation in every run, or a swarm profile such as profile:files; " +
+      "may be repeated; --focus '?' lists the names",
     addIngredient,
   )
   .addOption(
@@ -112,7 +112,7 @@ const command = commandLine(
   )
   .option(
     "--counts",
-    "shows how often each rule, exception to a rule, kind of step and result has occurred",
+    "shows how often each rule, exception to a rule, operation and result has occurred",
   )
   .optionsGroup("One run:")
   .addOption(
@@ -299,7 +299,7 @@ async function explain(
   console.log("To keep it as a test, copy this schedule to model-tests/simulator/regressions.");
 }
 
-// The profile is flat, so Node 20 would spend a third of the CPU time on optimizing it. Later
+// The CPU profile is flat, so Node 20 would spend a third of the CPU time on optimizing it. Later
 // versions lack one of these flags.
 if (process.versions.node.startsWith("20.")) {
   setFlagsFromString("--max-inlined-bytecode-size-cumulative=200 --interrupt-budget=500000");

@@ -159,8 +159,10 @@ export type Step = typeof Step.Type;
 export const Schedule = S.Struct({
   steps: S.Array(Step),
 
-  /** The theme from which the schedule was drawn (generate.ts). It has no effect on the run. */
-  theme: S.optional(S.String),
+  /**
+   * The swarm profile from which the schedule was drawn (generate.ts). It has no effect on the run.
+   */
+  profile: S.optional(S.String),
 
   /** The operations from which steps are drawn. The servers have the settings that they need. */
   operations: S.Array(oneOf(OPERATION_NAMES)),

@@ -1,5 +1,5 @@
 /**
- * Finds out which ingredients of a schedule (operations, theme, features and so on; see
+ * Finds out which ingredients of a schedule (operations, swarm profile, features and so on; see
  * generate.ts) lead to a place in the code. Such a list of ingredients is an aim.
  */
 import type { Reach } from "../campaign.ts";
