@@ -221,7 +221,7 @@ export class Cluster extends Ensemble implements Testbed {
     this.#options.events.ended(server, how, expected);
 
     if (expected || this.#closed) return;
-    if (server.excused !== null) {
+    if (server.mayExitBecause !== null) {
       void this.#startAgain(server, RESTART_AFTER_MS);
       return;
     }

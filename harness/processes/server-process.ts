@@ -71,7 +71,7 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
 
   paused = false;
   heldDown = false;
-  excused: string | null = null;
+  mayExitBecause: string | null = null;
 
   /** Resolves when the latest process is gone, to its exit code or to null if a signal ended it. */
   ended: Promise<number | null> = Promise.resolve(null);

@@ -45,7 +45,7 @@ export interface Machine {
   heldDown: boolean;
 
   /** Why the server may exit by itself now; null if that would be unexpected. */
-  excused: string | null;
+  mayExitBecause: string | null;
 
   start(): void;
 

@@ -58,7 +58,7 @@ class GivenServer implements Askable {
   readonly address: string;
   running = true;
   heldDown = false;
-  excused: string | null = null;
+  mayExitBecause: string | null = null;
 
   /** Resolves when all actions so far are over. Actions happen one after the other. */
   done: Promise<unknown> = Promise.resolve();

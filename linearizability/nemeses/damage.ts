@@ -18,7 +18,7 @@ import { startAll } from "./processes.ts";
 const APACHE_START_MS = 8000;
 const SYNCED_WITHIN_MS = 30_000;
 
-/** `Machine.excused` of a server whose damage may be of a kind that it cannot notice. */
+/** `Machine.mayExitBecause` of a server whose damage may be of a kind that it cannot notice. */
 export const MAY_NOT_NOTICE = "its files are damaged";
 
 const NEEDS_OTHERS = "the other servers must be a quorum";
@@ -42,7 +42,7 @@ async function strikeWithDamage(
   await context.fault([member.id], `${kind} of server ${member.id} while it is down`, {
     inject: async () => {
       member.heldDown = true;
-      member.excused = MAY_NOT_NOTICE;
+      member.mayExitBecause = MAY_NOT_NOTICE;
       await member.kill();
       done = damage(files, context.random);
     },
@@ -62,7 +62,7 @@ async function strikeWithDamage(
       setAside(files);
     },
     heal: async () => {
-      member.excused = null;
+      member.mayExitBecause = null;
       startAll([member]);
       // Another fault may keep a server away. The next damage waits again before it begins.
       await untilAllServeOrTimeout(context, SYNCED_WITHIN_MS);

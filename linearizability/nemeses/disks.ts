@@ -102,14 +102,14 @@ const failingSync: Nemesis = {
     let lift: Lift = () => {};
     await context.fault([member.id], `the disk of server ${member.id} fails with EIO`, {
       inject: async () => {
-        member.excused = "its disk fails";
+        member.mayExitBecause = "its disk fails";
         member.heldDown = true;
         lift = await context.cluster.disks.fail(member);
       },
       during: () => context.hold(holdMs),
       heal: async () => {
         await lift();
-        member.excused = null;
+        member.mayExitBecause = null;
         startAll([member]);
       },
     });
@@ -130,13 +130,13 @@ const fullDisk: Nemesis = {
     let lift: Lift = () => {};
     await context.fault([member.id], `the disk of server ${member.id} is full`, {
       inject: () => {
-        member.excused = "its disk is full";
+        member.mayExitBecause = "its disk is full";
         lift = disks.fill(member);
       },
       during: () => context.hold(holdMs),
       heal: () => {
         lift();
-        member.excused = null;
+        member.mayExitBecause = null;
         startAll([member]);
       },
     });

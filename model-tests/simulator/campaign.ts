@@ -5,9 +5,9 @@
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 import { STATES } from "./coverage.ts";
-import { EXCUSES, excuseName } from "./oracle/excuses.ts";
 import { REQUEST_NAMES } from "./oracle/messages.ts";
 import { RULES } from "./oracle/rules.ts";
+import { TOLERATED_ERRORS, toleratedErrorName } from "./oracle/tolerated-errors.ts";
 import { OPERATION_NAMES, type Schedule } from "./schedule.ts";
 import type { Outcome } from "./simulate.ts";
 
@@ -113,7 +113,7 @@ export class Campaign {
       rules: absent(Object.keys(RULES)),
       "successful requests": REQUEST_NAMES.filter((name) => !this.counts.has(`${name} OK`)),
       operations: absent(OPERATION_NAMES),
-      excuses: absent(EXCUSES.map(excuseName)),
+      "tolerated errors": absent(TOLERATED_ERRORS.map(toleratedErrorName)),
       states: STATES.filter((state) => !this.#states.has(state)),
     };
   }

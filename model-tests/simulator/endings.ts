@@ -157,7 +157,7 @@ export class Endings {
 
   /**
    * Without heartbeats, a server that has accepted a later epoch than its leader's cannot join that
-   * leader, as in Apache ZooKeeper. The oracle excuses this, and the leader is restarted.
+   * leader, as in Apache ZooKeeper. The oracle tolerates this, and the leader is restarted.
    */
   #restartUnjoinableLeader(): void {
     const cluster = this.#cluster;
@@ -172,8 +172,8 @@ export class Endings {
     });
     if (leftOut === undefined) return;
 
-    oracle.excuses.record(leftOut.id, "later epoch without heartbeats");
-    if (oracle.excuses.covers(leftOut.id, "left out")) {
+    oracle.tolerance.record(leftOut.id, "later epoch without heartbeats");
+    if (oracle.tolerance.allows(leftOut.id, "left out")) {
       this.#announceBriefFault();
       void leader.kill();
       leader.start();

@@ -112,7 +112,7 @@ const command = commandLine(
   )
   .option(
     "--counts",
-    "shows how often each rule, exception to a rule, operation and result has occurred",
+    "shows how often each rule, tolerated error, operation and result has occurred",
   )
   .optionsGroup("One run:")
   .addOption(

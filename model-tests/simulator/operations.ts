@@ -767,7 +767,7 @@ export const EXACT_FAULTS = {
       .filter(() => random.chance(0.8));
 
     // Connections that have gone astray outlast the wrong addresses.
-    oracle.excuses.record(server.id, "wrong address", Number.POSITIVE_INFINITY);
+    oracle.tolerance.record(server.id, "wrong address", Number.POSITIVE_INFINITY);
     for (const [from, to] of detours) network.detours.set(from, to);
     secondEnsemble.restart(random);
     for (const { id } of cluster.servers) network.reset(`s${server.id}`, `s${id}`);

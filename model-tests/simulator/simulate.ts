@@ -89,7 +89,7 @@ export interface Outcome {
   readonly failures: readonly Failure[];
 
   /**
-   * How often each rule was evaluated, each excuse used, each operation done and each request
+   * How often each rule was evaluated, each error tolerated, each operation done and each request
    * answered with each result.
    */
   readonly counts: ReadonlyMap<string, number>;

@@ -1,8 +1,8 @@
 /**
- * The simulator's testbed (../../harness/processes/testbed.ts): an ensemble of production's servers with
- * simulated time, network and disks. Workloads and nemeses use it as they use an ensemble of real
- * processes. It also connects the servers to the oracle, and tells the oracle when the ensemble is
- * quiet, that is, free of faults and of their effects.
+ * The simulator's testbed (../../harness/processes/testbed.ts): an ensemble of production's servers
+ * with simulated time, network and disks. Workloads and nemeses use it as they use an ensemble of
+ * real processes. It also connects the servers to the oracle, and tells the oracle when the
+ * ensemble is quiet, that is, free of faults and of their effects.
  */
 
 import type {
@@ -304,7 +304,7 @@ export class SimulatedCluster implements Testbed {
   }
 
   async probe({ id }: Machine, port: LinkKind, bytes: Buffer, forMs: number): Promise<void> {
-    if (port !== "client") this.oracle.excuses.record(id, "stranger", forMs);
+    if (port !== "client") this.oracle.tolerance.record(id, "stranger", forMs);
     const stream = this.network.connect(`s${id}:${PORTS[port]}`, {
       host: "unknown",
       connected: () => stream.write(bytes),

@@ -2,7 +2,7 @@
  * One simulated server as nemeses and operations see it (`Machine` in
  * ../../harness/processes/testbed.ts): a process that can be killed or paused, a clock that can
  * drift, and a disk that can be slow, fail or be damaged. It reports all that the process does to
- * the oracle, together with the faults that excuse an error.
+ * the oracle, together with the faults that explain an error.
  */
 
 import { poisonedMemory } from "../../harness/poisoned-memory.ts";
@@ -66,7 +66,7 @@ export class SimulatedMachine implements Machine {
   readonly id: number;
   readonly process: SimServer;
   heldDown = false;
-  excused: string | null = null;
+  mayExitBecause: string | null = null;
 
   /** Its trace cannot be checked after its files or its election were changed from outside. */
   isTraceable = true;
@@ -338,7 +338,7 @@ export class SimulatedMachine implements Machine {
 
     // An operation that a fault has delayed may end long after that fault.
     const slowForMs = this.#diskDelays.size > 0 ? 0 : this.#delayedUntilMs - time.nowMs();
-    oracle.excuses.record(this.id, "slow disk", slowForMs);
+    oracle.tolerance.record(this.id, "slow disk", slowForMs);
     this.#isRepairing ||= logMessage.data?.["code"] === "DAMAGED";
 
     oracle.logged(this.id, logMessage);
@@ -349,7 +349,7 @@ export class SimulatedMachine implements Machine {
   #stepped(server: Server, input: Input, effects: readonly Effect[]): void {
     const { oracle } = this.#options;
     if (input.type === "DISK_FAILED" && (input.code === "EIO" || input.code === "ENOSPC")) {
-      oracle.excuses.record(this.id, input.code);
+      oracle.tolerance.record(this.id, input.code);
     }
 
     oracle.stepped(this.id);
@@ -359,7 +359,7 @@ export class SimulatedMachine implements Machine {
       this.#appoint(server, this.#favourite);
     }
 
-    // Once the server has repaired itself, the damage excuses no further error.
+    // Once the server has repaired itself, the damage explains no further error.
     const hasRepaired =
       this.#isRepairing &&
       server.member.peer.hasTag("established") &&
@@ -367,7 +367,7 @@ export class SimulatedMachine implements Machine {
     if (hasRepaired) {
       this.isDamaged = false;
       this.#isRepairing = false;
-      oracle.excuses.record(this.id, "damage");
+      oracle.tolerance.record(this.id, "damage");
     }
 
     for (const effect of effects) {
@@ -404,8 +404,8 @@ export class SimulatedMachine implements Machine {
     this.isDamaged = true;
     this.isTraceable = false;
     this.#isRepairing = false;
-    oracle.excuses.record(this.id, "damage", Number.POSITIVE_INFINITY);
-    if (this.excused === MAY_NOT_NOTICE) oracle.refinement.acceptFiles(this.id);
+    oracle.tolerance.record(this.id, "damage", Number.POSITIVE_INFINITY);
+    if (this.mayExitBecause === MAY_NOT_NOTICE) oracle.refinement.acceptFiles(this.id);
   }
 
   /** Reads the named files, or all, as a txn log. `copy` labels the result. */
@@ -425,14 +425,18 @@ export class SimulatedMachine implements Machine {
     this.#options.ended(this, "SIGKILL", true);
   }
 
-  /** The process exits. Unless it was asked to, it needs an excuse, and is restarted. */
+  /** The process exits. Unless it was asked to, a fault must explain that, and it is restarted. */
   #exits(reason: string): void {
     const { time, oracle, ended } = this.#options;
     ended(this, reason, this.#isEnding);
     if (this.#isEnding) return;
 
-    const isExcused = oracle.excuses.covers(this.id, reason.split(/\W/, 1)[0]!);
-    oracle.verdict.require("NoComplaint", isExcused, () => `s${this.id} ends by itself: ${reason}`);
+    const isTolerated = oracle.tolerance.allows(this.id, reason.split(/\W/, 1)[0]!);
+    oracle.verdict.require(
+      "NoComplaint",
+      isTolerated,
+      () => `s${this.id} ends by itself: ${reason}`,
+    );
 
     oracle.disturbed();
     time.clock.after(RESTART_AFTER_MS, () => {

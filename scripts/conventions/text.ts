@@ -17,7 +17,7 @@ interface Rule {
   /** Whether only documentation and comments are searched. */
   readonly proseOnly?: true;
 
-  /** Excuses a match, for example because the file that it names exists. */
+  /** Allows a match, for example because the file that it names exists. */
   readonly unless?: (found: string, file: string) => boolean;
 }
 

@@ -16,10 +16,10 @@ import type { Txn } from "../../../src/common/protocol/txn.ts";
 import type { ServerConfig } from "../../../src/server/config/config.ts";
 import type { VirtualClock } from "../../../src/testing/host/clock.ts";
 import type { Refinement } from "../../refinement/refinement.ts";
-import type { Excuses } from "./excuses.ts";
 import type { Expectation } from "./expected-writes.ts";
 import { formatValue, type Request } from "./messages.ts";
 import type { Verdict } from "./rules.ts";
+import type { ErrorTolerance } from "./tolerated-errors.ts";
 
 /** The state of the run as every part of the oracle sees it. `Oracle` implements it. */
 export interface Facts {
@@ -27,7 +27,7 @@ export interface Facts {
   readonly config: ServerConfig;
   readonly clock: VirtualClock;
   readonly verdict: Verdict;
-  readonly excuses: Excuses;
+  readonly tolerance: ErrorTolerance;
   readonly refinement: Refinement;
 
   /** Since when there has been no fault or effect of one, and all servers serve; else infinity. */

@@ -1,8 +1,8 @@
 /**
  * The part of the simulator's oracle that judges the files of one server, by what
  * docs/guide/operate.md promises of them: snapshots are taken and can be restored, logs hold what
- * was proposed, a purge keeps enough, and the epoch files are true. A server whose files a nemesis
- * has damaged is excused.
+ * was proposed, a purge keeps enough, and the epoch files are true. These rules do not apply to a
+ * server whose files a nemesis has damaged.
  */
 
 import { StorageHarness } from "../../../harness/in-memory/storage-harness.ts";
@@ -215,7 +215,7 @@ export class Files {
     { config, database: live }: Server,
     { name, zxid }: { name: string; zxid: number },
   ): void {
-    const { excuses } = this.#facts;
+    const { tolerance } = this.#facts;
     const disk = this.#disk.clone(LOSES_UNSYNCED);
     for (const later of this.#listed("snap")) {
       if (later.zxid > zxid) disk.remove("snap", later.name);
@@ -238,7 +238,7 @@ export class Files {
       ({ level, data }) =>
         level !== "info" &&
         level !== "debug" &&
-        !(data?.["code"] === "DIGEST_MISMATCH" && excuses.covers(this.#id, "DIGEST_MISMATCH")),
+        !(data?.["code"] === "DIGEST_MISMATCH" && tolerance.allows(this.#id, "DIGEST_MISMATCH")),
     )?.message;
     const last = database.lastProcessedZxid;
 
@@ -259,7 +259,7 @@ export class Files {
   }
 
   get #isDamaged(): boolean {
-    return this.#facts.excuses.covers(this.#id, "unreadable files");
+    return this.#facts.tolerance.allows(this.#id, "unreadable files");
   }
 
   /** The logs or the snapshots, oldest first, each with the zxid in its name. */

@@ -366,7 +366,7 @@ export class Ledger {
    * the choice that the leader has made in `txn`.
    */
   #expected(call: Call, txn: Txn, previous: Version, proposer: Proposer): Expectation {
-    const { config, excuses } = this.#facts;
+    const { config, tolerance } = this.#facts;
     const { request, caller } = call;
     const { tree } = previous;
     const { sessionId: session, zxid, time, body } = txn;
@@ -428,8 +428,8 @@ export class Ledger {
     const hasExactQuotas = proposer.appliedZxid >= previous.quota.uncountedAt;
     if (hasExactQuotas || difference(body, exact.body) === null) return exact;
 
-    excuses.record(proposer.id, "quota under way");
-    if (!config.enforceQuota || !excuses.covers(proposer.id, "QUOTAEXCEEDED")) return exact;
+    tolerance.record(proposer.id, "quota under way");
+    if (!config.enforceQuota || !tolerance.allows(proposer.id, "QUOTAEXCEEDED")) return exact;
     return expectedWrite(tree, request, {
       ...circumstances,
       caller: { ...caller, enforceQuota: false },

@@ -1,6 +1,6 @@
 /**
  * The oracle judges a simulated run while it happens, so that the first failure is the cause and
- * not a consequence. rules.ts lists what it requires, and excuses.ts what it lets pass.
+ * not a consequence. rules.ts lists what it requires, and tolerated-errors.ts what it tolerates.
  *
  * This class intercepts what the servers do, and hands it to the parts that judge it: txns to the
  * `Ledger`, which keeps a reference tree for each zxid; the bytes of each client connection to a
@@ -35,13 +35,13 @@ import { formQuorum, type Groups } from "../groups.ts";
 import type { Tap } from "../simulated-routes.ts";
 import { Conversation } from "./conversation.ts";
 import { Deadlines } from "./deadlines.ts";
-import { Excuses } from "./excuses.ts";
 import { type Call, describeCall, describeVersion, type Facts, hex, Session } from "./facts.ts";
 import { Files } from "./files.ts";
 import { Ledger } from "./ledger.ts";
 import { unlessMalformed } from "./messages.ts";
 import { monitoringDifference, nodeDifference, treeDifference } from "./replicas.ts";
 import { Verdict } from "./rules.ts";
+import { ErrorTolerance } from "./tolerated-errors.ts";
 
 /** For this time after a fault, a server may still act on what it has noticed. */
 const AFTERMATH_MS = 1200;
@@ -110,7 +110,7 @@ export class Oracle implements Facts {
   readonly clock: VirtualClock;
   readonly tell: Facts["tell"];
   readonly verdict = new Verdict();
-  readonly excuses = new Excuses(this.verdict, () => this.clock.nowMs);
+  readonly tolerance = new ErrorTolerance(this.verdict, () => this.clock.nowMs);
   readonly ledger: Ledger;
 
   /** Checks that each step of a server is an action of the proved protocol (docs/proof.md). */
@@ -179,9 +179,9 @@ export class Oracle implements Facts {
   spoiled(id: number): void {
     this.#wrongTrees.add(id);
     this.#hadWrongTree = true;
-    this.excuses.record(id, "damage", Number.POSITIVE_INFINITY);
+    this.tolerance.record(id, "damage", Number.POSITIVE_INFINITY);
     for (const other of this.files.keys()) {
-      this.excuses.record(other, "wrong tree", Number.POSITIVE_INFINITY);
+      this.tolerance.record(other, "wrong tree", Number.POSITIVE_INFINITY);
     }
   }
 
@@ -367,8 +367,8 @@ export class Oracle implements Facts {
       isNeedless ||
       message.startsWith("an event that its chart");
 
-    if (this.quietSinceMs > this.clock.nowMs) this.excuses.record(id, "fault in the ensemble");
-    this.verdict.require("NoComplaint", !isComplaint || this.excuses.covers(id, code), () => {
+    if (this.quietSinceMs > this.clock.nowMs) this.tolerance.record(id, "fault in the ensemble");
+    this.verdict.require("NoComplaint", !isComplaint || this.tolerance.allows(id, code), () => {
       const version = this.ledger.at(Number(data?.["zxid"]));
       return (
         `s${id} reports: ${message} ` +

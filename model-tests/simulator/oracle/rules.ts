@@ -93,7 +93,7 @@ export class Verdict {
   /** In the order in which they occurred, so causes come first. */
   readonly failures: Failure[] = [];
 
-  /** How often each rule, excuse, operation, and request with its result has occurred. */
+  /** How often each rule, tolerated error, operation, and request with its result has occurred. */
   readonly counts = new Map<string, number>();
 
   /**

@@ -30,7 +30,7 @@ const UNREPEATABLE_WRITE_ERRORS: readonly number[] = [
 ];
 
 /** A write that cannot be repeated fails with its connection or its session. */
-const excused = ({ code }: ZooKeeperError): boolean => UNREPEATABLE_WRITE_ERRORS.includes(code);
+const isTolerated = ({ code }: ZooKeeperError): boolean => UNREPEATABLE_WRITE_ERRORS.includes(code);
 
 /** Makes the writes of a model, and remembers the outcome of each. */
 class WriteLog {
@@ -64,7 +64,7 @@ class WriteLog {
     this.#stage.call(zk, timeoutMs, (options) => work(id, options), {
       done: () => settle(true),
       failed,
-      excused,
+      isTolerated,
     });
   }
 
@@ -132,7 +132,7 @@ export function queueModel(stage: Stage): RecipeModel {
         failed: (outcomeUnknown) => {
           if (outcomeUnknown) mayLack++;
         },
-        excused,
+        isTolerated,
       });
     },
 
@@ -232,14 +232,17 @@ export function barrierModel(stage: Stage): RecipeModel {
         stage.call(zk, timeoutMs, (options) => openBarrier(zk, PATH, options), {
           done: () => opening--,
           failed,
-          excused,
+          isTolerated,
         });
       } else if (choice % 5 < 3) {
         const done = (): void => {
           const overlapsAnOpen = wasOpening || opens !== opensBefore;
           if (!overlapsAnOpen) isClosed = true;
         };
-        stage.call(zk, timeoutMs, (options) => closeBarrier(zk, PATH, options), { done, excused });
+        stage.call(zk, timeoutMs, (options) => closeBarrier(zk, PATH, options), {
+          done,
+          isTolerated,
+        });
       } else {
         const done = (): void => {
           passing--;

@@ -139,9 +139,10 @@ export function groupModel(stage: Stage): RecipeModel {
           });
         };
 
-        const excused = (error: Error) => error instanceof NodeExists && id.startsWith("shared");
+        const isTolerated = (error: Error) =>
+          error instanceof NodeExists && id.startsWith("shared");
         joining++;
-        stage.call(zk, timeoutMs, join, { done, excused, failed: () => joining-- });
+        stage.call(zk, timeoutMs, join, { done, isTolerated, failed: () => joining-- });
       }
     },
 

@@ -182,13 +182,13 @@ export class Stage {
 
   /**
    * Makes a call of a recipe. The call must end at its deadline and when it is aborted. It may fail
-   * only for these two reasons, because its client has ended, or as `excused` allows.
+   * only for these two reasons, because its client has ended, or as `isTolerated` allows.
    */
   call<T>(
     zk: ZooKeeper,
     timeoutMs: number | undefined,
     work: (options: CallOptions) => Promise<T>,
-    { done, failed, excused }: Outcomes<T>,
+    { done, failed, isTolerated }: Outcomes<T>,
   ): void {
     const controller = new AbortController();
     let untilMs = this.nowMs + (timeoutMs ?? Number.POSITIVE_INFINITY);
@@ -226,7 +226,7 @@ export class Stage {
           this.nowMs >= untilMs - 1e-6 &&
           (error instanceof OperationTimeout || controller.signal.aborted);
         if (isLimit) this.count("a call has given up");
-        if (!isLimit && !zk.ended.aborted && !excused?.(error)) throw error;
+        if (!isLimit && !zk.ended.aborted && !isTolerated?.(error)) throw error;
         failed?.(error instanceof ZooKeeperError && error.outcomeUnknown);
       })
       .catch((error: Error) => this.fail("NoComplaint", error.stack ?? String(error)));
@@ -382,7 +382,7 @@ interface Outcomes<T> {
   failed?(outcomeUnknown: boolean): void;
 
   /** Whether the recipe may fail with this error. */
-  excused?(error: ZooKeeperError): boolean;
+  isTolerated?(error: ZooKeeperError): boolean;
 }
 
 /** Describes what a client still holds, although none of its calls or loops is running. */

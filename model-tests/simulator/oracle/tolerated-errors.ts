@@ -1,7 +1,7 @@
 /**
- * The errors that the simulator's oracle lets pass. An excuse links an error to the fault that
- * explains it: for example, a server may log EIO shortly after its disk has failed. An excuse holds
- * for one server, and for a limited time.
+ * The errors that the simulator's oracle tolerates, each with the fault that explains it. For
+ * example, a server may log EIO shortly after its disk has failed. An error is tolerated only at
+ * the server that had the fault, and only for a limited time.
  *
  * docs/evidence/simulator.md lists where the rules themselves allow more than one outcome.
  */
@@ -20,16 +20,16 @@ export type Cause =
   | "quota under way"
   | "later epoch without heartbeats";
 
-interface Excuse {
+interface ToleratedError {
   /** The code of a log message, of an exit or of an answer. */
   readonly code: string;
 
-  /** The error passes while this cause lasts, and for `afterMs` longer. */
+  /** The error is tolerated while this cause lasts, and for `afterMs` longer. */
   readonly cause: Cause;
   readonly afterMs: number;
 }
 
-export const EXCUSES: readonly Excuse[] = [
+export const TOLERATED_ERRORS: readonly ToleratedError[] = [
   // A server reports a failed write, and ends unless it can wait for room. It first removes an
   // unfinished snapshot.
   { code: "EIO", cause: "EIO", afterMs: 1000 },
@@ -68,11 +68,12 @@ export const EXCUSES: readonly Excuse[] = [
   { code: "QUOTAEXCEEDED", cause: "quota under way", afterMs: 0 },
 ];
 
-/** The name under which the uses of an excuse are counted. */
-export const excuseName = ({ code, cause }: Excuse): string => `excuse ${code} after ${cause}`;
+/** The name under which the occurrences of a tolerated error are counted. */
+export const toleratedErrorName = ({ code, cause }: ToleratedError): string =>
+  `tolerated ${code} after ${cause}`;
 
-/** Remembers what has happened to each server, and decides whether that excuses an error. */
-export class Excuses {
+/** Remembers what has happened to each server, and decides whether that explains an error. */
+export class ErrorTolerance {
   readonly #verdict: Verdict;
   readonly #nowMs: () => number;
 
@@ -89,15 +90,17 @@ export class Excuses {
     this.#untilMs.set(`${server} ${cause}`, this.#nowMs() + forMs);
   }
 
-  /** Whether the server has an excuse for this error now. Each use of an excuse is counted. */
-  covers(server: number, code: string): boolean {
-    const isValid = ({ cause, afterMs }: Excuse): boolean => {
+  /** Whether this error is tolerated at the server now. If it is, the occurrence is counted. */
+  allows(server: number, code: string): boolean {
+    const isValid = ({ cause, afterMs }: ToleratedError): boolean => {
       const untilMs = this.#untilMs.get(`${server} ${cause}`);
       return untilMs !== undefined && this.#nowMs() <= untilMs + afterMs;
     };
 
-    const excuse = EXCUSES.find((candidate) => candidate.code === code && isValid(candidate));
-    if (excuse !== undefined) this.#verdict.count(excuseName(excuse));
-    return excuse !== undefined;
+    const tolerated = TOLERATED_ERRORS.find(
+      (candidate) => candidate.code === code && isValid(candidate),
+    );
+    if (tolerated !== undefined) this.#verdict.count(toleratedErrorName(tolerated));
+    return tolerated !== undefined;
   }
 }
