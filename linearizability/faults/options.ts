@@ -22,9 +22,9 @@ import { EVERYTHING, NEMESES, NONE } from "../nemeses/index.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import {
   FAULT_SECONDS,
+  faultsIn,
   planRun,
   type RunPlan,
-  strikesIn,
   TIERS,
   type Tier,
   tierPlans,
@@ -154,7 +154,7 @@ export async function plansOf(options: OptionsOf<typeof command>): Promise<reado
   for (const name of nemeses.filter((nemesis) => nemesis !== NONE && nemesis !== EVERYTHING)) {
     const reason = given && adapterLacks(given.adapter, name);
     if (reason !== null) throw new UsageError(`The nemesis ${name} cannot run: ${reason}.`);
-    if (strikesIn({ ...plan, seconds: seconds - 0.5 }) < 1) {
+    if (faultsIn({ ...plan, seconds: seconds - 0.5 }) < 1) {
       throw new UsageError(
         `No fault fits into ${seconds} seconds. Ask for more --seconds, or for --nemesis none.`,
       );

@@ -18,8 +18,8 @@ import { GivenEnsemble } from "../given-ensemble/given-ensemble.ts";
 import { HISTORY_FILE, HISTORY_VERSION, MANIFEST_FILE, RunManifest } from "../history/format.ts";
 import { recordLeftFiles } from "../history/run-folder.ts";
 import { EVERYTHING, NEMESES } from "../nemeses/index.ts";
+import { type Injector, injectInParallel, tryToInject } from "../nemeses/injection.ts";
 import { type Nemesis, NemesisContext } from "../nemeses/nemesis.ts";
-import { attemptStrike, type Strike, strikeInParallel } from "../nemeses/strike.ts";
 import { Recorder } from "../recording/recorder.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import type { Workload, WorkloadContext } from "../workloads/workload-context.ts";
@@ -229,7 +229,7 @@ interface FaultSetup {
   readonly nemeses: readonly Nemesis[];
 }
 
-/** Lets the nemeses strike, and returns when the time of the load phase is over. */
+/** Lets the nemeses inject their faults, and returns when the time of the load phase is over. */
 async function injectFaults(
   { plan, say }: RunOptions,
   { cluster, recorder, random, nemeses }: FaultSetup,
@@ -241,7 +241,7 @@ async function injectFaults(
     ? AbortSignal.any([workloadContext.signal, given.halted])
     : workloadContext.signal;
 
-  const strike: Strike = {
+  const injector: Injector = {
     random,
     get over() {
       return signal.aborted;
@@ -259,24 +259,24 @@ async function injectFaults(
     say,
   };
 
-  await strike.rest(QUIET_MS);
+  await injector.rest(QUIET_MS);
   const { holdMs, restMs } = plan;
   if (plan.nemeses.includes(EVERYTHING)) {
-    await strikeInParallel(nemeses, strike, {
+    await injectInParallel(nemeses, injector, {
       forMs: untilMs - performance.now(),
       holdMs,
       restMs: restMs / 3,
     });
   } else {
     const order = random.shuffled(nemeses);
-    for (let turn = 0; order.length > 0 && !strike.over; turn++) {
+    for (let turn = 0; order.length > 0 && !injector.over; turn++) {
       if (performance.now() + holdMs + restMs > untilMs) break;
-      await attemptStrike(strike, order[turn % order.length]!, holdMs);
-      await strike.rest(restMs);
+      await tryToInject(injector, order[turn % order.length]!, holdMs);
+      await injector.rest(restMs);
     }
   }
 
-  await strike.rest(Math.max(0, untilMs - performance.now()));
+  await injector.rest(Math.max(0, untilMs - performance.now()));
 }
 
 function askedNemeses({ nemeses }: RunPlan): Nemesis[] {

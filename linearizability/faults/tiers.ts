@@ -168,8 +168,8 @@ export function planRun(asked: Asked): RunPlan {
   };
 }
 
-/** Number of strikes, each followed by a pause, that fit into a run. */
-export function strikesIn(asked: Asked): number {
+/** Number of faults, each followed by a pause, that fit into a run. */
+export function faultsIn(asked: Asked): number {
   return Math.floor((asked.seconds * 1000 - QUIET_MS) / (holdMsOf(asked) + REST_MS));
 }
 
@@ -186,10 +186,10 @@ function floorsOf(asked: Asked): Floors {
     NEMESES.some((nemesis) => nemesis.name === name && nemesis.changesLeader === true),
   );
 
-  // Nemeses alternate, so at least this many strikes affect a leader; one of them may fall into an
+  // Nemeses alternate, so at least this many faults affect a leader; one of them may fall into an
   // election.
   const share = leaderNemeses.length / Math.max(1, nemeses.length);
-  const expected = everything ? seconds / 60 : Math.floor(strikesIn(asked) * share) - 1;
+  const expected = everything ? seconds / 60 : Math.floor(faultsIn(asked) * share) - 1;
   const aimsAtLeaders = everything || leaderNemeses.length > 0;
 
   // Another system may work and recover as slowly as it likes.
@@ -201,7 +201,7 @@ function floorsOf(asked: Asked): Floors {
   }
 
   // Clients wait for each answer, so they send no requests while a fault stops the service.
-  const calmShare = everything ? 0.4 : 1 - (strikesIn(asked) * holdMsOf(asked)) / (seconds * 1000);
+  const calmShare = everything ? 0.4 : 1 - (faultsIn(asked) * holdMsOf(asked)) / (seconds * 1000);
   return {
     completed: Math.floor(100 * seconds * load),
     offeredPerSecond: Math.floor(300 * load * calmShare),

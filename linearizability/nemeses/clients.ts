@@ -19,7 +19,7 @@ const storm: Nemesis = {
     "many sessions open and close at the same time, " +
     "along with connections that send nothing or random bytes",
   kind: "clients",
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const wave = () =>
       Promise.all([several(PROBES, () => probe(context)), several(SESSIONS, () => visit(context))]);
     const detail = `${SESSIONS} sessions and ${PROBES} connections without a session at a time`;
@@ -58,7 +58,7 @@ const slowReaders: Nemesis = {
   name: "slow-readers",
   about: "clients request large replies and read them slowly",
   kind: "clients",
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const { workloadContext, random } = context;
     const groups = await Promise.all([workloadContext.openLinks(), workloadContext.openLinks()]);
     const clients: RecordedClient[] = [];

@@ -27,11 +27,7 @@ const NEEDS_OTHERS = "the other servers must be a quorum";
 type Damage = (files: DataFiles, random: Random) => string | null;
 
 /** Kills a server, damages its files, starts it, and waits until all servers serve again. */
-async function strikeWithDamage(
-  context: NemesisContext,
-  kind: string,
-  damage: Damage,
-): Promise<void> {
+async function injectDamage(context: NemesisContext, kind: string, damage: Damage): Promise<void> {
   const member = await context.victim(0.4);
   const files = context.cluster.disks.files(member);
 
@@ -315,7 +311,7 @@ export const BIT_ROT: Nemesis = {
     const observers = servers.filter((server) => !voters.includes(server));
     fragile.set(cluster, [...random.shuffled(voters).slice(quorum), ...observers]);
   },
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const { cluster, random } = context;
     const member = random.pick(fragile.get(cluster)!);
     const files = cluster.disks.files(member);
@@ -358,7 +354,7 @@ function nemesis(name: string, about: string, kind: string, damage: Damage): Nem
     kind: "process",
     exclusive: true,
     lacks,
-    strike: (context) => strikeWithDamage(context, kind, damage),
+    injectFault: (context) => injectDamage(context, kind, damage),
   };
 }
 

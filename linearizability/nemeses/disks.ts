@@ -47,7 +47,7 @@ const slowFollower: Nemesis = {
   about: "a follower's disk is slow",
   kind: "process",
   needs: "failing syncs",
-  strike: async (context, holdMs) => slowSyncs(context, [await context.follower()], holdMs),
+  injectFault: async (context, holdMs) => slowSyncs(context, [await context.follower()], holdMs),
 };
 
 const slowLeader: Nemesis = {
@@ -55,7 +55,7 @@ const slowLeader: Nemesis = {
   about: "the leader's disk is slow",
   kind: "process",
   needs: "failing syncs",
-  strike: async (context, holdMs) => slowSyncs(context, [await context.leader()], holdMs),
+  injectFault: async (context, holdMs) => slowSyncs(context, [await context.leader()], holdMs),
 };
 
 const slowMajority: Nemesis = {
@@ -63,7 +63,7 @@ const slowMajority: Nemesis = {
   about: "more than half of the disks are slow, and so is every write",
   kind: "process",
   needs: "failing syncs",
-  strike: (context, holdMs) => {
+  injectFault: (context, holdMs) => {
     const members = context.random
       .shuffled(context.cluster.voters)
       .slice(0, context.cluster.quorum);
@@ -77,7 +77,7 @@ const stalled: Nemesis = {
   kind: "process",
   aimable: true,
   needs: "failing syncs",
-  strike: async (context, holdMs) => stall(context, await context.victim(), holdMs),
+  injectFault: async (context, holdMs) => stall(context, await context.victim(), holdMs),
 };
 
 const stalledLeader: Nemesis = {
@@ -85,7 +85,7 @@ const stalledLeader: Nemesis = {
   about: "the leader's disk completes nothing for as long as the fault lasts",
   kind: "process",
   needs: "failing syncs",
-  strike: async (context, holdMs) => stall(context, await context.leader(), holdMs),
+  injectFault: async (context, holdMs) => stall(context, await context.leader(), holdMs),
 };
 
 const failingSync: Nemesis = {
@@ -95,7 +95,7 @@ const failingSync: Nemesis = {
   kind: "process",
   aimable: true,
   needs: "failing syncs",
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const member = await context.victim();
     if (!member.healthy) return;
 
@@ -122,7 +122,7 @@ const fullDisk: Nemesis = {
   kind: "process",
   aimable: true,
   needs: "a small disk",
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const { disks } = context.cluster;
     const victim = await context.victim();
     const member = disks.small.includes(victim) ? victim : context.random.pick(disks.small);

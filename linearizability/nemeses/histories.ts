@@ -14,7 +14,7 @@ const snapshots: Nemesis = {
     "server receives the whole tree",
   kind: "process",
   settings: { snapCount: "60", commitLogCount: "20" },
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const members = context.random.chance(0.3) ? [await context.leader()] : context.minority();
     if (members.length === 0) return;
 
@@ -42,7 +42,7 @@ const endOfEpoch: Nemesis = {
     const zxid = nearEndOfEpoch(1, random.int(0, 3));
     for (const member of servers) seedDataDir(disks.files(member), zxid);
   },
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const leader = await context.leader();
     await context.fault([leader.id], `the leader ${leader.id} restarted`, {
       inject: async () => {

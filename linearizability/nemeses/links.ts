@@ -68,7 +68,7 @@ const slow: Nemesis = {
   name: "slow-links",
   about: "links with latency and low bandwidth",
   kind: "network",
-  strike: (context, holdMs) => {
+  injectFault: (context, holdMs) => {
     const { links, targets, where } = chooseLinks(context);
     const delayMs = context.random.int(20, 120);
     const bytesPerSecond = context.random.chance(0.5) ? context.random.int(60_000, 300_000) : 0;
@@ -87,7 +87,7 @@ const jitter: Nemesis = {
   name: "jitter",
   about: "each segment has a different latency",
   kind: "network",
-  strike: (context, holdMs) => {
+  injectFault: (context, holdMs) => {
     const { links, targets, where } = chooseLinks(context);
     const jitterMs = context.random.int(50, 400);
     const detail = `up to ${jitterMs} ms late ${where}`;
@@ -99,7 +99,7 @@ const halfOpen: Nemesis = {
   name: "half-open",
   about: "connections are accepted but never served",
   kind: "network",
-  strike: (context, holdMs) => {
+  injectFault: (context, holdMs) => {
     const { links, targets, where } = chooseLinks(context);
     const plan = {
       targets,
@@ -116,7 +116,7 @@ const resetMidFrame: Nemesis = {
   name: "reset-mid-frame",
   about: "each connection is reset once, in the middle of a frame",
   kind: "network",
-  strike: async (context) => {
+  injectFault: async (context) => {
     for (let round = 0; round < 3 && !context.over; round++) {
       const { links, targets, where } = chooseLinks(context);
       // Most frames have 20 to 150 bytes, so few cuts are exactly between two frames.
@@ -135,7 +135,7 @@ const tornFrames: Nemesis = {
   name: "torn-frames",
   about: "no connection carries more than a few hundred bytes before it breaks",
   kind: "network",
-  strike: (context, holdMs) => {
+  injectFault: (context, holdMs) => {
     const { network, servers: members } = context.cluster;
     const { id } = context.random.pick(members);
     const links = [...network.peerLinks, ...network.clientLinks].filter(
@@ -155,7 +155,7 @@ const byteByByte: Nemesis = {
   name: "byte-by-byte",
   about: "frames arrive one byte at a time",
   kind: "network",
-  strike: (context, holdMs) => {
+  injectFault: (context, holdMs) => {
     const { links, targets, where } = chooseLinks(context);
     return disturb(
       context,
@@ -170,7 +170,7 @@ const resetOne: Nemesis = {
   about: "some of the connections of one server are reset",
   kind: "network",
   aimable: true,
-  strike: async (context) => {
+  injectFault: async (context) => {
     const { id } = await context.victim();
     const { peerLinks, clientLinks } = context.cluster.network;
     const own = [...peerLinks, ...clientLinks].filter(({ from, to }) => from === id || to === id);
@@ -187,7 +187,7 @@ const forgottenLinks: Nemesis = {
   kind: "network",
   changesLeader: true,
   lacks: ({ servers }) => (servers < 3 ? "the other servers must be a quorum" : null),
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const leader = await context.leader();
     const links = context.cluster.network.peerLinks.filter(({ kind }) => kind === "election");
     let lifts: readonly Lift[] = [];

@@ -39,7 +39,7 @@ const resize: Nemesis = {
   changesLeader: true,
   exclusive: true,
   lacks: ({ servers }) => (servers < 3 ? "fewer than three servers cannot become fewer" : null),
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const { cluster, random } = context;
     const shuffled = random.shuffled(cluster.servers);
     const staying = shuffled.slice(0, cluster.quorum);
@@ -69,7 +69,7 @@ const unknownPeers: Nemesis = {
     "foreign connections to the ports between servers: " +
     "random bytes, ids of running servers, impossible epochs and rounds",
   kind: "network",
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const { cluster, random } = context;
     const connectStranger = async (): Promise<void> => {
       const port = random.pick(PEER_PORTS);

@@ -1,6 +1,6 @@
 /**
  * What a nemesis is, and what it works with. A nemesis is one kind of injected fault, as in Jepsen.
- * A strike is one use of it: the nemesis injects the fault, holds it for a while, and heals it.
+ * Each time it is used, the nemesis injects the fault, holds it for a while, and heals it.
  * Both moments are recorded in the history of the run.
  *
  * Nemeses act on a `Testbed`, so the same code runs on real processes and in the simulator.
@@ -19,7 +19,7 @@ export interface Nemesis {
   /** One sentence, for `npm run faults -- --list`. */
   readonly about: string;
 
-  /** Whether every strike causes an election. */
+  /** Whether its fault always causes an election. */
   readonly changesLeader?: true;
 
   /**
@@ -34,7 +34,7 @@ export interface Nemesis {
   /** Lines of zoo.cfg that it needs. */
   readonly settings?: Settings;
 
-  /** Whether it can strike any given server at once, and affects no other. */
+  /** Whether it can be aimed at any given server at once, and affects no other. */
   readonly aimable?: true;
 
   /** What the testbed must provide for it. */
@@ -47,7 +47,7 @@ export interface Nemesis {
   readonly prepare?: (cluster: Testbed, random: Random) => void;
 
   /** Injects the fault, holds it for about `holdMs`, and heals it. Rejects if it cannot inject. */
-  readonly strike: (context: NemesisContext, holdMs: number) => Promise<void>;
+  readonly injectFault: (context: NemesisContext, holdMs: number) => Promise<void>;
 }
 
 export interface NemesisContextOptions {
@@ -65,7 +65,7 @@ export interface NemesisContextOptions {
   /** Prints a line of progress. */
   readonly say: (text: string) => void;
 
-  /** The server to strike, whatever its role. By default, the nemesis chooses. */
+  /** The target of the fault, whatever its role. By default, the nemesis chooses. */
   readonly aim?: Machine | undefined;
 }
 
@@ -77,7 +77,7 @@ interface FaultSteps {
 }
 
 /**
- * What a nemesis gets for one strike: the testbed, and ways to choose victims and record faults.
+ * What a nemesis gets for one injection: the testbed, and ways to choose victims and record faults.
  */
 export class NemesisContext {
   readonly cluster: Testbed;
@@ -146,14 +146,14 @@ export class NemesisContext {
     say(`${nemesis}: ${detail}`);
   }
 
-  /** The server that the strike is aimed at; else the leader, or any server if there is none. */
+  /** The server that the fault is aimed at; else the leader, or any server if there is none. */
   async leader(): Promise<Machine> {
     return (
       this.#options.aim ?? this.cluster.leader().catch(() => this.random.pick(this.cluster.servers))
     );
   }
 
-  /** The server that the strike is aimed at; else a random one that is not the leader. */
+  /** The server that the fault is aimed at; else a random one that is not the leader. */
   async follower(): Promise<Machine> {
     return this.#options.aim ?? this.other(await this.leader());
   }

@@ -25,7 +25,7 @@ const transferLeadership: Nemesis = {
     if (kind !== "zoetrope") return "Apache ZooKeeper has no such command";
     return servers < 2 ? "there is no other server" : null;
   },
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     let transfers = 0;
     let refusal = null as string | null;
 
@@ -56,7 +56,7 @@ const reconfig: Nemesis = {
   kind: "process",
   settings: { reconfigEnabled: "true", skipACL: "yes" },
   lacks: ({ servers }) => (servers < 3 ? "fewer than three servers cannot become fewer" : null),
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const member = await context.victim();
     const { id } = member;
     const line = context.cluster.memberLine(member);

@@ -114,7 +114,7 @@ const halves: Nemesis = {
   about: "a minority and a majority cannot reach each other",
   kind: "network",
   lacks: ({ servers }) => (servers < 3 ? "fewer than three servers have no minority" : null),
-  strike: (context, holdMs) => {
+  injectFault: (context, holdMs) => {
     const minority = context.minority();
     const broken = bothWays(minority, without(context, minority));
     return partition(
@@ -130,7 +130,7 @@ const isolatedLeader: Nemesis = {
   about: "no server can reach the leader, and it can reach none; clients still can",
   kind: "network",
   changesLeader: true,
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const leader = await context.leader();
     const broken = bothWays([leader], without(context, [leader]));
 
@@ -150,7 +150,7 @@ const deafLeader: Nemesis = {
   about: "the leader sends, but hears no other server",
   kind: "network",
   changesLeader: true,
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const leader = await context.leader();
     const broken = without(context, [leader]).map((other) => [other, leader] as const);
     await partition(
@@ -170,7 +170,7 @@ const hub: Nemesis = {
   name: "partition-hub",
   about: "only the links of one follower still work",
   kind: "network",
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const follower = await context.follower();
     const others = without(context, [follower]);
     const broken = bothWays(others, others).filter(([from, to]) => from !== to);
@@ -190,7 +190,7 @@ const deposedLeader: Nemesis = {
   kind: "network",
   changesLeader: true,
   lacks: ({ servers }) => (servers < 3 ? "the other servers must be a quorum" : null),
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const { cluster, random, workloadContext } = context;
     const leader = await context.leader();
     const others = without(context, [leader]);
@@ -223,7 +223,7 @@ const isolatedOne: Nemesis = {
   about: "a follower and the other servers cannot reach each other; clients still reach it",
   kind: "network",
   aimable: true,
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const server = await context.follower();
     const broken = bothWays([server], without(context, [server]));
     await partition(
@@ -238,7 +238,7 @@ const random: Nemesis = {
   name: "partition-random",
   about: "each direction between two servers works or not, by chance",
   kind: "network",
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const { servers } = context.cluster;
     const share = context.random.next() * 0.6;
     const broken = servers.flatMap((from) =>
@@ -256,7 +256,7 @@ const bridge: Nemesis = {
   name: "partition-bridge",
   about: "two halves that only one server in the middle can reach",
   kind: "network",
-  strike: (context, holdMs) => {
+  injectFault: (context, holdMs) => {
     const [middle, ...rest] = context.random.shuffled(context.cluster.servers) as [
       Machine,
       ...Machine[],
@@ -277,7 +277,7 @@ const ring: Nemesis = {
   about: "each server can reach a majority, but each a different one",
   kind: "network",
   lacks: ({ servers }) => (servers < 5 ? "a ring of majorities takes five servers" : null),
-  strike: (context, holdMs) => {
+  injectFault: (context, holdMs) => {
     const order = context.random.shuffled(context.cluster.servers);
     const count = order.length;
 
@@ -301,7 +301,7 @@ const oneWay: Nemesis = {
   about: "one server can only receive, or only send",
   kind: "network",
   aimable: true,
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const server = await context.victim(0.6);
     const others = without(context, [server]);
     const isMute = context.random.chance(0.5);
@@ -318,7 +318,7 @@ const clientsOnly: Nemesis = {
   name: "partition-clients",
   about: "clients cannot reach some of the servers, which reach each other",
   kind: "network",
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const leader = await context.leader();
     const unreachable = context.random.chance(0.5) ? [leader] : context.minority();
     if (unreachable.length === 0) return;
@@ -332,7 +332,7 @@ const quorumPorts: Nemesis = {
   about: "the quorum ports are unreachable, but the election ports are not",
   kind: "network",
   changesLeader: true,
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const leader = await context.leader();
     const broken = bothWays([leader], without(context, [leader]));
     const detail = `quorum ports of the leader ${leader.id} cut, election ports not`;
@@ -344,7 +344,7 @@ const electionPorts: Nemesis = {
   name: "partition-election-ports",
   about: "one follower's election connections are cut, and its quorum port is not",
   kind: "network",
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const server = await context.follower();
     const broken = bothWays([server], without(context, [server]));
     const detail = `election ports of server ${server.id} cut, quorum ports not`;

@@ -36,7 +36,7 @@ const lostWrites: Nemesis = {
   kind: "process",
   changesLeader: true,
   needs: "power failures",
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     if (context.random.chance(0.6)) {
       await powerFailure(context, context.cluster.servers, holdMs / 3);
     } else {
@@ -51,7 +51,7 @@ const powerOne: Nemesis = {
   kind: "process",
   aimable: true,
   needs: "power failures",
-  strike: async (context, holdMs) => powerFailure(context, [await context.victim()], holdMs),
+  injectFault: async (context, holdMs) => powerFailure(context, [await context.victim()], holdMs),
 };
 
 export const POWER_NEMESES: readonly Nemesis[] = [lostWrites, powerOne];

@@ -1,5 +1,5 @@
 /**
- * Nemeses (kinds of injected faults) that strike server processes: they are killed, paused,
+ * Nemeses (kinds of injected faults) that affect server processes: they are killed, paused,
  * stopped, restarted one after the other, or get a clock that drifts.
  */
 import type { Lift, Machine } from "../../harness/processes/testbed.ts";
@@ -56,7 +56,7 @@ const killOne: Nemesis = {
   about: "kill -9 of a follower",
   kind: "process",
   aimable: true,
-  strike: async (context, holdMs) =>
+  injectFault: async (context, holdMs) =>
     kill(context, [await context.follower()], "a follower", holdMs),
 };
 
@@ -65,7 +65,8 @@ const killLeader: Nemesis = {
   about: "kill -9 of the leader",
   kind: "process",
   changesLeader: true,
-  strike: async (context, holdMs) => kill(context, [await context.leader()], "the leader", holdMs),
+  injectFault: async (context, holdMs) =>
+    kill(context, [await context.leader()], "the leader", holdMs),
 };
 
 const killQuorum: Nemesis = {
@@ -73,7 +74,7 @@ const killQuorum: Nemesis = {
   about: "kill -9 of more than half of the servers, including the leader",
   kind: "process",
   changesLeader: true,
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const leader = await context.leader();
     const others = context.random.shuffled(
       context.cluster.voters.filter((member) => member !== leader),
@@ -92,7 +93,8 @@ const killAll: Nemesis = {
   about: "kill -9 of every server at once",
   kind: "process",
   changesLeader: true,
-  strike: (context, holdMs) => kill(context, context.cluster.servers, "all at once", holdMs / 3),
+  injectFault: (context, holdMs) =>
+    kill(context, context.cluster.servers, "all at once", holdMs / 3),
 };
 
 const killLoop: Nemesis = {
@@ -100,7 +102,7 @@ const killLoop: Nemesis = {
   about: "kill -9 of the current leader, repeatedly while the ensemble recovers",
   kind: "process",
   changesLeader: true,
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     for (let round = context.random.int(3, 5); round > 0 && !context.over; round--) {
       const target = await context.victim(0.7);
       await kill(context, [target], "during recovery", context.random.int(100, 900));
@@ -115,7 +117,8 @@ const pauseLeader: Nemesis = {
   about: "the leader is paused, then continues as if it still led",
   kind: "process",
   changesLeader: true,
-  strike: async (context, holdMs) => pause(context, [await context.leader()], "the leader", holdMs),
+  injectFault: async (context, holdMs) =>
+    pause(context, [await context.leader()], "the leader", holdMs),
 };
 
 const pauseOne: Nemesis = {
@@ -123,7 +126,7 @@ const pauseOne: Nemesis = {
   about: "a follower is paused",
   kind: "process",
   aimable: true,
-  strike: async (context, holdMs) =>
+  injectFault: async (context, holdMs) =>
     pause(context, [await context.follower()], "a follower", holdMs),
 };
 
@@ -133,7 +136,7 @@ const lateRequests: Nemesis = {
     "a server is paused with requests in its sockets, " +
     "and goes on after their clients have moved, often to a new epoch",
   kind: "process",
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const { cluster, random, workloadContext } = context;
     if (random.chance(0.5)) {
       // The first move of a session may be treated differently from later ones.
@@ -176,7 +179,7 @@ const pauseAll: Nemesis = {
   name: "pause-all",
   about: "all servers are paused",
   kind: "process",
-  strike: (context, holdMs) => pause(context, context.cluster.servers, "all", holdMs),
+  injectFault: (context, holdMs) => pause(context, context.cluster.servers, "all", holdMs),
 };
 
 /** Sends SIGTERM, and restarts the server after `holdMs`. */
@@ -201,7 +204,8 @@ const stopOne: Nemesis = {
   about: "SIGTERM to one server",
   kind: "process",
   aimable: true,
-  strike: async (context, holdMs) => terminate(context, await context.victim(), "stopped", holdMs),
+  injectFault: async (context, holdMs) =>
+    terminate(context, await context.victim(), "stopped", holdMs),
 };
 
 const clockDrift: Nemesis = {
@@ -209,7 +213,7 @@ const clockDrift: Nemesis = {
   about: "the clock of one server runs up to 2 % fast or slow from now on",
   kind: "process",
   needs: "clocks",
-  strike: async (context) => {
+  injectFault: async (context) => {
     const member = await context.victim();
     const rate = 1 + context.random.int(-20, 20) / 1000;
     context.cluster.drift(member, rate);
@@ -225,7 +229,7 @@ const rollingRestart: Nemesis = {
   about: "all servers are restarted one after the other, the leader last",
   kind: "process",
   changesLeader: true,
-  strike: async (context) => {
+  injectFault: async (context) => {
     const leader = await context.leader();
     const order = [
       ...context.random.shuffled(context.cluster.servers.filter((member) => member !== leader)),

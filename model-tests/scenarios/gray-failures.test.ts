@@ -61,7 +61,7 @@ describe.for([3, 5])("of %i servers", (servers) => {
 
   test.for(Object.entries(FAULTS))(
     "a leader that %s is replaced in time, and the clients of the others stay",
-    async ([, [limitMs, strike]]) => {
+    async ([, [limitMs, inject]]) => {
       for (let seed = 1; seed <= 4; seed++) {
         const recorder = new TraceRecorder();
         const { ensemble, leader, followers } = await serving(servers, {
@@ -71,7 +71,7 @@ describe.for([3, 5])("of %i servers", (servers) => {
         });
         const writes = writeAt(ensemble, followers[0]!);
         await ensemble.run(200);
-        strike(ensemble, leader);
+        inject(ensemble, leader);
         expect(await untilReplaced(ensemble), `seed ${seed}`).toBeLessThanOrEqual(limitMs);
         const epoch = epochOf(ensemble.leader());
         const before = writes.done;

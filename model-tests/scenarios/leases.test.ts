@@ -21,7 +21,7 @@ interface Situation {
 
 interface Fault {
   readonly at: "leader" | "follower" | "observer";
-  readonly strike: (situation: Situation) => void;
+  readonly inject: (situation: Situation) => void;
   /** Whether the holder must save its session at another server. */
   readonly saved: boolean;
 }
@@ -61,44 +61,44 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   "its follower's links are reset": {
     at: "follower",
     saved: true,
-    strike: (s) => cutOff(s.ensemble, [s.home], "all"),
+    inject: (s) => cutOff(s.ensemble, [s.home], "all"),
   },
   "its follower's packets vanish": {
     at: "follower",
     saved: true,
-    strike: (s) => cutOff(s.ensemble, [s.home], "none"),
+    inject: (s) => cutOff(s.ensemble, [s.home], "none"),
   },
   "its observer's packets vanish": {
     at: "observer",
     saved: true,
-    strike: (s) => cutOff(s.ensemble, [s.home], "none"),
+    inject: (s) => cutOff(s.ensemble, [s.home], "none"),
   },
   "its follower only receives": {
     at: "follower",
     saved: true,
-    strike: ({ ensemble, home, leader }) => ensemble.network.cut(home.name, leader.name),
+    inject: ({ ensemble, home, leader }) => ensemble.network.cut(home.name, leader.name),
   },
-  "its follower freezes": { at: "follower", saved: true, strike: ({ home }) => home.pause() },
+  "its follower freezes": { at: "follower", saved: true, inject: ({ home }) => home.pause() },
   "its observer's master is cut off": {
     at: "observer",
     saved: true,
-    strike: ({ ensemble, home }) =>
+    inject: ({ ensemble, home }) =>
       cutOff(ensemble, [home, ensemble.server(home.server!.member.learnsFrom!)], "none"),
   },
   "its leader is deposed and does not know": {
     at: "leader",
     saved: true,
-    strike: ({ ensemble, leader }) => cutOff(ensemble, [leader], "outside"),
+    inject: ({ ensemble, leader }) => cutOff(ensemble, [leader], "outside"),
   },
   "its follower and the leader are cut off together": {
     at: "follower",
     saved: true,
-    strike: ({ ensemble, home, leader }) => cutOff(ensemble, [home, leader], "outside"),
+    inject: ({ ensemble, home, leader }) => cutOff(ensemble, [home, leader], "outside"),
   },
   "it is cut off with its follower": {
     at: "follower",
     saved: false,
-    strike: (situation) => {
+    inject: (situation) => {
       confine(situation);
       cutOff(situation.ensemble, [situation.home], "none");
     },
@@ -106,7 +106,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   "its own packets vanish while events reach it": {
     at: "follower",
     saved: false,
-    strike: (situation) => {
+    inject: (situation) => {
       confine(situation);
       situation.ensemble.network.cut("holder", situation.home.name);
     },
@@ -117,7 +117,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
  * Returns what went wrong. The seed decides the session's timeout, whether the holder is busy, and
  * all times.
  */
-async function holdLock({ at, strike, saved }: Fault, seed: number): Promise<string[]> {
+async function holdLock({ at, inject, saved }: Fault, seed: number): Promise<string[]> {
   const timeoutMs = [6000, 4000, 18_000][seed % 3]!;
   let session = -1n as SessionId;
   let answeredMs = 0;
@@ -161,7 +161,7 @@ async function holdLock({ at, strike, saved }: Fault, seed: number): Promise<str
   work();
   await ensemble.run(timeoutMs * (1 + ensemble.random.next()));
 
-  strike({ ensemble, home, leader });
+  inject({ ensemble, home, leader });
   const isFree = () =>
     ensemble.serving().some(({ server }) => !server?.database.sessions.has(session));
   if (!(await ensemble.untilOrTimeout(isFree, 3 * timeoutMs))) {

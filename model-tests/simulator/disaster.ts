@@ -59,7 +59,7 @@ export class Disaster {
   }
 
   /** Restores all servers from the backup. Returns what has gone wrong, or null if nothing has. */
-  async strike(): Promise<string | null> {
+  async restore(): Promise<string | null> {
     const cluster = this.#cluster;
     const { time, servers } = cluster;
     const { addresses } = await cluster.network.openClientLinks();

@@ -127,7 +127,7 @@ export class Endings {
     this.#cluster.disturb();
     for (const client of this.#clients.splice(0)) client.vanish();
 
-    const problem = await disaster.strike();
+    const problem = await disaster.restore();
     this.#cluster.oracle.verdict.require("RestoreBeginsAnew", problem === null, () => problem!);
   }
 

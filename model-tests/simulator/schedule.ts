@@ -105,7 +105,7 @@ export const OPERATION_NAMES: readonly string[] = [
   ...NEMESES.map(({ name }) => name),
 ];
 
-/** The nemeses that can strike the server that a step names. */
+/** The nemeses that can be aimed at the server that a step names. */
 export const AIMABLE: readonly string[] = NEMESES.filter(({ aimable }) => aimable).map(
   ({ name }) => name,
 );

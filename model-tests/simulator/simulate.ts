@@ -14,8 +14,8 @@ import { serverLogOf } from "../../linearizability/checker/witness/server-log.ts
 import { runPhases } from "../../linearizability/faults/phases.ts";
 import { historyOf } from "../../linearizability/history/read-history.ts";
 import { NEMESES } from "../../linearizability/nemeses/index.ts";
+import { FaultAdmission } from "../../linearizability/nemeses/injection.ts";
 import { type Nemesis, NemesisContext } from "../../linearizability/nemeses/nemesis.ts";
-import { FaultAdmission } from "../../linearizability/nemeses/strike.ts";
 import { Recorder } from "../../linearizability/recording/recorder.ts";
 import { checkTraces } from "../../linearizability/traces/check.ts";
 import { TraceRecorder } from "../../linearizability/traces/recorder.ts";
@@ -411,7 +411,7 @@ class Simulation {
           nemesis: operation,
           say: this.#tell,
         });
-        await nemesis.strike(context, holdMs).catch((error: Error) => {
+        await nemesis.injectFault(context, holdMs).catch((error: Error) => {
           // A nemesis may give up, for example if no leader appears. Any other error, such as a
           // failed assertion, is a failure of the run.
           if (error.name !== "Error" && !(error instanceof ZooKeeperError)) throw error;

@@ -45,7 +45,7 @@ test.for(MODELS)("%s", { timeout: 0 }, async ([name, model, expected]) => {
     const replay =
       `TEST_SEED=${SEED} RECIPE_RUNS=${RUNS} ` + `npx vitest run simulator/recipes -t "^${name}"`;
     expect.fail(
-      `${result.errorInstance}\nSchedule, strikes, commands: ${result.counterexample}\n` +
+      `${result.errorInstance}\nSchedule, faults, commands: ${result.counterexample}\n` +
         `To repeat it: ${replay}`,
     );
   }

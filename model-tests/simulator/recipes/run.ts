@@ -1,8 +1,8 @@
 /**
  * Turns the model of a client recipe into a fast-check property. fast-check draws commands: call
  * the recipe, release, abort, cut a client's links, and so on. They run as a workload in a
- * simulated run, while nemeses strike the servers. stage.ts has the clients and the checks that all
- * recipes share.
+ * simulated run, while nemeses inject faults into the servers. stage.ts has the clients and the
+ * checks that all recipes share.
  */
 import fc from "fast-check";
 import type {
@@ -21,9 +21,9 @@ import { type RecipeModel, Stage } from "./stage.ts";
 
 const ACTORS = 3;
 const MAX_COMMANDS = 200;
-const MAX_STRIKES = 10;
+const MAX_FAULTS = 10;
 
-/** The strikes are spread over this time. */
+/** The faults are spread over this time. */
 const FAULT_MS = 8000;
 const SESSION_MS = 1500;
 
@@ -129,21 +129,21 @@ function commandsOf(): fc.Arbitrary<Command>[] {
   ];
 }
 
-/** A schedule with this number of strikes by nemeses, at even intervals. */
-function scheduleFor(seed: number, strikes: number): Schedule {
+/** A schedule with this number of faults from nemeses, at even intervals. */
+function scheduleFor(seed: number, faults: number): Schedule {
   const drawn = scheduleOf(seed, { focus: ["with:workload"] });
   const random = new Random(seed);
 
   // The last step is no fault. It only keeps the load running for one more interval.
-  const steps = Array.from({ length: strikes + 1 }, (_, at) => ({
+  const steps = Array.from({ length: faults + 1 }, (_, at) => ({
     ...({
-      waitMs: FAULT_MS / (strikes + 1),
+      waitMs: FAULT_MS / (faults + 1),
       client: 0,
       server: "any server",
       seed: random.below(2 ** 31),
     } as const),
     operation:
-      at === strikes
+      at === faults
         ? "request"
         : random.pick([
             "kill-leader",
@@ -181,9 +181,9 @@ export function recipeProperty(modelOf: (stage: Stage) => RecipeModel, seen: Map
 
   return fc.asyncProperty(
     seeds,
-    fc.noBias(fc.nat(MAX_STRIKES)),
+    fc.noBias(fc.nat(MAX_FAULTS)),
     commands,
-    async (seed, strikes, drawn) => {
+    async (seed, faults, drawn) => {
       const workloadOf = (cluster: SimulatedCluster): Workload => {
         const stage = new Stage(cluster, seed, SESSION_MS, seen);
         const recipe = modelOf(stage);
@@ -204,7 +204,7 @@ export function recipeProperty(modelOf: (stage: Stage) => RecipeModel, seen: Map
         };
       };
 
-      const { failures } = await simulate(scheduleFor(seed, strikes), { workloadOf });
+      const { failures } = await simulate(scheduleFor(seed, faults), { workloadOf });
       if (failures.length > 0) throw new Error(`${failures[0]!.name}: ${failures[0]!.detail}`);
     },
   );

@@ -1,22 +1,21 @@
 /**
- * Runs the nemeses (kinds of injected faults) of `npm run faults`. A strike is one use of a
- * nemesis. Strikes happen either one at a time, or in three parallel sequences: on processes, on
- * the network and on clients.
+ * Runs the nemeses (kinds of injected faults) of `npm run faults`. Their faults are injected either
+ * one at a time, or in three parallel sequences: on processes, on the network and on clients.
  */
 import type { Random } from "../../src/testing/random.ts";
 import type { Nemesis, NemesisContext } from "./nemesis.ts";
 
-/** What all strikes of a run share. */
-export interface Strike {
+/** What all injections of a run share. */
+export interface Injector {
   readonly random: Random;
 
   /** Whether the run has ended. */
   readonly over: boolean;
 
-  /** Makes the context for one strike of the nemesis with this name. */
+  /** Makes the context for one injection by the nemesis with this name. */
   readonly context: (nemesis: string) => NemesisContext;
 
-  /** Waits between two strikes; ends early when the run ends. */
+  /** Waits between two faults; ends early when the run ends. */
   readonly rest: (ms: number) => Promise<void>;
 
   /** Prints a line of progress. */
@@ -24,18 +23,18 @@ export interface Strike {
 }
 
 /**
- * Lets a nemesis strike once. If its fault cannot be injected, for example because there is no
+ * Lets a nemesis inject its fault once. If that is not possible, for example because there is no
  * leader, this is printed and the run continues.
  */
-export async function attemptStrike(
-  strike: Strike,
+export async function tryToInject(
+  injector: Injector,
   nemesis: Nemesis,
   holdMs: number,
 ): Promise<void> {
   try {
-    await nemesis.strike(strike.context(nemesis.name), holdMs);
+    await nemesis.injectFault(injector.context(nemesis.name), holdMs);
   } catch (error) {
-    strike.say(`${nemesis.name} did not come about: ${(error as Error).message.split("\n")[0]}`);
+    injector.say(`${nemesis.name} did not come about: ${(error as Error).message.split("\n")[0]}`);
   }
 }
 
@@ -65,9 +64,9 @@ export class FaultAdmission {
  * Injects faults of each kind in a sequence of its own, for the time `forMs`. A fault lasts about
  * `holdMs`, and is followed by a pause of about `restMs`.
  */
-export async function strikeInParallel(
+export async function injectInParallel(
   nemeses: readonly Nemesis[],
-  strike: Strike,
+  injector: Injector,
   { forMs, holdMs, restMs }: { forMs: number; holdMs: number; restMs: number },
 ): Promise<void> {
   const admission = new FaultAdmission();
@@ -77,15 +76,15 @@ export async function strikeInParallel(
     const ofKind = nemeses.filter((nemesis) => nemesis.kind === kind);
     if (ofKind.length === 0) return;
 
-    while (!strike.over && performance.now() < untilMs) {
-      const nemesis = strike.random.pick(ofKind);
+    while (!injector.over && performance.now() < untilMs) {
+      const nemesis = injector.random.pick(ofKind);
       const leave = await admission.enter({ alone: nemesis.exclusive === true });
       try {
-        await attemptStrike(strike, nemesis, holdMs * (0.3 + strike.random.next()));
+        await tryToInject(injector, nemesis, holdMs * (0.3 + injector.random.next()));
       } finally {
         leave();
       }
-      await strike.rest(restMs * (0.3 + strike.random.next() * 1.4));
+      await injector.rest(restMs * (0.3 + injector.random.next() * 1.4));
     }
   });
   await Promise.all(sequences);
