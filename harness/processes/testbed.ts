@@ -31,7 +31,7 @@ export const REAL_TIME: Time = {
 };
 
 /** Ends a fault. It may return a promise. */
-export type Lift = () => unknown;
+export type Heal = () => unknown;
 
 /** One server. */
 export interface Machine {
@@ -88,7 +88,7 @@ export interface Route {
    * Acts like a firewall that has lost its state: the open connections carry nothing more and
    * nobody is told, while new ones work. The returned function resets the old connections.
    */
-  forget(): Lift;
+  forget(): Heal;
 }
 
 /**
@@ -133,14 +133,14 @@ export interface DataFiles {
 /** The faults of disks. */
 export interface Disks {
   /** Every write and sync of the running server takes `delayMs` longer. */
-  slow(server: Machine, delayMs: number): Promise<Lift>;
+  slow(server: Machine, delayMs: number): Promise<Heal>;
 
   /** Writes and syncs of the running server fail with EIO. */
-  fail(server: Machine): Promise<Lift>;
+  fail(server: Machine): Promise<Heal>;
 
   /** The servers whose disks can be filled. */
   readonly small: readonly Machine[];
-  fill(server: Machine): Lift;
+  fill(server: Machine): Heal;
 
   /**
    * Kills the server, and undoes a random part of what it has not synced. Returns a sentence about
@@ -177,7 +177,7 @@ export interface Testbed {
   readonly sandbox?: Sandbox;
 
   /** Cuts a server off from the others, where there are no routes between servers. */
-  isolate?(server: Machine): Promise<Lift>;
+  isolate?(server: Machine): Promise<Heal>;
 
   readonly time: Time;
 

@@ -81,9 +81,9 @@ const repeated =
 /** Slow syncs. With `forMs`, a new delay is drawn at this interval. */
 const slowDisks = (syncMs: Range, forMs?: number): Fault =>
   repeated(async ({ cluster, random, rest }, server) => {
-    const lift = await cluster.disks.slow(server, random.int(...syncMs));
+    const heal = await cluster.disks.slow(server, random.int(...syncMs));
     await rest(forMs);
-    await lift();
+    await heal();
   });
 
 /** The servers run and pause in turns. */
@@ -104,12 +104,12 @@ const links =
       servers.some(({ id }) => id === from || id === to),
     );
 
-    const lifts = routes
+    const heals = routes
       .filter(({ kind }) => kind === (only ?? kind))
       .flatMap(({ forth, back }) => [forth.disturb(disturbance), back.disturb(disturbance)]);
 
     await rest();
-    for (const lift of lifts) lift();
+    for (const heal of heals) heal();
   };
 
 const thinLinks = links((random) => ({ bytesPerSecond: random.int(400_000, 1_000_000) }));
@@ -214,11 +214,11 @@ export const SCENARIOS: readonly Scenario[] = [
     sessionMs: 4000,
     run: async (stage) => {
       const { cluster, leader } = stage;
-      const lifts = cluster.network.clientLinks.map(({ forth }) => forth.disturb({ hold: true }));
+      const heals = cluster.network.clientLinks.map(({ forth }) => forth.disturb({ hold: true }));
       await Promise.all(
         cluster.servers.map((server) => pauseFor(stage, server, server === leader ? 7500 : 8000)),
       );
-      for (const lift of lifts) lift();
+      for (const heal of heals) heal();
     },
   },
   {
@@ -239,9 +239,9 @@ export const SCENARIOS: readonly Scenario[] = [
     run: async ({ cluster, random, rest, signal }) => {
       while (!signal.aborted) {
         const blackouts = cluster.network.peerLinks.map(async ({ forth, back }) => {
-          const lifts = [forth.disturb({ hold: true }), back.disturb({ hold: true })];
+          const heals = [forth.disturb({ hold: true }), back.disturb({ hold: true })];
           await rest(random.int(2000, 3500));
-          for (const lift of lifts) lift();
+          for (const heal of heals) heal();
         });
         await Promise.all(blackouts);
         await rest(5000);

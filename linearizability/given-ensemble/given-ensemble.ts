@@ -13,7 +13,7 @@ import { Network } from "../../harness/processes/network/network.ts";
 import { type Askable, digestsOf, Roles } from "../../harness/processes/roles.ts";
 import { inSession } from "../../harness/processes/survey.ts";
 import {
-  type Lift,
+  type Heal,
   REAL_TIME,
   type Role,
   type Sandbox,
@@ -252,7 +252,7 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
     });
   }
 
-  async isolate(server: GivenServer): Promise<Lift> {
+  async isolate(server: GivenServer): Promise<Heal> {
     await server.act("isolate");
     return () => server.act("rejoin");
   }

@@ -62,7 +62,7 @@ const slowReaders: Nemesis = {
     const { workloadContext, random } = context;
     const groups = await Promise.all([workloadContext.openLinks(), workloadContext.openLinks()]);
     const clients: RecordedClient[] = [];
-    const lifts: (() => void)[] = [];
+    const heals: (() => void)[] = [];
 
     await context.fault(context.cluster.ids, "readers that do not drain their sockets", {
       inject: async () => {
@@ -71,7 +71,7 @@ const slowReaders: Nemesis = {
           clients.push(client);
           await attempt(() => client.zk.create("/large", "x".repeat(100_000)));
         }
-        for (const group of groups) lifts.push(group.trickle(2000));
+        for (const group of groups) heals.push(group.trickle(2000));
       },
       during: async () => {
         for (const client of clients) {
@@ -80,7 +80,7 @@ const slowReaders: Nemesis = {
         await context.hold(holdMs);
       },
       heal: async () => {
-        for (const lift of lifts) lift();
+        for (const heal of heals) heal();
         await Promise.all(clients.map((client) => workloadContext.close(client)));
         await Promise.all(groups.map((group) => group.close()));
       },

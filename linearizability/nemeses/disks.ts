@@ -4,7 +4,7 @@
  * them.
  */
 
-import type { Lift, Machine } from "../../harness/processes/testbed.ts";
+import type { Heal, Machine } from "../../harness/processes/testbed.ts";
 import { ids, type Nemesis, type NemesisContext, named } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 
@@ -15,18 +15,18 @@ async function slowSyncs(
   holdMs: number,
   delayMs = context.random.int(100, 400),
 ): Promise<void> {
-  const lifts: Lift[] = [];
+  const heals: Heal[] = [];
   await context.fault(
     ids(members),
     `every write to the disk of ${named(members)} takes ${delayMs} ms more`,
     {
       inject: async () => {
         for (const member of members) {
-          if (member.healthy) lifts.push(await context.cluster.disks.slow(member, delayMs));
+          if (member.healthy) heals.push(await context.cluster.disks.slow(member, delayMs));
         }
       },
       during: () => context.hold(holdMs),
-      heal: () => Promise.all(lifts.map((lift) => lift())),
+      heal: () => Promise.all(heals.map((heal) => heal())),
     },
   );
 }
@@ -99,16 +99,16 @@ const failingSync: Nemesis = {
     const member = await context.victim();
     if (!member.healthy) return;
 
-    let lift: Lift = () => {};
+    let heal: Heal = () => {};
     await context.fault([member.id], `the disk of server ${member.id} fails with EIO`, {
       inject: async () => {
         member.mayExitBecause = "its disk fails";
         member.heldDown = true;
-        lift = await context.cluster.disks.fail(member);
+        heal = await context.cluster.disks.fail(member);
       },
       during: () => context.hold(holdMs),
       heal: async () => {
-        await lift();
+        await heal();
         member.mayExitBecause = null;
         startAll([member]);
       },
@@ -127,15 +127,15 @@ const fullDisk: Nemesis = {
     const victim = await context.victim();
     const member = disks.small.includes(victim) ? victim : context.random.pick(disks.small);
 
-    let lift: Lift = () => {};
+    let heal: Heal = () => {};
     await context.fault([member.id], `the disk of server ${member.id} is full`, {
       inject: () => {
         member.mayExitBecause = "its disk is full";
-        lift = disks.fill(member);
+        heal = disks.fill(member);
       },
       during: () => context.hold(holdMs),
       heal: () => {
-        lift();
+        heal();
         member.mayExitBecause = null;
         startAll([member]);
       },

@@ -4,7 +4,7 @@
  * faults that separate servers completely.
  */
 
-import type { Lift, Route } from "../../harness/processes/testbed.ts";
+import type { Heal, Route } from "../../harness/processes/testbed.ts";
 import type { Disturbance } from "../../src/testing/host/wire.ts";
 import type { Nemesis, NemesisContext } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
@@ -27,11 +27,11 @@ async function disturb(
   { targets, detail, links, disturbance, reset }: Plan,
   holdMs: number,
 ): Promise<void> {
-  let lifts: Lift[] = [];
+  let heals: Heal[] = [];
 
   await context.fault(targets, detail, {
     inject: () => {
-      lifts = links.flatMap((link) => [
+      heals = links.flatMap((link) => [
         link.forth.disturb(disturbance),
         link.back.disturb(disturbance),
       ]);
@@ -39,7 +39,7 @@ async function disturb(
     },
     during: () => context.hold(holdMs),
     heal: () => {
-      for (const lift of lifts) lift();
+      for (const heal of heals) heal();
     },
   });
 }
@@ -190,20 +190,20 @@ const forgottenLinks: Nemesis = {
   injectFault: async (context, holdMs) => {
     const leader = await context.leader();
     const links = context.cluster.network.peerLinks.filter(({ kind }) => kind === "election");
-    let lifts: readonly Lift[] = [];
+    let heals: readonly Heal[] = [];
 
     await context.fault(
       [leader.id],
       `election connections forgotten, and server ${leader.id} killed`,
       {
         inject: () => {
-          lifts = links.map((link) => link.forget());
+          heals = links.map((link) => link.forget());
           leader.heldDown = true;
           return leader.kill();
         },
         during: () => context.hold(holdMs),
         heal: () => {
-          for (const lift of lifts) lift();
+          for (const heal of heals) heal();
           startAll([leader]);
         },
       },

@@ -5,7 +5,7 @@
  */
 
 import {
-  type Lift,
+  type Heal,
   type Machine,
   PEER_PORTS,
   type PeerPort,
@@ -43,7 +43,7 @@ async function partition(context: NemesisContext, plan: Plan, holdMs: number): P
   const { cluster } = context;
   const { targets, detail, broken } = plan;
   const style: Style = plan.style ?? (context.random.chance(0.6) ? "silent" : "reset");
-  const lifts: Lift[] = [];
+  const heals: Heal[] = [];
 
   // An ensemble that somebody else has started has no proxies between its servers. The user's
   // adapter isolates a server there, in its own style.
@@ -52,41 +52,41 @@ async function partition(context: NemesisContext, plan: Plan, holdMs: number): P
 
   await context.fault(ids(targets), isByAdapter ? detail : `${detail}, ${effect}`, {
     inject: () => {
-      lifts.push(...blockLinks(context, plan, style));
+      heals.push(...blockLinks(context, plan, style));
       if (style === "reset") resetRefused(context);
       if (!isByAdapter) return undefined;
-      return cluster.isolate!(targets[0]!).then((rejoin) => lifts.push(rejoin));
+      return cluster.isolate!(targets[0]!).then((rejoin) => heals.push(rejoin));
     },
     during: async () => {
       await plan.first?.();
       await context.hold(holdMs);
     },
     heal: () => {
-      for (const lift of lifts) lift();
+      for (const heal of heals) heal();
     },
   });
 }
 
 /** Blocks the directions that the plan names. Returns the functions that unblock them. */
-function blockLinks({ cluster: { network } }: NemesisContext, plan: Plan, style: Style): Lift[] {
+function blockLinks({ cluster: { network } }: NemesisContext, plan: Plan, style: Style): Heal[] {
   const { broken, ports = PEER_PORTS, unreachable = [] } = plan;
   const fault = style === "silent" ? { hold: true } : { refuse: true };
   const isBroken = (fromId: number, toId: number) =>
     broken.some(([from, to]) => from.id === fromId && to.id === toId);
-  const lifts: Lift[] = [];
+  const heals: Heal[] = [];
 
   for (const { from, to, kind, forth, back } of network.peerLinks) {
     if (!ports.some((port) => port === kind)) continue;
-    if (isBroken(from, to)) lifts.push(forth.disturb(fault));
-    if (isBroken(to, from)) lifts.push(back.disturb(fault));
+    if (isBroken(from, to)) heals.push(forth.disturb(fault));
+    if (isBroken(to, from)) heals.push(back.disturb(fault));
   }
 
   for (const { to, forth, back } of network.clientLinks) {
     if (unreachable.some(({ id }) => id === to)) {
-      lifts.push(forth.disturb(fault), back.disturb(fault));
+      heals.push(forth.disturb(fault), back.disturb(fault));
     }
   }
-  return lifts;
+  return heals;
 }
 
 /** Resets the open connections of all links that refuse new ones. */

@@ -2,7 +2,7 @@
  * Nemeses (kinds of injected faults) that affect server processes: they are killed, paused,
  * stopped, restarted one after the other, or get a clock that drifts.
  */
-import type { Lift, Machine } from "../../harness/processes/testbed.ts";
+import type { Heal, Machine } from "../../harness/processes/testbed.ts";
 import { ids, type Nemesis, type NemesisContext, named } from "./nemesis.ts";
 
 /** Sends SIGKILL, and restarts the servers after `holdMs`. `what` describes them in the history. */
@@ -148,7 +148,7 @@ const lateRequests: Nemesis = {
     const member = await context.follower();
     if (!member.healthy) return;
     const links = cluster.network.clientLinks.filter(({ to }) => to === member.id);
-    let lifts: Lift[] = [];
+    let heals: Heal[] = [];
 
     await context.fault([member.id], `${named([member])} paused, while its clients leave`, {
       inject: () => member.pause(),
@@ -158,7 +158,7 @@ const lateRequests: Nemesis = {
         await context.hold(Math.min(holdMs / 4, 100));
 
         // The clients lose their connections, and move to other servers.
-        lifts = links.map((link) => link.forth.disturb({ refuse: true }));
+        heals = links.map((link) => link.forth.disturb({ refuse: true }));
         for (const link of links) link.reset();
         await context.hold(Math.min(holdMs / 2, 500));
 
@@ -169,7 +169,7 @@ const lateRequests: Nemesis = {
       },
       heal: () => {
         member.resume();
-        for (const lift of lifts) lift();
+        for (const heal of heals) heal();
       },
     });
   },

@@ -266,8 +266,8 @@ export class WorkloadContext {
 function privateLinks(group: ClientRoutes, time: Time): PrivateLinks {
   const { links } = group;
 
-  const liftAll = (lifts: readonly (() => void)[]) => (): void => {
-    for (const lift of lifts) lift();
+  const healAll = (heals: readonly (() => void)[]) => (): void => {
+    for (const heal of heals) heal();
   };
 
   return {
@@ -275,19 +275,19 @@ function privateLinks(group: ClientRoutes, time: Time): PrivateLinks {
     move: (forMs) => {
       // Only the link in use is blocked, so that the client reconnects through the others.
       const used = links.filter((link) => link.connections > 0);
-      const lift = liftAll(used.map((link) => link.forth.disturb({ refuse: true })));
+      const heal = healAll(used.map((link) => link.forth.disturb({ refuse: true })));
       for (const link of used) link.reset();
-      void time.sleep(forMs).then(lift);
+      void time.sleep(forMs).then(heal);
     },
     cutOff: () =>
-      liftAll(
+      healAll(
         links.flatMap((link) => [
           link.forth.disturb({ hold: true }),
           link.back.disturb({ hold: true }),
         ]),
       ),
     trickle: (bytesPerSecond) =>
-      liftAll(links.map((link) => link.back.disturb({ bytesPerSecond, sliceBytes: 4096 }))),
+      healAll(links.map((link) => link.back.disturb({ bytesPerSecond, sliceBytes: 4096 }))),
     close: () => group.close(),
   };
 }

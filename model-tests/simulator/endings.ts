@@ -151,8 +151,8 @@ export class Endings {
 
   /** Tells the oracle that the time without faults has been interrupted. */
   #announceBriefFault(): void {
-    const lift = this.#cluster.disturb();
-    lift();
+    const heal = this.#cluster.disturb();
+    heal();
   }
 
   /**

@@ -8,7 +8,7 @@
  */
 
 import { SUPER_LOGIN } from "../../harness/processes/super-user.ts";
-import type { Lift, Route } from "../../harness/processes/testbed.ts";
+import type { Heal, Route } from "../../harness/processes/testbed.ts";
 import { noticedDamage } from "../../linearizability/nemeses/damage.ts";
 import { INQUIRY_INTERVAL_MS } from "../../spec/ensemble/observed-server.machine.ts";
 import { counterOf, type ServerId, type Zxid } from "../../spec/vocabulary.ts";
@@ -224,12 +224,12 @@ export const ORDINARY_OPERATIONS = {
 } satisfies Record<string, Operation>;
 
 /** Waits for as long as the step's fault lasts, and then calls the functions that end the fault. */
-async function holdThenLift(
+async function holdThenHeal(
   { sleep, holdMs }: OperationContext,
-  lifts: readonly Lift[],
+  heals: readonly Heal[],
 ): Promise<void> {
   await sleep(holdMs);
-  for (const lift of lifts) lift();
+  for (const heal of heals) heal();
 }
 
 /**
@@ -246,7 +246,7 @@ function chooseLinks({ cluster, server: { id }, random }: OperationContext): Rou
 }
 
 /** Holds back the bytes that the step's server sends to other servers, or receives from them. */
-function holdTraffic(context: OperationContext, direction: "outgoing" | "incoming"): Lift[] {
+function holdTraffic(context: OperationContext, direction: "outgoing" | "incoming"): Heal[] {
   return chooseLinks(context).map(({ from, forth, back }) => {
     const isOpenedByServer = from === context.server.id;
     const wires = isOpenedByServer
@@ -337,9 +337,9 @@ async function commitEverywhere(context: OperationContext): Promise<boolean> {
 
 /** Faults that need the exact control of time, links and disks that only the simulator has. */
 export const EXACT_FAULTS = {
-  "late output": (context) => holdThenLift(context, holdTraffic(context, "outgoing")),
+  "late output": (context) => holdThenHeal(context, holdTraffic(context, "outgoing")),
 
-  "late input": (context) => holdThenLift(context, holdTraffic(context, "incoming")),
+  "late input": (context) => holdThenHeal(context, holdTraffic(context, "incoming")),
 
   "broken links": (context) => {
     for (const link of chooseLinks(context)) link.reset();
@@ -352,10 +352,10 @@ export const EXACT_FAULTS = {
       if (id !== server.id) cluster.network.abandon(`s${id}`, `s${server.id}`, holdMs);
     }
 
-    const lifts = cluster.network.peerLinks
+    const heals = cluster.network.peerLinks
       .filter(({ from, to }) => from === server.id || to === server.id)
       .map(({ forth }) => forth.disturb({ refuse: true }));
-    return holdThenLift(context, lifts);
+    return holdThenHeal(context, heals);
   },
 
   "late client": ({ cluster, client, holdMs, sleep, random }) => {
@@ -370,12 +370,12 @@ export const EXACT_FAULTS = {
     return sleep(holdMs);
   },
 
-  "late disk": (context) => holdThenLift(context, [context.server.stallDisk()]),
+  "late disk": (context) => holdThenHeal(context, [context.server.stallDisk()]),
 
   "late disks of the others": (context) => {
     const others = context.cluster.servers.filter((other) => other !== context.server);
-    const lifts = others.map((other) => other.stallDisk());
-    return holdThenLift(context, lifts);
+    const heals = others.map((other) => other.stallDisk());
+    return holdThenHeal(context, heals);
   },
 
   /** The client moves while its writes wait for the disks, and goes on with the same nodes. */
@@ -384,29 +384,29 @@ export const EXACT_FAULTS = {
     const writes = () => Array.from({ length: random.int(1, 2) }, () => requests.write(random));
     await cluster.untilOrTimeout(() => client.isIdle, 20, 0.5);
 
-    const lifts = cluster.servers.map((server) => server.stallDisk());
+    const heals = cluster.servers.map((server) => server.stallDisk());
     client.send(writes());
     await sleep(2);
 
     client.move({ closesAtOnce: random.chance(0.5) });
     client.send(writes());
     await sleep(random.next() * 8);
-    for (const lift of lifts) lift();
+    for (const heal of heals) heal();
   },
 
   /** A leader logs a txn and crashes while the proposal is still held back on its links. */
   "txn that nobody gets": async (context) => {
     const { server, sleep, cluster } = context;
-    const lifts = holdTraffic(context, "outgoing");
+    const heals = holdTraffic(context, "outgoing");
     server.propose();
     await sleep(3 * cluster.diskMs);
 
     // The links are reset first, so that the proposal does not arrive when they are released.
     await server.kill();
     for (const link of cluster.network.peerLinks) if (link.to === server.id) link.reset();
-    for (const lift of lifts) lift();
+    for (const heal of heals) heal();
 
-    await holdThenLift(context, [() => restart(server)]);
+    await holdThenHeal(context, [() => restart(server)]);
   },
 
   /** Any quorum must have all that is committed, even after a power failure of all servers. */
@@ -416,21 +416,21 @@ export const EXACT_FAULTS = {
 
     for (const server of servers) server.cutPower();
     for (const start of starts.slice(0, quorum)) start();
-    return holdThenLift(context, starts);
+    return holdThenHeal(context, starts);
   },
 
   /** The power of all servers fails just when a txn is committed. That txn must survive. */
   "outage right after a commit": async (context) => {
     const { cluster, random } = context;
     const { ledger } = cluster.oracle;
-    const lifts = cluster.servers.map((server) => server.slowDisk(random.int(1, 4)));
+    const heals = cluster.servers.map((server) => server.slowDisk(random.int(1, 4)));
 
     const before = ledger.committed;
     sendFromAll(context);
     await cluster.untilOrTimeout(() => ledger.committed !== before, 40, 0.1);
 
     for (const server of cluster.servers) server.cutPower();
-    for (const lift of lifts) lift();
+    for (const heal of heals) heal();
     for (const server of cluster.servers) restart(server);
   },
 
@@ -456,7 +456,7 @@ export const EXACT_FAULTS = {
     const quorumLinksFrom = (id: number) =>
       cluster.network.peerLinks.filter(({ from, kind }) => from === id && kind === "quorum");
     const master = learner.process.server?.member.learnsFrom ?? leader.id;
-    const lifts =
+    const heals =
       master === leader.id
         ? cluster.servers.filter((it) => it !== learner).map((other) => other.stallDisk())
         : quorumLinksFrom(master).map(({ forth }) => forth.disturb({ hold: true }));
@@ -469,7 +469,7 @@ export const EXACT_FAULTS = {
     sendRequests(context, client, random.int(1, 3));
     await sleep(5);
 
-    for (const lift of lifts) lift();
+    for (const heal of heals) heal();
     client.servers = cluster.ids;
   },
 
@@ -480,14 +480,14 @@ export const EXACT_FAULTS = {
     await cluster.untilOrTimeout(() => clients.every(({ isIdle }) => isIdle), 30, 0.5);
 
     const server = cluster.servers[clients.at(1 % clients.length)!.server - 1]!;
-    const lifts = holdTraffic({ ...context, server }, "incoming");
+    const heals = holdTraffic({ ...context, server }, "incoming");
     for (const client of random.shuffled([...clients, ...clients])) {
       client.send([{ type: OpCode.sync, path: "/" }]);
       await sleep(2);
       for (const other of cluster.servers) other.propose();
       await sleep(2 + 2 * cluster.diskMs);
     }
-    for (const lift of lifts) lift();
+    for (const heal of heals) heal();
   },
 
   /** Overrides the result of elections. Zab must be safe whichever server an election chooses. */
@@ -502,8 +502,8 @@ export const EXACT_FAULTS = {
         if (link.kind === "quorum" && [link.from, link.to, null].includes(cutOffId)) link.reset();
       }
 
-      const lifts = cluster.servers.map((voter) => voter.favour(id as ServerId));
-      return holdThenLift({ ...context, holdMs: forMs }, lifts);
+      const heals = cluster.servers.map((voter) => voter.favour(id as ServerId));
+      return holdThenHeal({ ...context, holdMs: forMs }, heals);
     };
 
     if (random.chance(0.5)) return favour(server, Math.min(holdMs, 60));
@@ -524,7 +524,7 @@ export const EXACT_FAULTS = {
 
     const server = orderTransfer(context);
     const fault = random.pick(["incoming", "outgoing", "disk"] as const);
-    const lifts =
+    const heals =
       fault === "disk" ? [server.stallDisk()] : holdTraffic({ ...context, server }, fault);
     await sleep(random.next() * 5);
     sendFromAll(context);
@@ -533,7 +533,7 @@ export const EXACT_FAULTS = {
       cluster.servers.every(({ process }) => !process.server?.transfer.isUnderWay);
     if (random.chance(0.7)) await cluster.untilOrTimeout(isOver, WITHIN_MS);
     if (random.chance(0.3)) for (const link of chooseLinks({ ...context, server })) link.reset();
-    await holdThenLift({ ...context, holdMs: random.next() * 10 }, lifts);
+    await holdThenHeal({ ...context, holdMs: random.next() * 10 }, heals);
   },
 
   /** A reconfig turns some voters into observers, and some observers into voters. */
@@ -590,24 +590,24 @@ export const EXACT_FAULTS = {
     const links = cluster.network.peerLinks.filter(
       ({ to, kind }) => to === leader.id && kind === "quorum",
     );
-    const lifts = links.map(({ forth }) => forth.disturb({ hold: true }));
+    const heals = links.map(({ forth }) => forth.disturb({ hold: true }));
 
     // Some followers get only the reconfig, and the others also the txns behind it.
     await sleep(random.next() * 2);
     const late = links.filter(() => random.chance(0.5));
-    const outputLifts = late.map(({ back }) => back.disturb({ hold: true }));
+    const outputHeals = late.map(({ back }) => back.disturb({ hold: true }));
     for (let left = random.int(0, 2); left > 0; left--) leader.propose();
     await sleep(random.next() * 4);
 
     const ending = random.pick(["crash", "broken links", "delay"]);
     if (ending === "crash") await leader.kill();
     if (ending !== "delay") for (const link of links) link.reset();
-    for (const lift of random.shuffled(lifts)) {
-      lift();
+    for (const heal of random.shuffled(heals)) {
+      heal();
       if (ending === "delay") await sleep(2);
     }
-    for (const lift of outputLifts) lift();
-    await holdThenLift(context, [() => restart(leader)]);
+    for (const heal of outputHeals) heal();
+    await holdThenHeal(context, [() => restart(leader)]);
   },
 
   /** A server misses some writes, and joins its leader while more are outstanding. */
@@ -625,9 +625,9 @@ export const EXACT_FAULTS = {
 
     // With late disks, proposals are outstanding while the server gets and stores the history.
     const late = cluster.servers.filter(() => random.chance(0.5));
-    const lifts = late.map((other) => other.slowDisk(random.int(1, 6)));
+    const heals = late.map((other) => other.slowDisk(random.int(1, 6)));
     await write();
-    for (const lift of lifts) lift();
+    for (const heal of heals) heal();
   },
 
   /** All servers but one are down until it is read-only. Then the clients go there. */
@@ -713,14 +713,14 @@ export const EXACT_FAULTS = {
     const isReported = () =>
       logMessages.slice(earlier).some(({ data }) => data?.["code"] === "DISK_STALLED");
 
-    const lift = server.stallDisk();
+    const heal = server.stallDisk();
     for (const other of cluster.servers) other.propose();
     const waits = () => process!.storage.health.awaitedWrite !== null;
     if (await cluster.untilOrTimeout(waits, 100)) {
       const holds = await cluster.untilOrTimeout(isReported, WITHIN_MS, 50);
       cluster.oracle.verdict.require("HungDiskIsReported", holds, () => `s${server.id} does not`);
     }
-    await holdThenLift(context, [lift]);
+    await holdThenHeal(context, [heal]);
   },
 
   /**

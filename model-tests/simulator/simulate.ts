@@ -376,7 +376,7 @@ class Simulation {
 
     // The oracle must know of a fault, and a fault that removes data must not overlap another one.
     const alone = nemesis?.exclusive === true || EXCLUSIVE_OPERATIONS.includes(operation);
-    const lifts =
+    const heals =
       operation in ORDINARY_OPERATIONS
         ? []
         : [cluster.disturb(), await this.#admission.enter({ alone })];
@@ -420,7 +420,7 @@ class Simulation {
       }
     }
 
-    for (const lift of lifts) lift();
+    for (const heal of heals) heal();
   }
 
   /** The server that a step names; a random one if no server fits the name. */
@@ -466,9 +466,9 @@ class Simulation {
 
     // After a restart, the healthy servers must know from their own files that they are a quorum.
     if (random.chance(0.4)) {
-      const lift = cluster.disturb();
+      const heal = cluster.disturb();
       for (const server of cluster.servers) await server.kill().then(() => server.start());
-      lift();
+      heal();
     }
 
     const end = new AbortController();
@@ -511,7 +511,7 @@ class Simulation {
     const { verdict, ledger, config } = cluster.oracle;
 
     // Workloads cut the links of their own clients.
-    const lift = cluster.disturb();
+    const heal = cluster.disturb();
     const findings = await runPhases({
       ...load,
       workloads: this.#workloads,
@@ -524,7 +524,7 @@ class Simulation {
 
     for (const finding of findings)
       verdict.fail("Progress", `${finding} ${describeServers(cluster)}`);
-    lift();
+    heal();
     await this.#endings["clients vanish"]();
     this.#recorder.end();
 

@@ -7,7 +7,7 @@
 
 import type {
   Disks,
-  Lift,
+  Heal,
   LinkKind,
   Machine,
   Role,
@@ -193,7 +193,7 @@ export class SimulatedCluster implements Testbed {
   }
 
   /** Announces a fault. The oracle sets no deadlines until the returned function is called. */
-  disturb(): Lift {
+  disturb(): Heal {
     this.#faults++;
     this.oracle.disturbed();
     return () => this.#faults--;

@@ -6,7 +6,7 @@
  */
 
 import { poisonedMemory } from "../../harness/poisoned-memory.ts";
-import type { DataFiles, Lift, Machine } from "../../harness/processes/testbed.ts";
+import type { DataFiles, Heal, Machine } from "../../harness/processes/testbed.ts";
 import { logOfFiles, type ServerLog } from "../../linearizability/checker/witness/server-log.ts";
 import { MAY_NOT_NOTICE } from "../../linearizability/nemeses/damage.ts";
 import type { ServerId, SessionId, Zxid } from "../../spec/vocabulary.ts";
@@ -31,7 +31,7 @@ const GRACE_MS = 5000;
 /** A server that has ended by itself is restarted after this time, as by a service manager. */
 const RESTART_AFTER_MS = 800;
 
-/** A disk that is slower than this completes nothing until the fault is lifted. */
+/** A disk that is slower than this completes nothing until the fault is healed. */
 const STALL_MS = 1000;
 const STALL_POLL_MS = 5;
 
@@ -194,8 +194,8 @@ export class SimulatedMachine implements Machine {
     database.edits.setData(SPOILED_PATH, Buffer.from("wrong"), 0, 0 as Zxid, 0);
   }
 
-  /** Until the fault is lifted, every election at this server is decided for `leader`. */
-  favour(leader: ServerId): Lift {
+  /** Until the fault is healed, every election at this server is decided for `leader`. */
+  favour(leader: ServerId): Heal {
     this.#favourite = leader;
     this.isTraceable = false;
     return () => {
@@ -272,34 +272,34 @@ export class SimulatedMachine implements Machine {
   }
 
   /** Every disk operation takes `ms` longer. */
-  slowDisk(ms: number): Lift {
+  slowDisk(ms: number): Heal {
     return ms >= STALL_MS ? this.stallDisk() : addFault(this.#diskDelays, { ms, isStall: false });
   }
 
-  /** The disk completes no operation until the fault is lifted. */
-  stallDisk(): Lift {
-    const lift = addFault(this.#diskDelays, { ms: STALL_POLL_MS, isStall: true });
+  /** The disk completes no operation until the fault is healed. */
+  stallDisk(): Heal {
+    const heal = addFault(this.#diskDelays, { ms: STALL_POLL_MS, isStall: true });
     const update = () => {
       this.process.isDiskStalled = [...this.#diskDelays].some((delay) => delay.isStall);
     };
     update();
     return () => {
-      lift();
+      heal();
       update();
     };
   }
 
   /** Unlike `slowDisk`, this delays only syncs, and they end however slow they are. */
-  slowSyncs(ms: number): Lift {
-    const lift = this.slowDisk(0);
+  slowSyncs(ms: number): Heal {
+    const heal = this.slowDisk(0);
     this.process.syncDelayMs = ms;
     return () => {
       this.process.syncDelayMs = 0;
-      this.#options.time.clock.after(ms, lift);
+      this.#options.time.clock.after(ms, heal);
     };
   }
 
-  failWrites(code: "EIO" | "ENOSPC"): Lift {
+  failWrites(code: "EIO" | "ENOSPC"): Heal {
     return addFault(this.#diskErrors, { code });
   }
 
@@ -465,7 +465,7 @@ export function filesOn(disk: FakeDisk, changed = () => {}): DataFiles {
 }
 
 /** Adds a fault to the active ones. The returned function removes it. */
-function addFault<T>(faults: Set<T>, fault: T): Lift {
+function addFault<T>(faults: Set<T>, fault: T): Heal {
   faults.add(fault);
   return () => faults.delete(fault);
 }

@@ -37,9 +37,9 @@ export async function openProxy(server: string) {
 
     /** Holds back all bytes in both directions, but leaves the connections open. */
     mute(): () => void {
-      const lifts = [link.forth, link.back].map((wire) => wire.disturb({ hold: true }));
+      const heals = [link.forth, link.back].map((wire) => wire.disturb({ hold: true }));
       return () => {
-        for (const lift of lifts) lift();
+        for (const heal of heals) heal();
       };
     },
 

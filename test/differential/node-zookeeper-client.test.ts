@@ -173,11 +173,11 @@ async function play(
 
   const reconnected = once(client, "connected");
   if (fault === "lost answers") {
-    const lift = proxy.link.back.disturb({ hold: true });
+    const heal = proxy.link.back.disturb({ hold: true });
     const answered = callAll();
     await sleep(30);
     proxy.link.reset();
-    lift();
+    heal();
     await answered;
   } else {
     const heal = proxy.cut();

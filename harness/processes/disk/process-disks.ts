@@ -9,7 +9,7 @@ import { execaSync } from "execa";
 import type { Random } from "../../../src/testing/random.ts";
 import type { ServerProcess } from "../server-process.ts";
 import type { System } from "../system.ts";
-import type { DataFiles, Disks, Facility, Lift } from "../testbed.ts";
+import type { DataFiles, Disks, Facility, Heal } from "../testbed.ts";
 import { fillDisk, freeDisk } from "./fill-disk.ts";
 import { injectIntoSyncs, killTraced, straceLacks, traceWrites } from "./strace.ts";
 import { type UnsyncedWrite, unsyncedWrites } from "./unsynced.ts";
@@ -77,15 +77,15 @@ export class ProcessDisks implements Disks {
     }
   }
 
-  async slow(server: ServerProcess, delayMs: number): Promise<Lift> {
-    return (await injectIntoSyncs(server, `delay_enter=${Math.round(delayMs * 1000)}`)).lift;
+  async slow(server: ServerProcess, delayMs: number): Promise<Heal> {
+    return (await injectIntoSyncs(server, `delay_enter=${Math.round(delayMs * 1000)}`)).heal;
   }
 
-  async fail(server: ServerProcess): Promise<Lift> {
-    return (await injectIntoSyncs(server, "error=EIO")).lift;
+  async fail(server: ServerProcess): Promise<Heal> {
+    return (await injectIntoSyncs(server, "error=EIO")).heal;
   }
 
-  fill({ filesDir }: ServerProcess): Lift {
+  fill({ filesDir }: ServerProcess): Heal {
     fillDisk(filesDir);
     return () => freeDisk(filesDir);
   }

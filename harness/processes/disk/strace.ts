@@ -42,7 +42,7 @@ function probe(): string | null {
 
 export interface Injection {
   /** Detaches from the process, which continues normally. */
-  lift(): Promise<void>;
+  heal(): Promise<void>;
 }
 
 /**
@@ -58,7 +58,7 @@ const DURABLE_CALLS = "fsync,fdatasync,pwrite64,pwritev";
 const TRACED_WRITE_DELAY_US = 4000;
 
 /**
- * Attaches to a running server, and affects all its file writes and syncs until `lift`. `what` is
+ * Attaches to a running server, and affects all its file writes and syncs until `heal`. `what` is
  * in strace's syntax, such as `error=EIO`.
  */
 export async function injectIntoSyncs(member: ServerProcess, what: string): Promise<Injection> {
@@ -72,7 +72,7 @@ export async function injectIntoSyncs(member: ServerProcess, what: string): Prom
   await attached(tracer);
 
   return {
-    lift: async () => {
+    heal: async () => {
       // On SIGINT, strace detaches from the process before it ends.
       tracer.kill("SIGINT");
       await tracer;

@@ -87,12 +87,12 @@ describe("a link", () => {
     });
     socket.write("a");
     await eventually(() => echoed === "a");
-    const lift = link.back.disturb({ hold: true });
+    const heal = link.back.disturb({ hold: true });
     socket.write("b");
     await eventually(() => text() === "ab");
     await sleep(50);
     expect(echoed).toBe("a");
-    lift();
+    heal();
     await eventually(() => echoed === "ab");
   });
 
@@ -100,18 +100,18 @@ describe("a link", () => {
     const socket = client();
     socket.write("a");
     await eventually(() => text() === "a");
-    const lift = link.forth.disturb({ hold: true });
+    const heal = link.forth.disturb({ hold: true });
     socket.end("b");
     await sleep(50);
     expect(taken[0]?.readableEnded).toBe(false);
     expect(text()).toBe("a");
-    lift();
+    heal();
     await eventually(() => taken[0]?.readableEnded === true);
     expect(text()).toBe("ab");
   });
 
   test("holds back new connections, and forgets those whose client has given up", async () => {
-    const lift = link.back.disturb({ hold: true });
+    const heal = link.back.disturb({ hold: true });
     const patient = client();
     patient.write("patient");
     const hasty = client();
@@ -120,16 +120,16 @@ describe("a link", () => {
     hasty.destroy();
     await eventually(() => link.connections === 1);
     expect(taken).toHaveLength(0);
-    lift();
+    heal();
     await eventually(() => text() === "patient");
     expect(taken).toHaveLength(1);
   });
 
   test("refuses connections, resets them, or leaves them half open", async () => {
-    const lift = link.forth.disturb({ refuse: true });
+    const heal = link.forth.disturb({ refuse: true });
     client();
     await eventually(() => errors.includes("ECONNRESET"));
-    lift();
+    heal();
     const socket = client();
     socket.write("a");
     await eventually(() => text() === "a");

@@ -99,12 +99,12 @@ function commandsOf(): fc.Arbitrary<Command>[] {
       command(`cut(${index}, ${kind}, ${ms})`, ({ stage, context }) => {
         const { links } = stage.actors[index]!.links;
         const [forth, back] = CUTS[kind]!;
-        const lifts = links.flatMap((link) => [link.forth.disturb(forth), link.back.disturb(back)]);
+        const heals = links.flatMap((link) => [link.forth.disturb(forth), link.back.disturb(back)]);
         if (kind === "reset") for (const link of links) link.reset();
 
         void context.sleep(ms).then(() => {
           if (kind.endsWith("then reset")) for (const link of links) link.reset();
-          for (const lift of lifts) lift();
+          for (const heal of heals) heal();
         });
       }),
     );

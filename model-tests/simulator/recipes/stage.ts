@@ -307,12 +307,12 @@ export class Stage {
     const ms = this.#random.pick([0, 5, 50, 50, 300, 300, 300, 1.5 * this.sessionMs]);
     const isCut = ms > this.sessionMs && this.#random.chance(0.5);
     const links = isCut ? (this.actors.find((actor) => actor.zk === zk)?.links.links ?? []) : [];
-    const lifts = links.flatMap(({ forth, back }) =>
+    const heals = links.flatMap(({ forth, back }) =>
       [forth, back].map((wire) => wire.disturb({ hold: true })),
     );
 
     void this.sleep(ms).then(() => {
-      for (const lift of lifts) lift();
+      for (const heal of heals) heal();
       action();
     });
   }
