@@ -38,7 +38,9 @@ export function listingErrors(
 
   const unlisted = untaken
     .filter((key) => !(key in listed))
-    .map((key) => `${chart}: no path takes "${key}". Extend the rig, or give a reason in ${file}.`);
+    .map(
+      (key) => `${chart}: no path takes "${key}". Extend the harness, or give a reason in ${file}.`,
+    );
 
   const needless = Object.keys(listed)
     .filter((key) => !untaken.includes(key))

@@ -1,7 +1,7 @@
 /**
  * The list of what `npm run check -- model-based` tests: each production chart, with the settings
  * in which paths through it are generated (cover.ts) and replayed on a real object in a test
- * harness, its rig (replay.ts).
+ * harness (replay.ts).
  */
 import type { AnyStateMachine, EventObject } from "xstate";
 import { clientConnectionMachine } from "../../spec/connection/client-connection.machine.ts";
@@ -26,19 +26,19 @@ import { suspicionMachine } from "../../spec/suspicion/suspicion.machine.ts";
 import type { Epoch } from "../../spec/vocabulary.ts";
 import {
   CLIENT_TIMEOUT_MS,
-  ClientRig,
+  ClientHarness,
   type ClientVariant,
   clientAlphabet,
 } from "./harnesses/client-harness.ts";
 import {
-  ConnectionRig,
+  ConnectionHarness,
   type ConnectionVariant,
   connectionAlphabet,
   PATHS_TO_OVERFLOW,
 } from "./harnesses/connection-harness.ts";
-import { ContenderRig, contenderAlphabet } from "./harnesses/contender-harness.ts";
+import { ContenderHarness, contenderAlphabet } from "./harnesses/contender-harness.ts";
 import {
-  ElectionRig,
+  ElectionHarness,
   type ElectionVariant,
   electionAlphabet,
 } from "./harnesses/election-harness.ts";
@@ -46,37 +46,41 @@ import {
   HANDLER_INIT_LIMIT_MS,
   type HandlerVariant,
   handlerAlphabet,
-  LearnerHandlerRig,
+  LearnerHandlerHarness,
 } from "./harnesses/learner-handler-harness.ts";
-import { LeaseRig, leaseAlphabet } from "./harnesses/lease-harness.ts";
-import { LoginRig, loginAlphabet } from "./harnesses/login-harness.ts";
+import { LeaseHarness, leaseAlphabet } from "./harnesses/lease-harness.ts";
+import { LoginHarness, loginAlphabet } from "./harnesses/login-harness.ts";
 import {
   OBSERVED_SYNC_LIMIT_MS,
-  ObservedServerRig,
+  ObservedServerHarness,
   observedAlphabet,
 } from "./harnesses/observed-server-harness.ts";
 import { OUTVOTED, type PeerVariant, peerAlphabet } from "./harnesses/peer-alphabet.ts";
 import { DAMAGED, EMPTY, EXHAUSTED, recoveredFrom, USED } from "./harnesses/peer-disks.ts";
-import { INIT_LIMIT_MS, PeerRig } from "./harnesses/peer-harness.ts";
-import { RECONFIG_INPUT, ReconfigRig, reconfigAlphabet } from "./harnesses/reconfig-harness.ts";
+import { INIT_LIMIT_MS, PeerHarness } from "./harnesses/peer-harness.ts";
+import { RECONFIG_INPUT, ReconfigHarness, reconfigAlphabet } from "./harnesses/reconfig-harness.ts";
 import { recoveryScripts } from "./harnesses/recovery-disks.ts";
-import { ServingRig, servingAlphabet } from "./harnesses/serving-harness.ts";
-import { SessionRig, sessionAlphabet } from "./harnesses/session-harness.ts";
-import { REPAIRS_DO_NOT_HELP, StorageRig, storageAlphabet } from "./harnesses/storage-harness.ts";
+import { ServingHarness, servingAlphabet } from "./harnesses/serving-harness.ts";
+import { SessionHarness, sessionAlphabet } from "./harnesses/session-harness.ts";
+import {
+  REPAIRS_DO_NOT_HELP,
+  StorageChartHarness,
+  storageAlphabet,
+} from "./harnesses/storage-harness.ts";
 import {
   CANDIDATE_ADVANCES,
   paceAlphabet,
   SUSPICION_INPUT,
-  SuspicionRig,
+  SuspicionHarness,
   suspicionAlphabet,
 } from "./harnesses/suspicion-harness.ts";
 import {
   TRANSFER_INPUT,
-  TransferRig,
+  TransferHarness,
   type TransferVariant,
   transferAlphabet,
 } from "./harnesses/transfer-harness.ts";
-import { WriteRig, type WriteVariant, writeAlphabet } from "./harnesses/write-harness.ts";
+import { WriteHarness, type WriteVariant, writeAlphabet } from "./harnesses/write-harness.ts";
 import type { Setting } from "./setting.ts";
 
 const EPOCH = 3 as Epoch;
@@ -99,7 +103,7 @@ function peerSetting(name: string, minPairs: number, variant: PeerVariant): Sett
       standalone || voters.length === 1 || variant.disk.damaged
         ? []
         : [leaderNeverListens(variant)],
-    rig: () => new PeerRig(variant),
+    harness: () => new PeerHarness(variant),
   };
 }
 
@@ -138,7 +142,7 @@ function electionSetting(name: string, minPairs: number, variant: ElectionVarian
     // Votes arrive through channels; those of servers with smaller ids arrive only after LOOK has
     // opened the connection.
     seeds: pathsThatOpenChannels(variant),
-    rig: () => new ElectionRig(variant),
+    harness: () => new ElectionHarness(variant),
   };
 }
 
@@ -169,7 +173,7 @@ function handlerSetting(name: string, minPairs: number, variant: HandlerVariant)
       const { epochAnnounced, synchronizing, serving } = snapshot.context as HandlerVariant;
       return `${epochAnnounced} ${synchronizing} ${serving}`;
     },
-    rig: () => new LearnerHandlerRig(variant),
+    harness: () => new LearnerHandlerHarness(variant),
   };
 }
 
@@ -181,17 +185,17 @@ function observedSetting(name: string, minPairs: number, usesFollowers: boolean)
     alphabet: observedAlphabet,
     memory: ({ context }) =>
       `${context.follower} ${context.hasObserved} ${context.hasGivenUpOnFollowers}`,
-    rig: () => new ObservedServerRig(usesFollowers),
+    harness: () => new ObservedServerHarness(usesFollowers),
   };
 }
 
 function loginSetting(name: string, minPairs: number, input: LoginSettings): Setting {
-  return { name, minPairs, input, alphabet: loginAlphabet, rig: () => new LoginRig(input) };
+  return { name, minPairs, input, alphabet: loginAlphabet, harness: () => new LoginHarness(input) };
 }
 
 function transferSetting(name: string, minPairs: number, variant: TransferVariant): Setting {
-  const rig = () => new TransferRig(variant);
-  return { name, minPairs, input: TRANSFER_INPUT, alphabet: transferAlphabet(variant), rig };
+  const harness = () => new TransferHarness(variant);
+  return { name, minPairs, input: TRANSFER_INPUT, alphabet: transferAlphabet(variant), harness };
 }
 
 function clientSetting(name: string, minPairs: number, variant: ClientVariant): Setting {
@@ -202,23 +206,23 @@ function clientSetting(name: string, minPairs: number, variant: ClientVariant): 
     input: { timeoutMs: CLIENT_TIMEOUT_MS, servers },
     alphabet: clientAlphabet,
     memory: (snapshot) => `${(snapshot.context as { attempts: number }).attempts % servers}`,
-    rig: () => new ClientRig(variant),
+    harness: () => new ClientHarness(variant),
   };
 }
 
 function connectionSetting(name: string, minPairs: number, variant: ConnectionVariant): Setting {
-  const rig = () => new ConnectionRig(variant);
-  return { name, minPairs, input: undefined, alphabet: connectionAlphabet, rig };
+  const harness = () => new ConnectionHarness(variant);
+  return { name, minPairs, input: undefined, alphabet: connectionAlphabet, harness };
 }
 
 function writeSetting(variant: WriteVariant, minPairs: number): Setting {
-  const rig = () => new WriteRig(variant);
+  const harness = () => new WriteHarness(variant);
   return {
     name: `that arrives at a server with ${variant}`,
     minPairs,
     input: undefined,
     alphabet: writeAlphabet,
-    rig,
+    harness,
   };
 }
 
@@ -294,7 +298,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
         minPairs: 240,
         input: RECONFIG_INPUT,
         alphabet: reconfigAlphabet,
-        rig: () => new ReconfigRig(),
+        harness: () => new ReconfigHarness(),
       },
     ],
   },
@@ -339,7 +343,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
       minPairs: leaderServes ? 83 : 104,
       input: { leaderServes },
       alphabet: servingAlphabet,
-      rig: () => new ServingRig(leaderServes),
+      harness: () => new ServingHarness(leaderServes),
     })),
   },
   {
@@ -360,7 +364,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
         minPairs: 139,
         input: undefined,
         alphabet: leaseAlphabet,
-        rig: () => new LeaseRig(),
+        harness: () => new LeaseHarness(),
       },
     ],
   },
@@ -374,14 +378,14 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
         input: SUSPICION_INPUT,
         alphabet: suspicionAlphabet,
         seeds: [CANDIDATE_ADVANCES],
-        rig: () => new SuspicionRig({ maySleep: false }),
+        harness: () => new SuspicionHarness({ maySleep: false }),
       },
       {
         name: "of a follower that may sleep",
         minPairs: 10,
         input: SUSPICION_INPUT,
         alphabet: paceAlphabet,
-        rig: () => new SuspicionRig({ maySleep: true }),
+        harness: () => new SuspicionHarness({ maySleep: true }),
       },
     ],
   },
@@ -394,7 +398,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
         minPairs: 50,
         input: undefined,
         alphabet: sessionAlphabet,
-        rig: () => new SessionRig(),
+        harness: () => new SessionHarness(),
       },
     ],
   },
@@ -450,7 +454,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
         minPairs: 150,
         input: undefined,
         alphabet: contenderAlphabet,
-        rig: () => new ContenderRig(),
+        harness: () => new ContenderHarness(),
       },
     ],
   },
@@ -464,7 +468,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
         input: undefined,
         alphabet: storageAlphabet,
         seeds: [REPAIRS_DO_NOT_HELP],
-        rig: () => new StorageRig(),
+        harness: () => new StorageChartHarness(),
       },
     ],
   },

@@ -117,7 +117,11 @@ class Results {
 /** Replays a path whose events are dictated. Each of them must be possible. */
 async function follow(script: Script, results: Results): Promise<void> {
   const { coverage, pairs } = results.covered;
-  const run = new Run(new PairGraph(results.machine, script.input, coverage), script.rig(), pairs);
+  const run = new Run(
+    new PairGraph(results.machine, script.input, coverage),
+    script.harness(),
+    pairs,
+  );
 
   let step = run.start();
   for (let index = 0; step.mismatch === null; index++) {
@@ -137,7 +141,7 @@ interface Position {
   readonly snapshot: AnyMachineSnapshot;
   /** The transitions of the last step. */
   readonly label: string;
-  /** The situation of the object's environment; see `Rig`. */
+  /** The situation of the object's environment; see `Harness`. */
   readonly environmentKey: string;
   /** Events that were not tried at this position yet. */
   readonly open: EventObject[];
@@ -238,7 +242,7 @@ class Search {
 
   /** Replays a path on a new object, and then up to `beyond` untried events. */
   async #walk(events: readonly EventObject[], beyond: number): Promise<void> {
-    const run = new Run(this.#steps, this.#setting.rig(), this.#covered.pairs);
+    const run = new Run(this.#steps, this.#setting.harness(), this.#covered.pairs);
     if (run.start().mismatch === null) await this.#takeAll(run, events, beyond);
     this.#results.add(run, null);
   }
@@ -277,10 +281,10 @@ class Search {
 
   /** Registers the run's position if it is new. @returns undefined if the chart has ended */
   #visit(run: Run, path: readonly EventObject[]): Position | undefined {
-    const { chart, label, rig } = run;
+    const { chart, label, harness } = run;
     if (chart.done) return undefined;
 
-    const environmentKey = rig.environmentKey?.() ?? "";
+    const environmentKey = harness.environmentKey?.() ?? "";
     const memory = this.#setting.memory?.(chart.snapshot) ?? "";
     const key = `${chart.state}|${label}|${environmentKey}|${memory}`;
     let position = this.#positions.get(key);

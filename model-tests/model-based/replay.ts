@@ -1,8 +1,9 @@
 /**
- * Replays a path, a sequence of a chart's events, on a real object. The object sits in a rig (see
- * rigs/), a test harness that causes each event by real inputs such as bytes and timers. The object
- * must behave exactly like the chart, which is executed beside it: it takes the same events to the
- * same states, and has the outputs that the rig expects for the chart's effects and timers.
+ * Replays a path, a sequence of a chart's events, on a real object. The object sits in a test
+ * harness (see harnesses/), which causes each event by real inputs such as bytes and timers. The
+ * object must behave exactly like the chart, which is executed beside it: it takes the same events
+ * to the same states, and has the outputs that the harness expects for the chart's effects and
+ * timers.
  *
  * An output is a string whose first word is its lane, as in "socket connect a". The order of
  * outputs is compared within each lane, but not between lanes.
@@ -24,8 +25,8 @@ export interface ObservedStep {
 export type Obstacle = string | null;
 
 /** A real object in an environment that the test controls. */
-export interface Rig {
-  /** Provides the inputs that cause the event. A rig waits only if its object uses promises. */
+export interface Harness {
+  /** Provides the inputs that cause the event. A harness waits only if its object uses promises. */
   cause(event: EventObject, chart: Reference): Obstacle | Promise<Obstacle>;
 
   /** The chart's steps since the last call. */
@@ -58,8 +59,8 @@ export interface Rig {
   environmentKey?(): string;
 }
 
-/** A rig that collects steps and outputs in lists. */
-export abstract class RecordingRig implements Rig {
+/** A harness that collects steps and outputs in lists. */
+export abstract class RecordingHarness implements Harness {
   protected readonly steps: ObservedStep[] = [];
   protected readonly outputs: string[] = [];
   abstract readonly timers: string | null;
@@ -167,7 +168,7 @@ export class Reference<M extends AnyStateMachine = AnyStateMachine> {
 
 /** What has happened at the start of a path, or for one of its events. */
 export interface PathStep {
-  /** The event that the rig was asked to cause; null at the start. */
+  /** The event that the harness was asked to cause; null at the start. */
   readonly event: EventObject | null;
   /** The chart's steps: one for the event, and one for each event that came with it. */
   readonly chartSteps: TakenStep[];
@@ -191,7 +192,7 @@ interface TakenStep {
 /** A real object and the chart beside it, following a path. */
 export class Run {
   readonly chart: Reference;
-  readonly rig: Rig;
+  readonly harness: Harness;
   readonly initialState: string;
   /** The start, and every event so far. */
   readonly steps: PathStep[] = [];
@@ -203,27 +204,27 @@ export class Run {
    * @param steps of the chart to compare with: production's, or a faulty variant of it
    * @param pairs receives the pairs of consecutive transitions
    */
-  constructor(steps: PairGraph, rig: Rig, pairs: Set<string>) {
+  constructor(steps: PairGraph, harness: Harness, pairs: Set<string>) {
     this.chart = new Reference(steps);
-    this.rig = rig;
+    this.harness = harness;
     this.initialState = this.chart.state;
     this.#pairs = pairs;
   }
 
   /** Compares the object's first outputs with the effects of the chart's initial state. */
   start(): PathStep {
-    const { chart, rig } = this;
+    const { chart, harness } = this;
     const step = this.#begin(null);
-    const expected = chart.effects.flatMap((effect) => rig.expected(effect, chart));
+    const expected = chart.effects.flatMap((effect) => harness.expected(effect, chart));
 
-    step.outputs = rig.takeOutputs();
+    step.outputs = harness.takeOutputs();
     step.mismatch = this.#difference(step.outputs, expected, chart.timers);
     return step;
   }
 
   /** Causes the event in the object, and compares what the object does with the chart. */
   async take(event: EventObject): Promise<PathStep> {
-    const { chart, rig } = this;
+    const { chart, harness } = this;
     const step = this.#begin(event);
     if (!chart.lists(event.type)) {
       step.obstacle = `the state ${chart.state} has no transition for ${event.type}`;
@@ -232,14 +233,14 @@ export class Run {
 
     // A failed assertion of the object is a finding too, and needs its path like any other.
     try {
-      step.obstacle = await rig.cause(event, chart);
+      step.obstacle = await harness.cause(event, chart);
     } catch (error) {
       step.mismatch = `An exception was thrown: ${error instanceof Error ? error.stack : error}`;
       return step;
     }
 
-    const observed = rig.takeSteps();
-    step.outputs = rig.takeOutputs();
+    const observed = harness.takeSteps();
+    step.outputs = harness.takeOutputs();
     if (step.obstacle === null || observed.length > 0) {
       step.mismatch = this.#repeat(event, observed, step);
     }
@@ -254,7 +255,7 @@ export class Run {
 
   /** Lets the chart repeat the object's steps. @returns the first difference, or null */
   #repeat(event: EventObject, observed: readonly ObservedStep[], step: PathStep): string | null {
-    const { chart, rig } = this;
+    const { chart, harness } = this;
     const handler = chart.hot(event.type);
     const expected: string[] = [];
     const timers: string[] = [];
@@ -263,15 +264,15 @@ export class Run {
     // latter case the attempt has led to other steps, which are compared all the same.
     let happened = handler !== undefined || step.obstacle !== null;
     if (handler !== undefined && step.obstacle === null) {
-      expected.push(...(rig.expectedHot?.(handler, event, chart) ?? []));
+      expected.push(...(harness.expectedHot?.(handler, event, chart) ?? []));
       this.#advance(event, step);
     }
 
     // The effects of each step tell what the outputs must be.
     for (const { event: seen, to } of observed) {
-      if (!happened && isSame(event, seen, rig)) {
+      if (!happened && isSame(event, seen, harness)) {
         happened = true;
-      } else if (!rig.mayFollow(seen)) {
+      } else if (!harness.mayFollow(seen)) {
         return `The object got the unexpected event ${brief(seen)}.`;
       }
       if (!chart.lists(seen.type)) {
@@ -283,8 +284,8 @@ export class Run {
         return `The object went to ${to}, but the chart went to ${chart.state}.`;
       }
       timers.push(...chart.timers);
-      expected.push(...(rig.expectedOf?.(seen, chart) ?? []));
-      for (const effect of chart.effects) expected.push(...rig.expected(effect, chart));
+      expected.push(...(harness.expectedOf?.(seen, chart) ?? []));
+      for (const effect of chart.effects) expected.push(...harness.expected(effect, chart));
     }
 
     if (!happened) return `The inputs for ${brief(event)} did not lead to that event.`;
@@ -305,7 +306,7 @@ export class Run {
     effects: readonly string[],
     timers: readonly string[],
   ): string | null {
-    const prefix = this.rig.timers;
+    const prefix = this.harness.timers;
     const ofTimers = prefix === null ? [] : timers.map((timer) => `timer ${prefix}:${timer}`);
 
     const actualByLane = byLane(outputs);
@@ -338,10 +339,10 @@ function byLane(outputs: readonly string[]): Map<string, string[]> {
   return lanes;
 }
 
-function isSame(wanted: EventObject, seen: EventObject, rig: Rig): boolean {
+function isSame(wanted: EventObject, seen: EventObject, harness: Harness): boolean {
   if (wanted.type !== seen.type) return false;
   return (
-    rig.payloadIsOpen(wanted.type) ||
+    harness.payloadIsOpen(wanted.type) ||
     JSON.stringify(sorted(wanted)) === JSON.stringify(sorted(seen))
   );
 }

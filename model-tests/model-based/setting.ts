@@ -1,7 +1,7 @@
 /** The two ways in which the paths through a chart are generated (see cover.ts). */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { Alphabet } from "./pair-graph.ts";
-import type { Reference, Rig } from "./replay.ts";
+import type { Harness, Reference } from "./replay.ts";
 
 /** One way to set up a chart and its real object, such as "a voter of three". */
 export type Setting = SearchedSetting | ScriptedSetting;
@@ -15,7 +15,7 @@ interface NamedSetting {
   readonly minPairs: number;
 }
 
-/** The rig can choose the next event, so the paths are found by a search of the chart. */
+/** The harness can choose the next event, so the paths are found by a search of the chart. */
 export interface SearchedSetting extends NamedSetting {
   /** The input with which the chart starts. */
   readonly input: unknown;
@@ -29,7 +29,7 @@ export interface SearchedSetting extends NamedSetting {
    */
   readonly memory?: (snapshot: AnyMachineSnapshot) => string;
   /** Creates the real object for one path. */
-  rig(): Rig;
+  harness(): Harness;
 }
 
 /** The environment dictates the events, as a disk does for recovery. Each one gives a path. */
@@ -44,7 +44,7 @@ export interface Script {
   readonly situation: string;
   /** The input with which the chart starts. */
   readonly input: unknown;
-  rig(): Rig;
+  harness(): Harness;
   /** The event at this index of the path; null at its end. */
   next(chart: Reference, index: number): EventObject | null;
 }

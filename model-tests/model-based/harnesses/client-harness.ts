@@ -1,6 +1,6 @@
 /**
- * The test harness (see `Rig` in ../replay.ts) for the client-connection chart in a real
- * ConnectionCore. The rig plays the servers and the clock: its inputs are sockets, frames and
+ * The test harness (see ../replay.ts) for the client-connection chart in a real
+ * ConnectionCore. The harness plays the servers and the clock: its inputs are sockets, frames and
  * timers, and the outputs that it compares are frames, sockets and announced states.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
@@ -26,7 +26,7 @@ import { OpCode, opName, Xid } from "../../../src/common/protocol/opcodes.ts";
 import { ConnectResponse } from "../../../src/common/protocol/records.ts";
 import { EventType } from "../../../src/common/protocol/watch-events.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
+import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
 
 export interface ClientVariant {
   readonly servers: number;
@@ -47,7 +47,7 @@ export interface ClientVariant {
 }
 
 export const CLIENT_TIMEOUT_MS = 30_000;
-/** The session timeout that the rig's servers grant. */
+/** The session timeout that the harness's servers grant. */
 const GRANTED_MS = 12_000;
 /** The id of the timer after which the client gives up its session. */
 const EXPIRY = "client:expiry";
@@ -83,7 +83,7 @@ const STATES: Readonly<Record<string, string>> = {
   authFailed: "AuthFailed",
 };
 
-export class ClientRig extends RecordingRig {
+export class ClientHarness extends RecordingHarness {
   readonly timers = "client";
   readonly #variant: ClientVariant;
   readonly #core: ConnectionCore;
@@ -94,7 +94,7 @@ export class ClientRig extends RecordingRig {
   readonly #names: string[];
   #nowMs = 1000;
 
-  // What the rig expects the core to hold.
+  // What the harness expects the core to hold.
 
   /** The xids of the requests without an answer. The first `#sent` of them have been sent. */
   #unanswered: number[] = [];
@@ -313,7 +313,7 @@ export class ClientRig extends RecordingRig {
       }
 
       case "SERVERS_CHANGED": {
-        // To remove the current server from the list, the rig changes the case of its name.
+        // To remove the current server from the list, the harness changes the case of its name.
         const current = this.#names.findIndex((name) => core.connection.server === `${name}:1`);
         if (event.serverRemains !== (current >= 0 || core.connection.server === "")) {
           if (current < 0) return "the current server is not in the list";
@@ -428,7 +428,7 @@ export class ClientRig extends RecordingRig {
       const op = decoder.bytes.readInt32BE(at + 4);
       if (op === OpCode.closeSession) this.#closeXid = xid;
 
-      // Credentials are sent first on every connection, which the rig checks itself.
+      // Credentials are sent first on every connection, which the harness checks itself.
       if (op === OpCode.auth) {
         this.#authSent = true;
       } else {

@@ -1,7 +1,7 @@
 /**
- * The test harness (see `Rig` in ../replay.ts) for the server-connection chart in a real
- * ClientService, which runs the chart as a compiled table. The rig plays one client: its inputs are
- * the client's bytes, and the outputs that it compares are what the server does to the socket.
+ * The test harness (see ../replay.ts) for the server-connection chart in a real
+ * ClientService, which runs the chart as a compiled table. The harness plays one client: its inputs
+ * are the client's bytes, and the outputs that it compares are what the server does to the socket.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { StandaloneClient } from "../../../harness/in-memory/standalone-server.ts";
@@ -23,7 +23,7 @@ import {
 } from "../../../src/server/requests/connection/connection-table.ts";
 import { Connections } from "../../../src/server/requests/connection/connections.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
+import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
 
 /** A server that ends its turn only while `turns` is set, so that a flush is a separate event. */
 class QuietServer extends StandaloneServer {
@@ -56,7 +56,7 @@ export interface ConnectionVariant {
   readonly watches?: boolean;
 }
 
-export class ConnectionRig extends RecordingRig {
+export class ConnectionHarness extends RecordingHarness {
   readonly timers = null;
   readonly #server: QuietServer;
   readonly #client: StandaloneClient;
@@ -92,7 +92,7 @@ export class ConnectionRig extends RecordingRig {
       other.hangUp();
     }
 
-    // From now on the rig decides when a txn commits, a session is confirmed and a turn ends.
+    // From now on the harness decides when a txn commits, a session is confirmed and a turn ends.
     server.immediate = false;
     server.revalidates = false;
     server.turns = false;
@@ -125,7 +125,7 @@ export class ConnectionRig extends RecordingRig {
       }
     }
 
-    // The compiled table does not report its steps, so the rig intercepts them.
+    // The compiled table does not report its steps, so the harness intercepts them.
     const step = Connections.prototype.step;
     const perform = this.#client.perform;
     const { socket } = this.#client;

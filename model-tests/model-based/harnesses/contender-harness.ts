@@ -1,6 +1,6 @@
 /**
- * The test harness (see `Rig` in ../replay.ts) for the contender chart in a real call of
- * `acquireLock`. A real client talks to a real server, at which a rival holds the lock. The rig
+ * The test harness (see ../replay.ts) for the contender chart in a real call of
+ * `acquireLock`. A real client talks to a real server, at which a rival holds the lock. The harness
  * plays the application, the rival, the clock and the network, which holds each request back until
  * an event needs its answer.
  */
@@ -21,7 +21,7 @@ import { JuteReader } from "../../../src/common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { GetChildren2Response } from "../../../src/common/protocol/records.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, type Obstacle, RecordingRig, type Reference } from "../replay.ts";
+import { type ChartEffect, type Obstacle, RecordingHarness, type Reference } from "../replay.ts";
 
 const LOCK = "/lock";
 const RIVALS_NODE = "rival-lock-0000000000";
@@ -68,7 +68,7 @@ interface HeldRequest {
   readonly isSync: boolean;
 }
 
-export class ContenderRig extends RecordingRig {
+export class ContenderHarness extends RecordingHarness {
   readonly timers = null;
   readonly #server = new StandaloneServer();
   readonly #rival = this.#server.connect();
@@ -100,7 +100,7 @@ export class ContenderRig extends RecordingRig {
     this.#rival.one(...op.create(`${LOCK}/rival-lock-`, { flags: 3 }));
     this.#transmit();
 
-    // The contender does not expose its chart, so the rig catches it when it starts.
+    // The contender does not expose its chart, so the harness catches it when it starts.
     const { start } = ChartRunner.prototype;
     const observe = (_from: string, event: EventObject, to: string) => this.#onStep(event, to);
     ChartRunner.prototype.start = function (this: ChartRunner<never>): void {

@@ -1,6 +1,6 @@
 /**
- * The test harness (see `Rig` in ../replay.ts) for the election chart in a real ElectionRole. The
- * rig plays the other servers: votes are sent and received as bytes on election channels, the
+ * The test harness (see ../replay.ts) for the election chart in a real ElectionRole. The
+ * harness plays the other servers: votes are sent and received as bytes on election channels, the
  * connections between the servers' election ports.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
@@ -28,7 +28,7 @@ import {
 } from "../../../src/common/protocol/quorum/notification.ts";
 import { Tracer } from "../../../src/common/telemetry/tracer.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
+import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
 import { type Electorate, IsolatedElectionRole, peerAt } from "./isolated-election-role.ts";
 
 export interface ElectionVariant extends Electorate {
@@ -132,13 +132,13 @@ function notificationsFor(
   ];
 }
 
-/** The rig's end of an open election channel. */
+/** The harness's end of an open election channel. */
 interface Channel {
   readonly socket: number;
   readonly decoder: ElectionDecoder;
 }
 
-export class ElectionRig extends RecordingRig {
+export class ElectionHarness extends RecordingHarness {
   readonly timers = "election";
   readonly #variant: ElectionVariant;
   readonly #election: IsolatedElectionRole;

@@ -1,6 +1,6 @@
 /**
  * A real ElectionRole with its port, but without a server around it. The test receives its outputs
- * and sets the time in `nowMs`. The election rig uses it.
+ * and sets the time in `nowMs`. The election harness uses it.
  */
 
 import {

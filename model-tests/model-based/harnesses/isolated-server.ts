@@ -1,7 +1,7 @@
 /**
  * One production server in an environment that only does what the test requests: the test answers
  * each disk operation, opens, uses and closes each socket, and fires each timer. All outputs are
- * recorded. The peer rig uses it.
+ * recorded. The peer harness uses it.
  */
 import type { EventObject } from "xstate";
 import type { Zxid } from "../../../spec/vocabulary.ts";
@@ -172,8 +172,8 @@ export class PacketReader {
 const parsed = new Map<string, ServerConfig>();
 
 /**
- * A server's configuration from the lines of its zoo.cfg, parsed once: thousands of rigs have the
- * same.
+ * A server's configuration from the lines of its zoo.cfg, parsed once: thousands of harnesses have
+ * the same.
  */
 export function parsedConfig(id: number, lines: readonly string[]): ServerConfig {
   const text = lines.join("\n");

@@ -1,7 +1,7 @@
 /**
- * The part of the peer rig (peer-rig.ts) for the time in which the server under test leads or runs
- * standalone. It plays the learners and a client, and keeps a small model of the broadcast that
- * predicts which txns the server logs and applies.
+ * The part of the peer harness (peer-harness.ts) for the time in which the server under test leads
+ * or runs standalone. It plays the learners and a client, and keeps a small model of the broadcast
+ * that predicts which txns the server logs and applies.
  */
 
 import { connectFrame } from "../../../harness/wire/raw-client.ts";
@@ -21,7 +21,7 @@ import { LearnerInfo } from "../../../src/common/protocol/records.ts";
 import { type IsolatedServer, isLogWrite, PacketReader, packet } from "./isolated-server.ts";
 import type { PeerVariant } from "./peer-alphabet.ts";
 
-/** A learner that the rig plays. */
+/** A learner that the harness plays. */
 interface Learner {
   readonly socket: number;
   readonly sid: number;
@@ -41,7 +41,7 @@ export class LeaderSide {
   readonly #isolated: IsolatedServer;
   readonly #variant: PeerVariant;
   readonly #learners = new Map<number, Learner>();
-  /** The buffers that `received` has decoded; the rig may see an effect more than once. */
+  /** The buffers that `received` has decoded; the harness may see an effect more than once. */
   readonly #decoded = new WeakSet<Buffer>();
 
   /** The zxids that are proposed and not committed, and the last one that was proposed. */
@@ -53,7 +53,7 @@ export class LeaderSide {
   /** The proposals that were left when the role ended. */
   #uncommitted: Zxid[] = [];
   #client = 0;
-  /** The zxid of the last LOG_APPENDED; the peer rig sets it. */
+  /** The zxid of the last LOG_APPENDED; the peer harness sets it. */
   durableUpTo: Zxid = NO_ZXID;
 
   constructor(isolated: IsolatedServer, variant: PeerVariant) {
@@ -289,8 +289,8 @@ export class LeaderSide {
     );
     this.#proposed = [];
 
-    // A leader that needs its successor for a quorum does not wait for its vote. transfer-rig.ts
-    // tests the other case.
+    // A leader that needs its successor for a quorum does not wait for its vote.
+    // transfer-harness.ts tests the other case.
     for (const { socket } of this.#learners.values()) {
       const isDispensable = server.member.leaderRole?.isFollowedBy(
         server.member.quorum,

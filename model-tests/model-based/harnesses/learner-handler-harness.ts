@@ -1,7 +1,8 @@
 /**
- * The test harness (see `Rig` in ../replay.ts) for the learner-handler chart in a real LeaderRole.
- * The rig plays one learner and the leader's peer chart: its inputs are the learner's packets, and
- * the outputs that it compares are the packets to the learner and the events for the peer chart.
+ * The test harness (see ../replay.ts) for the learner-handler chart in a real LeaderRole.
+ * The harness plays one learner and the leader's peer chart: its inputs are the learner's packets,
+ * and the outputs that it compares are the packets to the learner and the events for the peer
+ * chart.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import { stubPeerChart, TestRoleServices } from "../../../harness/in-memory/role-services.ts";
@@ -22,7 +23,7 @@ import { LeaderRole } from "../../../src/server/replication/leader/leader-role.t
 import type { PeerChart } from "../../../src/server/replication/peer-chart.ts";
 import type { RoleServices } from "../../../src/server/replication/role-services.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
+import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
 import { PacketReader, packet } from "./isolated-server.ts";
 
 /** How far the leader has come when the learner connects. */
@@ -70,7 +71,7 @@ export function handlerAlphabet(snapshot: AnyMachineSnapshot): readonly EventObj
   });
 }
 
-export class LearnerHandlerRig extends RecordingRig {
+export class LearnerHandlerHarness extends RecordingHarness {
   readonly timers = NAME;
   readonly #test: TestRoleServices;
   readonly #role: LeaderRole;

@@ -1,7 +1,7 @@
 /**
- * The part of the peer rig (peer-rig.ts) for the time in which the server under test follows or
- * observes. It plays the leader, and keeps a small model of the learner that predicts which txns
- * the server logs, applies and acknowledges.
+ * The part of the peer harness (peer-harness.ts) for the time in which the server under test
+ * follows or observes. It plays the leader, and keeps a small model of the learner that predicts
+ * which txns the server logs, applies and acknowledges.
  */
 
 import { createTxn } from "../../../harness/in-memory/storage-harness.ts";
@@ -30,7 +30,7 @@ export class LearnerSide {
   #pingedWith: Zxid = NO_ZXID;
   /** Whether SNAP was sent, and its tree not yet. */
   #treeUnderWay = false;
-  /** The zxid of the last LOG_APPENDED; the peer rig sets it. */
+  /** The zxid of the last LOG_APPENDED; the peer harness sets it. */
   durableUpTo: Zxid = NO_ZXID;
 
   constructor(isolated: IsolatedServer) {

@@ -1,6 +1,7 @@
 /**
- * The test harness (see `Rig` in ../replay.ts) for the lease-renewal chart in a real ClientService,
- * which runs the chart as a compiled table. The rig plays the leader, the clients and the clock.
+ * The test harness (see ../replay.ts) for the lease-renewal chart in a real ClientService,
+ * which runs the chart as a compiled table. The harness plays the leader, the clients and the
+ * clock.
  *
  * A session's lease is the time in which its server knows that the session cannot expire. The
  * server renews leases by reporting its active clients to the leader, and disconnects a client
@@ -24,7 +25,7 @@ import { Timers } from "../../../src/common/io/timers.ts";
 import type { ClientConnection } from "../../../src/server/requests/connection/client-connection.ts";
 import { isServed } from "../../../src/server/requests/connection/connection-table.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
+import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
 
 const table = compileTable(leaseRenewalMachine, { runsTimers: true });
 const NEVER = Number.POSITIVE_INFINITY;
@@ -39,7 +40,7 @@ const PAYLOADS: Readonly<Record<string, object>> = {
 export const leaseAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
   listedIn(snapshot).map((type) => ({ type, ...PAYLOADS[type] }));
 
-export class LeaseRig extends RecordingRig {
+export class LeaseHarness extends RecordingHarness {
   readonly timers = "leases";
   readonly #server: StandaloneServer;
   #timer: { readonly id: string; readonly atMs: number } | null = null;
@@ -63,7 +64,7 @@ export class LeaseRig extends RecordingRig {
     // Only the owners of ephemeral nodes have deadlines.
     this.#server.database.ownsEphemerals = () => true;
 
-    // The compiled table does not report its steps, so the rig intercepts them.
+    // The compiled table does not report its steps, so the harness intercepts them.
     const { leases } = this.#server.service;
     const send = leases.send.bind(leases);
     leases.send = (event) => {

@@ -1,6 +1,6 @@
 /**
- * The test harness (see `Rig` in ../replay.ts) for the login chart in a real QuorumLogin, the SASL
- * login with which a connection between two servers begins. The rig plays the other end and the
+ * The test harness (see ../replay.ts) for the login chart in a real QuorumLogin, the SASL
+ * login with which a connection between two servers begins. The harness plays the other end and the
  * server behind the login, and compares the packets and effects.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
@@ -25,7 +25,7 @@ import { answerOf } from "../../models/login/impostor.ts";
 import { bytesOf, INTRODUCTION, MESSAGE } from "../../models/login/login-end.ts";
 import { MEMBER } from "../../models/login/login-settings.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
+import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
 
 const { inProgress, success, error } = QuorumAuthStatus;
 const packet = (status: number, token: Buffer | string = "") =>
@@ -59,7 +59,7 @@ export const loginAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObjec
     (PAYLOADS[type] ?? [{}]).map((payload) => ({ type, ...payload })),
   );
 
-export class LoginRig extends RecordingRig {
+export class LoginHarness extends RecordingHarness {
   readonly timers = "login";
   readonly #login: QuorumLogin;
   /** The outputs for what the server has written, which the login must hold back until it ends. */

@@ -1,8 +1,8 @@
 /**
- * The test harness (see `Rig` in ../replay.ts) for the observed-server chart in a real
+ * The test harness (see ../replay.ts) for the observed-server chart in a real
  * ObservedServer. That chart decides whom an observer learns from, its master: the leader or a
  * follower. An inquiry is a connection on which the observer asks a follower whether it serves
- * observers. The rig's inputs are steps of the peer chart, sockets and timers.
+ * observers. The harness's inputs are steps of the peer chart, sockets and timers.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type {
@@ -21,7 +21,7 @@ import {
 } from "../../../src/common/protocol/quorum/quorum-packet.ts";
 import { ObservedServer } from "../../../src/server/replication/observer/observed-server.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
+import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
 
 export const OBSERVED_SYNC_LIMIT_MS = 10_000;
 
@@ -29,7 +29,7 @@ const FOLLOWER = 1 as ServerId;
 const LEADER = 2 as ServerId;
 const SOCKET = 8;
 const HISTORY = { zxid: makeZxid(1, 3), currentEpoch: 1 as Epoch };
-/** Half of each of the two settings, which is what the rig's random number yields. */
+/** Half of each of the two settings, which is what the harness's random number yields. */
 const ELECTION_DELAY_MS = 100;
 const RECONNECT_DELAY_MS = 500;
 const DELAYS_MS = [
@@ -62,7 +62,7 @@ export const observedAlphabet = (snapshot: AnyMachineSnapshot): readonly EventOb
     (PAYLOADS[type] ?? [{}]).map((payload) => ({ type, ...payload })),
   );
 
-export class ObservedServerRig extends RecordingRig {
+export class ObservedServerHarness extends RecordingHarness {
   readonly timers = "observed";
   readonly #observed: ObservedServer;
   readonly #clients = {

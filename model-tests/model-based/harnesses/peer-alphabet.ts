@@ -1,5 +1,5 @@
 /**
- * The events that paths through the peer chart try in each state (see peer-rig.ts), with their
+ * The events that paths through the peer chart try in each state (see peer-harness.ts), with their
  * data: what a real server can get in that state, both valid and invalid.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
@@ -42,7 +42,7 @@ export function peerAlphabet(
   return (snapshot) => {
     const context = snapshot.context as PeerContext;
 
-    // The rig predicts commits and elections only for the voters with which it has started.
+    // The harness predicts commits and elections only for the voters with which it has started.
     if (context.quorum.voters.length !== variant.voters.length) return [];
 
     const hasRole = snapshot.hasTag("hasRole");

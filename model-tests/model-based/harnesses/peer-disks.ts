@@ -1,4 +1,4 @@
-/** The disks with which servers start in the peer rig and in replays of the Zab model. */
+/** The disks with which servers start in the peer harness and in replays of the Zab model. */
 
 import { createTxn, StorageHarness } from "../../../harness/in-memory/storage-harness.ts";
 import type { PeerEvent } from "../../../spec/peer/setup.ts";

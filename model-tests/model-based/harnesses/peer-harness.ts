@@ -1,5 +1,5 @@
 /**
- * The test harness (see `Rig` in ../replay.ts) for the peer chart in a real server. The chart's
+ * The test harness (see ../replay.ts) for the peer chart in a real server. The chart's
  * events are caused by inputs: votes of other servers, packets of a leader (learner-side.ts) or of
  * learners (leader-side.ts), answers of the disk, timers, and sockets. The outputs are read from
  * the server's effects and from its trace.
@@ -16,7 +16,7 @@ import {
 } from "../../../src/common/protocol/quorum/notification.ts";
 import { packetName } from "../../../src/common/protocol/quorum/quorum-packet.ts";
 import { COMMIT_MARK_FILE } from "../../../src/server/persistence/commit-mark.ts";
-import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
+import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
 import { IsolatedServer, isLogWrite, type Line, PacketReader, stepsIn } from "./isolated-server.ts";
 import { LeaderSide } from "./leader-side.ts";
 import { LearnerSide } from "./learner-side.ts";
@@ -37,7 +37,7 @@ const TICK_MS = 2000;
 const INIT_LIMIT = 5;
 export const INIT_LIMIT_MS = INIT_LIMIT * TICK_MS;
 
-export class PeerRig extends RecordingRig {
+export class PeerHarness extends RecordingHarness {
   readonly timers = "peer";
   readonly isolated: IsolatedServer;
   readonly #variant: PeerVariant;

@@ -1,7 +1,7 @@
 /**
- * The test harness (see `Rig` in ../replay.ts) for the reconfig chart in a real LiveReconfiguration
- * with its EnsembleMembership. The rig plays the rest of server 1: its inputs are the calls that
- * the server's roles and its tree would make.
+ * The test harness (see ../replay.ts) for the reconfig chart in a real LiveReconfiguration
+ * with its EnsembleMembership. The harness plays the rest of server 1: its inputs are the calls
+ * that the server's roles and its tree would make.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { ReconfigEvent } from "../../../spec/ensemble/reconfig.machine.ts";
@@ -17,7 +17,7 @@ import {
   type ReconfigurablePeer,
 } from "../../../src/server/replication/membership/live-reconfiguration.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
+import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
 
 export const RECONFIG_INPUT = { self: 1 as ServerId };
 
@@ -46,7 +46,7 @@ export const reconfigAlphabet = (snapshot: AnyMachineSnapshot): readonly EventOb
 
 const nothing = (): void => {};
 
-export class ReconfigRig extends RecordingRig {
+export class ReconfigHarness extends RecordingHarness {
   readonly timers = "reconfig";
   readonly #membership: EnsembleMembership;
   readonly #live: LiveReconfiguration;
@@ -62,10 +62,10 @@ export class ReconfigRig extends RecordingRig {
     super();
     const out = (text: string): void => void this.outputs.push(`out ${text}`);
 
-    const rig = this;
+    const harness = this;
     const peer: ReconfigurablePeer = {
       get role() {
-        return rig.#role;
+        return harness.#role;
       },
       newEpoch: EPOCH,
       currentEpoch: EPOCH,

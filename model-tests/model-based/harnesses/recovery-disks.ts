@@ -8,7 +8,7 @@ import { type RecoveryContext, treeDiffers } from "../../../spec/storage/recover
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import type { Reference } from "../replay.ts";
 import type { Script } from "../setting.ts";
-import { DISTRUSTED, type DiskStory, RecoveryRig } from "./recovery-harness.ts";
+import { DISTRUSTED, type DiskStory, RecoveryHarness } from "./recovery-harness.ts";
 
 export function* recoveryScripts(eventsOfLastPath: () => number): Generator<Script> {
   for (const story of stories()) {
@@ -32,7 +32,7 @@ function scriptOf(story: DiskStory, failsAt: number | null): Script {
       .map(([key, value]) => `${key}: ${value}`)
       .join(", "),
     input: { ...task, epochFiles, autoCreate, trustEmptySnapshot },
-    rig: () => new RecoveryRig(story),
+    harness: () => new RecoveryHarness(story),
     next: (chart: Reference<typeof recoveryMachine>, index) => {
       const type = next(story, chart);
       if (type === null) return null;

@@ -1,7 +1,7 @@
 /**
- * The test harness (see `Rig` in ../replay.ts) for the recovery chart in a real Storage. Unlike
- * with the other charts, the content of the disk determines the path, and the rig can only let an
- * operation succeed or fail. recovery-disks.ts runs it on many disks.
+ * The test harness (see ../replay.ts) for the recovery chart in a real Storage. Unlike
+ * with the other charts, the content of the disk determines the path, and the harness can only let
+ * an operation succeed or fail. recovery-disks.ts runs it on many disks.
  */
 import type { EventObject } from "xstate";
 import {
@@ -18,7 +18,7 @@ import { Storage } from "../../../src/server/persistence/storage.ts";
 import type { EpochKind, StorageFact } from "../../../src/server/persistence/storage-facts.ts";
 import { Database } from "../../../src/server/tree/database.ts";
 import { type FakeDisk, LOSES_UNSYNCED } from "../../../src/testing/host/fake-disk.ts";
-import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
+import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
 
 /** What is on the disk, and how the storage is configured and started. */
 export interface DiskStory {
@@ -143,7 +143,7 @@ function flipped(bytes: Buffer, at: number): Buffer {
   return changed;
 }
 
-export class RecoveryRig extends RecordingRig {
+export class RecoveryHarness extends RecordingHarness {
   readonly timers = null;
   readonly #story: DiskStory;
   readonly #disk: FakeDisk;

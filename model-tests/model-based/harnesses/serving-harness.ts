@@ -1,6 +1,6 @@
 /**
- * The test harness (see `Rig` in ../replay.ts) for the serving chart in a real ClientService. That
- * chart decides what happens to clients between two roles of their server, so the rig watches a
+ * The test harness (see ../replay.ts) for the serving chart in a real ClientService. That
+ * chart decides what happens to clients between two roles of their server, so the harness watches a
  * client that reads after each step.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
@@ -15,7 +15,7 @@ import { Timers } from "../../../src/common/io/timers.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { makeTxn } from "../../../src/common/protocol/txn.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
+import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
 
 /** The events to try in a state. */
 export function servingAlphabet(snapshot: AnyMachineSnapshot): readonly EventObject[] {
@@ -33,7 +33,7 @@ export function servingAlphabet(snapshot: AnyMachineSnapshot): readonly EventObj
   );
 }
 
-export class ServingRig extends RecordingRig {
+export class ServingHarness extends RecordingHarness {
   readonly timers = "serving";
   readonly #server: StandaloneServer;
   #client: RawClient | null = null;

@@ -1,5 +1,5 @@
 /**
- * The test harness (see `Rig` in ../replay.ts) for the session chart in a real SessionTracker. The
+ * The test harness (see ../replay.ts) for the session chart in a real SessionTracker. The
  * tracker runs the chart as a compiled table, in which a session's state is an integer.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
@@ -11,7 +11,7 @@ import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { makeTxn } from "../../../src/common/protocol/txn.ts";
 import { SessionTracker } from "../../../src/server/sessions/session-tracker.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
+import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
 
 const SESSION = 77n as SessionId;
 const TIMEOUT_MS = 6000;
@@ -21,7 +21,7 @@ const TICK_MS = 2000;
 export const sessionAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
   listedIn(snapshot).map((type) => ({ type }));
 
-export class SessionRig extends RecordingRig {
+export class SessionHarness extends RecordingHarness {
   readonly timers = null;
   readonly #tracker: SessionTracker;
   #owner = 1 as ServerId;

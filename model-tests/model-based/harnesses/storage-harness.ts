@@ -1,9 +1,9 @@
 /**
- * The test harness (see `Rig` in ../replay.ts) for the storage chart in a real Storage. The rig
+ * The test harness (see ../replay.ts) for the storage chart in a real Storage. The harness
  * plays the rest of the server and the disk.
  *
- * The storage's jobs run side by side, and each advances when the disk answers it. So the rig notes
- * which job has asked for each operation, and answers only the job whose event it wants.
+ * The storage's jobs run side by side, and each advances when the disk answers it. So the harness
+ * notes which job has asked for each operation, and answers only the job whose event it wants.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import {
@@ -28,7 +28,7 @@ import { Database } from "../../../src/server/tree/database.ts";
 import { TreeSnapshotter } from "../../../src/server/tree/tree-snapshotter.ts";
 import { type FakeDisk, LOSES_UNSYNCED } from "../../../src/testing/host/fake-disk.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, type Obstacle, RecordingRig, type Reference } from "../replay.ts";
+import { type ChartEffect, type Obstacle, RecordingHarness, type Reference } from "../replay.ts";
 
 /** The log has three txns at the start. A leader's tree and a TRUNC both end before the last. */
 const LOGGED_TXNS = 3;
@@ -108,7 +108,7 @@ function makeMaterial(): NonNullable<typeof material> {
   return { disk: own.disk, tree: Buffer.concat(parts) };
 }
 
-export class StorageRig extends RecordingRig {
+export class StorageChartHarness extends RecordingHarness {
   readonly timers = null;
   readonly #disk: FakeDisk;
   readonly #treeBytes: Buffer;
@@ -129,7 +129,7 @@ export class StorageRig extends RecordingRig {
   #arriving: { readonly tree: ReceivedTree; bytes: number } | null = null;
   #isReading = false;
   #hasPurged = false;
-  /** Whether the rig lets snapshots fail while it causes the current event. */
+  /** Whether the harness lets snapshots fail while it causes the current event. */
   #failsSnapshots = false;
   #sideEvents: readonly string[] = [];
 

@@ -1,7 +1,7 @@
 /**
- * The test harness (see `Rig` in ../replay.ts) for the suspicion chart in a real `Suspicion` of
- * server 2 of three. The rig sets what the other servers' heartbeats say and what the disk does,
- * and then lets beats (the intervals between heartbeats) pass until the chart gets the event.
+ * The test harness (see ../replay.ts) for the suspicion chart in a real `Suspicion` of
+ * server 2 of three. The harness sets what the other servers' heartbeats say and what the disk
+ * does, and then lets beats (the intervals between heartbeats) pass until the chart gets the event.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { SuspicionEvent } from "../../../spec/suspicion/suspicion.machine.ts";
@@ -12,7 +12,7 @@ import {
   type SuspicionOptions,
 } from "../../../src/server/replication/suspicion/suspicion.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
+import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
 
 export const SUSPICION_INPUT = { self: 2, beatMs: 100, syncLimitMs: 1000, initLimitMs: 3000 };
 /** An event that has not occurred after this many beats is not going to. */
@@ -142,7 +142,7 @@ const OUTPUTS: Readonly<Record<string, readonly string[]>> = {
   "diskRecovery.report": ["log DISK_ANSWERED"],
 };
 
-export class SuspicionRig extends RecordingRig {
+export class SuspicionHarness extends RecordingHarness {
   readonly timers = null;
   readonly #suspicion: Suspicion;
   readonly #storage = {

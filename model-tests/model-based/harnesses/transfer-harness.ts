@@ -1,5 +1,5 @@
 /**
- * The test harness (see `Rig` in ../replay.ts) for the leadership-transfer chart in server 3, the
+ * The test harness (see ../replay.ts) for the leadership-transfer chart in server 3, the
  * leader of a simulated ensemble. Server 1 is the successor. The other servers are frozen, and run
  * only until they have caused the event that the path asks for.
  */
@@ -15,7 +15,7 @@ import type { Effect } from "../../../src/common/io/inputs-and-effects.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { SimServer } from "../../../src/testing/host/sim-server.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
+import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
 import type { Line } from "./isolated-server.ts";
 
 export interface TransferVariant {
@@ -62,7 +62,7 @@ export function transferAlphabet({ dispensable, connected }: TransferVariant) {
     });
 }
 
-export class TransferRig extends RecordingRig {
+export class TransferHarness extends RecordingHarness {
   readonly timers = "transfer";
   readonly #ensemble: ScenarioEnsemble;
   readonly #leader: SimServer;
@@ -114,7 +114,7 @@ export class TransferRig extends RecordingRig {
       this.#run([1], () => false);
     }
 
-    // The leader replaces a broken election connection within milliseconds, so the rig hides it
+    // The leader replaces a broken election connection within milliseconds, so the harness hides it
     // instead.
     const { member } = this.#leader.server!;
     const reaches = member.reaches.bind(member);
@@ -351,7 +351,7 @@ export class TransferRig extends RecordingRig {
       case "server.stop":
         return ["exit 0"];
       default:
-        throw new Error(`The rig does not know the effect ${type}.`);
+        throw new Error(`The harness does not know the effect ${type}.`);
     }
   }
 

@@ -1,7 +1,7 @@
 /**
- * The test harness (see `Rig` in ../replay.ts) for the forwarded-write chart in a real
+ * The test harness (see ../replay.ts) for the forwarded-write chart in a real
  * ClientService, which runs the chart as a compiled table. The chart follows one request that a
- * server forwards to its leader, across changes of the leader. The rig plays the client and the
+ * server forwards to its leader, across changes of the leader. The harness plays the client and the
  * leaders.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
@@ -15,7 +15,7 @@ import type { ForwardedWriteEvent } from "../../../spec/serving/forwarded-write.
 import type { SessionId } from "../../../spec/vocabulary.ts";
 import { writeTable } from "../../../src/server/requests/connection/request-queue.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingRig } from "../replay.ts";
+import { type ChartEffect, RecordingHarness } from "../replay.ts";
 
 /** What the server has when the request arrives. */
 export type WriteVariant = "a leader" | "no leader" | "a read-only role";
@@ -24,7 +24,7 @@ export type WriteVariant = "a leader" | "no leader" | "a read-only role";
 export const writeAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
   listedIn(snapshot).map((type) => ({ type }));
 
-export class WriteRig extends RecordingRig {
+export class WriteHarness extends RecordingHarness {
   readonly timers = null;
   readonly #charts = chartsWithoutTimers();
   readonly #server = new StandaloneServer({}, null, this.#charts, false);
