@@ -1,8 +1,8 @@
 /**
  * The command `npm run check -- simulator`, or `npm run simulate`, which builds only what it needs.
  * It runs whole ensembles with clients and faults in virtual time, either for many seeds (a search)
- * or for one seed or saved schedule. It shrinks the first failure, and saves it with its story (a
- * log of all that happened) and a film (a page that replays the servers' traces).
+ * or for one seed or saved schedule. It shrinks the first failure, and saves it with a timeline of
+ * all that happened, and a page that replays the servers' traces.
  */
 import { randomInt } from "node:crypto";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
@@ -57,7 +57,7 @@ const command = commandLine(
   `Searches for bugs by simulating whole ensembles in virtual time. Each short run has random
   settings, requests, delays and faults, and the faults are aimed at states of the statecharts.
   A reference model checks every answer and every transaction. The first failure is shrunk to a
-  few steps, and saved as text (story.txt) and as a page that replays it (film.html).
+  few steps, and saved as text (timeline.txt) and as a page that replays it (replay.html).
 
   Exit code: 0 nothing failed, 1 a run or the check of --reach failed, 2 wrong usage.`,
 )
@@ -145,7 +145,7 @@ async function main(options: Options): Promise<number> {
   const schedule = file === undefined ? generatorOf(like)(seed!, focus) : readSchedule(file);
   if (verbose) console.log(describeSchedule(schedule).join("\n"));
 
-  const outcome = await simulate(schedule, verbose ? { tell: console.log } : {});
+  const outcome = await simulate(schedule, verbose ? { addToTimeline: console.log } : {});
   if (options.counts) printCounts(outcome.counts);
   console.log(`${totalsOf(outcome.counts)}: ${verdictOf(outcome)}`);
 
@@ -277,24 +277,30 @@ async function explain(
 
   const folder = join(out, `simulated-${failing.seed}`);
   const traces = new TraceRecorder();
-  const story = describeSchedule(schedule);
-  const verdict = verdictOf(await simulate(schedule, { traces, tell: (line) => story.push(line) }));
+  const timeline = describeSchedule(schedule);
+  const verdict = verdictOf(
+    await simulate(schedule, { traces, addToTimeline: (line) => timeline.push(line) }),
+  );
 
   mkdirSync(folder, { recursive: true });
   writeJsonFile(Schedule, join(folder, "schedule.json"), schedule);
-  writeFileSync(join(folder, "story.txt"), `${[...story, verdict].join("\n")}\n`);
+  writeFileSync(join(folder, "timeline.txt"), `${[...timeline, verdict].join("\n")}\n`);
   const files = traces.sources().map(({ file, lines }) => {
     writeFileSync(join(folder, file), `${[...lines].join("\n")}\n`);
     return join(folder, file);
   });
 
-  const page = ["explain", ...files, "--page", join(folder, "film.html")];
-  const film = await execa(inCheckout("bin/zoetrope"), page, { reject: false });
+  const page = ["explain", ...files, "--page", join(folder, "replay.html")];
+  const explained = await execa(inCheckout("bin/zoetrope"), page, { reject: false });
 
   const shown = relative(".", folder);
   console.log(`${describeSchedule(schedule).join("\n")}\n${verdict}\n`);
-  console.log(`Requests, answers and logs: ${shown}/story.txt`);
-  console.log(film.failed ? `There is no film: ${film.stderr}` : `The film: ${shown}/film.html`);
+  console.log(`Requests, answers and logs: ${shown}/timeline.txt`);
+  console.log(
+    explained.failed
+      ? `There is no replay page: ${explained.stderr}`
+      : `Replay page: ${shown}/replay.html`,
+  );
   console.log(`Replay: npm run check -- simulator --schedule ${shown}/schedule.json --verbose`);
   console.log("To keep it as a test, copy this schedule to model-tests/simulator/regressions.");
 }

@@ -38,7 +38,7 @@ export class SecondEnsemble {
           network,
           random,
           diskDelayMs: () => diskMs * random.next(),
-          logger: ({ message }) => oracle.tell?.(`f${id}: ${message}`),
+          logger: ({ message }) => oracle.addToTimeline?.(`f${id}: ${message}`),
         }),
     );
 

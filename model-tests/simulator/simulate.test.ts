@@ -38,7 +38,7 @@ const step = (operation: string, seed: number): Step => ({
 test("the same seed gives the same run", async () => {
   const told = async () => {
     const lines: string[] = [];
-    return [await simulate(scheduleOf(11), { tell: (line) => lines.push(line) }), lines];
+    return [await simulate(scheduleOf(11), { addToTimeline: (line) => lines.push(line) }), lines];
   };
   expect(await told()).toEqual(await told());
 });
@@ -82,7 +82,7 @@ test("a step that is aimed at a state of the charts hits a server in that state"
   const lines: string[] = [];
   await simulate(
     { ...FAULT_FREE, steps: [step("kill-leader", 1), aimed] },
-    { tell: (line) => lines.push(line) },
+    { addToTimeline: (line) => lines.push(line) },
   );
   const between = lines.join("\n").split(/>>> kill-\w+/)[1];
   expect(between).toContain("synchronizing a learner");

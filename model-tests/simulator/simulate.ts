@@ -75,7 +75,7 @@ export interface SimulateOptions {
   /**
    * Receives what happens, line by line: faults, requests, answers, txns, and the servers' logs.
    */
-  readonly tell?: (line: string) => void;
+  readonly addToTimeline?: (line: string) => void;
 
   /** Records the servers' traces. */
   readonly traces?: TraceRecorder;
@@ -179,7 +179,7 @@ class Simulation {
       reusesEntries: features.includes(REUSED_ENTRIES),
       sliceBytes: features.includes(FUZZY_SNAPSHOTS) ? SMALL_SLICE_BYTES : null,
       started: (id, server) => this.#coverage.watch(id, server),
-      logged: options.tell && this.#tell,
+      logged: options.addToTimeline && this.#addToTimeline,
       traced: options.traces?.traced,
     });
 
@@ -260,7 +260,7 @@ class Simulation {
     }
 
     for (const ending of endings) {
-      this.#tell(`>>> ${ending}`);
+      this.#addToTimeline(`>>> ${ending}`);
       if (ending !== "restore") await this.#endings[ending]();
     }
 
@@ -384,7 +384,7 @@ class Simulation {
 
     if (!signal.aborted) {
       cluster.oracle.verdict.count(operation);
-      this.#tell(`>>> ${operation} (${client?.host}, s${server.id}, ${holdMs} ms)`);
+      this.#addToTimeline(`>>> ${operation} (${client?.host}, s${server.id}, ${holdMs} ms)`);
 
       if (nemesis === undefined) {
         const sleep = (ms: number) => this.#time.sleep(ms, signal);
@@ -409,13 +409,13 @@ class Simulation {
           random,
           recorder: this.#recorder,
           nemesis: operation,
-          say: this.#tell,
+          say: this.#addToTimeline,
         });
         await nemesis.injectFault(context, holdMs).catch((error: Error) => {
           // A nemesis may give up, for example if no leader appears. Any other error, such as a
           // failed assertion, is a failure of the run.
           if (error.name !== "Error" && !(error instanceof ZooKeeperError)) throw error;
-          this.#tell(`${operation} did not come about: ${error.message}`);
+          this.#addToTimeline(`${operation} did not come about: ${error.message}`);
         });
       }
     }
@@ -518,7 +518,7 @@ class Simulation {
       healMs: 200,
       leaderServes: config.leaderServes,
       signal: new AbortController().signal,
-      say: this.#tell,
+      say: this.#addToTimeline,
       faults: (context) => this.#play(context, disaster),
     });
 
@@ -561,7 +561,9 @@ class Simulation {
   readonly #crashed = (error: unknown): void =>
     this.#cluster.oracle.verdict.fail("NoComplaint", (error as Error).stack ?? String(error));
 
-  /** Adds a line with the virtual time to the story of the run. */
-  readonly #tell = (text: string): void =>
-    this.#options.tell?.(`${(this.#time.nowMs() / 1000).toFixed(4).padStart(9)} s  ${text}`);
+  /** Adds a line with the virtual time to the timeline of the run. */
+  readonly #addToTimeline = (text: string): void =>
+    this.#options.addToTimeline?.(
+      `${(this.#time.nowMs() / 1000).toFixed(4).padStart(9)} s  ${text}`,
+    );
 }

@@ -95,7 +95,7 @@ export class SimulatedCluster implements Testbed {
     this.oracle = new Oracle({
       config: this.#configOf(1, this.ids),
       clock: time.clock,
-      tell: logged,
+      addToTimeline: logged,
       voters: this.ids.slice(0, voters),
       groups: options.groups,
       answerMs: 60 + 60 * (networkMs + diskMs),

@@ -293,7 +293,7 @@ export class Conversation {
     if (isWrite(type)) this.#lastWrite = call;
     this.#waiting.push(call);
     this.#register(call);
-    if (type !== OpCode.ping) facts.tell?.(`→ ${describeCall(call)}`);
+    if (type !== OpCode.ping) facts.addToTimeline?.(`→ ${describeCall(call)}`);
   }
 
   /** Adds a write to its session, where the ledger looks for the request of a txn. */
@@ -306,7 +306,7 @@ export class Conversation {
 
   /** Judges a frame after the handshake: a watch event, or an answer. */
   #message(frame: JuteReader, session: Session): void {
-    const { verdict, clock, tell } = this.context.facts;
+    const { verdict, clock, addToTimeline } = this.context.facts;
     const { xid, zxid, err } = ReplyHeader.read(frame);
     session.activeMs = clock.nowMs;
     if (xid === Xid.notification) {
@@ -336,7 +336,8 @@ export class Conversation {
     );
 
     const answer = readAnswer(call.type, err, frame);
-    if (xid !== Xid.ping) tell?.(`← #${xid} on ${this} at ${hex(zxid)}: ${formatValue(answer)}`);
+    if (xid !== Xid.ping)
+      addToTimeline?.(`← #${xid} on ${this} at ${hex(zxid)}: ${formatValue(answer)}`);
     const wrong = difference(answer, this.#expected(call, zxid, err, session));
     verdict.count(`${opName(call.type)} ${errorName(err)}`);
     verdict.require(
@@ -521,10 +522,10 @@ export class Conversation {
 
   /** Judges a watch event: it must be due, and no earlier event may be missing. */
   #event({ type, state, path }: { type: number; state: number; path: string }, zxid: number): void {
-    const { verdict, tell } = this.context.facts;
+    const { verdict, addToTimeline } = this.context.facts;
     const kind = Object.entries(EventType).find(([, code]) => code === type)?.[0];
     const event = () => `the event ${kind} ${path} of ${hex(zxid)} on ${this}`;
-    tell?.(`← ${event()}`);
+    addToTimeline?.(`← ${event()}`);
     if (zxid === -1) {
       this.#missedEvents.push(`${kind} ${path}`);
       return;

@@ -36,8 +36,8 @@ export interface Facts {
   /** The share by which the rates of two clocks may differ, such as 0.05. */
   readonly drift: number;
 
-  /** Adds a line to the story of the run, if somebody reads it. */
-  readonly tell: ((line: string) => void) | undefined;
+  /** Adds a line to the timeline of the run, if somebody reads it. */
+  readonly addToTimeline: ((line: string) => void) | undefined;
 
   /** The record of a session. It is created on first use. */
   session(id: SessionId): Session;

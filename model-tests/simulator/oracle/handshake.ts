@@ -97,7 +97,7 @@ export class Handshake {
     this.request = request;
     if (request === null) return;
 
-    facts.tell?.(
+    facts.addToTimeline?.(
       `→ connection ${connection} to s${server} asks for session ${formatValue(request.sessionId)}`,
     );
     this.arrivedMs = clock.nowMs;
@@ -147,7 +147,7 @@ export class Handshake {
       `s${server} answers ${formatValue({ ...request, passwd: "…" })} ` +
       `on connection ${connection} with ${formatValue({ sessionId, timeOut, readOnly })}`;
 
-    facts.tell?.(`← ${describe()}`);
+    facts.addToTimeline?.(`← ${describe()}`);
     this.response = response;
     this.answeredMs = facts.clock.nowMs;
 

@@ -141,7 +141,7 @@ export class Ledger {
     this.#versions.set(zxid, this.latest);
 
     for (const watcher of this.watchers) watcher(txn);
-    this.#facts.tell?.(
+    this.#facts.addToTimeline?.(
       `s${proposer.id} proposes ${hex(zxid)} for #${cxid} of ${formatValue(sessionId)}: ` +
         `${formatValue(txn.body)}`,
     );

@@ -65,7 +65,7 @@ const CODE_IN_MESSAGE = /(?<=^the server stops: )\w+|digest mismatch$/;
 /** Warnings that a client's request can cause, even without a fault. */
 const ABOUT_A_REQUEST = /^a (client's|request is refused|reconfig is refused)/i;
 
-export interface OracleOptions extends Pick<Facts, "config" | "clock" | "tell"> {
+export interface OracleOptions extends Pick<Facts, "config" | "clock" | "addToTimeline"> {
   /** The ids of the first voters. */
   readonly voters: readonly number[];
   readonly groups: Groups | undefined;
@@ -108,7 +108,7 @@ interface EpochRecord {
 export class Oracle implements Facts {
   readonly config: ServerConfig;
   readonly clock: VirtualClock;
-  readonly tell: Facts["tell"];
+  readonly addToTimeline: Facts["addToTimeline"];
   readonly verdict = new Verdict();
   readonly tolerance = new ErrorTolerance(this.verdict, () => this.clock.nowMs);
   readonly ledger: Ledger;
@@ -153,11 +153,11 @@ export class Oracle implements Facts {
   /** The server that has been told to stop, for as long as that is the only fault. */
   #plannedStop: { readonly id: number; readonly sinceMs: number } | null = null;
 
-  constructor({ config, clock, tell, voters, groups, answerMs }: OracleOptions) {
+  constructor({ config, clock, addToTimeline, voters, groups, answerMs }: OracleOptions) {
     this.#groups = groups;
     this.config = config;
     this.clock = clock;
-    this.tell = tell;
+    this.addToTimeline = addToTimeline;
     this.ledger = new Ledger(this, voters);
     this.#deadlines = new Deadlines(this, this.ledger, answerMs);
     this.refinement = new Refinement({
@@ -416,7 +416,7 @@ export class Oracle implements Facts {
 
     const isOpen = () => this.#watched.get(server) === watched && conversations.has(conversation);
     const closes = (): void => {
-      if (isOpen()) this.tell?.(`← s${server} closes connection ${connection}`);
+      if (isOpen()) this.addToTimeline?.(`← s${server} closes connection ${connection}`);
       if (isOpen() && this.isCalm) {
         this.verdict.require(
           "NoLossWithoutFault",

@@ -67,7 +67,7 @@ export function Recorded({
   ]);
 
   return (
-    <main class="film">
+    <main class="recorded">
       <header>
         <h1>Zoetrope</h1>
         <ol class="incidents" aria-label="What happened">
