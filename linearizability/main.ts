@@ -22,7 +22,7 @@ import { measureSpeed } from "./checker/speed.ts";
 import { HistoryError } from "./history/history-error.ts";
 import { newestRuns, openRun, reportPath, runsUnder } from "./history/run-folder.ts";
 import { type ForeignReport, writeForeignReport } from "./report/foreign/index.ts";
-import { STORY_FILE, writeReport } from "./report/index.ts";
+import { NARRATIVE_FILE, writeReport } from "./report/index.ts";
 
 /** Progress is printed only after this time, so that small histories are judged without noise. */
 const PROGRESS_AFTER_SECONDS = 5;
@@ -170,7 +170,7 @@ async function tryWriteReport(judgement: Judgement, folder: string): Promise<str
   try {
     const page = await writeReport(judgement, folder);
     if (judgement.violations.length > 0) {
-      print(`\n${readFileSync(join(folder, STORY_FILE), "utf8")}`);
+      print(`\n${readFileSync(join(folder, NARRATIVE_FILE), "utf8")}`);
     }
     return page;
   } catch (error) {
@@ -206,8 +206,8 @@ async function judgeForeignFile(
       return verdict;
     }
 
-    const { page, story } = await tryWriteForeignReport(file, kind, { ...judged, broken });
-    for (const line of story) print(`  ${line}`);
+    const { page, narrative } = await tryWriteForeignReport(file, kind, { ...judged, broken });
+    for (const line of narrative) print(`  ${line}`);
     print(`report: ${page}`);
     return verdict;
   } catch (error) {
@@ -222,7 +222,7 @@ async function tryWriteForeignReport(
   try {
     return await writeForeignReport(file, kind, verdict);
   } catch (error) {
-    return { page: `none, ${(error as Error).message}`, story: verdict.why };
+    return { page: `none, ${(error as Error).message}`, narrative: verdict.why };
   }
 }
 

@@ -1,8 +1,8 @@
 /**
  * Explains the violations of a run for its report: the few operations that prove each, how far they
  * can be ordered, and why not further. The _culprit_ is the operation whose answer is impossible,
- * and the _story_ is the explanation as plain text. Operations are identified by their index in the
- * history.
+ * and the _narrative_ is the explanation as plain text. Operations are identified by their index in
+ * the history.
  */
 
 import { formatZxid, type Zxid } from "../../spec/vocabulary.ts";
@@ -19,7 +19,7 @@ import { historyOf } from "../history/read-history.ts";
 import { type Minimal, minimise } from "./minimise.ts";
 import { formatLatency, formatMoment } from "./numbers.ts";
 
-/** Longer requests are abbreviated in a story. */
+/** Longer requests are abbreviated in a narrative. */
 const MAX_REQUEST_LENGTH = 90;
 
 /**
@@ -30,7 +30,8 @@ const MAX_EXPLAINED = 4;
 const MAX_TRIED = 3;
 
 /**
- * A story names at most this many faults and changes of leader, within NEAR_US of the violation.
+ * A narrative names at most this many faults and changes of leader, within NEAR_US of the
+ * violation.
  */
 const MAX_NEAR = 5;
 const NEAR_US = 10_000_000;
@@ -64,7 +65,7 @@ export interface Explanation {
   readonly order: readonly Placed[];
 
   /** At most about fifteen lines. */
-  readonly story: readonly string[];
+  readonly narrative: readonly string[];
 }
 
 /** Returns one explanation for each property that is violated, causes first. */
@@ -101,7 +102,7 @@ function explanationOf(judgement: Judgement, first: Violation): Explanation {
     order,
     events: nearMinimal(judgement, minimal, events),
   };
-  return { ...explained, story: storyOf(judgement, explained) };
+  return { ...explained, narrative: narrativeOf(judgement, explained) };
 }
 
 /** Of the first violations of this kind, the one with the shortest proof. */
@@ -178,9 +179,9 @@ function orderOf(
 /**
  * Tells the violation as text: its operations in the order of time, and what happened around it.
  */
-function storyOf(
+function narrativeOf(
   judgement: Judgement,
-  { violation, minimal, events }: Omit<Explanation, "story">,
+  { violation, minimal, events }: Omit<Explanation, "narrative">,
 ): string[] {
   const { history, manifest } = judgement;
   const { operations } = history;
@@ -288,7 +289,7 @@ function serverOf(
   ];
 }
 
-/** The remark beside the culprit in a story. */
+/** The remark beside the culprit in a narrative. */
 function verdictOf({ rule, property }: Violation): string {
   if (rule === "1 logs" || rule === "2 unknown writes") return "the logs say otherwise";
   if (property === "W4 no lost event" || property === "W1 event before reply") {

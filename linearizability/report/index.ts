@@ -1,6 +1,6 @@
 /**
  * Writes the report of a checked run into a folder: an HTML page, a short text for terminals (the
- * story), the same results as JSON, and for each violation the smallest history that shows it.
+ * narrative), the same results as JSON, and for each violation the smallest history that shows it.
  */
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
@@ -13,9 +13,9 @@ import { type Explanation, explain } from "./explain.ts";
 
 export const PAGE_FILE = "index.html";
 export const JSON_FILE = "report.json";
-export const STORY_FILE = "story.txt";
+export const NARRATIVE_FILE = "narrative.txt";
 
-const MAX_DOUBTS_IN_STORY = 7;
+const MAX_DOUBTS_IN_NARRATIVE = 7;
 
 /** Writes the report to `folder`, which is created if necessary. Returns the path of the page. */
 export async function writeReport(judgement: Judgement, folder: string): Promise<string> {
@@ -40,12 +40,12 @@ export async function writeReport(judgement: Judgement, folder: string): Promise
     `${JSON.stringify(dataOf(judgement, explanation), null, 2)}\n`,
   );
 
-  const story = [...storyOf(judgement, explanation)];
+  const narrative = [...narrativeOf(judgement, explanation)];
   for (const [at, command] of alone.entries()) {
-    if (at > 0) story.push("", ...explanations[at]!.story);
-    if (command !== null) story.push(`Judge these operations alone: ${command}`);
+    if (at > 0) narrative.push("", ...explanations[at]!.narrative);
+    if (command !== null) narrative.push(`Judge these operations alone: ${command}`);
   }
-  writeFileSync(join(folder, STORY_FILE), `${story.join("\n")}\n`);
+  writeFileSync(join(folder, NARRATIVE_FILE), `${narrative.join("\n")}\n`);
 
   return page;
 }
@@ -62,7 +62,7 @@ function writeSmallest(explanation: Explanation, file: string): string | null {
   return `npm run check:linearizability -- --black-box ${relative(process.cwd(), file) || file}`;
 }
 
-function storyOf(judgement: Judgement, explanation: Explanation | null): readonly string[] {
+function narrativeOf(judgement: Judgement, explanation: Explanation | null): readonly string[] {
   const { doubts, figures, manifest } = judgement;
   const broken = doubts.find(isRecordBroken);
   if (explanation !== null) {
@@ -73,14 +73,14 @@ function storyOf(judgement: Judgement, explanation: Explanation | null): readonl
             `No verdict, ${broken.reason}: ${broken.summary} The part that was recorded ` +
               "already shows this violation:",
           ];
-    return [...first, ...explanation.story];
+    return [...first, ...explanation.narrative];
   }
 
   return [
     `${manifest.name}: ${describeVerdict(judgement)}`,
     `${describeFigures(figures)}.`,
     ...doubts
-      .slice(0, MAX_DOUBTS_IN_STORY)
+      .slice(0, MAX_DOUBTS_IN_NARRATIVE)
       .map(({ reason, summary }) => `Doubt, ${reason}: ${summary}`),
   ];
 }
@@ -98,7 +98,7 @@ function dataOf(judgement: Judgement, explanation: Explanation | null): object {
     explanation: explanation && {
       property: explanation.violation.property,
       anomaly: explanation.violation.anomaly,
-      story: explanation.story,
+      narrative: explanation.narrative,
       refusedAlone: explanation.minimal.proof !== null,
       smallest: explanation.minimal.ops.map(name),
       order: explanation.order.map(({ op, zxid, fits }) => ({ ...name(op), zxid, fits })),

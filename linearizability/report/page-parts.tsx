@@ -63,16 +63,16 @@ export function Tiles({ tiles }: { tiles: readonly Tile[] }) {
 }
 
 /** The violation as text, with the expected and the actual result side by side. */
-export function Story(props: {
+export function Narrative(props: {
   title?: string;
-  story: readonly string[];
+  narrative: readonly string[];
   expected: string | undefined;
   actual: string | undefined;
 }) {
-  const { title = "What happened", story, expected, actual } = props;
+  const { title = "What happened", narrative, expected, actual } = props;
   return (
     <Section title={title}>
-      <pre>{story.join("\n")}</pre>
+      <pre>{narrative.join("\n")}</pre>
       {expected !== undefined && actual !== undefined && (
         <div class="columns versus">
           <div>

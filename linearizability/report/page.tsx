@@ -20,10 +20,10 @@ import {
   FAULT_LEGEND,
   Head,
   Lanes,
+  Narrative,
   Order,
   type OrderRow,
   Smallest,
-  Story,
   type Tile,
   Tiles,
 } from "./page-parts.tsx";
@@ -192,11 +192,11 @@ function picture(judgement: Judgement, explanation: Explanation, alone: string |
 
 /** The violation as text, and its operations as a table if their order is known. */
 function details(judgement: Judgement, explanation: Explanation) {
-  const { violation, story, order } = explanation;
+  const { violation, narrative, order } = explanation;
   const { expected, actual } = violation;
 
   return [
-    <Story title="What happened" story={story} expected={expected} actual={actual} />,
+    <Narrative title="What happened" narrative={narrative} expected={expected} actual={actual} />,
     order.length > 1 && orderTable(judgement, explanation),
   ];
 }

@@ -19,7 +19,7 @@ import { pageOf as renderPage } from "./page.tsx";
 const MANIFEST: RunManifest = {
   format: "zoetrope-history",
   version: 1,
-  name: "a story",
+  name: "an example",
   command: "npm run faults -- --seed 1",
   seed: 1,
   box: "white",
@@ -31,7 +31,7 @@ const MANIFEST: RunManifest = {
   floors: {},
 };
 
-const STORY = `
+const SCRIPT = `
   1 create /a 0
   2 create /b "</script><b>"
   1 set /a x
@@ -47,13 +47,13 @@ async function report(
   beside: readonly Violation[] = [],
 ): Promise<{
   readonly page: string;
-  readonly story: string;
+  readonly narrative: string;
   readonly files: readonly string[];
   /** The result of judging the smallest history separately. */
   readonly alone: Judgement | null;
   readonly data: Record<string, unknown>;
 }> {
-  const { lines, logs } = play(STORY, twin);
+  const { lines, logs } = play(SCRIPT, twin);
   const history = historyOf(lines);
   const verdict = checkHistory(history, { logs, tickTimeMs: 1000 });
   const took = { ...verdict.took, read: 0 };
@@ -74,12 +74,12 @@ async function report(
   try {
     const page = readFileSync(await writeReport(judgement, folder), "utf8");
     const files = readdirSync(folder).sort();
-    const story = readFileSync(join(folder, "story.txt"), "utf8");
+    const narrative = readFileSync(join(folder, "narrative.txt"), "utf8");
     const smallest = join(folder, "smallest.jsonl");
     const alone = existsSync(smallest) ? checkRun(openRun(smallest)) : null;
     return {
       page,
-      story,
+      narrative,
       files,
       alone,
       data: JSON.parse(readFileSync(join(folder, "report.json"), "utf8")),
@@ -90,16 +90,16 @@ async function report(
 }
 
 test("a violation is explained by the few operations that show it", async () => {
-  const { page, story, data, files, alone } = await report("bad");
-  expect(files).toEqual(["index.html", "report.json", "smallest.jsonl", "story.txt"]);
+  const { page, narrative, data, files, alone } = await report("bad");
+  expect(files).toEqual(["index.html", "narrative.txt", "report.json", "smallest.jsonl"]);
   expect(page).toContain("Violation of read after sync: stale read after sync");
   expect(page).toContain(`class="bar ok culprit"`);
 
-  const lines = story.trimEnd().split("\n");
+  const lines = narrative.trimEnd().split("\n");
   expect(lines.length).toBeLessThanOrEqual(12);
   expect(lines[0]).toBe("read after sync: stale read after sync.");
-  expect(story).toContain("← this answer is impossible");
-  expect(story).toContain("kill-leader");
+  expect(narrative).toContain("← this answer is impossible");
+  expect(narrative).toContain("kill-leader");
   // Each command is at the end of its line, so that it can be copied.
   expect(lines.at(-2)).toBe("Repeat the schedule: npm run faults -- --seed 1");
   const [judge, command] = lines.at(-1)!.split(": ");
@@ -107,7 +107,7 @@ test("a violation is explained by the few operations that show it", async () => 
   expect(command).toMatch(/^npm run check:linearizability -- --black-box .*smallest.jsonl$/);
   expect(page).toContain(command);
 
-  expect(story).toMatch(
+  expect(narrative).toMatch(
     /Server \d gave the answer marked above, at \d{4}-.*Z: see servers\/\d\/server.log/,
   );
 
@@ -138,19 +138,19 @@ test("a violation that is not visible in operations is explained without them", 
     line: -1,
     zxid: -1,
   };
-  const { page, story, data } = await report("legal", [strayed]);
+  const { page, narrative, data } = await report("legal", [strayed]);
   expect(page).toContain("Violation of atomic broadcast: gap in a log");
   expect(page).not.toContain("The smallest history");
-  expect(story).toContain("No client has seen this");
+  expect(narrative).toContain("No client has seen this");
   expect(data["explanation"]).toMatchObject({ smallest: [] });
 });
 
 test("a valid run also has a page", async () => {
-  const { page, story, data, files } = await report("legal");
-  expect(files).toEqual(["index.html", "report.json", "story.txt"]);
+  const { page, narrative, data, files } = await report("legal");
+  expect(files).toEqual(["index.html", "narrative.txt", "report.json"]);
   expect(page).toContain("Valid under ordered sequential consistency");
   expect(page).toContain("What was checked");
-  expect(story).toContain("a story: valid under");
+  expect(narrative).toContain("an example: valid under");
   expect(data["explanation"]).toBeNull();
 });
 

@@ -52,7 +52,7 @@ test("unchanged traces are accepted, and reading and writing them changes nothin
 });
 
 /** Description of the change, the rule that must detect it, and the change itself. */
-type Tampering = readonly [story: string, rule: Rule, tamper: (traces: Traces) => void];
+type Tampering = readonly [description: string, rule: Rule, tamper: (traces: Traces) => void];
 
 const TAMPERINGS: readonly Tampering[] = [
   [
@@ -259,8 +259,8 @@ const TAMPERINGS: readonly Tampering[] = [
 ];
 
 describe("changed traces are refused", () => {
-  test.each(TAMPERINGS.map(([story, rule, tamper]) => ({ story, rule, tamper })))(
-    "$story: $rule",
+  test.each(TAMPERINGS.map(([description, rule, tamper]) => ({ description, rule, tamper })))(
+    "$description: $rule",
     ({ rule, tamper }) => {
       const tampered = freshTraces();
       tamper(tampered);

@@ -35,14 +35,14 @@ export async function counterexamplePages(): Promise<CounterexamplePage> {
   return (model, trace, title) => {
     const steps = changesOf(model, trace);
     const heading = <h1>{`${title}: ${steps.length} steps`}</h1>;
-    const { lanes } = model.storyboard;
+    const { lanes } = model.display;
     const diagram = (
       <SequenceDiagram lanes={lanes.length > 0 ? lanes : [model.name]} steps={steps} />
     );
 
     // The atlas has the layouts of the charts. A model without charts gets only the diagram.
     const pictures = trace.map(
-      ({ words }) => model.storyboard.charts?.(model.decode(words, undefined)) ?? [],
+      ({ words }) => model.display.charts?.(model.decode(words, undefined)) ?? [],
     );
     const atlas = storedAtlas(pictures[0]?.map(({ chart }) => chart) ?? []);
     if (atlas.charts.length === 0) return htmlDocument({ title, style }, [heading, diagram]);

@@ -58,7 +58,7 @@ export interface Model<State> {
   /** Transitions of the production charts taken so far, for the report. */
   coverage?(): Coverage;
 
-  readonly storyboard: Storyboard<State>;
+  readonly display: TraceDisplay<State>;
 }
 
 /**
@@ -145,11 +145,11 @@ export function neverStep<State>(
 }
 
 /** How to display a trace. It may be slow, since it is used only for the states of one trace. */
-export interface Storyboard<State> {
+export interface TraceDisplay<State> {
   /** Names of the lanes, one for each acting part, in display order. */
   readonly lanes: readonly string[];
 
-  describe(action: number): ActionStory;
+  describe(action: number): ActionDescription;
 
   /** Named values of a state; each step shows those that changed. */
   facts(state: State): ReadonlyMap<string, string>;
@@ -167,7 +167,7 @@ export interface Storyboard<State> {
 }
 
 /** A step as a trace displays it. */
-export interface ActionStory {
+export interface ActionDescription {
   readonly text: string;
   /** Index of the acting lane; null for a step of the environment. */
   readonly lane: number | null;

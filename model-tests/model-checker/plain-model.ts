@@ -43,7 +43,7 @@ export interface PlainModelOptions<State> {
   /** Renamings of interchangeable parts, without the identity. */
   readonly renamings?: readonly ((state: State) => State)[];
 
-  // The remaining options say how to display a trace: see `Storyboard` in model.ts.
+  // The remaining options say how to display a trace: see `TraceDisplay` in model.ts.
   readonly lanes?: readonly string[];
   /** Default: the fields of the state. */
   readonly facts?: (state: State) => ReadonlyMap<string, string>;
@@ -111,7 +111,7 @@ export function plainModel<State>(options: PlainModelOptions<State>): Model<Stat
     actionKinds: actions,
     kindOf: (action) => describe(action).kind,
     isFault: (action) => faults.includes(actions[describe(action).kind] as string),
-    storyboard: {
+    display: {
       lanes: options.lanes ?? [],
       describe,
       facts: options.facts ?? factsOf,

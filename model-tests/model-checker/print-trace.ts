@@ -19,7 +19,7 @@ const MAX_WIDTH = 200;
  */
 export function printTrace<State>(model: Model<State>, counterexample: Counterexample): string[] {
   const steps = changesOf(model, counterexample.trace);
-  const { lanes } = model.storyboard;
+  const { lanes } = model.display;
   const lines = [headline(model, counterexample, steps.length)];
 
   // The first `folded` steps share lines.
@@ -37,7 +37,7 @@ export function printTrace<State>(model: Model<State>, counterexample: Counterex
   });
 
   const last = model.decode(counterexample.trace.at(-1)!.words, undefined);
-  return [...lines, ...(model.storyboard.history?.(last) ?? [])];
+  return [...lines, ...(model.display.history?.(last) ?? [])];
 }
 
 /**

@@ -28,10 +28,10 @@ export interface StepChanges {
 
 /** One entry per step, excluding the initial state. */
 export function changesOf<State>(model: Model<State>, trace: readonly TraceStep[]): StepChanges[] {
-  const { storyboard } = model;
+  const { display } = model;
   const picture = ({ words }: TraceStep) => {
     const state = model.decode(words, undefined);
-    return { facts: storyboard.facts(state), channels: storyboard.channels(state) };
+    return { facts: display.facts(state), channels: display.channels(state) };
   };
 
   const first = trace[0];
@@ -42,7 +42,7 @@ export function changesOf<State>(model: Model<State>, trace: readonly TraceStep[
   for (const step of trace.slice(1)) {
     const after = picture(step);
     const { text, lane } =
-      step.action === null ? { text: "", lane: null } : storyboard.describe(step.action);
+      step.action === null ? { text: "", lane: null } : display.describe(step.action);
     const moves = movesOf(before.channels, after.channels, lane);
     changes.push({ text, lane, facts: differences(before.facts, after.facts), ...moves });
     before = after;

@@ -85,7 +85,7 @@ test("after a truncation, a server votes with the epoch on its disk", () => {
   for (const text of EPOCH_PUT_RIGHT.trim().split("\n")) {
     const taken: Words[] = [];
     model.successors(words, (next, action) => {
-      if (model.storyboard.describe(action).text === text) taken.push(next.slice());
+      if (model.display.describe(action).text === text) taken.push(next.slice());
     });
     expect(taken, text).toHaveLength(1);
     words = taken[0]!;

@@ -279,8 +279,9 @@ class RandomRun {
   #drawTerm(number: number, actions: readonly string[]): Term {
     const random = this.#random;
 
-    // Most known bugs have one story: a leader fails, another one takes over without it, and then
-    // the first one comes back. So the last leader often comes last, and the one before it first.
+    // Most known bugs follow one pattern: a leader fails, another one takes over without it, and
+    // then the first one comes back. So the last leader often comes last, and the one before it
+    // first.
     const rankOf = (id: number) =>
       Number(id === this.#leaders.at(-1)) - Number(id === this.#leaders.at(-2));
     const order = random.shuffled(SERVERS);

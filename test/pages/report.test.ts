@@ -21,7 +21,7 @@ const FAULT = "</title></svg><s>";
 /** Only a history of some length gets plots. */
 const UNRELATED = `${"3 get /<\n".repeat(100)}wait 1000`;
 
-const STORY = `
+const SCRIPT = `
   1 create /< 0
   ${UNRELATED}
   1 create ${PATH} 0
@@ -41,7 +41,7 @@ describe.skipIf(executablePath === "")("the report of a violation (needs chromiu
     const history = join(folder, "history.jsonl");
     writeFileSync(
       history,
-      play(STORY, "bad")
+      play(SCRIPT, "bad")
         .lines.map((line) => `${JSON.stringify(line)}\n`)
         .join(""),
     );

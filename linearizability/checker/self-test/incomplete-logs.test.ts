@@ -21,7 +21,7 @@ const get = (path: string) => ({ op: "getData", args: { path } }) as const;
 const set = (path: string, data: string) =>
   ({ op: "setData", args: { path, data, version: -1 } }) as const;
 
-interface Told {
+interface ExampleRun {
   readonly lines: readonly Line[];
   readonly txns: readonly Txn[];
 }
@@ -30,7 +30,7 @@ interface Told {
  * Five writes of two clients (seven txns including their sessions), each read by the other client.
  * The last `newEpoch` txns are from a second leader.
  */
-function story({ newEpoch = 0, backAt = 0 } = {}): Told {
+function exampleRun({ newEpoch = 0, backAt = 0 } = {}): ExampleRun {
   const writer = new HistoryWriter();
   const one = writer.actor(1);
   const two = writer.actor(2);
@@ -96,14 +96,14 @@ function judged(lines: readonly Line[], logs: readonly ServerLog[]): string[] {
 
 describe("servers were emptied", () => {
   test("complete logs cause no doubts", () => {
-    const { lines, txns } = story();
+    const { lines, txns } = exampleRun();
     expect(judged(lines, [log(1, txns), log(2, txns)])).toEqual(["valid"]);
-    const later = story({ newEpoch: 2 });
+    const later = exampleRun({ newEpoch: 2 });
     expect(judged(later.lines, [log(1, later.txns), log(2, later.txns)])).toEqual(["valid"]);
   });
 
   test.each([1, 2, 3, 4, 6])("no false alarm if the first %i txns are in no log", (gone) => {
-    const { lines, txns } = story();
+    const { lines, txns } = exampleRun();
     expect(judged(lines, [log(1, txns.slice(gone)), log(2, txns.slice(gone + 1))])).toEqual([
       "unknown",
       "incomplete logs",
@@ -111,20 +111,20 @@ describe("servers were emptied", () => {
   });
 
   test("a log of a second epoch is not taken for the beginning after a snapshot", () => {
-    const { lines, txns } = story({ newEpoch: 3 });
+    const { lines, txns } = exampleRun({ newEpoch: 3 });
     const logs = [1, 2].map((id) => logAfter(id, txns.slice(4)));
     expect(judged(lines, logs)).toEqual(["unknown", "incomplete logs"]);
   });
 
   test("the copy of an emptied log completes it", () => {
-    const { lines, txns } = story();
+    const { lines, txns } = exampleRun();
     expect(
       judged(lines, [copy(1, txns.slice(0, 4)), log(1, txns.slice(5)), log(2, txns.slice(3))]),
     ).toEqual(["valid"]);
   });
 
   test("several copies are combined", () => {
-    const { lines, txns } = story({ newEpoch: 2 });
+    const { lines, txns } = exampleRun({ newEpoch: 2 });
     const copies = [
       copy(1, txns.slice(0, 3)),
       copy(2, txns.slice(2, 5)),
@@ -135,7 +135,7 @@ describe("servers were emptied", () => {
   });
 
   test("copies with a gap between them are not combined", () => {
-    const { lines, txns } = story();
+    const { lines, txns } = exampleRun();
     expect(
       judged(lines, [copy(1, txns.slice(0, 3)), log(1, txns.slice(4)), log(2, txns.slice(4))]),
     ).toEqual(["unknown", "incomplete logs"]);
@@ -143,7 +143,7 @@ describe("servers were emptied", () => {
 });
 
 describe("a tail that only an emptied server had", () => {
-  const { lines, txns } = story({ newEpoch: 2 });
+  const { lines, txns } = exampleRun({ newEpoch: 2 });
   const old = txns.slice(0, -2);
   const tail = [1, 2].map((n) => at(txns[3]!, EPOCH + old.length + n));
 
@@ -182,7 +182,7 @@ describe("a tail that only an emptied server had", () => {
 });
 
 describe("a gap between two epochs", () => {
-  const { lines, txns } = story({ newEpoch: 3 });
+  const { lines, txns } = exampleRun({ newEpoch: 3 });
   const logs = (told: readonly Txn[], missing = 0) => [
     copy(1, told.slice(0, -3 - missing)),
     ...[1, 2].map((id) => logAfter(id, told.slice(-3))),
@@ -214,7 +214,7 @@ describe("a gap between two epochs", () => {
 });
 
 describe("txns at the end of an epoch that came with a snapshot", () => {
-  const { lines, txns } = story({ newEpoch: 2 });
+  const { lines, txns } = exampleRun({ newEpoch: 2 });
   // The log continues with the next epoch as if nothing were missing.
   const without = log(3, [...txns.slice(0, -4), ...txns.slice(-2)]);
 
@@ -239,23 +239,23 @@ describe("txns at the end of an epoch that came with a snapshot", () => {
 
 describe("errors that are still found", () => {
   test("a client that sees an older state than before", () => {
-    const { lines, txns } = story({ backAt: 3 });
+    const { lines, txns } = exampleRun({ backAt: 3 });
     expect(judged(lines, [log(1, txns.slice(1))])).toContain("C4: zxid goes back");
   });
 
   test("a write that is missing within the range of a log", () => {
-    const { lines, txns } = story();
+    const { lines, txns } = exampleRun();
     const logs = [1, 2].map((id) => log(id, [...txns.slice(3, 5), ...txns.slice(6)]));
     expect(judged(lines, [...logs, log(3, txns.slice(4, 5))])[0]).toBe("violation");
   });
 
   test("a write that is missing at the end", () => {
-    const { lines, txns } = story();
+    const { lines, txns } = exampleRun();
     expect(judged(lines, [log(1, txns.slice(1, -1))])).toContain("C5: lost write");
   });
 
   test("a wrong read before the gap", () => {
-    const { lines, txns } = story();
+    const { lines, txns } = exampleRun();
     const wrong = JSON.parse(
       JSON.stringify(lines).replace('"res":{"data":"0"', '"res":{"data":"?"'),
     ) as Line[];
@@ -268,7 +268,7 @@ describe("errors that are still found", () => {
 describe("on disk", () => {
   const folder = mkdtempSync(join(tmpdir(), "emptied-"));
   afterAll(() => rmSync(folder, { recursive: true }));
-  const { lines, txns } = story();
+  const { lines, txns } = exampleRun();
 
   function write(name: string, files: Readonly<Record<string, Buffer>>): string {
     for (const [file, bytes] of Object.entries(files)) {
@@ -298,7 +298,7 @@ describe("on disk", () => {
   });
 
   test("a damaged record interrupts the log: the next record need not be the next txn", () => {
-    const later = story({ newEpoch: 2 });
+    const later = exampleRun({ newEpoch: 2 });
     const damaged = logOf(later.txns.slice(0, 5));
     damaged[damaged.length - 20]! ^= 1;
     const files = {

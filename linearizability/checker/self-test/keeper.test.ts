@@ -14,7 +14,7 @@ import { type ClientRequest, create } from "./requests.ts";
 import { logOf } from "./txns.ts";
 
 /** One client, which begins by creating /a, /a/b and the ephemeral /a/e. */
-class Story {
+class Scenario {
   readonly writer = new HistoryWriter();
   readonly #client = this.writer.actor(1);
 
@@ -83,7 +83,7 @@ const removeRecursive = (path: string, limit: number): KeeperOperation => ({
 
 const WHOLE_SUBTREE = ["/a/e", "/a/b", "/a"].map(deleted);
 
-/** Makes a story's server fail with NODEEXISTS, NOTEMPTY or BADVERSION. */
+/** Makes a scenario's server fail with NODEEXISTS, NOTEMPTY or BADVERSION. */
 const NODEEXISTS = [made("/a", "")];
 const NOTEMPTY = [deleted("/a")];
 const BADVERSION: SubOperation[] = [{ op: "check", args: { path: "/a", version: 7 } }];
@@ -116,10 +116,10 @@ const WRITES: Record<string, [KeeperOperation[], SubOperation[], SubOperation[]]
 
 describe.each([true, false])("a write (answered: %s)", (isAnswered) => {
   test.each(Object.entries(WRITES))("is a violation if %s", (_, [ops, right, wrong]) => {
-    const valid = new Story().write(ops, right, { isAnswered }).judge();
+    const valid = new Scenario().write(ops, right, { isAnswered }).judge();
     expect(valid).toMatchObject({ verdict: "valid", violations: [], doubts: [] });
 
-    const { violations } = new Story().write(ops, wrong, { isAnswered }).judge();
+    const { violations } = new Scenario().write(ops, wrong, { isAnswered }).judge();
     expect(violations.map(({ property }) => property)).toEqual(["C3 atomic multi"]);
   });
 });
@@ -129,7 +129,7 @@ const list = (kind: "all" | "ephemeral", details = {}): ClientRequest => ({
   args: { path: "/a", kind, ...details },
 });
 
-const { writer: example } = new Story();
+const { writer: example } = new Scenario();
 const statOf = (path: string) => statRecord(example.tree(example.last).stat(path)!);
 
 /** The request, its right answer, and a wrong one. */
@@ -173,15 +173,15 @@ const READS: Record<string, [ClientRequest, Result | string, Result | string]> =
 };
 
 test.each(Object.entries(READS))("a read is a violation if %s", (_, [request, right, wrong]) => {
-  const valid = new Story().read(request, right).judge();
+  const valid = new Scenario().read(request, right).judge();
   expect(valid).toMatchObject({ verdict: "valid", violations: [], doubts: [] });
 
-  const { violations } = new Story().read(request, wrong).judge();
+  const { violations } = new Scenario().read(request, wrong).judge();
   expect(violations.map(({ rule }) => rule)).toEqual(["5 reads"]);
 });
 
 test("a read that finds a child after its recursive remove is a violation", () => {
-  const removed = () => new Story().write([removeRecursive("/a", 3)], WHOLE_SUBTREE);
+  const removed = () => new Scenario().write([removeRecursive("/a", 3)], WHOLE_SUBTREE);
   const exists = { op: "exists", args: { path: "/a/b" } } as const;
 
   expect(removed().read(exists, "NONODE").judge().verdict).toBe("valid");
@@ -192,39 +192,39 @@ test.each([
   [-1, "valid"],
   [1, "violation"],
 ])("an unrecorded client's check of a missing node with version %i is %s", (version, verdict) => {
-  const story = new Story();
-  const stranger = story.writer.actor(2);
-  story.writer.connect(stranger);
+  const scenario = new Scenario();
+  const stranger = scenario.writer.actor(2);
+  scenario.writer.connect(stranger);
 
   // The session stays in the log, but its client is not recorded.
-  story.writer.lines.pop();
-  const { zxid, time } = story.writer.txns.at(-1)!;
+  scenario.writer.lines.pop();
+  const { zxid, time } = scenario.writer.txns.at(-1)!;
   const txns = [{ type: OpCode.check, path: "/missing", version }];
   const next = (zxid + 1) as typeof zxid;
-  story.writer.txns.push(
+  scenario.writer.txns.push(
     makeTxn(stranger.session, 1, next, time, { type: OpCode.multi, txns }, null),
   );
 
-  expect(story.judge().verdict).toBe(verdict);
+  expect(scenario.judge().verdict).toBe(verdict);
 });
 
 describe("without logs", () => {
-  const story = () =>
-    new Story()
+  const scenario = () =>
+    new Scenario()
       .ordinary(create("/other", "x", "persistent"))
       .write([removeRecursive("/a/b", 1)], [deleted("/a/b")])
       .ordinary({ op: "exists", args: { path: "/a/b" } })
       .ordinary({ op: "getChildren", args: { path: "/a" } });
 
   test("the verdict is unknown, and says what was left out", () => {
-    const { verdict, violations, doubts } = story().judge({ hasLogs: false });
+    const { verdict, violations, doubts } = scenario().judge({ hasLogs: false });
 
     expect({ verdict, violations }).toEqual({ verdict: "unknown", violations: [] });
     expect(doubts[0]!.summary).toContain("1 request of ClickHouse Keeper");
   });
 
   test("the other znodes are still judged", () => {
-    const wrong = story().ordinary({ op: "getData", args: { path: "/other" } }, { data: "y" });
+    const wrong = scenario().ordinary({ op: "getData", args: { path: "/other" } }, { data: "y" });
     expect(wrong.judge({ hasLogs: false }).verdict).toBe("violation");
   });
 });

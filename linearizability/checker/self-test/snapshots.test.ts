@@ -21,7 +21,7 @@ import { logOf } from "./txns.ts";
 const folder = mkdtempSync(join(tmpdir(), "snapshots-"));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-function story(): HistoryWriter {
+function exampleRun(): HistoryWriter {
   const writer = new HistoryWriter();
   const one = writer.actor(1);
   const two = writer.actor(2);
@@ -52,7 +52,7 @@ function findings(writer: HistoryWriter, snapshot: ServerLog["snapshots"][number
 }
 
 test.each([3, 4, 5])("a snapshot after %i txns equals the tree of the log", (count) => {
-  const writer = story();
+  const writer = exampleRun();
   writer.end();
   const snapshot = snapshotOf(writer.txns.slice(0, count), makeZxid(1, count));
   expect(findings(writer, snapshot)).toEqual([]);
@@ -61,7 +61,7 @@ test.each([3, 4, 5])("a snapshot after %i txns equals the tree of the log", (cou
 // Txns 1 and 3 create sessions, which are not part of the digest, so a snapshot without them cannot
 // be detected.
 test.each([2, 4, 5])("a snapshot without txn %i is rejected", (gone) => {
-  const writer = story();
+  const writer = exampleRun();
   writer.end();
   const txns = writer.txns.filter((_, at) => at !== gone - 1);
   const snapshot = snapshotOf(txns, makeZxid(1, writer.txns.length));

@@ -1,6 +1,6 @@
 /**
  * Explains a violation in a history of another tool, such as Jepsen: the few operations that prove
- * it, the one among them that cannot be placed (the culprit), and a short text (the story).
+ * it, the one among them that cannot be placed (the culprit), and a short text (the narrative).
  */
 
 import { type BrokenKey, searchOf } from "../../checker/foreign/check-foreign.ts";
@@ -11,10 +11,10 @@ import { couldFind } from "./could-find.ts";
 import { smallestOf } from "./smallest.ts";
 
 /**
- * Number of operations in a story of ten lines; earlier ones are summarized as "… after N earlier
- * ones".
+ * Number of operations in a narrative of ten lines; earlier ones are summarized as "… after N
+ * earlier ones".
  */
-const STORY_OPS = 6;
+const NARRATIVE_OPS = 6;
 
 export interface ForeignExplanation {
   /** The operations that suffice to show the violation. */
@@ -31,7 +31,7 @@ export interface ForeignExplanation {
   readonly actual: string;
 
   /** At most nine lines. */
-  readonly story: readonly string[];
+  readonly narrative: readonly string[];
 }
 
 /**
@@ -64,7 +64,7 @@ export function explainForeign(
     model === "kv"
       ? " (the values that were read are shown without what other operations appended)"
       : "";
-  const story = [
+  const narrative = [
     `linearizability: no order explains all answers of ${nameOf(key)}.`,
     `These ${smallest.length} operations are enough to show the violation${kvRemark}. ` +
       `The numbers are lines of ${file}:`,
@@ -74,7 +74,7 @@ export function explainForeign(
 
   const expected = values.length > 0 ? expectedOf(wrong, found) : undefined;
   const actual = `${describeRequest(wrong)} ${describeAnswer(wrong)}`;
-  return { smallest, order: search.order(), culprit, why, expected, actual, story };
+  return { smallest, order: search.order(), culprit, why, expected, actual, narrative };
 }
 
 function expectedOf(wrong: ForeignOperation, found: string): string {
@@ -91,7 +91,7 @@ function listOperations(smallest: readonly ForeignOperation[], culprit: number):
     );
   });
 
-  const shown = lines.length <= STORY_OPS ? lines : lines.slice(1 - STORY_OPS);
+  const shown = lines.length <= NARRATIVE_OPS ? lines : lines.slice(1 - NARRATIVE_OPS);
   return shown.length === lines.length
     ? shown
     : [`… after ${lines.length - shown.length} earlier ones:`, ...shown];

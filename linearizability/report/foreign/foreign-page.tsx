@@ -20,10 +20,10 @@ import {
   documentOf,
   Head,
   Lanes,
+  Narrative,
   Order,
   type OrderRow,
   Smallest,
-  Story,
   Tiles,
 } from "../page-parts.tsx";
 import type { Drawing } from "../small-diagram.tsx";
@@ -43,7 +43,7 @@ export function foreignPage(
   explanation: ForeignExplanation,
   alone: string,
 ): Promise<string> {
-  const { smallest, story, expected, actual, why } = explanation;
+  const { smallest, narrative, expected, actual, why } = explanation;
   const own = broken.operations;
 
   const about =
@@ -66,7 +66,7 @@ export function foreignPage(
         lead={why}
       />
       <Smallest how={how} drawing={drawingOf(explanation)} alone={alone} />
-      <Story story={story} expected={expected} actual={actual} />
+      <Narrative narrative={narrative} expected={expected} actual={actual} />
       <Order
         why={why}
         head={["process", "asked", "answer", `lines of ${file}`]}

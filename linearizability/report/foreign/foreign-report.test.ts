@@ -41,14 +41,17 @@ async function report(text: string, kind: Foreign) {
     const file = join(folder, "history");
     writeFileSync(file, text);
     const { broken, ...verdict } = checkForeign(text, kind.model, kind.format);
-    const { page, story } = await writeForeignReport(file, kind, { ...verdict, broken: broken! });
+    const { page, narrative } = await writeForeignReport(file, kind, {
+      ...verdict,
+      broken: broken!,
+    });
     const files = readdirSync(`${file}.report`).sort();
     const read = (name: string): string => readFileSync(join(`${file}.report`, name), "utf8");
     const smallest = read(`smallest.${kind.format}`);
     const data = JSON.parse(read("report.json")) as {
       explanation: { expected: string; smallest: { is: string }[] };
     };
-    return { page: readFileSync(page, "utf8"), story, files, smallest, data };
+    return { page: readFileSync(page, "utf8"), narrative, files, smallest, data };
   } finally {
     rmSync(folder, { recursive: true });
   }
@@ -56,12 +59,14 @@ async function report(text: string, kind: Foreign) {
 
 test("a stale read of a register is reported with the actual and the expected value", async () => {
   const kind = { model: "register", format: "jepsen" } as const;
-  const { page, story, files, smallest, data } = await report(REGISTER, kind);
-  expect(files).toEqual(["index.html", "report.json", "smallest.jepsen", "story.txt"]);
+  const { page, narrative, files, smallest, data } = await report(REGISTER, kind);
+  expect(files).toEqual(["index.html", "narrative.txt", "report.json", "smallest.jepsen"]);
   expect(page).toContain("Violation of linearizability: the register");
   expect(page).toContain(`class="bar ok culprit"`);
-  expect(story.length).toBeLessThanOrEqual(10);
-  expect(story.join("\n")).toMatch(/10–11 {2}process 3 {2}read → 3 {2}← this answer is impossible/);
+  expect(narrative.length).toBeLessThanOrEqual(10);
+  expect(narrative.join("\n")).toMatch(
+    /10–11 {2}process 3 {2}read → 3 {2}← this answer is impossible/,
+  );
   expect(data.explanation.smallest.map(({ is }) => is)).toEqual([
     "process 0: write 3 → ok (line 1)",
     "process 0: write 5 → ok (line 6)",

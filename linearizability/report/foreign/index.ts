@@ -1,6 +1,6 @@
 /**
  * Writes the report on a violation in a history of another tool, such as Jepsen: an HTML page, a
- * short text (the story), JSON, and the smallest history that shows the violation.
+ * short text (the narrative), JSON, and the smallest history that shows the violation.
  */
 
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -9,7 +9,7 @@ import type { BrokenKey, Foreign, ForeignVerdict } from "../../checker/foreign/c
 import { describeForeign } from "../../checker/foreign/describe.ts";
 import { printEdn } from "../../checker/foreign/edn.ts";
 import type { ForeignOperation, Value } from "../../checker/foreign/events.ts";
-import { JSON_FILE, PAGE_FILE, STORY_FILE } from "../index.ts";
+import { JSON_FILE, NARRATIVE_FILE, PAGE_FILE } from "../index.ts";
 import { explainForeign, type ForeignExplanation } from "./explain-foreign.ts";
 
 export interface ForeignReport {
@@ -17,7 +17,7 @@ export interface ForeignReport {
   readonly page: string;
 
   /** The explanation as lines for the terminal. */
-  readonly story: readonly string[];
+  readonly narrative: readonly string[];
 }
 
 /** Writes the report to `FILE.report/`. */
@@ -35,19 +35,19 @@ export async function writeForeignReport(
   const command =
     `npm run check:linearizability -- --model ${kind.model} --format ${kind.format} ` +
     relative(process.cwd(), smallest);
-  const story = [...explanation.story, `Judge these operations alone: ${command}`];
+  const narrative = [...explanation.narrative, `Judge these operations alone: ${command}`];
 
   const page = join(folder, PAGE_FILE);
   const { foreignPage } = await import("./foreign-page.tsx");
   writeFileSync(
     page,
-    await foreignPage(basename(file), kind, verdict, { ...explanation, story }, command),
+    await foreignPage(basename(file), kind, verdict, { ...explanation, narrative }, command),
   );
 
-  const data = dataOf(file, kind, verdict, { ...explanation, story });
+  const data = dataOf(file, kind, verdict, { ...explanation, narrative });
   writeFileSync(join(folder, JSON_FILE), `${JSON.stringify(data, null, 2)}\n`);
-  writeFileSync(join(folder, STORY_FILE), `${story.join("\n")}\n`);
-  return { page, story };
+  writeFileSync(join(folder, NARRATIVE_FILE), `${narrative.join("\n")}\n`);
+  return { page, narrative };
 }
 
 /** The contents of `report.json`. */
@@ -55,7 +55,7 @@ function dataOf(
   file: string,
   kind: Foreign,
   { verdict, operations, partitions, broken }: ForeignVerdict & { readonly broken: BrokenKey },
-  { smallest, order, culprit, why, expected, actual, story }: ForeignExplanation,
+  { smallest, order, culprit, why, expected, actual, narrative }: ForeignExplanation,
 ): object {
   const name = (one: ForeignOperation): object => ({
     lines: [one.line, one.endLine],
@@ -74,7 +74,7 @@ function dataOf(
       why,
       expected,
       actual,
-      story,
+      narrative,
       smallest: smallest.map(name),
       order: [...placed, { ...name(smallest[culprit]!), fits: false }],
     },

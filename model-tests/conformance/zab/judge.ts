@@ -89,7 +89,7 @@ export class Judge implements Observer {
   readonly counts = new Map<string, number>();
 
   /** The packets to and from the server. The player adds its steps. */
-  readonly story: string[] = [];
+  readonly transcript: string[] = [];
 
   /** The last zxids that the current leader has proposed and committed. */
   proposed = 0;
@@ -126,7 +126,7 @@ export class Judge implements Observer {
     if (holds || this.findings.some((known) => known.symptom === symptom)) return holds;
 
     this.findings.push({ invariant, symptom, detail });
-    this.story.push(`  ✗ ${symptom}. ${detail}`);
+    this.transcript.push(`  ✗ ${symptom}. ${detail}`);
     return false;
   }
 
@@ -504,13 +504,13 @@ export class Judge implements Observer {
     return this.#exchanges.get(link)!;
   }
 
-  /** Adds a packet of the server under test to the story. */
+  /** Adds a packet of the server under test to the transcript. */
   #tell(verb: "gets" | "sends", { learner }: Link, packet: QuorumPacket): void {
     if (isHeartbeat(packet)) return;
 
     const zxid = packet.zxid < 0 ? "" : ` ${hex(packet.zxid)}`;
     const direction = verb === "gets" ? "from" : "to";
     const peer = learner === SERVER ? "" : ` ${direction} peer ${learner}`;
-    this.story.push(`    it ${verb} ${packetName(packet.type)}${zxid}${peer}`);
+    this.transcript.push(`    it ${verb} ${packetName(packet.type)}${zxid}${peer}`);
   }
 }

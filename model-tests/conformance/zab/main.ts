@@ -30,7 +30,7 @@ import { SERVER } from "./switchboard.ts";
 const TARGETS_OF_A_PATH = 20;
 const PROGRESS_MS = 30_000;
 
-/** Of a long row of packets, a story shows only this many at the beginning and at the end. */
+/** Of a long row of packets, a transcript shows only this many at the beginning and at the end. */
 const PACKETS_IN_A_ROW = 8;
 
 /**
@@ -77,7 +77,11 @@ const command = commandLine(
       .argParser(pathIn)
       .conflicts(["seconds", "seed"]),
   )
-  .option("--out <dir>", "directory for the story and the server's log of each finding", "runs")
+  .option(
+    "--out <dir>",
+    "directory for the transcript and the server's log of each finding",
+    "runs",
+  )
   .addHelpText(
     "after",
     `\nSteps:\n${formatTable(Object.entries(STEPS), { indent: 2 }).join("\n")}`,
@@ -97,7 +101,7 @@ async function main(options: Options): Promise<number> {
   const rows: string[][] = [];
   for (const system of systems) {
     const played = options.path && (await play(system, ports, options.path));
-    if (played) console.log(storyOf(played));
+    if (played) console.log(transcriptOf(played));
     const findings =
       played?.findings ?? (await search(system, (steps) => play(system, ports, steps), options));
     rows.push(
@@ -172,7 +176,10 @@ async function search(
         `  replay: npm run check -- zab ${quoted(...system.args, "--path", shortest.path.join())}`,
       ].join("\n");
       mkdirSync(out, { recursive: true });
-      writeFileSync(file, `${text}\n\n${storyOf(shortest)}\n\nThe server's log:\n${shortest.log}`);
+      writeFileSync(
+        file,
+        `${text}\n\n${transcriptOf(shortest)}\n\nThe server's log:\n${shortest.log}`,
+      );
       console.log(`\n${text}\n  packets and log: ${file}\n`);
     }
   }
@@ -190,9 +197,9 @@ const reportOf = ({ kind }: System, { symptom }: Finding): string =>
   kind === "apache" && symptom in REPORTS ? `(as in ZOOKEEPER-${REPORTS[symptom]})` : "";
 
 /** The steps and packets of a play as text, with long rows of packets abridged. */
-function storyOf({ story }: Played): string {
+function transcriptOf({ transcript }: Played): string {
   const kept = `((?: {4}it .*\\n){${PACKETS_IN_A_ROW}})`;
-  return `${story.join("\n")}\n`
+  return `${transcript.join("\n")}\n`
     .replaceAll(new RegExp(`${kept}(?: {4}it .*\\n){2,}${kept}`, "g"), "$1    …\n$2")
     .trimEnd();
 }

@@ -57,7 +57,7 @@ const SESSION_MS = 3_600_000;
 const REACTION_MS = { fault: 15, finding: 150 };
 
 /** The result of a play. */
-export interface Played extends Pick<Judge, "findings" | "counts" | "story"> {
+export interface Played extends Pick<Judge, "findings" | "counts" | "transcript"> {
   /** The steps that were taken, up to the first finding. */
   readonly path: readonly Step[];
 
@@ -196,7 +196,7 @@ class Player {
     return {
       findings: judge.findings,
       counts: judge.counts,
-      story: judge.story,
+      transcript: judge.transcript,
       path,
       log: server.log,
     };
@@ -204,7 +204,7 @@ class Player {
 
   /** Whatever has happened, the server must come to serve the committed tree. */
   async #finish(): Promise<void> {
-    this.#judge.story.push("The path is over. All goes on without faults.");
+    this.#judge.transcript.push("The path is over. All goes on without faults.");
     const ending: Step[] = [
       "peer-leads",
       ...DECISIONS,
@@ -223,7 +223,7 @@ class Player {
   async #take(step: Step): Promise<void> {
     const from = this.#position;
     const to = after(this.#position, step)!;
-    this.#judge.story.push(`${step}: ${STEPS[step]}`);
+    this.#judge.transcript.push(`${step}: ${STEPS[step]}`);
 
     await this.#perform(step, from, to);
     this.#position = to;
@@ -279,7 +279,7 @@ class Player {
     );
     const serverLeads = wantsServer && !isMoreRecent(best, own);
     if (wantsServer && !serverLeads) {
-      this.#judge.story.push("  Its history is too old for that, so a peer leads.");
+      this.#judge.transcript.push("  Its history is too old for that, so a peer leads.");
     }
 
     this.#elected = serverLeads ? own : best;

@@ -8,33 +8,33 @@ import { type RecoveryContext, treeDiffers } from "../../../spec/storage/recover
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import type { Reference } from "../replay.ts";
 import type { Script } from "../setting.ts";
-import { DISTRUSTED, type DiskStory, RecoveryHarness } from "./recovery-harness.ts";
+import { DISTRUSTED, type DiskScenario, RecoveryHarness } from "./recovery-harness.ts";
 
 export function* recoveryScripts(eventsOfLastPath: () => number): Generator<Script> {
-  for (const story of stories()) {
-    yield scriptOf(story, null);
+  for (const scenario of scenarios()) {
+    yield scriptOf(scenario, null);
 
     // The first step needs no disk operation.
     const events = eventsOfLastPath();
-    for (let index = 1; index < events; index++) yield scriptOf(story, index);
+    for (let index = 1; index < events; index++) yield scriptOf(scenario, index);
   }
 }
 
 /** @param failsAt the index of the step at which the disk fails instead */
-function scriptOf(story: DiskStory, failsAt: number | null): Script {
-  const { truncateTo, epochFiles, autoCreate, trustEmptySnapshot } = story;
-  const setsAside = story.repair === "now";
+function scriptOf(scenario: DiskScenario, failsAt: number | null): Script {
+  const { truncateTo, epochFiles, autoCreate, trustEmptySnapshot } = scenario;
+  const setsAside = scenario.repair === "now";
   const damage = setsAside ? treeDiffers(DISTRUSTED) : null;
-  const task = { truncateTo, mayRepair: story.repair !== "impossible", setsAside, damage };
+  const task = { truncateTo, mayRepair: scenario.repair !== "impossible", setsAside, damage };
 
   return {
-    situation: Object.entries(story)
+    situation: Object.entries(scenario)
       .map(([key, value]) => `${key}: ${value}`)
       .join(", "),
     input: { ...task, epochFiles, autoCreate, trustEmptySnapshot },
-    harness: () => new RecoveryHarness(story),
+    harness: () => new RecoveryHarness(scenario),
     next: (chart: Reference<typeof recoveryMachine>, index) => {
-      const type = next(story, chart);
+      const type = next(scenario, chart);
       if (type === null) return null;
       return { type: index === failsAt ? "DISK_FAILED" : type };
     },
@@ -42,7 +42,7 @@ function scriptOf(story: DiskStory, failsAt: number | null): Script {
 }
 
 /** The next event that the disk's content must cause; null at the end. */
-function next(story: DiskStory, chart: Reference<typeof recoveryMachine>): string | null {
+function next(scenario: DiskScenario, chart: Reference<typeof recoveryMachine>): string | null {
   if (chart.done || chart.matches("failed")) return null;
   const { snapshots, skipped } = chart.context as unknown as RecoveryContext;
   const isNewest = snapshots[0] === "snapshot.3";
@@ -50,21 +50,21 @@ function next(story: DiskStory, chart: Reference<typeof recoveryMachine>): strin
     case "settling":
       return "WRITES_SETTLED";
     case "listing":
-      return story.logs === "misplaced" ? "DATA_REFUSED" : "LISTED";
+      return scenario.logs === "misplaced" ? "DATA_REFUSED" : "LISTED";
     case "history.inspecting":
-      return isNewest && story.newest === "short" ? "SNAPSHOT_UNUSABLE" : "SNAPSHOT_WHOLE";
+      return isNewest && scenario.newest === "short" ? "SNAPSHOT_UNUSABLE" : "SNAPSHOT_WHOLE";
     case "history.loading":
-      return isNewest && story.newest === "changed" ? "SNAPSHOT_UNUSABLE" : "SNAPSHOT_LOADED";
+      return isNewest && scenario.newest === "changed" ? "SNAPSHOT_UNUSABLE" : "SNAPSHOT_LOADED";
     case "history.probing":
-      return story.logs === "empty" ? "LOGS_EMPTY" : "LOGS_HOLD_TXNS";
+      return scenario.logs === "empty" ? "LOGS_EMPTY" : "LOGS_HOLD_TXNS";
     case "history.replaying": {
-      const noTxns = story.logs === "none" || story.logs === "empty";
+      const noTxns = scenario.logs === "none" || scenario.logs === "empty";
       // An unusable snapshot represents txns that only the log could restore.
       if (noTxns && skipped > 0) return "DATA_REFUSED";
-      return story.logs === "changed" ? "DATA_REFUSED" : "REPLAYED";
+      return scenario.logs === "changed" ? "DATA_REFUSED" : "REPLAYED";
     }
     case "epochs.reading":
-      return story.epochs === "forgotten" ? "DATA_REFUSED" : "EPOCHS_READ";
+      return scenario.epochs === "forgotten" ? "DATA_REFUSED" : "EPOCHS_READ";
     case "damaged.settingAside":
     case "epochs.discarding":
       return "FILES_SET_ASIDE";
@@ -78,7 +78,7 @@ function next(story: DiskStory, chart: Reference<typeof recoveryMachine>): strin
   }
 }
 
-function* stories(): Generator<DiskStory> {
+function* scenarios(): Generator<DiskScenario> {
   const plain = {
     newest: "none",
     oldest: "good",
@@ -116,7 +116,7 @@ function* stories(): Generator<DiskStory> {
               for (const flags of [0, 1, 2, 3]) {
                 const autoCreate = (flags & 1) === 0;
                 const trustEmptySnapshot = (flags & 2) !== 0;
-                const story = {
+                const scenario = {
                   newest,
                   oldest,
                   logs,
@@ -127,7 +127,7 @@ function* stories(): Generator<DiskStory> {
                   trustEmptySnapshot,
                 };
                 for (const repair of ["impossible", "possible", "now"] as const) {
-                  if (isWorthTrying({ ...story, repair })) yield { ...story, repair };
+                  if (isWorthTrying({ ...scenario, repair })) yield { ...scenario, repair };
                 }
               }
             }
@@ -141,15 +141,15 @@ function* stories(): Generator<DiskStory> {
 /**
  * Skips combinations that make no difference: irrelevant settings, and files that TRUNC ignores.
  */
-function isWorthTrying(story: DiskStory): boolean {
+function isWorthTrying(scenario: DiskScenario): boolean {
   const { newest, oldest, logs, epochs, truncateTo, epochFiles, autoCreate, trustEmptySnapshot } =
-    story;
+    scenario;
   const bare = newest === "none" && oldest === "none";
   if (!bare && (!autoCreate || trustEmptySnapshot)) return false;
-  if (!epochFiles && (epochs !== "good" || story.repair !== "impossible")) return false;
+  if (!epochFiles && (epochs !== "good" || scenario.repair !== "impossible")) return false;
   // The cases that matter only for repairs are tried with the default settings.
   const isOfRepair =
-    story.repair !== "impossible" ||
+    scenario.repair !== "impossible" ||
     logs === "short" ||
     ["ahead", "repair", "forgotten"].includes(epochs);
   if (
@@ -158,7 +158,7 @@ function isWorthTrying(story: DiskStory): boolean {
   ) {
     return false;
   }
-  if (story.repair === "now" && (newest !== "good" || logs !== "short")) return false;
+  if (scenario.repair === "now" && (newest !== "good" || logs !== "short")) return false;
   // The txns before the newest snapshot are nowhere else.
   if (truncateTo === 2) return logs === "none" && newest === "good" && oldest === "good";
   if (truncateTo !== null && logs !== "whole") return false;

@@ -21,7 +21,7 @@ import { type FakeDisk, LOSES_UNSYNCED } from "../../../src/testing/host/fake-di
 import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
 
 /** What is on the disk, and how the storage is configured and started. */
-export interface DiskStory {
+export interface DiskScenario {
   /** snapshot.3: valid, truncated, damaged, or missing. */
   readonly newest: "good" | "short" | "changed" | "none";
   /** snapshot.0. */
@@ -81,7 +81,7 @@ function diskWithLaterEpoch(): FakeDisk {
   return harness.disk.clone(LOSES_UNSYNCED);
 }
 
-function diskOf({ newest, oldest, logs, epochs }: DiskStory): FakeDisk {
+function diskOf({ newest, oldest, logs, epochs }: DiskScenario): FakeDisk {
   if (logs === "sessions") return diskWithOnlySessions();
   if (logs === "of a later epoch") return diskWithLaterEpoch();
 
@@ -145,19 +145,19 @@ function flipped(bytes: Buffer, at: number): Buffer {
 
 export class RecoveryHarness extends RecordingHarness {
   readonly timers = null;
-  readonly #story: DiskStory;
+  readonly #scenario: DiskScenario;
   readonly #disk: FakeDisk;
   readonly #storage: Storage;
   readonly #pendingDiskOps: DiskEffect[] = [];
   readonly #setAside: string[] = [];
   #answer: DiskInput | null = null;
 
-  constructor(story: DiskStory) {
+  constructor(scenario: DiskScenario) {
     super();
-    const { epochFiles, autoCreate, trustEmptySnapshot, truncateTo } = story;
-    const separateLogDir = story.logs === "misplaced";
-    this.#story = story;
-    this.#disk = diskOf(story);
+    const { epochFiles, autoCreate, trustEmptySnapshot, truncateTo } = scenario;
+    const separateLogDir = scenario.logs === "misplaced";
+    this.#scenario = scenario;
+    this.#disk = diskOf(scenario);
     this.#disk.attach((input) => {
       this.#answer = input;
     });
@@ -169,7 +169,7 @@ export class RecoveryHarness extends RecordingHarness {
       logger: () => {},
       environment: { monotonicMs: () => 0, wallMs: () => 0, random: () => 0.5 },
       config: { ...SMALL_STORAGE, epochFiles, autoCreate, trustEmptySnapshot, separateLogDir },
-      mayRepair: () => story.repair !== "impossible",
+      mayRepair: () => scenario.repair !== "impossible",
       stepped: (chart, _from, event, to) => {
         if (chart === "recovery" && event.type !== "xstate.init") {
           this.steps.push({ event: event as EventObject, to });
@@ -177,9 +177,9 @@ export class RecoveryHarness extends RecordingHarness {
       },
     });
 
-    if (story.repair === "now") {
+    if (scenario.repair === "now") {
       this.#storage.distrust(DISTRUSTED);
-      // The story decides what currentEpoch holds, so these writes do not reach the disk.
+      // The scenario decides what currentEpoch holds, so these writes do not reach the disk.
       for (const { id } of this.#pendingDiskOps)
         this.#storage.disk.input({ type: "DISK_DONE", id });
       this.#pendingDiskOps.length = 0;
@@ -194,7 +194,7 @@ export class RecoveryHarness extends RecordingHarness {
 
   /** If there is no epoch file or no log, no read is needed. */
   override mayFollow({ type }: EventObject): boolean {
-    const { newest, logs } = this.#story;
+    const { newest, logs } = this.#scenario;
     if (type === "EPOCHS_READ") return true;
     return (
       logs === "none" &&
@@ -224,7 +224,7 @@ export class RecoveryHarness extends RecordingHarness {
       const effect = this.#pendingDiskOps.shift();
       if (effect === undefined) return "no disk operation is under way";
       if (event.type === "DISK_FAILED") {
-        // An epoch file that cannot be read is damage, as in the stories with invalid ones.
+        // An epoch file that cannot be read is damage, as in the scenarios with invalid ones.
         const code =
           effect.type === "disk.read" && effect.file.includes("Epoch") ? "EACCES" : "EIO";
         this.#storage.disk.input({ type: "DISK_FAILED", id: effect.id, code, message: "injected" });
@@ -236,7 +236,7 @@ export class RecoveryHarness extends RecordingHarness {
     // A standalone server also reads the epoch metadata in currentEpoch, which does not affect the
     // chart.
     const [next] = this.#pendingDiskOps;
-    if (!this.#story.epochFiles && next?.type === "disk.read" && next.file === "currentEpoch") {
+    if (!this.#scenario.epochFiles && next?.type === "disk.read" && next.file === "currentEpoch") {
       this.#pendingDiskOps.shift();
       this.#performOnDisk(next);
     }
@@ -262,7 +262,7 @@ export class RecoveryHarness extends RecordingHarness {
     }
     // Before an epoch is written, the remains of an earlier write are removed; in a repair, only
     // after another write.
-    const revokes = this.#story.repair === "now" && !this.#isSetAside;
+    const revokes = this.#scenario.repair === "now" && !this.#isSetAside;
     // A snapshot that fails removes its own temporary file.
     if (effect.type === "disk.remove" && !revokes && !effect.file.startsWith("snapshot-")) {
       this.outputs.push(`removed ${effect.file}`);
@@ -277,7 +277,7 @@ export class RecoveryHarness extends RecordingHarness {
 
   #onFact(fact: StorageFact): void {
     if (fact.type === "RECOVERED") {
-      const { repair } = this.#story;
+      const { repair } = this.#scenario;
       if (repair === "now" ? !this.#isSetAside : this.#setAside.length > 0) {
         this.outputs.push(`aside ${this.#setAside}`);
       }

@@ -105,7 +105,7 @@ export function electionModel(options: ElectionModelOptions): Model<ElectionStat
     kindOf: (action) => action & 15,
     isFault: (action) => FAULTS.includes(actionOf(action).kind),
     coverage: () => coverageOf([voters.chart.coverage]),
-    storyboard: {
+    display: {
       lanes: Array.from({ length: size }, (_, i) => `server ${i + 1}`),
       describe: (action) => {
         const what = actionOf(action);

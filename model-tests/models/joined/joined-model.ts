@@ -39,7 +39,7 @@ import {
   type ZabBounds,
   ZabLayout,
 } from "../zab/layout.ts";
-import { zabStoryboard } from "../zab/trace-display.ts";
+import { zabTraceDisplay } from "../zab/trace-display.ts";
 import { boundsText } from "../zab/zab-model.ts";
 import { type VoteBounds, VotedElections } from "./voted-elections.ts";
 
@@ -98,7 +98,7 @@ export function joinedModel(options: JoinedModelOptions): Model<JoinedState> {
   });
 
   const scratch = new Int32Array(width);
-  const board = zabStoryboard(machines, at);
+  const zabDisplay = zabTraceDisplay(machines, at);
 
   return {
     name: "joined",
@@ -135,10 +135,10 @@ export function joinedModel(options: JoinedModelOptions): Model<JoinedState> {
         machines.charts.handler.coverage,
         net.voters.chart.coverage,
       ]),
-    storyboard: {
-      ...board,
+    display: {
+      ...zabDisplay,
       facts: (state) => {
-        const facts = new Map(board.facts(state));
+        const facts = new Map(zabDisplay.facts(state));
         for (const { self, phase, round, vote } of state.servers) {
           facts.set(
             `s${self}.vote`,
@@ -148,10 +148,10 @@ export function joinedModel(options: JoinedModelOptions): Model<JoinedState> {
         return facts;
       },
       charts: (state) => [
-        ...(board.charts?.(state) ?? []),
+        ...(zabDisplay.charts?.(state) ?? []),
         ...chartsOf(net, state.words, (i) => `s${i + 1} election`),
       ],
-      channels: (state) => [...board.channels(state), ...channelsOf(net, state.words)],
+      channels: (state) => [...zabDisplay.channels(state), ...channelsOf(net, state.words)],
     },
   };
 }

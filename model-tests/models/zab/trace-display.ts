@@ -5,7 +5,12 @@
 
 import { type History, lastZxid } from "../../../spec/invariants/zab-view.ts";
 import { counterOf, epochOf, type Zxid } from "../../../spec/vocabulary.ts";
-import type { ActionStory, ChannelPicture, Storyboard, Words } from "../../model-checker/model.ts";
+import type {
+  ActionDescription,
+  ChannelPicture,
+  TraceDisplay,
+  Words,
+} from "../../model-checker/model.ts";
 import type { ZabState } from "./abstract.ts";
 import {
   ACTION_KINDS,
@@ -25,7 +30,7 @@ const historyText = (history: History | null): string =>
     ? "in doubt"
     : `[${history.map(([zxid, value]) => `${zxidText(zxid)}=${value}`).join(" ")}]`;
 
-export function zabStoryboard(machines: ZabMachines, at: ZabLayout): Storyboard<ZabState> {
+export function zabTraceDisplay(machines: ZabMachines, at: ZabLayout): TraceDisplay<ZabState> {
   return {
     lanes: Array.from({ length: at.servers }, (_, i) => nameOf(i)),
     describe: (action) => describe(machines, at, action),
@@ -39,7 +44,7 @@ export function zabStoryboard(machines: ZabMachines, at: ZabLayout): Storyboard<
   };
 }
 
-function describe(machines: ZabMachines, at: ZabLayout, action: number): ActionStory {
+function describe(machines: ZabMachines, at: ZabLayout, action: number): ActionDescription {
   const kind = ACTION_KINDS[kindOfAction(action)] as (typeof ACTION_KINDS)[number];
   const lane = serverOfAction(action);
   const server = nameOf(lane);

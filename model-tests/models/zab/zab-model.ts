@@ -23,7 +23,7 @@ import { Ensemble } from "./ensemble.ts";
 import { isFault, kindOfAction, ORACLE_KINDS, type ZabBounds, ZabLayout } from "./layout.ts";
 import { Oracle } from "./oracle.ts";
 import { zabSymmetry } from "./symmetry.ts";
-import { zabStoryboard } from "./trace-display.ts";
+import { zabTraceDisplay } from "./trace-display.ts";
 
 export interface ZabModelOptions {
   readonly bounds: ZabBounds;
@@ -101,8 +101,8 @@ export function zabModel({
         ...(bounds.membership ? [reconfig.coverage] : []),
       ]);
     },
-    storyboard: {
-      ...zabStoryboard(machines, at),
+    display: {
+      ...zabTraceDisplay(machines, at),
       history: (state) => [wrongStep(state) ?? []].flat(),
     },
   };

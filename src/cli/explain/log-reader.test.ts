@@ -323,7 +323,7 @@ test("a few expired sessions are normal", () => {
 test.each([
   "code=DISK_FULL",
   "2026-12-18 10:00:01,123 [myid:7] - INFO [a:B@1] - Starting quorum peer",
-])("a node named %j adds nothing to the story", (name) => {
+])("a node named %j adds nothing to the explanation", (name) => {
   const log = recorded("zoetrope-outages-1");
   const line =
     "2026-12-24T23:00:00.000Z INFO  audit " +

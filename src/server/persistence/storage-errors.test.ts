@@ -83,23 +83,23 @@ test.each(TASKS)("$name", ({ begin, last, fact }) => {
     operations = asked;
     server.disk.fault = null;
 
-    const story = `operation ${failing} of ${operations} fails`;
+    const description = `operation ${failing} of ${operations} fails`;
     const isComplete = fact === undefined || server.last(fact) !== undefined;
-    expect(isComplete, story).toBe(server.failure === undefined);
+    expect(isComplete, description).toBe(server.failure === undefined);
     if (failing >= operations) {
       expect([server.failure, server.storage.isQuiet]).toEqual([undefined, true]);
     }
     if (!isComplete) {
       const effects = server.effects.length;
       begin(server);
-      expect(server.effects.length, `${story}, and nothing follows`).toBe(effects);
+      expect(server.effects.length, `${description}, and nothing follows`).toBe(effects);
     }
 
     const again = server.restarted();
-    expect(again.failure, story).toBeUndefined();
-    if (isComplete) expect(again.lastZxid, story).toBe(last);
-    expect(again.lastZxid, story).toBeGreaterThanOrEqual(Math.min(last, LAST));
-    expect(again.treeState, story).toBe(
+    expect(again.failure, description).toBeUndefined();
+    if (isComplete) expect(again.lastZxid, description).toBe(last);
+    expect(again.lastZxid, description).toBeGreaterThanOrEqual(Math.min(last, LAST));
+    expect(again.treeState, description).toBe(
       treeAfter(upTo(again.lastZxid!).map((zxid) => createTxn(zxid, zxid > LAST ? 100 : 8).txn)),
     );
   }
