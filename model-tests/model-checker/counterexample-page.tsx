@@ -8,7 +8,7 @@ import { bundle } from "../../harness/pages/bundle.ts";
 import { htmlDocument, REPORT_STYLE } from "../../harness/pages/document.tsx";
 import {
   Data,
-  storedAtlas,
+  storedChartData,
   stylesOf,
   viewerDocument,
 } from "../../harness/pages/viewer-document.tsx";
@@ -40,17 +40,17 @@ export async function counterexamplePages(): Promise<CounterexamplePage> {
       <SequenceDiagram lanes={lanes.length > 0 ? lanes : [model.name]} steps={steps} />
     );
 
-    // The atlas has the layouts of the charts. A model without charts gets only the diagram.
+    // The chart data has the layouts of the charts. A model without charts gets only the diagram.
     const pictures = trace.map(
       ({ words }) => model.display.charts?.(model.decode(words, undefined)) ?? [],
     );
-    const atlas = storedAtlas(pictures[0]?.map(({ chart }) => chart) ?? []);
-    if (atlas.charts.length === 0) return htmlDocument({ title, style }, [heading, diagram]);
+    const chartData = storedChartData(pictures[0]?.map(({ chart }) => chart) ?? []);
+    if (chartData.charts.length === 0) return htmlDocument({ title, style }, [heading, diagram]);
 
     // A model may give the full path of a state, or only the end of that path.
     const pathsOf = (id: string, name: string): string[] => {
       const paths =
-        atlas.charts.find((chart) => chart.id === id)?.states.map(({ path }) => path) ?? [];
+        chartData.charts.find((chart) => chart.id === id)?.states.map(({ path }) => path) ?? [];
       return paths.includes(name) ? [name] : paths.filter((path) => path.endsWith(`.${name}`));
     };
 
@@ -72,6 +72,6 @@ export async function counterexamplePages(): Promise<CounterexamplePage> {
       diagram,
       <Data id="frames" json={JSON.stringify(frames)} />,
     ];
-    return viewerDocument({ title, style, ...script }, atlas, body);
+    return viewerDocument({ title, style, ...script }, chartData, body);
   };
 }

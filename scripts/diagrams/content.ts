@@ -4,7 +4,7 @@
  * are in px.
  */
 
-import type { CoverageSource } from "../../src/web/viewer/atlas.ts";
+import type { CoverageSource } from "../../src/web/viewer/chart-data.ts";
 import type { DrawnEdge, DrawnState, DrawnTransition } from "./chart-model.ts";
 import type { Coverage } from "./coverage.ts";
 import { LINE_HEIGHT, type Line, NBSP, type Span, type Style, widthOf, wrap } from "./text.ts";

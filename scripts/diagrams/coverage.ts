@@ -5,7 +5,7 @@
  */
 import * as S from "effect/Schema";
 import { inCheckout } from "../../harness/checkout.ts";
-import { COVERAGE_SOURCES, type CoverageSource } from "../../src/web/viewer/atlas.ts";
+import { COVERAGE_SOURCES, type CoverageSource } from "../../src/web/viewer/chart-data.ts";
 
 /** The coverage of one chart. */
 export interface Coverage {

@@ -4,7 +4,7 @@
  * remaining edges point up.
  */
 
-import { isWithin } from "../../src/web/viewer/atlas.ts";
+import { isWithin } from "../../src/web/viewer/chart-data.ts";
 import type { DrawnEdge, DrawnState } from "./chart-model.ts";
 
 /**

@@ -2,7 +2,7 @@
  * Operations on a figure, which is the part of a chart that one picture shows. A figure may have
  * closed states, whose children are hidden. A state's path is dotted, as in "leading.broadcast".
  */
-import { isWithin } from "../../src/web/viewer/atlas.ts";
+import { isWithin } from "../../src/web/viewer/chart-data.ts";
 import type { DrawnChart, DrawnEdge, DrawnState } from "./chart-model.ts";
 
 /**

@@ -1,7 +1,7 @@
 /**
  * Generates all files of `npm run diagrams`. Two pictures introduce Zab. A view is a chart, or one
  * role of the peer chart; each gets an overview and a detailed picture. Each chart is also exported
- * for other tools, and one page has the interactive viewer, whose data is called the atlas.
+ * for other tools, and one page has the interactive viewer with the chart data.
  *
  * The output depends only on the sources and the coverage data.
  */
@@ -10,14 +10,14 @@ import { join } from "node:path";
 import { inCheckout } from "../../harness/checkout.ts";
 import { bundle } from "../../harness/pages/bundle.ts";
 import {
-  type StoredAtlas,
+  type StoredChartData,
   stylesOf,
   viewerDocument,
 } from "../../harness/pages/viewer-document.tsx";
 import { charts } from "../../spec/charts.ts";
 import { readJsonFile } from "../../src/cli/json-files.ts";
-import type { Chart, View } from "../../src/web/viewer/atlas.ts";
-import { atlasActions, atlasChart, atlasLayout } from "./atlas.ts";
+import type { Chart, View } from "../../src/web/viewer/chart-data.ts";
+import { serializeActions, serializeChart, serializeLayout } from "./chart-data.ts";
 import { drawnChart } from "./chart-model.ts";
 import { COVERAGE_FILE, CoverageData, coverageOf, NO_COVERAGE } from "./coverage.ts";
 import { exportsOf } from "./exports/exports.ts";
@@ -52,9 +52,9 @@ export interface DrawnFiles {
 }
 
 /** The data of the viewer, which the build puts into every page that shows charts. */
-export async function drawnAtlas(data = readJsonFile(CoverageData, COVERAGE_FILE)) {
+export async function drawnChartData(data = readJsonFile(CoverageData, COVERAGE_FILE)) {
   const places = new SpecPlaces();
-  const described = charts.map((chart) => atlasChart(chart, places, data));
+  const described = charts.map((chart) => serializeChart(chart, places, data));
 
   const layouts = new Map<string, readonly Placed[]>();
   const views: View[] = [];
@@ -62,32 +62,32 @@ export async function drawnAtlas(data = readJsonFile(CoverageData, COVERAGE_FILE
     const { name, title, chart, role } = view;
     const placed = await layoutsOf(view);
     const drawn = placed.map((layout) =>
-      atlasLayout(layout, described[charts.indexOf(chart)] as Chart),
+      serializeLayout(layout, described[charts.indexOf(chart)] as Chart),
     );
     views.push({ name, title, group: chart.role, chart: chart.machine.id, role, layouts: drawn });
     layouts.set(name, placed);
   }
 
-  const atlas: StoredAtlas = {
+  const chartData: StoredChartData = {
     charts: described,
     views,
     messages: MESSAGES,
-    actions: atlasActions(places),
+    actions: serializeActions(places),
   };
-  return { atlas, layouts };
+  return { chartData, layouts };
 }
 
 /** Draws everything in memory. */
 export async function drawnFiles(coverageFile = COVERAGE_FILE): Promise<DrawnFiles> {
   const data = readJsonFile(CoverageData, coverageFile);
-  const { atlas, layouts } = await drawnAtlas(data);
+  const { chartData, layouts } = await drawnChartData(data);
   const files = new Map<string, string>();
 
   const failover = await simulateFailover();
   files.set("zab.svg", summarySvg(failover));
   files.set("sequence.svg", sequenceSvg(failover));
 
-  for (const { name, layouts } of atlas.views) {
+  for (const { name, layouts } of chartData.views) {
     files.set(`${name}.svg`, overviewSvg(layouts[0]!, name));
   }
 
@@ -105,13 +105,13 @@ export async function drawnFiles(coverageFile = COVERAGE_FILE): Promise<DrawnFil
   files.set(`${legendMachine.id}.svg`, detailSvg(legend, "How to read the details"));
 
   files.set("README.md", gallery());
-  for (const [name, text] of await viewerFiles(atlas)) files.set(name, text);
+  for (const [name, text] of await viewerFiles(chartData)) files.set(name, text);
 
   return { layouts, details, files };
 }
 
 /** The viewer's page, and the exports that it offers. It expects the pictures in its folder. */
-export async function viewerFiles(atlas: StoredAtlas): Promise<Map<string, string>> {
+export async function viewerFiles(chartData: StoredChartData): Promise<Map<string, string>> {
   const files = new Map<string, string>();
   for (const view of VIEWS) {
     for (const [ending, text] of exportsOf(view)) files.set(`${view.name}.${ending}`, text);
@@ -121,7 +121,7 @@ export async function viewerFiles(atlas: StoredAtlas): Promise<Map<string, strin
   const style = stylesOf("src/web/player/style.css", "scripts/diagrams/page/style.css");
   files.set(
     "index.html",
-    viewerDocument({ title: "Zoetrope: the charts", style, ...script }, atlas),
+    viewerDocument({ title: "Zoetrope: the charts", style, ...script }, chartData),
   );
   return files;
 }

@@ -4,7 +4,7 @@
  * lines and labels. All coordinates are in px, from the top left corner of the picture.
  */
 import type { ElkExtendedEdge, ElkNode, ElkPoint } from "elkjs/lib/elk-api.js";
-import { type Emphasis, isWithin } from "../../src/web/viewer/atlas.ts";
+import { type Emphasis, isWithin } from "../../src/web/viewer/chart-data.ts";
 import { ANYWHERE } from "../../src/web/viewer/picture.tsx";
 import type { DrawnChart, DrawnEdge, DrawnState } from "./chart-model.ts";
 import { BOX_PADDING, type Content, labelContent, stateContent } from "./content.ts";

@@ -3,7 +3,7 @@
  * the charts, because it happens in the code of src/server/replication, so this table is kept by
  * hand.
  */
-import type { Message } from "../../src/web/viewer/atlas.ts";
+import type { Message } from "../../src/web/viewer/chart-data.ts";
 
 /** `caused` maps an effect or handler of the view `from` to the events that it causes in `to`. */
 const between = (

@@ -6,7 +6,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import ts from "typescript";
 import { inCheckout } from "../../harness/checkout.ts";
-import type { Place } from "../../src/web/viewer/atlas.ts";
+import type { Place } from "../../src/web/viewer/chart-data.ts";
 
 /**
  * Each method returns a place: a file with a first and a last line. `chart` is a chart's id, and

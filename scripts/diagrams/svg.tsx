@@ -8,7 +8,7 @@ import type { ElkPoint } from "elkjs/lib/elk-api.js";
 import type { ComponentChild } from "preact";
 import { renderToString } from "preact-render-to-string";
 import type { EventSource } from "../../spec/event-sources.ts";
-import { type CoverageSource, SOURCE_WORDS } from "../../src/web/viewer/atlas.ts";
+import { type CoverageSource, SOURCE_WORDS } from "../../src/web/viewer/chart-data.ts";
 import { ANYWHERE, FONT_FAMILY, tenths } from "../../src/web/viewer/picture.tsx";
 import {
   BLOCK_PADDING,

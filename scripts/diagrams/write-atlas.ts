@@ -1,9 +1,9 @@
 /**
- * A step of bin/build.js: stores the atlas, which has the charts and their layouts as plain data.
+ * A step of bin/build.js: stores the charts and their layouts as plain data.
  * The web pages that show charts embed it.
  */
 import { writeFileSync } from "node:fs";
 import { ATLAS_FILE } from "../../harness/pages/viewer-document.tsx";
-import { drawnAtlas } from "./files.ts";
+import { drawnChartData } from "./files.ts";
 
-writeFileSync(ATLAS_FILE, JSON.stringify((await drawnAtlas()).atlas));
+writeFileSync(ATLAS_FILE, JSON.stringify((await drawnChartData()).chartData));

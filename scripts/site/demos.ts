@@ -88,8 +88,8 @@ export async function demoFiles(say: (step: string) => void): Promise<Files> {
   files.set("app/bench.html", baselinesPage(readJsonFile(Baseline, BASELINE).recorded));
 
   // The build has laid out the charts already, and the pictures are committed.
-  const atlas = JSON.parse(readFileSync(ATLAS_FILE, "utf8"));
-  for (const [name, file] of await viewerFiles(atlas)) files.set(`app/charts/${name}`, file);
+  const chartData = JSON.parse(readFileSync(ATLAS_FILE, "utf8"));
+  for (const [name, file] of await viewerFiles(chartData)) files.set(`app/charts/${name}`, file);
   for (const name of readdirSync(COMMITTED.directory).filter((it) => it.endsWith(".svg"))) {
     files.set(`app/charts/${name}`, readFileSync(join(COMMITTED.directory, name)));
   }

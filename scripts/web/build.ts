@@ -10,7 +10,7 @@ import { constants, gzipSync } from "node:zlib";
 import type { Plugin } from "rolldown";
 import { inCheckout } from "../../harness/checkout.ts";
 import { bundle } from "../../harness/pages/bundle.ts";
-import { storedAtlas, stylesOf, viewerDocument } from "../../harness/pages/viewer-document.tsx";
+import { storedChartData, stylesOf, viewerDocument } from "../../harness/pages/viewer-document.tsx";
 import { SHOWN_CHARTS } from "../../src/web/player/state-texts.ts";
 
 const require = createRequire(import.meta.url);
@@ -82,7 +82,7 @@ export async function builtPage({ name, title, isPacked }: Page): Promise<string
   });
   const style = stylesOf("src/web/player/style.css", `src/web/${name}/style.css`);
   const script = isPacked ? packed(bundled.script) : bundled.script;
-  return viewerDocument({ title, style, ...bundled, script }, storedAtlas(SHOWN_CHARTS));
+  return viewerDocument({ title, style, ...bundled, script }, storedChartData(SHOWN_CHARTS));
 }
 
 /** A script that unpacks and runs the given one. It has less than half its size. */

@@ -5,7 +5,7 @@
  */
 import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { type Atlas, atlasOfPage } from "../../../src/web/viewer/atlas.ts";
+import { type ChartData, chartDataOfPage } from "../../../src/web/viewer/chart-data.ts";
 import { RunningChart } from "../../../src/web/viewer/viewer.tsx";
 import type { Frame } from "./frames.ts";
 
@@ -25,7 +25,7 @@ function chartOfStep(step: number): number {
   return Math.max(0, ofLane);
 }
 
-function Counterexample({ atlas }: { readonly atlas: Atlas }) {
+function Counterexample({ chartData }: { readonly chartData: ChartData }) {
   // The page opens at the last step, where the violation is.
   const lastStep = frames.length - 1;
   const [step, setStep] = useState(lastStep);
@@ -82,12 +82,12 @@ function Counterexample({ atlas }: { readonly atlas: Atlas }) {
             </button>
           ))}
         </div>
-        <RunningChart key={name} atlas={atlas} chart={chart} state={leaves.join(",")} />
+        <RunningChart key={name} chartData={chartData} chart={chart} state={leaves.join(",")} />
       </div>
     </>
   );
 }
 
-void atlasOfPage().then((atlas) =>
-  render(<Counterexample atlas={atlas} />, document.getElementById("charts") as Element),
+void chartDataOfPage().then((chartData) =>
+  render(<Counterexample chartData={chartData} />, document.getElementById("charts") as Element),
 );

@@ -7,7 +7,7 @@
 import { commandLine, runTool } from "../../../src/cli/command-line.ts";
 import { writeJsonFile } from "../../../src/cli/json-files.ts";
 import { formatRow } from "../../../src/cli/table.ts";
-import { COVERAGE_SOURCES } from "../../../src/web/viewer/atlas.ts";
+import { COVERAGE_SOURCES } from "../../../src/web/viewer/chart-data.ts";
 import { COVERAGE_FILE, CoverageData } from "../coverage.ts";
 import { measure, UNCOVERED_TRANSITIONS } from "./measure.ts";
 

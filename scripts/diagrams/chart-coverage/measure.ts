@@ -29,7 +29,7 @@ import { scheduleOf } from "../../../model-tests/simulator/generate.ts";
 import { simulate } from "../../../model-tests/simulator/simulate.ts";
 import { charts } from "../../../spec/charts.ts";
 import { initialStep, step, watchTransitions } from "../../../src/common/charts/chart-step.ts";
-import { COVERAGE_SOURCES, type CoverageSource } from "../../../src/web/viewer/atlas.ts";
+import { COVERAGE_SOURCES, type CoverageSource } from "../../../src/web/viewer/chart-data.ts";
 
 export interface MeasureOptions {
   /** Seeds of simulated runs. */

@@ -1,6 +1,6 @@
 /** The annotations are kept by hand, so they are compared with the charts and with a run. */
 import { describe, expect, test } from "vitest";
-import { isWithin } from "../../../src/web/viewer/atlas.ts";
+import { isWithin } from "../../../src/web/viewer/chart-data.ts";
 import { statesIn } from "../figures.ts";
 import { MESSAGES } from "../messages.ts";
 import { figureOfView, VIEWS, type View } from "../views.ts";

@@ -7,7 +7,7 @@
  * normal way in the middle.
  */
 import type { ElkExtendedEdge, ElkNode, ElkPoint, ElkPort } from "elkjs/lib/elk-api.js";
-import { isWithin, parentOf } from "../../../src/web/viewer/atlas.ts";
+import { isWithin, parentOf } from "../../../src/web/viewer/chart-data.ts";
 import { BOX_HEIGHT } from "../../../src/web/viewer/picture.tsx";
 import type { DrawnChart, DrawnState } from "../chart-model.ts";
 import type { Content } from "../content.ts";

@@ -2,7 +2,7 @@
  * Decides which arrows an overview has, where they begin and end, and which way each belongs to:
  * the normal way, a way to give up, or another.
  */
-import { isWithin, type Way } from "../../../src/web/viewer/atlas.ts";
+import { isWithin, type Way } from "../../../src/web/viewer/chart-data.ts";
 import type { DrawnChart, DrawnEdge, DrawnTransition } from "../chart-model.ts";
 import { mergeEdges, stateAt, statesIn } from "../figures.ts";
 import type { Annotations } from "./annotations.ts";

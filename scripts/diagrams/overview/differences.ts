@@ -1,5 +1,5 @@
 /** Marks how the picture of one role differs from that of a similar one. */
-import { nameOf } from "../../../src/web/viewer/atlas.ts";
+import { nameOf } from "../../../src/web/viewer/chart-data.ts";
 import type { Content } from "../content.ts";
 import type { Placed, PlacedEdge } from "../layout.ts";
 

@@ -6,7 +6,7 @@
  * something that would change the meaning of an arrow, the arrow's label says so. A span is a piece
  * of text in one style.
  */
-import { isWithin, nameOf } from "../../../src/web/viewer/atlas.ts";
+import { isWithin, nameOf } from "../../../src/web/viewer/chart-data.ts";
 import {
   ANYWHERE,
   BOX_HEIGHT,

@@ -11,7 +11,7 @@
  *    follow the handwritten annotations.ts.
  * 3. arrangement.ts gives everything its place. The result is a *layout*, of the type `Placed`.
  * 4. differences.ts and caption.ts add to the layout.
- * 5. ../atlas.ts turns it into the data from which the viewer and svg.tsx draw.
+ * 5. ../chart-data.ts turns it into the data from which the viewer and svg.tsx draw.
  */
 import type { DrawnChart } from "../chart-model.ts";
 import { stateAt, waysToClose, withClosedStates } from "../figures.ts";

@@ -3,7 +3,7 @@
  * viewer uses. The picture is light or dark, as the reader's system prefers.
  */
 import { renderToString } from "preact-render-to-string";
-import type { Layout } from "../../../src/web/viewer/atlas.ts";
+import type { Layout } from "../../../src/web/viewer/chart-data.ts";
 import { PICTURE_STYLE, Picture } from "../../../src/web/viewer/picture.tsx";
 import { inLines } from "../svg.tsx";
 

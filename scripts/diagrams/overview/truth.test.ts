@@ -3,7 +3,7 @@
  * as the pages draw them, and compare them with the chart.
  */
 import { describe, expect, test } from "vitest";
-import { storedAtlas } from "../../../harness/pages/viewer-document.tsx";
+import { storedChartData } from "../../../harness/pages/viewer-document.tsx";
 import { charts } from "../../../spec/charts.ts";
 import {
   type Arrow,
@@ -15,13 +15,13 @@ import {
   type TextLine,
   type Transition,
   type View,
-} from "../../../src/web/viewer/atlas.ts";
+} from "../../../src/web/viewer/chart-data.ts";
 import { isOpen } from "../../../src/web/viewer/picture.tsx";
 import { ANNOTATIONS } from "./annotations.ts";
 import { SENDS_OR_WRITES } from "./labels.ts";
 
-const atlas = storedAtlas(charts.map(({ machine }) => machine.id));
-const viewNamed = (name: string) => atlas.views.find((view) => view.name === name) as View;
+const chartData = storedChartData(charts.map(({ machine }) => machine.id));
+const viewNamed = (name: string) => chartData.views.find((view) => view.name === name) as View;
 
 /** Texts are compared without white space, because lines may break anywhere. */
 const squeezed = (text: string): string => text.replaceAll(/\s/g, "");
@@ -30,7 +30,7 @@ const wordsOf = (lines: readonly TextLine[] = []): string =>
 
 /** One sentence for each thing that the layout says wrongly, or leaves out without saying so. */
 function falsehoodsIn(view: View, layout: Layout): string[] {
-  const chart = atlas.charts.find(({ id }) => id === view.chart) as Chart;
+  const chart = chartData.charts.find(({ id }) => id === view.chart) as Chart;
   const { packets = {}, effects: phrases = {} } = ANNOTATIONS[view.name] ?? {};
 
   const transitionsOf = (arrow: Arrow) => arrow.transitions.map((at) => chart.transitions[at]!);
@@ -128,7 +128,7 @@ function falsehoodsIn(view: View, layout: Layout): string[] {
   }
 }
 
-test.for(atlas.views)("no layout of $name drops what tells two arrows apart", (view) => {
+test.for(chartData.views)("no layout of $name drops what tells two arrows apart", (view) => {
   expect(view.layouts.flatMap((layout) => falsehoodsIn(view, layout))).toEqual([]);
 });
 
@@ -166,7 +166,9 @@ describe("a false picture is detected:", () => {
   });
 });
 
-const withNormalWay = atlas.views.filter(({ name }) => ANNOTATIONS[name]?.normalWay !== undefined);
+const withNormalWay = chartData.views.filter(
+  ({ name }) => ANNOTATIONS[name]?.normalWay !== undefined,
+);
 
 test.for(withNormalWay)(
   "the normal way of $name is one straight line, and failures are short",

@@ -3,7 +3,7 @@
  * selection can be shared as a link. Examples: `follower` (a view), `follower/following.broadcast`
  * (a state in it), `side-by-side/1/streaming` (a state in the second of several panes).
  */
-import type { Atlas, Chart, View } from "../../../src/web/viewer/atlas.ts";
+import type { Chart, ChartData, View } from "../../../src/web/viewer/chart-data.ts";
 import type { Subject } from "../../../src/web/viewer/pane.tsx";
 import type { Selection } from "../../../src/web/viewer/viewer.tsx";
 
@@ -29,7 +29,7 @@ export interface Shown {
 }
 
 /** The view of each pane; empty for an introduction, and if the name is unknown. */
-export function viewsOf({ views }: Atlas, name: string): View[] {
+export function viewsOf({ views }: ChartData, name: string): View[] {
   const names = name === SIDE_BY_SIDE ? SIDE_BY_SIDE_VIEWS : [name];
   return names.flatMap((viewName) => views.filter((view) => view.name === viewName));
 }
@@ -45,15 +45,15 @@ export function linkOf({ name, selection }: Shown): string {
 }
 
 /** Parses a link. Unknown charts and states are ignored, since old links outlive the charts. */
-export function parseLink(atlas: Atlas, link: string): Shown {
+export function parseLink(chartData: ChartData, link: string): Shown {
   const [name = "", ...rest] = link.replace(/^#/, "").split("/");
-  const views = viewsOf(atlas, name);
+  const views = viewsOf(chartData, name);
   if (views.length === 0) {
     return { name: Object.hasOwn(INTRODUCTIONS, name) ? name : FIRST_PAGE, selection: null };
   }
 
   const pane = name === SIDE_BY_SIDE ? Number(rest.shift()) : 0;
-  const chart = atlas.charts.find(({ id }) => id === views[pane]?.chart);
+  const chart = chartData.charts.find(({ id }) => id === views[pane]?.chart);
   const subject = chart && rest[0] !== undefined && parseSubject(chart, rest[0]);
   return { name, selection: subject ? { pane, subject } : null };
 }

@@ -4,7 +4,12 @@
  */
 import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { type Atlas, atlasOfPage, type View, viewShowing } from "../../../src/web/viewer/atlas.ts";
+import {
+  type ChartData,
+  chartDataOfPage,
+  type View,
+  viewShowing,
+} from "../../../src/web/viewer/chart-data.ts";
 import { focusOf, type Selection, Viewer } from "../../../src/web/viewer/viewer.tsx";
 import { INTRODUCTIONS, linkOf, parseLink, SIDE_BY_SIDE, viewsOf } from "./link.ts";
 import { Search } from "./search.tsx";
@@ -13,25 +18,27 @@ import { Toolbar } from "./toolbar.tsx";
 /** The charts that have a tab, in the order in which a newcomer should read them. */
 const TABS = ["election", "leader", "follower", "observer", "session"];
 
-function Charts({ atlas }: { readonly atlas: Atlas }) {
-  const others = atlas.views.filter(({ name }) => !TABS.includes(name));
+function Charts({ chartData }: { readonly chartData: ChartData }) {
+  const others = chartData.views.filter(({ name }) => !TABS.includes(name));
   const [showsCoverage, setShowsCoverage] = useState(false);
 
-  const [{ name, selection }, show] = useState(() => parseLink(atlas, location.hash));
+  const [{ name, selection }, show] = useState(() => parseLink(chartData, location.hash));
   useEffect(() => {
-    const follow = (): void => show(parseLink(atlas, location.hash));
+    const follow = (): void => show(parseLink(chartData, location.hash));
     addEventListener("hashchange", follow);
     return () => removeEventListener("hashchange", follow);
-  }, [atlas]);
+  }, [chartData]);
 
-  const views = viewsOf(atlas, name);
+  const views = viewsOf(chartData, name);
   const introduction = INTRODUCTIONS[name];
 
   const select = (next: Selection | null): void => {
     // A single pane changes to the view that contains the selection.
     const canChangeView = next !== null && views.length === 1;
     const shown = {
-      name: canChangeView ? viewShowing(atlas, views[0] as View, focusOf(next.subject)).name : name,
+      name: canChangeView
+        ? viewShowing(chartData, views[0] as View, focusOf(next.subject)).name
+        : name,
       selection: next,
     };
 
@@ -83,7 +90,7 @@ function Charts({ atlas }: { readonly atlas: Atlas }) {
             </optgroup>
           ))}
         </select>
-        <Search atlas={atlas} near={name} />
+        <Search chartData={chartData} near={name} />
         <button
           type="button"
           aria-label="Light or dark"
@@ -99,14 +106,14 @@ function Charts({ atlas }: { readonly atlas: Atlas }) {
       {introduction === undefined ? (
         <>
           <Toolbar
-            atlas={atlas}
+            chartData={chartData}
             views={views}
             showsCoverage={showsCoverage}
             setShowsCoverage={setShowsCoverage}
           />
           <Viewer
             key={views.length > 1 ? name : views[0]?.chart}
-            atlas={atlas}
+            chartData={chartData}
             views={views}
             selection={selection}
             select={select}
@@ -160,4 +167,4 @@ function Help() {
   );
 }
 
-void atlasOfPage().then((atlas) => render(<Charts atlas={atlas} />, document.body));
+void chartDataOfPage().then((chartData) => render(<Charts chartData={chartData} />, document.body));

@@ -4,13 +4,13 @@
  */
 import { useEffect, useRef, useState } from "preact/hooks";
 import {
-  type Atlas,
   type Chart,
+  type ChartData,
   isIgnored,
   nameOf,
   type View,
   viewShowing,
-} from "../../../src/web/viewer/atlas.ts";
+} from "../../../src/web/viewer/chart-data.ts";
 import type { Subject } from "../../../src/web/viewer/pane.tsx";
 import { focusOf } from "../../../src/web/viewer/viewer.tsx";
 import { linkOf } from "./link.ts";
@@ -38,16 +38,16 @@ interface Hit {
  * Finds the candidates that contain all words of the query. Matches of the name come first, and
  * among equal matches those in the view `near`.
  */
-function search(atlas: Atlas, query: string, near: string): Hit[] {
+function search(chartData: ChartData, query: string, near: string): Hit[] {
   const words = query.toLowerCase().split(" ").filter(Boolean);
   if (words.length === 0) return [];
 
   const hits: Hit[] = [];
-  for (const chart of atlas.charts) {
-    const wholeChart = atlas.views.find(({ name }) => name === chart.id) as View;
+  for (const chart of chartData.charts) {
+    const wholeChart = chartData.views.find(({ name }) => name === chart.id) as View;
 
     for (const { subject, name, where, otherTexts } of candidatesIn(chart)) {
-      const view = viewShowing(atlas, wholeChart, focusOf(subject));
+      const view = viewShowing(chartData, wholeChart, focusOf(subject));
       const text = [name, view.name, where, ...otherTexts].join(" ").toLowerCase();
       if (!words.every((word) => text.includes(word))) continue;
 
@@ -95,7 +95,13 @@ function rankOfName(name: string, words: readonly string[]): number {
 }
 
 /** The input and the list of its hits. `near` is the name of the view that is being shown. */
-export function Search({ atlas, near }: { readonly atlas: Atlas; readonly near: string }) {
+export function Search({
+  chartData,
+  near,
+}: {
+  readonly chartData: ChartData;
+  readonly near: string;
+}) {
   const [query, setQuery] = useState("");
   const [current, setCurrent] = useState(0);
   const input = useRef<HTMLInputElement>(null);
@@ -111,7 +117,7 @@ export function Search({ atlas, near }: { readonly atlas: Atlas; readonly near: 
     return () => removeEventListener("keydown", listen);
   }, []);
 
-  const allHits = search(atlas, query, near);
+  const allHits = search(chartData, query, near);
   const hits = allHits.slice(0, MAX_SHOWN);
 
   const changeQuery = (text: string): void => {

@@ -3,12 +3,12 @@
  * model-based tests take, and its files for other tools.
  */
 import {
-  type Atlas,
+  type ChartData,
   isWithin,
   nameOf,
   type Transition,
   type View,
-} from "../../../src/web/viewer/atlas.ts";
+} from "../../../src/web/viewer/chart-data.ts";
 import { linkOf } from "./link.ts";
 
 /** The formats of other tools, by the endings of their files. */
@@ -19,14 +19,14 @@ const EXPORTS = {
 } as const;
 
 interface ToolbarProps {
-  readonly atlas: Atlas;
+  readonly chartData: ChartData;
   /** The view of each pane. */
   readonly views: readonly View[];
   readonly showsCoverage: boolean;
   setShowsCoverage(shows: boolean): void;
 }
 
-export function Toolbar({ atlas, views, showsCoverage, setShowsCoverage }: ToolbarProps) {
+export function Toolbar({ chartData, views, showsCoverage, setShowsCoverage }: ToolbarProps) {
   const sole = views.length === 1 ? views[0] : undefined;
 
   return (
@@ -41,7 +41,7 @@ export function Toolbar({ atlas, views, showsCoverage, setShowsCoverage }: Toolb
         Colour by model-based tests
       </label>
       {sole && <Files view={sole} />}
-      {showsCoverage && <Coverage atlas={atlas} views={views} />}
+      {showsCoverage && <Coverage chartData={chartData} views={views} />}
     </div>
   );
 }
@@ -62,9 +62,9 @@ function Files({ view: { name } }: { readonly view: View }) {
 }
 
 /** The key to the colours, and the transitions that the tests do not take, with the reasons. */
-function Coverage({ atlas, views }: Pick<ToolbarProps, "atlas" | "views">) {
+function Coverage({ chartData, views }: Pick<ToolbarProps, "chartData" | "views">) {
   const all = views.flatMap((view) =>
-    transitionsOf(atlas, view).map((transition) => ({ view, transition })),
+    transitionsOf(chartData, view).map((transition) => ({ view, transition })),
   );
   const untaken = all.filter(({ transition }) => transition.whyNoModelBasedTest !== undefined);
 
@@ -96,7 +96,7 @@ function Coverage({ atlas, views }: Pick<ToolbarProps, "atlas" | "views">) {
 }
 
 /** The transitions of the view's chart, or of its role. */
-function transitionsOf({ charts }: Atlas, { chart, role }: View): Transition[] {
+function transitionsOf({ charts }: ChartData, { chart, role }: View): Transition[] {
   const transitions = charts.find(({ id }) => id === chart)?.transitions ?? [];
   return transitions.filter(({ from }) => isWithin(from, role));
 }

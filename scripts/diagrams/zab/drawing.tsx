@@ -1,7 +1,7 @@
 /** What the two introductory pictures share: their style, text and arrows. Sizes are in px. */
 import type { ComponentChild } from "preact";
 import { renderToString } from "preact-render-to-string";
-import type { TextLine } from "../../../src/web/viewer/atlas.ts";
+import type { TextLine } from "../../../src/web/viewer/chart-data.ts";
 import {
   drawCentred,
   drawTip,
@@ -11,7 +11,7 @@ import {
   rect,
   tenths,
 } from "../../../src/web/viewer/picture.tsx";
-import { textLineOf } from "../atlas.ts";
+import { textLineOf } from "../chart-data.ts";
 import { inLines } from "../svg.tsx";
 import { type Span, widthOf, wrap } from "../text.ts";
 

@@ -4,7 +4,7 @@
  */
 import type { ComponentChild } from "preact";
 import { counterOf, epochOf, type Zxid } from "../../../spec/vocabulary.ts";
-import { nameOf } from "../../../src/web/viewer/atlas.ts";
+import { nameOf } from "../../../src/web/viewer/chart-data.ts";
 import {
   drawCentred,
   drawLeftAligned,

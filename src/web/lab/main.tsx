@@ -10,7 +10,7 @@ import { useEffect, useReducer, useRef, useState } from "preact/hooks";
 import { Lanes } from "../player/lanes.tsx";
 import { ShellPanel } from "../player/shell.tsx";
 import { phasesOf, secondsText } from "../player/state-texts.ts";
-import { type Atlas, atlasOfPage } from "../viewer/atlas.ts";
+import { type ChartData, chartDataOfPage } from "../viewer/chart-data.ts";
 import { allCables, LabEnsemble } from "./lab-ensemble.ts";
 import { Logs } from "./logs.tsx";
 import { linkOf, scenarioOf } from "./scenario-text.ts";
@@ -38,7 +38,7 @@ const LANES_WINDOW_MS = 160;
 /** How long the button for sharing confirms that the link was copied. */
 const COPIED_NOTICE_MS = 2000;
 
-function Lab({ atlas }: { readonly atlas: Atlas }) {
+function Lab({ chartData }: { readonly chartData: ChartData }) {
   const [session, setSession] = useState(
     () => new LabSession(scenarioOf(location.hash) ?? undefined),
   );
@@ -221,7 +221,7 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
             <ServerPanel
               ensemble={ensemble}
               server={selected}
-              atlas={atlas}
+              chartData={chartData}
               act={(action) => session.act(action)}
             />
           ) : (
@@ -251,4 +251,4 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
 // For the browser's console and for tests.
 Object.assign(globalThis, { zoetrope: { LabEnsemble } });
 
-void atlasOfPage().then((atlas) => render(<Lab atlas={atlas} />, document.body));
+void chartDataOfPage().then((chartData) => render(<Lab chartData={chartData} />, document.body));

@@ -4,13 +4,13 @@
  */
 import { ServerHistoryView } from "../player/server-history.tsx";
 import { secondsText } from "../player/state-texts.ts";
-import type { Atlas } from "../viewer/atlas.ts";
+import type { ChartData } from "../viewer/chart-data.ts";
 import type { Action, LabEnsemble } from "./lab-ensemble.ts";
 
 export interface ServerPanelProps {
   readonly ensemble: LabEnsemble;
   readonly server: number;
-  readonly atlas: Atlas;
+  readonly chartData: ChartData;
   act(action: Action): void;
 }
 
@@ -19,7 +19,7 @@ const SLOW_DISK_MS = 400;
 const MAX_LOG_MESSAGES = 3;
 
 /** The panel of the server with the id `server`. */
-export function ServerPanel({ ensemble, server, atlas, act }: ServerPanelProps) {
+export function ServerPanel({ ensemble, server, chartData, act }: ServerPanelProps) {
   const isRunning = ensemble.servers[server - 1]?.running === true;
   const isPaused = ensemble.paused.has(server);
   const hasSlowDisk = ensemble.slowDisks.has(server);
@@ -56,7 +56,7 @@ export function ServerPanel({ ensemble, server, atlas, act }: ServerPanelProps) 
       <ServerHistoryView
         key={server}
         history={isRunning ? ensemble.chartHistory.historyOf(server) : null}
-        atlas={atlas}
+        chartData={chartData}
       >
         {logMessages.map(({ atMs, logMessage }) => (
           <p key={`${atMs}${logMessage.message}`} class={`report ${logMessage.level}`}>

@@ -10,7 +10,7 @@ import { useReducer, useState } from "preact/hooks";
 import type { Recording } from "../../common/incidents/recording.ts";
 import { ServerHistoryView } from "../player/server-history.tsx";
 import { meaningOf } from "../player/state-texts.ts";
-import { type Atlas, atlasOfPage } from "../viewer/atlas.ts";
+import { type ChartData, chartDataOfPage } from "../viewer/chart-data.ts";
 import { Clients } from "./clients.tsx";
 import { headlineOf } from "./headline.ts";
 import { LoadPlot } from "./load-plot.tsx";
@@ -41,7 +41,7 @@ function sourcesOfPage(): readonly Source[] {
   return [location.origin, ...otherUrls].map((url) => new Source(url));
 }
 
-function Live({ atlas }: { readonly atlas: Atlas }) {
+function Live({ chartData }: { readonly chartData: ChartData }) {
   const [sources] = useState(sourcesOfPage);
   const [selected, select] = useState(0);
   const [view, setView] = useState<(typeof VIEWS)[number]>("Charts");
@@ -71,7 +71,7 @@ function Live({ atlas }: { readonly atlas: Atlas }) {
         {sources.map((each, index) => (
           <Card
             key={each.url}
-            atlas={atlas}
+            chartData={chartData}
             source={each}
             selected={index === selected}
             select={() => select(index)}
@@ -98,7 +98,7 @@ function Live({ atlas }: { readonly atlas: Atlas }) {
             <ServerHistoryView
               key={source.url}
               history={history}
-              atlas={atlas}
+              chartData={chartData}
               formatTime={source.formatTime}
             />
           )}
@@ -129,14 +129,14 @@ function Live({ atlas }: { readonly atlas: Atlas }) {
 }
 
 interface CardProps {
-  readonly atlas: Atlas;
+  readonly chartData: ChartData;
   readonly source: Source;
   readonly selected: boolean;
   select(): void;
 }
 
 /** A server's role and last txn. A server that does not serve says what it is waiting for. */
-function Card({ atlas, source, selected, select }: CardProps) {
+function Card({ chartData, source, selected, select }: CardProps) {
   const { status, problem } = source;
   const peer =
     status === null ? undefined : source.chartHistory.historyOf(status.server)?.charts.get("peer");
@@ -154,19 +154,19 @@ function Card({ atlas, source, selected, select }: CardProps) {
       {problem ??
         `last transaction: ${zxid % COUNTER_SPAN} of epoch ${Math.floor(zxid / COUNTER_SPAN)}`}
       {problem === null && status?.mode === null && peer !== undefined && (
-        <span class="waits">{meaningOf(atlas, peer.state)}</span>
+        <span class="waits">{meaningOf(chartData, peer.state)}</span>
       )}
     </button>
   );
 }
 
 const recording = document.getElementById("recording")?.textContent;
-void atlasOfPage().then((atlas) =>
+void chartDataOfPage().then((chartData) =>
   render(
     recording == null ? (
-      <Live atlas={atlas} />
+      <Live chartData={chartData} />
     ) : (
-      <Recorded atlas={atlas} recording={JSON.parse(recording) as Recording} />
+      <Recorded chartData={chartData} recording={JSON.parse(recording) as Recording} />
     ),
     document.body,
   ),

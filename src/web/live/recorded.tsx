@@ -10,7 +10,7 @@ import { historyAt, type Recording } from "../../common/incidents/recording.ts";
 import { Lanes } from "../player/lanes.tsx";
 import { ServerHistoryView } from "../player/server-history.tsx";
 import { phasesOf, timeText } from "../player/state-texts.ts";
-import type { Atlas } from "../viewer/atlas.ts";
+import type { ChartData } from "../viewer/chart-data.ts";
 
 /** Time in ms that is shown before the beginning of an incident. */
 const LEAD_IN_MS = 500;
@@ -23,10 +23,10 @@ const WINDOWS_MS = [2000, 10_000, 60_000] as const;
 
 /** The list of incidents, the controls of the time, and all servers as they were at that time. */
 export function Recorded({
-  atlas,
+  chartData,
   recording,
 }: {
-  readonly atlas: Atlas;
+  readonly chartData: ChartData;
   readonly recording: Recording;
 }) {
   const { incidents, lives } = recording;
@@ -143,7 +143,7 @@ export function Recorded({
         <section aria-label={`Server ${selected}`}>
           <ServerHistoryView
             history={historyNow.historyOf(selected)}
-            atlas={atlas}
+            chartData={chartData}
             formatTime={timeText}
           />
         </section>

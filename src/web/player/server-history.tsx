@@ -6,14 +6,14 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import type { RecordedStep, ServerHistory } from "../../common/incidents/chart-history.ts";
-import type { Atlas } from "../viewer/atlas.ts";
+import type { ChartData } from "../viewer/chart-data.ts";
 import { RunningChart } from "../viewer/viewer.tsx";
 import { meaningOf, SHOWN_CHARTS, secondsText, triggerText } from "./state-texts.ts";
 
 export interface ServerHistoryViewProps {
   /** The states and transitions of the server's charts; null if its process is down. */
   readonly history: ServerHistory | null;
-  readonly atlas: Atlas;
+  readonly chartData: ChartData;
   /** Formats times; by default as seconds of the server's clock. */
   readonly formatTime?: (atMs: number) => string;
   /** Shown below the chart. */
@@ -25,7 +25,7 @@ const MAX_STEPS_SHOWN = 14;
 /** The description, the chart, and the list of its last transitions. */
 export function ServerHistoryView({
   history,
-  atlas,
+  chartData,
   formatTime = secondsText,
   children,
 }: ServerHistoryViewProps) {
@@ -49,7 +49,7 @@ export function ServerHistoryView({
       {peer !== undefined && (
         <p class="now">
           <b>{peer.state}</b> since {formatTime(peer.sinceMs)}, after{" "}
-          <code>{triggerText(peer.eventType)}</code>. {meaningOf(atlas, peer.state)}
+          <code>{triggerText(peer.eventType)}</code>. {meaningOf(chartData, peer.state)}
         </p>
       )}
       <div class="tabs small" role="tablist">
@@ -73,7 +73,7 @@ export function ServerHistoryView({
           </button>
         )}
       </div>
-      <RunningChart key={chart} atlas={atlas} chart={chart} state={shownState} />
+      <RunningChart key={chart} chartData={chartData} chart={chart} state={shownState} />
       {children}
       <ol class="steps" aria-label="Last transitions">
         {history.steps

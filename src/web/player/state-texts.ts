@@ -1,9 +1,9 @@
 /** Texts about the states of a server and about times, which the lab and the live page share. */
 import type { RecordedStep } from "../../common/incidents/chart-history.ts";
-import { type Atlas, lineage } from "../viewer/atlas.ts";
+import { type ChartData, lineage } from "../viewer/chart-data.ts";
 
 /** The description of a state of the peer chart, which has a server's roles and Zab's phases. */
-export function meaningOf({ charts }: Atlas, state: string): string {
+export function meaningOf({ charts }: ChartData, state: string): string {
   const peer = charts.find(({ id }) => id === "peer");
   if (peer === undefined) return "";
   return lineage(peer, state)[0]?.description ?? "";

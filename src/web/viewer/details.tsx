@@ -5,8 +5,8 @@
  */
 import type { ComponentChildren } from "preact";
 import {
-  type Atlas,
   type Chart,
+  type ChartData,
   COVERAGE_SOURCES,
   isIgnored,
   isWithin,
@@ -15,14 +15,14 @@ import {
   SOURCE_WORDS,
   type State,
   type Transition,
-} from "./atlas.ts";
+} from "./chart-data.ts";
 import type { Subject } from "./pane.tsx";
 import { Excerpt, SourceLink } from "./source.tsx";
 import { effectsOf } from "./walk.ts";
 
 /** The props that all components of the panel share. */
 export interface Context {
-  readonly atlas: Atlas;
+  readonly chartData: ChartData;
   readonly chart: Chart;
   /** Selects another state or transition. */
   choose(subject: Subject): void;
@@ -34,7 +34,7 @@ export interface Context {
 export function StateDetails(
   props: Context & { readonly path: string; readonly choices: readonly Transition[] },
 ) {
-  const { atlas, chart, path, choices } = props;
+  const { chartData, chart, path, choices } = props;
   const {
     description,
     entry,
@@ -59,7 +59,7 @@ export function StateDetails(
           <Fact name="On entry">{entry && <Names of={entry} />}</Fact>
           <Fact name="On exit">{exit && <Names of={exit} />}</Fact>
           <Fact name="Source">
-            <SourceLink atlas={atlas} place={place} />
+            <SourceLink chartData={chartData} place={place} />
           </Fact>
           <Fact name="Origin">{originOf(chart, path)}</Fact>
           <Fact name="Checked by">{checksOf(inOrOut)}</Fact>
@@ -86,7 +86,7 @@ export function StateDetails(
 
 /** Describes a transition, with the source code of the guards that decide it. */
 export function TransitionDetails(props: Context & { readonly transition: Transition }) {
-  const { atlas, chart, transition, fire } = props;
+  const { chartData, chart, transition, fire } = props;
   const { event, source, from, to, guard, assigns, handler, description, place, untaken } =
     transition;
   const { always: effects, sometimes } = effectsOf(chart, transition);
@@ -118,7 +118,7 @@ export function TransitionDetails(props: Context & { readonly transition: Transi
           ]}
         </Fact>
         {[...new Set(guardNames)].map((name) => (
-          <Excerpt key={name} atlas={atlas} place={chart.guards[name]!} />
+          <Excerpt key={name} chartData={chartData} place={chart.guards[name]!} />
         ))}
         <Fact name="Effects">
           {handler === undefined && (effects.length > 0 ? <Names of={effects} /> : "none")}
@@ -127,7 +127,7 @@ export function TransitionDetails(props: Context & { readonly transition: Transi
         <Fact name="Handler">{handler && <Names of={[handler]} />}</Fact>
         <Fact name="Assigns">{assigns && <Names of={assigns} />}</Fact>
         <Fact name="Source">
-          <SourceLink atlas={atlas} place={place} />
+          <SourceLink chartData={chartData} place={place} />
         </Fact>
         <Fact name="Origin">{originOf(chart, from)}</Fact>
         <Fact name="Checked by">{untaken ? `nothing: ${untaken}` : checksOf([transition])}</Fact>
@@ -142,8 +142,8 @@ export function TransitionDetails(props: Context & { readonly transition: Transi
 
 /** An action of the proof, and the parts of this chart that implement it. */
 function ActionDetails(props: Context & { readonly name: string }) {
-  const { atlas, chart, name, choose } = props;
-  const { about, guards, place } = atlas.actions[name]!;
+  const { chartData, chart, name, choose } = props;
+  const { about, guards, place } = chartData.actions[name]!;
   const implementsAction = (part: State | Transition) => part.implements?.includes(name);
 
   const link = (text: string, subject: Subject) => (
@@ -164,7 +164,7 @@ function ActionDetails(props: Context & { readonly name: string }) {
       <dl>
         <Fact name="Only if">{guards.join("; ")}</Fact>
         <Fact name="Source">
-          <SourceLink atlas={atlas} place={place} />
+          <SourceLink chartData={chartData} place={place} />
         </Fact>
         <Fact name="In this chart">
           {chart.states

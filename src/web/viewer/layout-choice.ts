@@ -3,7 +3,7 @@
  * open or closed, and the build has computed a layout for each combination. `room` is the size of
  * the pane in px.
  */
-import { isWithin, type Layout, type View } from "./atlas.ts";
+import { isWithin, type Layout, type View } from "./chart-data.ts";
 import { isOpen } from "./picture.tsx";
 
 /** In px. */

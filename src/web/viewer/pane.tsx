@@ -15,7 +15,7 @@ import {
   type Layout,
   type Transition,
   type View,
-} from "./atlas.ts";
+} from "./chart-data.ts";
 import {
   canClose,
   canOpen,

@@ -11,7 +11,7 @@ import {
   type Layout,
   nameOf,
   type TextLine,
-} from "./atlas.ts";
+} from "./chart-data.ts";
 
 export const FONT_FAMILY = "Arial, Helvetica, 'Liberation Sans', sans-serif";
 

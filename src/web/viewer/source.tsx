@@ -3,42 +3,42 @@
  * page contains the files, so it needs neither a network nor a checkout.
  */
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import type { Atlas, Place } from "./atlas.ts";
+import type { ChartData, Place } from "./chart-data.ts";
 
 interface SourceProps {
-  readonly atlas: Atlas;
+  readonly chartData: ChartData;
   readonly place: Place;
 }
 
 /** The lines of a place without their indentation, and a link to the whole file. */
-export function Excerpt({ atlas, place }: SourceProps) {
+export function Excerpt({ chartData, place }: SourceProps) {
   const [file, first, last] = place;
-  const lines = (atlas.files[file] ?? "").split("\n").slice(first - 1, last);
+  const lines = (chartData.files[file] ?? "").split("\n").slice(first - 1, last);
   const indentation = lines[0]?.search(/\S/);
   return (
     <dd class="excerpt">
       <pre>{lines.map((line) => line.slice(indentation)).join("\n")}</pre>
-      <SourceLink atlas={atlas} place={place} />
+      <SourceLink chartData={chartData} place={place} />
     </dd>
   );
 }
 
 /** "spec/quorum.ts:12", which opens the file at that line. */
-export function SourceLink({ atlas, place }: SourceProps) {
+export function SourceLink({ chartData, place }: SourceProps) {
   const [isShown, show] = useState(false);
   return (
     <>
       <button type="button" class="link" onClick={() => show(true)}>
         {place[0]}:{place[1]}
       </button>
-      {isShown && <FileDialog atlas={atlas} place={place} onClose={() => show(false)} />}
+      {isShown && <FileDialog chartData={chartData} place={place} onClose={() => show(false)} />}
     </>
   );
 }
 
 /** A whole file in a modal dialog, with the lines of the place marked. */
 function FileDialog({
-  atlas,
+  chartData,
   place: [file, first, last],
   onClose,
 }: SourceProps & { onClose(): void }) {
@@ -48,7 +48,7 @@ function FileDialog({
     dialog.current?.querySelector("mark")?.scrollIntoView({ block: "start" });
   }, []);
 
-  const lines = (atlas.files[file] ?? "").trimEnd().split("\n");
+  const lines = (chartData.files[file] ?? "").trimEnd().split("\n");
   return (
     // Escape closes only the dialog, and not the details behind it.
     <dialog

@@ -7,14 +7,14 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import {
   AT_ONCE,
-  type Atlas,
   type Chart,
+  type ChartData,
   isIgnored,
   isWithin,
   type Transition,
   type View,
   viewShowing,
-} from "./atlas.ts";
+} from "./chart-data.ts";
 import { Choice, type Context, Names, StateDetails, TransitionDetails } from "./details.tsx";
 import { Pane, type Subject } from "./pane.tsx";
 import { choicesAt, effectsOf, fire, leavesAt, startOf } from "./walk.ts";
@@ -27,7 +27,7 @@ export interface Selection {
 }
 
 export interface ViewerProps {
-  readonly atlas: Atlas;
+  readonly chartData: ChartData;
   /**
    * The view of each pane. A pane changes to another view of the same chart if it has to show a
    * state that its own view lacks.
@@ -57,13 +57,13 @@ interface WalkStep {
  * The panes and the panel of details. The caller keeps the selection, so that it can link to it.
  */
 export function Viewer(props: ViewerProps) {
-  const { atlas, views, selection, select, active, showsCoverage = false } = props;
+  const { chartData, views, selection, select, active, showsCoverage = false } = props;
   const [steps, setSteps] = useState<readonly WalkStep[]>([]);
   const panel = useRef<HTMLElement>(null);
   const lastStep = selection === null ? undefined : steps.at(-1);
 
   const chartOf = (pane: number): Chart =>
-    atlas.charts.find(({ id }) => id === views[pane]?.chart) as Chart;
+    chartData.charts.find(({ id }) => id === views[pane]?.chart) as Chart;
 
   /**
    * The current states of a pane if they are within `path`, otherwise the initial ones of `path`.
@@ -98,7 +98,7 @@ export function Viewer(props: ViewerProps) {
   };
 
   const contextOf = (pane: number): Context => ({
-    atlas,
+    chartData,
     chart: chartOf(pane),
     choose: (subject) => select({ pane, subject }),
     fire(transition) {
@@ -127,7 +127,7 @@ export function Viewer(props: ViewerProps) {
   // For each pane, the transitions that can receive that.
   const sender = views[selection?.pane ?? 0]?.name;
   const receivers = views.map((view, pane) => {
-    const events = atlas.messages
+    const events = chartData.messages
       .filter(([from, effect, to]) => from === sender && to === view.name && sent.includes(effect))
       .flatMap(([, , , caused]) => caused);
     return transitionsFor(events, chartOf(pane), view, lastStep?.leaves[pane]);
@@ -157,7 +157,11 @@ export function Viewer(props: ViewerProps) {
           const selected = selection?.pane === pane ? selection.subject : null;
           const walked = lastStep?.leaves[pane] ?? [];
           const focus = (selected && focusOf(selected)) ?? walked[0] ?? active?.[0] ?? "";
-          const view = viewShowing(atlas, viewShowing(atlas, given, active?.[0] ?? ""), focus);
+          const view = viewShowing(
+            chartData,
+            viewShowing(chartData, given, active?.[0] ?? ""),
+            focus,
+          );
 
           return (
             <Pane
@@ -169,7 +173,7 @@ export function Viewer(props: ViewerProps) {
               active={active ?? []}
               marked={(receivers[pane] ?? []).flatMap((receiver) => [
                 receiver,
-                ...enabledBy(atlas, chartOf(pane), receiver),
+                ...enabledBy(chartData, chartOf(pane), receiver),
               ])}
               isCramped={active !== undefined || views.length > 1}
               showsCoverage={showsCoverage}
@@ -246,25 +250,25 @@ export function Viewer(props: ViewerProps) {
  * commas; it is "" before the chart has started.
  */
 export function RunningChart({
-  atlas,
+  chartData,
   chart,
   state,
 }: {
-  readonly atlas: Atlas;
+  readonly chartData: ChartData;
   readonly chart: string;
   readonly state: string;
 }) {
   const [selection, select] = useState<Selection | null>(null);
-  const views = atlas.views.filter(({ name }) => name === chart);
+  const views = chartData.views.filter(({ name }) => name === chart);
 
   // When the active state moves to another view, the selection is dropped: it would hold the pane
   // in the old view.
-  const shown = viewShowing(atlas, views[0] as View, state.split(",")[0] as string);
+  const shown = viewShowing(chartData, views[0] as View, state.split(",")[0] as string);
   useLayoutEffect(() => select(null), [shown]);
 
   return (
     <Viewer
-      atlas={atlas}
+      chartData={chartData}
       views={views}
       selection={selection}
       select={select}
@@ -307,7 +311,7 @@ function transitionsFor(
 }
 
 /** The eventless transitions whose guards read what this transition assigns. */
-function enabledBy({ files }: Atlas, chart: Chart, { assigns = [] }: Transition): Transition[] {
+function enabledBy({ files }: ChartData, chart: Chart, { assigns = [] }: Transition): Transition[] {
   const reads = (guard: string): boolean => {
     const [file, first, last] = chart.guards[guard] ?? ["", 0, 0];
     const code = (files[file] ?? "")

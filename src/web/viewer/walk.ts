@@ -21,7 +21,7 @@ import {
   parentOf,
   type State,
   type Transition,
-} from "./atlas.ts";
+} from "./chart-data.ts";
 
 /** The result of firing a transition. */
 export interface Walked {

@@ -1,14 +1,14 @@
 /**
- * The atlas is all that the viewer knows about the statecharts of spec/, as plain data: their
- * states and transitions, where the source defines them, and how to draw them. The build computes
- * it from the running charts (scripts/diagrams/atlas.ts), so a page needs no layout engine.
+ * The chart data is all that the viewer knows about the statecharts of spec/: their states and
+ * transitions, where the source defines them, and how to draw them. The build computes it from the
+ * running charts (scripts/diagrams/chart-data.ts), so a page needs no layout engine.
  *
  * A chart is shown in one or more views. A view has several layouts, because the reader can open
  * and close the boxes of states that have states inside.
  */
 
 /** The charts of one page. */
-export interface Atlas {
+export interface ChartData {
   readonly charts: readonly Chart[];
   readonly views: readonly View[];
   readonly messages: readonly Message[];
@@ -227,16 +227,16 @@ export function isIgnored({ to, effects, assigns, handler }: Transition): boolea
 /**
  * `preferred` if it has a box for the state, otherwise the first view of its chart that has one.
  */
-export function viewShowing({ views }: Atlas, preferred: View, path: string): View {
+export function viewShowing({ views }: ChartData, preferred: View, path: string): View {
   const viewsOfChart = views.filter(({ chart }) => chart === preferred.chart);
   const shows = ({ layouts }: View) =>
     layouts.some(({ boxes }) => boxes.some((box) => box.path === path));
   return [preferred, ...viewsOfChart].find(shows) ?? preferred;
 }
 
-/** Unpacks the atlas that harness/pages/viewer-document.tsx has embedded in this page. */
-export async function atlasOfPage(): Promise<Atlas> {
-  const text = document.getElementById("atlas")?.textContent ?? "";
+/** Unpacks the chart data that harness/pages/viewer-document.tsx has embedded in this page. */
+export async function chartDataOfPage(): Promise<ChartData> {
+  const text = document.getElementById("chart-data")?.textContent ?? "";
   const bytes = Uint8Array.from(atob(JSON.parse(text)), (byte) => byte.charCodeAt(0));
   const json = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"));
   return new Response(json).json();

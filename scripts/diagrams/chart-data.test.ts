@@ -5,23 +5,23 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
-import { storedAtlas } from "../../harness/pages/viewer-document.tsx";
+import { storedChartData } from "../../harness/pages/viewer-document.tsx";
 import { charts } from "../../spec/charts.ts";
 import { LabEnsemble } from "../../src/web/lab/lab-ensemble.ts";
-import { AT_ONCE, type Chart, isWithin, type Place } from "../../src/web/viewer/atlas.ts";
+import { AT_ONCE, type Chart, isWithin, type Place } from "../../src/web/viewer/chart-data.ts";
 import { canClose, canOpen, closedIn, layoutWith } from "../../src/web/viewer/layout-choice.ts";
 import { choicesAt, fire, leavesAt } from "../../src/web/viewer/walk.ts";
 import { MESSAGES } from "./messages.ts";
 
-const atlas = storedAtlas(charts.map(({ machine }) => machine.id));
-const chartOf = (id: string) => atlas.charts.find((chart) => chart.id === id) as Chart;
+const chartData = storedChartData(charts.map(({ machine }) => machine.id));
+const chartOf = (id: string) => chartData.charts.find((chart) => chart.id === id) as Chart;
 const textAt = ([file, first, last]: Place): string =>
   readFileSync(inCheckout(file), "utf8")
     .split("\n")
     .slice(first - 1, last)
     .join("\n");
 
-describe.for(atlas.charts)("$id", (chart) => {
+describe.for(chartData.charts)("$id", (chart) => {
   test("the lines of each state, transition and guard contain what is shown about it", () => {
     // A state that spreads another has its description there.
     for (const { path, description, place } of chart.states.filter(
@@ -63,7 +63,7 @@ describe.for(atlas.charts)("$id", (chart) => {
   });
 });
 
-describe.for(atlas.views)("the view $name", (view) => {
+describe.for(chartData.views)("the view $name", (view) => {
   const chart = chartOf(view.chart);
 
   test("has an arrow for each transition between two of its boxes", () => {
@@ -122,7 +122,7 @@ test("a walk by hand can repeat each step of running servers", async () => {
 
 test("the messages between leader and follower name effects and events that the charts have, and no packet is left out", () => {
   const partsOf = (name: string) => {
-    const { chart, role } = atlas.views.find((view) => view.name === name)!;
+    const { chart, role } = chartData.views.find((view) => view.name === name)!;
     const states = chartOf(chart).states.filter(({ path }) => isWithin(path, role));
     const transitions = chartOf(chart).transitions.filter(({ from }) => isWithin(from, role));
     const effects = [

@@ -1,6 +1,6 @@
 /**
- * Turns the xstate charts of spec/ and their layouts into the atlas: the plain data from which the
- * web viewer draws all charts. The atlas's types are in src/web/viewer/atlas.ts.
+ * Turns the xstate charts of spec/ and their layouts into the plain data from which the web viewer
+ * draws all charts. The types of this data are in src/web/viewer/chart-data.ts.
  */
 import type { AnyStateNode } from "xstate";
 import { UNTAKEN } from "../../model-tests/model-based/untaken.ts";
@@ -12,15 +12,15 @@ import {
   type Area,
   type Arrow,
   AT_ONCE,
-  type Atlas,
   type Box,
   type Chart,
+  type ChartData,
   type Layout,
   type State,
   type Text,
   type TextLine,
   type Transition,
-} from "../../src/web/viewer/atlas.ts";
+} from "../../src/web/viewer/chart-data.ts";
 import { tenths } from "../../src/web/viewer/picture.tsx";
 import { type DrawnState, drawnTransitions } from "./chart-model.ts";
 import type { Content } from "./content.ts";
@@ -36,7 +36,7 @@ import type { Line } from "./text.ts";
  * @param places finds the lines of spec/ where each of them is written
  * @param data says which checks take each transition
  */
-export function atlasChart(
+export function serializeChart(
   { machine, sources, origin }: SpecChart,
   places: SpecPlaces,
   data: CoverageData,
@@ -94,7 +94,7 @@ export function atlasChart(
 }
 
 /** Describes the actions of the proved protocol (spec/proof), which transitions can implement. */
-export function atlasActions(places: SpecPlaces): Atlas["actions"] {
+export function serializeActions(places: SpecPlaces): ChartData["actions"] {
   return Object.fromEntries(
     Object.entries(PROTOCOL.actions).map(([name, { about, guards }]) => [
       name,
@@ -104,7 +104,7 @@ export function atlasActions(places: SpecPlaces): Atlas["actions"] {
 }
 
 /** Converts one layout of a chart. Its arrows refer to the chart's transitions by index. */
-export function atlasLayout(
+export function serializeLayout(
   { width, height, states, edges, dots, anywhere, caption }: Placed,
   chart: Chart,
 ): Layout {
