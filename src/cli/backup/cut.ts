@@ -32,7 +32,7 @@ export async function cutHistory({
   aside,
   environment,
 }: CutOptions): Promise<{ readonly firstZxid: Zxid; readonly files: readonly string[] }> {
-  const voters = votersIn((await directory.standing()).epochMetadata);
+  const voters = votersIn((await directory.readEpochFiles()).epochMetadata);
   if (!isWholeEnsemble(1, voters)) {
     throw new Refusal(
       `These files belong to an ensemble of the servers ${voters.join(", ")}, which may have ` +

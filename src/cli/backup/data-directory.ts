@@ -66,8 +66,8 @@ export interface TreeAt {
   readonly remarks: readonly LogMessage[];
 }
 
-/** A server's place in its ensemble, as its files tell. */
-export interface Standing {
+/** What a server's epoch files and its file with the id of the ensemble contain. */
+export interface EpochFileContents {
   /** null if the file is missing or damaged. */
   readonly currentEpoch: Epoch | null;
   readonly epochMetadata: string | null;
@@ -323,9 +323,9 @@ export class DataDirectory {
   }
 
   /**
-   * What the epoch files and the file with the id of the ensemble say, as far as they are whole.
+   * Reads the epoch files and the file with the id of the ensemble, as far as they are intact.
    */
-  async standing(): Promise<Standing> {
+  async readEpochFiles(): Promise<EpochFileContents> {
     const names = new Set((await this.list("snap")).map(({ name }) => name));
     const files = new EpochFiles(this.disk);
     const read = (name: string) => runJob(files.read(name, { exists: names.has(name) }));

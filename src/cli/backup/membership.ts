@@ -55,7 +55,7 @@ export async function startAfresh(directory: DataDirectory, prefix: string): Pro
 
 /** The latest epoch that the server may have promised to follow, as far as any file shows. */
 async function promiseOf(directory: DataDirectory): Promise<Epoch> {
-  const { acceptedEpoch, currentEpoch, epochMetadata } = await directory.standing();
+  const { acceptedEpoch, currentEpoch, epochMetadata } = await directory.readEpochFiles();
 
   // A restore has written this epoch, and no leader has asked for it. It would only keep the server
   // from joining the present leader.
@@ -73,7 +73,7 @@ async function promiseOf(directory: DataDirectory): Promise<Epoch> {
  * @throws Refusal if the server has no whole history of its own
  */
 export async function forgetVoters(directory: DataDirectory): Promise<readonly ServerId[]> {
-  const { currentEpoch, epochMetadata } = await directory.standing();
+  const { currentEpoch, epochMetadata } = await directory.readEpochFiles();
   if (epochMetadata === REPAIR_METADATA || currentEpoch === NO_EPOCH) {
     throw new Refusal(
       "This server was waiting for the data of the others, so its history may be incomplete. " +

@@ -53,11 +53,11 @@ export async function examine(
   config: StorageConfig,
 ): Promise<Copy> {
   const { failure, reach, database, ensembleId } = await verdictOn(directory, config);
-  const standing = await directory.standing();
+  const epochFiles = await directory.readEpochFiles();
 
   // A server that has only ever run alone has no epoch files that could say so.
-  const hasOnlyRunAlone = standing.currentEpoch === null && reach < 2 ** 32;
-  const origin = hasOnlyRunAlone ? "standalone" : originIn(standing.epochMetadata);
+  const hasOnlyRunAlone = epochFiles.currentEpoch === null && reach < 2 ** 32;
+  const origin = hasOnlyRunAlone ? "standalone" : originIn(epochFiles.epochMetadata);
 
   if (reach < 0) database.clear();
   const logs = reach < 0 ? [] : await directory.logs();
@@ -71,8 +71,8 @@ export async function examine(
     failure,
     end,
     lastKnown: await lastKnownIn(directory, reach),
-    ensembleId: ensembleId ?? standing.ensembleId,
-    voters: votersIn(standing.epochMetadata),
+    ensembleId: ensembleId ?? epochFiles.ensembleId,
+    voters: votersIn(epochFiles.epochMetadata),
   };
 }
 

@@ -249,7 +249,7 @@ async function readData(config: ServerConfig, found: FilesCheck): Promise<void> 
   found.differs.push(...warnings.map(({ message }) => withRealPaths(message, config)));
   if (failure !== null) throw new Refusal(explainFailure(failure, config));
 
-  const { epochMetadata } = await open.directory.standing();
+  const { epochMetadata } = await open.directory.readEpochFiles();
   const refusal = config.standalone ? refusalToRunStandalone(epochMetadata, config) : null;
   if (refusal !== null) throw new Refusal(refusal);
 
