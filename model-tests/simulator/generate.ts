@@ -28,7 +28,6 @@ import {
 import { KEEPER, MIXES, TOPIC_NAMES } from "./requests.ts";
 import {
   AIMABLE,
-  CUES,
   ENDINGS,
   FEATURES,
   FUZZY_SNAPSHOTS,
@@ -38,6 +37,7 @@ import {
   REUSED_ENTRIES,
   type Schedule,
   type Step,
+  TXN_TRIGGERS,
   UNSYNCED_LOG,
 } from "./schedule.ts";
 
@@ -68,7 +68,7 @@ const DELAYS = [
 ];
 
 /** Operations that tend to change the leader, or the followers that it has. */
-const UPHEAVALS = [
+const ROLE_CHANGES = [
   "kill-leader",
   "kill-leader",
   "broken links",
@@ -88,7 +88,7 @@ const REQUESTS = ["request", "all request", "pipeline"];
 const ANY_NEMESIS = [...AIMABLE, ...NEMESES.map(({ name }) => name)];
 
 const disruptsEnsemble = (operation: string) =>
-  [...CRASHES, ...UPHEAVALS, "wrong leader"].includes(operation);
+  [...CRASHES, ...ROLE_CHANGES, "wrong leader"].includes(operation);
 
 /** What a run is mostly about: the kinds of operations that it draws from, and its length. */
 interface SwarmProfile {
@@ -123,7 +123,7 @@ const PROFILES = {
       [...DELAYS, "silence"],
       REQUESTS,
       ["silence", "forget the session", "late client", "move", "shorter timeout"],
-      [...DELAYS, ...UPHEAVALS],
+      [...DELAYS, ...ROLE_CHANGES],
     ],
   },
   moves: {
@@ -133,7 +133,7 @@ const PROFILES = {
       [...DELAYS, "all request"],
       ["request"],
       ["move", "several moves", "move between writes", "link breaks behind writes"],
-      [...DELAYS, "move", "move", "close", ...UPHEAVALS],
+      [...DELAYS, "move", "move", "close", ...ROLE_CHANGES],
       ["request", "close", "close", "close", "kill-leader", "broken links"],
     ],
   },
@@ -143,9 +143,9 @@ const PROFILES = {
     operations: [
       [...DELAYS, "late input", "late disk"],
       ["all request"],
-      [...UPHEAVALS, ...CRASHES],
+      [...ROLE_CHANGES, ...CRASHES],
       ["all request", "forget the session"],
-      [...DELAYS, ...UPHEAVALS],
+      [...DELAYS, ...ROLE_CHANGES],
     ],
   },
   leaders: {
@@ -155,7 +155,7 @@ const PROFILES = {
       ["request", "late disk"],
       REQUESTS,
       [...CRASHES, "txn that nobody gets", "broken links"],
-      [...UPHEAVALS, "wrong leader", "wrong leader", "wrong leader", "wrong leader"],
+      [...ROLE_CHANGES, "wrong leader", "wrong leader", "wrong leader", "wrong leader"],
       [...CRASHES, ...CRASHES, ...CRASHES, ...EXACT, ...AIMABLE],
     ],
   },
@@ -177,7 +177,7 @@ const PROFILES = {
       ["syncs between writes", "syncs behind a late link"],
       [...DELAYS, "move", "close", "restart between writes", "observer without followers"],
       ["link breaks behind writes", "all request"],
-      ["all request", "several moves", ...UPHEAVALS],
+      ["all request", "several moves", ...ROLE_CHANGES],
     ],
   },
   minorities: {
@@ -679,7 +679,7 @@ function stepsOf(
         ...(pace === "turns" && { until: random.int(1, random.pick([4, 20, 70])) }),
         ...(DELAYS.includes(operation) &&
           random.chance(0.5) && {
-            endsAt: random.pick([...Object.keys(CUES), "the end of a session"]),
+            endsAt: random.pick([...Object.keys(TXN_TRIGGERS), "the end of a session"]),
           }),
         operation,
         client,

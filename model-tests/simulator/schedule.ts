@@ -122,7 +122,7 @@ export const PHASES = STATES.flatMap(
  * Kinds of txns at whose proposal a fault can end (`Step.endsAt`). The messages that the fault has
  * delayed then arrive while that txn is still uncommitted.
  */
-export const CUES: Readonly<Record<string, (txn: Txn) => boolean>> = {
+export const TXN_TRIGGERS: Readonly<Record<string, (txn: Txn) => boolean>> = {
   "a move": ({ cxid }) => cxid === MOVE_CXID,
   "the end of a session": ({ type }) => type === OpCode.closeSession,
   "a new epoch": ({ zxid }) => zxid % 2 ** 32 === 1,
@@ -149,7 +149,7 @@ const Step = S.Struct({
 
   /** How long the fault lasts, unless a txn of the kind `endsAt` ends it earlier. */
   holdMs: S.NonNegative,
-  endsAt: S.optional(oneOf(Object.keys(CUES))),
+  endsAt: S.optional(oneOf(Object.keys(TXN_TRIGGERS))),
 
   /** Seeds the operation's own random choices. */
   seed: Natural,

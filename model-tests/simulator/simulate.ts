@@ -41,7 +41,6 @@ import {
 import type { Failure } from "./oracle/rules.ts";
 import { RequestSource } from "./requests.ts";
 import {
-  CUES,
   FEATURES,
   FUZZY_SNAPSHOTS,
   OLD_ENSEMBLE,
@@ -49,6 +48,7 @@ import {
   REUSED_ENTRIES,
   type Schedule,
   type Step,
+  TXN_TRIGGERS,
 } from "./schedule.ts";
 import { SecondEnsemble } from "./second-ensemble.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
@@ -355,7 +355,7 @@ class Simulation {
     const end = new AbortController();
     void this.#time.sleep(MAX_RUN_MS, endOfAll).then(() => end.abort());
     this.#cluster.oracle.ledger.watchers.add((txn) => {
-      if (!end.signal.aborted && CUES[endsAt]!(txn)) end.abort(endsAt);
+      if (!end.signal.aborted && TXN_TRIGGERS[endsAt]!(txn)) end.abort(endsAt);
     });
     return end.signal;
   }

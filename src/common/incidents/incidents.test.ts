@@ -13,15 +13,15 @@ import { type Cause, type Incarnation, IncarnationReader } from "./incarnations.
 import { type Incident, incidentsOf } from "./incidents.ts";
 import { sentenceOf } from "./sentences.ts";
 
-interface Plant {
+interface Fault {
   readonly name: string;
   readonly kind: Incident["kind"];
   readonly cause: Cause;
   /** Chooses the affected servers among the leader and its followers. */
   readonly victims: (leader: number, followers: readonly number[]) => readonly number[];
-  readonly act: (ensemble: LabEnsemble, victim: number) => void;
+  readonly inject: (ensemble: LabEnsemble, victim: number) => void;
   /** Ends the fault after a while. */
-  readonly undo?: (ensemble: LabEnsemble, victim: number) => void;
+  readonly heal?: (ensemble: LabEnsemble, victim: number) => void;
 }
 
 const cables = (ensemble: LabEnsemble, victim: number, verb: "cut" | "join"): void => {
@@ -36,34 +36,34 @@ const one = (_: number, [first = 0]: readonly number[]): readonly number[] => [f
 
 const kill = {
   cause: "killed",
-  act: (ensemble, server) => ensemble.act({ do: "kill", server }),
-  undo: (ensemble, server) => ensemble.act({ do: "start", server }),
-} as const satisfies Partial<Plant>;
+  inject: (ensemble, server) => ensemble.act({ do: "kill", server }),
+  heal: (ensemble, server) => ensemble.act({ do: "start", server }),
+} as const satisfies Partial<Fault>;
 const stop = {
   cause: "stopped",
-  act: (ensemble, server) => ensemble.servers[server - 1]?.input({ type: "STOP" }),
-  undo: (ensemble, server) => ensemble.act({ do: "start", server }),
-} as const satisfies Partial<Plant>;
+  inject: (ensemble, server) => ensemble.servers[server - 1]?.input({ type: "STOP" }),
+  heal: (ensemble, server) => ensemble.act({ do: "start", server }),
+} as const satisfies Partial<Fault>;
 const pause = {
   cause: "paused",
-  act: (ensemble, server) => ensemble.act({ do: "pause", server }),
-  undo: (ensemble, server) => ensemble.act({ do: "resume", server }),
-} as const satisfies Partial<Plant>;
+  inject: (ensemble, server) => ensemble.act({ do: "pause", server }),
+  heal: (ensemble, server) => ensemble.act({ do: "resume", server }),
+} as const satisfies Partial<Fault>;
 const cut = {
   cause: "cut off",
-  act: (ensemble, server) => cables(ensemble, server, "cut"),
-  undo: (ensemble, server) => cables(ensemble, server, "join"),
-} as const satisfies Partial<Plant>;
+  inject: (ensemble, server) => cables(ensemble, server, "cut"),
+  heal: (ensemble, server) => cables(ensemble, server, "join"),
+} as const satisfies Partial<Fault>;
 
 const transfer = {
   cause: "transferred",
-  act: (ensemble, server) => {
+  inject: (ensemble, server) => {
     const successor = (server === 1 ? 2 : 1) as ServerId;
     ensemble.servers[server - 1]?.input({ type: "TRANSFER_ORDERED", successor });
   },
-} as const satisfies Partial<Plant>;
+} as const satisfies Partial<Fault>;
 
-const PLANTS: readonly Plant[] = [
+const FAULTS: readonly Fault[] = [
   { name: "the leader is killed", kind: "no leader", victims: leader, ...kill },
   { name: "the leader is stopped", kind: "no leader", victims: leader, ...stop },
   { name: "the leader is paused", kind: "no leader", victims: leader, ...pause },
@@ -96,7 +96,7 @@ describe.for([
   [5, 2],
   [5, 3],
 ] as const)("%i servers, seed %i", ([servers, seed]) => {
-  test.for(PLANTS)("$name", async ({ kind, cause, victims, act, undo }) => {
+  test.for(FAULTS)("$name", async ({ kind, cause, victims, inject, heal }) => {
     const readers = new Map<number, IncarnationReader>();
     const ensemble = new LabEnsemble({
       servers,
@@ -131,7 +131,7 @@ describe.for([
     if (cause === "stopped") {
       for (const victim of chosen) log(victim, "the server stops", { reason: "SIGTERM" });
     }
-    for (const victim of chosen) act(ensemble, victim);
+    for (const victim of chosen) inject(ensemble, victim);
     await ensemble.run(ensemble.clock.nowMs + 12_000);
 
     if (cause === "killed" || cause === "stopped") {
@@ -139,7 +139,7 @@ describe.for([
         log(victim, "Zoetrope 0.1.0 starts", { server: victim, voters: ids });
       }
     }
-    for (const victim of chosen) undo?.(ensemble, victim);
+    for (const victim of chosen) heal?.(ensemble, victim);
     await ensemble.run(ensemble.clock.nowMs + 15_000);
     ensemble.stop();
 
