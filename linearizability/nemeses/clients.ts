@@ -19,7 +19,7 @@ const storm: Nemesis = {
     "many sessions open and close at the same time, " +
     "along with connections that send nothing or random bytes",
   kind: "clients",
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const wave = () =>
       Promise.all([several(PROBES, () => probe(context)), several(SESSIONS, () => visit(context))]);
     const detail = `${SESSIONS} sessions and ${PROBES} connections without a session at a time`;
@@ -58,11 +58,11 @@ const slowReaders: Nemesis = {
   name: "slow-readers",
   about: "clients request large replies and read them slowly",
   kind: "clients",
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const { workloadContext, random } = context;
     const groups = await Promise.all([workloadContext.openLinks(), workloadContext.openLinks()]);
     const clients: RecordedClient[] = [];
-    const lifts: (() => void)[] = [];
+    const heals: (() => void)[] = [];
 
     await context.fault(context.cluster.ids, "readers that do not drain their sockets", {
       inject: async () => {
@@ -71,7 +71,7 @@ const slowReaders: Nemesis = {
           clients.push(client);
           await attempt(() => client.zk.create("/large", "x".repeat(100_000)));
         }
-        for (const group of groups) lifts.push(group.trickle(2000));
+        for (const group of groups) heals.push(group.trickle(2000));
       },
       during: async () => {
         for (const client of clients) {
@@ -80,7 +80,7 @@ const slowReaders: Nemesis = {
         await context.hold(holdMs);
       },
       heal: async () => {
-        for (const lift of lifts) lift();
+        for (const heal of heals) heal();
         await Promise.all(clients.map((client) => workloadContext.close(client)));
         await Promise.all(groups.map((group) => group.close()));
       },

@@ -18,7 +18,7 @@ import { startAll } from "./processes.ts";
 const APACHE_START_MS = 8000;
 const SYNCED_WITHIN_MS = 30_000;
 
-/** `Machine.excused` of a server whose damage may be of a kind that it cannot notice. */
+/** `Machine.mayExitBecause` of a server whose damage may be of a kind that it cannot notice. */
 export const MAY_NOT_NOTICE = "its files are damaged";
 
 const NEEDS_OTHERS = "the other servers must be a quorum";
@@ -27,11 +27,7 @@ const NEEDS_OTHERS = "the other servers must be a quorum";
 type Damage = (files: DataFiles, random: Random) => string | null;
 
 /** Kills a server, damages its files, starts it, and waits until all servers serve again. */
-async function strikeWithDamage(
-  context: NemesisContext,
-  kind: string,
-  damage: Damage,
-): Promise<void> {
+async function injectDamage(context: NemesisContext, kind: string, damage: Damage): Promise<void> {
   const member = await context.victim(0.4);
   const files = context.cluster.disks.files(member);
 
@@ -42,7 +38,7 @@ async function strikeWithDamage(
   await context.fault([member.id], `${kind} of server ${member.id} while it is down`, {
     inject: async () => {
       member.heldDown = true;
-      member.excused = MAY_NOT_NOTICE;
+      member.mayExitBecause = MAY_NOT_NOTICE;
       await member.kill();
       done = damage(files, context.random);
     },
@@ -62,7 +58,7 @@ async function strikeWithDamage(
       setAside(files);
     },
     heal: async () => {
-      member.excused = null;
+      member.mayExitBecause = null;
       startAll([member]);
       // Another fault may keep a server away. The next damage waits again before it begins.
       await untilAllServeOrTimeout(context, SYNCED_WITHIN_MS);
@@ -315,7 +311,7 @@ export const BIT_ROT: Nemesis = {
     const observers = servers.filter((server) => !voters.includes(server));
     fragile.set(cluster, [...random.shuffled(voters).slice(quorum), ...observers]);
   },
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const { cluster, random } = context;
     const member = random.pick(fragile.get(cluster)!);
     const files = cluster.disks.files(member);
@@ -358,7 +354,7 @@ function nemesis(name: string, about: string, kind: string, damage: Damage): Nem
     kind: "process",
     exclusive: true,
     lacks,
-    strike: (context) => strikeWithDamage(context, kind, damage),
+    injectFault: (context) => injectDamage(context, kind, damage),
   };
 }
 

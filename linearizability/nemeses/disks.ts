@@ -4,7 +4,7 @@
  * them.
  */
 
-import type { Lift, Machine } from "../../harness/processes/testbed.ts";
+import type { Heal, Machine } from "../../harness/processes/testbed.ts";
 import { ids, type Nemesis, type NemesisContext, named } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 
@@ -15,18 +15,18 @@ async function slowSyncs(
   holdMs: number,
   delayMs = context.random.int(100, 400),
 ): Promise<void> {
-  const lifts: Lift[] = [];
+  const heals: Heal[] = [];
   await context.fault(
     ids(members),
     `every write to the disk of ${named(members)} takes ${delayMs} ms more`,
     {
       inject: async () => {
         for (const member of members) {
-          if (member.healthy) lifts.push(await context.cluster.disks.slow(member, delayMs));
+          if (member.healthy) heals.push(await context.cluster.disks.slow(member, delayMs));
         }
       },
       during: () => context.hold(holdMs),
-      heal: () => Promise.all(lifts.map((lift) => lift())),
+      heal: () => Promise.all(heals.map((heal) => heal())),
     },
   );
 }
@@ -47,7 +47,7 @@ const slowFollower: Nemesis = {
   about: "a follower's disk is slow",
   kind: "process",
   needs: "failing syncs",
-  strike: async (context, holdMs) => slowSyncs(context, [await context.follower()], holdMs),
+  injectFault: async (context, holdMs) => slowSyncs(context, [await context.follower()], holdMs),
 };
 
 const slowLeader: Nemesis = {
@@ -55,7 +55,7 @@ const slowLeader: Nemesis = {
   about: "the leader's disk is slow",
   kind: "process",
   needs: "failing syncs",
-  strike: async (context, holdMs) => slowSyncs(context, [await context.leader()], holdMs),
+  injectFault: async (context, holdMs) => slowSyncs(context, [await context.leader()], holdMs),
 };
 
 const slowMajority: Nemesis = {
@@ -63,7 +63,7 @@ const slowMajority: Nemesis = {
   about: "more than half of the disks are slow, and so is every write",
   kind: "process",
   needs: "failing syncs",
-  strike: (context, holdMs) => {
+  injectFault: (context, holdMs) => {
     const members = context.random
       .shuffled(context.cluster.voters)
       .slice(0, context.cluster.quorum);
@@ -77,7 +77,7 @@ const stalled: Nemesis = {
   kind: "process",
   aimable: true,
   needs: "failing syncs",
-  strike: async (context, holdMs) => stall(context, await context.victim(), holdMs),
+  injectFault: async (context, holdMs) => stall(context, await context.victim(), holdMs),
 };
 
 const stalledLeader: Nemesis = {
@@ -85,7 +85,7 @@ const stalledLeader: Nemesis = {
   about: "the leader's disk completes nothing for as long as the fault lasts",
   kind: "process",
   needs: "failing syncs",
-  strike: async (context, holdMs) => stall(context, await context.leader(), holdMs),
+  injectFault: async (context, holdMs) => stall(context, await context.leader(), holdMs),
 };
 
 const failingSync: Nemesis = {
@@ -95,21 +95,21 @@ const failingSync: Nemesis = {
   kind: "process",
   aimable: true,
   needs: "failing syncs",
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const member = await context.victim();
     if (!member.healthy) return;
 
-    let lift: Lift = () => {};
+    let heal: Heal = () => {};
     await context.fault([member.id], `the disk of server ${member.id} fails with EIO`, {
       inject: async () => {
-        member.excused = "its disk fails";
+        member.mayExitBecause = "its disk fails";
         member.heldDown = true;
-        lift = await context.cluster.disks.fail(member);
+        heal = await context.cluster.disks.fail(member);
       },
       during: () => context.hold(holdMs),
       heal: async () => {
-        await lift();
-        member.excused = null;
+        await heal();
+        member.mayExitBecause = null;
         startAll([member]);
       },
     });
@@ -122,21 +122,21 @@ const fullDisk: Nemesis = {
   kind: "process",
   aimable: true,
   needs: "a small disk",
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const { disks } = context.cluster;
     const victim = await context.victim();
     const member = disks.small.includes(victim) ? victim : context.random.pick(disks.small);
 
-    let lift: Lift = () => {};
+    let heal: Heal = () => {};
     await context.fault([member.id], `the disk of server ${member.id} is full`, {
       inject: () => {
-        member.excused = "its disk is full";
-        lift = disks.fill(member);
+        member.mayExitBecause = "its disk is full";
+        heal = disks.fill(member);
       },
       during: () => context.hold(holdMs),
       heal: () => {
-        lift();
-        member.excused = null;
+        heal();
+        member.mayExitBecause = null;
         startAll([member]);
       },
     });

@@ -5,7 +5,7 @@
  */
 
 import {
-  type Lift,
+  type Heal,
   type Machine,
   PEER_PORTS,
   type PeerPort,
@@ -43,7 +43,7 @@ async function partition(context: NemesisContext, plan: Plan, holdMs: number): P
   const { cluster } = context;
   const { targets, detail, broken } = plan;
   const style: Style = plan.style ?? (context.random.chance(0.6) ? "silent" : "reset");
-  const lifts: Lift[] = [];
+  const heals: Heal[] = [];
 
   // An ensemble that somebody else has started has no proxies between its servers. The user's
   // adapter isolates a server there, in its own style.
@@ -52,41 +52,41 @@ async function partition(context: NemesisContext, plan: Plan, holdMs: number): P
 
   await context.fault(ids(targets), isByAdapter ? detail : `${detail}, ${effect}`, {
     inject: () => {
-      lifts.push(...blockLinks(context, plan, style));
+      heals.push(...blockLinks(context, plan, style));
       if (style === "reset") resetRefused(context);
       if (!isByAdapter) return undefined;
-      return cluster.isolate!(targets[0]!).then((rejoin) => lifts.push(rejoin));
+      return cluster.isolate!(targets[0]!).then((rejoin) => heals.push(rejoin));
     },
     during: async () => {
       await plan.first?.();
       await context.hold(holdMs);
     },
     heal: () => {
-      for (const lift of lifts) lift();
+      for (const heal of heals) heal();
     },
   });
 }
 
 /** Blocks the directions that the plan names. Returns the functions that unblock them. */
-function blockLinks({ cluster: { network } }: NemesisContext, plan: Plan, style: Style): Lift[] {
+function blockLinks({ cluster: { network } }: NemesisContext, plan: Plan, style: Style): Heal[] {
   const { broken, ports = PEER_PORTS, unreachable = [] } = plan;
   const fault = style === "silent" ? { hold: true } : { refuse: true };
   const isBroken = (fromId: number, toId: number) =>
     broken.some(([from, to]) => from.id === fromId && to.id === toId);
-  const lifts: Lift[] = [];
+  const heals: Heal[] = [];
 
   for (const { from, to, kind, forth, back } of network.peerLinks) {
     if (!ports.some((port) => port === kind)) continue;
-    if (isBroken(from, to)) lifts.push(forth.disturb(fault));
-    if (isBroken(to, from)) lifts.push(back.disturb(fault));
+    if (isBroken(from, to)) heals.push(forth.disturb(fault));
+    if (isBroken(to, from)) heals.push(back.disturb(fault));
   }
 
   for (const { to, forth, back } of network.clientLinks) {
     if (unreachable.some(({ id }) => id === to)) {
-      lifts.push(forth.disturb(fault), back.disturb(fault));
+      heals.push(forth.disturb(fault), back.disturb(fault));
     }
   }
-  return lifts;
+  return heals;
 }
 
 /** Resets the open connections of all links that refuse new ones. */
@@ -114,7 +114,7 @@ const halves: Nemesis = {
   about: "a minority and a majority cannot reach each other",
   kind: "network",
   lacks: ({ servers }) => (servers < 3 ? "fewer than three servers have no minority" : null),
-  strike: (context, holdMs) => {
+  injectFault: (context, holdMs) => {
     const minority = context.minority();
     const broken = bothWays(minority, without(context, minority));
     return partition(
@@ -130,7 +130,7 @@ const isolatedLeader: Nemesis = {
   about: "no server can reach the leader, and it can reach none; clients still can",
   kind: "network",
   changesLeader: true,
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const leader = await context.leader();
     const broken = bothWays([leader], without(context, [leader]));
 
@@ -150,7 +150,7 @@ const deafLeader: Nemesis = {
   about: "the leader sends, but hears no other server",
   kind: "network",
   changesLeader: true,
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const leader = await context.leader();
     const broken = without(context, [leader]).map((other) => [other, leader] as const);
     await partition(
@@ -170,7 +170,7 @@ const hub: Nemesis = {
   name: "partition-hub",
   about: "only the links of one follower still work",
   kind: "network",
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const follower = await context.follower();
     const others = without(context, [follower]);
     const broken = bothWays(others, others).filter(([from, to]) => from !== to);
@@ -190,7 +190,7 @@ const deposedLeader: Nemesis = {
   kind: "network",
   changesLeader: true,
   lacks: ({ servers }) => (servers < 3 ? "the other servers must be a quorum" : null),
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const { cluster, random, workloadContext } = context;
     const leader = await context.leader();
     const others = without(context, [leader]);
@@ -223,7 +223,7 @@ const isolatedOne: Nemesis = {
   about: "a follower and the other servers cannot reach each other; clients still reach it",
   kind: "network",
   aimable: true,
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const server = await context.follower();
     const broken = bothWays([server], without(context, [server]));
     await partition(
@@ -238,7 +238,7 @@ const random: Nemesis = {
   name: "partition-random",
   about: "each direction between two servers works or not, by chance",
   kind: "network",
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const { servers } = context.cluster;
     const share = context.random.next() * 0.6;
     const broken = servers.flatMap((from) =>
@@ -256,7 +256,7 @@ const bridge: Nemesis = {
   name: "partition-bridge",
   about: "two halves that only one server in the middle can reach",
   kind: "network",
-  strike: (context, holdMs) => {
+  injectFault: (context, holdMs) => {
     const [middle, ...rest] = context.random.shuffled(context.cluster.servers) as [
       Machine,
       ...Machine[],
@@ -277,7 +277,7 @@ const ring: Nemesis = {
   about: "each server can reach a majority, but each a different one",
   kind: "network",
   lacks: ({ servers }) => (servers < 5 ? "a ring of majorities takes five servers" : null),
-  strike: (context, holdMs) => {
+  injectFault: (context, holdMs) => {
     const order = context.random.shuffled(context.cluster.servers);
     const count = order.length;
 
@@ -301,7 +301,7 @@ const oneWay: Nemesis = {
   about: "one server can only receive, or only send",
   kind: "network",
   aimable: true,
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const server = await context.victim(0.6);
     const others = without(context, [server]);
     const isMute = context.random.chance(0.5);
@@ -318,7 +318,7 @@ const clientsOnly: Nemesis = {
   name: "partition-clients",
   about: "clients cannot reach some of the servers, which reach each other",
   kind: "network",
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const leader = await context.leader();
     const unreachable = context.random.chance(0.5) ? [leader] : context.minority();
     if (unreachable.length === 0) return;
@@ -332,7 +332,7 @@ const quorumPorts: Nemesis = {
   about: "the quorum ports are unreachable, but the election ports are not",
   kind: "network",
   changesLeader: true,
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const leader = await context.leader();
     const broken = bothWays([leader], without(context, [leader]));
     const detail = `quorum ports of the leader ${leader.id} cut, election ports not`;
@@ -344,7 +344,7 @@ const electionPorts: Nemesis = {
   name: "partition-election-ports",
   about: "one follower's election connections are cut, and its quorum port is not",
   kind: "network",
-  strike: async (context, holdMs) => {
+  injectFault: async (context, holdMs) => {
     const server = await context.follower();
     const broken = bothWays([server], without(context, [server]));
     const detail = `election ports of server ${server.id} cut, quorum ports not`;

@@ -5,10 +5,10 @@
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 import { STATES } from "./coverage.ts";
-import { EXCUSES, excuseName } from "./oracle/excuses.ts";
 import { REQUEST_NAMES } from "./oracle/messages.ts";
 import { RULES } from "./oracle/rules.ts";
-import { ACT_NAMES, type Schedule } from "./schedule.ts";
+import { TOLERATED_ERRORS, toleratedErrorName } from "./oracle/tolerated-errors.ts";
+import { OPERATION_NAMES, type Schedule } from "./schedule.ts";
 import type { Outcome } from "./simulate.ts";
 
 /** Real time after which a run is given up. The average run takes half a second. */
@@ -112,8 +112,8 @@ export class Campaign {
     return {
       rules: absent(Object.keys(RULES)),
       "successful requests": REQUEST_NAMES.filter((name) => !this.counts.has(`${name} OK`)),
-      acts: absent(ACT_NAMES),
-      excuses: absent(EXCUSES.map(excuseName)),
+      operations: absent(OPERATION_NAMES),
+      "tolerated errors": absent(TOLERATED_ERRORS.map(toleratedErrorName)),
       states: STATES.filter((state) => !this.#states.has(state)),
     };
   }

@@ -127,7 +127,7 @@ export class Endings {
     this.#cluster.disturb();
     for (const client of this.#clients.splice(0)) client.vanish();
 
-    const problem = await disaster.strike();
+    const problem = await disaster.restore();
     this.#cluster.oracle.verdict.require("RestoreBeginsAnew", problem === null, () => problem!);
   }
 
@@ -151,13 +151,13 @@ export class Endings {
 
   /** Tells the oracle that the time without faults has been interrupted. */
   #announceBriefFault(): void {
-    const lift = this.#cluster.disturb();
-    lift();
+    const heal = this.#cluster.disturb();
+    heal();
   }
 
   /**
    * Without heartbeats, a server that has accepted a later epoch than its leader's cannot join that
-   * leader, as in Apache ZooKeeper. The oracle excuses this, and the leader is restarted.
+   * leader, as in Apache ZooKeeper. The oracle tolerates this, and the leader is restarted.
    */
   #restartUnjoinableLeader(): void {
     const cluster = this.#cluster;
@@ -172,8 +172,8 @@ export class Endings {
     });
     if (leftOut === undefined) return;
 
-    oracle.excuses.record(leftOut.id, "later epoch without heartbeats");
-    if (oracle.excuses.covers(leftOut.id, "left out")) {
+    oracle.tolerance.record(leftOut.id, "later epoch without heartbeats");
+    if (oracle.tolerance.allows(leftOut.id, "left out")) {
       this.#announceBriefFault();
       void leader.kill();
       leader.start();

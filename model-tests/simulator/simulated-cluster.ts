@@ -1,13 +1,13 @@
 /**
- * The simulator's testbed (../../harness/processes/testbed.ts): an ensemble of production's servers with
- * simulated time, network and disks. Workloads and nemeses use it as they use an ensemble of real
- * processes. It also connects the servers to the oracle, and tells the oracle when the ensemble is
- * quiet, that is, free of faults and of their effects.
+ * The simulator's testbed (../../harness/processes/testbed.ts): an ensemble of production's servers
+ * with simulated time, network and disks. Workloads and nemeses use it as they use an ensemble of
+ * real processes. It also connects the servers to the oracle, and tells the oracle when the
+ * ensemble is quiet, that is, free of faults and of their effects.
  */
 
 import type {
   Disks,
-  Lift,
+  Heal,
   LinkKind,
   Machine,
   Role,
@@ -95,7 +95,7 @@ export class SimulatedCluster implements Testbed {
     this.oracle = new Oracle({
       config: this.#configOf(1, this.ids),
       clock: time.clock,
-      tell: logged,
+      addToTimeline: logged,
       voters: this.ids.slice(0, voters),
       groups: options.groups,
       answerMs: 60 + 60 * (networkMs + diskMs),
@@ -193,7 +193,7 @@ export class SimulatedCluster implements Testbed {
   }
 
   /** Announces a fault. The oracle sets no deadlines until the returned function is called. */
-  disturb(): Lift {
+  disturb(): Heal {
     this.#faults++;
     this.oracle.disturbed();
     return () => this.#faults--;
@@ -304,7 +304,7 @@ export class SimulatedCluster implements Testbed {
   }
 
   async probe({ id }: Machine, port: LinkKind, bytes: Buffer, forMs: number): Promise<void> {
-    if (port !== "client") this.oracle.excuses.record(id, "stranger", forMs);
+    if (port !== "client") this.oracle.tolerance.record(id, "stranger", forMs);
     const stream = this.network.connect(`s${id}:${PORTS[port]}`, {
       host: "unknown",
       connected: () => stream.write(bytes),

@@ -1,8 +1,8 @@
 /**
  * Turns the model of a client recipe into a fast-check property. fast-check draws commands: call
  * the recipe, release, abort, cut a client's links, and so on. They run as a workload in a
- * simulated run, while nemeses strike the servers. stage.ts has the clients and the checks that all
- * recipes share.
+ * simulated run, while nemeses inject faults into the servers. stage.ts has the clients and the
+ * checks that all recipes share.
  */
 import fc from "fast-check";
 import type {
@@ -12,8 +12,8 @@ import type {
 import { ZooKeeperError } from "../../../src/client/index.ts";
 import type { Disturbance } from "../../../src/testing/host/wire.ts";
 import { Random } from "../../../src/testing/random.ts";
-import { ACTS } from "../acts.ts";
 import { scheduleOf } from "../generate.ts";
+import { OPERATIONS } from "../operations.ts";
 import type { Schedule } from "../schedule.ts";
 import { simulate } from "../simulate.ts";
 import type { SimulatedCluster } from "../simulated-cluster.ts";
@@ -21,9 +21,9 @@ import { type RecipeModel, Stage } from "./stage.ts";
 
 const ACTORS = 3;
 const MAX_COMMANDS = 200;
-const MAX_STRIKES = 10;
+const MAX_FAULTS = 10;
 
-/** The strikes are spread over this time. */
+/** The faults are spread over this time. */
 const FAULT_MS = 8000;
 const SESSION_MS = 1500;
 
@@ -101,12 +101,12 @@ function commandsOf(): fc.Arbitrary<Command>[] {
       command(`cut(${index}, ${kind}, ${ms})`, ({ stage, context }) => {
         const { links } = stage.actors[index]!.links;
         const [forth, back] = CUTS[kind]!;
-        const lifts = links.flatMap((link) => [link.forth.disturb(forth), link.back.disturb(back)]);
+        const heals = links.flatMap((link) => [link.forth.disturb(forth), link.back.disturb(back)]);
         if (kind === "reset") for (const link of links) link.reset();
 
         void context.sleep(ms).then(() => {
           if (kind.endsWith("then reset")) for (const link of links) link.reset();
-          for (const lift of lifts) lift();
+          for (const heal of heals) heal();
         });
       }),
     );
@@ -131,23 +131,26 @@ function commandsOf(): fc.Arbitrary<Command>[] {
   ];
 }
 
-/** A schedule with this number of strikes by nemeses, at even intervals. */
-function scheduleFor(seed: number, strikes: number): Schedule {
+/** A schedule with this number of faults from nemeses, at even intervals. */
+function scheduleFor(seed: number, faults: number): Schedule {
   const drawn = scheduleOf(seed, { focus: ["with:workload"] });
   const random = new Random(seed);
 
   // The last step is no fault. It only keeps the load running for one more interval.
-  const steps = Array.from({ length: strikes + 1 }, (_, at) => ({
+  const steps = Array.from({ length: faults + 1 }, (_, at) => ({
     ...({
-      waitMs: FAULT_MS / (strikes + 1),
+      waitMs: FAULT_MS / (faults + 1),
       client: 0,
       server: "any server",
       seed: random.below(2 ** 31),
     } as const),
-    act:
-      at === strikes
+    operation:
+      at === faults
         ? "request"
-        : random.pick(["kill-leader", ...drawn.acts.filter((act) => !(act in ACTS))]),
+        : random.pick([
+            "kill-leader",
+            ...drawn.operations.filter((operation) => !(operation in OPERATIONS)),
+          ]),
     holdMs: random.pick([20, 500, 4000]) * random.next(),
   }));
 
@@ -180,9 +183,9 @@ export function recipeProperty(modelOf: (stage: Stage) => RecipeModel, seen: Map
 
   return fc.asyncProperty(
     seeds,
-    fc.noBias(fc.nat(MAX_STRIKES)),
+    fc.noBias(fc.nat(MAX_FAULTS)),
     commands,
-    async (seed, strikes, drawn) => {
+    async (seed, faults, drawn) => {
       const workloadOf = (cluster: SimulatedCluster): Workload => {
         const stage = new Stage(cluster, seed, SESSION_MS, seen);
         const recipe = modelOf(stage);
@@ -203,7 +206,7 @@ export function recipeProperty(modelOf: (stage: Stage) => RecipeModel, seen: Map
         };
       };
 
-      const { failures } = await simulate(scheduleFor(seed, strikes), { workloadOf });
+      const { failures } = await simulate(scheduleFor(seed, faults), { workloadOf });
       if (failures.length > 0) throw new Error(`${failures[0]!.name}: ${failures[0]!.detail}`);
     },
   );

@@ -1,13 +1,14 @@
 /**
- * The acts of the simulator. An act is what one step of a schedule (schedule.ts) does: something
- * that a client or an operator does, or a fault that needs more control than real processes allow.
- * A step can also run a nemesis (../nemeses), which works on processes too.
+ * The operations of the simulator. An operation is what one step of a schedule (schedule.ts) does:
+ * something that a client or an operator does, or a fault that needs more control than real
+ * processes allow. A step can also run a nemesis (linearizability/nemeses), which works on
+ * processes too.
  *
- * Saved schedules refer to acts by name, so the names must not change.
+ * Saved schedules refer to operations by name, so the names must not change.
  */
 
 import { SUPER_LOGIN } from "../../harness/processes/super-user.ts";
-import type { Lift, Route } from "../../harness/processes/testbed.ts";
+import type { Heal, Route } from "../../harness/processes/testbed.ts";
 import { noticedDamage } from "../../linearizability/nemeses/damage.ts";
 import { INQUIRY_INTERVAL_MS } from "../../spec/ensemble/observed-server.machine.ts";
 import { counterOf, type ServerId, type Zxid } from "../../spec/vocabulary.ts";
@@ -26,13 +27,13 @@ import type { SimulatedMachine } from "./simulated-machine.ts";
 import { PORTS } from "./simulated-routes.ts";
 import type { WireClient } from "./wire-client.ts";
 
-/** What an act works with. simulate.ts builds one for each step. */
-interface ActContext {
+/** What an operation works with. simulate.ts builds one for each step. */
+interface OperationContext {
   readonly cluster: SimulatedCluster;
   readonly requests: RequestSource;
   readonly clients: readonly WireClient[];
 
-  /** null unless the schedule has the act "second ensemble". */
+  /** null unless the schedule has the operation "second ensemble". */
   readonly secondEnsemble: SecondEnsemble | null;
 
   /** The client and the server that the step names. */
@@ -47,8 +48,8 @@ interface ActContext {
   sleep(ms: number): Promise<void>;
 }
 
-/** An act that takes time returns a promise. */
-type Act = (context: ActContext) => unknown;
+/** An operation that takes time returns a promise. */
+type Operation = (context: OperationContext) => unknown;
 
 const FOUR_LETTER_WORDS = COMMANDS.flatMap(({ word }) => word ?? []);
 const STEADY_REQUEST_COUNT = 12;
@@ -67,13 +68,20 @@ const NOISE = {
 const WITHIN_MS = 8000;
 
 /** Sends `count` random requests, and rarely one more that lacks its last few bytes. */
-function sendRequests({ requests, random }: ActContext, client: WireClient, count: number): void {
+function sendRequests(
+  { requests, random }: OperationContext,
+  client: WireClient,
+  count: number,
+): void {
   client.send(Array.from({ length: count }, () => requests.next(random)).flat());
   if (requests.rarely) client.send(requests.next(random), random.int(1, 9));
 }
 
 /** Lets random clients send one request after the other, faster than the servers answer. */
-async function sendStream(context: ActContext, draw: () => readonly Request[]): Promise<void> {
+async function sendStream(
+  context: OperationContext,
+  draw: () => readonly Request[],
+): Promise<void> {
   const { clients, cluster, random, sleep } = context;
   for (let left = random.int(8, 24); left > 0; left--) {
     random.pick(clients).send(draw());
@@ -82,12 +90,14 @@ async function sendStream(context: ActContext, draw: () => readonly Request[]): 
 }
 
 /** Lets each client send a few requests. */
-function sendFromAll(context: ActContext): void {
+function sendFromAll(context: OperationContext): void {
   for (const client of context.clients) sendRequests(context, client, context.random.int(1, 3));
 }
 
-/** These acts are not faults: the servers must handle them without loss or delay for others. */
-export const ORDINARY_ACTS = {
+/**
+ * These operations are not faults: the servers must handle them without loss or delay for others.
+ */
+export const ORDINARY_OPERATIONS = {
   request: (context) => sendRequests(context, context.client, context.random.int(1, 3)),
 
   pipeline: (context) => sendRequests(context, context.client, context.random.int(4, 24)),
@@ -211,19 +221,22 @@ export const ORDINARY_ACTS = {
   snapshot: ({ server }) => server.process.input({ type: "SNAPSHOT_ORDERED" }),
 
   purge: ({ server }) => server.purge(),
-} satisfies Record<string, Act>;
+} satisfies Record<string, Operation>;
 
 /** Waits for as long as the step's fault lasts, and then calls the functions that end the fault. */
-async function holdThenLift({ sleep, holdMs }: ActContext, lifts: readonly Lift[]): Promise<void> {
+async function holdThenHeal(
+  { sleep, holdMs }: OperationContext,
+  heals: readonly Heal[],
+): Promise<void> {
   await sleep(holdMs);
-  for (const lift of lifts) lift();
+  for (const heal of heals) heal();
 }
 
 /**
  * Chooses among the links between the step's server and other servers: all of its quorum links or
  * about half of them, and sometimes its election links too.
  */
-function chooseLinks({ cluster, server: { id }, random }: ActContext): Route[] {
+function chooseLinks({ cluster, server: { id }, random }: OperationContext): Route[] {
   const share = random.pick([1, 1, 0.5]);
   const withElections = random.chance(0.3);
   return cluster.network.peerLinks.filter(
@@ -233,7 +246,7 @@ function chooseLinks({ cluster, server: { id }, random }: ActContext): Route[] {
 }
 
 /** Holds back the bytes that the step's server sends to other servers, or receives from them. */
-function holdTraffic(context: ActContext, direction: "outgoing" | "incoming"): Lift[] {
+function holdTraffic(context: OperationContext, direction: "outgoing" | "incoming"): Heal[] {
   return chooseLinks(context).map(({ from, forth, back }) => {
     const isOpenedByServer = from === context.server.id;
     const wires = isOpenedByServer
@@ -249,7 +262,7 @@ function restart(server: SimulatedMachine): void {
 }
 
 /** The lines of all members, in which the step's server and some others have changed roles. */
-function changeRoles({ cluster, server, random }: ActContext): {
+function changeRoles({ cluster, server, random }: OperationContext): {
   all: string[];
   changed: string[];
 } {
@@ -267,7 +280,7 @@ function changeRoles({ cluster, server, random }: ActContext): {
 }
 
 /** Sends a reconfig with these fields, mostly after the login that it needs. */
-function sendReconfig({ client, random }: ActContext, fields: object): void {
+function sendReconfig({ client, random }: OperationContext, fields: object): void {
   const login = { type: OpCode.auth, kind: 0, scheme: "digest", auth: Buffer.from(SUPER_LOGIN) };
   const reconfig = {
     type: OpCode.reconfig,
@@ -281,7 +294,7 @@ function sendReconfig({ client, random }: ActContext, fields: object): void {
 }
 
 /** Orders each leader to transfer its leadership, and returns the successor. */
-function orderTransfer({ cluster, server, random }: ActContext): SimulatedMachine {
+function orderTransfer({ cluster, server, random }: OperationContext): SimulatedMachine {
   const successor = cluster.role(server) === "leading" ? random.pick(cluster.servers) : server;
 
   for (const other of cluster.servers) {
@@ -296,7 +309,10 @@ function orderTransfer({ cluster, server, random }: ActContext): SimulatedMachin
  * Lets a client write until the condition holds, and returns whether that has happened in time. An
  * error txn would not do, because it carries no digest.
  */
-function writeUntil({ cluster, clients }: ActContext, condition: () => boolean): Promise<boolean> {
+function writeUntil(
+  { cluster, clients }: OperationContext,
+  condition: () => boolean,
+): Promise<boolean> {
   const write = { type: OpCode.setData, path: "/", data: null, version: -1 };
   const holdsOrWrite = (): boolean => {
     if (condition()) return true;
@@ -307,7 +323,7 @@ function writeUntil({ cluster, clients }: ActContext, condition: () => boolean):
 }
 
 /** Waits until all servers serve and have applied a new digest. Returns whether they have. */
-async function commitEverywhere(context: ActContext): Promise<boolean> {
+async function commitEverywhere(context: OperationContext): Promise<boolean> {
   const { cluster } = context;
   if (!(await cluster.untilOrTimeout(() => cluster.isWhole, WITHIN_MS))) return false;
 
@@ -321,9 +337,9 @@ async function commitEverywhere(context: ActContext): Promise<boolean> {
 
 /** Faults that need the exact control of time, links and disks that only the simulator has. */
 export const EXACT_FAULTS = {
-  "late output": (context) => holdThenLift(context, holdTraffic(context, "outgoing")),
+  "late output": (context) => holdThenHeal(context, holdTraffic(context, "outgoing")),
 
-  "late input": (context) => holdThenLift(context, holdTraffic(context, "incoming")),
+  "late input": (context) => holdThenHeal(context, holdTraffic(context, "incoming")),
 
   "broken links": (context) => {
     for (const link of chooseLinks(context)) link.reset();
@@ -336,10 +352,10 @@ export const EXACT_FAULTS = {
       if (id !== server.id) cluster.network.abandon(`s${id}`, `s${server.id}`, holdMs);
     }
 
-    const lifts = cluster.network.peerLinks
+    const heals = cluster.network.peerLinks
       .filter(({ from, to }) => from === server.id || to === server.id)
       .map(({ forth }) => forth.disturb({ refuse: true }));
-    return holdThenLift(context, lifts);
+    return holdThenHeal(context, heals);
   },
 
   "late client": ({ cluster, client, holdMs, sleep, random }) => {
@@ -354,12 +370,12 @@ export const EXACT_FAULTS = {
     return sleep(holdMs);
   },
 
-  "late disk": (context) => holdThenLift(context, [context.server.stallDisk()]),
+  "late disk": (context) => holdThenHeal(context, [context.server.stallDisk()]),
 
   "late disks of the others": (context) => {
     const others = context.cluster.servers.filter((other) => other !== context.server);
-    const lifts = others.map((other) => other.stallDisk());
-    return holdThenLift(context, lifts);
+    const heals = others.map((other) => other.stallDisk());
+    return holdThenHeal(context, heals);
   },
 
   /** The client moves while its writes wait for the disks, and goes on with the same nodes. */
@@ -368,29 +384,29 @@ export const EXACT_FAULTS = {
     const writes = () => Array.from({ length: random.int(1, 2) }, () => requests.write(random));
     await cluster.untilOrTimeout(() => client.isIdle, 20, 0.5);
 
-    const lifts = cluster.servers.map((server) => server.stallDisk());
+    const heals = cluster.servers.map((server) => server.stallDisk());
     client.send(writes());
     await sleep(2);
 
     client.move({ closesAtOnce: random.chance(0.5) });
     client.send(writes());
     await sleep(random.next() * 8);
-    for (const lift of lifts) lift();
+    for (const heal of heals) heal();
   },
 
   /** A leader logs a txn and crashes while the proposal is still held back on its links. */
   "txn that nobody gets": async (context) => {
     const { server, sleep, cluster } = context;
-    const lifts = holdTraffic(context, "outgoing");
+    const heals = holdTraffic(context, "outgoing");
     server.propose();
     await sleep(3 * cluster.diskMs);
 
     // The links are reset first, so that the proposal does not arrive when they are released.
     await server.kill();
     for (const link of cluster.network.peerLinks) if (link.to === server.id) link.reset();
-    for (const lift of lifts) lift();
+    for (const heal of heals) heal();
 
-    await holdThenLift(context, [() => restart(server)]);
+    await holdThenHeal(context, [() => restart(server)]);
   },
 
   /** Any quorum must have all that is committed, even after a power failure of all servers. */
@@ -400,21 +416,21 @@ export const EXACT_FAULTS = {
 
     for (const server of servers) server.cutPower();
     for (const start of starts.slice(0, quorum)) start();
-    return holdThenLift(context, starts);
+    return holdThenHeal(context, starts);
   },
 
   /** The power of all servers fails just when a txn is committed. That txn must survive. */
   "outage right after a commit": async (context) => {
     const { cluster, random } = context;
     const { ledger } = cluster.oracle;
-    const lifts = cluster.servers.map((server) => server.slowDisk(random.int(1, 4)));
+    const heals = cluster.servers.map((server) => server.slowDisk(random.int(1, 4)));
 
     const before = ledger.committed;
     sendFromAll(context);
     await cluster.untilOrTimeout(() => ledger.committed !== before, 40, 0.1);
 
     for (const server of cluster.servers) server.cutPower();
-    for (const lift of lifts) lift();
+    for (const heal of heals) heal();
     for (const server of cluster.servers) restart(server);
   },
 
@@ -440,7 +456,7 @@ export const EXACT_FAULTS = {
     const quorumLinksFrom = (id: number) =>
       cluster.network.peerLinks.filter(({ from, kind }) => from === id && kind === "quorum");
     const master = learner.process.server?.member.learnsFrom ?? leader.id;
-    const lifts =
+    const heals =
       master === leader.id
         ? cluster.servers.filter((it) => it !== learner).map((other) => other.stallDisk())
         : quorumLinksFrom(master).map(({ forth }) => forth.disturb({ hold: true }));
@@ -453,25 +469,25 @@ export const EXACT_FAULTS = {
     sendRequests(context, client, random.int(1, 3));
     await sleep(5);
 
-    for (const lift of lifts) lift();
+    for (const heal of heals) heal();
     client.servers = cluster.ids;
   },
 
   /** Syncs from several servers wait behind one link, with commits between their answers. */
   "syncs behind a late link": async (context) => {
     const { cluster, clients, random, sleep } = context;
-    ORDINARY_ACTS["moves to an observer and its master"](context);
+    ORDINARY_OPERATIONS["moves to an observer and its master"](context);
     await cluster.untilOrTimeout(() => clients.every(({ isIdle }) => isIdle), 30, 0.5);
 
     const server = cluster.servers[clients.at(1 % clients.length)!.server - 1]!;
-    const lifts = holdTraffic({ ...context, server }, "incoming");
+    const heals = holdTraffic({ ...context, server }, "incoming");
     for (const client of random.shuffled([...clients, ...clients])) {
       client.send([{ type: OpCode.sync, path: "/" }]);
       await sleep(2);
       for (const other of cluster.servers) other.propose();
       await sleep(2 + 2 * cluster.diskMs);
     }
-    for (const lift of lifts) lift();
+    for (const heal of heals) heal();
   },
 
   /** Overrides the result of elections. Zab must be safe whichever server an election chooses. */
@@ -486,8 +502,8 @@ export const EXACT_FAULTS = {
         if (link.kind === "quorum" && [link.from, link.to, null].includes(cutOffId)) link.reset();
       }
 
-      const lifts = cluster.servers.map((voter) => voter.favour(id as ServerId));
-      return holdThenLift({ ...context, holdMs: forMs }, lifts);
+      const heals = cluster.servers.map((voter) => voter.favour(id as ServerId));
+      return holdThenHeal({ ...context, holdMs: forMs }, heals);
     };
 
     if (random.chance(0.5)) return favour(server, Math.min(holdMs, 60));
@@ -508,7 +524,7 @@ export const EXACT_FAULTS = {
 
     const server = orderTransfer(context);
     const fault = random.pick(["incoming", "outgoing", "disk"] as const);
-    const lifts =
+    const heals =
       fault === "disk" ? [server.stallDisk()] : holdTraffic({ ...context, server }, fault);
     await sleep(random.next() * 5);
     sendFromAll(context);
@@ -517,7 +533,7 @@ export const EXACT_FAULTS = {
       cluster.servers.every(({ process }) => !process.server?.transfer.isUnderWay);
     if (random.chance(0.7)) await cluster.untilOrTimeout(isOver, WITHIN_MS);
     if (random.chance(0.3)) for (const link of chooseLinks({ ...context, server })) link.reset();
-    await holdThenLift({ ...context, holdMs: random.next() * 10 }, lifts);
+    await holdThenHeal({ ...context, holdMs: random.next() * 10 }, heals);
   },
 
   /** A reconfig turns some voters into observers, and some observers into voters. */
@@ -574,24 +590,24 @@ export const EXACT_FAULTS = {
     const links = cluster.network.peerLinks.filter(
       ({ to, kind }) => to === leader.id && kind === "quorum",
     );
-    const lifts = links.map(({ forth }) => forth.disturb({ hold: true }));
+    const heals = links.map(({ forth }) => forth.disturb({ hold: true }));
 
     // Some followers get only the reconfig, and the others also the txns behind it.
     await sleep(random.next() * 2);
     const late = links.filter(() => random.chance(0.5));
-    const outputLifts = late.map(({ back }) => back.disturb({ hold: true }));
+    const outputHeals = late.map(({ back }) => back.disturb({ hold: true }));
     for (let left = random.int(0, 2); left > 0; left--) leader.propose();
     await sleep(random.next() * 4);
 
     const ending = random.pick(["crash", "broken links", "delay"]);
     if (ending === "crash") await leader.kill();
     if (ending !== "delay") for (const link of links) link.reset();
-    for (const lift of random.shuffled(lifts)) {
-      lift();
+    for (const heal of random.shuffled(heals)) {
+      heal();
       if (ending === "delay") await sleep(2);
     }
-    for (const lift of outputLifts) lift();
-    await holdThenLift(context, [() => restart(leader)]);
+    for (const heal of outputHeals) heal();
+    await holdThenHeal(context, [() => restart(leader)]);
   },
 
   /** A server misses some writes, and joins its leader while more are outstanding. */
@@ -609,9 +625,9 @@ export const EXACT_FAULTS = {
 
     // With late disks, proposals are outstanding while the server gets and stores the history.
     const late = cluster.servers.filter(() => random.chance(0.5));
-    const lifts = late.map((other) => other.slowDisk(random.int(1, 6)));
+    const heals = late.map((other) => other.slowDisk(random.int(1, 6)));
     await write();
-    for (const lift of lifts) lift();
+    for (const heal of heals) heal();
   },
 
   /** All servers but one are down until it is read-only. Then the clients go there. */
@@ -697,14 +713,14 @@ export const EXACT_FAULTS = {
     const isReported = () =>
       logMessages.slice(earlier).some(({ data }) => data?.["code"] === "DISK_STALLED");
 
-    const lift = server.stallDisk();
+    const heal = server.stallDisk();
     for (const other of cluster.servers) other.propose();
     const waits = () => process!.storage.health.awaitedWrite !== null;
     if (await cluster.untilOrTimeout(waits, 100)) {
       const holds = await cluster.untilOrTimeout(isReported, WITHIN_MS, 50);
       cluster.oracle.verdict.require("HungDiskIsReported", holds, () => `s${server.id} does not`);
     }
-    await holdThenLift(context, [lift]);
+    await holdThenHeal(context, [heal]);
   },
 
   /**
@@ -751,7 +767,7 @@ export const EXACT_FAULTS = {
       .filter(() => random.chance(0.8));
 
     // Connections that have gone astray outlast the wrong addresses.
-    oracle.excuses.record(server.id, "wrong address", Number.POSITIVE_INFINITY);
+    oracle.tolerance.record(server.id, "wrong address", Number.POSITIVE_INFINITY);
     for (const [from, to] of detours) network.detours.set(from, to);
     secondEnsemble.restart(random);
     for (const { id } of cluster.servers) network.reset(`s${server.id}`, `s${id}`);
@@ -760,16 +776,21 @@ export const EXACT_FAULTS = {
     for (const [from] of detours) network.detours.delete(from);
     for (const id of cluster.ids) network.reset(`s${server.id}`, `f${id}`);
   },
-} satisfies Record<string, Act>;
+} satisfies Record<string, Operation>;
 
-/** These acts require something of the servers that holds only while there is no other fault. */
-export const LONE_ACTS: readonly string[] = ["hung disk", "wrong tree"];
+/**
+ * These operations require something of the servers that holds only while there is no other fault.
+ */
+export const EXCLUSIVE_OPERATIONS: readonly string[] = ["hung disk", "wrong tree"];
 
-/** The acts that send a reconfig from a client of the simulator. */
+/** The operations that send a reconfig from a client of the simulator. */
 export const RECONFIGS: readonly string[] = ["other roles", "new members", "interrupted reconfig"];
 
-export const hasReconfigs = (acts: readonly string[]): boolean =>
-  acts.some((act) => RECONFIGS.includes(act));
+export const hasReconfigs = (operations: readonly string[]): boolean =>
+  operations.some((operation) => RECONFIGS.includes(operation));
 
-/** All acts by name. */
-export const ACTS: Readonly<Record<string, Act>> = { ...ORDINARY_ACTS, ...EXACT_FAULTS };
+/** All operations by name. */
+export const OPERATIONS: Readonly<Record<string, Operation>> = {
+  ...ORDINARY_OPERATIONS,
+  ...EXACT_FAULTS,
+};
