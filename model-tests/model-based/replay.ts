@@ -27,7 +27,7 @@ export type Obstacle = string | null;
 /** A real object in an environment that the test controls. */
 export interface Harness {
   /** Provides the inputs that cause the event. A harness waits only if its object uses promises. */
-  cause(event: EventObject, chart: Reference): Obstacle | Promise<Obstacle>;
+  provoke(event: EventObject, chart: Reference): Obstacle | Promise<Obstacle>;
 
   /** The chart's steps since the last call. */
   takeSteps(): ObservedStep[];
@@ -65,7 +65,7 @@ export abstract class RecordingHarness implements Harness {
   protected readonly outputs: string[] = [];
   abstract readonly timers: string | null;
 
-  abstract cause(event: EventObject, chart: Reference): Obstacle | Promise<Obstacle>;
+  abstract provoke(event: EventObject, chart: Reference): Obstacle | Promise<Obstacle>;
   abstract expected(effect: ChartEffect, chart: Reference): readonly string[];
 
   takeSteps(): ObservedStep[] {
@@ -233,7 +233,7 @@ export class Run {
 
     // A failed assertion of the object is a finding too, and needs its path like any other.
     try {
-      step.obstacle = await harness.cause(event, chart);
+      step.obstacle = await harness.provoke(event, chart);
     } catch (error) {
       step.mismatch = `An exception was thrown: ${error instanceof Error ? error.stack : error}`;
       return step;

@@ -26,7 +26,7 @@ import { OpCode, opName, Xid } from "../../../src/common/protocol/opcodes.ts";
 import { ConnectResponse } from "../../../src/common/protocol/records.ts";
 import { EventType } from "../../../src/common/protocol/watch-events.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
+import { type ChartEffect, type Obstacle, RecordingHarness, type Reference } from "../replay.ts";
 
 export interface ClientVariant {
   readonly servers: number;
@@ -168,7 +168,7 @@ export class ClientHarness extends RecordingHarness {
     return `${this.#unanswered.length > 0 ? "asked" : ""} ${this.#probe === null ? "" : "probing"}`;
   }
 
-  cause(event: EventObject, chart: Reference<typeof clientConnectionMachine>): string | null {
+  provoke(event: EventObject, chart: Reference<typeof clientConnectionMachine>): Obstacle {
     this.#logsIn = chart.state === "connecting.loggingIn";
 
     const send = ChartRunner.prototype.send;
@@ -182,7 +182,7 @@ export class ClientHarness extends RecordingHarness {
     };
 
     try {
-      const reason = this.#cause(event as ClientConnectionEvent);
+      const reason = this.#provoke(event as ClientConnectionEvent);
       this.#core.turnEnded();
 
       // Only the state after the last step is known.
@@ -201,7 +201,7 @@ export class ClientHarness extends RecordingHarness {
     return this.#sockets.at(-1) as number;
   }
 
-  #cause(event: ClientConnectionEvent): string | null {
+  #provoke(event: ClientConnectionEvent): Obstacle {
     const core = this.#core;
     if ((event.type as string).startsWith("xstate.after")) {
       const id = `client:${event.type}`;

@@ -23,7 +23,7 @@ import {
 } from "../../../src/server/requests/connection/connection-table.ts";
 import { Connections } from "../../../src/server/requests/connection/connections.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
+import { type ChartEffect, type Obstacle, RecordingHarness, type Reference } from "../replay.ts";
 
 /** A server that ends its turn only while `turns` is set, so that a flush is a separate event. */
 class QuietServer extends StandaloneServer {
@@ -108,7 +108,7 @@ export class ConnectionHarness extends RecordingHarness {
     return ["PAUSED", "FLUSHED", "RESUMED", "IDENTITY_REQUIRED"].includes(type);
   }
 
-  cause(event: EventObject, chart: Reference<typeof serverConnectionMachine>): string | null {
+  provoke(event: EventObject, chart: Reference<typeof serverConnectionMachine>): Obstacle {
     if (chart.state === "draining" && (event.type === "SILENT" || event.type === "ROLE_ENDED")) {
       return "the server first sends the remaining output, which closes the connection";
     }
@@ -142,14 +142,14 @@ export class ConnectionHarness extends RecordingHarness {
     };
 
     try {
-      return this.#cause(event as ServerConnectionEvent);
+      return this.#provoke(event as ServerConnectionEvent);
     } finally {
       Connections.prototype.step = step;
       this.#client.perform = perform;
     }
   }
 
-  #cause({ type }: ServerConnectionEvent): string | null {
+  #provoke({ type }: ServerConnectionEvent): Obstacle {
     const server = this.#server;
     const client = this.#client;
     switch (type) {

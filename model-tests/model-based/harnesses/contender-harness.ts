@@ -132,12 +132,13 @@ export class ContenderHarness extends RecordingHarness {
     return this.#held.length > 0 ? "request under way" : "";
   }
 
-  async cause(event: EventObject, chart: Reference): Promise<Obstacle> {
+  async provoke(event: EventObject, chart: Reference): Promise<Obstacle> {
     this.#sideEvents = [];
     await this.#settle();
     this.#expectsReleaseError = this.#waitsForRelease;
 
-    if (!event.type.startsWith("xstate.after")) return this.#cause(event as ContenderEvent, chart);
+    if (!event.type.startsWith("xstate.after"))
+      return this.#provoke(event as ContenderEvent, chart);
 
     // A holder whose renewal is not answered tries another connection.
     this.#sideEvents = ["DISCONNECTED"];
@@ -145,7 +146,7 @@ export class ContenderHarness extends RecordingHarness {
     return this.#until(event.type, () => this.#runtime.advance(TICK_MS));
   }
 
-  async #cause(event: ContenderEvent, chart: Reference): Promise<Obstacle> {
+  async #provoke(event: ContenderEvent, chart: Reference): Promise<Obstacle> {
     const { type } = event;
     switch (event.type) {
       case "CREATED":

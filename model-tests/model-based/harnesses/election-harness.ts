@@ -28,7 +28,7 @@ import {
 } from "../../../src/common/protocol/quorum/notification.ts";
 import { Tracer } from "../../../src/common/telemetry/tracer.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
+import { type ChartEffect, type Obstacle, RecordingHarness, type Reference } from "../replay.ts";
 import { type Electorate, IsolatedElectionRole, peerAt } from "./isolated-election-role.ts";
 
 export interface ElectionVariant extends Electorate {
@@ -197,13 +197,13 @@ export class ElectionHarness extends RecordingHarness {
     return [...this.#channels.keys()].sort().join(",");
   }
 
-  cause(event: EventObject): string | null {
-    const reason = this.#cause(event as ElectionEvent);
+  provoke(event: EventObject): Obstacle {
+    const reason = this.#provoke(event as ElectionEvent);
     this.#perform();
     return reason;
   }
 
-  #cause(event: ElectionEvent): string | null {
+  #provoke(event: ElectionEvent): Obstacle {
     if ((event.type as string).startsWith("xstate.after")) {
       if (!this.#armed.delete(`election:${event.type}`)) return "that timer does not run";
       this.#election.role.chart.fire(`election:${event.type}`);

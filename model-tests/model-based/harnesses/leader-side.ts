@@ -79,11 +79,11 @@ export class LeaderSide {
    * @param allowSideEvents is given the other events that these inputs cause on the way
    * @returns why the event cannot be caused now, or null
    */
-  cause(
+  provoke(
     event: PeerEvent,
     context: PeerContext,
     allowSideEvents: (types: readonly string[]) => void,
-  ): string | null {
+  ): Obstacle {
     const isolated = this.#isolated;
     switch (event.type) {
       case "LEARNER_JOINED":

@@ -23,7 +23,7 @@ import { LeaderRole } from "../../../src/server/replication/leader/leader-role.t
 import type { PeerChart } from "../../../src/server/replication/peer-chart.ts";
 import type { RoleServices } from "../../../src/server/replication/role-services.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
+import { type ChartEffect, type Obstacle, RecordingHarness, type Reference } from "../replay.ts";
 import { PacketReader, packet } from "./isolated-server.ts";
 
 /** How far the leader has come when the learner connects. */
@@ -142,8 +142,8 @@ export class LearnerHandlerHarness extends RecordingHarness {
     return this.#raw ? "tree" : "";
   }
 
-  cause(event: EventObject, _chart: Reference): string | null {
-    const reason = this.#cause(event as LearnerHandlerEvent);
+  provoke(event: EventObject, _chart: Reference): Obstacle {
+    const reason = this.#provoke(event as LearnerHandlerEvent);
 
     const effects: Effects = [];
     this.#role.flush(effects);
@@ -157,7 +157,7 @@ export class LearnerHandlerHarness extends RecordingHarness {
     return reason;
   }
 
-  #cause(event: LearnerHandlerEvent): string | null {
+  #provoke(event: LearnerHandlerEvent): Obstacle {
     const role = this.#role;
     if ((event.type as string).startsWith("xstate.after")) {
       if (!this.#armed.delete(`${NAME}:${event.type}`)) return "that timer does not run";

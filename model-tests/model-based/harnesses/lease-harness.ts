@@ -25,7 +25,7 @@ import { Timers } from "../../../src/common/io/timers.ts";
 import type { ClientConnection } from "../../../src/server/requests/connection/client-connection.ts";
 import { isServed } from "../../../src/server/requests/connection/connection-table.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
+import { type ChartEffect, type Obstacle, RecordingHarness, type Reference } from "../replay.ts";
 
 const table = compileTable(leaseRenewalMachine, { runsTimers: true });
 const NEVER = Number.POSITIVE_INFINITY;
@@ -103,8 +103,8 @@ export class LeaseHarness extends RecordingHarness {
     return `${this.#clients.length > 0}`;
   }
 
-  cause(event: EventObject, chart: Reference): string | null {
-    const reason = this.#cause(event as LeaseEvent);
+  provoke(event: EventObject, chart: Reference): Obstacle {
+    const reason = this.#provoke(event as LeaseEvent);
     this.#checkDeadlines();
     if (reason !== null || chart.hot(event.type) !== undefined) return reason;
 
@@ -114,7 +114,7 @@ export class LeaseHarness extends RecordingHarness {
       : null;
   }
 
-  #cause({ type }: LeaseEvent): string | null {
+  #provoke({ type }: LeaseEvent): Obstacle {
     const server = this.#server;
     const { service } = server;
     switch (type) {

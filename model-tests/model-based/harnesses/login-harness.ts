@@ -25,7 +25,7 @@ import { answerOf } from "../../models/login/impostor.ts";
 import { bytesOf, INTRODUCTION, MESSAGE } from "../../models/login/login-end.ts";
 import { MEMBER } from "../../models/login/login-settings.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
+import { type ChartEffect, type Obstacle, RecordingHarness, type Reference } from "../replay.ts";
 
 const { inProgress, success, error } = QuorumAuthStatus;
 const packet = (status: number, token: Buffer | string = "") =>
@@ -80,7 +80,7 @@ export class LoginHarness extends RecordingHarness {
     this.#login.chart.onTransition = (_, event, to) => this.steps.push({ event, to });
   }
 
-  cause(event: EventObject, { state }: Reference<typeof loginMachine>): string | null {
+  provoke(event: EventObject, { state }: Reference<typeof loginMachine>): Obstacle {
     const input = event.type.startsWith("xstate.after.")
       ? ({ type: "TIMER_FIRED", id: `login:${event.type}` } as const)
       : this.#inputFor(event as LoginEvent, state);

@@ -21,7 +21,7 @@ import {
 } from "../../../src/common/protocol/quorum/quorum-packet.ts";
 import { ObservedServer } from "../../../src/server/replication/observer/observed-server.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
+import { type ChartEffect, type Obstacle, RecordingHarness, type Reference } from "../replay.ts";
 
 export const OBSERVED_SYNC_LIMIT_MS = 10_000;
 
@@ -109,7 +109,7 @@ export class ObservedServerHarness extends RecordingHarness {
     });
   }
 
-  cause(event: EventObject, chart: Reference<typeof observedServerMachine>): string | null {
+  provoke(event: EventObject, chart: Reference<typeof observedServerMachine>): Obstacle {
     // No follower is avoided any longer; observed-server.test.ts checks those times.
     this.#nowMs += 1_000_000;
     if (event.type.startsWith("xstate.after.")) {
@@ -118,11 +118,11 @@ export class ObservedServerHarness extends RecordingHarness {
     }
 
     const obstacle = obstacleTo(event as ObservedServerEvent, chart);
-    if (obstacle === null) this.#cause(event as ObservedServerEvent, chart);
+    if (obstacle === null) this.#provoke(event as ObservedServerEvent, chart);
     return obstacle;
   }
 
-  #cause(
+  #provoke(
     event: ObservedServerEvent,
     { state, context }: Reference<typeof observedServerMachine>,
   ): void {

@@ -16,7 +16,7 @@ import {
 } from "../../../src/common/protocol/quorum/notification.ts";
 import { packetName } from "../../../src/common/protocol/quorum/quorum-packet.ts";
 import { COMMIT_MARK_FILE } from "../../../src/server/persistence/commit-mark.ts";
-import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
+import { type ChartEffect, type Obstacle, RecordingHarness, type Reference } from "../replay.ts";
 import { IsolatedServer, isLogWrite, type Line, PacketReader, stepsIn } from "./isolated-server.ts";
 import { LeaderSide } from "./leader-side.ts";
 import { LearnerSide } from "./learner-side.ts";
@@ -97,9 +97,9 @@ export class PeerHarness extends RecordingHarness {
     return [disk, this.#learner.environmentKey(), this.#leader.environmentKey()].join(",");
   }
 
-  cause(event: EventObject, chart: Reference): string | null {
+  provoke(event: EventObject, chart: Reference): Obstacle {
     this.#sideEvents = new Set();
-    const reason = this.#cause(event as PeerEvent, chart.context as unknown as PeerContext);
+    const reason = this.#provoke(event as PeerEvent, chart.context as unknown as PeerContext);
 
     // No event stands for the empty commit mark, but later steps wait for all earlier writes.
     if (event.type === "RECOVERED") {
@@ -110,7 +110,7 @@ export class PeerHarness extends RecordingHarness {
     return reason;
   }
 
-  #cause(event: PeerEvent, context: PeerContext): string | null {
+  #provoke(event: PeerEvent, context: PeerContext): Obstacle {
     const { isolated } = this;
     if ((event.type as string).startsWith("xstate.after")) {
       return isolated.fire(`peer:${event.type}`) ? null : "that timer does not run";
@@ -200,7 +200,7 @@ export class PeerHarness extends RecordingHarness {
         return null;
 
       case "LEARNER_PING": {
-        const obstacle = this.#leader.cause(event, context, () => {});
+        const obstacle = this.#leader.provoke(event, context, () => {});
         const isPassedOn = isolated.server.member.primary !== null || this.#hasReceived(event.type);
         return obstacle ?? (isPassedOn ? null : "the learner's handler has dropped the ping");
       }
@@ -216,7 +216,7 @@ export class PeerHarness extends RecordingHarness {
       case "REQUEST":
       case "LEARNER_REVALIDATE":
       case "LEARNER_CAUGHT_UP":
-        return this.#leader.cause(event, context, (types) => {
+        return this.#leader.provoke(event, context, (types) => {
           this.#sideEvents = new Set(types);
         });
 

@@ -17,7 +17,7 @@ import {
   type ReconfigurablePeer,
 } from "../../../src/server/replication/membership/live-reconfiguration.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
+import { type ChartEffect, type Obstacle, RecordingHarness, type Reference } from "../replay.ts";
 
 export const RECONFIG_INPUT = { self: 1 as ServerId };
 
@@ -116,13 +116,13 @@ export class ReconfigHarness extends RecordingHarness {
     this.#live.start();
   }
 
-  cause(event: EventObject, _chart: Reference): string | null {
+  provoke(event: EventObject, _chart: Reference): Obstacle {
     if (event.type.startsWith("xstate.after.")) {
       this.#live.chart.fire(`reconfig:${event.type}`);
       return this.steps.length === 0 ? "the timer has fired already" : null;
     }
 
-    this.#cause(event as ReconfigEvent);
+    this.#provoke(event as ReconfigEvent);
 
     // In every state, the peer chart must know the joint quorum if and only if the reconfig chart
     // has one.
@@ -134,7 +134,7 @@ export class ReconfigHarness extends RecordingHarness {
     return null;
   }
 
-  #cause(event: ReconfigEvent): void {
+  #provoke(event: ReconfigEvent): void {
     const live = this.#live;
     const textOf = ({ voters }: QuorumConfig) =>
       this.#configuration(voters.length === 3 ? "participant" : null);

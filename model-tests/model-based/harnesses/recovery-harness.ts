@@ -18,7 +18,7 @@ import { Storage } from "../../../src/server/persistence/storage.ts";
 import type { EpochKind, StorageFact } from "../../../src/server/persistence/storage-facts.ts";
 import { Database } from "../../../src/server/tree/database.ts";
 import { type FakeDisk, LOSES_UNSYNCED } from "../../../src/testing/host/fake-disk.ts";
-import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
+import { type ChartEffect, type Obstacle, RecordingHarness, type Reference } from "../replay.ts";
 
 /** What is on the disk, and how the storage is configured and started. */
 export interface DiskScenario {
@@ -214,7 +214,7 @@ export class RecoveryHarness extends RecordingHarness {
    * Answers disk operations until the chart receives an event. For `DISK_FAILED`, the next
    * operation fails.
    */
-  cause(event: EventObject): string | null {
+  provoke(event: EventObject): Obstacle {
     // At a start there are no pending writes, so this event occurs at once.
     if (event.type === "WRITES_SETTLED") {
       return this.steps.length > 0 ? null : "a write is still under way";

@@ -15,7 +15,7 @@ import { Timers } from "../../../src/common/io/timers.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { makeTxn } from "../../../src/common/protocol/txn.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
+import { type ChartEffect, type Obstacle, RecordingHarness, type Reference } from "../replay.ts";
 
 /** The events to try in a state. */
 export function servingAlphabet(snapshot: AnyMachineSnapshot): readonly EventObject[] {
@@ -53,7 +53,7 @@ export class ServingHarness extends RecordingHarness {
     recording = true;
   }
 
-  cause(event: EventObject, chart: Reference<typeof servingMachine>): string | null {
+  provoke(event: EventObject, chart: Reference<typeof servingMachine>): Obstacle {
     const server = this.#server;
     const { state } = chart;
 
@@ -66,7 +66,7 @@ export class ServingHarness extends RecordingHarness {
     if (event.type.startsWith("xstate.after.")) {
       server.service.chart.fire(`serving:${event.type}`);
     } else {
-      this.#cause(event as ServingEvent, effects);
+      this.#provoke(event as ServingEvent, effects);
     }
     server.perform(effects);
     server.endTurn();
@@ -79,7 +79,7 @@ export class ServingHarness extends RecordingHarness {
     return client.connect() === null ? null : client;
   }
 
-  #cause(event: ServingEvent, effects: Effects): void {
+  #provoke(event: ServingEvent, effects: Effects): void {
     const server = this.#server;
     const { service } = server;
 

@@ -11,7 +11,7 @@ import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { makeTxn } from "../../../src/common/protocol/txn.ts";
 import { SessionTracker } from "../../../src/server/sessions/session-tracker.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
+import { type ChartEffect, type Obstacle, RecordingHarness, type Reference } from "../replay.ts";
 
 const SESSION = 77n as SessionId;
 const TIMEOUT_MS = 6000;
@@ -36,8 +36,8 @@ export class SessionHarness extends RecordingHarness {
     this.#tracker.create(SESSION, TIMEOUT_MS, this.#owner, this.#nowMs);
   }
 
-  cause(event: EventObject, chart: Reference): string | null {
-    const reason = this.#cause(event as SessionEvent);
+  provoke(event: EventObject, chart: Reference): Obstacle {
+    const reason = this.#provoke(event as SessionEvent);
 
     // The compiled table does not report its steps, so the state after the event is compared.
     if (reason === null && chart.hot(event.type) === undefined) {
@@ -52,7 +52,7 @@ export class SessionHarness extends RecordingHarness {
     );
   }
 
-  #cause({ type }: SessionEvent): string | null {
+  #provoke({ type }: SessionEvent): Obstacle {
     const tracker = this.#tracker;
     switch (type) {
       case "SESSION_OPENED":

@@ -170,12 +170,12 @@ export class StorageChartHarness extends RecordingHarness {
     return this.#hasWholeTree ? "" : "no tree";
   }
 
-  cause(event: EventObject): Obstacle {
+  provoke(event: EventObject): Obstacle {
     this.#owner = "log";
     this.#sideEvents = [];
     this.#failsSnapshots = false;
 
-    const obstacle = this.#cause(event as StorageEvent);
+    const obstacle = this.#provoke(event as StorageEvent);
     this.#checkEndedJobs();
 
     // The writes of the log are left open only where an event is to end them.
@@ -184,7 +184,7 @@ export class StorageChartHarness extends RecordingHarness {
     return obstacle;
   }
 
-  #cause(event: StorageEvent): Obstacle {
+  #provoke(event: StorageEvent): Obstacle {
     const storage = this.#storage;
     const { type } = event;
 

@@ -12,7 +12,7 @@ import {
   type SuspicionOptions,
 } from "../../../src/server/replication/suspicion/suspicion.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
+import { type ChartEffect, type Obstacle, RecordingHarness, type Reference } from "../replay.ts";
 
 export const SUSPICION_INPUT = { self: 2, beatMs: 100, syncLimitMs: 1000, initLimitMs: 3000 };
 /** An event that has not occurred after this many beats is not going to. */
@@ -224,7 +224,7 @@ export class SuspicionHarness extends RecordingHarness {
     this.#suspicion.startTimer();
   }
 
-  cause(event: EventObject, chart: Reference): string | null {
+  provoke(event: EventObject, chart: Reference): Obstacle {
     const storage = this.#storage;
     const { type } = event;
     const isTimer = type.startsWith("xstate.after.");

@@ -15,7 +15,7 @@ import type { Effect } from "../../../src/common/io/inputs-and-effects.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { SimServer } from "../../../src/testing/host/sim-server.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingHarness, type Reference } from "../replay.ts";
+import { type ChartEffect, type Obstacle, RecordingHarness, type Reference } from "../replay.ts";
 import type { Line } from "./isolated-server.ts";
 
 export interface TransferVariant {
@@ -137,7 +137,7 @@ export class TransferHarness extends RecordingHarness {
     return `${this.#primary !== null} ${this.#isFollowed}`;
   }
 
-  cause(event: EventObject, chart: Reference<typeof leadershipTransferMachine>): string | null {
+  provoke(event: EventObject, chart: Reference<typeof leadershipTransferMachine>): Obstacle {
     const reason = this.#provoke(event as TransferEvent, chart);
     if (reason !== null) return reason;
 
@@ -155,10 +155,7 @@ export class TransferHarness extends RecordingHarness {
   }
 
   /** Gives the leader what starts the event. @returns why it cannot be caused now, or null */
-  #provoke(
-    event: TransferEvent,
-    chart: Reference<typeof leadershipTransferMachine>,
-  ): string | null {
+  #provoke(event: TransferEvent, chart: Reference<typeof leadershipTransferMachine>): Obstacle {
     const leader = this.#leader;
     const primary = this.#primary;
 

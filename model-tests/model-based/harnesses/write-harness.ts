@@ -15,7 +15,7 @@ import type { ForwardedWriteEvent } from "../../../spec/serving/forwarded-write.
 import type { SessionId } from "../../../spec/vocabulary.ts";
 import { writeTable } from "../../../src/server/requests/connection/request-queue.ts";
 import { listedIn } from "../pair-graph.ts";
-import { type ChartEffect, RecordingHarness } from "../replay.ts";
+import { type ChartEffect, type Obstacle, RecordingHarness } from "../replay.ts";
 
 /** What the server has when the request arrives. */
 export type WriteVariant = "a leader" | "no leader" | "a read-only role";
@@ -61,10 +61,10 @@ export class WriteHarness extends RecordingHarness {
       const original = server[name].bind(server);
       server[name] = (request) => this.#submitted(() => original(request));
     }
-    if (variant === "no leader") this.#cause({ type: "LEADER_LOST" });
+    if (variant === "no leader") this.#provoke({ type: "LEADER_LOST" });
   }
 
-  cause(event: EventObject): string | null {
+  provoke(event: EventObject): Obstacle {
     // The compiled table does not report its steps, but each step asks the table for its effects.
     const { effects } = writeTable;
     writeTable.effects = (from, column) => {
@@ -74,7 +74,7 @@ export class WriteHarness extends RecordingHarness {
     };
 
     try {
-      const reason = this.#cause(event as ForwardedWriteEvent);
+      const reason = this.#provoke(event as ForwardedWriteEvent);
       this.#server.endTurn();
       if (reason === null) this.#observe(event);
       return reason;
@@ -83,7 +83,7 @@ export class WriteHarness extends RecordingHarness {
     }
   }
 
-  #cause({ type }: ForwardedWriteEvent): string | null {
+  #provoke({ type }: ForwardedWriteEvent): Obstacle {
     const { service } = this.#server;
     switch (type) {
       case "WRITE_QUEUED":
