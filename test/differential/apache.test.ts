@@ -104,7 +104,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
     ["a word nobody knows", Buffer.from("wxyz").toString("hex")],
   ])("first bytes: %s", async (_what, hex) => {
     const client = await new Dialogue(sides).open();
-    client.say(() => Buffer.from(hex, "hex"));
+    client.send(() => Buffer.from(hex, "hex"));
     expect(await client.closes()).toBe(true);
   });
 
@@ -115,9 +115,9 @@ function compare(reference: (typeof REFERENCES)[number]): void {
     ["half a header", "0000000400000001"],
   ])("invalid bytes in an open session: %s", async (_what, hex) => {
     const client = await new Dialogue(sides).connect();
-    client.say(() => Buffer.from(hex, "hex"));
+    client.send(() => Buffer.from(hex, "hex"));
     expect(await client.closes()).toBe(true);
-    await client.hear();
+    await client.compareReplies();
   });
 
   test.each([55, 0, 10, 13_000, -1, -2, 108, 99])("opcode %i", async (type) => {
@@ -292,7 +292,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
     const change = async (...requests: op.RawRequest[]): Promise<void> => {
       for (const request of requests) {
         await writer.ask(request);
-        await watcher.hear();
+        await watcher.compareReplies();
       }
     };
     return { watcher, writer, change };
@@ -348,7 +348,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
     await writer.ask(op.getData("/w/e1", true));
     await writer.ask(op.getChildren("/w", true));
     await watcher.ask(op.closeSession);
-    await writer.hear();
+    await writer.compareReplies();
   });
 
   test("persistent watches, checkWatches and removeWatches", async () => {
@@ -401,18 +401,18 @@ function compare(reference: (typeof REFERENCES)[number]): void {
       await watcher.ask(op.setWatches(relative, all, all, all), {}, -8);
       for (const path of ["/sw/a", "/sw", "/sw/a"]) {
         await writer.ask(op.setData(path, "x"));
-        await watcher.hear();
+        await watcher.compareReplies();
       }
       await writer.ask(op.create("/sw/gone"));
-      await watcher.hear();
+      await watcher.compareReplies();
       await writer.ask(op.remove("/sw/gone"));
-      await watcher.hear();
+      await watcher.compareReplies();
     }
 
     await watcher.ask(op.setWatches2(0x7fffffff, [[], [], [], ["/sw/a"], ["/sw/b"]]), {}, -8);
     for (const path of ["/sw/a/1", "/sw/b/1", "/sw/b/1/2"]) {
       await writer.ask(op.create(path));
-      await watcher.hear();
+      await watcher.compareReplies();
     }
   });
 
@@ -458,7 +458,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
     await other.ask(op.exists("/cl", true));
     await client.askAll([op.setData("/cl", "1"), op.getData("/cl"), op.closeSession]);
     expect(await client.closes()).toBe(true);
-    await other.hear();
+    await other.compareReplies();
     await other.ask(op.exists("/cl"));
   });
 

@@ -28,6 +28,10 @@ import { TcpClient } from "../../harness/wire/tcp-client.ts";
 import { OpCode, Xid } from "../../src/common/protocol/opcodes.ts";
 import { type Described, describeConnectResponse, describeReply, sessionIn } from "./describe.ts";
 
+/** The two servers that are compared. */
+const SIDES = ["ours", "apache"] as const;
+type Side = (typeof SIDES)[number];
+
 /** Long enough that no session expires during the test. */
 const SESSION_TIMEOUT_MS = 600_000;
 
@@ -97,7 +101,7 @@ export async function startSides(
 export class Dialogue {
   readonly #sides: Sides;
   /** Per server, the first zxid of the test; other zxids are compared relative to it. */
-  readonly bases: number[] = [];
+  readonly bases = new Map<Side, number>();
 
   constructor(sides: Sides) {
     this.#sides = sides;
@@ -134,7 +138,7 @@ export class Pair {
   readonly #dialogue: Dialogue;
   readonly #own: StandaloneClient;
   readonly #apache: TcpClient;
-  readonly sessionIds: bigint[] = [0n, 0n];
+  readonly sessionIds: Record<Side, bigint> = { ours: 0n, apache: 0n };
   #asked: Asked[] = [];
   #nextXid = 1;
 
@@ -144,12 +148,12 @@ export class Pair {
     this.#apache = apache;
   }
 
-  /** Sends bytes to both servers: `bytesFor(0)` to ours, `bytesFor(1)` to Apache's. */
-  say(bytesFor: (at: number) => Buffer): void {
+  /** Sends bytes to both servers. */
+  send(bytesFor: (side: Side) => Buffer): void {
     // Advances the clock, so that ctime and mtime can differ.
     this.#own.server.time.ms += 5;
-    this.#own.send(bytesFor(0));
-    this.#apache.send(bytesFor(1));
+    this.#own.send(bytesFor("ours"));
+    this.#apache.send(bytesFor("apache"));
   }
 
   /**
@@ -157,21 +161,25 @@ export class Pair {
    * answers.
    */
   async connect({ of, ...fields }: ConnectFields & { readonly of?: Pair } = {}): Promise<void> {
-    this.say((at) =>
-      connectFrame({ timeOut: SESSION_TIMEOUT_MS, sessionId: of?.sessionIds[at] ?? 0n, ...fields }),
+    this.send((side) =>
+      connectFrame({
+        timeOut: SESSION_TIMEOUT_MS,
+        sessionId: of?.sessionIds[side] ?? 0n,
+        ...fields,
+      }),
     );
 
     const answers = await this.#frames();
-    const [ours, theirs] = answers.map((frames) => frames.map(describeConnectResponse));
+    const [ours, theirs] = SIDES.map((side) => answers[side].map(describeConnectResponse));
     expect(ours).toEqual(theirs);
 
-    for (const [at, frames] of answers.entries()) {
-      if (frames[0] === undefined) continue;
-      this.sessionIds[at] = sessionIn(frames[0]);
+    for (const side of SIDES) {
+      const [response] = answers[side];
+      if (response !== undefined) this.sessionIds[side] = sessionIn(response);
     }
 
     await this.closes();
-    if (this.#dialogue.bases.length === 0 && this.sessionIds[0] !== 0n) await this.#findBases();
+    if (this.#dialogue.bases.size === 0 && this.sessionIds.ours !== 0n) await this.#findBases();
   }
 
   /**
@@ -189,12 +197,12 @@ export class Pair {
   /** Sends a request that contains a zxid, computed from each server's own base. */
   async askEach(make: (base: number) => RawRequest): Promise<Described[]> {
     const xid = this.#nextXid++;
-    this.say((at) => {
-      const [type, write] = make(this.#dialogue.bases[at] as number);
-      if (at === 0) this.#asked.push({ xid, op: type });
+    this.send((side) => {
+      const [type, write] = make(this.#dialogue.bases.get(side) as number);
+      if (side === "ours") this.#asked.push({ xid, op: type });
       return request(xid, type, write);
     });
-    return this.hear({ eventOrder: true });
+    return this.compareReplies({ eventOrder: true });
   }
 
   /** Closes both connections without ending the sessions. */
@@ -206,7 +214,7 @@ export class Pair {
   /** Ends the session on both servers, ignoring the answers. */
   async leave(): Promise<void> {
     if (await this.closes()) return;
-    this.say(() => request(this.#nextXid, OpCode.closeSession));
+    this.send(() => request(this.#nextXid, OpCode.closeSession));
     await this.#frames();
     this.drop();
   }
@@ -223,26 +231,26 @@ export class Pair {
       this.#asked.push({ xid: type === OpCode.ping ? Xid.ping : xid, op: type });
       return request(xid, type, write);
     });
-    this.say(() => Buffer.concat(frames));
-    return this.hear(leniency);
+    this.send(() => Buffer.concat(frames));
+    return this.compareReplies(leniency);
   }
 
   /**
    * Compares everything that has arrived from the two servers since the last call, and returns it.
    */
-  async hear(leniency: Leniency = {}): Promise<Described[]> {
+  async compareReplies(leniency: Leniency = {}): Promise<Described[]> {
     const answers = await this.#frames();
     const asked = this.#asked;
 
     // The xid of a reply finds its request, whose type says how to decode the reply.
-    const [ours, theirs] = answers.map((frames, at) => {
+    const [ours, theirs] = SIDES.map((side) => {
       const open = [...asked];
-      return frames.map((bytes) => {
+      return answers[side].map((bytes) => {
         const xid = bytes.readInt32BE(0);
         const index = xid === Xid.notification ? -1 : open.findIndex((one) => one.xid === xid);
         const [one] = index < 0 ? [] : open.splice(index, 1);
-        const base = this.#dialogue.bases[at] as number;
-        const reply = describeReply(bytes, one?.op, this.sessionIds[at] as bigint, base);
+        const base = this.#dialogue.bases.get(side) as number;
+        const reply = describeReply(bytes, one?.op, this.sessionIds[side], base);
 
         // The events of 3.8 have no zxid.
         return leniency.zxid === true || (xid === Xid.notification && this.#dialogue.isOld)
@@ -272,7 +280,7 @@ export class Pair {
   }
 
   /** The frames that have arrived from our server, and those from Apache's. */
-  async #frames(): Promise<readonly Buffer[][]> {
+  async #frames(): Promise<Record<Side, Buffer[]>> {
     const ours: Buffer[] = [];
     const theirs: Buffer[] = [];
     // A long pipeline is answered over several turns of the event loop.
@@ -286,16 +294,16 @@ export class Pair {
       () => theirs.push(...this.#apache.frames()) >= ours.length,
       MAX_WAIT_MS,
     );
-    return [ours, theirs];
+    return { ours, apache: theirs };
   }
 
   /** Takes the current zxid of each server as its base. */
   async #findBases(): Promise<void> {
     if (this.#own.closed) return;
-    this.say(() => request(Xid.ping, OpCode.ping));
+    this.send(() => request(Xid.ping, OpCode.ping));
     const answers = await this.#frames();
-    for (const [at, frames] of answers.entries()) {
-      this.#dialogue.bases[at] = replyIn(frames[0] as Buffer).zxid;
+    for (const side of SIDES) {
+      this.#dialogue.bases.set(side, replyIn(answers[side][0] as Buffer).zxid);
     }
   }
 }

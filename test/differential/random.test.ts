@@ -92,7 +92,8 @@ async function perform(
       clients[step.client] = await dialogue.connect();
   }
 
-  for (const other of clients) if (other !== client) await other.hear({ eventOrder: true });
+  for (const other of clients)
+    if (other !== client) await other.compareReplies({ eventOrder: true });
 }
 
 async function mayRead(client: Pair, path: string): Promise<boolean> {
