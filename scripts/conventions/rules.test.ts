@@ -143,6 +143,7 @@ const LINE_TRICKS = [
   "a ? f() : g();",
   "f([...[a, b], c]);",
   "f(() => { return void g(); });",
+  "expect([a, b > 1]).toEqual([1, true]);",
 ];
 const each = (stem: string, codes: string[], rule?: string) =>
   codes.map(
@@ -165,6 +166,7 @@ const CODE: readonly Case[] = [
   ...each("test/plain", [
     "export const [a] = [...b];",
     "[a, b] = [b, a];",
+    "expect([...a]).toEqual([1, 2]);",
     "f({ ...a, ...(b && { b }) });",
   ]),
   ["test/trick.tsx", "f(<A {...{ a, b }} />);", "plugin"],
