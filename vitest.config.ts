@@ -14,7 +14,6 @@ const PROJECTS = {
   core: [
     "model-tests/{transcripts,model-checker}/*.test.ts",
     "model-tests/model-based/{charts,report}.test.ts",
-    "model-tests/conformance/parity/shape.test.ts",
     "model-tests/models/{zab,tree}.test.ts",
     "model-tests/simulator/regressions.test.ts",
     "linearizability/end-to-end.test.ts",
@@ -44,12 +43,15 @@ const PROJECTS = {
     "scripts/diagrams/**/*.test.ts",
   ],
 
-  /** Slow tests of the models, the checkers and the simulator themselves, and of large charts. */
+  /** Slow tests of single files, most of them of the models, the checkers and the simulator. */
   slow: [
     "model-tests/**/*.test.ts",
     "linearizability/{checker/self-test,traces}/**/*.test.ts",
     "linearizability/checker/legal.test.ts",
+    "linearizability/report/excerpt.test.ts",
     "scripts/mutants/invariants.test.ts",
+    "src/server/persistence/snapshot/compression.test.ts",
+    "src/server/requests/read/prefetch.test.ts",
   ],
 };
 

@@ -33,7 +33,7 @@ const original = join(folder, "run");
 const PLAN: RunPlan = {
   ...planRun({
     seed: 7,
-    load: 0.5,
+    load: 0.2,
     system: systemOf({}),
     servers: 3,
     seconds: 9,

@@ -19,6 +19,7 @@ export type StoredChartData = Omit<ChartData, "files">;
 
 /** Reads the part of the stored chart data that describes these charts. */
 export function storedChartData(ids: readonly string[]): StoredChartData {
+  if (ids.length === 0) return { charts: [], views: [], messages: [], actions: {} };
   ensureBuilt("charts");
 
   const { charts, views, actions } = JSON.parse(

@@ -12,7 +12,7 @@ const PATIENCE = { timeout: 400_000 };
  * Whether the chart's paths take too long for `npm test`. `npm run check -- model-based` runs them.
  */
 export function isSlow({ machine }: ChartUnderTest): boolean {
-  return ["peer", "election", "leadership-transfer"].includes(machine.id);
+  return ["peer", "election", "leadership-transfer", "recovery"].includes(machine.id);
 }
 
 /** Declares a test for each setting of the chart, and one that no transition was left out. */
