@@ -1,6 +1,6 @@
 /**
  * `npm run check -- models`: runs searches and prints a verdict for each. A search is a model with
- * its bounds, named `family/subject`; suite/searches.ts lists them all. It visits every state
+ * its bounds, named `family/subject`; searches.ts lists them all. It visits every state
  * within the bounds, and checks the model's properties in each.
  */
 import { writeFileSync } from "node:fs";

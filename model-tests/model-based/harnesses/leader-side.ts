@@ -18,6 +18,7 @@ import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { PacketType } from "../../../src/common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../../src/common/protocol/records.ts";
+import type { Obstacle } from "../replay.ts";
 import { type IsolatedServer, isLogWrite, PacketReader, packet } from "./isolated-server.ts";
 import type { PeerVariant } from "./peer-alphabet.ts";
 
