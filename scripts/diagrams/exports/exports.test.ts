@@ -1,34 +1,25 @@
 /**
- * Each export is read by a real implementation of its format: xstate, Mermaid's parser, and the
- * SCXML interpreter SCION. What they have read is compared with the machine that the servers run.
+ * Each export is read by a library that we did not write: xstate, Mermaid's parser, and a strict
+ * XML parser. What they have read is compared with the machine that the servers run. No interpreter
+ * runs the SCXML document.
  */
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { promisify } from "node:util";
+import { runInNewContext } from "node:vm";
 import { parseState } from "@mermaid-js/diagram-state/language";
-import fc from "fast-check";
+import { parseXml, XmlElement } from "@rgrove/parse-xml";
 import { afterAll, describe, expect, test } from "vitest";
-import {
-  type AnyMachineSnapshot,
-  type AnyStateMachine,
-  type AnyStateNode,
-  initialTransition,
-  transition,
-} from "xstate";
+import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { inCheckout } from "../../../harness/checkout.ts";
 import { pathOf } from "../../../src/common/charts/hot-table.ts";
 import { type DrawnTransition, drawnTransitions } from "../chart-model.ts";
 import { effectNames } from "../effect-names.ts";
 import { VIEWS, type View } from "../views.ts";
-import { plainId } from "./exported-chart.ts";
+import { PLACEHOLDER_MS, plainId } from "./exported-chart.ts";
 import { exportsOf } from "./exports.ts";
 
-// SCION's own type declarations lack most of what is used here, so it is loaded without them.
-const require = createRequire(import.meta.url);
-const scion = require("@scion-scxml/scxml");
-
+// The exported modules import xstate, so their directory needs our node_modules.
 const directory = mkdtempSync(join(tmpdir(), "zoetrope-exports-"));
 symlinkSync(inCheckout("node_modules"), join(directory, "node_modules"));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -56,121 +47,169 @@ describe.for(VIEWS)("$name", (view) => {
     expect(read).toEqual(expected);
   });
 
-  test("Mermaid reads every state in its parent, and every transition with its place", () => {
-    const { diagnostics, model } = parseState(files.get("mmd")!);
-    expect(diagnostics).toEqual([]);
-    const { states, regions, transitions } = model!;
+  describe("Mermaid", () => {
+    const source = files.get("mmd")!;
 
-    const drawnAs = (id: string) => states.find((state) => state.id === id);
-    const parentOf = (id: string) => {
-      const parent = drawnAs(id)?.parent;
-      return regions.find((region) => region.id === parent)?.parent ?? parent ?? "chart";
-    };
+    test("has every state in its parent, and the initial states", () => {
+      const diagram = readMermaid(source);
 
-    for (const { path, kind, initial, entry, exit, transitions: wanted } of expected) {
-      const id = plainId(path);
-      const boxes = [id, `${id}__all`];
-      if (path !== "") {
-        expect(drawnAs(id), id).toBeDefined();
-        expect(parentOf(id)).toBe(plainId(path.split(".").slice(0, -1).join(".")));
+      for (const { path, kind, initial } of expected) {
+        const id = plainId(path);
+        if (path !== "") {
+          expect(diagram.stateOf(id), id).toBeDefined();
+          expect(diagram.parentOf(id), id).toBe(plainId(parentPath(path)));
+        }
+
+        expect(diagram.isParallel(id), `${id} is parallel`).toBe(kind === "parallel");
+        expect(diagram.initialsOf(id), id).toEqual(initial.map(plainId));
       }
-      expect(regions.filter(({ parent }) => parent === id).length > 1).toBe(kind === "parallel");
+    });
 
-      const starts = transitions.filter(({ from }) => drawnAs(from)?.kind === "start");
-      const first = starts.filter(({ to }) => parentOf(to) === id).map(({ to }) => to);
-      expect(first).toEqual(initial.map(plainId));
+    test("has the actions of every state, and every transition with its place", () => {
+      const diagram = readMermaid(source);
 
-      // The first line of a box is its title.
-      const lines = boxes.flatMap((box) => drawnAs(box)?.descriptions.slice(1) ?? []);
-      const arrows = transitions.filter(({ from, label }) => boxes.includes(from) && label !== "");
-      const read = [
-        ...lines.map((line) => parsedLabel(line, undefined)),
-        ...arrows.map(({ label, to }) => parsedLabel(label, to)),
-      ];
+      for (const { path, entry, exit, transitions } of expected) {
+        const id = plainId(path);
+        const labels = diagram.labelsOf(id);
 
-      const actionsOn = (word: string) => read.find(({ trigger }) => trigger === word)?.actions;
-      expect([actionsOn("entry") ?? [], actionsOn("exit") ?? []]).toEqual([entry, exit]);
+        const actionsOn = (word: string) => labels.find(({ trigger }) => trigger === word)?.actions;
+        expect(actionsOn("entry") ?? [], `entry of ${id}`).toEqual(entry);
+        expect(actionsOn("exit") ?? [], `exit of ${id}`).toEqual(exit);
 
-      const others = read.filter(({ trigger }) => trigger !== "entry" && trigger !== "exit");
-      expect(others).toHaveLength(wanted.length);
-      for (const { reenter, target, ...rest } of wanted) {
-        expect(others).toContainEqual({ ...rest, target: target && plainId(target) });
+        const others = labels.filter(({ trigger }) => trigger !== "entry" && trigger !== "exit");
+        expect(others, id).toHaveLength(transitions.length);
+        for (const { reenter, target, ...rest } of transitions) {
+          expect(others, id).toContainEqual({ ...rest, target: target && plainId(target) });
+        }
       }
-    }
+    });
   });
 
-  test("SCION reads every state, and every transition in order", () => {
-    const document = scion.ext.compilerInternals.scxmlToScjson(files.get("scxml"));
-    const read = new Map(scxmlStatesOf(document).map((state) => [state.id, state]));
-    expect(read.size).toBe(expected.length);
+  describe("SCXML", () => {
+    const source = files.get("scxml")!;
 
-    for (const { path, kind, transitions } of expected) {
-      const state = read.get(plainId(path))!;
-      expect(state.$type).toBe(kind === "parallel" || kind === "final" ? kind : "state");
+    test("is well-formed, and begins in the chart", () => {
+      const { root } = readScxml(source);
 
-      expect(
-        (state.transitions ?? []).map(({ event = "always", cond, target, onTransition = [] }) => ({
-          trigger: event.replace(/^after\.(\w+)\..*/, "after $1"),
-          guard: cond?.expr.replaceAll("guards.", "").replaceAll("&&", "and"),
-          target,
-          actions: withoutAssigns(onTransition.map(({ expr }) => expr.expr.slice(1, -1))),
-        })),
-      ).toEqual(
-        transitions.map(({ trigger, guard, target, actions }) => ({
-          trigger,
-          guard: guard?.replaceAll("not ", "!"),
-          target: target && plainId(target),
-          actions,
-        })),
-      );
-    }
-  });
+      expect(root.name).toBe("scxml");
+      expect(root.attributes).toMatchObject({
+        xmlns: "http://www.w3.org/2005/07/scxml",
+        version: "1.0",
+        datamodel: "ecmascript",
+        initial: plainId(""),
+      });
+    });
 
-  test("on random walks, SCION and xstate have the same states, actions and timers", async () => {
-    const guards = new RandomGuards(expected);
-    const machine = (await imported(view)).provide({ guards: guards.forXstate() });
-    const model = await compiled(files.get("scxml")!, guards);
+    test("has every state once, in its parent, with its kind and its initial state", () => {
+      const { states, stateAt } = readScxml(source);
+      expect(states).toHaveLength(expected.length);
 
-    const choices = fc.array(fc.nat(), { minLength: 80, maxLength: 80 });
-    for (const walk of fc.sample(choices, { seed: 1, numRuns: 10 })) {
-      guards.choose(0);
-      const interpreter = new ScxmlRun(model);
-      let [snapshot, actions] = initialTransition(machine);
+      for (const { path, kind, initial } of expected) {
+        const { name, attributes, parent } = stateAt(path);
+        expect(name, path).toBe(kind === "parallel" || kind === "final" ? kind : "state");
+        expect(attributes.initial, path).toBe(initial.map(plainId)[0]);
 
-      for (const [step, choice] of walk.entries()) {
-        if (snapshot.status === "done") break;
+        // A final state ends an interpreter only if it is a child of <scxml>, which has no id.
+        const isTopLevel = path === "" || (kind === "final" && parentPath(path) === "");
+        const parentId = (parent as XmlElement).attributes.id;
+        expect(parentId, path).toBe(isTopLevel ? undefined : plainId(parentPath(path)));
+      }
+    });
 
-        const active = activeNodes(snapshot);
-        expect(interpreter.take()).toEqual({
-          states: active.flatMap((node) => (isLeaf(node) ? plainId(pathOf(node)) : [])).sort(),
-          actions: actions.flatMap(ownName),
-          timers: [...new Set(active.flatMap(timersOf).map(([, name]) => name))].sort(),
+    test("has the entry and exit actions of every state, in order", () => {
+      const { stateAt } = readScxml(source);
+
+      for (const { path, entry, exit } of expected) {
+        const state = stateAt(path);
+        expect(childrenOf(state, "onentry").flatMap(loggedActions), path).toEqual(entry);
+        expect(childrenOf(state, "onexit").flatMap(loggedActions), path).toEqual(exit);
+      }
+    });
+
+    test("has every transition in order, with its event, condition, target and actions", () => {
+      const { stateAt } = readScxml(source);
+
+      for (const { path, transitions } of expected) {
+        const read = childrenOf(stateAt(path), "transition").map((transition) => {
+          const { event, cond, target, type } = transition.attributes;
+          return { event, cond, target, type, actions: loggedActions(transition) };
         });
 
-        const events = active.flatMap(eventsOf);
-        if (events.length === 0) break;
-
-        // A change of the guards may enable eventless transitions, so it is a step of its own.
-        const changesGuards = step % 2 === 0;
-        if (changesGuards) guards.choose(choice);
-        const [type, name] = changesGuards ? ["IDLING", "IDLING"] : events[choice % events.length]!;
-
-        try {
-          [snapshot, actions] = transition(machine, snapshot, { type });
-        } catch (error) {
-          if (guards.goInCircles) break;
-          throw error;
-        }
-        interpreter.send(name);
+        const wanted = transitions.map(({ trigger, guard, target, reenter, actions }) => {
+          // xstate stays in a state on the way to its descendant. SCXML calls that "internal".
+          const leadsInside =
+            target !== undefined && (path === "" || target.startsWith(`${path}.`));
+          return {
+            event: scxmlEvent(trigger, path),
+            cond: guard?.replaceAll(/not |\w+/g, (word) => OPERATORS[word] ?? `guards.${word}`),
+            target: target === undefined ? undefined : plainId(target),
+            type: leadsInside && !reenter ? "internal" : undefined,
+            actions,
+          };
+        });
+        expect(read, path).toEqual(wanted);
       }
-      if (snapshot.status === "done") expect(interpreter.hasEnded).toBe(true);
-    }
+    });
+
+    // On a transition to itself, SCXML always leaves the state. xstate does so only with `reenter`.
+    test("needs no transition from a state to itself that stays in the state", () => {
+      for (const { path, transitions } of expected) {
+        const staying = transitions.filter(({ target, reenter }) => target === path && !reenter);
+        expect(staying, path).toEqual([]);
+      }
+    });
+
+    test("has a state for every target", () => {
+      const { states } = readScxml(source);
+      const ids = states.map(({ attributes }) => attributes.id);
+
+      const transitions = states.flatMap((state) => childrenOf(state, "transition"));
+      const targets = transitions.flatMap(({ attributes }) => attributes.target ?? []);
+      expect(targets.filter((target) => !ids.includes(target))).toEqual([]);
+    });
+
+    test("declares every guard that a condition reads", () => {
+      const { states, data } = readScxml(source);
+
+      const transitions = states.flatMap((state) => childrenOf(state, "transition"));
+      const conditions = transitions.flatMap(({ attributes }) => attributes.cond ?? []);
+      const used = conditions.flatMap((condition) => condition.match(/(?<=guards\.)\w+/g) ?? []);
+      expect(new Set(Object.keys(data.guards))).toEqual(new Set(used));
+    });
+
+    test("starts the timer of each delay on entry, and cancels it on exit", () => {
+      const { stateAt, data } = readScxml(source);
+
+      for (const { path, transitions } of expected) {
+        const triggers = new Set(transitions.map(({ trigger }) => trigger));
+        const timers = [...triggers].flatMap((trigger) => {
+          const delay = delayOf(trigger);
+          return delay === undefined ? [] : { delay, event: scxmlEvent(trigger, path) };
+        });
+
+        const attributesOf = (block: string, name: string) =>
+          childrenOf(stateAt(path), block)
+            .flatMap((element) => childrenOf(element, name))
+            .map(({ attributes }) => attributes);
+        expect(attributesOf("onentry", "send"), path).toEqual(
+          timers.map(({ delay, event }) => ({ id: event, event, delayexpr: `delays.${delay}` })),
+        );
+        expect(attributesOf("onexit", "cancel"), path).toEqual(
+          timers.map(({ event }) => ({ sendid: event })),
+        );
+
+        // A delay that is a function is computed by the server, and exported as a placeholder.
+        for (const { delay } of timers) {
+          const length: unknown = view.chart.machine.implementations.delays[delay];
+          const lengthMs = typeof length === "number" ? length : PLACEHOLDER_MS;
+          expect(data.delays[delay], delay).toBe(`${lengthMs}ms`);
+        }
+      }
+    });
   });
 });
 
 // --- the machine that the servers run
-
-type ExpectedState = ReturnType<typeof expectedStates>[number];
 
 /** The states of a view. In that of a role, the other roles are empty. */
 function expectedStates({ chart, role }: View) {
@@ -193,6 +232,10 @@ function expectedStates({ chart, role }: View) {
 
 function nodesOf(node: AnyStateNode): AnyStateNode[] {
   return [node, ...Object.values(node.states).flatMap(nodesOf)];
+}
+
+function parentPath(path: string): string {
+  return path.split(".").slice(0, -1).join(".");
 }
 
 function outlineOf(node: AnyStateNode) {
@@ -230,66 +273,42 @@ function ownName(action: unknown): string[] {
   return name.startsWith("xstate.") ? [] : [name];
 }
 
-function activeNodes(snapshot: AnyMachineSnapshot): AnyStateNode[] {
-  return nodesOf(snapshot.machine.root).filter(
-    (node) => node.path.length === 0 || snapshot.matches(pathOf(node)),
-  );
-}
-
-function isLeaf(node: AnyStateNode): boolean {
-  return Object.keys(node.states).length === 0;
-}
-
-type EventNames = readonly [inXstate: string, inScxml: string];
-
-function timersOf(node: AnyStateNode): EventNames[] {
-  const id = plainId(pathOf(node));
-  return node.after.map(({ eventType, delay }) => [eventType, `after.${delay}.${id}`]);
-}
-
-function eventsOf(node: AnyStateNode): EventNames[] {
-  const timers = new Map(timersOf(node));
-  return [...node.transitions.keys()].map((type) => [type, timers.get(type) ?? type]);
-}
-
-/** Values for the guards of a chart, which both interpreters read. */
-class RandomGuards {
-  readonly values: Record<string, boolean> = {};
-  readonly #texts: readonly string[];
-  #evaluations = 0;
-
-  constructor(states: readonly ExpectedState[]) {
-    this.#texts = states.flatMap(({ transitions }) => transitions.flatMap((t) => t.guard ?? []));
-  }
-
-  /** The values are constant during a step, so eventless transitions may never come to rest. */
-  get goInCircles(): boolean {
-    return this.#evaluations > 100;
-  }
-
-  /** Makes one guard of the chart true, or none for the choice 0. */
-  choose(choice: number): void {
-    this.#evaluations = 0;
-    for (const name of Object.keys(this.values)) this.values[name] = false;
-
-    const text = this.#texts[(choice % (this.#texts.length + 1)) - 1] ?? "";
-    for (const name of text.split(" and ")) this.values[name] = true;
-  }
-
-  forXstate(): Record<string, () => boolean> {
-    const holds = (name: string): boolean =>
-      name.startsWith("not ") ? !holds(name.slice(4)) : this.values[name] === true;
-
-    const evaluate = (text: string): boolean => {
-      this.#evaluations++;
-      if (this.goInCircles) throw new Error("The step does not end.");
-      return text.split(" and ").every(holds);
-    };
-    return Object.fromEntries(this.#texts.map((text) => [text, () => evaluate(text)]));
-  }
-}
-
 // --- Mermaid
+
+/** Parses a diagram, which must have no errors, and answers questions about its states by id. */
+function readMermaid(source: string) {
+  const { diagnostics, model } = parseState(source);
+  expect(diagnostics).toEqual([]);
+  const { states, regions, transitions } = model!;
+
+  const stateOf = (id: string) => states.find((state) => state.id === id);
+  const isParallel = (id: string) => regions.filter(({ parent }) => parent === id).length > 1;
+
+  // The children of a parallel state are in its regions.
+  const parentOf = (id: string) => {
+    const parent = stateOf(id)?.parent;
+    return regions.find((region) => region.id === parent)?.parent ?? parent ?? "chart";
+  };
+
+  const initialsOf = (id: string) =>
+    transitions
+      .filter(({ from, to }) => stateOf(from)?.kind === "start" && parentOf(to) === id)
+      .map(({ to }) => to);
+
+  /** The lines in a state's box after its title, and the labels of the arrows that leave it. */
+  const labelsOf = (id: string) => {
+    const boxes = [id, `${id}__all`];
+    const lines = boxes.flatMap((box) => stateOf(box)?.descriptions.slice(1) ?? []);
+    const arrows = transitions.filter(({ from, label }) => boxes.includes(from) && label !== "");
+
+    return [
+      ...lines.map((line) => parsedLabel(line, undefined)),
+      ...arrows.map(({ label, to }) => parsedLabel(label, to)),
+    ];
+  };
+
+  return { stateOf, isParallel, parentOf, initialsOf, labelsOf };
+}
 
 /** Reads "EVENT (2) [guard] / one, other". */
 function parsedLabel(label: string, target: string | undefined) {
@@ -304,60 +323,57 @@ function parsedLabel(label: string, target: string | undefined) {
   };
 }
 
-// --- SCION
+// --- SCXML
 
-interface ScxmlState {
-  readonly id: string;
-  readonly $type: string;
-  readonly states?: readonly ScxmlState[];
-  readonly transitions?: readonly {
-    readonly event?: string;
-    readonly cond?: { readonly expr: string };
-    readonly target?: string;
-    readonly onTransition?: readonly { readonly expr: { readonly expr: string } }[];
-  }[];
+/** How a condition writes the words that combine guards. */
+const OPERATORS: Readonly<Record<string, string>> = { and: "&&", or: "||", "not ": "!" };
+
+/** @throws XmlError if the document is not well-formed */
+function readScxml(source: string) {
+  const root = parseXml(source).root!;
+  const states = statesBelow(root);
+
+  const stateAt = (path: string): XmlElement => {
+    const state = states.find(({ attributes }) => attributes.id === plainId(path));
+    expect(state, `the state ${plainId(path)}`).toBeDefined();
+    return state!;
+  };
+
+  // Each entry of the data model is an expression in JavaScript.
+  const entries = childrenOf(root, "datamodel").flatMap((model) => childrenOf(model, "data"));
+  const data = Object.fromEntries(
+    entries.map(({ attributes }) => [attributes.id, runInNewContext(attributes.expr!)]),
+  );
+
+  return { root, states, stateAt, data };
 }
 
-function scxmlStatesOf({ states = [] }: ScxmlState): ScxmlState[] {
-  return states.flatMap((state) => [state, ...scxmlStatesOf(state)]);
+function childrenOf(element: XmlElement, ...names: string[]): XmlElement[] {
+  return element.children
+    .filter((child) => child instanceof XmlElement)
+    .filter(({ name }) => names.includes(name));
 }
 
-/** Compiles a document, whose guards then have the given values. */
-async function compiled(document: string, { values }: RandomGuards): Promise<unknown> {
-  const text = document.replace(/(?<=id="guards" expr=")[^"]*/, "values");
-  const model = await promisify(scion.documentStringToModel)("chart.scxml", text);
-  return promisify((done) => model.prepare(done, { values }))();
+function statesBelow(element: XmlElement): XmlElement[] {
+  const children = childrenOf(element, "state", "parallel", "final");
+  return children.flatMap((state) => [state, ...statesBelow(state)]);
 }
 
-/** A running document. Its timers are only recorded; the test sends their events. */
-class ScxmlRun {
-  readonly #interpreter;
-  readonly #actions: string[] = [];
-  readonly #timers = new Set<string>();
+/** An action is exported as a <log> whose expression is the action's name in quotes. */
+function loggedActions(element: XmlElement): string[] {
+  const expressions = childrenOf(element, "log").map(({ attributes }) => attributes.expr!);
+  return withoutAssigns(expressions.map((text) => /^'([^']*)'$/.exec(text)![1]!));
+}
 
-  constructor(model: unknown) {
-    this.#interpreter = new scion.core.Statechart(model, {
-      console: { log: (_label: unknown, action: string) => this.#actions.push(action) },
-      customSend: ({ name }: { name: string }) => this.#timers.add(name),
-      customCancel: (id: string) => this.#timers.delete(id),
-    });
-    this.#interpreter.start();
-  }
+/** "timeout" for the trigger "after timeout"; undefined for other triggers. */
+function delayOf(trigger: string): string | undefined {
+  return /^after (\w+)$/.exec(trigger)?.[1];
+}
 
-  get hasEnded(): boolean {
-    return this.#interpreter.isFinal();
-  }
+/** The event of a timer names its state. An eventless transition has no event. */
+function scxmlEvent(trigger: string, path: string): string | undefined {
+  if (trigger === "always") return undefined;
 
-  send(name: string): void {
-    this.#interpreter.gen({ name });
-  }
-
-  /** The active leaves and timers, and the actions since the last call. */
-  take() {
-    return {
-      states: this.#interpreter.getConfiguration().sort(),
-      actions: this.#actions.splice(0),
-      timers: [...this.#timers].sort(),
-    };
-  }
+  const delay = delayOf(trigger);
+  return delay === undefined ? trigger : `after.${delay}.${plainId(path)}`;
 }

@@ -1,6 +1,7 @@
 /**
- * A document in State Chart XML (https://www.w3.org/TR/scxml/), which an interpreter can run.
- * Actions are logged. Guards and delays are read from two objects of the data model.
+ * A document in State Chart XML (https://www.w3.org/TR/scxml/). Actions are logged. Guards and
+ * delays are read from two objects of the data model. The tests parse the document and compare it
+ * with the chart, but do not run it.
  */
 import {
   type ExportedChart,
@@ -26,7 +27,7 @@ export function scxmlSource(chart: ExportedChart): string {
   const attributes = {
     xmlns: "http://www.w3.org/2005/07/scxml",
     version: "1.0",
-    // SCION makes the name of a function of this.
+    // Some interpreters use this as the name of a function.
     name: id.replaceAll("-", "_"),
     datamodel: "ecmascript",
     initial: plainId(root.path),
