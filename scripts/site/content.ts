@@ -10,6 +10,7 @@ import { homePage } from "./home-page.ts";
 import { type Page, pagesIn, titleOf } from "./page.ts";
 import { NAMED_PAGES, PARTS } from "./parts.ts";
 import type { Content } from "./render.ts";
+import { readSettingFields } from "./setting-fields.ts";
 import { settingsPage } from "./settings-page.ts";
 
 /** @param say is told of each step that takes a while */
@@ -34,7 +35,7 @@ export async function collectContent(say: (step: string) => void): Promise<Conte
     ...written,
     ...folderLists(written),
     ...DEMO_PAGES,
-    settingsPage(),
+    settingsPage(await readSettingFields()),
     ...(await apiPages()),
   ];
   return { pages, parts: PARTS, menus: [DEMO_MENU], files, repository: paths };

@@ -1,18 +1,36 @@
+/** These tests invent the comments, and need no TypeDoc. test/pages checks the real page. */
 import { expect, test } from "vitest";
 import { DEFAULTS, KEY_NAMES, ruleFor } from "../../src/server/config/keys/config-keys.ts";
 import { settingsPage } from "./settings-page.ts";
 
-const rows = [...settingsPage().markdown.matchAll(/^\| `(.+?)`[^|]*\| (.+?) +\| (.+?) +\|$/gm)].map(
-  ([, key, shownDefault, meaning]) => ({ key: key!, shownDefault: shownDefault!, meaning }),
-);
+/** The rows of a page on which the named fields have these comments. */
+function rowsWith(comments: Readonly<Record<string, string>> = {}) {
+  const names = [...Object.keys(DEFAULTS), ...Object.keys(DEFAULTS.clientTls)];
+  const fields = names.map((name) => ({
+    name,
+    owner: "Settings",
+    comment: comments[name] ?? "A setting.",
+  }));
+
+  const rows = settingsPage(fields).markdown.matchAll(/^\| `(.+?)`[^|]*\| (.+?) +\| (.+?) +\|$/gm);
+  return [...rows].map(([, key, shownDefault, meaning]) => ({
+    key: key!,
+    shownDefault: shownDefault!,
+    meaning: meaning!,
+  }));
+}
+
+function meaningOf(key: string, comments: Readonly<Record<string, string>> = {}): string {
+  return rowsWith(comments).find((row) => row.key === key)!.meaning;
+}
 
 test("every key has one row", () => {
-  const keys = rows.map(({ key }) => key).filter((key) => !key.endsWith(".NAME"));
-  expect(keys.sort()).toEqual(KEY_NAMES.toSorted());
+  const keys = rowsWith().map(({ key }) => key);
+  expect(keys.filter((key) => !key.endsWith(".NAME")).sort()).toEqual(KEY_NAMES.toSorted());
 });
 
 test("a default that is copied from the table into zoo.cfg changes nothing", () => {
-  const withValue = rows.filter(({ shownDefault }) => shownDefault.startsWith("`"));
+  const withValue = rowsWith().filter(({ shownDefault }) => shownDefault.startsWith("`"));
   expect(withValue.length).toBeGreaterThan(100);
 
   for (const { key, shownDefault } of withValue) {
@@ -24,10 +42,24 @@ test("a default that is copied from the table into zoo.cfg changes nothing", () 
   }
 });
 
-test("a meaning names other settings by their keys, and the unit", () => {
-  const meaningOf = (key: string) => rows.find((row) => row.key === key)!.meaning;
+test("a meaning names other settings by their keys", () => {
+  const comments = { keyStorePasswordPath: "It replaces `keyStorePassword`." };
+  expect(meaningOf("ssl.quorum.keyStore.passwordPath", comments)).toContain(
+    "It replaces `ssl.quorum.keyStore.password`.",
+  );
+});
 
-  expect(meaningOf("ssl.quorum.keyStore.passwordPath")).toContain("`ssl.quorum.keyStore.password`");
+test("a meaning names the unit", () => {
   expect(meaningOf("tickTime")).toContain("(ms)");
-  expect(rows.filter(({ meaning }) => /\bnull\b/.test(meaning!))).toEqual([]);
+});
+
+test("a meaning says what holds if the key is not set", () => {
+  const comments = { clientPortAddress: "The address; null: all addresses." };
+  expect(meaningOf("clientPortAddress", comments)).toContain(
+    "The address. If not set: all addresses.",
+  );
+});
+
+test("a setting without a comment is refused", () => {
+  expect(() => rowsWith({ tickTimeMs: "" })).toThrow(/^tickTimeMs in .* needs a comment/);
 });

@@ -2,18 +2,15 @@
  * The table of all settings. Keys, valid values and defaults come from the rules with which a
  * server reads zoo.cfg, and the meanings from the comments in src/server/config/settings.ts.
  */
-import { readFileSync } from "node:fs";
-import { inCheckout } from "../../harness/checkout.ts";
 import { markdownTable } from "../../harness/doc-tables.ts";
 import { DEFAULTS, KEYS, ruleFor } from "../../src/server/config/keys/config-keys.ts";
 import type { KeyRule } from "../../src/server/config/keys/key-rule.ts";
 import { budgetsFor } from "../../src/server/config/keys/limit-keys.ts";
 import { kibibytes, yesNo } from "../../src/server/config/keys/value-kinds.ts";
 import { type Page, SiteError } from "./page.ts";
+import { SETTINGS_FILE, type SettingField } from "./setting-fields.ts";
 
-const SETTINGS_FILE = "src/server/config/settings.ts";
-
-/** The heading for the keys of each interface in that file, and of each set of TLS settings. */
+/** The heading for the keys of each interface of settings, and of each set of TLS settings. */
 const SECTIONS: Readonly<Record<string, string>> = {
   Settings: "Server, ensemble and storage",
   LimitSettings: "Limits on connections and requests",
@@ -48,15 +45,14 @@ property, as in Apache ZooKeeper. Keys that begin with \`zoetrope.\` exist only 
 an ensemble. If you miss a key of Apache ZooKeeper, see [the differences](deviations.md).`;
 
 /** @throws SiteError if a setting has no comment */
-export function settingsPage(): Page {
-  const fields = readFields();
+export function settingsPage(fields: readonly SettingField[]): Page {
   const sections = new Map(Object.keys(SECTIONS).map((name) => [name, [] as string[][]]));
 
   // The file has the fields in an order that makes sense to a reader.
   for (const { name, owner, comment } of fields) {
     for (const [key, rule] of RULES.filter(([, it]) => (it.tlsField ?? it.field) === name)) {
       const rows = sections.get(rule.tlsField === undefined ? owner : rule.field);
-      if (comment === undefined || rows === undefined) {
+      if (comment === "" || rows === undefined) {
         throw new SiteError(`${name} in ${SETTINGS_FILE} needs a comment, and a section here.`);
       }
 
@@ -77,20 +73,6 @@ export function settingsPage(): Page {
     markdown: [INTRODUCTION, ...tables].join("\n\n"),
     frontMatter: { pageClass: "settings" },
   };
-}
-
-/** Each field of the interfaces in the file, with its comment on one line. */
-function readFields() {
-  const source = readFileSync(inCheckout(SETTINGS_FILE), "utf8");
-  const interfaces = source.matchAll(/^export interface (\w+)[^{]*\{(.*?)^\}/gms);
-
-  return [...interfaces].flatMap(([, owner, body]) =>
-    [...body!.matchAll(/(?:\/\*\*(.*?)\*\/\s*)?readonly (\w+):/gs)].map(([, comment, name]) => ({
-      name: name!,
-      owner: owner!,
-      comment: comment?.replaceAll(/\s*\n\s*\*?/g, "").trim(),
-    })),
-  );
 }
 
 /** The default as one would write it in zoo.cfg. */

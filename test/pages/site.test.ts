@@ -7,6 +7,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { inCheckout } from "../../harness/checkout.ts";
 import { GENERATOR, installGenerator, WORKSPACE } from "../../scripts/site/generator.ts";
 import { renderSite } from "../../scripts/site/render.ts";
+import { KEY_NAMES } from "../../src/server/config/keys/config-keys.ts";
 
 const executablePath = (await execa("which", ["chromium"], { reject: false })).stdout;
 const MAIN = inCheckout("build/scripts/site/main.js");
@@ -101,6 +102,19 @@ describe.skipIf(executablePath === "")("the site (needs chromium)", { timeout: 1
       await page.locator(`a.result[href^="/zoetrope/${address}"]`).first().click();
       await expect.poll(() => page.url()).toContain(site + address);
     }
+  });
+
+  test("the table of settings has every key once, with the comment of its field", async () => {
+    await open("zoo-cfg.html");
+
+    const keys = await page.locator("td:first-child code").allTextContents();
+    expect(keys.filter((key) => !key.endsWith(".NAME")).sort()).toEqual(KEY_NAMES.toSorted());
+
+    // A comment speaks of fields and of null, but the page must speak of keys.
+    const meanings = await page.locator("td:last-child").allTextContents();
+    const meaningOf = (key: string) => meanings[keys.indexOf(key)];
+    expect(meaningOf("ssl.quorum.keyStore.passwordPath")).toContain("ssl.quorum.keyStore.password");
+    expect(meanings.filter((meaning) => /\bnull\b/.test(meaning))).toEqual([]);
   });
 
   test("the home page leads to the lab, in which a leader is elected and killed", async () => {
