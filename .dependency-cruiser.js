@@ -153,6 +153,16 @@ function filesOf(name) {
   return `^${inner.map((other) => `(?!${other}/)`).join("")}${name}/`;
 }
 
+/** Where users enter what is shipped: the command, the exports of the package, and its two pages. */
+const ENTRIES = [
+  "src/cli/main",
+  "src/(client|client/recipes|testing)/index",
+  "src/client/compat/(node-zookeeper-client|zookeeper)",
+  "src/host/start-server",
+  "src/web/(lab|live)/main",
+  "src/web/shims/.*",
+].map((entry) => `^${entry}\\.tsx?$`);
+
 const SCHEMA = "\\.schema\\.ts$";
 const EFFECT = "node_modules/effect/";
 const forbid = (name, from, to) => ({ name, severity: "error", from, to });
@@ -183,6 +193,11 @@ export default {
       "every file has a layer",
       { path: "^src/", pathNot: Object.keys(LAYERS).map(filesOf) },
       {},
+    ),
+    forbid(
+      "src has only what is shipped",
+      { path: ENTRIES },
+      { path: "^src/.*\\.tsx?$", pathNot: ENTRIES, reachable: false },
     ),
     forbid(
       "every folder of linearizability has a layer",
