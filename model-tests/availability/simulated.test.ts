@@ -1,12 +1,10 @@
 import { expect, test } from "vitest";
+import { testSeeds } from "../../harness/share.ts";
 import { SCENARIOS } from "../../linearizability/availability/scenarios.ts";
 import { disturbances } from "./simulated.ts";
 
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
-const SEEDS = Array.from(
-  { length: Number(process.env["AVAILABILITY_SEEDS"] ?? 2) },
-  (_, at) => SEED + at,
-);
+const SEEDS = testSeeds(Number(process.env["AVAILABILITY_SEEDS"] ?? 2), SEED);
 
 test.for(SCENARIOS)("$name", { timeout: 600_000 }, async ({ name }) => {
   for (const seed of SEEDS) {

@@ -5,6 +5,7 @@
  */
 import { expect, onTestFinished, test } from "vitest";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
+import { testSeeds } from "../../harness/share.ts";
 import { PacketType } from "../../src/common/protocol/quorum/quorum-packet.ts";
 import { PacketLink } from "../../src/server/replication/packet-link.ts";
 import { Server } from "../../src/server/server.ts";
@@ -13,10 +14,7 @@ import { Random } from "../../src/testing/random.ts";
 type Packet = readonly [type: number, zxid: number, data: Buffer | null];
 
 const FIRST_SEED = Number(process.env["TEST_SEED"] ?? 1);
-const SEEDS = Array.from(
-  { length: Number(process.env["GARBLED_SEEDS"] ?? 60) },
-  (_, i) => FIRST_SEED + i,
-);
+const SEEDS = testSeeds(Number(process.env["GARBLED_SEEDS"] ?? 60), FIRST_SEED);
 const SETTINGS = [
   "",
   "observerMasterPort=2191",

@@ -1,6 +1,7 @@
 /** Faults that close no socket (decision 13), with tickTime 2000, initLimit 10 and syncLimit 5. */
 import { describe, expect, test } from "vitest";
 import { configOf, ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
+import { testSeeds } from "../../harness/share.ts";
 import { checkTraces } from "../../linearizability/traces/check.ts";
 import { TraceRecorder } from "../../linearizability/traces/recorder.ts";
 import type { Notification } from "../../spec/election/counting.ts";
@@ -64,7 +65,7 @@ describe.for([3, 5])("of %i servers", (servers) => {
   test.for(Object.entries(FAULTS))(
     "a leader that %s is replaced in time, and the clients of the others stay",
     async ([, [limitMs, inject]]) => {
-      for (let seed = 1; seed <= 4; seed++) {
+      for (const seed of testSeeds(4)) {
         const recorder = new TraceRecorder();
         const { ensemble, leader, followers } = await serving(servers, {
           seed,

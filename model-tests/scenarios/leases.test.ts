@@ -4,6 +4,7 @@
  */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
+import { testSeeds } from "../../harness/share.ts";
 import type { SessionId } from "../../spec/vocabulary.ts";
 import { ReadIndex } from "../../src/server/replication/leader/read-index.ts";
 import { Leases } from "../../src/server/requests/connection/leases.ts";
@@ -184,7 +185,7 @@ test.for(Object.entries(FAULTS))(
   "the holder of a lock is told in time if %s",
   { timeout: 300_000 },
   async ([, fault]) => {
-    for (let seed = SEED; seed < SEED + SEEDS; seed++) {
+    for (const seed of testSeeds(SEEDS, SEED)) {
       expect({ seed, wrong: await holdLock(fault, seed) }).toEqual({ seed, wrong: [] });
     }
   },
@@ -204,7 +205,11 @@ test.for([
 ] as const)("two holders are noticed if %s", { timeout: 300_000 }, async ([, fault, plant]) => {
   const planted = plant();
   onTestFinished(() => planted.mockRestore());
+
+  const twoHolders = "the lock has two holders";
   const wrong: string[] = [];
-  for (let seed = 1; seed <= SEEDS; seed++) wrong.push(...(await holdLock(FAULTS[fault]!, seed)));
-  expect(wrong).toContain("the lock has two holders");
+  for (let seed = 1; seed <= SEEDS && !wrong.includes(twoHolders); seed++) {
+    wrong.push(...(await holdLock(FAULTS[fault]!, seed)));
+  }
+  expect(wrong).toContain(twoHolders);
 });

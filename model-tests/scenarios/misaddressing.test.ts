@@ -4,6 +4,7 @@
  */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
+import { testSeeds } from "../../harness/share.ts";
 import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
 import { type Heartbeat, writeHeartbeat } from "../../src/common/protocol/quorum/heartbeat.ts";
 import {
@@ -19,10 +20,7 @@ import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { epochOf, serving, untilReplaced } from "./serving-ensemble.ts";
 
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
-const SEEDS = Array.from(
-  { length: Number(process.env["ADDRESS_SEEDS"] ?? 40) },
-  (_, at) => SEED + at,
-);
+const SEEDS = testSeeds(Number(process.env["ADDRESS_SEEDS"] ?? 40), SEED);
 
 function configure(server: SimServer, id: number, hosts: readonly string[], settings = ""): void {
   const members = hosts.map((host, at) => `server.${at + 1}=${host}:2888:3888`);

@@ -5,6 +5,7 @@
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
+import { testSeeds } from "../../harness/share.ts";
 import { connectFrame, RawClient, replyIn, request } from "../../harness/wire/raw-client.ts";
 import * as op from "../../harness/wire/raw-requests.ts";
 import type { SessionId } from "../../spec/vocabulary.ts";
@@ -126,7 +127,7 @@ test.for(
   { timeout: 300_000 },
   async ([late, from]) => {
     for (const meanwhile of keysOf(MEANWHILE)) {
-      for (let seed = SEED; seed < SEED + SEEDS; seed++) {
+      for (const seed of testSeeds(SEEDS, SEED)) {
         const data = await moveAway(from, late, meanwhile, seed);
         expect(data, `${meanwhile}, seed ${seed}`).toBe("new");
       }

@@ -4,6 +4,7 @@
  */
 import { describe, expect, test } from "vitest";
 import type { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
+import { testSeeds } from "../../harness/share.ts";
 import { epochOf, serving } from "./serving-ensemble.ts";
 
 function getsNewLeader(ensemble: ScenarioEnsemble, withinMs: number): Promise<boolean> {
@@ -20,7 +21,8 @@ describe.for([
     ids.filter((b) => (directed ? a !== b : a < b)).map((b) => [a, b] as const),
   );
 
-  test.for(Array.from({ length: parts }, (_, part) => part))("part %i", async (part) => {
+  // The number of a set of links is also the seed of its ensemble.
+  test.for(testSeeds(parts, 0))("part %i", async (part) => {
     const wrong: string[] = [];
     for (let broken = part; broken < 2 ** links.length; broken += parts) {
       const cut = links.filter((_, bit) => (broken >> bit) & 1);

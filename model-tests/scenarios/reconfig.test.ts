@@ -1,6 +1,7 @@
 /** Membership changes by a client's reconfig while the ensemble serves. */
 import { expect, test } from "vitest";
 import { configOf, ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
+import { testSeeds } from "../../harness/share.ts";
 import type { ZooKeeper } from "../../src/client/zookeeper.ts";
 import { hasListedRole } from "../models/servers/commit-ghost.ts";
 import { SHARED, writeInPipelines } from "./pipelines.ts";
@@ -210,7 +211,7 @@ test("a leader whose change was not committed still needs a quorum of the old co
 test("if the leader dies before a change is committed, the next leader either completes or discards it", {
   timeout: 60_000,
 }, async () => {
-  for (let seed = 10; seed < 16; seed++) {
+  for (const seed of testSeeds(6, 10)) {
     const ensemble = await startScenario(seed, 4);
     ensemble.server(4).start();
     await ensemble.until(() => ensemble.serving().length === 4, 10_000);
@@ -326,7 +327,7 @@ test("a leader that removes itself is replaced without a lost connection or writ
 });
 
 test("if a leader removes itself and the last server crashes just then, that one leads again", async () => {
-  for (let seed = 1; seed <= 6; seed++) {
+  for (const seed of testSeeds(6)) {
     const ensemble = new ScenarioEnsemble({
       seed,
       servers: 2,

@@ -1,12 +1,10 @@
 import { describe, test } from "vitest";
+import { testSeeds } from "../../harness/share.ts";
 import { THRESHOLDS } from "../../src/common/threshold.ts";
 import * as searches from "./storage-search.ts";
 
 const FIRST_SEED = Number(process.env["TEST_SEED"] ?? 1);
-const SEEDS = Array.from(
-  { length: Number(process.env["STORAGE_SCRIPTS"] ?? 30) },
-  (_, i) => FIRST_SEED + i,
-);
+const SEEDS = testSeeds(Number(process.env["STORAGE_SCRIPTS"] ?? 30), FIRST_SEED);
 
 describe.for(Object.entries(searches))("%s", ([, search]) => {
   test.each(SEEDS)("repeat with TEST_SEED=%i STORAGE_SCRIPTS=1", (seed) => {
