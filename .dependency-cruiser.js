@@ -153,7 +153,7 @@ function filesOf(name) {
   return `^${inner.map((other) => `(?!${other}/)`).join("")}${name}/`;
 }
 
-/** Where users enter what is shipped: the command, the exports of the package, and its two pages. */
+/** Where users enter what is shipped: the command, the package's exports, and its two pages. */
 const ENTRIES = [
   "src/cli/main",
   "src/(client|client/recipes|testing)/index",

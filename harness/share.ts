@@ -36,12 +36,19 @@ export function shareOf<T>(items: readonly T[], { number, count }: Share): T[] {
   return items.filter((_, index) => index % hands === (number - 1) % hands);
 }
 
-/**
- * The seeds that a test should try: `count` consecutive ones, or the share of them that the
- * variable TEST_SHARE names.
- */
+/** A share of `total` runs, as consecutive ones: how many to skip, and how many to make. */
+export function runsOf(total: number, { number, count }: Share): { skipped: number; runs: number } {
+  const runs = Math.ceil(total / count);
+  return { skipped: (number - 1) * runs, runs };
+}
+
+/** The share that a test should take. `npm run check` sets the variable TEST_SHARE. */
+export function testShare(): Share {
+  return parseShare(process.env["TEST_SHARE"] ?? formatShare(EVERYTHING));
+}
+
+/** The seeds that a test should try: its share of `count` consecutive ones. */
 export function testSeeds(count: number, first = 1): number[] {
-  const share = process.env["TEST_SHARE"];
   const all = Array.from({ length: count }, (_, index) => first + index);
-  return share === undefined ? all : shareOf(all, parseShare(share));
+  return shareOf(all, testShare());
 }

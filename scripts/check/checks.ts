@@ -2,7 +2,7 @@
  * The checks that `npm run check` runs. Together with `npm test`, they run every test file once.
  * docs/testing.md says what each one tries.
  */
-import { formatShare, type Share } from "../../harness/share.ts";
+import { formatShare, runsOf, type Share, shareOf } from "../../harness/share.ts";
 
 /** How much a run of `npm run check` asks of each check. */
 export interface Extent {
@@ -26,10 +26,13 @@ interface Described {
 
   /** About how long its short form takes on one core. The longest checks start first. */
   readonly seconds: number;
+
+  /** Whether it measures times, so that no other check may run beside it. */
+  readonly runsAlone?: true;
 }
 
 /** A check with a command line of its own, in the `main.ts` of its folder. */
-export interface ProgramCheck extends Described {
+interface ProgramCheck extends Described {
   readonly program: string;
 
   /** Its arguments, if the user gives none. They fix the work, so that a run can be repeated. */
@@ -63,32 +66,50 @@ const STATIC: readonly Check[] = [
   {
     name: "conventions",
     shows: "imports follow the layers, nothing is unused, and named files exist",
-    seconds: 35,
+    seconds: 25,
     tests: { folder: "scripts/conventions" },
   },
   {
     name: "diagrams",
     shows: "the committed pictures are those of the charts, and are legible",
-    seconds: 40,
+    seconds: 25,
     tests: { folder: "scripts/diagrams" },
   },
 ];
 
 /**
- * The searches that only the nightly run makes. Each has a sibling with other bounds that every run
- * makes. The first six take more than 20 s each. The others exist for mutants, and must hold
- * without them.
+ * The searches of the model checker that take 20 s or more. They take turns, while every run makes
+ * all the others. Their order gives each share about the same time.
  */
-const NIGHTLY_SEARCHES = [
+const LONGEST_SEARCHES = [
+  "zab/crash and break",
+  "servers/transfer",
+  "servers/any fault",
   "zab/three txns",
+  "repair/break",
+  "joined/crash",
+  "servers/lock at a follower",
+  "servers/reconfig of a role",
+  "servers/early answer",
   "repair/crash",
-  "repair/two damages",
-  "election/new epoch",
   "joined/start",
   "joined/break",
-  "serving",
-  "election/apart, new epoch",
-  "reconfig/moved",
+  "repair/two damages",
+  "election/new epoch",
+  "servers/late write",
+  "reconfig/two changes",
+];
+
+/**
+ * All cases of `budgets` take a quarter of an hour, and some use most of their budget. These have
+ * requests of different kinds, and stay far enough below it to pass on a slow machine too.
+ */
+const SHORT_BUDGETS = [
+  "counting",
+  "quota-recount",
+  "auth-expansion",
+  "equal-names",
+  "quorum-pings",
 ];
 
 /** The checks of the protocol and of whole ensembles in virtual time. They need only Node.js. */
@@ -96,20 +117,24 @@ const MODELS: readonly Check[] = [
   {
     name: "proof",
     shows: "Zab and leases are safe for any number of servers",
-    seconds: 100,
+    seconds: 130,
     program: "model-tests/proof",
   },
   {
     name: "models",
     shows: "the invariants hold in every interleaving within small bounds",
-    seconds: 700,
+    seconds: 460,
     program: "model-tests/models",
-    args: ({ isNightly }) => (isNightly ? [] : ["--except", ...NIGHTLY_SEARCHES]),
+    args: ({ share }) => {
+      const taken = shareOf(LONGEST_SEARCHES, share);
+      const others = LONGEST_SEARCHES.filter((name) => !taken.includes(name));
+      return others.length === 0 ? [] : ["--except", ...others];
+    },
   },
   {
     name: "model-based",
     shows: "the real objects follow their charts on generated paths",
-    seconds: 180,
+    seconds: 220,
     program: "model-tests/model-based",
   },
   {
@@ -121,7 +146,7 @@ const MODELS: readonly Check[] = [
   {
     name: "simulator",
     shows: "under random faults, every answer, txn and file is that of the reference model",
-    seconds: 300,
+    seconds: 100,
     program: "model-tests/simulator",
 
     // The nightly run also fails on code that it never executes.
@@ -133,45 +158,45 @@ const MODELS: readonly Check[] = [
   {
     name: "scenarios",
     shows: "leases, moves, partitions, repairs and reconfigs end as documented",
-    seconds: 300,
+    seconds: 170,
     tests: { folder: "model-tests/scenarios" },
   },
   {
     name: "storage",
     shows: "recovery loses nothing after a crash or a disk error at any point",
-    seconds: 110,
+    seconds: 35,
     tests: { folder: "model-tests/storage" },
   },
   {
     name: "operators",
     shows: "copying, restoring and moving files loses no write, and refusals give good advice",
-    seconds: 60,
+    seconds: 25,
     program: "model-tests/operators",
     args: ({ seed = 1, share }) => consecutiveRuns(100, seed, share),
   },
   {
     name: "availability",
     shows: "slow disks, thin links and pauses cause no needless election or expiry",
-    seconds: 70,
+    seconds: 45,
     tests: { folder: "model-tests/availability" },
   },
   {
     name: "recipes",
     shows: "the client's locks, queues and caches keep to their models under faults",
-    seconds: 110,
+    seconds: 40,
     tests: { folder: "model-tests/simulator/recipes" },
   },
   {
     name: "fuzz",
     shows: "requests with hostile sizes, counts and orders do not harm a server",
-    seconds: 20,
+    seconds: 5,
     program: "test/fuzz",
     args: ({ seed = 1, share }) => consecutiveRuns(40, seed, share),
   },
   {
     name: "mutants",
     shows: "the checks find the bugs that are planted in the source",
-    seconds: 750,
+    seconds: 260,
     program: "scripts/mutants",
     args: ({ share, cores }) => [`--share=${formatShare(share)}`, `--jobs=${cores}`],
   },
@@ -201,13 +226,13 @@ const SYSTEMS: readonly Check[] = [
   {
     name: "differential",
     shows: "answers and files are those of Apache ZooKeeper",
-    seconds: 80,
+    seconds: 110,
     tests: { folder: "test/differential" },
   },
   {
     name: "clients",
     shows: "unmodified clients for Java, Python, C and JavaScript work",
-    seconds: 90,
+    seconds: 150,
     tests: { folder: "test/clients" },
   },
   {
@@ -219,8 +244,10 @@ const SYSTEMS: readonly Check[] = [
   {
     name: "budgets",
     shows: "one client's expensive requests do not delay the others for long",
-    seconds: 60,
+    seconds: 40,
     program: "test/budgets",
+    args: ({ isNightly }) => (isNightly ? [] : SHORT_BUDGETS),
+    runsAlone: true,
   },
   {
     name: "commands",
@@ -237,25 +264,25 @@ const SYSTEMS: readonly Check[] = [
   {
     name: "package",
     shows: "the packed package installs, and its entry points and types work",
-    seconds: 75,
+    seconds: 60,
     tests: { folder: "test/package" },
   },
   {
     name: "guide",
     shows: "the examples of the guide and the tutorial run",
-    seconds: 300,
+    seconds: 330,
     tests: { folder: "test/guide" },
   },
   {
     name: "consumers",
     shows: "other people's npm packages work on our replacements of their clients",
-    seconds: 120,
+    seconds: 110,
     tests: { folder: "test/consumers" },
   },
   {
     name: "deployments",
     shows: "the images, the compose files and the Helm chart work and keep their data",
-    seconds: 200,
+    seconds: 260,
     tests: { folder: "test/deployments" },
   },
   {
@@ -267,7 +294,7 @@ const SYSTEMS: readonly Check[] = [
   {
     name: "slow-tests",
     shows: "the tests of single files pass that are too slow for npm test, or need other software",
-    seconds: 330,
+    seconds: 200,
     tests: { projects: ["slow", "slow-system"] },
   },
 ];
@@ -278,7 +305,7 @@ export const STAGES = { static: STATIC, deep: [...MODELS, ...SYSTEMS] } as const
 export const CHECKS: readonly Check[] = Object.values(STAGES).flat();
 
 /** The options for a share of `total` runs, whose seeds begin at `firstSeed`. */
-function consecutiveRuns(total: number, firstSeed: number, { number, count }: Share): string[] {
-  const runs = Math.ceil(total / count);
-  return [`--from=${firstSeed + (number - 1) * runs}`, `--runs=${runs}`];
+function consecutiveRuns(total: number, firstSeed: number, share: Share): string[] {
+  const { skipped, runs } = runsOf(total, share);
+  return [`--from=${firstSeed + skipped}`, `--runs=${runs}`];
 }

@@ -28,17 +28,20 @@ export async function runStage(
   extent: Extent,
   { jobs, results }: StageOptions,
 ): Promise<boolean> {
-  // The workers share one iterator. Long checks start first, so that all workers end together.
-  const queue = checks.toSorted((a, b) => b.seconds - a.seconds).values();
   const failures: Failure[] = [];
-
-  const work = async (): Promise<void> => {
+  const work = async (queue: Iterable<Check>): Promise<void> => {
     for (const check of queue) {
       const failure = await run(check, extent, results);
       if (failure !== null) failures.push(failure);
     }
   };
-  await Promise.all(Array.from({ length: Math.min(jobs, checks.length) }, work));
+
+  // The workers share one iterator. Long checks start first, so that all workers end together.
+  const sideBySide = checks.filter(({ runsAlone }) => !runsAlone);
+  const queue = sideBySide.toSorted((a, b) => b.seconds - a.seconds).values();
+  await Promise.all(Array.from({ length: jobs }, () => work(queue)));
+
+  await work(checks.filter(({ runsAlone }) => runsAlone));
 
   if (failures.length > 0) console.log(summaryOf(failures));
   return failures.length === 0;
