@@ -12,7 +12,10 @@ import type { WorkerScript } from "../campaign.ts";
 import { type Place, piecesOf, withCounters } from "./pieces.ts";
 import { TRANSITIONS } from "./transitions.ts";
 
-const COPIED = ["build/spec", "build/src", "build/model-tests", "build/linearizability"];
+/** The compiled modules of `model-tests`, and of all layers that it may import. */
+const COPIED = ["spec", "src", "harness", "linearizability", "model-tests"].map(
+  (folder) => `build/${folder}`,
+);
 const WORKER = "build/model-tests/simulator/reach/counting-worker.js";
 
 export interface CountingBuild {
