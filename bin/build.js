@@ -4,6 +4,7 @@
  * changed. This file is plain JavaScript because it runs before there is a build.
  */
 const { spawn, spawnSync } = require("node:child_process");
+const { createHash } = require("node:crypto");
 const {
   existsSync,
   mkdirSync,
@@ -11,7 +12,6 @@ const {
   readFileSync,
   rmSync,
   statSync,
-  utimesSync,
   writeFileSync,
 } = require("node:fs");
 const { dirname, join } = require("node:path");
@@ -19,7 +19,7 @@ const { dirname, join } = require("node:path");
 const ROOT = dirname(__dirname);
 const BUILD = join(ROOT, "build");
 
-/** Has a file for each complete part. Its modification time is that of the part's newest source. */
+/** Has a file for each complete part. It contains the fingerprint of the part's sources. */
 const STAMPS = join(BUILD, ".stamps");
 
 const LOCK = join(ROOT, "node_modules", ".zoetrope-build.lock");
@@ -43,31 +43,35 @@ const CHART_SOURCES = [
 ];
 
 /**
- * The parts of the build. If a file in its `sources` has changed, a part is built again, after the
- * parts that it `needs`.
+ * The parts of the build. A part is built again if a file in its `sources` has changed, or if its
+ * `output` in `build/` is gone. The parts that it `needs` are built before it.
  */
 const PARTS = {
   bundle: {
     what: "the command zoetrope and the package's exports",
     sources: ["spec", "src", BUNDLE_CONFIG, "scripts/package/entries.ts"],
+    output: "bundle",
     needs: [],
     build: () => run(BUNDLER, "--config", BUNDLE_CONFIG),
   },
   modules: {
     what: "the modules for tools and tests",
     sources: COMPILED,
+    output: "src",
     needs: [],
     build: compileModules,
   },
   charts: {
     what: "the layouts of the charts",
     sources: CHART_SOURCES,
+    output: "chart-data.json",
     needs: ["modules"],
     build: () => run("build/scripts/diagrams/write-chart-data.js"),
   },
   pages: {
     what: "the live page and the lab",
     sources: [...CHART_SOURCES, "src", "scripts/web"],
+    output: "web",
     needs: ["modules", "charts"],
     build: () => run("build/scripts/web/write-pages.js"),
   },
@@ -126,7 +130,8 @@ function buildForCommand([command, ...args]) {
 
   // `start` prints the address of the live page. Its charts take many times as long as the bundle,
   // so the servers do not wait for them. They read the page anew for each request.
-  if (command === "start" && !isUsable("pages") && existsSync(COMPILER)) {
+  const startsServers = command === "start" && !args.includes("--help") && !args.includes("-h");
+  if (startsServers && !isUsable("pages") && existsSync(COMPILER)) {
     say("The servers start now. Their live page is built meanwhile, which can take a minute.");
     buildInBackground("pages");
   }
@@ -146,7 +151,8 @@ function buildInBackground(name) {
   process.on("exit", () => {
     if (child.exitCode !== null || child.signalCode !== null) return;
     try {
-      process.kill(-child.pid);
+      // After another signal the compiler goes on for a while, perhaps beside the next build.
+      process.kill(-child.pid, "SIGKILL");
     } catch {
       // It has just ended, or the system has no process groups. Then it ends by itself.
     }
@@ -157,12 +163,19 @@ function buildInBackground(name) {
 function isUsable(name) {
   if (process.env.ZOETROPE_SKIP_BUILD === "1") return true;
 
-  const stamp = statSync(join(STAMPS, name), { throwIfNoEntry: false });
-  if (stamp === undefined) return false;
-  if (!existsSync(COMPILER)) return true;
+  const stamp = readStamp(name);
+  if (stamp === null || !existsSync(join(BUILD, PARTS[name].output))) return false;
+  return !existsSync(COMPILER) || stamp === fingerprintOf(name);
+}
 
-  // File systems may round the time of the stamp.
-  return stamp.mtimeMs + 2 >= sourcesChangedMs(name);
+/** Null if the part is not built, or is being built. */
+function readStamp(name) {
+  try {
+    return readFileSync(join(STAMPS, name), "utf8");
+  } catch (error) {
+    if (error.code === "ENOENT") return null;
+    throw error;
+  }
 }
 
 function buildPart(name) {
@@ -170,35 +183,38 @@ function buildPart(name) {
   const stamp = join(STAMPS, name);
   const startMs = performance.now();
 
-  // The time is read first, so that a source that changes during the build makes it stale.
-  const changedMs = sourcesChangedMs(name);
+  // This is taken first, so that a source that changes during the build makes it stale.
+  const fingerprint = fingerprintOf(name);
 
-  say(`Building ${what}${existsSync(stamp) ? " again, because sources have changed" : ""}.`);
+  const hasChanged = ![null, fingerprint].includes(readStamp(name));
+  say(`Building ${what}${hasChanged ? " again, because sources have changed" : ""}.`);
   rmSync(stamp, { force: true });
   build();
 
   mkdirSync(STAMPS, { recursive: true });
-  writeFileSync(stamp, "");
-  utimesSync(stamp, changedMs / 1000, changedMs / 1000);
+  writeFileSync(stamp, fingerprint);
   say(`Built ${what} in ${Math.ceil((performance.now() - startMs) / 1000)} s.`);
 }
 
-function sourcesChangedMs(name) {
+/**
+ * A hash of the names, sizes and modification times of a part's sources. The newest time alone
+ * would miss a file that is restored from a backup. Reading the files would slow down every start.
+ */
+function fingerprintOf(name) {
   const paths = [...PARTS[name].sources, ...CONFIGURATION];
-  return Math.max(...paths.map((path) => newestChange(join(ROOT, path))));
+  return createHash("sha256").update(paths.flatMap(describeFiles).join("\n")).digest("hex");
 }
 
-/**
- * Latest modification of a file, or below a folder. That includes the folder itself, whose time
- * changes when files are removed. Tests are skipped: they are not built, and this runs at every
- * start.
- */
-function newestChange(path) {
-  const stats = statSync(path);
-  if (!stats.isDirectory()) return stats.mtimeMs;
+/** A line for this file, or for each file below this folder. Tests are not built. */
+function describeFiles(path) {
+  if (path.endsWith(".test.ts")) return [];
 
-  const children = readdirSync(path).filter((name) => !name.endsWith(".test.ts"));
-  return Math.max(stats.mtimeMs, ...children.map((name) => newestChange(`${path}/${name}`)));
+  // Editors and the bundler create files that are gone a moment later.
+  const stats = statSync(join(ROOT, path), { throwIfNoEntry: false });
+  if (stats === undefined) return [];
+
+  if (!stats.isDirectory()) return [`${path} ${stats.size} ${Math.round(stats.mtimeMs)}`];
+  return readdirSync(join(ROOT, path)).flatMap((name) => describeFiles(`${path}/${name}`));
 }
 
 /** Progress goes to stderr, because programs read stdout. */

@@ -40,6 +40,8 @@ const FILES = {
   [BUNDLER]: "",
   [LAYOUT]: "",
   [COMMAND]: "",
+  "build/chart-data.json": "",
+  "build/web/.keep": "",
   "build/src/.keep": "",
   "build/test/.keep": "",
   "build/scripts/web/write-pages.js": "",
@@ -78,9 +80,10 @@ function partsBuilt({ stderr }: { readonly stderr: string }): string[] {
   return stderr.match(/(?<=^Built ).*(?= in \d+ s\.$)/gm) ?? [];
 }
 
-function change(root: string, file: string): void {
-  const later = new Date(Date.now() + 60_000);
-  utimesSync(join(root, file), later, later);
+/** Sets the file's modification time to this many minutes from now. */
+function change(root: string, file: string, minutes = 1): void {
+  const time = new Date(Date.now() + minutes * 60_000);
+  utimesSync(join(root, file), time, time);
 }
 
 /** A process that has ended may stay a zombie, if nobody reaps orphans. */
@@ -118,6 +121,34 @@ test.for([
   expect(partsBuilt(again)).toEqual(parts);
 });
 
+test.for(
+  Object.entries({
+    "a source is restored from an older copy": (root) => change(root, "spec/chart.ts", -60),
+    "a source is deleted": (root) => rmSync(join(root, "spec/chart.ts")),
+    "a source changes while another is dated in the future": (root) =>
+      change(root, "spec/chart.ts"),
+    "its output is deleted": (root) => rmSync(join(root, "build/bundle"), { recursive: true }),
+  } satisfies Record<string, (root: string) => void>),
+)("a part is built again if %s", async ([, happen]) => {
+  const root = emptyCheckout();
+  change(root, "src/server/server.ts", 60);
+  await build(root, "bundle");
+
+  happen(root);
+  expect(partsBuilt(await build(root, "bundle"))).toEqual([BUNDLE]);
+});
+
+test("a test, or a file that has come and gone, causes no build", async () => {
+  const root = emptyCheckout();
+  await build(root);
+
+  writeFileSync(join(root, "src/server/server.test.ts"), "");
+  writeFileSync(join(root, "src/server/temporary.js"), "");
+  rmSync(join(root, "src/server/temporary.js"));
+
+  expect(partsBuilt(await build(root))).toEqual([]);
+});
+
 test.for([
   { args: ["server", "zoo.cfg"], parts: [BUNDLE] },
   { args: ["explain", "a.log"], parts: [BUNDLE] },
@@ -147,6 +178,11 @@ test("zoetrope start does not wait for the charts, and stops their build when it
   // The next build takes over the lock, and does what was left undone.
   writeFileSync(join(root, LAYOUT), "");
   expect(partsBuilt(await build(root))).toEqual([CHARTS, PAGES]);
+});
+
+test("zoetrope start --help builds no pages", async () => {
+  const { stderr } = await run(emptyCheckout(), "bin/zoetrope", "start", "--help");
+  expect(stderr).not.toContain("The servers start now.");
 });
 
 test("a part whose build has failed is not taken for fresh", async () => {

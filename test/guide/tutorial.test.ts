@@ -9,7 +9,6 @@ import {
   readFileSync,
   rmSync,
   symlinkSync,
-  utimesSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -172,14 +171,9 @@ async function copyOfCheckout(): Promise<string> {
 
   for (const name of readdirSync(inCheckout("."))) {
     if (NOT_COPIED.includes(name)) continue;
-    cpSync(inCheckout(name), join(directory, name), { recursive: true });
+    cpSync(inCheckout(name), join(directory, name), { recursive: true, preserveTimestamps: true });
   }
   symlinkSync(inCheckout("node_modules"), join(directory, "node_modules"));
-
-  // Copying has made the sources newer than the build.
-  const now = new Date();
-  const stamps = join(directory, "build/.stamps");
-  for (const part of readdirSync(stamps)) utimesSync(join(stamps, part), now, now);
 
   await execa({ cwd: directory })`git init --quiet`;
   await execa({ cwd: directory })`git add spec`;
