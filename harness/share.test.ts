@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { parseShare, runsOf, shareOf, testSeeds } from "./share.ts";
+import { parseShare, shareOf, testSeeds } from "./share.ts";
 
 const sizes = [fc.integer({ min: 1, max: 30 }), fc.integer({ min: 1, max: 8 })] as const;
 
@@ -14,19 +14,6 @@ test("every item is in some share, and no share is empty", () => {
     expect(new Set(shares.flat())).toEqual(new Set(items));
     expect(shares.flat()).toHaveLength(Math.max(length, count));
     expect(shares).not.toContainEqual([]);
-  });
-  fc.assert(property);
-});
-
-test("the shares of consecutive runs leave no gap", () => {
-  const property = fc.property(...sizes, (total, count) => {
-    let next = 0;
-    for (let number = 1; number <= count; number++) {
-      const { skipped, runs } = runsOf(total, { number, count });
-      expect(skipped).toBe(next);
-      next += runs;
-    }
-    expect(next).toBeGreaterThanOrEqual(total);
   });
   fc.assert(property);
 });

@@ -36,12 +36,6 @@ export function shareOf<T>(items: readonly T[], { number, count }: Share): T[] {
   return items.filter((_, index) => index % hands === (number - 1) % hands);
 }
 
-/** A share of `total` runs, as consecutive ones: how many to skip, and how many to make. */
-export function runsOf(total: number, { number, count }: Share): { skipped: number; runs: number } {
-  const runs = Math.ceil(total / count);
-  return { skipped: (number - 1) * runs, runs };
-}
-
 /** The share that a test should take. `npm run check` sets the variable TEST_SHARE. */
 export function testShare(): Share {
   return parseShare(process.env["TEST_SHARE"] ?? formatShare(EVERYTHING));

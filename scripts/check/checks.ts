@@ -2,7 +2,7 @@
  * The checks that `npm run check` runs. Together with `npm test`, they run every test file once.
  * docs/testing.md says what each one tries.
  */
-import { formatShare, runsOf, type Share, shareOf } from "../../harness/share.ts";
+import { formatShare, type Share, shareOf } from "../../harness/share.ts";
 
 /** How much a run of `npm run check` asks of each check. */
 export interface Extent {
@@ -305,7 +305,7 @@ export const STAGES = { static: STATIC, deep: [...MODELS, ...SYSTEMS] } as const
 export const CHECKS: readonly Check[] = Object.values(STAGES).flat();
 
 /** The options for a share of `total` runs, whose seeds begin at `firstSeed`. */
-function consecutiveRuns(total: number, firstSeed: number, share: Share): string[] {
-  const { skipped, runs } = runsOf(total, share);
-  return [`--from=${firstSeed + skipped}`, `--runs=${runs}`];
+function consecutiveRuns(total: number, firstSeed: number, { number, count }: Share): string[] {
+  const runs = Math.ceil(total / count);
+  return [`--from=${firstSeed + (number - 1) * runs}`, `--runs=${runs}`];
 }

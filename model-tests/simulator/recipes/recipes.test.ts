@@ -1,7 +1,7 @@
 /** Every recipe against its model, on the simulator. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { formatShare, runsOf, testShare } from "../../../harness/share.ts";
+import { shareOf, testShare } from "../../../harness/share.ts";
 import { barrierModel, counterModel, doubleBarrierModel, queueModel } from "./exchanges.ts";
 import { cacheModel, groupModel } from "./followers.ts";
 import { electionModel, lockModel, permitModel, readWriteLockModel } from "./holders.ts";
@@ -9,7 +9,6 @@ import { recipeProperty } from "./run.ts";
 
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
 const RUNS = Number(process.env["RECIPE_RUNS"] ?? 25);
-const { skipped, runs } = runsOf(RUNS, testShare());
 
 /** With so many runs, each model must have come upon what it is there for. */
 const ENOUGH_RUNS = 20;
@@ -32,7 +31,13 @@ const MODELS = [
 test.for(MODELS)("%s", { timeout: 0 }, async ([name, model, expected]) => {
   const seen = new Map<string, number>();
   const seed = SEED * MODELS.length + MODELS.findIndex(([other]) => other === name);
-  const options = { seed, path: String(skipped), numRuns: runs, unbiased: true };
+
+  // The models take turns at making all runs. The others make the first few.
+  const share = testShare();
+  const hasItsTurn = shareOf(MODELS, share).some(([other]) => other === name);
+  const runs = hasItsTurn ? RUNS : Math.ceil(RUNS / share.count);
+
+  const options = { seed, numRuns: runs, unbiased: true };
   let result = await fc.check(recipeProperty(model, seen), { ...options, endOnFailure: true });
 
   if (result.failed) {
@@ -44,9 +49,7 @@ test.for(MODELS)("%s", { timeout: 0 }, async ([name, model, expected]) => {
     const shrunk = await fc.check(recipeProperty(model, seen), shrinking);
     if (shrunk.errorInstance) result = shrunk;
 
-    const replay =
-      `TEST_SEED=${SEED} RECIPE_RUNS=${RUNS} TEST_SHARE=${formatShare(testShare())} ` +
-      `npx vitest run simulator/recipes -t "^${name}"`;
+    const replay = `TEST_SEED=${SEED} RECIPE_RUNS=${runs} npx vitest run simulator/recipes -t "^${name}"`;
     expect.fail(
       `${result.errorInstance}\nSchedule, faults, commands: ${result.counterexample}\n` +
         `To repeat it: ${replay}`,
