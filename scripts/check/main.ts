@@ -30,11 +30,11 @@ const command = withExtentOptions(
     `Runs the static checks. If they pass, it runs the deep checks: the tests and searches that npm
     test leaves out. A check that fails prints its output, and the command that repeats it.
 
-    Of the mutants and of the seeds, a run takes one share of ${SHARES}. The commit chooses which,
-    so that all get their turn.
+    Work that is repeated, such as mutants and seeds, is divided into ${SHARES} shares. A run takes
+    only one share. The commit chooses which, so that all get their turn.
 
-    With a name, it runs only that check. What follows the name is for the check itself, and
-    replaces its usual arguments. npm run check -- NAME --help lists these options.
+    With a name, it runs only that check. Options of the check itself follow the name, and
+    replace its usual arguments, including the share. npm run check -- NAME --help lists these options.
 
     Exit code: 0 all passed, 1 a check failed, 2 wrong usage.`,
   ),
@@ -62,12 +62,8 @@ await runTool(command, (name, args, options) => {
 /** The options that say how much to check. */
 function withExtentOptions(declared: Command) {
   return declared
-    .option("--nightly", "everything: all shares, and the longest searches")
-    .addOption(
-      new Option("--share <n/of>", `this share instead of the commit's, such as 2/${SHARES}`)
-        .argParser(parseShare)
-        .conflicts("nightly"),
-    )
+    .option("--nightly", "all shares, and the long form of each check")
+    .option("--share <n/of>", `this share instead of the commit's, such as 2/${SHARES}`, parseShare)
     .option(
       "--seed <n>",
       "first seed of the random checks (default: their fixed seeds)",
@@ -108,16 +104,15 @@ async function runAll(options: Options): Promise<number> {
 
 /** Runs a check that has a command line of its own. */
 function runProgram(check: Check, typed: readonly string[], options: Options): Promise<number> {
-  // No program has this option, so it may follow the name too.
-  const isNightly = typed.length === 1 && typed[0] === "--nightly";
-  const args = isNightly ? [] : typed;
-  const extent = extentOf(isNightly ? { ...options, nightly: true } : options);
+  const inner = extentOptionsIn(typed);
+  const args = inner === null ? typed : [];
+  const extent = extentOf({ ...options, ...inner });
 
   const hasExtent = options.nightly || options.share !== undefined || options.seed !== undefined;
   if (args.length > 0 && hasExtent) {
     throw new UsageError(
-      `${check.name} has arguments of its own here, so --nightly, --share and --seed cannot ` +
-        "stand before its name.",
+      `--nightly, --share and --seed choose the usual arguments of ${check.name}, but you have ` +
+        `replaced these by "${args.join(" ")}". Give only one of the two.`,
     );
   }
 
@@ -127,6 +122,18 @@ function runProgram(check: Check, typed: readonly string[], options: Options): P
     if (!args.includes("--help")) ensureBuilt("bundle");
   }
   return runInTerminal(invocationOf(check, extent, { args }));
+}
+
+/**
+ * `--nightly` and `--share` may also follow the name of a program. Returns null if the arguments
+ * are the program's own, as `--seed` by itself is.
+ */
+function extentOptionsIn(typed: readonly string[]) {
+  if (!typed.some((arg) => /^--(nightly|share)\b/.test(arg))) return null;
+
+  const parser = withExtentOptions(commandLine("npm run check --", ""));
+  const { operands, unknown } = parser.parseOptions([...typed]);
+  return operands.length + unknown.length === 0 ? parser.opts() : null;
 }
 
 /** Runs a check that consists of test files. */
@@ -162,10 +169,13 @@ function checkNamed(name: string): Check {
   const check = CHECKS.find((other) => other.name === name);
   if (check !== undefined) return check;
 
-  // The history checker judges runs that the user has recorded, so it is a command of its own.
+  // The last four are commands of their own.
   const commands = new Map([
     ...CHECKS.map((other) => [other.name, `npm run check -- ${other.name}`] as const),
     ["linearizability", "npm run check:linearizability"],
+    ["test", "npm test"],
+    ["faults", "npm run faults"],
+    ["bench", "npm run bench"],
   ]);
   const names = [...commands.keys()];
   const meant = closestName(name, names) ?? names.find((other) => other.startsWith(name));
@@ -177,6 +187,10 @@ function checkNamed(name: string): Check {
 }
 
 function extentOf({ seed, share, nightly, jobs }: Options): Extent {
+  if (nightly && share !== undefined) {
+    throw new UsageError("--nightly takes all shares, so it cannot be used with --share.");
+  }
+
   return {
     seed,
     share: nightly ? EVERYTHING : (share ?? shareOfCommit()),
@@ -194,8 +208,8 @@ function shareOfCommit(): Share {
 
 function describe({ seed, share }: Extent): string {
   const seeds = seed === undefined ? "The seeds are fixed." : `The first seed is ${seed}.`;
-  if (share.count === 1) return `All mutants and seeds run. ${seeds}`;
-  return `Share ${formatShare(share)} of the mutants and seeds runs; --nightly runs all. ${seeds}`;
+  if (share.count === 1) return `All shares run. ${seeds}`;
+  return `Share ${formatShare(share)} of the repeated work runs; --nightly runs all. ${seeds}`;
 }
 
 /** One job per core, as far as the memory of the machine or its container allows. */

@@ -9,6 +9,7 @@ import { text } from "node:stream/consumers";
 import { execa } from "execa";
 import { expect, onTestFinished, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
+import { CHECKS } from "../../scripts/check/checks.ts";
 
 const NAMES = [
   "server",
@@ -132,13 +133,15 @@ test("an invalid server id is named", async () => {
   expect(errors).toContain('not "two"');
 });
 
-test("every npm script parses its arguments and prints its usage with runTool", () => {
+test("every npm script and every check parses its arguments and prints its usage with runTool", () => {
   const { scripts } = JSON.parse(readFileSync(inCheckout("package.json"), "utf8")) as {
     readonly scripts: Readonly<Record<string, string>>;
   };
-  const modules = Object.values(scripts).flatMap(
-    (script) => /node build\/(\S+)\.js/.exec(script)?.[1] ?? [],
-  );
+  const modules = [
+    ...Object.values(scripts).flatMap((script) => /node build\/(\S+)\.js/.exec(script)?.[1] ?? []),
+    ...CHECKS.flatMap((check) => ("program" in check ? `${check.program}/main` : [])),
+  ];
+
   expect(modules.length).toBeGreaterThan(15);
   for (const module of modules) {
     const source = readFileSync(inCheckout(`${module}.ts`), "utf8");
