@@ -2,9 +2,10 @@
  * `npm run bench -- --publish`: replaces the generated tables of the documentation by those of a
  * run beside Apache ZooKeeper.
  */
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { inCheckout } from "../../harness/checkout.ts";
 import { withGenerated } from "../../harness/doc-tables.ts";
+import { UsageError } from "../../src/cli/command-line.ts";
 import { readJsonFile } from "../../src/cli/json-files.ts";
 import { BenchResult } from "../results.ts";
 import { goalsOf } from "./goals.ts";
@@ -12,6 +13,8 @@ import { publishedTables } from "./published.ts";
 
 /** @param file the result of `npm run bench -- --goals --peer zookeeper` */
 export function publish(file: string): void {
+  if (!existsSync(file)) throw new UsageError(`There is no file ${file}.`);
+
   const result = readJsonFile(BenchResult, file);
   const tables = publishedTables(result, goalsOf(result.measurements, "zoetrope", "zookeeper"));
   for (const [page, text] of Object.entries(tables)) {

@@ -2,7 +2,7 @@
  * `npm run check:linearizability -- --only-traces FILE…`: checks that real servers have behaved as
  * their charts say, from the traces that they wrote, one file per server (see check.ts).
  */
-import { existsSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { UsageError } from "../../src/cli/command-line.ts";
 import { readLines } from "../../src/cli/json-files.ts";
 import { formatTable } from "../../src/cli/table.ts";
@@ -22,6 +22,13 @@ export function checkTraceFiles(files: readonly string[]): number {
   if (files.length === 0) throw new UsageError("No file is given.");
   const missing = files.find((file) => !existsSync(file));
   if (missing !== undefined) throw new UsageError(`There is no file ${missing}.`);
+
+  const folder = files.find((file) => statSync(file).isDirectory());
+  if (folder !== undefined) {
+    throw new UsageError(
+      `${folder} is a folder. Name the traces, or leave out --only-traces to check a run.`,
+    );
+  }
 
   const startMs = performance.now();
   const { lines, servers, lives, violation } = checkTraces(
