@@ -239,7 +239,7 @@ export function exampleServer(
 
   return {
     view,
-    acts: {
+    actions: {
       resetStatistics: () => counters.reset(),
       resetConnectionStatistics: () => {
         for (const each of connections) each.counters.reset();

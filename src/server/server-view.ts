@@ -61,7 +61,7 @@ export function operatedServer(server: Server, options: ServerOptions): Operated
       ...viewOf(server, host, environment, () => traceMask),
       authentication,
     },
-    acts: {
+    actions: {
       resetStatistics: () => server.counters.reset(),
       resetConnectionStatistics: () => {
         for (const connection of server.service.connections()) connection.counters.reset();

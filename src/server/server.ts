@@ -110,7 +110,7 @@ export class Server implements OperatedServer {
 
   /** What the commands of an operator can see and do. */
   readonly view: ServerView;
-  readonly acts: ServerActions;
+  readonly actions: ServerActions;
 
   /** Monotonic time in ms at which the peer chart entered its state. */
   peerSinceMs: number;
@@ -247,9 +247,9 @@ export class Server implements OperatedServer {
     });
     this.storage.listener = this.member.storageListener;
 
-    const { view, acts } = operatedServer(this, options);
+    const { view, actions } = operatedServer(this, options);
     this.view = view;
-    this.acts = acts;
+    this.actions = actions;
   }
 
   readonly #log: Logger = (logMessage) => {

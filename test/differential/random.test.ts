@@ -12,7 +12,7 @@ import { CLIENTS, type Step, scripts } from "./random-steps.ts";
 
 const SEED = Number(process.env["TEST_SEED"] ?? 8421);
 const SCRIPTS = Number(process.env["DIFFERENTIAL_SCRIPTS"] ?? 300);
-const ACTS = 40;
+const STEPS = 40;
 
 for (const reference of REFERENCES) {
   describe.skipIf(reference.lacks !== "")(
@@ -29,7 +29,7 @@ for (const reference of REFERENCES) {
 
       test(`${SCRIPTS} scripts`, { timeout: 60_000 + SCRIPTS * 200 }, async () => {
         let roots = 0;
-        const same = fc.asyncProperty(scripts(ACTS, reference.isOld), (script) =>
+        const same = fc.asyncProperty(scripts(STEPS, reference.isOld), (script) =>
           play(sides, `/r${roots++}`, script),
         );
         await fc.assert(same, { seed: SEED, numRuns: SCRIPTS, endOnFailure: true });

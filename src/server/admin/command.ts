@@ -80,7 +80,7 @@ export function query<R>(definition: Query<R>): Command {
 
 /** Defines a command that changes the server. */
 export function mutation<R>(definition: Mutation<R>): Command {
-  return bindFormats(definition, ({ acts }, args) => definition.run(acts, args));
+  return bindFormats(definition, ({ actions }, args) => definition.run(actions, args));
 }
 
 /** Joins `run` with each format, so that commands with different records fit into one list. */

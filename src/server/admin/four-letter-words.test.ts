@@ -254,10 +254,10 @@ describe("words that change something", () => {
 });
 
 test("names with control characters are escaped, in words and in JSON", () => {
-  const { view, acts } = exampleServer("standalone");
+  const { view, actions } = exampleServer("standalone");
   const path = "/a\u001b[2J\u009b\n\u202eb";
   const watches = { ...view.watches, dataWatchesByPath: () => [[path, []] as const] };
-  expect(new FourLetterWords({ view: { ...view, watches }, acts }).answer("wchp", NOTHING)).toBe(
+  expect(new FourLetterWords({ view: { ...view, watches }, actions }).answer("wchp", NOTHING)).toBe(
     "/a\\u001b[2J\\u009b\\u000a\\u202eb\n\n",
   );
   const json = [...printJson({ [path]: path })].join("");
@@ -266,19 +266,22 @@ test("names with control characters are escaped, in words and in JSON", () => {
 });
 
 test("cons has nothing after maxlat, even for a connection that takes much memory", () => {
-  const { view, acts } = exampleServer("standalone");
+  const { view, actions } = exampleServer("standalone");
   const clientMemory = { ...view.clientMemory, of: () => 300_000 };
   const answer = (of: typeof view) =>
-    new FourLetterWords({ view: of, acts }).answer("cons", NOTHING);
+    new FourLetterWords({ view: of, actions }).answer("cons", NOTHING);
 
   expect(answer({ ...view, clientMemory })).toBe(answer(view));
   expect(answer(view)).toMatch(/,avglat=\d+,maxlat=\d+\)$/m);
 });
 
 test("mntr counts followers without a vote among the synced followers", () => {
-  const { view, acts } = exampleServer("leader", memberConfig);
+  const { view, actions } = exampleServer("leader", memberConfig);
   const leader = () => ({ ...view.leader()!, syncedFollowers: 2, syncedNonVotingFollowers: 1 });
-  const answer = new FourLetterWords({ view: { ...view, leader }, acts }).answer("mntr", NOTHING);
+  const answer = new FourLetterWords({ view: { ...view, leader }, actions }).answer(
+    "mntr",
+    NOTHING,
+  );
 
   expect(answer).toContain("zk_synced_followers\t3\nzk_synced_non_voting_followers\t1\n");
 });

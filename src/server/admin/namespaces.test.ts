@@ -64,11 +64,11 @@ test("a very long name is counted with the others", () => {
 });
 
 test("Telegraf can parse every line of mntr, also that of the other namespaces", () => {
-  const { view, acts } = exampleServer("leader");
+  const { view, actions } = exampleServer("leader");
   const sizes = view.counters.writeSizes as NamespaceSizes;
   sizes.add(`/${"x".repeat(256)}`, 1);
 
-  const answer = new FourLetterWords({ view, acts }).answer("mntr", Buffer.alloc(0))!;
+  const answer = new FourLetterWords({ view, actions }).answer("mntr", Buffer.alloc(0))!;
   expect(answer).toContain("zk_cnt___other_write_per_namespace\t1\n");
   for (const line of answer.trimEnd().split("\n")) expect(line).toMatch(/^zk_\w[\w.-]*\s+[\w.-]+/);
 });

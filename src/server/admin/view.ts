@@ -225,7 +225,7 @@ export interface ServerActions {
 /** A server's view and actions, as passed to commands. */
 export interface OperatedServer {
   readonly view: ServerView;
-  readonly acts: ServerActions;
+  readonly actions: ServerActions;
 }
 
 /** State of a chart. */
