@@ -1,5 +1,5 @@
 /**
- * The list of what `npm run check -- model-based` tests: each production chart, with the settings
+ * The list of what the check `model-based` tests: each production chart, with the settings
  * in which paths through it are generated (cover.ts) and replayed on a real object in a test
  * harness (replay.ts).
  */

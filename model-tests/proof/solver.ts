@@ -1,5 +1,5 @@
 /**
- * Runs the SMT solver Z3, compiled to WebAssembly, on the questions of `npm run check -- proof`.
+ * Runs the SMT solver Z3, compiled to WebAssembly, on the questions of the check `proof`.
  */
 import { init, killThreads, type Z3_context, Z3_error_code, Z3_lbool } from "z3-solver";
 

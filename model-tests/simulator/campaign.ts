@@ -1,5 +1,5 @@
 /**
- * A campaign is the search of `npm run check -- simulator`: it simulates one run for each of many
+ * A campaign is the search of the check `simulator`: it simulates one run for each of many
  * consecutive seeds, in worker threads. It also adds up what the runs have covered.
  */
 import { once } from "node:events";

@@ -1,5 +1,5 @@
 /**
- * A worker thread of `npm run check -- simulator`. campaign.ts sends it schedules; it simulates
+ * A worker thread of the check `simulator`. campaign.ts sends it schedules; it simulates
  * each one and answers with the outcome.
  */
 import { parentPort } from "node:worker_threads";

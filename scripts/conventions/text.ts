@@ -1,5 +1,5 @@
 /**
- * Rules for the text of the repository, which `npm run check:conventions` enforces: the files and
+ * Rules for the text of the repository, which the check `conventions` enforces: the files and
  * commands that comments and documentation name must exist, and nothing is left unfinished.
  */
 import { readdirSync, readFileSync } from "node:fs";

@@ -1,5 +1,5 @@
 /**
- * The catalog of `npm run check -- mutants`. A mutant is a bug that is planted in the source by
+ * The catalog of the check `mutants`. A mutant is a bug that is planted in the source by
  * replacing one piece of text. A check kills the mutant if it notices the bug. Each file in
  * `catalog/` is a group of mutants, one per line.
  */

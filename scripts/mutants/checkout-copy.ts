@@ -1,5 +1,5 @@
 /**
- * A temporary copy of the sources and the build, in which `npm run check -- mutants` plants one bug
+ * A temporary copy of the sources and the build, in which the check `mutants` plants one bug
  * (a mutant) at a time. The real checkout is never changed.
  */
 import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";

@@ -60,7 +60,7 @@ async function outputOf(
 /**
  * Returns what the check reports; null if the mutant survives.
  * @param check `simulator`, `operators`, `faults`, `proof`, `test FILE NAME`, or the name of a
- * search or of a family of `npm run check -- models`
+ * search or of a family of the check `models`
  */
 export async function killedBy(check: string, trial: Trial): Promise<string | null> {
   if (check === "simulator") return runSimulator(trial);

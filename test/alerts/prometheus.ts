@@ -1,5 +1,5 @@
 /**
- * Runs a real Prometheus for `npm run check -- alerts`, and asks it for metrics and firing alerts.
+ * Runs a real Prometheus for the check `alerts`, and asks it for metrics and firing alerts.
  * It scrapes every second, listens on the loopback interface, and keeps its data in a temporary
  * directory.
  */

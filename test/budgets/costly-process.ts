@@ -1,5 +1,5 @@
 /**
- * The client of `npm run check -- budgets` that sends expensive requests, in a process of its own:
+ * The client of the check `budgets` that sends expensive requests, in a process of its own:
  * `node costly-process.js NAME TARGET`. NAME selects one case of costs/, and TARGET has the
  * servers' ports as JSON.
  *

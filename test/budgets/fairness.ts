@@ -1,5 +1,5 @@
 /**
- * The last part of `npm run check -- budgets`: does a busy client, which has thousands of requests
+ * The last part of the check `budgets`: does a busy client, which has thousands of requests
  * outstanding, delay another client?
  *
  * The measured client sends a read and a write in turn, one at a time. The busy client works only

@@ -1,5 +1,5 @@
 /**
- * The client that `npm run check -- budgets` runs beside an expensive one, to see whether it is
+ * The client that the check `budgets` runs beside an expensive one, to see whether it is
  * affected. One session sends a read and a write every 50 ms, and ten more only send pings. The
  * client measures how long its requests wait, and counts the connections that it loses.
  */

@@ -1,5 +1,5 @@
 /**
- * A few of the sequences of `npm run check -- operators` on real processes and files, where links,
+ * A few of the sequences of the check `operators` on real processes and files, where links,
  * the times of files and our command line are real too. Some also run on Apache ZooKeeper.
  */
 import { expect, test } from "vitest";

@@ -1,6 +1,6 @@
 /**
- * `npm run check -- zab` finds known bugs of Apache ZooKeeper. `npm run check -- zab` runs it on
- * our own server.
+ * The program of the check `zab` finds known bugs of Apache ZooKeeper. In `npm run check`, that
+ * program tests our own server.
  */
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

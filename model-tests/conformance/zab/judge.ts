@@ -1,5 +1,5 @@
 /**
- * The judge of `npm run check -- zab`. It sees every packet between the one real server under test
+ * The judge of the check `zab`. It sees every packet between the one real server under test
  * and its simulated peers, reads the server's files, and checks both against Zab's invariants. In
  * the symptoms, "it" is always the server under test.
  *

@@ -1,5 +1,5 @@
 /**
- * The connection between a learner and its leader in `npm run check -- zab`. It decodes the bytes
+ * The connection between a learner and its leader in the check `zab`. It decodes the bytes
  * of both ends into packets, and shows each packet to an observer, the judge. It holds back the
  * learner's handshake packets and the leader's NEWLEADER until the path that is being played allows
  * them.

@@ -1,5 +1,5 @@
 /**
- * Generates the paths that `npm run check -- zab` plays against one real server. A path is a
+ * Generates the paths that the check `zab` plays against one real server. A path is a
  * sequence of steps through the learner-handler chart, which describes the link between a leader
  * and one learner. The server under test is either end of that link. In each state of the chart a
  * path may also propose, commit, break the link, or crash one side.

@@ -1,5 +1,5 @@
 /**
- * Plays one path (paths.ts) of `npm run check -- zab`. "The server" is the one real process under
+ * Plays one path (paths.ts) of the check `zab`. "The server" is the one real process under
  * test. Its four peers are Zoetrope's production code on the simulated host, so the server gets
  * only what correct peers can send. The path decides the elections, when each packet of a handshake
  * arrives, and when the peers' disks work.

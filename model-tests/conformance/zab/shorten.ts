@@ -1,5 +1,5 @@
 /**
- * Shrinks a path with which `npm run check -- zab` has found a violation: it looks for a shorter
+ * Shrinks a path with which the check `zab` has found a violation: it looks for a shorter
  * path that gives the same symptom. Each trial starts a real server, so the most promising paths
  * are tried first.
  */

@@ -1,5 +1,5 @@
 /**
- * Reads the data directory of the server that `npm run check -- zab` tests. The result is what the
+ * Reads the data directory of the server that the check `zab` tests. The result is what the
  * server would find in its files if it were killed now.
  */
 import { existsSync, readdirSync, readFileSync } from "node:fs";

@@ -1,5 +1,5 @@
 /**
- * The network of `npm run check -- zab`. The four simulated peers use it in place of sockets, and
+ * The network of the check `zab`. The four simulated peers use it in place of sockets, and
  * it connects them by real TCP to the one real server under test. Each connection between a learner
  * and a leader becomes a `Link`. Elections are not relayed: the switchboard collects the server's
  * vote, and answers it as the player says.

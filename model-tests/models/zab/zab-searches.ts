@@ -111,7 +111,7 @@ function repairSearch(
 
 /**
  * A search that begins while servers serve, by default two, so that a bug in a later phase shows
- * after few steps. These searches exist for `npm run check -- mutants`, whose mutants take the
+ * after few steps. These searches exist for the check `mutants`, whose mutants take the
  * place of goals. They end at `maxDepth`, which is beyond the counterexamples of those mutants.
  */
 function servingSearch(name: string, bounds: Partial<ZabBounds>, maxDepth: number): Search {

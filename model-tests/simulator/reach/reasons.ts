@@ -10,14 +10,12 @@ const LEFT_OUT: Readonly<Record<string, string>> = {
   "spec/proof/": "It is a part of the checks.",
   "spec/invariants/": "It is a part of the checks.",
   "spec/models/": "It is a part of the checks.",
-  "spec/recipes/": "It belongs to the client; npm run check -- recipes runs it.",
+  "spec/recipes/": "It belongs to the client; the check `recipes` runs it.",
   "spec/connection/client-connection": "It belongs to the client, which few runs use.",
   "spec/ensemble/login":
-    "Logins between servers are run by the host; npm run check -- security tests them.",
-  "chart login":
-    "Logins between servers are run by the host; npm run check -- security tests them.",
-  "src/server/auth/":
-    "TLS, SASL and Kerberos are not simulated; npm run check -- security tests them.",
+    "Logins between servers are run by the host; the check `security` tests them.",
+  "chart login": "Logins between servers are run by the host; the check `security` tests them.",
+  "src/server/auth/": "TLS, SASL and Kerberos are not simulated; the check `security` tests them.",
   "src/server/config/": "A run has a valid zoo.cfg with few of the keys; unit tests try the rest.",
   "src/server/requests/audit.ts": "The audit log is not simulated.",
 };
@@ -25,13 +23,13 @@ const LEFT_OUT: Readonly<Record<string, string>> = {
 const DEFENSIVE =
   "Checks for what correct callers never do, or for an input that comes after the end.";
 const OPERATORS =
-  "Files that an operator has copied, restored or edited; npm run check -- operators makes those.";
+  "Files that an operator has copied, restored or edited; the check `operators` makes those.";
 const BAD_PEER =
-  "Packets that a correct server never sends; npm run check -- zab and unit tests send such.";
+  "Packets that a correct server never sends; the check `zab` and unit tests send such.";
 const APACHE = "Apache's servers and files are not simulated.";
 const MODELS = "Only the model checker saves and restores a role.";
 const DAMAGE =
-  "Kinds and places of damage that the faults do not hit; npm run check -- storage tries more.";
+  "Kinds and places of damage that the faults do not hit; the check `storage` tries more.";
 const READ_ERRORS = "The simulated disk fails only writes.";
 const MEMORY = "No run reaches the limits on memory, lists and unread output.";
 const PORTS = "A simulated port can always be opened, and never moves.";

@@ -1,5 +1,5 @@
 /**
- * Cases of `npm run check -- budgets`, which tests that one client's expensive requests do not
+ * Cases of the check `budgets`, which tests that one client's expensive requests do not
  * delay others. In these cases a client or a peer misuses its connections: it sends too slowly,
  * floods a port, or does not read.
  */

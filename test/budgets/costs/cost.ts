@@ -1,5 +1,5 @@
 /**
- * The shape of a case of `npm run check -- budgets`, and helpers that several cases use. A case,
+ * The shape of a case of the check `budgets`, and helpers that several cases use. A case,
  * called a cost, is one way in which a client or a peer can make a server work hard with valid
  * requests.
  */

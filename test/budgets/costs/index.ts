@@ -1,5 +1,5 @@
 /**
- * All cases of `npm run check -- budgets`: valid requests that cost far more than their size
+ * All cases of the check `budgets`: valid requests that cost far more than their size
  * suggests. Each case is sent by one client, or by a peer, and must not affect other clients.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Cases of `npm run check -- budgets`, which tests that one client's expensive requests do not
+ * Cases of the check `budgets`, which tests that one client's expensive requests do not
  * delay others. In these cases monitoring commands have very much to list, or the server has very
  * many expired nodes to delete.
  */
