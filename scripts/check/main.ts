@@ -34,7 +34,8 @@ const command = withExtentOptions(
     only one share. The commit chooses which, so that all get their turn.
 
     With a name, it runs only that check. Options of the check itself follow the name, and
-    replace its usual arguments, including the share. npm run check -- NAME --help lists these options.
+    replace its usual arguments, including the share. npm run check -- NAME --help lists these
+    options.
 
     Exit code: 0 all passed, 1 a check failed, 2 wrong usage.`,
   ),

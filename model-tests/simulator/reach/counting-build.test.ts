@@ -9,5 +9,5 @@ test("--reach simulates runs in the copy, and counts what they execute", async (
   const { all } = await execaNode(main, args, { all: true, reject: false });
 
   expect(all).not.toContain("VIOLATION");
-  expect(all).toMatch(/REACHED/);
+  expect(all).toMatch(/^2 runs have reached:\n +\d{4} of \d+ pieces of code$/m);
 });
