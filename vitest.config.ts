@@ -33,14 +33,14 @@ const PROJECTS = {
   ],
 
   /** The folders of the checks that run processes, a browser or other software. */
-  system: ["test/**/*.test.ts", "scripts/conventions/*.test.ts"],
+  system: ["test/**/*.test.ts"],
 
-  /** The folders of the checks that run simulations, or tests generated from the charts. */
+  /** The folders of the checks that need no other software and no web pages. */
   models: [
     "model-tests/{scenarios,storage}/*.test.ts",
     "model-tests/conformance/parity/*.test.ts",
     "model-tests/{availability,simulator/recipes}/*.test.ts",
-    "scripts/diagrams/**/*.test.ts",
+    "scripts/{conventions,diagrams}/**/*.test.ts",
   ],
 
   /** Slow tests of single files, most of them of the models, the checkers and the simulator. */

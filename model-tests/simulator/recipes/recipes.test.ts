@@ -49,7 +49,8 @@ test.for(MODELS)("%s", { timeout: 0 }, async ([name, model, expected]) => {
     const shrunk = await fc.check(recipeProperty(model, seen), shrinking);
     if (shrunk.errorInstance) result = shrunk;
 
-    const replay = `TEST_SEED=${SEED} RECIPE_RUNS=${runs} npx vitest run simulator/recipes -t "^${name}"`;
+    const variables = `TEST_SEED=${SEED} RECIPE_RUNS=${runs}`;
+    const replay = `${variables} npx vitest run simulator/recipes -t "^${name}"`;
     expect.fail(
       `${result.errorInstance}\nSchedule, faults, commands: ${result.counterexample}\n` +
         `To repeat it: ${replay}`,
