@@ -13,7 +13,7 @@ const PROJECTS = {
    */
   core: [
     "model-tests/{transcripts,model-checker}/*.test.ts",
-    "model-tests/model-based/{charts,report}.test.ts",
+    "model-tests/model-based/charts.test.ts",
     "model-tests/models/{zab,tree}.test.ts",
     "model-tests/simulator/regressions.test.ts",
     "linearizability/end-to-end.test.ts",
@@ -48,9 +48,11 @@ const PROJECTS = {
     "model-tests/**/*.test.ts",
     "linearizability/{checker/self-test,traces}/**/*.test.ts",
     "linearizability/checker/legal.test.ts",
-    "linearizability/report/excerpt.test.ts",
+    "linearizability/report/{excerpt,minimise}.test.ts",
+    "bench/comparison/compare.test.ts",
     "scripts/mutants/invariants.test.ts",
-    "src/server/persistence/snapshot/compression.test.ts",
+    "src/client/recipes/lease.test.ts",
+    "src/server/persistence/{scrubber,log/long-records,snapshot/compression}.test.ts",
     "src/server/requests/read/prefetch.test.ts",
   ],
 };
