@@ -56,7 +56,7 @@ export const SHARES = 4;
 
 /** These checks need only Node.js. If one of them fails, the deep checks do not start. */
 const STATIC: readonly Check[] = [
-  { name: "typecheck", shows: "the types are right", seconds: 25, script: "typecheck" },
+  { name: "typecheck", shows: "the types are right", seconds: 35, script: "typecheck" },
   {
     name: "lint",
     shows: "the code is formatted, and keeps its rules",
@@ -66,13 +66,13 @@ const STATIC: readonly Check[] = [
   {
     name: "conventions",
     shows: "imports follow the layers, nothing is unused, and named files exist",
-    seconds: 25,
+    seconds: 35,
     tests: { folder: "scripts/conventions" },
   },
   {
     name: "diagrams",
     shows: "the committed pictures are those of the charts, and are legible",
-    seconds: 25,
+    seconds: 60,
     tests: { folder: "scripts/diagrams" },
   },
 ];
@@ -117,13 +117,13 @@ const MODELS: readonly Check[] = [
   {
     name: "proof",
     shows: "Zab and leases are safe for any number of servers",
-    seconds: 130,
+    seconds: 60,
     program: "model-tests/proof",
   },
   {
     name: "models",
     shows: "the invariants hold in every interleaving within small bounds",
-    seconds: 460,
+    seconds: 500,
     program: "model-tests/models",
     args: ({ share }) => {
       const taken = shareOf(LONGEST_SEARCHES, share);
@@ -134,7 +134,7 @@ const MODELS: readonly Check[] = [
   {
     name: "model-based",
     shows: "the real objects follow their charts on generated paths",
-    seconds: 220,
+    seconds: 110,
     program: "model-tests/model-based",
   },
   {
@@ -158,45 +158,45 @@ const MODELS: readonly Check[] = [
   {
     name: "scenarios",
     shows: "leases, moves, partitions, repairs and reconfigs end as documented",
-    seconds: 170,
+    seconds: 190,
     tests: { folder: "model-tests/scenarios" },
   },
   {
     name: "storage",
     shows: "recovery loses nothing after a crash or a disk error at any point",
-    seconds: 35,
+    seconds: 40,
     tests: { folder: "model-tests/storage" },
   },
   {
     name: "operators",
     shows: "copying, restoring and moving files loses no write, and refusals give good advice",
-    seconds: 25,
+    seconds: 15,
     program: "model-tests/operators",
     args: ({ seed = 1, share }) => consecutiveRuns(100, seed, share),
   },
   {
     name: "availability",
     shows: "slow disks, thin links and pauses cause no needless election or expiry",
-    seconds: 45,
+    seconds: 90,
     tests: { folder: "model-tests/availability" },
   },
   {
     name: "recipes",
     shows: "the client's locks, queues and caches keep to their models under faults",
-    seconds: 40,
+    seconds: 90,
     tests: { folder: "model-tests/simulator/recipes" },
   },
   {
     name: "fuzz",
     shows: "requests with hostile sizes, counts and orders do not harm a server",
-    seconds: 5,
+    seconds: 10,
     program: "test/fuzz",
     args: ({ seed = 1, share }) => consecutiveRuns(40, seed, share),
   },
   {
     name: "mutants",
     shows: "the checks find the bugs that are planted in the source",
-    seconds: 260,
+    seconds: 230,
     program: "scripts/mutants",
     args: ({ share, cores }) => [`--share=${formatShare(share)}`, `--jobs=${cores}`],
   },
@@ -207,44 +207,44 @@ const SYSTEMS: readonly Check[] = [
   {
     name: "zab",
     shows: "one real server among simulated peers keeps Zab's invariants",
-    seconds: 90,
+    seconds: 80,
     program: "model-tests/conformance/zab",
     args: ({ seed = 1 }) => ["--seconds=75", `--seed=${seed}`],
   },
   {
     name: "fault-runs",
     shows: "fault runs work on other systems too, and find known bugs",
-    seconds: 200,
+    seconds: 250,
     tests: { folder: "test/fault-runs" },
   },
   {
     name: "ensembles",
     shows: "failover, growth, repair and ensembles with Apache's servers work",
-    seconds: 400,
+    seconds: 390,
     tests: { folder: "test/ensembles" },
   },
   {
     name: "differential",
     shows: "answers and files are those of Apache ZooKeeper",
-    seconds: 110,
+    seconds: 120,
     tests: { folder: "test/differential" },
   },
   {
     name: "clients",
     shows: "unmodified clients for Java, Python, C and JavaScript work",
-    seconds: 150,
+    seconds: 170,
     tests: { folder: "test/clients" },
   },
   {
     name: "security",
     shows: "TLS, SASL and Kerberos work with other implementations",
-    seconds: 45,
+    seconds: 50,
     tests: { folder: "test/security" },
   },
   {
     name: "budgets",
     shows: "one client's expensive requests do not delay the others for long",
-    seconds: 40,
+    seconds: 45,
     program: "test/budgets",
     args: ({ isNightly }) => (isNightly ? [] : SHORT_BUDGETS),
     runsAlone: true,
@@ -252,7 +252,7 @@ const SYSTEMS: readonly Check[] = [
   {
     name: "commands",
     shows: "the commands of bin work, and explain their errors",
-    seconds: 100,
+    seconds: 120,
     tests: { folder: "test/commands" },
   },
   {
@@ -264,13 +264,13 @@ const SYSTEMS: readonly Check[] = [
   {
     name: "package",
     shows: "the packed package installs, and its entry points and types work",
-    seconds: 60,
+    seconds: 45,
     tests: { folder: "test/package" },
   },
   {
     name: "guide",
     shows: "the examples of the guide and the tutorial run",
-    seconds: 330,
+    seconds: 350,
     tests: { folder: "test/guide" },
   },
   {
@@ -282,19 +282,19 @@ const SYSTEMS: readonly Check[] = [
   {
     name: "deployments",
     shows: "the images, the compose files and the Helm chart work and keep their data",
-    seconds: 260,
+    seconds: 220,
     tests: { folder: "test/deployments" },
   },
   {
     name: "alerts",
     shows: "Prometheus's alerts fire, and are resolved again",
-    seconds: 60,
+    seconds: 20,
     program: "test/alerts",
   },
   {
     name: "slow-tests",
     shows: "the tests of single files pass that are too slow for npm test, or need other software",
-    seconds: 200,
+    seconds: 250,
     tests: { projects: ["slow", "slow-system"] },
   },
 ];
