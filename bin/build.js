@@ -164,12 +164,14 @@ function isUsable(name) {
   if (process.env.ZOETROPE_SKIP_BUILD === "1") return true;
 
   const stamp = readStamp(name);
-  if (stamp === null || !existsSync(join(BUILD, PARTS[name].output))) return false;
+  if (stamp === null) return false;
   return !existsSync(COMPILER) || stamp === fingerprintOf(name);
 }
 
-/** Null if the part is not built, or is being built. */
+/** Null if the part was never completed, is being built, or has lost its output. */
 function readStamp(name) {
+  if (!existsSync(join(BUILD, PARTS[name].output))) return null;
+
   try {
     return readFileSync(join(STAMPS, name), "utf8");
   } catch (error) {
@@ -186,10 +188,10 @@ function buildPart(name) {
   // This is taken first, so that a source that changes during the build makes it stale.
   const fingerprint = fingerprintOf(name);
 
-  const hasChanged = ![null, fingerprint].includes(readStamp(name));
-  say(`Building ${what}${hasChanged ? " again, because sources have changed" : ""}.`);
+  const wasComplete = readStamp(name) !== null;
+  say(`Building ${what}${wasComplete ? " again, because sources have changed" : ""}.`);
   rmSync(stamp, { force: true });
-  build();
+  build({ wasComplete });
 
   mkdirSync(STAMPS, { recursive: true });
   writeFileSync(stamp, fingerprint);
@@ -269,7 +271,11 @@ function run(...script) {
   if (result.status !== 0) throw new Error(`The build failed.\n${result.stdout}${result.stderr}`);
 }
 
-function compileModules() {
+function compileModules({ wasComplete }) {
+  // The compiler skips the sources that this file lists as done, even if their output is gone or
+  // was torn when a build was stopped.
+  if (!wasComplete) rmSync(join(BUILD, ".tsbuildinfo"), { force: true });
+
   run(COMPILER, "-p", join(ROOT, "tsconfig.build.json"));
   removeStaleOutput();
 }

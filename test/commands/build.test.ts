@@ -138,6 +138,20 @@ test.for(
   expect(partsBuilt(await build(root, "bundle"))).toEqual([BUNDLE]);
 });
 
+test("the compiler's record of finished files is kept only after a complete build", async () => {
+  const root = emptyCheckout();
+  const record = join(root, "build/.tsbuildinfo");
+
+  writeFileSync(record, "");
+  await build(root, "modules");
+  expect(existsSync(record)).toBe(false);
+
+  writeFileSync(record, "");
+  change(root, "test/helper.ts");
+  await build(root, "modules");
+  expect(existsSync(record)).toBe(true);
+});
+
 test("a test, or a file that has come and gone, causes no build", async () => {
   const root = emptyCheckout();
   await build(root);
