@@ -5,7 +5,7 @@ import type { ChartUnderTest } from "./charts-under-test.ts";
 import { type Covered, cover } from "./cover.ts";
 import type { Setting } from "./setting.ts";
 
-/** The longest chart takes two minutes of CPU time, but the machine may be busy. */
+/** A chart takes only seconds of CPU time, but the machine may be busy. */
 const PATIENCE = { timeout: 400_000 };
 
 /**

@@ -116,7 +116,7 @@ const SHORT_BUDGETS = [
 const MODELS: readonly Check[] = [
   {
     name: "proof",
-    shows: "Zab and leases are safe for any number of servers",
+    shows: "Zab and leases are safe for any number of servers, as an abstract protocol",
     seconds: 60,
     program: "model-tests/proof",
   },
@@ -243,7 +243,7 @@ const SYSTEMS: readonly Check[] = [
   },
   {
     name: "budgets",
-    shows: "one client's expensive requests do not delay the others for long",
+    shows: "five kinds of expensive requests do not delay other clients for long",
     seconds: 45,
     program: "test/budgets",
     args: ({ isNightly }) => (isNightly ? [] : SHORT_BUDGETS),

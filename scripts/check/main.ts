@@ -99,7 +99,8 @@ async function runAll(options: Options): Promise<number> {
     if (!(await runStage(checks, extent, options))) return 1;
   }
 
-  console.log(`All checks have passed (${Math.round(process.uptime())} s).`);
+  const which = options.stage === undefined ? "All checks" : `The ${options.stage} checks`;
+  console.log(`${which} have passed (${Math.round(process.uptime())} s).`);
   return 0;
 }
 
