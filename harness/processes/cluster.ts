@@ -42,6 +42,13 @@ interface ClusterEvents {
 export interface ClusterOptions {
   readonly system: System;
   readonly servers: number;
+
+  /** How many of the servers are observers: those with the highest ids. By default none. */
+  readonly observers?: number;
+
+  /** For a mixed ensemble: the servers that are not of `system`, by their ids. */
+  readonly otherSystems?: ReadonlyMap<number, System>;
+
   readonly seed: number;
 
   /** The run folder. */
@@ -113,7 +120,7 @@ export class Cluster extends Ensemble implements Testbed {
   }
 
   get voters(): readonly ServerProcess[] {
-    return this.servers;
+    return this.servers.filter((server) => !isObserver(server.ports, this.#options));
   }
 
   get repairsItself(): boolean {
@@ -121,7 +128,7 @@ export class Cluster extends Ensemble implements Testbed {
   }
 
   get quorum(): number {
-    return Math.floor(this.servers.length / 2) + 1;
+    return Math.floor(this.voters.length / 2) + 1;
   }
 
   clientRuntime(): ClientRuntime {
@@ -243,12 +250,20 @@ function directoryOf({ id }: ServerPorts, options: ClusterOptions): string {
   return join(options.directory, "servers", String(id));
 }
 
+function systemAt({ id }: ServerPorts, options: ClusterOptions): System {
+  return options.otherSystems?.get(id) ?? options.system;
+}
+
+function isObserver({ id }: ServerPorts, { servers, observers = 0 }: ClusterOptions): boolean {
+  return id > servers - observers;
+}
+
 function createServer(
   ports: ServerPorts,
   network: Network,
   options: ClusterOptions,
 ): ServerProcess {
-  const { kind, launcher } = options.system;
+  const { kind, launcher } = systemAt(ports, options);
   const directory = directoryOf(ports, options);
   const dataDir = join(directory, "data");
   mkdirSync(dataDir, { recursive: true });
@@ -285,7 +300,7 @@ function configOf(
   return zooCfg(join(directory, "data"), own.client, [
     ...SETTINGS,
     // Steps of the charts, for trace validation.
-    ...(options.system.kind === "zoetrope"
+    ...(systemAt(own, options).kind === "zoetrope"
       ? [`zoetrope.traceFile=${join(directory, "trace.jsonl")}`]
       : []),
     ...Object.entries(options.settings).map(([key, value]) => `${key}=${value}`),
@@ -293,6 +308,6 @@ function configOf(
     `admin.serverAddress=${HOST}`,
     ...network.servers
       .filter(({ id }) => ids?.includes(id) ?? true)
-      .map((peer) => serverLine(linked(peer))),
+      .map((peer) => serverLine(linked(peer), isObserver(peer, options) ? "observer" : undefined)),
   ]);
 }

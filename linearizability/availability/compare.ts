@@ -1,7 +1,8 @@
 /**
  * `npm run faults -- --compare`: runs the same lasting faults (scenarios.ts) on real processes of
  * Zoetrope and of Apache ZooKeeper, and prints a table of how much each is disturbed. It reports if
- * Zoetrope has more elections or expired sessions than Apache.
+ * Zoetrope has more elections than Apache, or loses a session, a write or the exclusion of a lock
+ * that Apache keeps. Some scenarios mix both kinds of server, and compare that with Apache alone.
  */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
@@ -35,6 +36,8 @@ const COLUMNS: Readonly<Record<string, (measured: Measurement) => number | strin
   elections: (measured) => measured.elections,
   disconnections: (measured) => measured.disconnections,
   "expired sessions": (measured) => measured.expiredSessions,
+  "lost writes": (measured) => measured.lostWrites,
+  "two holders": (measured) => seconds(measured.twoHoldersMs),
   "failed requests": (measured) => measured.failedRequests,
   "read wait": (measured) => seconds(measured.readWaitMs),
   "owner's read wait": (measured) => seconds(measured.ownersReadWaitMs),
@@ -42,13 +45,15 @@ const COLUMNS: Readonly<Record<string, (measured: Measurement) => number | strin
 };
 
 const LEGEND =
+  "Two holders: the most seconds for which a client was told that it has a lock, " +
+  "after another one had seen that lock free. " +
   "Read wait: the most seconds in which some reader without an ephemeral node got no answer. " +
   "Owner's read wait: the same for readers with one. " +
   "Write wait: in which no writer got one.";
 
 /**
- * Runs all scenarios of the plan, and prints the table. Returns "found" if Zoetrope had needless
- * elections or expiries, and else "invalid" if something could not be compared.
+ * Runs all scenarios of the plan, and prints the table. Returns "found" if Zoetrope did worse
+ * than Apache, and else "invalid" if something could not be compared.
  */
 export async function compare(
   plan: ComparisonPlan,
@@ -116,8 +121,18 @@ async function attempt(
   const directory = join(plan.directory, scenario.name, kind);
   const nothing = (): void => {};
   const events = { started: nothing, ended: nothing, role: nothing };
+
+  const { observers = 0, isApache = () => false } = scenario;
+  const servers = plan.servers + observers;
+  const apacheIds = Array.from({ length: servers }, (_, index) => index + 1).filter((id) =>
+    isApache(id, plan.servers),
+  );
+
   const cluster = await Cluster.start({
     ...plan,
+    servers,
+    observers,
+    otherSystems: new Map(apacheIds.map((id) => [id, systemOf({ peer: "apache" })])),
     system: systemOf({
       peer: kind,
       ...(kind === "zoetrope" && plan.serverBuild !== null && { serverBuild: plan.serverBuild }),

@@ -1,8 +1,9 @@
 /**
  * Measures how much a lasting fault (scenarios.ts) disturbs an ensemble. Three clients start at
- * each voter, and work through the fault: a writer and a reader that each own an ephemeral node,
- * and a reader that owns none, and so needs no lease. The result counts elections, lost connections
- * and sessions, and the longest waits. It works on real processes and in the simulator.
+ * each server, and work through the fault: a writer and a reader that each hold a lock (an
+ * ephemeral node), and a reader that holds none, and so needs no lease. The result counts
+ * elections, lost connections, sessions and writes, the time in which a lock had two holders, and
+ * the longest waits. It works on real processes and in the simulator.
  */
 import { setMaxListeners } from "node:events";
 import type { ClientRoutes, Machine, Testbed } from "../../harness/processes/testbed.ts";
@@ -17,7 +18,13 @@ export const USUAL_LIMITS = { tickTime: "2000", initLimit: "10", syncLimit: "5" 
 
 /** All servers must serve within this time, before the fault and after it. */
 const SERVE_LIMIT_MS = 90_000;
-const UNTIL_ASLEEP_MS = 2000;
+
+/**
+ * The time from the start of the clients to the fault. Servers have exchanged heartbeats by then.
+ */
+const UNTIL_FAULT_MS = 2000;
+
+const LOCKS = "/locks";
 const BETWEEN_REQUESTS_MS = 100;
 
 /** A writer of large values pauses longer, so that it stays below this rate. */
@@ -30,6 +37,15 @@ export interface Measurement {
   readonly disconnections: number;
   readonly expiredSessions: number;
   readonly failedRequests: number;
+
+  /** Number of acknowledged writes that the tree lacks at the end. */
+  readonly lostWrites: number;
+
+  /**
+   * The longest time for which the holder of a lock was told that it has the lock, after another
+   * client had been told that the lock is free.
+   */
+  readonly twoHoldersMs: number;
 
   /** The longest time in which some reader without an ephemeral node got no answer. */
   readonly readWaitMs: number;
@@ -54,12 +70,14 @@ export async function measure(
   const { time } = cluster;
   await cluster.serves(SERVE_LIMIT_MS);
   const routes = await cluster.network.openClientLinks();
-  const firstEpoch = await write(cluster, routes, scenario.nodes ?? 0);
+  await prepare(cluster, routes, scenario.nodes ?? 0);
+  const first = await writeRoot(cluster, routes);
 
   const leader = await cluster.leader();
   const followers = cluster.voters.filter((server) => server !== leader);
+  const observers = cluster.servers.filter((server) => !cluster.voters.includes(server));
   const users = () =>
-    [leader, ...followers].map(
+    [leader, ...followers, ...observers].map(
       (home) => new User(cluster, routes, home, scenario.sessionMs ?? 6000),
     );
   const readers = users();
@@ -69,23 +87,30 @@ export async function measure(
   const all = [...readers, ...owners];
   await Promise.all([
     ...readers.map(({ zk }) => zk.connected()),
-    ...owners.map(({ zk }, index) => zk.create(`/lock${index}`, "", { ephemeral: true })),
+    ...owners.map(({ zk }, index) => zk.create(`${LOCKS}/${index}`, "", { ephemeral: true })),
   ]);
 
-  // A fault usually meets servers that are asleep (decision 13).
-  await time.sleep(UNTIL_ASLEEP_MS);
+  await time.sleep(UNTIL_FAULT_MS);
 
   const startMs = time.nowMs();
   const value = Buffer.alloc(scenario.valueBytes ?? 100);
+  const locks = owningReaders.map((holder, index) => new Lock(String(index), holder));
+  const readLocks = async (user: User): Promise<void> => {
+    const held = await user.zk.getChildren(LOCKS);
+    for (const lock of locks) lock.seen(user, held, time.nowMs());
+  };
+
+  // Each write increases the version of the root by one.
+  const versions: number[] = [];
+  const write = async ({ zk }: User): Promise<void> => {
+    const { version } = await zk.setData("/", value);
+    versions.push(version);
+  };
+
   const working = [
-    ...[...readers, ...owningReaders].map((user) =>
-      user.repeat((zk) => zk.exists("/"), BETWEEN_REQUESTS_MS),
-    ),
+    ...[...readers, ...owningReaders].map((user) => user.repeat(readLocks, BETWEEN_REQUESTS_MS)),
     ...writers.map((user) =>
-      user.repeat(
-        (zk) => zk.setData("/", value),
-        BETWEEN_REQUESTS_MS + value.length / WRITTEN_BYTES_PER_MS,
-      ),
+      user.repeat(write, BETWEEN_REQUESTS_MS + value.length / WRITTEN_BYTES_PER_MS),
     ),
   ];
 
@@ -97,6 +122,7 @@ export async function measure(
     cluster,
     leader,
     followers,
+    observers,
     signal,
     rest,
     random: Random.of(seed, scenario.name),
@@ -107,37 +133,44 @@ export async function measure(
   // A client's last wait ends only with an answer, so the ensemble must recover first.
   for (const server of cluster.servers) if (!server.running) server.start();
   await cluster.serves(SERVE_LIMIT_MS);
-  const lastEpoch = await write(cluster, routes, 0);
 
   for (const user of all) user.isLeaving = true;
   await Promise.all(working);
+  const last = await writeRoot(cluster, routes);
   await Promise.all(all.map(({ zk }) => zk.close()));
+
+  // If a write is lost, a later write gets its version again, or no write reaches that version.
+  const keptVersions = new Set(versions.filter((version) => version < last.version));
 
   const sum = (count: (user: User) => number) =>
     all.reduce((total, user) => total + count(user), 0);
   const longestWaitMs = (users: readonly User[]) =>
     Math.max(...users.map((user) => longestGap([startMs, ...user.answeredMs])));
   return {
-    elections: lastEpoch - firstEpoch,
+    elections: last.epoch - first.epoch,
     disconnections: sum((user) => user.disconnections),
     expiredSessions: sum((user) => Number(user.hasExpired)),
     failedRequests: sum((user) => user.failures),
+    lostWrites: versions.length - keptVersions.size,
+    twoHoldersMs: Math.max(...locks.map((lock) => lock.twoHoldersMs)),
     readWaitMs: longestWaitMs(readers),
     ownersReadWaitMs: longestWaitMs(owningReaders),
     writeWaitMs: longestGap([startMs, ...writers.flatMap((user) => user.answeredMs)]),
   };
 }
 
-/** Creates this number of nodes, and then writes to the root. Returns the epoch of that write. */
-async function write(
-  cluster: Testbed,
-  { addresses }: ClientRoutes,
-  nodes: number,
-): Promise<number> {
-  const zk = connect(addresses, {
+/** A client for the work before and after the faults. */
+function patientClient(cluster: Testbed, { addresses }: ClientRoutes): ZooKeeper {
+  return connect(addresses, {
     sessionTimeoutMs: 40_000,
     runtime: cluster.clientRuntime(addresses),
   });
+}
+
+/** Creates the parent of the locks, and this number of further nodes. */
+async function prepare(cluster: Testbed, routes: ClientRoutes, nodes: number): Promise<void> {
+  const zk = patientClient(cluster, routes);
+  await zk.create(LOCKS, "");
 
   const data = Buffer.alloc(1000);
   for (let done = 0; done < nodes; done += NODES_AT_ONCE) {
@@ -145,10 +178,46 @@ async function write(
       Array.from({ length: NODES_AT_ONCE }, (_, at) => zk.create(`/n${done + at}`, data)),
     );
   }
-
-  const { mzxid } = await zk.with({ retry: true }).setData("/", "");
   await zk.close();
-  return epochOf(Number(mzxid) as Zxid);
+}
+
+/** Writes to the root. Returns the epoch of that write, and the version that it gives the root. */
+async function writeRoot(
+  cluster: Testbed,
+  routes: ClientRoutes,
+): Promise<{ readonly epoch: number; readonly version: number }> {
+  const zk = patientClient(cluster, routes);
+  const { mzxid, version } = await zk.with({ retry: true }).setData("/", "");
+  await zk.close();
+  return { epoch: epochOf(Number(mzxid) as Zxid), version };
+}
+
+/** What the readers are told about one lock, whose holder never releases it. */
+class Lock {
+  readonly #name: string;
+  readonly #holder: User;
+
+  /** When the holder was last told that it has the lock, and anybody first that it is free. */
+  #lastHeldMs = Number.NEGATIVE_INFINITY;
+  #firstFreeMs = Number.POSITIVE_INFINITY;
+
+  constructor(name: string, holder: User) {
+    this.#name = name;
+    this.#holder = holder;
+  }
+
+  /** A reader has been told that these locks are held. */
+  seen(reader: User, held: readonly string[], nowMs: number): void {
+    if (!held.includes(this.#name)) {
+      this.#firstFreeMs = Math.min(this.#firstFreeMs, nowMs);
+    } else if (reader === this.#holder) {
+      this.#lastHeldMs = nowMs;
+    }
+  }
+
+  get twoHoldersMs(): number {
+    return Math.max(0, Math.round(this.#lastHeldMs - this.#firstFreeMs));
+  }
 }
 
 /** The longest interval between two neighbours among these times, which it sorts. */
@@ -202,12 +271,12 @@ class User {
   }
 
   /** Sends the request again and again, until the session expires or the user leaves. */
-  async repeat(request: (zk: ZooKeeper) => Promise<unknown>, pauseMs: number): Promise<void> {
+  async repeat(request: (user: User) => Promise<void>, pauseMs: number): Promise<void> {
     const { time } = this.#cluster;
     let isDone = false;
 
     while (!isDone) {
-      const hasSucceeded = await request(this.zk).then(
+      const hasSucceeded = await request(this).then(
         () => true,
         () => false,
       );
@@ -242,6 +311,12 @@ export function needlessDisturbances(
   }
   if (ours.expiredSessions > theirs.expiredSessions) {
     problems.push(`${ours.expiredSessions} expired sessions instead of ${theirs.expiredSessions}`);
+  }
+  if (ours.lostWrites > theirs.lostWrites) {
+    problems.push(`${ours.lostWrites} lost writes instead of ${theirs.lostWrites}`);
+  }
+  if (ours.twoHoldersMs > 0 && theirs.twoHoldersMs === 0) {
+    problems.push(`a lock has had two holders for ${ours.twoHoldersMs} ms`);
   }
   return problems;
 }

@@ -1,7 +1,7 @@
 /**
  * Faults that last, such as slow disks, slow links and pauses, and under which an ensemble should
  * stay available, without needless elections or expired sessions. measure.ts runs them, on real
- * processes (compare.ts) and in the simulator (simulated.test.ts).
+ * processes (compare.ts) and in the simulator (model-tests/availability).
  */
 
 import type { Machine, PeerPort, Testbed } from "../../harness/processes/testbed.ts";
@@ -15,6 +15,7 @@ interface Stage {
   /** The roles at the beginning of the scenario. */
   readonly leader: Machine;
   readonly followers: readonly Machine[];
+  readonly observers: readonly Machine[];
   readonly random: Random;
 
   /** Aborted when the faults must end. */
@@ -35,9 +36,15 @@ export interface Scenario {
 
   readonly needsSlowDisks?: boolean;
 
+  /** The number of observers, beside the voters. Default 0. */
+  readonly observers?: number;
+
+  /** For an ensemble in the middle of a migration: which of its servers are Apache's. */
+  isApache?(id: number, voters: number): boolean;
+
   /**
-   * Whether the leader is silent for half a second or more, which nobody can tell from the
-   * beginning of a freeze.
+   * Whether the leader is silent for `zoetrope.suspectAfter` or longer, which nobody can tell from
+   * the beginning of a freeze.
    */
   readonly silencesLeader?: boolean;
 
@@ -149,7 +156,41 @@ async function pauseFor({ rest }: Stage, server: Machine, ms?: number): Promise<
   server.resume();
 }
 
-/** The one scenario in which an election is wanted, and soon. */
+/** No packet passes between these servers and the others. Clients still reach all servers. */
+async function cutOff({ cluster, rest }: Stage, servers: readonly Machine[]): Promise<void> {
+  const isInside = (id: number) => servers.some((server) => server.id === id);
+  const heals = cluster.network.peerLinks
+    .filter(({ from, to }) => isInside(from) !== isInside(to))
+    .flatMap(({ forth, back }) => [forth.disturb({ hold: true }), back.disturb({ hold: true })]);
+
+  await rest();
+  for (const heal of heals) heal();
+}
+
+/** The two ways in which a leader is replaced while it may still have clients. */
+function losingTheLeader(
+  name: string,
+  where: string,
+  ensemble: Pick<Scenario, "observers" | "isApache">,
+): Scenario[] {
+  const common = { ...ensemble, silencesLeader: true, sessionMs: 4000 };
+  return [
+    {
+      ...common,
+      name: `${name}/frozen`,
+      about: `the leader freezes, ${where}`,
+      run: (stage) => pauseFor(stage, stage.leader),
+    },
+    {
+      ...common,
+      name: `${name}/cut-off`,
+      about: `the leader is cut off from the other voters, and not from its clients, ${where}`,
+      run: (stage) => cutOff(stage, [stage.leader, ...stage.observers]),
+    },
+  ];
+}
+
+/** An election is wanted here, and soon. */
 export const FROZEN_LEADER: Scenario = {
   name: "frozen-leader",
   about: "the leader freezes on a healthy network",
@@ -289,4 +330,28 @@ export const SCENARIOS: readonly Scenario[] = [
       ]),
   },
   FROZEN_LEADER,
+  {
+    name: "cut-off/leader",
+    about: "the leader is cut off from the other servers, and not from its clients",
+    silencesLeader: true,
+    sessionMs: 4000,
+    run: (stage) => cutOff(stage, [stage.leader]),
+  },
+  {
+    name: "cut-off/follower",
+    about: "a follower is cut off from the other servers, with sessions just above syncLimit",
+    sessionMs: 11_000,
+    run: (stage) => cutOff(stage, stage.followers.slice(0, 1)),
+  },
+  ...losingTheLeader("observer", "with an observer", { observers: 1 }),
+  ...losingTheLeader("apache-observer", "with an observer that is Apache's", {
+    observers: 1,
+    isApache: (id, voters) => id > voters,
+  }),
+
+  // Among servers with equal histories, the highest id of a quorum is elected.
+  ...losingTheLeader("apache-follower", "with a follower that is Apache's", {
+    isApache: (id) => id === 1,
+  }),
+  ...losingTheLeader("apache-leader", "and only one server is ours", { isApache: (id) => id > 1 }),
 ];

@@ -6,7 +6,10 @@ import { disturbances } from "./simulated.ts";
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
 const SEEDS = testSeeds(Number(process.env["AVAILABILITY_SEEDS"] ?? 2), SEED);
 
-test.for(SCENARIOS)("$name", { timeout: 600_000 }, async ({ name }) => {
+// The simulator has none of Apache's servers.
+const UNMIXED = SCENARIOS.filter(({ isApache }) => isApache === undefined);
+
+test.for(UNMIXED)("$name", { timeout: 600_000 }, async ({ name }) => {
   for (const seed of SEEDS) {
     const repeat =
       `TEST_SEED=${seed} AVAILABILITY_SEEDS=1 AVAILABILITY_LOG=1 ` +

@@ -1,7 +1,7 @@
 /**
  * Checks in the simulator that lasting faults, such as slow disks or links, cause no needless
- * elections. Each scenario of ../availability runs with heartbeats, and is compared with a run in
- * which only syncLimit detects failures, as in Apache ZooKeeper.
+ * elections. Each scenario of linearizability/availability runs with heartbeats, and is compared
+ * with a run in which only syncLimit detects failures, as in Apache ZooKeeper.
  *
  * Both runs use leases for sessions, so the comparison says nothing about sessions. They have a
  * rule of their own: every client keeps trying, and no session may expire.
@@ -43,7 +43,7 @@ async function measureSimulated(
     time,
     recorder: new Recorder(time),
     voters: seed % 2 === 1 ? 3 : 5,
-    observers: 0,
+    observers: scenario.observers ?? 0,
     prefersSnapshots: false,
     sliceBytes: null,
     networkMs: 1,
@@ -89,6 +89,10 @@ export async function disturbances(name: string, seed: number): Promise<string[]
 
   if (measured.expiredSessions > 0) {
     problems.push(`${measured.expiredSessions} sessions have expired`);
+  }
+  if (measured.lostWrites > 0) problems.push(`${measured.lostWrites} writes are lost`);
+  if (measured.twoHoldersMs > 0) {
+    problems.push(`a lock has had two holders for ${measured.twoHoldersMs} ms`);
   }
   if (scenario === FROZEN_LEADER && measured.writeWaitMs > MAX_FAILOVER_MS) {
     problems.push(`the leader was replaced after ${measured.writeWaitMs} ms`);
