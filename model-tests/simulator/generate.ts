@@ -126,6 +126,16 @@ const PROFILES = {
       [...DELAYS, ...ROLE_CHANGES],
     ],
   },
+  // The faults outlast a session, and leave the clients connected.
+  partitions: {
+    steps: 6,
+    longestMs: [2500],
+    operations: [
+      ["move", "request", "steady requests"],
+      ["partition-leader", "partition-leader", "partition-halves", "partition-one"],
+      ["late output", "late input", "partition-one-way", "pause-leader", "request"],
+    ],
+  },
   moves: {
     steps: 44,
     longestMs: [30, 60, 300],
@@ -224,6 +234,7 @@ type ProfileName = keyof typeof PROFILES;
 const PROFILE_SHARES = {
   requests: 11,
   sessions: 2,
+  partitions: 0.8,
   moves: 3,
   failovers: 2.5,
   leaders: 2,
@@ -238,11 +249,18 @@ const PROFILE_SHARES = {
 /** The probability of a feature under a profile, where it differs from that in `FEATURES`. */
 const FEATURE_SHARES: Partial<Record<ProfileName, Record<string, number>>> = {
   sessions: { "local sessions": 0.3, "syncLimit alone": 0.7 },
+  partitions: { "syncLimit alone": 0.15 },
   moves: { "local sessions": 0.25, "sessions that stay local": 0.15 },
   leaders: { "syncLimit alone": 0.75, [PREFERS_SNAPSHOTS]: 0.6 },
   observers: { "observers learn from followers": 0.95, "local sessions": 0.5 },
   files: { [FUZZY_SNAPSHOTS]: 0.7, [PREFERS_SNAPSHOTS]: 0.5 },
   minorities: { "read-only mode": 0.9, "syncLimit alone": 0.7 },
+};
+
+/** The choices for syncLimit in ticks, where they differ from the usual ones. */
+const SYNC_LIMITS: Partial<Record<ProfileName, number[]>> = {
+  sessions: [5, 15],
+  partitions: [15, 25],
 };
 
 /** The probability of each ending. */
@@ -511,8 +529,10 @@ export function scheduleOf(seed: number, { focus = [] }: ScheduleOptions = {}): 
 
   // With a cold start, the steps may be over before an operation finds the leader that it needs.
   const mayBeginCold = !hasFewFaults && !hasWorkload && !hasTurn;
-  const tickTimeMs =
-    name === "sessions" ? 100 : random.pick(name === "outages" ? [200, 500, 2000] : [100, 200]);
+  const hasShortSessions = name === "sessions" || name === "partitions";
+  const tickTimeMs = hasShortSessions
+    ? 100
+    : random.pick(name === "outages" ? [200, 500, 2000] : [100, 200]);
 
   const schedule: Schedule = {
     seed,
@@ -533,8 +553,8 @@ export function scheduleOf(seed: number, { focus = [] }: ScheduleOptions = {}): 
     clients,
     features,
     thresholds,
-    syncLimitTicks: random.pick(name === "sessions" ? [5, 15] : [3, 5]),
-    sessionMs: tickTimeMs * random.pick(name === "sessions" ? [3, 5] : [4, 10]),
+    syncLimitTicks: random.pick(SYNC_LIMITS[name] ?? [3, 5]),
+    sessionMs: tickTimeMs * random.pick(hasShortSessions ? [3, 5] : [4, 10]),
     networkMs: random.pick(name === "outages" ? [0.3, 1, tickTimeMs / 100] : [0.3, 1]),
     diskMs: random.pick(diskDelaysMs(name, tickTimeMs)),
     checksTraces: random.chance(0.05) && isSynced,

@@ -19,6 +19,7 @@ import type { Refinement } from "../../refinement/refinement.ts";
 import type { Expectation } from "./expected-writes.ts";
 import { formatValue, type Request } from "./messages.ts";
 import type { Verdict } from "./rules.ts";
+import type { SignOfLife, SignsOfLife } from "./signs-of-life.ts";
 import type { ErrorTolerance } from "./tolerated-errors.ts";
 
 /** The state of the run as every part of the oracle sees it. `Oracle` implements it. */
@@ -29,6 +30,7 @@ export interface Facts {
   readonly verdict: Verdict;
   readonly tolerance: ErrorTolerance;
   readonly refinement: Refinement;
+  readonly signsOfLife: SignsOfLife;
 
   /** Since when there has been no fault or effect of one, and all servers serve; else infinity. */
   readonly quietSinceMs: number;
@@ -161,6 +163,9 @@ export class Session {
 
   /** The arrival time of the last request that was answered. */
   servedMs = Number.NEGATIVE_INFINITY;
+
+  /** All answers that the client has received. */
+  readonly answers: SignOfLife[] = [];
 
   /**
    * Until when the client believes in its ephemeral nodes. A client gives up a connection after two

@@ -225,10 +225,12 @@ export class Handshake {
 
   /** The client gets the answer to a request that arrived at this time, and trusts its session. */
   answered(arrivedMs: number): void {
-    const { facts, connection } = this.#context;
+    const { facts, connection, process } = this.#context;
     const session = this.session!;
 
     session.servedMs = Math.max(session.servedMs, arrivedMs);
+    session.answers.push(facts.signsOfLife.signAt(process, arrivedMs));
+
     if (session.newest.connection === connection && !this.response!.readOnly) {
       const trustedMs = (Math.min(...session.timeoutsMs) * 2) / 3;
       session.believedUntilMs = this.ownsEphemerals ? facts.clock.nowMs + trustedMs : 0;

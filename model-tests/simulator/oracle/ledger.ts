@@ -15,6 +15,7 @@ import { counterOf, type Zxid } from "../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import { KeeperOpCode, OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { MOVE_CXID, type Txn } from "../../../src/common/protocol/txn.ts";
+import type { Server } from "../../../src/server/server.ts";
 import { CONFIG_PATH } from "../../../src/server/tree/database.ts";
 import { applied, type Expectation, expectedWrite, refused } from "./expected-writes.ts";
 import {
@@ -31,6 +32,7 @@ import { difference, formatValue, type Request } from "./messages.ts";
 /** The leader that proposes a txn. */
 export interface Proposer {
   readonly id: number;
+  readonly process: Server;
 
   /** The last txn that the leader has applied to its tree. */
   readonly appliedZxid: number;
@@ -300,17 +302,20 @@ export class Ledger {
 
   /**
    * How long the session must still live. Its timeout runs from the start of the leader, or from
-   * its last answered request. Under faults that request does not count, because the leader need
-   * not have heard of it.
+   * its last answered request. Without faults every answer counts, and otherwise those that the
+   * leader must respect (signs-of-life.ts).
    */
   #lifeLeftMs(
-    { id, timeoutsMs, servedMs }: Session,
+    { id, timeoutsMs, servedMs, answers }: Session,
     tree: ZnodeTree,
-    { leadsSinceMs }: Proposer,
+    { leadsSinceMs, process }: Proposer,
   ): number {
-    const { clock, quietSinceMs, drift } = this.#facts;
+    const { clock, quietSinceMs, drift, signsOfLife } = this.#facts;
     const timeoutMs = Math.min(tree.sessions.get(id) ?? 0, ...timeoutsMs);
-    const renewedMs = Math.max(leadsSinceMs, servedMs >= quietSinceMs ? servedMs : 0);
+
+    const answeredMs =
+      servedMs >= quietSinceMs ? servedMs : signsOfLife.lastBindingMs(answers, process);
+    const renewedMs = Math.max(leadsSinceMs, answeredMs);
     return renewedMs + timeoutMs * (1 - drift) - clock.nowMs;
   }
 

@@ -41,6 +41,7 @@ import { Ledger } from "./ledger.ts";
 import { unlessMalformed } from "./messages.ts";
 import { monitoringDifference, nodeDifference, treeDifference } from "./replicas.ts";
 import { Verdict } from "./rules.ts";
+import { SignsOfLife } from "./signs-of-life.ts";
 import { ErrorTolerance } from "./tolerated-errors.ts";
 
 /** For this time after a fault, a server may still act on what it has noticed. */
@@ -93,6 +94,12 @@ interface Watched {
 
   /** How many large requests the server had refused at its last step. */
   largeRequestsRejected: number;
+
+  /** How many leaders the server had given up on suspicion at its last step. */
+  leadersAbandoned: number;
+
+  /** For a learner: the time of its link's last activity by its own clock, and by the run's. */
+  leaderHeard: { readonly ownMs: number; readonly atMs: number } | null;
 }
 
 /** What is known of one epoch. */
@@ -112,6 +119,7 @@ export class Oracle implements Facts {
   readonly verdict = new Verdict();
   readonly tolerance = new ErrorTolerance(this.verdict, () => this.clock.nowMs);
   readonly ledger: Ledger;
+  readonly signsOfLife = new SignsOfLife(this);
 
   /** Checks that each step of a server is an action of the proved protocol (docs/proof.md). */
   readonly refinement: Refinement;
@@ -237,6 +245,8 @@ export class Oracle implements Facts {
       lostLeaderMs: null,
       broadcast: null,
       largeRequestsRejected: 0,
+      leadersAbandoned: 0,
+      leaderHeard: null,
     };
     const files = this.files.get(id) ?? new Files(this, this.ledger, id, disk);
     this.#watched.set(id, watched);
@@ -288,6 +298,7 @@ export class Oracle implements Facts {
     if (watched === undefined) return;
 
     this.#checkLargeRequests(id, watched);
+    this.#watchAbandonment(watched);
 
     const { server, mode: previousMode } = watched;
     const mode = server.view.mode();
@@ -326,7 +337,10 @@ export class Oracle implements Facts {
    */
   turnEnded(id: number, nowMs: number): void {
     const watched = this.#watched.get(id);
-    if (watched === undefined || watched.mode !== null) return;
+    if (watched === undefined) return;
+
+    this.signsOfLife.turnEnded(watched.server, (other) => this.#watched.get(other)?.server);
+    if (watched.mode !== null) return;
 
     const { member, service } = watched.server;
     watched.lostLeaderMs =
@@ -448,6 +462,22 @@ export class Oracle implements Facts {
     before(end, "closed", () => conversations.delete(conversation));
     return end;
   };
+
+  /** Notices when a serving learner has given up its leader on suspicion. */
+  #watchAbandonment(watched: Watched): void {
+    const { server, leaderHeard } = watched;
+    const { leadersAbandoned } = server.counters;
+    if (leadersAbandoned > watched.leadersAbandoned && leaderHeard !== null) {
+      this.signsOfLife.abandons(server, leaderHeard.atMs);
+    }
+    watched.leadersAbandoned = leadersAbandoned;
+
+    const { learner } = server.member.roles;
+    const ownMs = learner?.broadcast ? learner.connection.link.lastActivityMs : null;
+    if (ownMs !== leaderHeard?.ownMs) {
+      watched.leaderHeard = ownMs === null ? null : { ownMs, atMs: this.clock.nowMs };
+    }
+  }
 
   /** If the server has just refused a large request, there must have been no room for it. */
   #checkLargeRequests(id: number, watched: Watched): void {
@@ -625,6 +655,7 @@ export class Oracle implements Facts {
 
     ledger.proposed(txn, previous!, {
       id: leader!.server.config.serverId || id,
+      process: leader!.server,
       appliedZxid,
       leadsSinceMs: sinceMs,
     });
