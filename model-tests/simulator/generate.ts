@@ -128,12 +128,11 @@ const PROFILES = {
   },
   // The faults outlast a session, and leave the clients connected.
   partitions: {
-    steps: 6,
-    longestMs: [2500],
+    steps: 4,
+    longestMs: [3000],
     operations: [
-      ["move", "request", "steady requests"],
-      ["partition-leader", "partition-leader", "partition-halves", "partition-one"],
-      ["late output", "late input", "partition-one-way", "pause-leader", "request"],
+      ["cut off with its clients"],
+      ["request", "move", "partition-halves", "pause-leader", "broken links", "kill-one"],
     ],
   },
   moves: {
@@ -234,7 +233,7 @@ type ProfileName = keyof typeof PROFILES;
 const PROFILE_SHARES = {
   requests: 11,
   sessions: 2,
-  partitions: 0.8,
+  partitions: 1,
   moves: 3,
   failovers: 2.5,
   leaders: 2,
@@ -249,7 +248,7 @@ const PROFILE_SHARES = {
 /** The probability of a feature under a profile, where it differs from that in `FEATURES`. */
 const FEATURE_SHARES: Partial<Record<ProfileName, Record<string, number>>> = {
   sessions: { "local sessions": 0.3, "syncLimit alone": 0.7 },
-  partitions: { "syncLimit alone": 0.15 },
+  partitions: { "syncLimit alone": 0.1, "hasty suspicion": 0.5 },
   moves: { "local sessions": 0.25, "sessions that stay local": 0.15 },
   leaders: { "syncLimit alone": 0.75, [PREFERS_SNAPSHOTS]: 0.6 },
   observers: { "observers learn from followers": 0.95, "local sessions": 0.5 },
@@ -260,7 +259,7 @@ const FEATURE_SHARES: Partial<Record<ProfileName, Record<string, number>>> = {
 /** The choices for syncLimit in ticks, where they differ from the usual ones. */
 const SYNC_LIMITS: Partial<Record<ProfileName, number[]>> = {
   sessions: [5, 15],
-  partitions: [15, 25],
+  partitions: [20, 30],
 };
 
 /** The probability of each ending. */

@@ -246,8 +246,12 @@ function chooseLinks({ cluster, server: { id }, random }: OperationContext): Rou
 }
 
 /** Holds back the bytes that the step's server sends to other servers, or receives from them. */
-function holdTraffic(context: OperationContext, direction: "outgoing" | "incoming"): Heal[] {
-  return chooseLinks(context).map(({ from, forth, back }) => {
+function holdTraffic(
+  context: OperationContext,
+  direction: "outgoing" | "incoming",
+  links = chooseLinks(context),
+): Heal[] {
+  return links.map(({ from, forth, back }) => {
     const isOpenedByServer = from === context.server.id;
     const wires = isOpenedByServer
       ? { outgoing: forth, incoming: back }
@@ -340,6 +344,36 @@ export const EXACT_FAULTS = {
   "late output": (context) => holdThenHeal(context, holdTraffic(context, "outgoing")),
 
   "late input": (context) => holdThenHeal(context, holdTraffic(context, "incoming")),
+
+  /**
+   * All clients move to the server, which then loses the other servers in one direction or in both.
+   * No connection ends, so it goes on answering its readers.
+   */
+  "cut off with its clients": async (context) => {
+    const { cluster, clients, random, holdMs } = context;
+    const leader = cluster.servers.find((candidate) => cluster.role(candidate) === "leading");
+    const server = (random.chance(0.4) ? leader : undefined) ?? context.server;
+
+    // A new session owns no ephemeral node, and so needs no lease.
+    for (const client of clients) {
+      if (random.chance(0.5)) {
+        client.forgetSession({ server: server.id });
+      } else {
+        client.move({ closesAtOnce: true, server: server.id });
+      }
+    }
+    await cluster.untilOrTimeout(() => clients.every(({ isIdle }) => isIdle), holdMs / 10);
+
+    const lost = random.pick(["both", "both", "incoming", "incoming", "outgoing"] as const);
+    const directions = lost === "both" ? (["incoming", "outgoing"] as const) : [lost];
+    const links = cluster.network.peerLinks.filter(({ from, to }) =>
+      [from, to].includes(server.id),
+    );
+    await holdThenHeal(
+      context,
+      directions.flatMap((direction) => holdTraffic({ ...context, server }, direction, links)),
+    );
+  },
 
   "broken links": (context) => {
     for (const link of chooseLinks(context)) link.reset();

@@ -365,7 +365,7 @@ export class SimulatedCluster implements Testbed {
     });
   }
 
-  /** Keeps telling the oracle whether the ensemble is quiet. */
+  /** Keeps telling the oracle whether the ensemble is quiet, and which links work. */
   #watchQuiet(): void {
     const { oracle, time } = this;
     if (this.isQuiet) {
@@ -373,7 +373,33 @@ export class SimulatedCluster implements Testbed {
     } else if (oracle.quietSinceMs < time.nowMs()) {
       oracle.disturbed();
     }
+
+    for (const machine of this.servers) {
+      const { server } = machine.process;
+      if (server !== null) oracle.signsOfLife.observe(server, this.#promptMasterOf(machine));
+    }
+
     time.clock.after(POLL_MS, () => this.#watchQuiet());
+  }
+
+  /** The server that this one learns from, if both run and nothing delays the packets to it. */
+  #promptMasterOf(learner: SimulatedMachine): Server | null {
+    const { roles, learnsFrom } = learner.process.server!.member;
+    const master = this.servers.find(({ id }) => id === learnsFrom);
+    if (roles.learner === null || !learner.healthy || !master?.healthy) return null;
+
+    // With several connections, the master may still take an old one for the learner's.
+    const [connection, ...others] = this.network.path(
+      `s${learner.id}`,
+      `s${master.id}`,
+      PORTS.quorum,
+    ).open;
+    if (connection === undefined || others.length > 0 || connection.isForgotten) return null;
+
+    const { owner, isCutOff, isEnding, backlogMs } = connection.far;
+    const isPrompt =
+      owner !== null && !isCutOff && !isEnding && backlogMs <= this.#options.networkMs;
+    return isPrompt ? master.process.server : null;
   }
 
   /** Writes a change of role into the history. `before` and `state` are of the peer chart. */

@@ -10,9 +10,8 @@
  * 3. It was given under an earlier leader that a server has given up on suspicion, while Apache
  *    would still have followed that leader.
  *
- * The oracle never looks at the reports themselves. It learns that a link works from its pings.
+ * The oracle never looks at the reports themselves, only at the state of the network.
  */
-import type { LearnerHandler } from "../../../src/server/replication/leader/learner-handler.ts";
 import type { Server } from "../../../src/server/server.ts";
 import type { Facts } from "./facts.ts";
 
@@ -29,18 +28,8 @@ export interface SignOfLife {
   readonly epoch: number;
 }
 
-/** For each role, a time at which it was running, and from which on its packets have arrived. */
+/** For each role, the end of the last tick in which it was running and its packets could arrive. */
 type Contacts = Map<Role, number>;
-
-/** A test of the link to one learner. */
-interface Probe {
-  /** What the learner's master will know once the test has succeeded. */
-  readonly contacts: Contacts;
-
-  /** The number of the ping whose answer is awaited, and whether that is the second one. */
-  readonly ping: number;
-  readonly isSecond: boolean;
-}
 
 /** A learner has given up its leader on suspicion. */
 interface Abandonment {
@@ -59,7 +48,10 @@ export class SignsOfLife {
 
   /** By the role that has made the contacts. */
   readonly #contacts = new WeakMap<Role, Contacts>();
-  readonly #probes = new WeakMap<LearnerHandler, Probe>();
+
+  /** By the role of a learner: since when its packets arrive at its master without delay. */
+  readonly #worksSinceMs = new WeakMap<Role, number>();
+
   readonly #abandonments: Abandonment[] = [];
 
   /** When a leader was last given up on suspicion, after which sessions may live longer. */
@@ -74,12 +66,17 @@ export class SignsOfLife {
     return { arrivedMs, role: roleOf(server), epoch: server.member.peer.context.currentEpoch };
   }
 
-  /** @param heardMs when this learner has last heard the leader that it gives up */
-  abandons(server: Server, heardMs: number): void {
+  /**
+   * A server gives up its leader on suspicion.
+   * @param heardMs when it has last heard that leader; null unless it was a serving learner
+   */
+  abandons(server: Server, heardMs: number | null): void {
     const { clock, config, drift } = this.#facts;
     const syncLimitMs = config.syncLimitTicks * config.tickTimeMs;
 
     this.lastAbandonedMs = clock.nowMs;
+    if (heardMs === null) return;
+
     this.#abandonments.push({
       server,
       epoch: server.member.peer.context.currentEpoch,
@@ -89,10 +86,12 @@ export class SignsOfLife {
   }
 
   /**
-   * To be called at the end of each turn of a server.
-   * @param serverOf returns the running process with an id
+   * To be called for each running server, several times per tick.
+   * @param master the server that it learns from, if both run and nothing delays the packets that
+   * it sends there; otherwise null
    */
-  turnEnded(server: Server, serverOf: (id: number) => Server | undefined): void {
+  observe(server: Server, master: Server | null): void {
+    const { clock, config } = this.#facts;
     const role = roleOf(server);
     if (role === null) return;
 
@@ -100,9 +99,21 @@ export class SignsOfLife {
       if (abandonment.server === server) abandonment.laterRoles.add(role);
     }
 
-    for (const handler of server.member.learnerMaster?.streaming() ?? []) {
-      this.#probe(role, handler, serverOf(handler.sid));
+    // The master may have ended its role, or dropped the learner, without the learner knowing it.
+    const learners = master?.member.learnerMaster?.views() ?? [];
+    if (master === null || !learners.some(({ id }) => id === server.config.serverId)) {
+      this.#worksSinceMs.delete(role);
+      return;
     }
+
+    const sinceMs = this.#worksSinceMs.get(role) ?? clock.nowMs;
+    this.#worksSinceMs.set(role, sinceMs);
+    if (clock.nowMs - sinceMs < config.tickTimeMs) return;
+
+    // A follower passes on the reports of its observers, so their contacts travel with its own.
+    const contacts = this.#contactsOf(roleOf(master));
+    contacts.set(role, clock.nowMs);
+    for (const [observer, atMs] of this.#contactsOf(role)) contacts.set(observer, atMs);
   }
 
   /** The arrival of the last request among these answers that this leader must respect. */
@@ -120,7 +131,7 @@ export class SignsOfLife {
 
     let lastMs = 0;
     for (const { arrivedMs, role, epoch } of answers) {
-      // A learner reports its clients every half tick. The other half allows for a slow clock.
+      // A learner reports its clients every half tick. The other half allows for their way.
       const isReported = arrivedMs + config.tickTimeMs <= (contacts.get(role!) ?? 0);
       if (role === ownRole || isReported) lastMs = Math.max(lastMs, arrivedMs);
 
@@ -130,30 +141,6 @@ export class SignsOfLife {
       }
     }
     return lastMs;
-  }
-
-  /**
-   * Advances the test of the link to a learner. The test takes two pings, one after the other: a
-   * learner that wakes from a pause may answer the first one before it sends an overdue report.
-   */
-  #probe(master: Role, handler: LearnerHandler, learner: Server | undefined): void {
-    const probe = this.#probes.get(handler);
-    if (probe !== undefined && handler.pingsAnswered < probe.ping) return;
-
-    const ping = handler.pingsSent + 1;
-    if (probe?.isSecond === false) {
-      this.#probes.set(handler, { ...probe, ping, isSecond: true });
-      return;
-    }
-
-    const known = this.#contactsOf(master);
-    for (const [role, atMs] of probe?.contacts ?? []) known.set(role, atMs);
-
-    // A follower passes on the reports of its observers, so their contacts travel with its own.
-    const role = learner === undefined ? null : roleOf(learner);
-    const contacts = new Map(this.#contactsOf(role));
-    if (role !== null) contacts.set(role, this.#facts.clock.nowMs);
-    this.#probes.set(handler, { contacts, ping, isSecond: false });
   }
 
   #contactsOf(role: Role | null): Contacts {

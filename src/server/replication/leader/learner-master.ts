@@ -114,7 +114,7 @@ export abstract class LearnerMaster implements LearnerHandlerOwner {
   }
 
   /** The learners that are synchronized and take part in the broadcast. */
-  streaming(): LearnerHandler[] {
+  protected streaming(): LearnerHandler[] {
     const handlers = [];
     for (const { handler } of this.#learners.values()) {
       if (handler.streaming) handlers.push(handler);
