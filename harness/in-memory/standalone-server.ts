@@ -30,6 +30,7 @@ export const CONFIG: ServingConfig = {
   ...LIMIT_DEFAULTS,
   maxClientCnxns: 0,
   leaderServes: true,
+  syncLimitTicks: 5,
   tickTimeMs: 2000,
   localSessionsEnabled: false,
   localSessionsUpgradingEnabled: false,

@@ -50,32 +50,31 @@ export const CONFIRM_WITHIN = 1 / 6;
 /** A session expires this much later than T, to allow for clock drift and answers under way. */
 export const EXPIRY_MARGIN = 1 / 100;
 
-/** The report and its confirmation must leave the client time, which gives up at 2T/3. */
-const REPORT_AND_CONFIRM_WITHIN = 0.3;
-
-/** A report may be the first thing to notice a frozen leader. Its replacement takes this long. */
-const FAILOVER_MS = 1200;
+/**
+ * A check looks at every session, so deadlines that lie closer together than this share one. It is
+ * a fraction of the shortest timeout that the server grants.
+ */
+const CHECK_EVERY = 1 / 100;
 
 /**
- * How long the leader may take to confirm a report, for a session with this timeout. A short
- * session waits for a failover if it can afford that. A leader whose last confirmation was late is
- * slow and not dead, so it gets twice the time that it needed then.
+ * How long the leader may take to confirm a report, for a session with this timeout. A leader whose
+ * last confirmation was late is slow and not dead, so it gets twice the time that it needed then.
  */
 export function confirmLimitMs(timeoutMs: number, lastConfirmationMs: number): number {
-  const forFailoverMs = timeoutMs * REPORT_AND_CONFIRM_WITHIN >= FAILOVER_MS ? FAILOVER_MS : 0;
   const forSlowLeaderMs = Math.min(2 * lastConfirmationMs, timeoutMs * SEND_AWAY_FROM);
-  return Math.max(timeoutMs * CONFIRM_WITHIN, forFailoverMs, forSlowLeaderMs);
+  return Math.max(timeoutMs * CONFIRM_WITHIN, forSlowLeaderMs);
 }
 
-/** How long the activity of an owner may wait for a report: what its confirmation leaves over. */
-export function ownersReportLimitMs(timeoutMs: number): number {
-  const leftMs = timeoutMs * REPORT_AND_CONFIRM_WITHIN - confirmLimitMs(timeoutMs, 0);
-  return Math.min(timeoutMs * REPORT_WITHIN, leftMs);
+/**
+ * The age of the lease at which a client without an ephemeral node is disconnected. Apache's
+ * learners let their clients go syncLimit after they have last reported them, which saves the
+ * sessions that last at least as long. A longer session can stay until a tick before it may expire.
+ */
+export function readerStaysMs(timeoutMs: number, syncLimitMs: number, tickTimeMs: number): number {
+  return Math.max(syncLimitMs, timeoutMs - tickTimeMs);
 }
 
-/** A check looks at every session, so deadlines that lie closer together than this share one. */
-const MIN_CHECK_INTERVAL_MS = 25;
-
+/** `minTimeoutMs` is the shortest session timeout that this server grants. */
 export type LeaseEvent =
   /** This server has begun to serve in an ensemble. It may be the leader itself. */
   | { readonly type: "LEADER_FOUND" }
@@ -90,14 +89,15 @@ export type LeaseEvent =
   | { readonly type: "REPORT_DUE" }
   | { readonly type: "REPORT_CONFIRMED" }
   /** A client has asked for a session, so there is one more deadline. */
-  | { readonly type: "SESSION_REQUESTED" }
-  /**
-   * A turn of the event loop has ended. `minTimeoutMs` is the shortest session timeout that this
-   * server grants.
-   */
+  | { readonly type: "SESSION_REQUESTED"; readonly minTimeoutMs: number }
+  /** A turn of the event loop has ended. */
   | { readonly type: "TURN_ENDED"; readonly minTimeoutMs: number }
   /** The two results of `clients.sendAway`. */
-  | { readonly type: "CLIENTS_REMAIN"; readonly nextDeadlineInMs: number }
+  | {
+      readonly type: "CLIENTS_REMAIN";
+      readonly nextDeadlineInMs: number;
+      readonly minTimeoutMs: number;
+    }
   | { readonly type: "NO_CLIENT_REMAINS" };
 
 /** What the chart asks its server to do. */
@@ -108,9 +108,7 @@ export type LeaseEffect =
   | { readonly type: "leases.extend" }
   /** Starts the time that the leader has for its confirmation. */
   | { readonly type: "confirmationTimer.start" }
-  /**
-   * Disconnects the owners, and the clients that wait for the leader, whose deadlines have passed.
-   */
+  /** Disconnects the clients whose deadlines have passed. */
   | { readonly type: "clients.sendAway" };
 
 const leaseSetup = setup({
@@ -120,11 +118,11 @@ const leaseSetup = setup({
     confirmLimit: ({ event }) =>
       event.type === "TURN_ENDED" ? Math.ceil(event.minTimeoutMs * CONFIRM_WITHIN) : 0,
     nextDeadline: ({ event }) =>
-      Math.max(
-        MIN_CHECK_INTERVAL_MS,
-        event.type === "CLIENTS_REMAIN" ? Math.ceil(event.nextDeadlineInMs) : 0,
-      ),
-    betweenChecks: MIN_CHECK_INTERVAL_MS,
+      event.type === "CLIENTS_REMAIN"
+        ? Math.ceil(Math.max(event.nextDeadlineInMs, event.minTimeoutMs * CHECK_EVERY))
+        : 0,
+    betweenChecks: ({ event }) =>
+      event.type === "SESSION_REQUESTED" ? Math.ceil(event.minTimeoutMs * CHECK_EVERY) : 0,
   },
 });
 

@@ -33,7 +33,8 @@ const NEVER = Number.POSITIVE_INFINITY;
 const LATE_MS = 50;
 const PAYLOADS: Readonly<Record<string, object>> = {
   TURN_ENDED: { minTimeoutMs: CONFIG.minSessionTimeoutMs },
-  CLIENTS_REMAIN: { nextDeadlineInMs: 1000 },
+  CLIENTS_REMAIN: { nextDeadlineInMs: 1000, minTimeoutMs: CONFIG.minSessionTimeoutMs },
+  SESSION_REQUESTED: { minTimeoutMs: CONFIG.minSessionTimeoutMs },
 };
 
 /** The events to try in a state. */
@@ -224,9 +225,9 @@ export class LeaseHarness extends RecordingHarness {
     return null;
   }
 
-  /** Decision 9: after half of the timeout, if the leader has not answered for 1.2 s. */
+  /** Decision 9: after half of the timeout, if the leader has not answered for a sixth. */
   #deadlineOf({ lease, timeoutMs }: ClientConnection): number {
-    return Math.max(lease.fromMs + timeoutMs / 2, this.#waitsSinceMs + 1200);
+    return Math.max(lease.fromMs + timeoutMs / 2, this.#waitsSinceMs + timeoutMs / 6);
   }
 
   /** Whatever the chart says, a client with a deadline needs a check that comes in time. */

@@ -34,6 +34,9 @@ export interface ServingConfig extends AuthConfig, BudgetSettings, LimitSettings
   /** ZooKeeper's basic unit of time. Sessions expire at whole ticks. */
   readonly tickTimeMs: number;
 
+  /** For how many ticks a server that is cut off goes on answering readers. */
+  readonly syncLimitTicks: number;
+
   /**
    * Whether a session is known only to the server that accepted it, so that creating and closing it
    * takes no txn.

@@ -20,9 +20,9 @@ import {
   type LeaseEvent,
   type LeaseHot,
   leaseRenewalMachine,
-  ownersReportLimitMs,
   RENEW_FROM,
   REPORT_WITHIN,
+  readerStaysMs,
   SEND_AWAY_FROM,
 } from "../../../../spec/serving/lease-renewal.machine.ts";
 import { required } from "../../../common/assert.ts";
@@ -137,6 +137,12 @@ export class Leases {
 
     const deadlineMs = this.#waitBeganMs + confirmLimitMs(timeoutMs, this.#lastWaitMs);
     return this.#options.environment.monotonicMs() < deadlineMs;
+  }
+
+  /** A client has asked for a session, so there is one more deadline. */
+  sessionRequested(): void {
+    const minTimeoutMs = this.#options.config.minSessionTimeoutMs;
+    this.send({ type: "SESSION_REQUESTED", minTimeoutMs });
   }
 
   /** Whether a report is under way. */
@@ -268,9 +274,7 @@ export class Leases {
 
     // With the usual settings, the next half tick is early enough for a timeout of 12 s or more.
     const { config, charts, environment } = this.#options;
-    const limitMs = this.#needsLease(connection)
-      ? ownersReportLimitMs(timeoutMs)
-      : timeoutMs * REPORT_WITHIN;
+    const limitMs = timeoutMs * REPORT_WITHIN;
     const dueMs = Math.max(lastActiveMs + limitMs, lease.fromMs + timeoutMs * RENEW_FROM);
     if (dueMs >= Math.min(this.#lastTickMs + config.tickTimeMs / 2, this.#earlyReportMs)) return;
 
@@ -343,7 +347,8 @@ export class Leases {
     if (nextDeadlineMs === Number.POSITIVE_INFINITY) {
       this.send({ type: "NO_CLIENT_REMAINS" });
     } else {
-      this.send({ type: "CLIENTS_REMAIN", nextDeadlineInMs: nextDeadlineMs - nowMs });
+      const minTimeoutMs = this.#options.config.minSessionTimeoutMs;
+      this.send({ type: "CLIENTS_REMAIN", nextDeadlineInMs: nextDeadlineMs - nowMs, minTimeoutMs });
     }
 
     const count = countBefore - bySession.size;
@@ -374,7 +379,12 @@ export class Leases {
       return Math.max(leaseOldMs, leaderOverdueMs, waitedLongMs);
     }
 
-    // A reader stays. It is looked at again, because it may have written by then.
-    return nowMs + timeoutMs * CONFIRM_WITHIN;
+    // A reader stays as long as at an Apache server, which still lets it save its session.
+    const { syncLimitTicks, tickTimeMs } = this.#options.config;
+    const staysMs = readerStaysMs(timeoutMs, syncLimitTicks * tickTimeMs, tickTimeMs);
+    const deadlineMs = Math.max(lease.fromMs + staysMs, leaderOverdueMs);
+
+    // It is looked at again before that, because it may have written by then.
+    return Math.min(deadlineMs, nowMs + timeoutMs * CONFIRM_WITHIN);
   }
 }

@@ -522,7 +522,7 @@ export class SessionOpening {
     connection.lease.fromMs = this.#options.environment.monotonicMs();
 
     this.#connections.step(connection, "SESSION_REQUESTED");
-    this.#leases.send({ type: "SESSION_REQUESTED" });
+    this.#leases.sessionRequested();
   }
 
   #readOnlyByte({ handshake }: ClientConnection): ReadOnlyByte {
