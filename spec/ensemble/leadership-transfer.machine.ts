@@ -17,17 +17,6 @@ import { assign, setup, stateIn } from "xstate";
 import { chartActions } from "../chart-actions.ts";
 import type { ServerId } from "../vocabulary.ts";
 
-/** Time limit for the election of the successor, which normally takes some milliseconds. */
-const ELECTION_LIMIT_MS = 10_000;
-
-/**
- * The time limits of the three steps in which a server stops: to find a leader, for its clients to
- * pause, and to answer the last requests of those that do not.
- */
-const LEADER_LIMIT_MS = 1000;
-const PAUSE_LIMIT_MS = 1000;
-const LAST_ANSWERS_LIMIT_MS = 500;
-
 interface TransferInput {
   readonly self: ServerId;
 
@@ -36,6 +25,11 @@ interface TransferInput {
    * wait meanwhile.
    */
   readonly answerLimitMs: number;
+
+  /** The longest delay that is still normal: `tickTime` or `suspectAfter`, whichever is longer. */
+  readonly patienceMs: number;
+
+  readonly syncLimitMs: number;
 }
 
 /** The latest order and its outcome. */
@@ -126,10 +120,15 @@ const transferSetup = setup({
   },
   delays: {
     answerLimit: ({ context }) => context.answerLimitMs,
-    electionLimit: ELECTION_LIMIT_MS,
-    leaderLimit: LEADER_LIMIT_MS,
-    pauseLimit: PAUSE_LIMIT_MS,
-    lastAnswersLimit: LAST_ANSWERS_LIMIT_MS,
+
+    // The election of the successor normally takes some milliseconds.
+    electionLimit: ({ context }) => context.syncLimitMs,
+
+    // The three steps in which a server stops: it finds a leader, waits for its clients to pause,
+    // and answers the last requests of those that do not.
+    leaderLimit: ({ context }) => context.patienceMs / 2,
+    pauseLimit: ({ context }) => context.patienceMs / 2,
+    lastAnswersLimit: ({ context }) => context.patienceMs / 4,
   },
 });
 

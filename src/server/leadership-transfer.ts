@@ -22,7 +22,7 @@ import type { Charts, RunningChart } from "../common/charts/chart-runners.ts";
 import type { Environment, Logger } from "../common/io/environment.ts";
 import type { Effects } from "../common/io/inputs-and-effects.ts";
 import { PacketType } from "../common/protocol/quorum/quorum-packet.ts";
-import type { ServerConfig } from "./config/config.ts";
+import { patienceMsOf, type ServerConfig } from "./config/config.ts";
 import type { DeliverVote } from "./replication/election/election-port.ts";
 import type { EnsembleMember } from "./replication/ensemble-member.ts";
 import type { LeaderBroadcast, Proposal } from "./replication/leader/leader-broadcast.ts";
@@ -85,7 +85,12 @@ export class LeadershipTransfer {
       leadershipTransferMachine,
       {
         name: "transfer",
-        input: () => ({ self: config.serverId, answerLimitMs: config.tickTimeMs / 4 }),
+        input: () => ({
+          self: config.serverId,
+          answerLimitMs: config.tickTimeMs / 4,
+          patienceMs: patienceMsOf(config),
+          syncLimitMs: config.syncLimitTicks * config.tickTimeMs,
+        }),
         perform: (effect) => this.#perform(effect),
         handlers: () => ({}),
       },

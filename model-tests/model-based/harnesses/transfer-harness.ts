@@ -28,7 +28,12 @@ export interface TransferVariant {
   readonly connected: boolean;
 }
 
-export const TRANSFER_INPUT = { self: 3, answerLimitMs: 500 } as const;
+export const TRANSFER_INPUT = {
+  self: 3,
+  answerLimitMs: 500,
+  patienceMs: 2000,
+  syncLimitMs: 10_000,
+} as const;
 const SUCCESSOR = 1 as ServerId;
 /** Simulated time in which the servers must cause an event. */
 const CAUSED_WITHIN_MS = 40;

@@ -619,3 +619,11 @@ export function membershipOf(config: ServerConfig): Membership {
 export function hasQuorumWithout(config: ServerConfig, absent: ServerId | null): boolean {
   return isQuorum(quorumOf(membershipOf(config)), (id) => id !== absent);
 }
+
+/**
+ * The longest delay in ms that the settings regard as normal: `tickTime` or
+ * `zoetrope.suspectAfter`, whichever is longer. That is 2 s with the usual settings.
+ */
+export function patienceMsOf({ tickTimeMs, suspectAfterMs }: ServerConfig): number {
+  return Math.max(tickTimeMs, suspectAfterMs);
+}

@@ -13,9 +13,6 @@ import type { ClientConnection } from "./client-connection.ts";
  */
 export const SHORTEST_PAUSE_MS = 5;
 
-/** A client that has been silent for this long sends so rarely that almost any moment is good. */
-const IDLE_MS = 200;
-
 /**
  * Apache's Java client sleeps for 100 ms when its connection has ended, and then fails the requests
  * that the application has made meanwhile (ClientCnxnSocketNIO.cleanup). So a request that is
@@ -48,11 +45,12 @@ export class Pauses {
     const silentMs = nowMs - Math.max(connection.lastActiveMs, connection.counters.lastResponseMs);
     const sinceRequestMs = nowMs - lastRequestMs;
 
-    // The client has sent nothing since the stop began. If its silence is about as long as the one
-    // before, its next request is near, and the moment after that answer is the better one.
+    // The client has sent nothing since the stop began. If it sends that rarely, almost any moment
+    // is good. But if its silence is about as long as the one before, its next request is near, and
+    // the moment after that answer is the better one.
     if (intervalMs === null) {
       const toNextRequestMs = connection.previousSilenceMs - sinceRequestMs;
-      return silentMs >= IDLE_MS && Math.abs(toNextRequestMs) >= NEAR_MS;
+      return silentMs >= NEAR_MS && Math.abs(toNextRequestMs) >= NEAR_MS;
     }
 
     // A client that sends by the clock does not rest after a slow answer. It is left alone from
