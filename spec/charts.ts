@@ -84,8 +84,7 @@ export const charts: readonly Chart[] = [
   },
   {
     role: "Ensemble",
-    title:
-      "Whether a server trusts its leader and its disk, and whether it sleeps; one per server.",
+    title: "What starts an election while the leader's connections are open; one per server.",
     machine: suspicionMachine,
     sources: SUSPICION_EVENTS,
     origin: "Raft's PreVote and CheckQuorum; Omni-Paxos (EuroSys 2023); decision 13",

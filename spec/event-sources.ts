@@ -299,16 +299,12 @@ export const SUSPICION_EVENTS: Sources<SuspicionEvent> = {
   LEADER_SUSPECTED: "clock",
   LEADER_CLAIMED: "wire",
   CANDIDATE_FOUND: "wire",
-  LEADER_ENDED: "wire",
   EPOCH_OVERTAKEN: "wire",
   OTHER_HISTORY: "wire",
   HISTORY_ELSEWHERE: "wire",
   WRITE_WAITS: "clock",
   WRITE_ENDED: "disk",
   DISK_FULL: "disk",
-  TROUBLE_SEEN: "clock",
-  PEER_ALARMED: "wire",
-  ALL_QUIET: "wire",
 };
 
 export const STORAGE_EVENTS: Sources<StorageEvent> = {

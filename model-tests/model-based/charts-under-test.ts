@@ -68,8 +68,8 @@ import {
   storageAlphabet,
 } from "./harnesses/storage-harness.ts";
 import {
+  ANOTHER_SUSPECT,
   CANDIDATE_ADVANCES,
-  paceAlphabet,
   SUSPICION_INPUT,
   SuspicionHarness,
   suspicionAlphabet,
@@ -377,15 +377,8 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
         minPairs: 400,
         input: SUSPICION_INPUT,
         alphabet: suspicionAlphabet,
-        seeds: [CANDIDATE_ADVANCES],
-        harness: () => new SuspicionHarness({ maySleep: false }),
-      },
-      {
-        name: "of a follower that may sleep",
-        minPairs: 10,
-        input: SUSPICION_INPUT,
-        alphabet: paceAlphabet,
-        harness: () => new SuspicionHarness({ maySleep: true }),
+        seeds: [CANDIDATE_ADVANCES, ANOTHER_SUSPECT],
+        harness: () => new SuspicionHarness(),
       },
     ],
   },

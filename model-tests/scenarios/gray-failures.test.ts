@@ -36,26 +36,26 @@ function writeAt(ensemble: ScenarioEnsemble, { name }: SimServer): { done: numbe
 
 describe.for([3, 5])("of %i servers", (servers) => {
   const FAULTS = {
-    freezes: [1000, (_, leader) => leader.pause()],
+    freezes: [2700, (_, leader) => leader.pause()],
     "is cut off": [
-      1000,
+      2700,
       (ensemble, leader) =>
         ensemble.servers.forEach((it) => void cutBothWays(ensemble, leader, it)),
     ],
     "sends but hears nothing": [
-      2000,
+      3500,
       (ensemble, leader) =>
         ensemble.servers.forEach((it) => void ensemble.network.cut(it.name, leader.name)),
     ],
     "hears but cannot send": [
-      1000,
+      2700,
       (ensemble, leader) =>
         ensemble.servers.forEach((it) => void ensemble.network.cut(leader.name, it.name)),
     ],
     // initLimit until it counts as failed, up to six beats, the finalize wait for its vote, and the
     // synchronization.
     "has a disk that hangs": [
-      20_000 + 600 + 200 + 50,
+      20_000 + 6 * 400 + 200 + 50,
       (_, leader) => {
         leader.isDiskStalled = true;
       },
@@ -106,7 +106,8 @@ test("servers that start one after the other are elected by votes", async () => 
 });
 
 test.for([
-  ["", 1000],
+  ["zoetrope.suspectAfter=500", 1000],
+  ["", 2000],
   ["zoetrope.suspectAfter=0", 2000],
 ] as const)(
   "if the election connections are forgotten and the leader dies, they are replaced (%s)",
@@ -121,7 +122,7 @@ test.for([
 test("if only the leader's election connections fail, it stays", async () => {
   const { ensemble } = await serving(3);
   const epoch = epochOf(ensemble.leader());
-  for (let ms = 0; ms < 5000; ms += 1) {
+  for (let ms = 0; ms < 8000; ms += 1) {
     ensemble.network.forget(3888, "s3");
     await ensemble.run(1);
   }
@@ -136,7 +137,6 @@ test("followers that could not reach each other at their start still agree to re
   ensemble.network.heal();
   await ensemble.run(7000);
 
-  // Nobody waits for the leader, so the servers are asleep.
   ensemble.server(3).pause();
   expect(await untilReplaced(ensemble)).toBeLessThanOrEqual(3000);
 });
@@ -216,7 +216,7 @@ test("a leader that hears nothing keeps the election connections on which it can
   const { ensemble, leader, followers } = await serving(3);
   for (const follower of followers) ensemble.network.cut(follower.name, leader.name);
   const connections = leader.peers.size;
-  await ensemble.run(900);
+  await ensemble.run(2500);
   expect(leader.peers.size).toBe(connections);
 });
 
@@ -255,7 +255,7 @@ test("a hanging disk is reported, its server is not ready, and it follows when t
   expect(logOf(leader)).toContain("The disk hangs");
   expect(leader.server?.view.mode()).toBe("leader");
 
-  await ensemble.run(17_000);
+  await ensemble.run(18_000);
   expect(leader.server?.view.mode()).toBeNull();
 
   leader.isDiskStalled = false;
@@ -290,7 +290,7 @@ test("a pause of all servers, or of all links, causes no election", async () => 
     // Then all links stall together.
     for (const a of ensemble.servers) {
       for (const b of ensemble.servers) {
-        ensemble.network.stall(a.name, b.name, 2500 + ensemble.random.below(90));
+        ensemble.network.stall(a.name, b.name, 3500 + ensemble.random.below(360));
       }
     }
     await ensemble.run(5000);
@@ -308,17 +308,6 @@ test("a minute with delays of 50 to 250 ms causes no suspicion", async () => {
   writeAt(ensemble, followers[0]!);
   await ensemble.run(60_000);
   expect(suspicions()).toEqual(before);
-});
-
-test("a leader that pauses now and then gets more time", async () => {
-  const { ensemble, leader } = await serving(3);
-  for (const pauseMs of [400, 750, 1300]) {
-    leader.pause();
-    await ensemble.run(pauseMs);
-    leader.resume();
-    await ensemble.run(2000);
-  }
-  expect(ensemble.leader()).toBe(leader);
 });
 
 test("a server that was in a black hole for 75 s serves again within 2 s", async () => {

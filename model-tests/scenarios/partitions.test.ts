@@ -37,8 +37,8 @@ describe.for([
       }
 
       const mustBeReplaced = !hasQuorum(leader.id) && ids.some(hasQuorum);
-      const isReplaced = await getsNewLeader(ensemble, 4000);
-      const isReplacedTwice = isReplaced && (await getsNewLeader(ensemble, 2000));
+      const isReplaced = await getsNewLeader(ensemble, 8000);
+      const isReplacedTwice = isReplaced && (await getsNewLeader(ensemble, 6000));
       if (isReplaced !== mustBeReplaced || isReplacedTwice) {
         wrong.push(
           `leader ${leader.id}, without ` +

@@ -408,10 +408,13 @@ test("a server that alone has the history of a later epoch does not make the lea
   followers[0]!.crash({ losesPower: false });
   for (const file of ["acceptedEpoch", "currentEpoch"]) put(file, "1001")(followers[0]!);
   followers[0]!.start();
-  await ensemble.run(2500);
+  await ensemble.run(3500);
   expect(ensemble.leader()).toBe(leader);
   expect(codes(leader).filter((code) => code === "OTHER_HISTORY")).toHaveLength(1);
 });
+
+/** Servers tell each other in their heartbeats whether their trees differ. */
+const BEAT_MS = 400;
 
 /** As a bug or a fault of the memory might. */
 function corrupt({ server }: SimServer, path: string, data = "wrong"): void {
@@ -437,7 +440,7 @@ describe("a tree that differs", () => {
       corrupt(victim, paths[3]!);
       const zk = ensemble.client();
       await ensemble.get(zk.exists("/"));
-      await ensemble.until(() => codes(victim).includes("DAMAGED"), 400);
+      await ensemble.until(() => codes(victim).includes("DAMAGED"), 4 * BEAT_MS);
 
       await allServe(ensemble);
       await expectKept(ensemble, paths);
@@ -452,7 +455,7 @@ describe("a tree that differs", () => {
     const [victim, other] = followers as [SimServer, SimServer];
     corrupt(victim, paths[3]!);
     await ensemble.get(ensemble.client({ servers: `${leader.name}:2181` }).exists("/"));
-    await ensemble.until(() => codes(victim).includes("DAMAGED"), 400);
+    await ensemble.until(() => codes(victim).includes("DAMAGED"), 4 * BEAT_MS);
     for (const server of ensemble.servers) server.crash({ losesPower: true });
     for (const server of [victim, other]) server.start();
     expect(await ensemble.untilOrTimeout(() => ensemble.serving().length > 0, 10_000)).toBe(false);

@@ -28,7 +28,7 @@ export async function serving(servers: number, options: Partial<ScenarioOptions>
   await ensemble.until(() => ensemble.serving().length === ensemble.servers.length, 10_000);
 
   // With each seed, the test's fault falls at another point between two heartbeats.
-  await ensemble.run(100 + ensemble.random.below(200));
+  await ensemble.run(100 + ensemble.random.below(400));
 
   const leader = ensemble.leader() as SimServer;
   const followers = ensemble.servers.filter((server) => server !== leader && server.id <= servers);

@@ -17,7 +17,7 @@ import { SimEnsemble } from "../../src/testing/host/sim-ensemble.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 
 const DEFAULTS =
-  "tickTime=2000\ninitLimit=10\nsyncLimit=5\nzoetrope.suspectAfter=500\npreAllocSize=1024";
+  "tickTime=2000\ninitLimit=10\nsyncLimit=5\nzoetrope.suspectAfter=2000\npreAllocSize=1024";
 const COLUMNS = [
   "loop turns",
   "socket writes",

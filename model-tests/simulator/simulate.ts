@@ -59,6 +59,11 @@ import { WireClient } from "./wire-client.ts";
 /** A slice of a snapshot of this size holds two or three nodes. */
 const SMALL_SLICE_BYTES = 250;
 
+/**
+ * Most runs have short ticks. With the default of 2 s, syncLimit would pass before any suspicion.
+ */
+const MIN_SUSPECT_AFTER_MS = 500;
+
 /** A run that takes more virtual time than this hangs. */
 const MAX_RUN_MS = 900_000;
 
@@ -163,6 +168,7 @@ class Simulation {
       settings: [
         `tickTime=${tickTimeMs}`,
         `syncLimit=${syncLimitTicks}`,
+        `zoetrope.suspectAfter=${Math.max(MIN_SUSPECT_AFTER_MS, tickTimeMs)}`,
         `initLimit=${2 * syncLimitTicks}`,
         `maxSessionTimeout=${Math.max(3 * sessionMs, hasWorkloads ? 15_000 : 0)}`,
         "maxClientCnxns=0",

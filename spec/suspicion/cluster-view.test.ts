@@ -54,7 +54,6 @@ function view(
     unsteady: [],
     followers: null,
     isLeaderSilent: false,
-    hasLeaderEnded: false,
     lastPlausibleEpoch: 100,
     ...more,
   };

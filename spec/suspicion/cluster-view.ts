@@ -99,12 +99,6 @@ export interface ClusterView {
   /** For a learner: whether neither heartbeats nor bytes of its leader arrive. */
   readonly isLeaderSilent: boolean;
 
-  /**
-   * For a follower that has just elected its leader: whether that leader refuses connections, and
-   * its election connection has ended.
-   */
-  readonly hasLeaderEnded: boolean;
-
   /** An acceptedEpoch beyond this one is forged or damaged, and no reason to begin a new epoch. */
   readonly lastPlausibleEpoch: number;
 }
@@ -140,8 +134,6 @@ export type Verdict =
   | { readonly type: "NO_LEADER" }
   | { readonly type: "LEADER_WORKS" }
   | SuspicionVerdict
-  /** The server that was just elected has ended before it could lead. */
-  | { readonly type: "LEADER_ENDED" }
   /**
    * This server leads, and `server` cannot join it, because `server` has accepted a later epoch.
    */
@@ -174,7 +166,6 @@ export function statusOf(view: ClusterView, preVotes: boolean): Status {
 /** What this server concludes about its leader, or about the election if it has no leader. */
 export function verdictOf(view: ClusterView): Verdict {
   const { leader, isLooking, isEstablished } = view.own;
-  if (view.hasLeaderEnded) return { type: "LEADER_ENDED" };
   if (leader === null) return isLooking ? electionVerdict(view) : { type: "NO_LEADER" };
 
   const failing = leaderFailureOf(view);

@@ -1,51 +1,43 @@
 /**
- * Whether a server trusts its leader and its disk. A machine can freeze without closing a socket.
- * Apache ZooKeeper then waits for syncLimit; this chart replaces such a leader within about a
- * second, but keeps one that is merely slow (docs/decisions/0013-heartbeats-and-suspicion.md).
+ * When a server gives up a leader whose connection is still open. A machine can freeze without
+ * closing a socket. Apache ZooKeeper then waits for syncLimit; this chart replaces such a leader
+ * soon after `zoetrope.suspectAfter`, but keeps one that is merely slow
+ * (docs/decisions/0013-heartbeats-and-suspicion.md).
  *
- * Servers exchange a heartbeat once per *beat*, 100 ms by default. At each beat a server draws a
- * *verdict* from the heartbeats of the others (cluster-view.ts), and sends it to this chart if it
- * has changed. The chart decides when a verdict has lasted long enough to act on it. A server that
- * suspects its leader first casts a *pre-vote* in its heartbeats, and ends its role only when a
- * quorum has done the same.
+ * 1. *Failure detector*: a follower suspects a leader that has been silent for `suspectAfter`.
+ * 2. *Check quorum*: a leader that hears no quorum says so, and is suspected too.
+ * 3. *Pre-vote*: a server that suspects its leader only says so, and keeps its role. The election
+ *    starts when a quorum has said the same.
  *
- * The chart has three parallel regions: `leader`, `disk` and `pace`. The third lets a server sleep
- * while nothing is wrong and nobody waits: it then sends a heartbeat only every half tick, and
- * suspects nobody. The chart's delays are counted in the server's own beats, so a pause of the
- * process counts as one beat, and does not make the others look silent. Diagram:
- * docs/charts/suspicion.svg.
+ * Servers exchange a heartbeat once per *beat*, a fifth of `suspectAfter`. At each beat a server
+ * draws a *verdict* from the heartbeats of the others (cluster-view.ts), and sends it to this chart
+ * if it has changed. The chart decides when a verdict has lasted long enough to act on it.
+ *
+ * The chart has two parallel regions, `leader` and `disk`. Its delays are counted in the server's
+ * own beats, so a pause of the process counts as one beat, and does not make the others look
+ * silent. Diagram: docs/charts/suspicion.svg.
  */
 import { assign, setup } from "xstate";
 import { chartActions } from "../chart-actions.ts";
 import type { Epoch, ServerId, Vote } from "../vocabulary.ts";
 import type { LeaderFailure, SuspicionVerdict, Verdict } from "./cluster-view.ts";
 
-/** A server counts as silent after this many beats, unless its heartbeats were late recently. */
+/** `zoetrope.suspectAfter` has this many beats, so one late heartbeat causes no suspicion. */
 export const BEATS_OF_SILENCE = 5;
-
-/**
- * A verdict that lasts this many beats is not just the effect of a restart or a change of leader.
- */
-const BEATS_TO_CONFIRM = 20;
-
-/** An alarm lasts this many beats longer than its reason, because faults tend to come back. */
-const BEATS_OF_ALARM = 15;
 
 /** An election waits for the log, two epochs and the history, one after the other. */
 const WRITES_PER_ELECTION = 4;
 
-/** A write that takes this long is logged as a stall. */
-const STALLED_AFTER_MS = 2500;
-
 /** False alarms are forgotten once a leader has lasted this many times syncLimit. */
 const SYNC_LIMITS_UNTIL_CALM = 3;
-
-/** The states of the region `pace`, as a server's heartbeats name them. */
-export type Pace = "asleep" | "asked" | "alarmed";
 
 interface SuspicionInput {
   readonly self: ServerId;
   readonly beatMs: number;
+
+  /** The longest delay that is still normal: `tickTime` or `suspectAfter`, whichever is longer. */
+  readonly patienceMs: number;
+
   readonly syncLimitMs: number;
   readonly initLimitMs: number;
 }
@@ -82,16 +74,7 @@ export type SuspicionEvent =
   | { readonly type: "WRITE_WAITS" }
   | { readonly type: "DISK_FULL" }
   /** A write has ended. `tookMs` is a multiple of the beat. */
-  | { readonly type: "WRITE_ENDED"; readonly tookMs: number }
-  /**
-   * This server has a reason for an alarm: an answer or a heartbeat is late, or something is wrong
-   * with its leader, its disk or another member.
-   */
-  | { readonly type: "TROUBLE_SEEN" }
-  /** This server has no such reason, but the last heartbeat of a peer says "alarmed". */
-  | { readonly type: "PEER_ALARMED" }
-  /** Neither this server nor a peer has such a reason. */
-  | { readonly type: "ALL_QUIET" };
+  | { readonly type: "WRITE_ENDED"; readonly tookMs: number };
 
 /** What the chart asks its server to do. Each `.report` writes a log message. */
 export type SuspicionEffect =
@@ -102,8 +85,11 @@ export type SuspicionEffect =
     }
   /** Ends this server's role, as a follower or as the leader. */
   | { readonly type: "role.end"; readonly leader: ServerId; readonly failing: LeaderFailure }
-  /** Ends the role of a follower that has not reached its leader yet. */
-  | { readonly type: "role.abandon" }
+  /**
+   * The old leader may still be alive, and so may its clients. No session may expire before Apache
+   * would have given up that leader, and a whole session timeout has passed after that.
+   */
+  | { readonly type: "sessions.prolong" }
   /** Ends the role of the leader, so that the next epoch is later than `epoch`. */
   | { readonly type: "epoch.skip"; readonly server: ServerId; readonly epoch: Epoch }
   /** Warns that `server` would win the next election with a foreign history. */
@@ -158,13 +144,13 @@ const suspicionSetup = setup({
     context: {} as SuspicionContext,
     events: {} as SuspicionEvent,
     input: {} as SuspicionInput,
-    tags: {} as "suspectsLeader" | "preVotes" | "diskStalled" | "alarmed" | "asleep",
+    tags: {} as "suspectsLeader" | "preVotes" | "diskStalled",
   },
   actions: chartActions<SuspicionEffect>(),
   guards: {
     needsNoHoldOff: (args) => holdOffMs(args) === 0 || suspicionIn(args).quorum === "without us",
-    quorumSuspectsLeader: (args) => suspicionIn(args).quorum !== "none",
-    noQuorumSuspectsLeader: (args) => suspicionIn(args).quorum === "none",
+    quorumPreVotes: (args) => suspicionIn(args).quorum !== "none",
+    noQuorumPreVotes: (args) => suspicionIn(args).quorum === "none",
     sameLeader: ({ context, event }) =>
       event.type === "LEADER_SUSPECTED" && event.leader === suspicionIn({ context }).leader,
     sameCandidate: ({ context, event }) =>
@@ -176,13 +162,13 @@ const suspicionSetup = setup({
     beat: ({ context }) => context.beatMs,
     holdOff: holdOffMs,
     timeForVotes: timeForVotesMs,
-    confirmation: ({ context }) => BEATS_TO_CONFIRM * context.beatMs,
+    // A verdict that lasts this long is not just the effect of a restart or a change of leader.
+    confirmation: ({ context }) => context.patienceMs,
     calmPeriod: ({ context }) => SYNC_LIMITS_UNTIL_CALM * context.syncLimitMs,
-    silence: ({ context }) => BEATS_OF_SILENCE * context.beatMs,
-    alarmLimit: ({ context }) => BEATS_OF_ALARM * context.beatMs,
-    stallLimit: STALLED_AFTER_MS,
+    suspectAfter: ({ context }) => BEATS_OF_SILENCE * context.beatMs,
+    stallLimit: ({ context }) => context.patienceMs,
     // The rest of initLimit, since this delay begins only when the write counts as stalled.
-    initLimit: ({ context }) => Math.max(0, context.initLimitMs - STALLED_AFTER_MS),
+    initLimit: ({ context }) => Math.max(0, context.initLimitMs - context.patienceMs),
   },
 });
 
@@ -223,12 +209,96 @@ const aboutEpoch = (type: "epoch.skip" | "foreignHistory.warn") =>
 
 // --- The region `leader`
 
+const trusting = suspicionSetup.createStateConfig({
+  description: "The leader is heard, is quorum-connected, and has a disk that has not failed.",
+  initial: "recent",
+  on: { LEADER_WORKS: storeAndGoTo(".recent"), LEADER_SUSPECTED: storeAndGoTo("suspecting") },
+  states: {
+    recent: {
+      description: "The leader is new. It is too early to say that the last election has helped.",
+      after: { calmPeriod: "calm" },
+    },
+
+    calm: {
+      description: "This leader has lasted, so earlier false alarms are forgotten.",
+      entry: assign({ replacedLeaders: [], selfAppointments: 0 }),
+    },
+
+    overtaken: {
+      description: "This server leads, and a member cannot join it until there is a later epoch.",
+      after: {
+        confirmation: { target: "#leaderless", actions: [aboutEpoch("epoch.skip"), forgetVerdict] },
+      },
+    },
+
+    threatened: {
+      description:
+        "This server leads, and another one would win an election with a foreign history. " +
+        "So this server stays, and warns the operator.",
+      after: { confirmation: { actions: aboutEpoch("foreignHistory.warn") } },
+    },
+  },
+});
+
+/** Remembers an established leader that is being replaced, in case it turns out to be alive. */
+const recordReplacement = suspicionSetup.assign(({ context }) => {
+  const { leader, isEstablished } = suspicionIn({ context });
+  if (!isEstablished) return {};
+
+  const replacedLeaders = [...context.replacedLeaders.slice(-1), leader];
+  return { replacedLeaders, selfAppointments: 0 };
+});
+
+const suspecting = suspicionSetup.createStateConfig({
+  description:
+    "The leader seems to have failed. This server keeps its role: its own link may be at fault.",
+  tags: "suspectsLeader",
+  entry: aboutLeader("suspicion.report"),
+  initial: "holdingOff",
+  on: {
+    LEADER_WORKS: storeAndGoTo("trusting"),
+    LEADER_SUSPECTED: [
+      { guard: "sameLeader", actions: storeVerdict },
+      { ...storeAndGoTo("suspecting"), reenter: true },
+    ],
+  },
+  states: {
+    holdingOff: {
+      description:
+        "An election may cost more than it helps: " +
+        "the disk is slow, or the last one was a false alarm.",
+      always: { guard: "needsNoHoldOff", target: "preVoting" },
+      after: { holdOff: "preVoting" },
+    },
+    preVoting: {
+      description: "Pre-vote: this server's heartbeats say that it would replace the leader.",
+      tags: "preVotes",
+      always: { guard: "quorumPreVotes", target: "leaving" },
+    },
+
+    leaving: {
+      description:
+        "A quorum would replace the leader. " +
+        "The leader gets one more beat, since the heartbeats that say so may be old.",
+      tags: "preVotes",
+      always: { guard: "noQuorumPreVotes", target: "preVoting" },
+      after: {
+        beat: {
+          target: "#leaderless",
+          actions: ["sessions.prolong", aboutLeader("role.end"), recordReplacement, forgetVerdict],
+        },
+      },
+    },
+  },
+});
+
 const leaderless = suspicionSetup.createStateConfig({
   id: "leaderless",
   description: "The server has no role.",
-  initial: "waiting",
+  initial: "electing",
+  on: { LEADER_WORKS: storeAndGoTo("trusting"), LEADER_SUSPECTED: storeAndGoTo("suspecting") },
   states: {
-    waiting: { description: "The server waits for votes, or for its disk." },
+    electing: { description: "The server takes part in the election, once its disk is idle." },
 
     appointing: {
       description:
@@ -245,7 +315,7 @@ const leaderless = suspicionSetup.createStateConfig({
       },
       after: {
         timeForVotes: {
-          target: "waiting",
+          target: "electing",
           actions: [
             {
               type: "election.appoint",
@@ -278,86 +348,10 @@ const leaderless = suspicionSetup.createStateConfig({
   },
 });
 
-const trusting = suspicionSetup.createStateConfig({
-  description: "The leader is heard, is quorum-connected, and has a disk that has not failed.",
-  initial: "recent",
-  states: {
-    recent: {
-      description: "The leader is new. It is too early to say that the last election has helped.",
-      after: { calmPeriod: "calm" },
-    },
-
-    calm: {
-      description: "This leader has lasted, so earlier false alarms are forgotten.",
-      entry: assign({ replacedLeaders: [], selfAppointments: 0 }),
-    },
-
-    overtaken: {
-      description: "This server leads, and a member cannot join it until there is a later epoch.",
-      after: {
-        confirmation: { target: "#leaderless", actions: [aboutEpoch("epoch.skip"), forgetVerdict] },
-      },
-    },
-
-    threatened: {
-      description:
-        "This server leads, and another one would win an election with a foreign history. " +
-        "So this server stays, and warns the operator.",
-      after: { confirmation: { actions: aboutEpoch("foreignHistory.warn") } },
-    },
-  },
-});
-
-const suspecting = suspicionSetup.createStateConfig({
-  description:
-    "The leader seems to have failed. This server keeps its role: its own link may be at fault.",
-  tags: "suspectsLeader",
-  entry: aboutLeader("suspicion.report"),
-  initial: "holdingOff",
-  on: { LEADER_SUSPECTED: { guard: "sameLeader", actions: storeVerdict } },
-  states: {
-    holdingOff: {
-      description:
-        "An election may cost more than it helps: " +
-        "the disk is slow, or the last one was a false alarm.",
-      always: { guard: "needsNoHoldOff", target: "preVoting" },
-      after: { holdOff: "preVoting" },
-    },
-    preVoting: {
-      description: "This server's heartbeats say that it would replace the leader.",
-      tags: "preVotes",
-      always: { guard: "quorumSuspectsLeader", target: "leaving" },
-    },
-
-    leaving: {
-      description:
-        "A quorum would replace the leader. " +
-        "The leader gets one more beat, since all links may just have come back.",
-      tags: "preVotes",
-      always: { guard: "noQuorumSuspectsLeader", target: "preVoting" },
-      after: {
-        beat: {
-          target: "#leaderless",
-          actions: [
-            aboutLeader("role.end"),
-            assign(({ context }) => {
-              const { leader, isEstablished } = suspicionIn({ context });
-              if (!isEstablished) return {};
-
-              const replacedLeaders = [...context.replacedLeaders.slice(-1), leader];
-              return { replacedLeaders, selfAppointments: 0 };
-            }),
-            forgetVerdict,
-          ],
-        },
-      },
-    },
-  },
-});
-
 const leader = suspicionSetup.createStateConfig({
   description: "What this server thinks of the leader that it has elected, which may be itself.",
-  initial: "leaderless",
+  // A server suspects nobody before its first beat, nor ever if it has no heartbeats.
+  initial: "trusting",
   on: {
     NO_LEADER: storeAndGoTo(".leaderless"),
     LEADER_CLAIMED: {
@@ -369,17 +363,10 @@ const leader = suspicionSetup.createStateConfig({
 
     CANDIDATE_FOUND: storeAndGoTo(".leaderless.appointing"),
     HISTORY_ELSEWHERE: storeAndGoTo(".leaderless.behind"),
-    LEADER_ENDED: {
-      target: ".leaderless",
-      description: "The server that was elected has ended before it could lead.",
-      actions: ["role.abandon", forgetVerdict],
-    },
-    LEADER_WORKS: storeAndGoTo(".trusting"),
     EPOCH_OVERTAKEN: storeAndGoTo(".trusting.overtaken"),
     OTHER_HISTORY: storeAndGoTo(".trusting.threatened"),
-    LEADER_SUSPECTED: storeAndGoTo(".suspecting"),
   },
-  states: { leaderless, trusting, suspecting },
+  states: { trusting, suspecting, leaderless },
 });
 
 // --- The region `disk`
@@ -410,7 +397,7 @@ const disk = suspicionSetup.createStateConfig({
 
     full: {
       description: "The disk is full. The other disks may be too, and get a moment to show it.",
-      after: { silence: "failed" },
+      after: { suspectAfter: "failed" },
     },
 
     stalled: {
@@ -433,46 +420,6 @@ const disk = suspicionSetup.createStateConfig({
   },
 });
 
-// --- The region `pace`
-
-const pace = suspicionSetup.createStateConfig({
-  description: "How often this server sends heartbeats, and whether it counts a peer's silence.",
-  initial: "alarmed",
-  states: {
-    alarmed: {
-      description: "The server beats fast, and its heartbeats make all that hear it do the same.",
-      tags: "alarmed",
-      initial: "troubled",
-      states: {
-        troubled: {
-          description: "Somebody waits for an answer, or something is wrong.",
-          on: { PEER_ALARMED: "calming", ALL_QUIET: "calming" },
-        },
-        calming: {
-          description: "The trouble has ended, and may come back.",
-          on: { TROUBLE_SEEN: "troubled" },
-          after: { alarmLimit: "#asked" },
-        },
-      },
-    },
-
-    // Being asked alarms nobody else. Otherwise the servers would keep each other awake for ever.
-    asked: {
-      id: "asked",
-      description:
-        "The server beats fast for a peer that is alarmed, so that a quorum judges the leader.",
-      on: { TROUBLE_SEEN: "alarmed", ALL_QUIET: "asleep" },
-    },
-
-    asleep: {
-      description:
-        "The server beats every half tick, answers fast heartbeats, and counts no silence.",
-      tags: "asleep",
-      on: { TROUBLE_SEEN: "alarmed", PEER_ALARMED: "asked" },
-    },
-  },
-});
-
 export const suspicionMachine = suspicionSetup.createMachine({
   id: "suspicion",
   context: ({ input }) => ({
@@ -484,5 +431,5 @@ export const suspicionMachine = suspicionSetup.createMachine({
     slowestWriteMs: 0,
   }),
   type: "parallel",
-  states: { leader, disk, pace },
+  states: { leader, disk },
 });

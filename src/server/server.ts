@@ -368,7 +368,6 @@ export class Server implements OperatedServer {
     // disks write at the same time. All txns of this turn share one fsync.
     if (this.member.election !== null) this.member.flush(effects);
     this.storage.log.flush();
-    if (turn === "ordinary") this.member.suspicion.watchWaits();
 
     if (this.#tracer !== null) traceWrites(this.#tracer, effects);
     this.#clock.turnEnded();

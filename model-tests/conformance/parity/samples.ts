@@ -241,7 +241,12 @@ const contender = samples(contenderMachine, none, {
 
 const transfer = samples(
   leadershipTransferMachine,
-  record({ self: server, answerLimitMs: fc.constant(500) }),
+  record({
+    self: server,
+    answerLimitMs: pick(500),
+    patienceMs: pick(2000),
+    syncLimitMs: pick(10_000),
+  }),
   {
     TRANSFER_ORDERED: record({
       successor: server,
@@ -326,14 +331,16 @@ const all = [
   samples(forwardedWriteMachine, none, {}),
   samples(leaseRenewalMachine, none, {
     TURN_ENDED: record({ minTimeoutMs: pick(600, 4000) }),
-    CLIENTS_REMAIN: record({ nextDeadlineInMs: pick(1, 2000) }),
+    CLIENTS_REMAIN: record({ nextDeadlineInMs: pick(1, 2000), minTimeoutMs: pick(4000) }),
+    SESSION_REQUESTED: record({ minTimeoutMs: pick(4000) }),
   }),
   samples(serverConnectionMachine, none, {}),
   samples(
     suspicionMachine,
     record({
       self: server,
-      beatMs: pick(100),
+      beatMs: pick(400),
+      patienceMs: pick(2000),
       syncLimitMs: pick(10_000),
       initLimitMs: pick(20_000),
     }),

@@ -14,7 +14,13 @@ import {
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, type Obstacle, RecordingHarness, type Reference } from "../replay.ts";
 
-export const SUSPICION_INPUT = { self: 2, beatMs: 100, syncLimitMs: 1000, initLimitMs: 3000 };
+export const SUSPICION_INPUT = {
+  self: 2,
+  beatMs: 100,
+  patienceMs: 500,
+  syncLimitMs: 1000,
+  initLimitMs: 3000,
+};
 /** An event that has not occurred after this many beats is not going to. */
 const MAX_DELAY_BEATS = 60;
 
@@ -36,21 +42,18 @@ const PAYLOADS: Readonly<Record<string, readonly object[]>> = {
   WRITE_ENDED: [{ tookMs: 100 }],
 };
 
-const isAboutPace = (type: string): boolean =>
-  ["TROUBLE_SEEN", "PEER_ALARMED", "ALL_QUIET"].includes(type) || type.includes("alarmLimit");
-
-/** The events to try in a state, for a server that never sleeps. */
+/** The events to try in a state. */
 export const suspicionAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
-  listedIn(snapshot)
-    .filter((type) => !isAboutPace(type))
-    .flatMap((type) => (PAYLOADS[type] ?? [{}]).map((payload) => ({ type, ...payload })));
+  listedIn(snapshot).flatMap((type) =>
+    (PAYLOADS[type] ?? [{}]).map((payload) => ({ type, ...payload })),
+  );
 
-/** The events of the region `pace`. A server can sleep only while its leader works. */
-export const paceAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] => {
-  const types =
-    snapshot.context.verdict === null ? ["LEADER_WORKS"] : listedIn(snapshot).filter(isAboutPace);
-  return types.map((type) => ({ type }));
-};
+/** This server has elected another leader between two beats, and suspects that one too. */
+export const ANOTHER_SUSPECT = [3, 1].map((leader) => ({
+  type: "LEADER_SUSPECTED",
+  ...PAYLOADS["LEADER_SUSPECTED"]![0],
+  leader,
+}));
 
 /** The candidate stays the same, but its heartbeats show a later txn. */
 export const CANDIDATE_ADVANCES = [5, 6].map((zxid) => ({
@@ -87,7 +90,6 @@ const serves = (leader: number) => ({ leader, isLooking: false, isEstablished: t
 interface Situation {
   readonly leader: number | null;
   readonly peers: Readonly<Record<number, object>>;
-  readonly isRefused?: boolean;
 }
 
 const ALONE: Situation = { leader: null, peers: {} };
@@ -98,13 +100,11 @@ function situationOf(event: SuspicionEvent): Situation {
     case "LEADER_WORKS":
       return { leader: 3, peers: { 3: serves(3) } };
     case "LEADER_SUSPECTED": {
-      const other = { none: serves(3), "with us": {}, "without us": { hasPreVotes: true } }[
-        event.quorum
-      ];
-      return { leader: 3, peers: { 1: other, 3: { ...serves(3), isQuorumConnected: false } } };
+      const { leader, quorum } = event;
+      const other = { none: serves(leader), "with us": {}, "without us": { hasPreVotes: true } };
+      const failing = { ...serves(leader), isQuorumConnected: false };
+      return { leader, peers: { 1: other[quorum], 3: other[quorum], [leader]: failing } };
     }
-    case "LEADER_ENDED":
-      return { leader: 3, peers: { 3: {} }, isRefused: true };
     case "EPOCH_OVERTAKEN":
       return { leader: 2, peers: { 1: { acceptedEpoch: 7 } } };
     case "OTHER_HISTORY":
@@ -118,12 +118,6 @@ function situationOf(event: SuspicionEvent): Situation {
       return { leader: null, peers: { 3: serves(3) } };
     case "HISTORY_ELSEWHERE":
       return { leader: null, peers: { 1: { zxid: 6, isQuorumConnected: false } } };
-    case "TROUBLE_SEEN":
-      return situationOf({ type: "LEADER_WORKS" });
-    case "PEER_ALARMED":
-      return { leader: 3, peers: { 1: { ...serves(3), pace: "alarmed" }, 3: serves(3) } };
-    case "ALL_QUIET":
-      return { leader: 3, peers: { 1: serves(3), 3: serves(3) } };
     default:
       return ALONE;
   }
@@ -133,7 +127,8 @@ function situationOf(event: SuspicionEvent): Situation {
 const OUTPUTS: Readonly<Record<string, readonly string[]>> = {
   "suspicion.report": ["log warn"],
   "role.end": ["peer LEADER_LOST"],
-  "role.abandon": ["peer LEADER_LOST"],
+  // It shows only when the next role begins; the simulator and the searches check that.
+  "sessions.prolong": [],
   "epoch.skip": ["log warn", "peer EPOCH_OVERTAKEN"],
   "foreignHistory.warn": ["log OTHER_HISTORY"],
   "election.appoint": ["log info", "election APPOINTED"],
@@ -156,25 +151,20 @@ export class SuspicionHarness extends RecordingHarness {
     ...HISTORY,
     lastZxid: 5,
     leader: null as number | null,
-    connectAttempts: 0,
   };
 
   /** The callback of the host's timer for the next beat. */
   #onBeat = (): void => {};
-  #hasNews = false;
 
-  constructor({ maySleep }: { readonly maySleep: boolean }) {
+  constructor() {
     super();
-    const tickTimeMs = maySleep ? 500 : 200;
+    const tickTimeMs = 200;
     const context = this.#context;
     const sender = (name: string) => (event: EventObject) => {
       this.outputs.push(`${name} ${event.type}`);
       this.#enter(ALONE);
     };
-    const tags = () =>
-      context.leader === null
-        ? []
-        : ["hasRole", context.connectAttempts > 0 ? "unconnected" : "established"];
+    const tags = () => (context.leader === null ? [] : ["hasRole", "established"]);
 
     this.#suspicion = new Suspicion({
       config: {
@@ -190,6 +180,7 @@ export class SuspicionHarness extends RecordingHarness {
         },
       },
       log: { catchUpMark() {} },
+      environment: { monotonicMs: () => 0 },
       storage: this.#storage,
       replica: { comparison: { since: -1, agreed: -1, agreedBefore: -1, dissent: null } },
       counters: new ServerCounters(0),
@@ -203,7 +194,6 @@ export class SuspicionHarness extends RecordingHarness {
         detectors: this.#detectors,
         channels: { peers: [], reaches: () => false },
         reaches: (id: number) => this.#detectors.has(id),
-        takeNews: () => this.#hasNews,
         beat() {},
         sendHeartbeat: (_: number, { leader }: Situation) => this.#checkHeartbeat(leader),
       },
@@ -257,22 +247,19 @@ export class SuspicionHarness extends RecordingHarness {
     for (let beats = 0; beats < MAX_DELAY_BEATS && !hasHappened(); beats++) {
       this.#onBeat();
       this.#suspicion.turnEnded();
-      this.#hasNews = false;
     }
     return isTimer && !hasHappened()
       ? "the timer has fired before, or another event has cleared it"
       : null;
   }
 
-  #enter({ leader, peers, isRefused = false }: Situation): void {
-    Object.assign(this.#context, { leader, connectAttempts: Number(isRefused) });
-    this.#hasNews = true;
+  #enter({ leader, peers }: Situation): void {
+    this.#context.leader = leader;
     this.#detectors.clear();
     for (const [id, says] of Object.entries(peers)) {
       this.#detectors.set(Number(id), {
         latest: { ...LOOKS, ...says },
         observeLink() {},
-        wakeUp() {},
       });
     }
   }

@@ -31,8 +31,8 @@ export const RECOVERS = "Recovers";
 /** The first leader stays, or is replaced in time, as the setting says. */
 export const CALM = "Calm";
 
-/** Servers that slept before a fault sleep again after it. */
-export const SLEEPS_AGAIN = "SleepsAgain";
+/** No session expires that Apache's servers would keep under the same faults. */
+export const SESSIONS_SURVIVE = "SessionsSurvive";
 
 /** Situations that show that a search has reached the race that it was written for. */
 export type Goal =

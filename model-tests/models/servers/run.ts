@@ -24,7 +24,14 @@ import { leadAsApache, serveObserversAsApache } from "./apache.ts";
 import type { Habit } from "./client-wire.ts";
 import { CommitGhost, hasListedRole, leads } from "./commit-ghost.ts";
 import type { Fault, FaultTarget } from "./faults.ts";
-import { CALM, type Goal, INVARIANTS, NO_COMPLAINT, RECOVERS, SLEEPS_AGAIN } from "./properties.ts";
+import {
+  CALM,
+  type Goal,
+  INVARIANTS,
+  NO_COMPLAINT,
+  RECOVERS,
+  SESSIONS_SURVIVE,
+} from "./properties.ts";
 import { type Call, FIRST_XID, numberOf, ScriptedClient } from "./scripted-client.ts";
 
 /** The servers and clients of a run, and what is expected of its leader. */
@@ -62,13 +69,8 @@ export interface Setting {
   /** Whether followers serve observers as Apache's do. */
   readonly apacheMasters?: boolean;
 
-  /** Whether the scripts begin only when the servers sleep. They must sleep again in the end. */
-  readonly sleeps?: boolean;
-
-  /**
-   * Servers that never sleep, and whose heartbeats always say "alarmed", as in earlier versions.
-   */
-  readonly sleepless?: readonly number[];
+  /** Whether no session may expire, because Apache's servers would keep all under these faults. */
+  readonly keepsSessions?: boolean;
 
   /** The minimum duration of a run, even if the clients have nothing to do. */
   readonly lastsMs?: number;
@@ -111,6 +113,10 @@ const VOTERS = [1, 2, 3];
 const OBSERVER = 4;
 const OBSERVER_MASTER_PORT = 2191;
 const LIMITS = { servers: VOTERS.length, tickTimeMs: 1000, initLimit: 5, syncLimit: 5 };
+
+/** Short times for the suspicion keep the runs short, and the points for faults few. */
+const SETTINGS = "preAllocSize=1\nzoetrope.suspectAfter=500";
+
 const ROLES = ["recovering", "looking", "repairing", "leading", "following", "observing"] as const;
 
 /** After the last fault, a server may wait in vain for initLimit more than once. */
@@ -182,7 +188,7 @@ class Run implements FaultTarget {
     this.hosts = [...ids.map((id) => `s${id}`), "A", "B", "C"];
 
     const config =
-      `preAllocSize=1\n${setting.observer ? `observerMasterPort=${OBSERVER_MASTER_PORT}` : ""}\n` +
+      `${SETTINGS}\n${setting.observer ? `observerMasterPort=${OBSERVER_MASTER_PORT}` : ""}\n` +
       `${setting.config ?? ""}`;
     const parsed = configs.get(config) ?? ids.map((id) => configOf(id, ids, { ...LIMITS, config }));
     configs.set(config, parsed);
@@ -224,12 +230,6 @@ class Run implements FaultTarget {
     this.#ghost.watch(machine.server!);
     this.#refinement.watch(machine.server!, machine.disk);
     this.#servers[id - 1]!.servedMs = Number.POSITIVE_INFINITY;
-
-    if (this.#setting.sleepless?.includes(id)) {
-      const { chart } = machine.server!.member.suspicion;
-      const accepts = chart.accepts.bind(chart);
-      chart.accepts = (type) => type !== "PEER_ALARMED" && type !== "ALL_QUIET" && accepts(type);
-    }
 
     if (this.#setting.snapshots) {
       Object.defineProperty(machine.server!.replica, "maxLogBytes", { value: 1 });
@@ -282,9 +282,6 @@ class Run implements FaultTarget {
     this.#await(() => b.idle);
     if (leavesLeader) this.#await(() => this.#observer!.observed.chart.matches("atLeader.asking"));
 
-    if (this.#setting.sleeps) this.#await(() => this.#isEverybodyAsleep);
-    if (this.#setting.sleepless) this.#await(() => this.#isEverybodyCalm);
-
     this.#firstMaster = this.#observer?.learnsFrom ?? null;
     this.#beganMs = this.#nowMs;
     this.#healedMs = this.#nowMs + (this.#setting.lastsMs ?? 0);
@@ -306,20 +303,6 @@ class Run implements FaultTarget {
   #await(condition: () => boolean): void {
     if (!this.#untilOrGiveUp(condition))
       this.#fail(RECOVERS, "the servers or clients have not started");
-  }
-
-  get #isEverybodyAsleep(): boolean {
-    return this.ensemble.servers.every(({ server }) =>
-      server?.member.suspicion.chart.hasTag("asleep"),
-    );
-  }
-
-  /** Whether only the sleepless servers are alarmed. */
-  get #isEverybodyCalm(): boolean {
-    return this.ensemble.servers.every(
-      ({ id, server }) =>
-        this.#setting.sleepless?.includes(id) || !server?.member.suspicion.chart.hasTag("alarmed"),
-    );
   }
 
   get #observer() {
@@ -418,12 +401,10 @@ class Run implements FaultTarget {
     if (this.#setting.leader === "stays" && this.#ghost.epochs.length > 1) {
       this.#fail(CALM, "the leader was replaced");
     }
-    this.#recordGoals();
-
-    const staysAwake = this.#setting.sleeps && !this.#untilOrGiveUp(() => this.#isEverybodyAsleep);
-    if (staysAwake && this.#violated.length === 0) {
-      this.#fail(SLEEPS_AGAIN, "the servers keep each other awake");
+    if (this.#setting.keepsSessions && this.#clients.some(({ phase }) => phase === "expired")) {
+      this.#fail(SESSIONS_SURVIVE, "a session has expired");
     }
+    this.#recordGoals();
   }
 
   /**

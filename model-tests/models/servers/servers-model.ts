@@ -8,7 +8,14 @@ import { always, type Model, sometimes } from "../../model-checker/model.ts";
 import { type PlainStep, plainModel } from "../../model-checker/plain-model.ts";
 import { REFINEMENT } from "../../refinement/actor.ts";
 import { FAULT_KINDS, type Fault } from "./faults.ts";
-import { CALM, type Goal, INVARIANTS, NO_COMPLAINT, RECOVERS, SLEEPS_AGAIN } from "./properties.ts";
+import {
+  CALM,
+  type Goal,
+  INVARIANTS,
+  NO_COMPLAINT,
+  RECOVERS,
+  SESSIONS_SURVIVE,
+} from "./properties.ts";
 import { type Outcome, type Placed, runSchedule, type Setting } from "./run.ts";
 
 export interface ServersBounds extends Setting {
@@ -36,7 +43,7 @@ const SERVERS_PROPERTIES = [
   NO_COMPLAINT,
   RECOVERS,
   CALM,
-  SLEEPS_AGAIN,
+  SESSIONS_SURVIVE,
 ];
 
 export function serversModel(bounds: ServersBounds): Model<Schedule> {

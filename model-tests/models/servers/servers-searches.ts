@@ -198,42 +198,46 @@ const FALSE_ALARM: ServersBounds = {
   goals: [],
 };
 
-/** The leader fails at any point of the servers' sleep. A's next write comes within 300 ms. */
-const FAILURE_IN_SLEEP: ServersBounds = {
-  name: "leader fails in sleep",
-  sleeps: true,
+/** With the default `suspectAfter`, the leader fails at any point between two heartbeats. */
+const PATIENT_FAILOVER: ServersBounds = {
+  name: "failover by default",
+  config: "zoetrope.suspectAfter=2000",
   A: { at: 1, calls: [], repeats: ["set /a", 300] },
   B: READS,
   lastsMs: 600,
-  leader: { replacedWithinMs: 1500 },
-  stages: [{ withinMs: 600, faults: [freeze(3, 1600), partition(["s3"], 1600, "outgoing")] }],
+  leader: { replacedWithinMs: 3000 },
+  stages: [{ withinMs: 600, faults: [freeze(3, 3100), partition(["s3"], 3100, "outgoing")] }],
   goals: [],
 };
 
-/** The leader hears no heartbeats, so it sleeps on when a follower is alarmed. */
-const ALARM_IN_SLEEP: ServersBounds = {
-  name: "false alarm in sleep",
-  sleeps: true,
+/** Only the election connections of the leader fail. */
+const SILENT_ELECTION_PORT: ServersBounds = {
+  name: "silent election port",
   A: { at: 3, calls: [] },
   B: { at: 3, calls: [] },
   leader: "stays",
   stages: [
     ...atOnce(stallElectionLink("s3", "s1", 2000), stallElectionLink("s3", "s2", 2000)),
-    { withinMs: 1200, faults: [reset("s1", "s2"), freeze(3, 300)] },
+    { withinMs: 700, faults: [reset("s1", "s2"), freeze(3, 300)] },
   ],
   goals: [],
 };
 
-/** One server counts silence all the time, so the others must not let it hear any. */
-const BESIDE_EARLIER_VERSION: ServersBounds = {
-  name: "beside an earlier version",
-  sleepless: [1],
+/**
+ * The leader is cut off from its followers, and goes on answering B, which owns no node. One of the
+ * followers may leave it for another reason than suspicion, and may still be the next leader.
+ */
+const READER_AT_OLD_LEADER: ServersBounds = {
+  name: "reader at the old leader",
+  config: "syncLimit=8",
+  keepsSessions: true,
   A: { at: 1, calls: [] },
-  B: READS,
-  lastsMs: 1500,
-  leader: "stays",
-  stages: [{ withinMs: 100, faults: [stallElectionLink("s3", "s1", 1500), freeze(2, 1500)] }],
-  goals: [],
+  B: { at: 3, calls: [] },
+  stages: [
+    ...atOnce(stallLink("s3", "s1", LONG_MS), stallLink("s3", "s2", LONG_MS)),
+    { withinMs: 300, faults: [crash(1, 10), crash(2, 10), freeze(1, SHORT_MS)] },
+  ],
+  goals: ["a client moves"],
 };
 
 /** The client is answered before its move is committed, while its old write is still under way. */
@@ -674,9 +678,9 @@ export const SERVERS_SEARCHES: readonly Search[] = [
   APACHE_MASTER,
   FROZEN_LEADER,
   FALSE_ALARM,
-  FAILURE_IN_SLEEP,
-  ALARM_IN_SLEEP,
-  BESIDE_EARLIER_VERSION,
+  PATIENT_FAILOVER,
+  SILENT_ELECTION_PORT,
+  READER_AT_OLD_LEADER,
   EARLY_ANSWER,
   IDLE_CONNECTION,
 ].map((bounds) => ({

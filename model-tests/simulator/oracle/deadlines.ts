@@ -56,7 +56,10 @@ export class Deadlines {
   }
 
   #checkExpiries(): void {
-    const { verdict, config } = this.#facts;
+    const { verdict, config, signsOfLife } = this.#facts;
+
+    // After a leader was given up on suspicion, timeouts begin when Apache would have given it up.
+    const beginMs = signsOfLife.lastAbandonedMs + config.syncLimitTicks * config.tickTimeMs;
 
     for (const [id, timeoutMs] of this.#ledger.committed.tree.sessions) {
       const session = this.#facts.session(id);
@@ -66,7 +69,7 @@ export class Deadlines {
       const dueMs = 1.01 * Math.max(timeoutMs, ...session.timeoutsMs) + 2 * config.tickTimeMs;
       verdict.require(
         "ExpiryNotLate",
-        this.#isInTime(session.activeMs, dueMs),
+        this.#isInTime(Math.max(session.activeMs, beginMs), dueMs),
         () =>
           `${session} with a timeout of ${timeoutMs} ms lives after ` +
           `${this.#waitedMs(session.activeMs)} ms`,

@@ -23,7 +23,7 @@ import {
 } from "../../../spec/vocabulary.ts";
 import type { LogMessage } from "../../../src/common/io/environment.ts";
 import { decodeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
-import type { ServerConfig } from "../../../src/server/config/config.ts";
+import { patienceMsOf, type ServerConfig } from "../../../src/server/config/config.ts";
 import { isServed } from "../../../src/server/requests/connection/connection-table.ts";
 import type { Server } from "../../../src/server/server.ts";
 import type { VirtualClock } from "../../../src/testing/host/clock.ts";
@@ -45,10 +45,7 @@ import { SignsOfLife } from "./signs-of-life.ts";
 import { ErrorTolerance } from "./tolerated-errors.ts";
 
 /** For this time after a fault, a server may still act on what it has noticed. */
-const AFTERMATH_MS = 1200;
-
-/** For so long, a server that is stopped waits for its clients. Then it may give up on them. */
-const PATIENT_STOP_MS = 1000;
+const aftermathMsOf = ({ suspectAfterMs }: ServerConfig) => Math.max(1200, 2.4 * suspectAfterMs);
 
 /**
  * Log messages about something unreadable from another server. They also appear if two servers
@@ -218,7 +215,7 @@ export class Oracle implements Facts {
     this.#isOnlyFault = this.quietSinceMs <= this.clock.nowMs;
     this.#plannedStop = null;
     this.quietSinceMs = Number.POSITIVE_INFINITY;
-    this.#aftermathMs = AFTERMATH_MS + this.config.tickTimeMs;
+    this.#aftermathMs = aftermathMsOf(this.config) + this.config.tickTimeMs;
   }
 
   /** To be called regularly while no fault is left and all servers serve. */
@@ -337,10 +334,7 @@ export class Oracle implements Facts {
    */
   turnEnded(id: number, nowMs: number): void {
     const watched = this.#watched.get(id);
-    if (watched === undefined) return;
-
-    this.signsOfLife.turnEnded(watched.server, (other) => this.#watched.get(other)?.server);
-    if (watched.mode !== null) return;
+    if (watched === undefined || watched.mode !== null) return;
 
     const { member, service } = watched.server;
     watched.lostLeaderMs =
@@ -373,7 +367,8 @@ export class Oracle implements Facts {
 
     // The first election has an aftermath too: until the next heartbeat, an observer knows only the
     // heartbeats from before that election.
-    const isSettled = this.isCalm && this.clock.nowMs > AFTERMATH_MS && !this.#isStopped;
+    const isSettled =
+      this.isCalm && this.clock.nowMs > aftermathMsOf(this.config) && !this.#isStopped;
     const isNeedless = level === "warn" && isSettled && !ABOUT_A_REQUEST.test(message);
     const isComplaint =
       level === "error" ||
@@ -463,12 +458,12 @@ export class Oracle implements Facts {
     return end;
   };
 
-  /** Notices when a serving learner has given up its leader on suspicion. */
+  /** Notices when a server has given up its leader on suspicion. */
   #watchAbandonment(watched: Watched): void {
     const { server, leaderHeard } = watched;
     const { leadersAbandoned } = server.counters;
-    if (leadersAbandoned > watched.leadersAbandoned && leaderHeard !== null) {
-      this.signsOfLife.abandons(server, leaderHeard.atMs);
+    if (leadersAbandoned > watched.leadersAbandoned) {
+      this.signsOfLife.abandons(server, leaderHeard?.atMs ?? null);
     }
     watched.leadersAbandoned = leadersAbandoned;
 
@@ -569,8 +564,10 @@ export class Oracle implements Facts {
 
   /** Server `id` ends a connection. If that is for a planned stop, it must fail no request. */
   #checkPlannedStop(id: number, conversation: Conversation): void {
+    // For so long, a server that is stopped waits for its clients. Then it may give up on them.
+    const waitsMs = patienceMsOf(this.config) / 2;
     const stop = this.#plannedStop;
-    if (stop?.id !== id || this.clock.nowMs - stop.sinceMs >= PATIENT_STOP_MS) return;
+    if (stop?.id !== id || this.clock.nowMs - stop.sinceMs >= waitsMs) return;
 
     const { awaited, mayBeClosed, handshake, context } = conversation;
     if (mayBeClosed || handshake.response === null) return;

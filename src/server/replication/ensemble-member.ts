@@ -279,7 +279,6 @@ export class EnsembleMember {
     leader?.tick({ isFullTick: this.#halfTicks % 2 === 0 });
     standalone?.tick();
     this.#peer.tick();
-    this.suspicion.tick();
   }
 
   /** The txn of a reconfig to this configuration was applied to the tree. */
@@ -382,9 +381,15 @@ export class EnsembleMember {
     const { learnsFrom } = this;
     const other = learnsFrom === this.peer.context.leader ? "the leader" : `server ${learnsFrom}`;
     const wasOpen = this.#peer.leaderClosed(error ?? `${other} closed the connection`);
+    if (wasOpen || learnsFrom === null) return;
 
     // The next attempt uses that server's next address, if it has several.
-    if (!wasOpen && learnsFrom !== null) this.membership.addresses.failed(learnsFrom);
+    this.membership.addresses.failed(learnsFrom);
+
+    // Further attempts would only delay the next election if the elected server no longer runs.
+    if (this.peer.matches("following") && this.#electionPort.hasEnded(learnsFrom)) {
+      this.peer.send({ type: "LEADER_LOST", reason: "the server that was elected has ended" });
+    }
   }
 
   /** The quorum port could not be opened. */
@@ -606,7 +611,10 @@ export class EnsembleMember {
     };
 
     return {
-      open: (upstream, epoch, proposedUpTo) => service.open(upstream, epoch, proposedUpTo),
+      open: (upstream, epoch, proposedUpTo) => {
+        this.suspicion.prolongSessions(upstream);
+        service.open(upstream, epoch, proposedUpTo);
+      },
       suspend: (keepMs) => service.suspend(keepMs),
       openReadOnly: () => service.openReadOnly(config.serverId),
       close: () => service.close(effects()),

@@ -377,15 +377,6 @@ export class ClientService {
     return this.#requests.orphans.size === 0;
   }
 
-  /** Whether a request, a request for a session, or a report of clients waits for the leader. */
-  get awaitsEnsemble(): boolean {
-    return (
-      this.#options.counters.outstanding > 0 ||
-      this.#connections.awaitingSession > 0 ||
-      this.leases.awaitsConfirmation
-    );
-  }
-
   /** There is no leader: clients that allow read-only servers may read this server's data. */
   openReadOnly(serverId: ServerId): void {
     const { bySession } = this.#connections;

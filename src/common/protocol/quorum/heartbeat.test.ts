@@ -20,7 +20,6 @@ const HEARTBEAT: Heartbeat = {
   agreed: 7 as Zxid,
   dissent: { zxid: 8 as Zxid, digest: -(2n ** 62n) - 1n },
   beatMs: 100,
-  pace: "alarmed",
 };
 
 function decoded(bytes: Buffer) {
@@ -41,8 +40,6 @@ test("a vote that asks for heartbeats, and a heartbeat, are read as they were wr
 
   for (const heartbeat of [
     HEARTBEAT,
-    { ...HEARTBEAT, pace: "asked" as const },
-    { ...HEARTBEAT, pace: "asleep" as const },
     { ...HEARTBEAT, leader: 0 as ServerId, zxid: (2 ** 40) as Zxid, isQuorumConnected: false },
   ]) {
     const writer = new JuteWriter();
@@ -61,12 +58,14 @@ test("a heartbeat without an interval is skipped", () => {
   expect(decoded(writer.take())[0]?.type).toBe("MALFORMED");
 });
 
-test("the heartbeat of an earlier version, which has only six flags, keeps its receiver awake", () => {
+test("the bits after the flags, which earlier versions use, are sent as 0 and ignored", () => {
   const writer = new JuteWriter();
-  writeHeartbeat(writer, { ...HEARTBEAT, pace: "asleep" });
+  writeHeartbeat(writer, HEARTBEAT);
   const bytes = Buffer.from(writer.take());
 
   const flagsAt = 12;
-  bytes.writeInt32BE(bytes.readInt32BE(flagsAt) & 0b111111, flagsAt);
+  expect(bytes.readInt32BE(flagsAt) >> 6).toBe(0);
+
+  bytes.writeInt32BE(bytes.readInt32BE(flagsAt) | 0b10_000000, flagsAt);
   expect(decoded(bytes)[0]).toEqual({ type: "HEARTBEAT", heartbeat: HEARTBEAT });
 });

@@ -11,7 +11,6 @@
 
 import type { Status } from "../../../../spec/suspicion/cluster-view.ts";
 import type { Comparison } from "../../../../spec/suspicion/divergence.ts";
-import type { Pace } from "../../../../spec/suspicion/suspicion.machine.ts";
 import { type Epoch, NO_ZXID, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
 import { JuteError, type JuteReader } from "../jute/jute-reader.ts";
 import type { JuteWriter } from "../jute/jute-writer.ts";
@@ -24,13 +23,15 @@ export const HEARTBEAT_MARK = 0x42454154;
 export interface Heartbeat extends Status, Comparison {
   /** Whether the sender currently gets the receiver's heartbeats. */
   readonly hearsUs: boolean;
-  /** The sender's interval between heartbeats, unless it is asleep. */
+  /** The sender's interval between heartbeats. */
   readonly beatMs: number;
-  readonly pace: Pace;
   readonly sender?: Sender;
 }
 
-/** The boolean fields, which share one int. The first is its lowest bit. */
+/**
+ * The boolean fields, which share one int. The first is its lowest bit. The two bits after them
+ * must stay 0: any other value lets earlier versions send their heartbeats less often.
+ */
 const FLAGS = [
   "isLooking",
   "isEstablished",
@@ -39,13 +40,6 @@ const FLAGS = [
   "isElectable",
   "hearsUs",
 ] as const;
-
-/**
- * The sender's pace, by the number in the two bits after the flags. Earlier versions leave them at
- * 0. They always count silence in fast beats, so they must keep their peers awake.
- */
-const PACES = ["alarmed", "asked", "asleep"] as const;
-const PACE_MASK = 0b11;
 
 /** The states of the sender's disk, by their numbers on the wire. */
 const DISK_STATES = ["works", "busy", "failed"] as const;
@@ -58,7 +52,7 @@ export function writeHeartbeat(writer: JuteWriter, heartbeat: Heartbeat): void {
   writer.int(HEARTBEAT_MARK);
   writer.int(heartbeat.beatMs);
   const flags = FLAGS.reduce((bits, flag, bit) => bits | (Number(heartbeat[flag]) << bit), 0);
-  writer.int(flags | (PACES.indexOf(heartbeat.pace) << FLAGS.length));
+  writer.int(flags);
   writer.int(DISK_STATES.indexOf(heartbeat.disk));
   writer.long(heartbeat.leader ?? -1);
   writer.long(heartbeat.currentEpoch);
@@ -106,7 +100,6 @@ export function readHeartbeat(reader: JuteReader): Heartbeat {
     isElectable: has("isElectable"),
     hearsUs: has("hearsUs"),
     beatMs,
-    pace: PACES[(bits >> FLAGS.length) & PACE_MASK] ?? "alarmed",
     disk,
     leader: leader < 0 ? null : leader,
     currentEpoch,

@@ -49,7 +49,7 @@ export const DEFAULTS: Settings = {
   electionAlg: 3,
   electionPortBindRetry: 3,
   cnxTimeoutMs: 5000,
-  suspectAfterMs: 500,
+  suspectAfterMs: 2000,
   quorumListenOnAllIps: false,
   multiAddressEnabled: false,
   observerMasterPort: null,

@@ -112,11 +112,6 @@ export class TxnLog {
     if (this.logsTxns) this.#committed = zxid;
   }
 
-  /** Whether the mark has yet to be written for a committed txn. */
-  get isMarkBehind(): boolean {
-    return this.#committed > this.#mark.zxid;
-  }
-
   /** Lets the next `flush` write the mark despite its rate limit, so that its lag stays bounded. */
   catchUpMark(): void {
     this.#mark.allowWrite(this.#services.environment.monotonicMs());

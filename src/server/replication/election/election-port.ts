@@ -4,9 +4,10 @@
  * incoming notifications before they count, and adds this server's configuration and id to outgoing
  * ones.
  *
- * The channels also carry heartbeats, one per "beat" (100 ms by default). A `FailureDetector` for
+ * The channels also carry heartbeats, one per "beat" (400 ms by default). A `FailureDetector` for
  * each peer watches them, so that a peer with an open but silent channel counts as unreachable.
  */
+import { BEATS_OF_SILENCE } from "../../../../spec/suspicion/suspicion.machine.ts";
 import type { PeerState, ServerId, Vote } from "../../../../spec/vocabulary.ts";
 import type { Environment, Logger } from "../../../common/io/environment.ts";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
@@ -67,12 +68,6 @@ export interface ElectionPortOptions {
   peerAppeared(peer: ServerId): void;
 }
 
-/** This server connects again to a silent voter at intervals of this many beats. */
-const RECONNECT_SILENT_BEATS = 5;
-
-/** The same for a voter that has never sent a heartbeat and has no channel. */
-const RECONNECT_UNKNOWN_BEATS = 50;
-
 /**
  * Time limit for opening a connection to another server. It is shorter if there are `others`,
  * further addresses of that server to try.
@@ -97,7 +92,6 @@ export class ElectionPort implements RoleNotifications {
   readonly #reachable = new Set<ServerId>();
 
   #beats = 0;
-  #hasNews = false;
 
   constructor(options: ElectionPortOptions) {
     this.#options = options;
@@ -117,7 +111,7 @@ export class ElectionPort implements RoleNotifications {
   }
 
   /**
-   * Counts a beat, and replaces the channels to silent voters.
+   * Counts a beat. Once per `suspectAfter`, it connects again to each voter that is silent.
    * @param voters returns the servers to stay connected to; a function, because most beats do not
    * need them
    */
@@ -125,7 +119,7 @@ export class ElectionPort implements RoleNotifications {
     this.#beats++;
 
     // Without an election, nothing else would connect to a voter that was down at the last one.
-    if (this.#beats % RECONNECT_UNKNOWN_BEATS === 0) {
+    if (this.#beats % BEATS_OF_SILENCE === 0) {
       for (const peer of voters()) {
         if (!this.detectors.has(peer) && !this.channels.reaches(peer)) this.channels.renew(peer);
       }
@@ -139,7 +133,7 @@ export class ElectionPort implements RoleNotifications {
       // A silent channel may be broken without being closed. Only those to voters are replaced: an
       // observer that comes back connects by itself, so it can be forgotten until then.
       if (voters().includes(peer)) {
-        if (detector.quietBeats % RECONNECT_SILENT_BEATS === 1) this.channels.renew(peer);
+        if (detector.quietBeats % BEATS_OF_SILENCE === 1) this.channels.renew(peer);
       } else if (!this.channels.reaches(peer)) {
         this.detectors.delete(peer);
       }
@@ -147,13 +141,10 @@ export class ElectionPort implements RoleNotifications {
   }
 
   /**
-   * Whether a channel has ended since the last call, or anything has arrived except the heartbeat
-   * of a sleeping peer. A sleeping server must then look at its peers, and answer them.
+   * Whether a server that sends heartbeats has no channel any more, as if its process has ended.
    */
-  takeNews(): boolean {
-    const hasNews = this.#hasNews;
-    this.#hasNews = false;
-    return hasNews;
+  hasEnded(peer: ServerId): boolean {
+    return this.detectors.has(peer) && !this.channels.reaches(peer);
   }
 
   /** Sends a heartbeat, which also tells the peer whether its own messages arrive here. */
@@ -237,7 +228,6 @@ export class ElectionPort implements RoleNotifications {
         this.#updateReachability(peer);
       },
       down: (peer) => {
-        this.#hasNews = true;
         this.detectors.get(peer)?.disconnected();
         this.#reachable.delete(peer);
         this.#options.role().reachabilityChanged(peer, { isReachable: false });
@@ -312,7 +302,6 @@ export class ElectionPort implements RoleNotifications {
       known ?? new FailureDetector(beatMs, config.syncLimitTicks * config.tickTimeMs);
     this.detectors.set(from, detector);
     detector.received(heartbeat);
-    this.#hasNews ||= heartbeat?.pace !== "asleep";
 
     this.#updateReachability(from);
     if (isNew) this.#options.peerAppeared(from);

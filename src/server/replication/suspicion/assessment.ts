@@ -12,7 +12,6 @@ import {
   verdictOf,
 } from "../../../../spec/suspicion/cluster-view.ts";
 import { divergenceOf, type OwnComparison } from "../../../../spec/suspicion/divergence.ts";
-import type { Pace } from "../../../../spec/suspicion/suspicion.machine.ts";
 import type { ServerId, Zxid } from "../../../../spec/vocabulary.ts";
 import type { Heartbeat } from "../../../common/protocol/quorum/heartbeat.ts";
 
@@ -30,9 +29,8 @@ export interface Observation extends Omit<ClusterView, "peers"> {
   /** How the digest of this server's tree compares with the leader's. */
   readonly comparison: OwnComparison;
 
-  /** The interval of this server's heartbeats, unless it is asleep. */
+  /** The interval of this server's heartbeats. */
   readonly beatMs: number;
-  readonly pace: Pace;
 }
 
 export interface Assessment {
@@ -71,7 +69,6 @@ export function assess(observation: Observation, last: Assessment | null): Asses
     heartbeat: {
       hearsUs: true,
       beatMs,
-      pace: observation.pace,
       ...statusOf(view, preVotes),
       ...comparison,
       sender: { sid: self, ensemble },

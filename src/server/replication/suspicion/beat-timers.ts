@@ -1,6 +1,6 @@
 /**
  * Timers for the suspicion chart, whose time is counted in beats. A beat is this server's regular
- * check of its peers and its disk, every 100 ms by default. If the process is paused, it misses its
+ * check of its peers and its disk, every 400 ms by default. If the process is paused, it misses its
  * beats and this time stands still. So a server does not suspect others because of its own pause.
  */
 import { Timers } from "../../../common/io/timers.ts";

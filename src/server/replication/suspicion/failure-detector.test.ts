@@ -17,14 +17,9 @@ function limitAfter(gaps: readonly number[], beatMs = 100): number {
   return beats;
 }
 
-test("a server is silent after five beats, or after twice its longest recent gap", () => {
+test("a server is silent after five beats, however late its heartbeats were before", () => {
   expect(limitAfter([1, 1])).toBe(5);
-  expect(limitAfter([1, 4, 1])).toBe(8);
-  expect(limitAfter([4, ...Array(400).fill(1)])).toBe(5);
-});
-
-test("an outage says nothing about usual delays", () => {
-  expect(limitAfter([1, 750, 1])).toBe(5);
+  expect(limitAfter([1, 4, 750, 1])).toBe(5);
 });
 
 test("a server that beats more slowly gets five of its own beats", () => {

@@ -1,16 +1,12 @@
 /**
- * Notices within a second that a leader or a disk has failed, where Apache ZooKeeper waits for
+ * Notices within seconds that a leader or a disk has failed, where Apache ZooKeeper waits for
  * syncLimit (docs/decisions/0013-heartbeats-and-suspicion.md).
  *
- * Servers exchange heartbeats on their election connections, once per "beat" (100 ms by default).
+ * Servers exchange heartbeats on their election connections, once per "beat" (400 ms by default).
  * At each beat, this class collects what the server knows of itself and of the others, and draws a
  * "verdict" from it (assessment.ts). The suspicion chart (spec/suspicion) decides when a verdict
  * has lasted long enough to act on it, and this class performs its effects. A server that suspects
  * its leader first says so in its heartbeats (a pre-vote), and leaves only if a quorum agrees.
- *
- * While nothing is wrong, a server sleeps: it sends a heartbeat only every half tick, and counts no
- * silence. Its timer then runs only while it waits for something, to see whether that is stuck
- * (waits.ts).
  */
 
 import { reportedZxid } from "../../../../spec/peer/setup.ts";
@@ -18,11 +14,10 @@ import { votersOf } from "../../../../spec/quorum.ts";
 import type { LeaderFailure, LocalStatus } from "../../../../spec/suspicion/cluster-view.ts";
 import {
   BEATS_OF_SILENCE,
-  type Pace,
   type SuspicionEffect,
   suspicionMachine,
 } from "../../../../spec/suspicion/suspicion.machine.ts";
-import { NO_EPOCH, type ServerId, type Vote } from "../../../../spec/vocabulary.ts";
+import { NO_EPOCH, type ServerId, type SessionId, type Vote } from "../../../../spec/vocabulary.ts";
 import { unreachable } from "../../../common/assert.ts";
 import {
   ChartRunners,
@@ -31,10 +26,10 @@ import {
 } from "../../../common/charts/chart-runners.ts";
 import type { Environment, Logger } from "../../../common/io/environment.ts";
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
-import type { ServerConfig } from "../../config/config.ts";
+import { patienceMsOf, type ServerConfig } from "../../config/config.ts";
 import type { TxnLog } from "../../persistence/log/txn-log.ts";
 import type { StorageHealth } from "../../persistence/storage-health.ts";
-import type { ClientService } from "../../requests/client-service.ts";
+import type { Upstream } from "../../requests/upstream.ts";
 import type { ElectionPort } from "../election/election-port.ts";
 import type { ElectionRole } from "../election/election-role.ts";
 import type { EnsembleMembership } from "../membership/ensemble-membership.ts";
@@ -46,7 +41,6 @@ import { MAX_EPOCHS_AHEAD } from "../plausibility-checks.ts";
 import type { Replica } from "../replica.ts";
 import { type Assessment, assess, isSame, type Observation } from "./assessment.ts";
 import { BeatTimers } from "./beat-timers.ts";
-import { Waits } from "./waits.ts";
 
 export interface SuspicionOptions extends ChartRunnersOptions {
   readonly config: ServerConfig;
@@ -54,9 +48,8 @@ export interface SuspicionOptions extends ChartRunnersOptions {
     StorageHealth,
     "diskIsFull" | "awaitedWrite" | "progress" | "backlogBytes"
   >;
-  readonly log: Pick<TxnLog, "isMarkBehind" | "catchUpMark">;
-  readonly service: Pick<ClientService, "awaitsEnsemble" | "leases">;
-  readonly replica: Pick<Replica, "comparison">;
+  readonly log: Pick<TxnLog, "catchUpMark">;
+  readonly replica: Pick<Replica, "comparison" | "database">;
   readonly environment: Environment;
   readonly counters: ServerCounters;
   readonly logger: Logger;
@@ -88,8 +81,8 @@ const BEATS_OF_WAITING_WRITE = 2;
  */
 const MAX_LINK_QUIET_BEATS = 2;
 
-/** A follower that has heard nothing on its link for this many beats asks its leader there. */
-const LINK_QUIET_BEATS_TO_ASK = 2;
+/** A session's timeout is a Java int on the wire. */
+const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
 /** The interval of beats in ms. Without heartbeats, beats only watch the disk. */
 export function beatMsOf({ suspectAfterMs, standalone, tickTimeMs }: ServerConfig): number {
@@ -109,13 +102,15 @@ export class Suspicion {
   readonly chart: RunningChart<typeof suspicionMachine>;
   readonly #options: SuspicionOptions;
   readonly #timers = new BeatTimers();
-  readonly #waits: Waits;
+
+  /** Whether the host's timer for the next beat has fired in this turn. */
+  #isBeatDue = false;
 
   /**
-   * Whether the host's timer for the next beat is running, and whether it has fired in this turn.
+   * Monotonic time in ms until which an Apache server would have kept the leader that this server
+   * has last given up.
    */
-  #isTimerRunning = false;
-  #isBeatDue = false;
+  #oldLeaderLastsUntilMs = Number.NEGATIVE_INFINITY;
 
   /**
    * The disk's progress at the last beat, and at how many beats in a row a write has been waiting
@@ -131,7 +126,6 @@ export class Suspicion {
 
   constructor(options: SuspicionOptions) {
     this.#options = options;
-    this.#waits = new Waits(options);
 
     const { config } = options;
     const charts = new ChartRunners({ ...options, timers: this.#timers.timers });
@@ -140,6 +134,7 @@ export class Suspicion {
       input: () => ({
         self: config.serverId,
         beatMs: beatMsOf(config),
+        patienceMs: patienceMsOf(config),
         syncLimitMs: config.syncLimitTicks * config.tickTimeMs,
         initLimitMs: config.initLimitTicks * config.tickTimeMs,
       }),
@@ -155,16 +150,14 @@ export class Suspicion {
       .map(({ id }) => id);
   }
 
-  /** Starts the host's timer for the next beat. While the server is awake, it repeats itself. */
+  /** Starts the host's timer for the beats, which repeats itself. */
   startTimer(): void {
     const { timers, config } = this.#options;
-    this.#isTimerRunning = true;
 
     // The timer only leaves a mark. Its work is done at the end of the turn.
     timers.set("beat", beatMsOf(config), () => {
-      this.#isTimerRunning = false;
       this.#isBeatDue = true;
-      if (!this.#isAsleep) this.startTimer();
+      this.startTimer();
     });
   }
 
@@ -173,74 +166,43 @@ export class Suspicion {
    * counts as silent while its heartbeat waits in a buffer.
    */
   turnEnded(): void {
-    const { peer, port, log } = this.#options;
+    const { peer, log } = this.#options;
     const isBeatDue = this.#isBeatDue;
     this.#isBeatDue = false;
     if (isBeatDue) log.catchUpMark();
     if (peer.done) return;
 
-    if (!this.#isAsleep) {
-      if (isBeatDue) this.#beat();
-      return;
-    }
-
-    // A sleeping server keeps an eye on its disk too, but only while it has something to write.
     if (isBeatDue) {
-      this.#watchDisk();
-      this.#boundBacklog();
-    }
-
-    const isStuck = isBeatDue && this.#waits.isAnyStuck;
-    const hasTrouble = isStuck || !peer.hasTag("established") || (isBeatDue && this.#seesTrouble);
-    if (port.takeNews() || hasTrouble) this.#lookUp({ isStuck });
-  }
-
-  /**
-   * Called every half tick, after a leader has pinged its learners: the beat of a sleeping server.
-   */
-  tick(): void {
-    const { config, peer, port } = this.#options;
-    if (!this.#isAsleep || peer.done) return;
-
-    const sleptMs = config.tickTimeMs / 2;
-    this.#timers.advance(sleptMs);
-    for (const detector of port.detectors.values()) detector.slowBeat(sleptMs);
-    this.#lookUp({ isStuck: false });
-
-    if (!this.#isTimerRunning && this.#waits.watch()) this.startTimer();
-  }
-
-  /**
-   * To be called when the turn's output has been sent. If a sleeping server now waits for anything,
-   * it looks again after a beat.
-   */
-  watchWaits(): void {
-    if (this.#isTimerRunning) return;
-
-    const { storage, log } = this.#options;
-    if (this.#waits.isAnyUnderWay || storage.awaitedWrite !== null || log.isMarkBehind) {
-      this.#waits.watch();
-      this.startTimer();
+      this.#beat();
+    } else if (this.chart.hasTag("preVotes")) {
+      // The pre-vote that completes the quorum may have arrived in this turn.
+      this.#actOnVerdict();
     }
   }
 
   /**
-   * A sleeping server looks at the ensemble, wakes up if it must, and sends its heartbeats. This is
-   * no beat: the silence of a peer counts only from now on, when the peer is told to beat fast.
+   * To be called when this server begins to serve in a new role.
+   *
+   * Apache's session timeouts are safe because its failover is slow: by the time that it has a new
+   * leader, the old leader and its learners have let their clients go. If this server has given up
+   * a leader sooner, they may still be answering. So it reports all sessions to the new leader,
+   * with timeouts that are longer by the time that it has saved. That leader may be this server,
+   * or one that knows nothing of the suspicion.
    */
-  #lookUp({ isStuck }: { readonly isStuck: boolean }): void {
-    this.#sendHeartbeats({ isStuck });
-    if (this.#isAsleep) return;
+  prolongSessions(upstream: Upstream): void {
+    const { environment, replica } = this.#options;
+    const savedMs = Math.ceil(this.#oldLeaderLastsUntilMs - environment.monotonicMs());
+    if (savedMs <= 0) return;
 
-    for (const detector of this.#options.port.detectors.values()) detector.wakeUp();
-    this.#pingLearners();
-    this.#waits.watch();
-    this.startTimer();
+    const sessions = [...replica.database.sessions].map(([sessionId, timeoutMs]) => ({
+      sessionId: sessionId as SessionId,
+      timeoutMs: Math.min(timeoutMs + savedMs, MAX_TIMEOUT_MS),
+    }));
+    upstream.keepAlive(sessions);
   }
 
-  /** One beat of a server that is awake. */
   #beat(): void {
-    const { config, membership, port } = this.#options;
+    const { config, membership, port, roles } = this.#options;
 
     this.#timers.advance(beatMsOf(config));
     this.#watchDisk();
@@ -258,87 +220,10 @@ export class Suspicion {
     // The link between leader and learner is a second witness, so that a failure of the election
     // connection alone does not cost an election. Pings keep an idle link from being quiet.
     this.#watchLinks();
-    this.#pingLearners();
-    this.#askLeaderIfQuiet();
-
-    this.#sendHeartbeats({ isStuck: this.#waits.isAnyStuck });
-    if (this.#maySleep) this.#waits.watch();
-  }
-
-  #pingLearners(): void {
-    const { roles, port } = this.#options;
     roles.leader?.pingLearners((sid) => port.detectors.has(sid));
-  }
 
-  /**
-   * If only the election connections have failed, a sleeping leader hears no alarm, and its link
-   * stays quiet too. A report of clients makes it speak, because it then pings its followers.
-   */
-  #askLeaderIfQuiet(): void {
-    const { roles, port, service, learnsFrom } = this.#options;
-    const leader = learnsFrom();
-    if (!this.#maySleep || roles.learner === null || leader === null) return;
-
-    const quietBeats = port.detectors.get(leader)?.linkQuietBeats ?? 0;
-    if (quietBeats >= LINK_QUIET_BEATS_TO_ASK) service.leases.send({ type: "REPORT_DUE" });
-  }
-
-  /** Lets the chart react to all that this server knows, and tells the peers the result. */
-  #sendHeartbeats({ isStuck }: { readonly isStuck: boolean }): void {
-    const { port } = this.#options;
-    let { heartbeat } = this.#actOnVerdict();
-
-    if (this.#maySleep) {
-      const type = isStuck || this.#seesTrouble ? "TROUBLE_SEEN" : this.#newsFromPeers;
-      if (this.chart.accepts(type)) {
-        this.chart.send({ type });
-        heartbeat = this.#assess().heartbeat;
-      }
-    }
-
-    port.takeNews();
+    const { heartbeat } = this.#actOnVerdict();
     for (const id of port.detectors.keys()) port.sendHeartbeat(id, heartbeat);
-  }
-
-  /** With a very short tickTime, the heartbeats of a sleeping server would not be any rarer. */
-  get #maySleep(): boolean {
-    const { config } = this.#options;
-    return beatMsOf(config) < config.tickTimeMs / 2;
-  }
-
-  get #isAsleep(): boolean {
-    return this.chart.hasTag("asleep");
-  }
-
-  get #pace(): Pace {
-    if (this.chart.hasTag("alarmed")) return "alarmed";
-    return this.#isAsleep ? "asleep" : "asked";
-  }
-
-  /**
-   * Whether anything is wrong with this server or another member. Servers sleep only in an ensemble
-   * that is whole, so that only the beginning of a fault ever meets a sleeping server.
-   */
-  get #seesTrouble(): boolean {
-    const { config, peer, port, membership, replica } = this.#options;
-    const isWell =
-      peer.hasTag("established") &&
-      this.chart.context.verdict?.type === "LEADER_WORKS" &&
-      this.#disk === "works" &&
-      replica.comparison.dissent === null;
-    if (!isWell) return true;
-
-    for (const { isSilent, isUnsteady } of port.detectors.values()) {
-      if (isSilent || isUnsteady) return true;
-    }
-    return votersOf(membership.quorum).some((id) => id !== config.serverId && !port.reaches(id));
-  }
-
-  get #newsFromPeers(): "PEER_ALARMED" | "ALL_QUIET" {
-    for (const { latest } of this.#options.port.detectors.values()) {
-      if (latest?.pace === "alarmed") return "PEER_ALARMED";
-    }
-    return "ALL_QUIET";
   }
 
   /** Sends a heartbeat between two beats, to a peer that has just appeared. */
@@ -479,10 +364,8 @@ export class Suspicion {
       heartbeat?.hearsUs && heartbeat.isEstablished && heartbeat.currentEpoch === own.currentEpoch;
     if (saysItFollows) return true;
 
-    // Followers speak only when they are asked, so their silence begins a round trip later than the
-    // leader's, and they get twice the time.
     const isNewLink = detector.linkQuietBeats === Number.POSITIVE_INFINITY;
-    return isNewLink || detector.linkQuietBeats <= 2 * detector.limitBeats;
+    return isNewLink || detector.linkQuietBeats <= detector.limitBeats;
   }
 
   /** Collects everything on which the verdict depends; see `ClusterView` for the fields. */
@@ -510,11 +393,9 @@ export class Suspicion {
         learnsFrom() === own.leader &&
         leader?.isSilent === true &&
         leader.linkQuietBeats >= leader.limitBeats,
-      hasLeaderEnded: this.#hasLeaderEnded,
       lastPlausibleEpoch: own.acceptedEpoch + MAX_EPOCHS_AHEAD,
       comparison: replica.comparison,
       beatMs: beatMsOf(config),
-      pace: this.#pace,
     };
   }
 
@@ -527,20 +408,6 @@ export class Suspicion {
     const { roles, port } = this.#options;
     const isLinkQuiet = (port.detectors.get(id)?.linkQuietBeats ?? 0) > MAX_LINK_QUIET_BEATS;
     return roles.leader?.follower(id) !== undefined && isLinkQuiet && port.channels.reaches(id);
-  }
-
-  /**
-   * Whether the process of the elected leader has ended before this follower could reach it: it has
-   * refused a connection, and its election connection is gone too.
-   */
-  get #hasLeaderEnded(): boolean {
-    const { peer, port } = this.#options;
-    const { leader, connectAttempts } = peer.context;
-    const isRetrying =
-      connectAttempts > 0 && peer.matches("following") && peer.hasTag("unconnected");
-    if (leader === null || !isRetrying) return false;
-
-    return port.detectors.has(leader) && !port.channels.reaches(leader);
   }
 
   /** Whether this server is in need of a leader. */
@@ -572,7 +439,7 @@ export class Suspicion {
   }
 
   #perform(effect: SuspicionEffect): void {
-    const { config, peer, counters, logger } = this.#options;
+    const { config, peer, roles, environment, counters, logger } = this.#options;
 
     switch (effect.type) {
       case "suspicion.report": {
@@ -591,8 +458,12 @@ export class Suspicion {
         this.#endRole(effect.failing);
         return;
 
-      case "role.abandon":
-        peer.send({ type: "LEADER_LOST", reason: "the server that was elected has ended" });
+      case "sessions.prolong":
+        // A leader that gives up its own role lets its clients and its learners go at once.
+        if (roles.leader === null) {
+          const { syncLimitMs } = this.chart.context;
+          this.#oldLeaderLastsUntilMs = environment.monotonicMs() + syncLimitMs;
+        }
         return;
 
       case "epoch.skip": {

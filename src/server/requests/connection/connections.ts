@@ -57,9 +57,6 @@ export class Connections {
   /** Number of connections by remote address. */
   readonly #countByHost = new Map<string, number>();
 
-  /** The number of connections that have asked for a session, and wait for the answer. */
-  awaitingSession = 0;
-
   /** Connections whose output the last `flush` has held back. */
   #heldBack: ClientConnection[] = [];
 
@@ -127,7 +124,6 @@ export class Connections {
     }
 
     connection.state = next;
-    this.awaitingSession += Number(awaitsSession[next]) - Number(awaitsSession[from]);
     for (const effect of connectionTable.effects(from, connectionEvents[type])) {
       this.#perform(connection, effect);
     }
