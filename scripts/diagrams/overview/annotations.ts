@@ -241,6 +241,36 @@ const SESSION: Annotations = {
   },
 };
 
+const SUSPICION: Annotations = {
+  rule:
+    "What starts an election? A follower whose connection to the leader closes starts one at " +
+    "once. If the connection stays open, a server suspects its leader when the failure detector " +
+    "has heard nothing for zoetrope.suspectAfter (2 s), or when the leader's check quorum finds " +
+    "that it hears no quorum. The server then only casts a pre-vote, and keeps its role. The " +
+    "election starts when a quorum has cast pre-votes.",
+  staysOpen: true,
+  normalWay: [
+    "leader.trusting.recent",
+    "leader.suspecting.holdingOff",
+    "leader.suspecting.preVoting",
+    "leader.suspecting.leaving",
+    "leader.leaderless.electing",
+  ],
+  described: ["holdingOff", "preVoting", "leaving", "electing"],
+  effects: {
+    "role.end": "start an election",
+    "sessions.prolong": "keep all sessions for syncLimit longer",
+    "election.appoint": "let heartbeats decide the election",
+    "epoch.skip": "start an election, for a later epoch",
+  },
+  remarks: {
+    "trusting LEADER_SUSPECTED":
+      "(failure detector: the leader is silent; check quorum: it hears no quorum; " +
+      "or its disk has failed)",
+    "suspecting LEADER_WORKS": "(a false alarm)",
+  },
+};
+
 /** The annotations by the name of the view. A view that is missing here has none. */
 export const ANNOTATIONS: Readonly<Record<string, Annotations>> = {
   leader: LEADER,
@@ -249,6 +279,7 @@ export const ANNOTATIONS: Readonly<Record<string, Annotations>> = {
   election: ELECTION,
   "learner-handler": LEARNER_HANDLER,
   session: SESSION,
+  suspicion: SUSPICION,
   peer: {
     givingUp: ["settling", "failed"],
     remarks: { "voting LEADER_MISSED": "(only with readonlymode.enabled)" },
