@@ -61,7 +61,7 @@ export const command = commandLine(
       "--compare [a,b]",
       "measures how much these scenarios of lasting faults disturb clients, on Zoetrope and on " +
         "Apache ZooKeeper (from ZOOKEEPER_HOME, or Debian's package). Accepts --seconds and " +
-        "--servers. All scenarios together take half an hour",
+        "--servers. All scenarios together take 40 minutes",
     )
       .argParser(namesOf(SCENARIOS))
       .preset("all")
