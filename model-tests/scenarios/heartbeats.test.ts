@@ -2,6 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
+import { serving } from "./serving-ensemble.ts";
 
 const SEEDS = [1, 2, 3, 4, 5, 6];
 const PORTS = { quorum: 2888, election: 3888 };
@@ -126,9 +127,11 @@ test.for(SEEDS)("an idle owner keeps 4 s through a frozen leader (seed %i)", asy
   expect(await ensemble.get(zk.exists("/lock"))).not.toBeNull();
 });
 
-describe("the lock of a holder with a session of 4 s, which has died with the leader,", () => {
+describe("the lock of a holder with a session of 4 s, which has died,", () => {
   /** How long after the fault the lock is freed. */
-  async function untilFreed(fault: (leader: SimServer) => void): Promise<number> {
+  async function untilFreed(
+    fault: (leader: SimServer, ensemble: ScenarioEnsemble) => void,
+  ): Promise<number> {
     const { ensemble, leader, followers, clientAt } = await idle(1);
     const servers = `${leader.name}:2181`;
     const holder = ensemble.client({ name: "holder", servers, timeoutMs: 4000 });
@@ -136,7 +139,7 @@ describe("the lock of a holder with a session of 4 s, which has died with the le
 
     const sinceMs = ensemble.clock.nowMs;
     ensemble.network.cut("holder", leader.name);
-    fault(leader);
+    fault(leader, ensemble);
 
     const waiter = clientAt(followers[0]!).with({ retry: true });
     while ((await ensemble.get(waiter.exists("/lock"))) !== null) await ensemble.run(100);
@@ -151,11 +154,34 @@ describe("the lock of a holder with a session of 4 s, which has died with the le
     expect(tookMs).toBeLessThan(4000 + ROUNDING_MS);
   });
 
+  test("is freed no later if the frozen leader comes back meanwhile", async () => {
+    const tookMs = await untilFreed((leader, ensemble) => {
+      leader.pause();
+      ensemble.clock.after(9000, () => leader.resume());
+    });
+    expect(tookMs).toBeLessThan(3000 + 10_000 + 4000 + ROUNDING_MS);
+  });
+
+  test("is freed after its timeout if only a follower has suspected the leader", async () => {
+    const tookMs = await untilFreed((leader, ensemble) => {
+      const other = ensemble.servers.findLast((server) => server !== leader)!;
+      ensemble.network.stall(leader.name, other.name, 3000);
+      ensemble.clock.after(3000, () => ensemble.network.reset(leader.name, other.name));
+    });
+    expect(tookMs).toBeLessThan(4000 + ROUNDING_MS);
+  });
+
   test("is freed after the failover, syncLimit and its timeout if the leader froze", async () => {
     const tookMs = await untilFreed((leader) => leader.pause());
     expect(tookMs).toBeGreaterThan(10_000 + 4000);
     expect(tookMs).toBeLessThan(3000 + 10_000 + 4000 + ROUNDING_MS);
   });
+});
+
+test.for(SEEDS)("servers that have just started suspect nobody (seed %i)", async (seed) => {
+  const { ensemble } = await serving(5, { seed });
+  await ensemble.run(2000);
+  for (const { server } of ensemble.servers) expect(server!.counters.leaderSuspicions).toBe(0);
 });
 
 test("a follower notices that its disk hangs", async () => {

@@ -242,8 +242,12 @@ function leaderFailureOf(view: ClusterView): LeaderFailure | null {
   const leader = leads
     ? { ...own, isQuorumConnected: isQuorumConnected(view) }
     : peers.find(({ id }) => id === own.leader);
-  if (leader?.disk === "failed") return "disk";
-  if (leader?.isQuorumConnected === false) return "no quorum";
+
+  // The latest heartbeat of a new leader may still be from before its election.
+  if (leader === undefined || leader.currentEpoch < own.currentEpoch) return null;
+
+  if (leader.disk === "failed") return "disk";
+  if (!leader.isQuorumConnected) return "no quorum";
 
   return leads && !own.isEstablished && hasRival(view) ? "rival" : null;
 }

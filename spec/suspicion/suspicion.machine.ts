@@ -86,8 +86,8 @@ export type SuspicionEffect =
   /** Ends this server's role, as a follower or as the leader. */
   | { readonly type: "role.end"; readonly leader: ServerId; readonly failing: LeaderFailure }
   /**
-   * The old leader may still be alive, and so may its clients. No session may expire before Apache
-   * would have given up that leader, and a whole session timeout has passed after that.
+   * If this leader is replaced, it or its learners may go on answering clients until syncLimit has
+   * passed. So the next leader must not begin the sessions' timeouts before that.
    */
   | { readonly type: "sessions.prolong" }
   /** Ends the role of the leader, so that the next epoch is later than `epoch`. */
@@ -273,6 +273,7 @@ const suspecting = suspicionSetup.createStateConfig({
     preVoting: {
       description: "Pre-vote: this server's heartbeats say that it would replace the leader.",
       tags: "preVotes",
+      entry: "sessions.prolong",
       always: { guard: "quorumPreVotes", target: "leaving" },
     },
 
@@ -285,7 +286,7 @@ const suspecting = suspicionSetup.createStateConfig({
       after: {
         beat: {
           target: "#leaderless",
-          actions: ["sessions.prolong", aboutLeader("role.end"), recordReplacement, forgetVerdict],
+          actions: [aboutLeader("role.end"), recordReplacement, forgetVerdict],
         },
       },
     },

@@ -59,7 +59,7 @@ export class Deadlines {
     const { verdict, config, signsOfLife } = this.#facts;
 
     // After a leader was given up on suspicion, timeouts begin when Apache would have given it up.
-    const beginMs = signsOfLife.lastAbandonedMs + config.syncLimitTicks * config.tickTimeMs;
+    const beginMs = signsOfLife.lastPreVoteMs + config.syncLimitTicks * config.tickTimeMs;
 
     for (const [id, timeoutMs] of this.#ledger.committed.tree.sessions) {
       const session = this.#facts.session(id);

@@ -92,11 +92,8 @@ interface Watched {
   /** How many large requests the server had refused at its last step. */
   largeRequestsRejected: number;
 
-  /** How many leaders the server had given up on suspicion at its last step. */
-  leadersAbandoned: number;
-
-  /** For a learner: the time of its link's last activity by its own clock, and by the run's. */
-  leaderHeard: { readonly ownMs: number; readonly atMs: number } | null;
+  /** Whether the server was voting to replace its leader at its last step. */
+  preVotes: boolean;
 }
 
 /** What is known of one epoch. */
@@ -242,8 +239,7 @@ export class Oracle implements Facts {
       lostLeaderMs: null,
       broadcast: null,
       largeRequestsRejected: 0,
-      leadersAbandoned: 0,
-      leaderHeard: null,
+      preVotes: false,
     };
     const files = this.files.get(id) ?? new Files(this, this.ledger, id, disk);
     this.#watched.set(id, watched);
@@ -295,7 +291,7 @@ export class Oracle implements Facts {
     if (watched === undefined) return;
 
     this.#checkLargeRequests(id, watched);
-    this.#watchAbandonment(watched);
+    this.#watchPreVote(watched);
 
     const { server, mode: previousMode } = watched;
     const mode = server.view.mode();
@@ -458,20 +454,17 @@ export class Oracle implements Facts {
     return end;
   };
 
-  /** Notices when a server has given up its leader on suspicion. */
-  #watchAbandonment(watched: Watched): void {
-    const { server, leaderHeard } = watched;
-    const { leadersAbandoned } = server.counters;
-    if (leadersAbandoned > watched.leadersAbandoned) {
-      this.signsOfLife.abandons(server, leaderHeard?.atMs ?? null);
-    }
-    watched.leadersAbandoned = leadersAbandoned;
+  /** Notices when a server begins to vote for the replacement of its leader. */
+  #watchPreVote(watched: Watched): void {
+    const { server, mode, epoch, preVotes: hasPreVoted } = watched;
+    watched.preVotes = server.member.suspicion.chart.hasTag("preVotes");
+    if (!watched.preVotes) return;
 
-    const { learner } = server.member.roles;
-    const ownMs = learner?.broadcast ? learner.connection.link.lastActivityMs : null;
-    if (ownMs !== leaderHeard?.ownMs) {
-      watched.leaderHeard = ownMs === null ? null : { ownMs, atMs: this.clock.nowMs };
-    }
+    this.signsOfLife.lastPreVoteMs = this.clock.nowMs;
+    if (hasPreVoted || mode === null || mode === "read-only") return;
+
+    const isReplaced = [...this.#epochs.keys()].some((later) => later > epoch);
+    if (!isReplaced) this.signsOfLife.preVoted(server);
   }
 
   /** If the server has just refused a large request, there must have been no room for it. */

@@ -7,8 +7,8 @@
  *
  * 1. The leader has given the answer itself.
  * 2. A learner has given it, and has since had the time and a working link to report its client.
- * 3. It was given under an earlier leader that a server has given up on suspicion, while Apache
- *    would still have followed that leader.
+ * 3. It was given under an earlier leader that a server has voted to replace, while Apache would
+ *    still have followed that leader.
  *
  * The oracle never looks at the reports themselves, only at the state of the network.
  */
@@ -31,15 +31,15 @@ export interface SignOfLife {
 /** For each role, the end of the last tick in which it was running and its packets could arrive. */
 type Contacts = Map<Role, number>;
 
-/** A learner has given up its leader on suspicion. */
-interface Abandonment {
+/** A serving server has begun to vote for the replacement of its leader. */
+interface PreVote {
   readonly server: Server;
   readonly epoch: number;
 
   /** When an Apache server in its place would have given up that leader, at the earliest. */
   readonly apacheWaitsUntilMs: number;
 
-  /** The roles in which that server has served since. */
+  /** The roles in which that server has served in later epochs. */
   readonly laterRoles: Set<Role>;
 }
 
@@ -52,10 +52,10 @@ export class SignsOfLife {
   /** By the role of a learner: since when its packets arrive at its master without delay. */
   readonly #worksSinceMs = new WeakMap<Role, number>();
 
-  readonly #abandonments: Abandonment[] = [];
+  readonly #preVotes: PreVote[] = [];
 
-  /** When a leader was last given up on suspicion, after which sessions may live longer. */
-  lastAbandonedMs = Number.NEGATIVE_INFINITY;
+  /** When a server was last pre-voting. Sessions may live for syncLimit longer after that. */
+  lastPreVoteMs = Number.NEGATIVE_INFINITY;
 
   constructor(facts: Facts) {
     this.#facts = facts;
@@ -66,21 +66,16 @@ export class SignsOfLife {
     return { arrivedMs, role: roleOf(server), epoch: server.member.peer.context.currentEpoch };
   }
 
-  /**
-   * A server gives up its leader on suspicion.
-   * @param heardMs when it has last heard that leader; null unless it was a serving learner
-   */
-  abandons(server: Server, heardMs: number | null): void {
+  /** A serving server begins to pre-vote against a leader that is not replaced yet. */
+  preVoted(server: Server): void {
     const { clock, config, drift } = this.#facts;
     const syncLimitMs = config.syncLimitTicks * config.tickTimeMs;
 
-    this.lastAbandonedMs = clock.nowMs;
-    if (heardMs === null) return;
-
-    this.#abandonments.push({
+    // The fault has begun about `suspectAfter` earlier.
+    this.#preVotes.push({
       server,
       epoch: server.member.peer.context.currentEpoch,
-      apacheWaitsUntilMs: heardMs + syncLimitMs * (1 - drift),
+      apacheWaitsUntilMs: clock.nowMs - config.suspectAfterMs + syncLimitMs * (1 - drift),
       laterRoles: new Set(),
     });
   }
@@ -95,8 +90,9 @@ export class SignsOfLife {
     const role = roleOf(server);
     if (role === null) return;
 
-    for (const abandonment of this.#abandonments) {
-      if (abandonment.server === server) abandonment.laterRoles.add(role);
+    const epoch = server.member.peer.context.currentEpoch;
+    for (const preVote of this.#preVotes) {
+      if (preVote.server === server && preVote.epoch < epoch) preVote.laterRoles.add(role);
     }
 
     // The master may have ended its role, or dropped the learner, without the learner knowing it.
@@ -124,9 +120,8 @@ export class SignsOfLife {
 
     // Case 3 needs a server that the leader is in contact with. If the others have elected the
     // leader without that server, Apache's would have done so too.
-    const abandonments = this.#abandonments.filter(
-      ({ server, laterRoles }) =>
-        server === leader || [...laterRoles].some((role) => contacts.has(role)),
+    const preVotes = this.#preVotes.filter(({ laterRoles }) =>
+      [...laterRoles].some((role) => role === ownRole || contacts.has(role)),
     );
 
     let lastMs = 0;
@@ -135,9 +130,9 @@ export class SignsOfLife {
       const isReported = arrivedMs + config.tickTimeMs <= (contacts.get(role!) ?? 0);
       if (role === ownRole || isReported) lastMs = Math.max(lastMs, arrivedMs);
 
-      for (const abandonment of abandonments) {
-        if (abandonment.epoch !== epoch) continue;
-        lastMs = Math.max(lastMs, Math.min(arrivedMs, abandonment.apacheWaitsUntilMs));
+      for (const preVote of preVotes) {
+        if (preVote.epoch !== epoch) continue;
+        lastMs = Math.max(lastMs, Math.min(arrivedMs, preVote.apacheWaitsUntilMs));
       }
     }
     return lastMs;

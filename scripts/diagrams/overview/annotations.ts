@@ -259,7 +259,7 @@ const SUSPICION: Annotations = {
   described: ["holdingOff", "preVoting", "leaving", "electing"],
   effects: {
     "role.end": "start an election",
-    "sessions.prolong": "keep all sessions for syncLimit longer",
+    "sessions.prolong": "under the next leader, keep all sessions until syncLimit from now",
     "election.appoint": "let heartbeats decide the election",
     "epoch.skip": "start an election, for a later epoch",
   },

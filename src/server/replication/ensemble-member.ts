@@ -612,7 +612,7 @@ export class EnsembleMember {
 
     return {
       open: (upstream, epoch, proposedUpTo) => {
-        this.suspicion.prolongSessions(upstream);
+        this.suspicion.prolongSessions(upstream, epoch);
         service.open(upstream, epoch, proposedUpTo);
       },
       suspend: (keepMs) => service.suspend(keepMs),

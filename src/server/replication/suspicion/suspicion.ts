@@ -17,7 +17,13 @@ import {
   type SuspicionEffect,
   suspicionMachine,
 } from "../../../../spec/suspicion/suspicion.machine.ts";
-import { NO_EPOCH, type ServerId, type SessionId, type Vote } from "../../../../spec/vocabulary.ts";
+import {
+  type Epoch,
+  NO_EPOCH,
+  type ServerId,
+  type SessionId,
+  type Vote,
+} from "../../../../spec/vocabulary.ts";
 import { unreachable } from "../../../common/assert.ts";
 import {
   ChartRunners,
@@ -107,10 +113,10 @@ export class Suspicion {
   #isBeatDue = false;
 
   /**
-   * Monotonic time in ms until which an Apache server would have kept the leader that this server
-   * has last given up.
+   * This server's last pre-vote: in which epoch it was cast, and until when, in monotonic ms, an
+   * Apache server would have kept the leader.
    */
-  #oldLeaderLastsUntilMs = Number.NEGATIVE_INFINITY;
+  #lastPreVote: { readonly epoch: Epoch; readonly keptUntilMs: number } | null = null;
 
   /**
    * The disk's progress at the last beat, and at how many beats in a row a write has been waiting
@@ -184,14 +190,17 @@ export class Suspicion {
    * To be called when this server begins to serve in a new role.
    *
    * Apache's session timeouts are safe because its failover is slow: by the time that it has a new
-   * leader, the old leader and its learners have let their clients go. If this server has given up
-   * a leader sooner, they may still be answering. So it reports all sessions to the new leader,
-   * with timeouts that are longer by the time that it has saved. That leader may be this server,
-   * or one that knows nothing of the suspicion.
+   * leader, the old leader and its learners have let their clients go. If this server has voted
+   * to replace that leader sooner, they may still be answering. So it reports all sessions to the
+   * new leader, with timeouts that are longer by the time that was saved. That leader may be this
+   * server, or one that knows nothing of the suspicion.
    */
-  prolongSessions(upstream: Upstream): void {
+  prolongSessions(upstream: Upstream, epoch: Epoch): void {
     const { environment, replica } = this.#options;
-    const savedMs = Math.ceil(this.#oldLeaderLastsUntilMs - environment.monotonicMs());
+    const preVote = this.#lastPreVote;
+    if (preVote === null || epoch <= preVote.epoch) return;
+
+    const savedMs = Math.ceil(preVote.keptUntilMs - environment.monotonicMs());
     if (savedMs <= 0) return;
 
     const sessions = [...replica.database.sessions].map(([sessionId, timeoutMs]) => ({
@@ -439,7 +448,7 @@ export class Suspicion {
   }
 
   #perform(effect: SuspicionEffect): void {
-    const { config, peer, roles, environment, counters, logger } = this.#options;
+    const { config, peer, counters, logger } = this.#options;
 
     switch (effect.type) {
       case "suspicion.report": {
@@ -459,11 +468,7 @@ export class Suspicion {
         return;
 
       case "sessions.prolong":
-        // A leader that gives up its own role lets its clients and its learners go at once.
-        if (roles.leader === null) {
-          const { syncLimitMs } = this.chart.context;
-          this.#oldLeaderLastsUntilMs = environment.monotonicMs() + syncLimitMs;
-        }
+        this.#recordPreVote();
         return;
 
       case "epoch.skip": {
@@ -522,6 +527,21 @@ export class Suspicion {
       default:
         unreachable(effect, "The chart asks for something unknown");
     }
+  }
+
+  #recordPreVote(): void {
+    const { peer, environment } = this.#options;
+    const epoch = peer.context.currentEpoch;
+
+    // A server that learns late of a new leader has had no part in its election. It would only
+    // delay the expiry of dead clients once more.
+    const isReplaced = this.#heartbeats.some(
+      ({ heartbeat }) => heartbeat.isEstablished && heartbeat.currentEpoch > epoch,
+    );
+    if (isReplaced) return;
+
+    const keptUntilMs = environment.monotonicMs() + this.chart.context.syncLimitMs;
+    this.#lastPreVote = { epoch, keptUntilMs };
   }
 
   /**
