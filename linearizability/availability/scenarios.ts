@@ -264,11 +264,11 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   {
     name: "long-delay/txns",
-    about: "packets on the quorum ports wait in a queue for 1.5 to 2.5 s",
+    about: "packets on the quorum ports wait in a queue for 2.8 to 3.5 s",
     sparesReaders: true,
     sessionMs: 40_000,
     run: (stage) =>
-      links((random) => ({ delayMs: random.int(1500, 2500) }), "quorum")(
+      links((random) => ({ delayMs: random.int(2800, 3500) }), "quorum")(
         stage,
         stage.cluster.servers,
       ),

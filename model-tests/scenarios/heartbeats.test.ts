@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { serving } from "./serving-ensemble.ts";
+import { epochOf, serving } from "./serving-ensemble.ts";
 
 const SEEDS = [1, 2, 3, 4, 5, 6];
 const PORTS = { quorum: 2888, election: 3888 };
@@ -32,7 +32,10 @@ async function idle(seed: number) {
   const followers = ensemble.servers.filter((server) => server !== leader);
   const suspicions = () =>
     ensemble.servers.reduce((sum, { server }) => sum + server!.counters.leaderSuspicions, 0);
-  const isReplaced = () => followers.some(({ server }) => server?.view.mode() === "leader");
+
+  // The same server may win the next election, so only the epoch shows that there was one.
+  const firstEpoch = epochOf(leader);
+  const isReplaced = () => epochOf(ensemble.leader()) > firstEpoch;
   const clientAt = ({ name }: SimServer, timeoutMs = 30_000) =>
     ensemble.client({ servers: `${name}:2181`, timeoutMs });
 
@@ -86,13 +89,14 @@ test.for(SEEDS)(
   },
 );
 
-test.for(SEEDS)("pauses of the leader for 1.5 s cost no election (seed %i)", async (seed) => {
+// The last heartbeat may be a beat old when the pause begins, so this is just below 2 s of silence.
+test.for(SEEDS)("pauses of the leader for 1.59 s cost no election (seed %i)", async (seed) => {
   const { ensemble, leader, isReplaced } = await idle(seed);
-  for (let pauses = 0; pauses < 5; pauses++) {
+  for (let pauses = 0; pauses < 30; pauses++) {
     leader.pause();
-    await ensemble.run(1500);
+    await ensemble.run(1590);
     leader.resume();
-    await ensemble.run(1000 + ensemble.random.next() * 400);
+    await ensemble.run(5000 + ensemble.random.next() * 400);
   }
   expect(isReplaced()).toBe(false);
 });

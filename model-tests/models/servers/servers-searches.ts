@@ -234,7 +234,9 @@ const READER_AT_OLD_LEADER: ServersBounds = {
   A: { at: 1, calls: [] },
   B: { at: 3, calls: [] },
   stages: [
-    ...atOnce(stallLink("s3", "s1", LONG_MS), stallLink("s3", "s2", LONG_MS)),
+    ...["s1", "s2"].flatMap((follower) =>
+      atOnce(stallLink("s3", follower, LONG_MS), stallLink(follower, "s3", LONG_MS)),
+    ),
     { withinMs: 300, faults: [crash(1, 10), crash(2, 10), freeze(1, SHORT_MS)] },
   ],
   goals: ["a client moves"],
