@@ -35,7 +35,7 @@ const seconds = (ms: number): string => (ms / 1000).toFixed(1);
 const COLUMNS: Readonly<Record<string, (measured: Measurement) => number | string>> = {
   elections: (measured) => measured.elections,
   disconnections: (measured) => measured.disconnections,
-  "expired sessions": (measured) => measured.expiredSessions,
+  "expired sessions": (measured) => measured.expired.length,
   "lost writes": (measured) => measured.lostWrites,
   "two holders": (measured) => seconds(measured.twoHoldersMs),
   "failed requests": (measured) => measured.failedRequests,

@@ -35,7 +35,10 @@ export interface Measurement {
   /** Number of new epochs. */
   readonly elections: number;
   readonly disconnections: number;
-  readonly expiredSessions: number;
+
+  /** The clients whose sessions have expired, such as "the writer of follower 1". */
+  readonly expired: readonly string[];
+
   readonly failedRequests: number;
 
   /** Number of acknowledged writes that the tree lacks at the end. */
@@ -76,13 +79,20 @@ export async function measure(
   const leader = await cluster.leader();
   const followers = cluster.voters.filter((server) => server !== leader);
   const observers = cluster.servers.filter((server) => !cluster.voters.includes(server));
-  const users = () =>
-    [leader, ...followers, ...observers].map(
-      (home) => new User(cluster, routes, home, scenario.sessionMs ?? 6000),
+  const homes = new Map([
+    ["the leader", leader],
+    ...followers.map((server, index) => [`follower ${index + 1}`, server] as const),
+    ...observers.map((server, index) => [`observer ${index + 1}`, server] as const),
+  ]);
+
+  const sessionMs = scenario.sessionMs ?? 6000;
+  const users = (kind: string) =>
+    [...homes].map(
+      ([place, home]) => new User(`${kind} of ${place}`, cluster, routes, home, sessionMs),
     );
-  const readers = users();
-  const owningReaders = users();
-  const writers = users();
+  const readers = users("the reader");
+  const owningReaders = users("the holder");
+  const writers = users("the writer");
   const owners = [...owningReaders, ...writers];
   const all = [...readers, ...owners];
   await Promise.all([
@@ -149,7 +159,7 @@ export async function measure(
   return {
     elections: last.epoch - first.epoch,
     disconnections: sum((user) => user.disconnections),
-    expiredSessions: sum((user) => Number(user.hasExpired)),
+    expired: all.filter((user) => user.hasExpired).map((user) => user.name),
     failedRequests: sum((user) => user.failures),
     lostWrites: versions.length - keptVersions.size,
     twoHoldersMs: Math.max(...locks.map((lock) => lock.twoHoldersMs)),
@@ -233,6 +243,7 @@ function longestGap(timesMs: number[]): number {
 
 /** One session, which begins at `home` and may move to any server. */
 class User {
+  readonly name: string;
   readonly zk: ZooKeeper;
 
   /** When a request has succeeded, or the client has learned that none will. */
@@ -246,7 +257,13 @@ class User {
   isLeaving = false;
   readonly #cluster: Testbed;
 
-  constructor(cluster: Testbed, { links }: ClientRoutes, home: Machine, sessionTimeoutMs: number) {
+  constructor(
+    name: string,
+    cluster: Testbed,
+    { links }: ClientRoutes,
+    home: Machine,
+    sessionTimeoutMs: number,
+  ) {
     const first = links.findIndex(({ to }) => to === home.id);
     const addresses = [...links.slice(first), ...links.slice(0, first)]
       .map(({ address }) => address)
@@ -267,6 +284,7 @@ class User {
       runtime,
       observer: { stateChanged },
     });
+    this.name = name;
     this.#cluster = cluster;
   }
 
@@ -300,7 +318,7 @@ const FALSE_ALARMS = 1;
  * alone. Returns a sentence for each way in which ours is worse.
  */
 export function needlessDisturbances(
-  { silencesLeader }: Scenario,
+  { silencesLeader, hasApacheLeader }: Scenario,
   ours: Measurement,
   theirs: Measurement,
 ): string[] {
@@ -309,9 +327,14 @@ export function needlessDisturbances(
   if (ours.elections > theirs.elections + forgiven) {
     problems.push(`${ours.elections} elections instead of ${theirs.elections}`);
   }
-  if (ours.expiredSessions > theirs.expiredSessions) {
-    problems.push(`${ours.expiredSessions} expired sessions instead of ${theirs.expiredSessions}`);
+
+  // An Apache leader that is cut off tells clients that their sessions have expired, and it is
+  // chance which of them come to it. So under such a leader, only the number can be compared.
+  const lost = ours.expired.filter((name) => !theirs.expired.includes(name));
+  if (hasApacheLeader ? ours.expired.length > theirs.expired.length : lost.length > 0) {
+    problems.push(`the session has expired for ${lost.join(", ")}`);
   }
+
   if (ours.lostWrites > theirs.lostWrites) {
     problems.push(`${ours.lostWrites} lost writes instead of ${theirs.lostWrites}`);
   }

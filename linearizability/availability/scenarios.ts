@@ -42,6 +42,9 @@ export interface Scenario {
   /** For an ensemble in the middle of a migration: which of its servers are Apache's. */
   isApache?(id: number, voters: number): boolean;
 
+  /** Whether these servers are so many that one of them is the first leader. */
+  readonly hasApacheLeader?: boolean;
+
   /**
    * Whether the leader is silent for `zoetrope.suspectAfter` or longer, which nobody can tell from
    * the beginning of a freeze.
@@ -171,7 +174,7 @@ async function cutOff({ cluster, rest }: Stage, servers: readonly Machine[]): Pr
 function losingTheLeader(
   name: string,
   where: string,
-  ensemble: Pick<Scenario, "observers" | "isApache">,
+  ensemble: Pick<Scenario, "observers" | "isApache" | "hasApacheLeader">,
 ): Scenario[] {
   const common = { ...ensemble, silencesLeader: true, sessionMs: 4000 };
   return [
@@ -353,5 +356,8 @@ export const SCENARIOS: readonly Scenario[] = [
   ...losingTheLeader("apache-follower", "with a follower that is Apache's", {
     isApache: (id) => id === 1,
   }),
-  ...losingTheLeader("apache-leader", "and only one server is ours", { isApache: (id) => id > 1 }),
+  ...losingTheLeader("apache-leader", "and only one server is ours", {
+    isApache: (id) => id > 1,
+    hasApacheLeader: true,
+  }),
 ];

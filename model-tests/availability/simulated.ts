@@ -90,9 +90,7 @@ export async function disturbances(name: string, seed: number): Promise<string[]
     problems.push(...needlessDisturbances(scenario, measured, withoutHeartbeats));
   }
 
-  if (measured.expiredSessions > 0) {
-    problems.push(`${measured.expiredSessions} sessions have expired`);
-  }
+  for (const name of measured.expired) problems.push(`the session has expired for ${name}`);
   if (measured.lostWrites > 0) problems.push(`${measured.lostWrites} writes are lost`);
   if (measured.twoHoldersMs > 0) {
     problems.push(`a lock has had two holders for ${measured.twoHoldersMs} ms`);
