@@ -7,6 +7,7 @@
  */
 
 import { connect } from "../../src/client/connect.ts";
+import type { SessionCredentials } from "../../src/client/connection/connection-options.ts";
 import type { ClientObserver } from "../../src/client/observer.ts";
 import type { ZooKeeper } from "../../src/client/zookeeper.ts";
 import type { Effect, Input } from "../../src/common/io/inputs-and-effects.ts";
@@ -55,6 +56,8 @@ export interface ScenarioClientOptions {
   readonly name?: string;
   readonly readOnly?: boolean;
   readonly observer?: ClientObserver;
+  /** A session to continue. */
+  readonly session?: SessionCredentials;
 }
 
 export class ScenarioEnsemble extends SimEnsemble {
@@ -107,6 +110,7 @@ export class ScenarioEnsemble extends SimEnsemble {
       shuffle: false,
       runtime: this.clientRuntime({ host: () => host }),
       ...(options.observer === undefined ? {} : { observer: options.observer }),
+      ...(options.session === undefined ? {} : { session: options.session }),
     });
   }
 

@@ -4,7 +4,7 @@
  * them, and follows the advice of every server that refuses, until all serve again.
  */
 import type { ZooKeeper } from "../../src/client/index.ts";
-import type { Random } from "../../src/testing/random.ts";
+import { Random } from "../../src/testing/random.ts";
 import { describe, EMPTY, Histories, type History, includes, upTo } from "./history.ts";
 import {
   type Content,
@@ -42,6 +42,14 @@ const MAX_ROUNDS_OF_ADVICE = 4;
 /** `lastCommitted` lags by less than this. */
 const MARK_LAG_MS = 250;
 
+const CLIENT_TIMEOUT_MS = 4000;
+
+/** No server runs so long without a restart, unless the run waits for the holder's expiry. */
+export const HOLDER_TIMEOUT_MS = 300_000;
+
+/** An address at which no server listens. */
+const NOWHERE = "127.0.0.1:1";
+
 export class Installation {
   readonly site: Site;
 
@@ -50,6 +58,9 @@ export class Installation {
 
   /** The source of the current episode's decisions. */
   random: Random;
+
+  /** Whether clients only hold and await the lock in this episode, as many do for months. */
+  isQuiet = false;
 
   /** What the operator has done, in words. */
   readonly steps: string[] = [];
@@ -70,11 +81,16 @@ export class Installation {
   readonly #contents = new Map<Host, Content>();
   readonly #intact = new Set<Host>();
   #foundings = 0;
+  #lines = 0;
 
-  constructor(site: Site, random: Random, { withoutCommands = false } = {}) {
+  /** The source of the decisions of the lock's holders, which do not depend on the operator's. */
+  readonly #holders: Random;
+
+  constructor(site: Site, seed: number, { withoutCommands = false } = {}) {
     this.site = site;
     this.usesCommands = site.commands !== null && !withoutCommands;
-    this.random = random;
+    this.random = Random.of(seed, "start");
+    this.#holders = Random.of(seed, "holders");
     this.members = site.hosts.slice(0, 1);
   }
 
@@ -117,6 +133,11 @@ export class Installation {
     this.#contents.set(host, { ...this.contentOf(host), ...change });
   }
 
+  /** A value for `Content.line` that no files have yet. */
+  newLine(): number {
+    return ++this.#lines;
+  }
+
   /** Records that a host has all its acknowledged changes, although its files have been touched. */
   trust(host: Host): void {
     this.#intact.add(host);
@@ -146,16 +167,34 @@ export class Installation {
     this.acknowledged = await this.writeTo(working, this.acknowledged, changes, { isLarge });
   }
 
-  /** Makes changes to the history that these servers share, and records that they all have it. */
+  /** Lets clients go on while the operator works. In a quiet episode they change nothing. */
+  async meanwhile(changes: number, { isLarge = false } = {}): Promise<void> {
+    await this.write(this.isQuiet ? 0 : changes, { isLarge });
+  }
+
+  /**
+   * Makes changes to the history that these servers share, and records that they all have it. The
+   * lock may change hands too. Without other changes, it can only become free.
+   */
   async writeTo(
     hosts: readonly Host[],
     before: History,
     changes: number,
     { isLarge = false } = {},
   ): Promise<History> {
+    const host = hosts[0]!;
     let history = before;
-    await this.withClient(hosts[0]!, async (zk) => {
+
+    if (this.#holders.chance(changes === 0 ? 0.3 : 0.1)) {
+      history = await this.#endHolder(host, history);
+    }
+
+    await this.withClient(host, async (zk) => {
       await zk.exists("/");
+      if (changes > 0 && history.lock === null && this.#holders.chance(0.9)) {
+        history = await this.#takeLock(host, history);
+      }
+
       for (let count = 0; count < changes; count++) {
         history = await this.#histories.change(zk, history, this.random, isLarge);
       }
@@ -166,9 +205,38 @@ export class Installation {
     return history;
   }
 
+  async #takeLock(host: Host, before: History): Promise<History> {
+    const holder = host.connect({ timeoutMs: HOLDER_TIMEOUT_MS });
+    const history = await this.#histories.lock(holder, before);
+    this.note(`a client of ${host.id} takes ${history.lock?.node}`);
+
+    await leaveWithoutClosing(holder);
+    return history;
+  }
+
+  /** Closes the session of the lock's holder, or lets it expire. */
+  async #endHolder(host: Host, before: History): Promise<History> {
+    const { lock } = before;
+    if (lock === null || !this.#histories.mayRelease(lock)) return before;
+
+    // The wait for an expiry is cheap only in virtual time, and without heartbeats between servers.
+    const isAlone = this.site.hosts.every((other) => other === host || !other.isRunning);
+    const expires = this.#holders.chance(0.5) && this.site.isSimulated && isAlone;
+    this.note(`the session with ${lock.node} ${expires ? "expires" : "is closed"} at ${host.id}`);
+
+    if (expires) {
+      await this.site.sleep(1.1 * HOLDER_TIMEOUT_MS);
+    } else {
+      const holder = host.connect({ timeoutMs: HOLDER_TIMEOUT_MS, session: lock.holder });
+      await this.site.wait(holder.connected().then(() => holder.close()));
+    }
+
+    return this.withClient(host, (zk) => this.#histories.released(zk, before, lock));
+  }
+
   /** Opens a session, as a health check or `zkCli.sh` does. */
   withClient<T>(host: Host, use: (zk: ZooKeeper) => Promise<T>): Promise<T> {
-    const zk = host.connect();
+    const zk = host.connect({ timeoutMs: CLIENT_TIMEOUT_MS });
     return this.site.wait(use(zk).finally(() => zk.close()));
   }
 
@@ -216,11 +284,16 @@ export class Installation {
   /** Starts the members that are down, in any order, and sometimes with a pause in between. */
   async #startMembers(): Promise<Observation[]> {
     const { random, site, members, config } = this;
+
+    // Real processes take very different times to start.
+    let areTogether = site.isSimulated && members.every(({ isRunning }) => !isRunning);
+
     for (const host of random.shuffled(members).filter(({ isRunning }) => !isRunning)) {
       const pauseMs = random.pick([0, 0, 0, 1000]);
       this.note(`start ${host.id}${pauseMs > 0 ? ", and wait" : ""}`);
       host.start(config);
       await site.sleep(pauseMs);
+      if (pauseMs > 0 && members.some(({ isRunning }) => !isRunning)) areTogether = false;
     }
     await this.untilSettled(members);
 
@@ -231,6 +304,7 @@ export class Installation {
         votes: !config.observers.includes(host.id),
         content: this.contentOf(host),
         isIntact: this.#intact.has(host),
+        wasInFirstElection: areTogether,
         serves: await this.historyAt(host),
         isAhead: host.output.includes("code=OTHER_HISTORY"),
       });
@@ -245,6 +319,13 @@ export class Installation {
     const known = serving.flatMap((host) => this.contentOf(host).ensemble ?? [])[0] ?? null;
     const ensemble = hasRunAlone ? known : (known ?? ++this.#foundings);
 
+    // The line goes on only if a server has kept every txn of it.
+    const keeper = serving.find((host) => this.#intact.has(host));
+    const isContinued =
+      keeper !== undefined &&
+      serving.every((host) => this.contentOf(host).line === this.contentOf(keeper).line);
+    const line = (isContinued ? this.contentOf(keeper).line : null) ?? this.newLine();
+
     this.acknowledged = served;
     this.#intact.clear();
     for (const host of serving) {
@@ -253,7 +334,7 @@ export class Installation {
       const lacksOldLogs =
         before.lacksOldLogs || before.atLeast !== served || before.kind === "damaged";
 
-      const history = { atLeast: served, atMost: served, voters: this.config.voters };
+      const history = { atLeast: served, atMost: served, voters: this.config.voters, line };
       this.learn(host, { ...history, ensemble, kind: "committed", hasRunAlone, lacksOldLogs });
       this.#intact.add(host);
     }
@@ -342,6 +423,12 @@ export class Installation {
     for (const file of host.files()) host.remove(file);
     this.touch(host, NOTHING);
   }
+}
+
+/** Ends a client like a crash of its process, after which the servers still have its session. */
+function leaveWithoutClosing(zk: ZooKeeper): Promise<void> {
+  zk.updateServerList(NOWHERE);
+  return zk.close();
 }
 
 /** @throws Violation if a command has refused what a message or the guide says to do */

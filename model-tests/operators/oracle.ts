@@ -17,6 +17,12 @@ export interface Content {
   readonly ensemble: number | null;
 
   /**
+   * The same number for files whose txns are one sequence, of which a copy has the beginning. A
+   * copy that runs by itself begins another line, even if it only has sessions. null for no line.
+   */
+  readonly line: number | null;
+
+  /**
    * What the files say of themselves.
    * - committed: that their changes were acknowledged, by a commit mark or because one server wrote
    *   them alone.
@@ -40,6 +46,7 @@ export const NOTHING: Content = {
   atLeast: EMPTY,
   atMost: EMPTY,
   ensemble: null,
+  line: null,
   kind: "committed",
   voters: [],
   hasRunAlone: false,
@@ -56,6 +63,9 @@ export interface Observation {
 
   /** Whether nobody has touched its files since it last served the ensemble's history. */
   readonly isIntact: boolean;
+
+  /** Whether it is certain that no leader was elected before this server could vote. */
+  readonly wasInFirstElection: boolean;
 
   /** The history that it serves, or a tree that no history has; null if it does not serve. */
   readonly serves: History | string | null;
@@ -88,6 +98,8 @@ export function judge(servers: readonly Observation[], acknowledged: History): H
   }
 
   for (const server of servers) {
+    checkNotOutvoted(server, servers, served);
+
     if (server.serves === null) {
       checkRefusal(server, servers, served);
     } else {
@@ -105,14 +117,15 @@ function servedHistory(servers: readonly Observation[]): History | null {
   const trees = servers.map(({ id, serves }) => `${id}: ${treeOf(serves)}`).join("; ");
   if (others.length > 0) throw new Violation("OneHistory", `the servers show ${trees}`);
 
-  const couldHaveIt = ({ content }: Observation): boolean =>
-    typeof served !== "string" &&
-    includes(content.atMost, served) &&
-    includes(served, content.atLeast);
-  if (typeof served === "string" || !servers.some(couldHaveIt)) {
+  if (typeof served === "string" || !servers.some(({ content }) => mayHave(content, served))) {
     throw new Violation("NoLostWrite", `no server had the tree that is served: ${trees}`);
   }
   return served;
+}
+
+/** Whether this may be the history in these files. */
+function mayHave({ atLeast, atMost }: Content, history: History): boolean {
+  return includes(atMost, history) && includes(history, atLeast);
 }
 
 function checkIntactMajority(
@@ -154,12 +167,45 @@ export function checkRestoredMajority(servers: readonly Observation[], served: H
   }
 }
 
+/**
+ * An election must not prefer a history to one that continues it. It does not help that the loser
+ * refuses to follow, because clients then see the older history.
+ */
+function checkNotOutvoted(
+  { id, votes, content, wasInFirstElection }: Observation,
+  servers: readonly Observation[],
+  served: History,
+): void {
+  const isCandidate = votes && wasInFirstElection && content.kind !== "damaged";
+  const hasMore = includes(content.atLeast, served) && !includes(served, content.atLeast);
+  if (!isCandidate || !hasMore || content.line === null) return;
+
+  // A restored history votes with the epoch 0 until an ensemble has accepted it. A copy of it
+  // without the epoch files does not know that (docs/guarantees.md).
+  const isRestoredStandalone = content.ensemble === null && content.atLeast.zxid >= 2 ** 32;
+  if (isRestoredStandalone) return;
+
+  const possibleWinners = servers.filter((server) => mayHave(server.content, served));
+  if (possibleWinners.every((winner) => winner.content.line === content.line)) {
+    throw new Violation(
+      "ElectionPrefersContinuation",
+      `${describe(served)} has won, although server ${id} continues it to ${describe(content.atLeast)}`,
+    );
+  }
+}
+
 function checkNothingLost({ id, content }: Observation, served: History): void {
   // A server that cannot know of a commit must obey its leader, and a backup is not used up.
   if (content.kind !== "committed" || includes(served, content.atLeast)) return;
 
+  // The next client in line may hold the lock, and its former holder can continue its session.
+  const isReleaseUndone =
+    served.lock !== null &&
+    includes(content.atLeast, served) &&
+    content.atLeast.lock !== served.lock;
+
   throw new Violation(
-    "NoLostWrite",
+    isReleaseUndone ? "OneHolder" : "NoLostWrite",
     `server ${id} had ${describe(content.atLeast)}, and now serves ${describe(served)}`,
   );
 }

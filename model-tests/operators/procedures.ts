@@ -77,7 +77,7 @@ async function takeCopy(installation: Installation): Promise<Copy> {
   const by = random.pick(installation.usesCommands ? ways : ways.slice(0, -1));
   installation.note(`copy ${host.id} by ${by}`);
 
-  await installation.write(1);
+  if (!installation.isQuiet) await installation.write(1);
   const before = installation.contentOf(host);
   const files: CopiedFile[] = [];
 
@@ -93,7 +93,7 @@ async function takeCopy(installation: Installation): Promise<Copy> {
     const listed = random.shuffled(host.files());
     while (listed.length > 0) {
       files.push(...readAll(host, listed.splice(0, random.int(1, 6))));
-      await installation.write(1);
+      await installation.meanwhile(1);
     }
   } else {
     for (const area of random.shuffled(["snap", "log"])) {
@@ -103,7 +103,7 @@ async function takeCopy(installation: Installation): Promise<Copy> {
           host.files().filter((file) => file.area === area),
         ),
       );
-      await installation.write(2);
+      await installation.meanwhile(2);
     }
   }
 
@@ -111,6 +111,9 @@ async function takeCopy(installation: Installation): Promise<Copy> {
   const lacksOldLogs = before.lacksOldLogs || by === "zoetrope backup";
   const copy = { by, files, content: { ...before, atMost, lacksOldLogs } };
   installation.copies.push(copy);
+
+  // It takes a while until the copy is used.
+  await installation.meanwhile(0);
   return copy;
 }
 
@@ -176,8 +179,7 @@ async function runAlone(installation: Installation, host: Host): Promise<void> {
   // A member does not run without the others, unless the operator insists.
   await installation.stop([host]);
   const before = installation.contentOf(host);
-  if (before.ensemble !== null || before.atMost !== EMPTY)
-    await installation.forceNewEnsemble(host, config);
+  if (host.files().length > 0) await installation.forceNewEnsemble(host, config);
 
   host.start(config);
   await installation.untilSettled([host]);
@@ -190,14 +192,15 @@ async function runAlone(installation: Installation, host: Host): Promise<void> {
   }
 
   for (let count = 1; count < sessions; count++) await installation.historyAt(host);
-  await installation.writeTo([host], found, changes);
+  const written = await installation.writeTo([host], found, changes);
   await installation.stop([host]);
 
   const ensemble =
     before.ensemble ?? (isEnsembleOfOne ? -host.id - 10 * installation.steps.length : null);
-  const isStillRestored = before.kind === "restored" && changes === 0 && !isEnsembleOfOne;
+  const isStillRestored = before.kind === "restored" && written === found && !isEnsembleOfOne;
   installation.touch(host, {
     ensemble,
+    line: installation.newLine(),
     voters: config.voters,
     hasRunAlone: !isEnsembleOfOne,
     kind: isStillRestored ? "restored" : "committed",
@@ -453,7 +456,12 @@ export const PROCEDURES: readonly Procedure[] = [
 
       if ((await installation.commands.salvage([host])).isDone) {
         installation.lateEpochs++;
-        installation.touch(host, { ensemble: null, kind: "restored", lacksOldLogs: true });
+        installation.touch(host, {
+          ensemble: null,
+          line: null,
+          kind: "restored",
+          lacksOldLogs: true,
+        });
       }
       await installation.write(2);
     },
@@ -480,7 +488,7 @@ export const PROCEDURES: readonly Procedure[] = [
         // A package starts a standalone server when it is installed, and people try it out.
         const isUsable = installation.contentOf(host).kind !== "damaged";
         if (isUsable && random.chance(0.5)) await runAlone(installation, host);
-        await installation.write(random.pick([0, 3]), { isLarge: random.chance(0.4) });
+        await installation.meanwhile(random.pick([0, 3]), { isLarge: random.chance(0.4) });
       }
 
       installation.note(`grow ${ids(members)} onto ${ids(added)}`);

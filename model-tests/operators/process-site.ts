@@ -27,6 +27,7 @@ import {
   HOSTS,
   type Host,
   type Members,
+  type SessionOptions,
   type Site,
 } from "./site.ts";
 
@@ -58,6 +59,7 @@ export async function processSite({
     hosts: ensemble.servers.map((server) => new ProcessHost(server, ensemble.servers, hasLogDir)),
     commands: kind === "zoetrope" ? COMMANDS : null,
     patienceMs: kind === "zoetrope" ? 15_000 : 30_000,
+    isSimulated: false,
     sleep,
     wait: (call) => call,
     [Symbol.asyncDispose]: () => ensemble[Symbol.asyncDispose](),
@@ -126,8 +128,9 @@ class ProcessHost implements Host {
     return this.isRunning && (await this.#server.mode()) !== null;
   }
 
-  connect(): ZooKeeper {
-    return connect(this.#server.address, { sessionTimeoutMs: 4000, renewSession: false });
+  connect({ timeoutMs, ...session }: SessionOptions): ZooKeeper {
+    const options = { sessionTimeoutMs: timeoutMs, renewSession: false, ...session };
+    return connect(this.#server.address, options);
   }
 
   files(): FileName[] {

@@ -3,7 +3,7 @@
  * after each episode all members must come to serve again. Everything follows from the seed.
  */
 import { Random } from "../../src/testing/random.ts";
-import { Installation, type Outcome } from "./installation.ts";
+import { HOLDER_TIMEOUT_MS, Installation, type Outcome } from "./installation.ts";
 import { PROCEDURES, type Procedure } from "./procedures.ts";
 import type { Site } from "./site.ts";
 
@@ -33,6 +33,7 @@ export function settingsOf(seed: number): string[] {
     "initLimit=10",
     "syncLimit=5",
     "preAllocSize=16",
+    `maxSessionTimeout=${HOLDER_TIMEOUT_MS}`,
     ...(random.chance(0.4) ? ["snapCount=20"] : []),
     ...(random.chance(0.4) ? ["commitLogCount=2"] : []),
     // With its usual pause, the scrubber must notice removed files from its listings.
@@ -42,7 +43,7 @@ export function settingsOf(seed: number): string[] {
 
 export async function runSequence(site: Site, options: SequenceOptions): Promise<Sequence> {
   const { seed, episodes } = options;
-  const installation = new Installation(site, Random.of(seed, "start"), options);
+  const installation = new Installation(site, seed, options);
   const { steps } = installation;
   const procedures = new Set<string>();
   const outcomes: Outcome[] = [];
@@ -55,7 +56,8 @@ export async function runSequence(site: Site, options: SequenceOptions): Promise
     for (let episode = 1; episode <= episodes; episode++) {
       // What servers do in one episode must not change the choices of the next.
       installation.random = Random.of(seed, `episode ${episode}`);
-      installation.note(`-- episode ${episode}`);
+      installation.isQuiet = Random.of(seed, `load ${episode}`).chance(0.4);
+      installation.note(`-- episode ${episode}${installation.isQuiet ? ", quiet" : ""}`);
 
       for (let left = installation.random.int(1, 3); left > 0; left--) {
         const procedure = choose(installation);
@@ -63,6 +65,7 @@ export async function runSequence(site: Site, options: SequenceOptions): Promise
 
         procedures.add(procedure.name);
         await procedure.run(installation);
+        await installation.meanwhile(0);
       }
       outcomes.push(await installation.bringUp());
     }

@@ -29,6 +29,7 @@ import {
   HOSTS,
   type Host,
   type Members,
+  type SessionOptions,
   type Site,
 } from "./site.ts";
 
@@ -42,6 +43,7 @@ export function simulatedSite(seed: number, settings: readonly string[]): Site {
     hosts: ensemble.servers.map((server) => new SimulatedHost(ensemble, server, settings)),
     commands: commandsOf(ensemble),
     patienceMs: 15_000,
+    isSimulated: true,
     sleep: (ms) => ensemble.run(ms),
     wait: (call) => ensemble.get(call),
     [Symbol.asyncDispose]: async () => {},
@@ -96,8 +98,8 @@ class SimulatedHost implements Host {
     return this.#ensemble.serving().includes(this.server);
   }
 
-  connect(): ZooKeeper {
-    return this.#ensemble.client({ servers: `${this.server.name}:2181`, timeoutMs: 4000 });
+  connect(options: SessionOptions): ZooKeeper {
+    return this.#ensemble.client({ servers: `${this.server.name}:2181`, ...options });
   }
 
   files(): FileName[] {

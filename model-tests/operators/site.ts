@@ -2,7 +2,7 @@
  * What an operator can lay hands on: machines with their files, and our commands. The same
  * sequences of procedures run on a simulated site and on real processes, also Apache ZooKeeper's.
  */
-import type { ZooKeeper } from "../../src/client/index.ts";
+import type { SessionCredentials, ZooKeeper } from "../../src/client/index.ts";
 
 /** A file in one of the two `version-2` directories. */
 export interface FileName {
@@ -20,6 +20,12 @@ export interface Members {
   readonly observers: readonly number[];
 }
 
+export interface SessionOptions {
+  readonly timeoutMs: number;
+  /** A session to continue; by default, a new one begins. */
+  readonly session?: SessionCredentials;
+}
+
 export interface Host {
   readonly id: number;
   readonly isRunning: boolean;
@@ -30,7 +36,7 @@ export interface Host {
   start(members: Members): void;
   stop(how: "SIGTERM" | "SIGKILL"): Promise<void>;
   serves(): Promise<boolean>;
-  connect(): ZooKeeper;
+  connect(options: SessionOptions): ZooKeeper;
 
   files(): FileName[];
   /** null if the file has vanished since it was listed. */
@@ -80,6 +86,9 @@ export interface Site extends AsyncDisposable {
 
   /** How long servers get to serve or to refuse. */
   readonly patienceMs: number;
+
+  /** Whether the site's time is virtual. */
+  readonly isSimulated: boolean;
 
   sleep(ms: number): Promise<void>;
 
