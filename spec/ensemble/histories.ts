@@ -84,6 +84,8 @@ export function isOnlyRestored({
 }
 
 // ---- elections
+//
+// Every server votes with its last zxid, as in Zab. So a history wins against its own beginning.
 
 /**
  * The epoch with which a server votes. A restored history has a late epoch, so that no zxid is used
@@ -91,19 +93,6 @@ export function isOnlyRestored({
  */
 export function epochInVotes(origin: Origin, currentEpoch: Epoch): Epoch {
   return origin === "restored" ? (0 as Epoch) : currentEpoch;
-}
-
-/**
- * The zxid with which a server votes. Among servers that have never had a leader, the one with the
- * latest change must win. A copy that has run alone may have more txns, all of them for sessions.
- * @param epoch the result of `epochInVotes`
- */
-export function zxidInVotes(
-  { origin, lastZxid, lastChange }: Pick<HistoryEnd, "origin" | "lastZxid" | "lastChange">,
-  epoch: number,
-): Zxid {
-  if (origin === "ensemble" || epoch !== 0) return lastZxid;
-  return Math.min(lastZxid, lastChange?.zxid ?? ZERO_ZXID) as Zxid;
 }
 
 /**

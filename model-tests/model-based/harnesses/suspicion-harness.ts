@@ -185,7 +185,7 @@ export class SuspicionHarness extends RecordingHarness {
       replica: { comparison: { since: -1, agreed: -1, agreedBefore: -1, dissent: null } },
       counters: new ServerCounters(0),
       identity: { id: null },
-      history: { ignores: () => false, zxidInVotes: (zxid: number) => zxid },
+      history: { ignores: () => false },
       membership: { quorum: { voters: [1, 2, 3] }, has: () => true },
       roles: { leader: null, learner: null },
       learnsFrom: () => context.leader,

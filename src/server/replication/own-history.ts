@@ -18,7 +18,6 @@ import {
   type Relation,
   relationOf,
   type Stamp,
-  zxidInVotes,
 } from "../../../spec/ensemble/histories.ts";
 import { decidedId } from "../../../spec/ensemble/identity.ts";
 import {
@@ -287,12 +286,6 @@ export class OwnHistory implements RoleHistory {
   }
 
   // --- in an election
-
-  zxidInVotes(lastZxid: Zxid, currentEpoch: Epoch): Zxid {
-    return this.#examined === null
-      ? lastZxid
-      : zxidInVotes({ ...this.end, lastZxid }, currentEpoch);
-  }
 
   /**
    * Whether this server takes no notice of a vote. That is always safe, because a vote may also be

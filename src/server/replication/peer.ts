@@ -433,7 +433,7 @@ export class Peer implements ReconfigurablePeer {
     assert(roles.leader === null && roles.learner === null, "A server that votes has no role.");
 
     this.#electionStartedMs = services.nowMs();
-    services.election.look(services.history?.zxidInVotes(zxid, currentEpoch) ?? zxid, currentEpoch);
+    services.election.look(zxid, currentEpoch);
   }
 
   #openReadOnly(): void {

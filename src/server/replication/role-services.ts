@@ -192,9 +192,6 @@ export interface RoleHistory {
   /** The stamp of this server's txn with this zxid; null unless it is known without the disk. */
   stampAt(zxid: Zxid): Stamp | null;
 
-  /** The zxid for this server's vote, if its history ends with `lastZxid`. */
-  zxidInVotes(lastZxid: Zxid, currentEpoch: Epoch): Zxid;
-
   /**
    * If no node has changed since the snapshot, `end` only knows that the last change is in the
    * snapshot. This then has the next recovery find it in the older logs.

@@ -8,7 +8,6 @@
  * `Primary`, which turns requests into txns, and a `LeaderBroadcast`, which commits them.
  */
 
-import { zxidInVotes } from "../../../../spec/ensemble/histories.ts";
 import type { Identity, Promises } from "../../../../spec/ensemble/identity.ts";
 import type { PeerEvent } from "../../../../spec/peer/setup.ts";
 import { isQuorum, isVoter, type QuorumConfig, votersOf } from "../../../../spec/quorum.ts";
@@ -326,17 +325,12 @@ export class LeaderRole extends LearnerMaster {
   }
 
   epochAcked(handler: LearnerHandler, currentEpoch: number, lastZxid: Zxid): void {
-    // The chart checks that the election was right, so it must see the zxid of the learner's vote.
-    const { historyEnd } = handler;
-    const zxid =
-      historyEnd === null ? lastZxid : zxidInVotes({ ...historyEnd, lastZxid }, currentEpoch);
-
     this.#sendToPeer({
       type: "EPOCH_ACKED",
       from: handler.sid,
       voter: this.#isVoter(handler),
       currentEpoch,
-      lastZxid: zxid,
+      lastZxid,
     });
   }
 

@@ -60,7 +60,7 @@ export interface SuspicionOptions extends ChartRunnersOptions {
   readonly counters: ServerCounters;
   readonly logger: Logger;
   readonly identity: { readonly id: string | null };
-  readonly history: Pick<OwnHistory, "ignores" | "zxidInVotes">;
+  readonly history: Pick<OwnHistory, "ignores">;
   readonly port: ElectionPort;
   readonly peer: PeerChart;
   readonly roles: Readonly<Roles>;
@@ -434,7 +434,7 @@ export class Suspicion {
 
   /** What this server says about itself in its heartbeats. */
   #localStatus(): LocalStatus {
-    const { peer, history } = this.#options;
+    const { peer } = this.#options;
     const isLooking = this.#isLooking;
     return {
       leader: peer.hasTag("hasRole") && !isLooking ? peer.context.leader : null,
@@ -442,7 +442,7 @@ export class Suspicion {
       isEstablished: peer.hasTag("established"),
       disk: this.#disk,
       currentEpoch: peer.context.currentEpoch,
-      zxid: history.zxidInVotes(reportedZxid(peer.context), peer.context.currentEpoch),
+      zxid: reportedZxid(peer.context),
       acceptedEpoch: peer.context.acceptedEpoch,
     };
   }
