@@ -75,7 +75,7 @@ export function sessionTxn(zxid: number): TestTxn {
   return testTxn(zxid, { type: OpCode.createSession, timeOut: 4000 });
 }
 
-function testTxn(zxid: number, body: TxnBody): TestTxn {
+export function testTxn(zxid: number, body: TxnBody): TestTxn {
   const cxid = zxid % 1000;
   const timeMs = BEGINNING_MS + (zxid % 2 ** 20);
   const txn = makeTxn(7n as SessionId, cxid, zxid as Zxid, timeMs, body, null);

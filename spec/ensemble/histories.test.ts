@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { Epoch, Zxid } from "../vocabulary.ts";
-import { lastSharedBy, lossBy, type Origin, type Relation } from "./histories.ts";
+import { lastSharedBy, lossBy, type Origin, type Relation, type Stamp } from "./histories.ts";
 
 test.for<[who: string, epoch: number, zxid: number, isObserver: boolean, obeys: boolean]>([
   ["a leader of a later epoch", 3, 0x2_0000_0004, false, false],
@@ -13,12 +13,19 @@ test.for<[who: string, epoch: number, zxid: number, isObserver: boolean, obeys: 
     { zxid: zxid as Zxid, epoch: epoch as Epoch, isObserver },
     committed,
   );
-  const own = { origin: "ensemble", lastZxid: committed, changedUpTo: committed } as const;
+  const own = {
+    origin: "ensemble",
+    lastZxid: committed,
+    lastChange: null,
+    changedUpTo: committed,
+  } as const;
 
   const loss = lossBy({ own, committed, relation: null, lastShared });
   if (obeys) expect(loss).toBeNull();
   else expect(loss).not.toBeNull();
 });
+
+const stampAt = (zxid: number): Stamp => ({ zxid: zxid as Zxid, timeMs: 0, sessionId: null });
 
 /** The learner has a committed change at 5, and then sessions. The leader's zxids reach `upTo`. */
 test.for<[Origin, Relation | null, upTo: number, "obeys" | "loses" | "may lose"]>([
@@ -33,9 +40,22 @@ test.for<[Origin, Relation | null, upTo: number, "obeys" | "loses" | "may lose"]
   ["restored", "diverged", 9, "loses"],
 ])("a learner of the origin %s, %s up to %i, %s", ([origin, relation, upTo, expected]) => {
   const lastZxid = (origin === "restored" ? 1000 * 2 ** 32 : 9) as Zxid;
-  const own = { origin, lastZxid, changedUpTo: 5 as Zxid };
+  const own = { origin, lastZxid, lastChange: stampAt(5), changedUpTo: 5 as Zxid };
   const loss = lossBy({ own, committed: 9 as Zxid, relation, lastShared: upTo as Zxid });
 
   const verdict = loss?.isCertain ? "loses" : "may lose";
   expect(loss === null ? "obeys" : verdict).toBe(expected);
+});
+
+test("a leader that has the last named change may still lack a later removal of a node", () => {
+  const lastZxid = 9 as Zxid;
+  const own = {
+    origin: "standalone",
+    lastZxid,
+    lastChange: stampAt(5),
+    changedUpTo: 7 as Zxid,
+  } as const;
+  const loss = lossBy({ own, committed: lastZxid, relation: "sameChanges", lastShared: lastZxid });
+
+  expect(loss).toEqual({ after: null, upTo: 7, isCertain: false });
 });

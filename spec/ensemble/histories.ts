@@ -54,12 +54,15 @@ export interface HistoryEnd {
   readonly lastZxid: Zxid;
   readonly lastTxn: Stamp | null;
 
-  /** The last txn by which a client has changed a node. Later txns concern only sessions. */
+  /**
+   * The last txn that is known to have changed a node. The end of a session is such a txn if it has
+   * removed an ephemeral node.
+   */
   readonly lastChange: Stamp | null;
 
   /**
-   * No client has changed a node after this zxid. Zero if none ever has. This is the zxid of
-   * `lastChange`, or a later one if the last change may be hidden in a snapshot.
+   * No node has changed after this zxid. Zero if none ever has. This is the zxid of `lastChange`,
+   * or a later one if the last change may be hidden in a snapshot.
    */
   readonly changedUpTo: Zxid;
 }
@@ -161,7 +164,7 @@ export function relationOf({ lastTxn, lastChange }: Findings, trustsZxids: boole
 
 /** What a learner knows when a TRUNC or a SNAP arrives. */
 export interface Replacement {
-  readonly own: Pick<HistoryEnd, "origin" | "lastZxid" | "changedUpTo">;
+  readonly own: Omit<HistoryEnd, "lastTxn">;
 
   /** The last txn that the learner knows to be committed; NO_ZXID if there is none. */
   readonly committed: Zxid;
@@ -219,9 +222,14 @@ export function lossBy(replacement: Replacement): Loss | null {
     return { after: relation === "unproven" ? null : lastShared, upTo, isCertain: true };
   }
 
+  // A removed node leaves no stamp in the tree. So once the log is purged, the change that the
+  // leader has found may not be the last one.
+  const hasUnnamedChange = (own.lastChange?.zxid ?? ZERO_ZXID) < upTo;
+  const isUnproven = relation === "unproven" || (relation === "sameChanges" && hasUnnamedChange);
+
   // Nobody can tell whether the leader has these changes. A restored server takes that risk,
   // because its backup still has them. Every other server refuses.
-  const isInDoubt = relation === "unproven" && !isOnlyRestored(own);
+  const isInDoubt = isUnproven && !isOnlyRestored(own);
   return isInDoubt ? { after: null, upTo, isCertain: false } : null;
 }
 

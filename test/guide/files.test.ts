@@ -1,10 +1,12 @@
 /** Follows the procedures of docs/guide/files.md on real servers, and types the page's commands. */
-import { readdirSync, readFileSync, readlinkSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
 import type { ServerProcess } from "../../harness/processes/server-process.ts";
 import { serverLine } from "../../harness/processes/zoo-cfg.ts";
+import { create as createRequest } from "../../harness/wire/raw-requests.ts";
+import { TcpClient } from "../../harness/wire/tcp-client.ts";
 import { connect } from "../../src/client/index.ts";
 import { GUIDE } from "./blocks.ts";
 import { create, filesOf, filled, loseLog, NODES, nodesAt, ownSettings, shell } from "./servers.ts";
@@ -227,5 +229,87 @@ describe("the procedures of the page", { timeout: 120_000 }, () => {
     server.start();
     expect(await nodesAt(server)).toEqual([...NODES, "with0"]);
     expect(server.log).not.toContain("code=DAMAGED");
+  });
+});
+
+describe("a standalone server grows onto copies of its directory", { timeout: 120_000 }, () => {
+  /**
+   * Server 1 runs alone, and a client holds /lock. Servers 2 and 3 have copies of that moment.
+   * Then the holder dies, and its session expires on server 1.
+   */
+  async function copiedBeforeAnExpiry(): Promise<Ensemble> {
+    const ensemble = await startEnsemble({ servers: 3, start: false });
+    const original = ensemble.server(1);
+    setMembers(ensemble.servers, []);
+    original.start();
+    await create(original, ...NODES);
+
+    const holder = await TcpClient.open({ port: original.clientPort, timeOut: 4000 });
+    await holder.call([createRequest("/lock", { flags: 1 })]);
+    for (const { filesDir } of ensemble.servers.slice(1)) {
+      cpSync(original.filesDir, filesDir, { recursive: true });
+    }
+
+    holder.drop();
+    await untilLockIsFree(original);
+    return ensemble;
+  }
+
+  async function untilLockIsFree(server: ServerProcess): Promise<void> {
+    await server.serves();
+    await using zk = connect(server.address);
+    await expect.poll(() => zk.exists("/lock"), { timeout: 20_000 }).toBeNull();
+  }
+
+  async function stopAndMakeVoters(ensemble: Ensemble): Promise<void> {
+    await ensemble.stopAll();
+    setMembers(ensemble.servers, voters(ensemble.servers));
+  }
+
+  test("the original wins the election, and the expired session stays expired", async () => {
+    await using ensemble = await copiedBeforeAnExpiry();
+    await stopAndMakeVoters(ensemble);
+
+    ensemble.server(1).start();
+    ensemble.server(3).start();
+    expect((await ensemble.leader()).id).toBe(1);
+
+    ensemble.startAll();
+    await expectEverywhere(ensemble, NODES);
+  });
+
+  test("the original refuses copies that have begun without it", async () => {
+    await using ensemble = await copiedBeforeAnExpiry();
+    await stopAndMakeVoters(ensemble);
+
+    ensemble.server(2).start();
+    ensemble.server(3).start();
+    await ensemble.serves();
+
+    ensemble.server(1).start();
+    await expect(ensemble.server(1).serves()).rejects.toThrow("HISTORY_AT_STAKE");
+  });
+
+  test("a copy that has run alone for longer needs the command that the original names", async () => {
+    await using ensemble = await copiedBeforeAnExpiry();
+    const original = ensemble.server(1);
+    const copy = ensemble.server(2);
+    await create(original, "later");
+
+    copy.start();
+    await untilLockIsFree(copy);
+    for (let sessions = 0; sessions < 5; sessions++) await nodesAt(copy);
+    await stopAndMakeVoters(ensemble);
+
+    original.start();
+    copy.start();
+    await expect
+      .poll(() => original.log, { timeout: 20_000 })
+      .toContain("stop server 2, and run `zoetrope rejoin` there");
+
+    await copy.stop();
+    await shell(copy, 'zoetrope rejoin "$CFG"');
+    ensemble.startAll();
+    await expectEverywhere(ensemble, [...NODES, "later"].toSorted());
   });
 });

@@ -69,7 +69,10 @@ export function* readHistoryEnd(
   }
 
   const lastChange = inLogs.zxid === inTree.stamp?.zxid ? { ...inTree.stamp, ...inLogs } : inLogs;
-  return { origin, lastZxid, lastTxn, lastChange, changedUpTo: lastChange.zxid };
+
+  // If the logs end before the snapshot, the tree may show that a node was removed after them.
+  const changedUpTo = Math.max(lastChange.zxid, Math.min(inTree.upTo, lastZxid)) as Zxid;
+  return { origin, lastZxid, lastTxn, lastChange, changedUpTo };
 }
 
 /** The last txn of one log up to `limit`, and the last of them that changes a node. */

@@ -241,9 +241,10 @@ export class OwnHistory implements RoleHistory {
       message:
         `Server ${leader} was elected, but it has another history, which lacks changes of nodes ` +
         `that this server has (up to ${formatZxid(loss.upTo)}). This server keeps its data and ` +
-        "votes for another leader. Start all servers. If they find no leader, stop them, " +
-        "and give the zoo.cfg files of all to `zoetrope salvage`, " +
-        "which shows how their histories differ.",
+        "votes for another leader. If the servers find none, and this one has the right data, " +
+        `stop server ${leader}, and run \`zoetrope rejoin\` there, with its zoo.cfg. ` +
+        "Then start all servers. If you do not know which data is right, stop all servers, and " +
+        "give their zoo.cfg files to `zoetrope salvage`, which shows how the histories differ.",
       data: { code: "LEADER_REFUSED", leader },
     });
   }

@@ -27,14 +27,15 @@ const EPOCH_BYTES = 2 * ZXID_BYTES;
 export const MAX_EPOCH_ENDS_BYTES = MAX_EPOCHS * EPOCH_BYTES;
 
 /**
- * Whether a client has changed a node with this txn. The removal of an ephemeral node or of an
- * empty container does not count, because any history removes these in time.
+ * Whether this txn has changed a node. It does not matter who has asked for it: when a server
+ * removes an ephemeral or a TTL node, the next client in line takes the lock.
  */
 export function changesNodes(body: TxnBody): boolean {
   switch (body.type) {
-    case OpCode.createSession:
     case OpCode.closeSession:
-    case OpCode.deleteContainer:
+      // Without a list, which Apache ZooKeeper writes only since 3.6, the session may have had nodes.
+      return body.paths === null || body.paths.length > 0;
+    case OpCode.createSession:
     case OpCode.check:
     case OpCode.error:
       return false;
@@ -112,7 +113,7 @@ export class Lineage {
     return this.#lastChange.value;
   }
 
-  /** No client has changed a node after this zxid. */
+  /** No node has changed after this zxid. */
   get changedUpTo(): Zxid {
     return Math.max(this.#loadedAt, this.#lastChange.zxid) as Zxid;
   }
