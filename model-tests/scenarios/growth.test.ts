@@ -2,7 +2,9 @@
  * An ensemble that grows and shrinks by restarts with another configuration, while clients write.
  */
 import { expect, test } from "vitest";
+import { directoryOn } from "../../harness/in-memory/data-directories.ts";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
+import { forgetVoters } from "../../src/cli/backup/membership.ts";
 
 const NEW = [1, 2, 3, 4, 5];
 const QUICK = { tickTimeMs: 200, initLimit: 20, syncLimit: 10 };
@@ -144,4 +146,33 @@ test("a former member of three does not start as a standalone server, because it
   for (const file of ["currentEpoch", "acceptedEpoch"]) s1.disk.remove("snap", file);
   s1.start();
   await ensemble.until(() => s1.server?.view.mode() === "standalone", 10_000);
+});
+
+test("a member that has gone on alone wins against the history that it continues", async () => {
+  const ensemble = new ScenarioEnsemble({ seed: 1, servers: 3, ...QUICK });
+  const stopAll = () => {
+    for (const server of ensemble.servers) server.crash({ losesPower: false });
+  };
+  const startAll = async () => {
+    ensemble.start();
+    await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+  };
+
+  // The second epoch has no txn.
+  await startAll();
+  const first = ensemble.client();
+  await ensemble.get(first.create("/together").then(() => first.close()));
+  stopAll();
+  await startAll();
+  stopAll();
+
+  await forgetVoters(directoryOn(ensemble.server(1).disk));
+  ensemble.relist(1, [1]);
+  ensemble.server(1).start();
+  await written(ensemble, "/alone");
+  stopAll();
+
+  ensemble.relist(1, [1, 2, 3]);
+  await startAll();
+  expect(leaders(ensemble)).toEqual(["s1"]);
 });

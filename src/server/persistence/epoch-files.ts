@@ -242,6 +242,12 @@ export class EpochFiles {
     return found;
   }
 
+  /** The number in currentEpoch as it was last read or written; null if there is none. */
+  get currentEpoch(): Epoch | null {
+    const content = this.#contents.get("currentEpoch");
+    return content === undefined ? null : parseEpoch(content);
+  }
+
   /** The second line of currentEpoch, as it will be after the pending writes. */
   get epochMetadata(): string | null {
     const lastWrite = this.#queue.findLast(({ files }) => files.includes("currentEpoch"));

@@ -69,6 +69,11 @@ export class EpochStore {
     });
   }
 
+  /** The epoch in the file, also for a standalone server, which does not use it. */
+  get storedCurrentEpoch(): Epoch | null {
+    return this.#files.currentEpoch;
+  }
+
   /**
    * Whether the server has given up its vote, and has not acknowledged a leader's history since.
    */
