@@ -41,7 +41,11 @@ export class EnsembleIdentity implements RoleIdentity {
   readonly #options: EnsembleIdentityOptions;
 
   /** The last log message about a server of another ensemble. */
-  #lastRefusal: { readonly atMs: number; readonly message: string } | null = null;
+  #lastRefusal: {
+    readonly atMs: number;
+    readonly message: string;
+    readonly hadLeader: boolean;
+  } | null = null;
 
   constructor(options: EnsembleIdentityOptions) {
     this.#options = options;
@@ -130,15 +134,17 @@ export class EnsembleIdentity implements RoleIdentity {
   refuses(sid: ServerId, address: string, theirs: string | null, ours = this.id): boolean {
     if (!areForeign(ours, theirs)) return false;
 
+    // A server that has lost its leader since the last message needs other advice, and at once.
+    const { environment, logger, hasLeader } = this.#options;
+    const isAdviceOutdated = this.#lastRefusal?.hadLeader === true && !hasLeader();
     const wasLoggedLately = this.troubles.length > 0;
-    if (wasLoggedLately) return true;
+    if (wasLoggedLately && !isAdviceOutdated) return true;
 
-    const { environment, logger } = this.#options;
     const message =
       `Server ${sid} at ${address} belongs to another ensemble, and is ignored. ` +
       "If an address in a list of servers is wrong, correct it. " +
       `Otherwise one side has lost or replaced its data. ${this.#advice()}`;
-    this.#lastRefusal = { atMs: environment.monotonicMs(), message };
+    this.#lastRefusal = { atMs: environment.monotonicMs(), message, hadLeader: hasLeader() };
 
     logger({ level: "error", message, data: { code: "FOREIGN_SERVER", ours, theirs } });
     return true;
