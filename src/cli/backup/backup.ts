@@ -157,7 +157,9 @@ export class Backup {
     }
 
     for (const log of (await this.#target.logs()).reverse()) {
-      const { common, next, position } = await this.#compare(log, logsFrom(logs, log.zxid));
+      // A log of Apache's may be named after a txn of the log before (`LogCursor.mayRepeatZxid`).
+      const sourceLogs = logsFrom(logs, (log.zxid - 1) as Zxid);
+      const { common, next, position } = await this.#compare(log, sourceLogs);
       if (common === NO_ZXID) continue;
 
       this.#position = position;
@@ -307,10 +309,11 @@ export class Backup {
 
   /** Copies the new txns, up to a gap that no snapshot bridges, and returns their number. */
   async #copyTxns(logs: readonly LogFile[], snapshots: readonly SnapshotFile[]): Promise<number> {
+    // The next txn may be in the same log as the last one, even if another log is named after it.
     const position = this.#position;
     const unreadLogs =
       position === null
-        ? logsFrom(logs, (this.#lastCopied + 1) as Zxid)
+        ? logsFrom(logs, this.#lastCopied)
         : logs.slice(logs.findIndex(({ name }) => name === position.file));
     // One byte after the entry marks the end of its record.
     const offset = position === null ? 0 : position.offset + position.length + 1;

@@ -123,12 +123,14 @@ export class DataDirectory {
     firstOffset = 0,
     onLogEnd: (end: LogEnd) => void = () => {},
   ): AsyncGenerator<readonly LoggedEntry[]> {
+    let lastTxn = NO_ZXID;
     for (const file of logs) {
-      const log = new LogCursor(this.disk, file, file === logs[0] ? firstOffset : 0);
+      const log = new LogCursor(this.disk, file, file === logs[0] ? firstOffset : 0, lastTxn);
 
       while (await runJob(log.read())) {
         const batch: LoggedEntry[] = [];
         while (log.next()) {
+          lastTxn = log.zxid;
           batch.push({
             zxid: log.zxid,
             entry: log.entry,

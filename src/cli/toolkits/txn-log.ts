@@ -60,7 +60,7 @@ async function dump(path: string): Promise<number> {
 
   let count = 0;
   for (; hasChunk; hasChunk = await runJob(log.read())) {
-    for (; log.next(); count++) print(txnLine(decodeTxn(log.entry)));
+    for (; log.nextRecord(); count++) print(txnLine(decodeTxn(log.entry)));
   }
 
   const rest = await runJob(log.tail());

@@ -190,6 +190,12 @@ export function typeOfEntry(entry: Buffer): number {
   return entry.length < TXN_HEADER_BYTES ? 0 : entry.readInt32BE(TYPE_OFFSET);
 }
 
+/** Whether an entry is the error txn for a write that the server could not decode. */
+export function isMarshallingError(entry: Buffer): boolean {
+  const hasErrorCode = typeOfEntry(entry) === OpCode.error && entry.length >= TXN_HEADER_BYTES + 4;
+  return hasErrorCode && entry.readInt32BE(TXN_HEADER_BYTES) === ErrorCode.MARSHALLINGERROR;
+}
+
 /** The session that an entry with a header belongs to. */
 export function sessionOfEntry(entry: Buffer): SessionId {
   return entry.readBigInt64BE() as SessionId;

@@ -10,6 +10,7 @@
  * ```
  */
 import { NO_ZXID, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
+import { isMarshallingError } from "../../../common/protocol/txn.ts";
 import { threshold } from "../../../common/threshold.ts";
 import type { LogFile } from "../file-names.ts";
 import { type Job, type Reader, read } from "../job.ts";
@@ -62,12 +63,19 @@ export class LogCursor {
 
   #isLastChunk = false;
 
-  /** @param from the offset of a record, or 0 to begin with the header */
-  constructor(disk: Reader, file: LogFile, from = 0) {
+  /** The last txn before the next record, also if it is in an earlier file. */
+  #lastTxn: Zxid;
+
+  /**
+   * @param from the offset of a record, or 0 to begin with the header
+   * @param after the last txn of the log before this one, if the caller has read that
+   */
+  constructor(disk: Reader, file: LogFile, from = 0, after = NO_ZXID) {
     this.#disk = disk;
     this.file = file;
     this.#scanner = new RecordScanner(file.size);
     this.#chunkOffset = from;
+    this.#lastTxn = after;
   }
 
   /** Reads the next chunk. @returns false at the end of the valid records */
@@ -90,8 +98,30 @@ export class LogCursor {
     return true;
   }
 
-  /** Moves to the next record of the chunk, if there is one. */
+  /** Moves to the next txn of the chunk, if there is one. */
   next(): boolean {
+    while (this.#scanner.next()) {
+      const { zxid } = this.#scanner;
+      if (zxid === this.#lastTxn && this.mayRepeatZxid) continue;
+
+      this.zxid = zxid;
+      this.#lastTxn = zxid;
+      return true;
+    }
+
+    return false;
+  }
+
+  /**
+   * Whether the current record may have the zxid of the txn before it. Apache ZooKeeper 3.9 logs
+   * such an error for a write that it cannot decode. That record is no txn of the history.
+   */
+  get mayRepeatZxid(): boolean {
+    return this.previous === ZERO_ZXID && isMarshallingError(this.entry);
+  }
+
+  /** Like `next`, but also stops at the records that are no txns. */
+  nextRecord(): boolean {
     if (!this.#scanner.next()) return false;
 
     this.zxid = this.#scanner.zxid;

@@ -96,7 +96,12 @@ function* readRange(
   let last: LoggedTxn | null = null;
 
   for (const file of logs) {
-    const log = new LogCursor(disk, file, file === logs[0] ? firstOffset : 0);
+    const log: LogCursor = new LogCursor(
+      disk,
+      file,
+      file === logs[0] ? firstOffset : 0,
+      last?.zxid,
+    );
     while (yield* log.read()) {
       while (log.next()) {
         const txn = { zxid: log.zxid, entry: log.entry };

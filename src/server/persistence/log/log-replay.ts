@@ -9,7 +9,7 @@
  * might silently lose acknowledged txns.
  */
 import type { Cut } from "../../../../spec/storage/recovery-setup.ts";
-import { formatZxid, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
+import { formatZxid, NO_ZXID, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { messageOf } from "../../../common/errors.ts";
 import type { Logger } from "../../../common/io/environment.ts";
 import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
@@ -132,7 +132,7 @@ export class LogReplay {
       this.#compareDigest(this.#digest.digest, this.#lastZxid);
     }
 
-    yield* this.#readLogs();
+    yield* this.#readLogs(logsFrom(this.#options.logs, (this.#lastZxid + 1) as Zxid));
     this.#checkNothingIsLost();
     this.#warnIfLogEndsEarly();
 
@@ -144,14 +144,22 @@ export class LogReplay {
     };
   }
 
-  *#readLogs(): Job {
-    const { disk, logs } = this.#options;
+  *#readLogs(logs: readonly LogFile[]): Job {
+    const { disk } = this.#options;
     const limit = this.#options.limit ?? Number.POSITIVE_INFINITY;
 
-    for (const file of logsFrom(logs, (this.#lastZxid + 1) as Zxid)) {
-      const log = new LogCursor(disk, file);
+    let lastTxn = NO_ZXID;
+    for (const file of logs) {
+      const log = new LogCursor(disk, file, 0, lastTxn);
       while (yield* log.read()) {
         while (log.next()) {
+          // Apache names a log after its first record. If that record only repeats a zxid, the txn
+          // with this zxid is at the end of the log before.
+          const earlier =
+            lastTxn === NO_ZXID && file === logs[0] ? this.#logBefore(log) : undefined;
+          if (earlier !== undefined) return yield* this.#readLogs([earlier, ...logs]);
+          lastTxn = log.zxid;
+
           if (log.zxid > limit) {
             this.#logEnd = { file, length: log.offset };
             return;
@@ -169,6 +177,14 @@ export class LogReplay {
       if (end.headless) this.#headlessFile = file;
       if (!end.exact) this.#checkTail(log, yield* log.tail());
     }
+  }
+
+  /** The log before the cursor's, if it may have the txn whose zxid the current record has. */
+  #logBefore(log: LogCursor): LogFile | undefined {
+    if (log.zxid <= this.#lastZxid || !log.mayRepeatZxid) return undefined;
+
+    const { logs } = this.#options;
+    return logs[logs.indexOf(log.file) - 1];
   }
 
   // ---- each record
