@@ -160,6 +160,40 @@ describe("the procedures of the page", { timeout: 120_000 }, () => {
     await expectEverywhere(ensemble, NODES);
   });
 
+  test("a test server with a copy of a voter's zoo.cfg does not take that voter's place", async () => {
+    await using production = await filled(3, false);
+    await using tests = await startEnsemble({ servers: 3, start: false });
+
+    // Servers accept connections from those with a higher id, so the copy of server 3 is the danger.
+    const voter = production.server(3);
+    await voter.stop();
+    const leader = await production.leader();
+    voter.start();
+    await voter.serves();
+
+    // The operator has changed only the server's own line, because those ports are in use.
+    const stray = tests.server(voter.id);
+    setMembers([stray], voters(production.servers.map((it) => (it === voter ? stray : it))));
+    await shell(stray, `zoetrope backup --once ${leader.dataDir} backup`);
+    await type(stray, "Make a test ensemble from production's data");
+
+    voter.log = "";
+    stray.start();
+    await expect.poll(() => leader.log, { timeout: 20_000 }).toContain("FOREIGN_SERVER");
+    await create(voter, "later");
+    expect(await stray.mode()).toBeNull();
+    expect(voter.log).not.toContain("the leader is lost");
+
+    // With the right addresses, it forms an ensemble with another server of the same name.
+    await stray.stop();
+    const second = tests.server(leader.id);
+    setMembers(tests.servers, voters(tests.servers));
+    await type(second, "Make a test ensemble from production's data");
+    stray.start();
+    second.start();
+    await expectEverywhere(tests, NODES);
+  });
+
   test("observers on new hosts become the voters, and a session survives", async () => {
     await using ensemble = await startEnsemble({
       servers: 5,

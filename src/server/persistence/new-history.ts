@@ -59,6 +59,8 @@ export interface NewHistoryOptions {
   readonly database: Database;
   /** The first zxid of the new history, from `firstZxidAfter`. */
   readonly zxid: Zxid;
+  /** The id of the new ensemble. Without one, its servers choose it in their first election. */
+  readonly ensembleId?: string | null;
   readonly environment: Environment;
 }
 
@@ -70,7 +72,8 @@ export function removeEphemerals(database: Database, zxid: Zxid): void {
 }
 
 /** Writes the epoch files and the first snapshot of the new history. */
-export function* beginHistory({ disk, database, zxid, environment }: NewHistoryOptions): Job {
+export function* beginHistory(options: NewHistoryOptions): Job {
+  const { disk, database, zxid, ensembleId = null, environment } = options;
   const epochs = new EpochFiles(disk);
 
   // No session continues: its client would rely on locks, watches and values of a history that no
@@ -86,8 +89,8 @@ export function* beginHistory({ disk, database, zxid, environment }: NewHistoryO
   // as a restored one, and cannot win an election with the new epoch.
   yield* epochs.store("acceptedEpoch", epochOf(zxid));
   yield* epochs.store("currentEpoch", epochOf(zxid), "restored");
-  yield* writeSnapshot({ disk, database, environment, digestEnabled: true });
+  yield* writeSnapshot({ disk, database, environment, ensembleId, digestEnabled: true });
 
-  // The servers of the new history choose an id of their own.
+  // The old id must not stay. If the snapshot has a new one, the server stores that at its start.
   yield* remove(disk, "snap", IDENTITY_FILE);
 }

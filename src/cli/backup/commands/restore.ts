@@ -47,6 +47,11 @@ export const restoreCommandLine = commandLine(
     "the epoch of the new history: the same for all servers, and above every epoch that " +
       "clients have seen; default: the last one in the backup plus 1000",
   )
+  .option(
+    "--separate-ensemble <name>",
+    "for a test ensemble: its servers ignore every ensemble that was not restored under this " +
+      "name, whatever their zoo.cfg says",
+  )
   .optionsGroup("With --into:")
   .option(
     "--replace",
@@ -86,12 +91,15 @@ export async function restore(backup: string, options: Options): Promise<number>
 
   if (to !== undefined) {
     const firstZxid = firstZxidAfter(await source.directory.lastZxid(), options.epoch);
-    await restoreToDirectory(to, firstZxid, database, only, backup);
+    await restoreToDirectory(to, firstZxid, database, options, backup);
 
-    printLine(
-      "An ensemble continues from this tree only if you restore all its servers before you start " +
-        "one. A restored server that finds the others running takes their data instead.",
-    );
+    if (options.separateEnsemble === undefined) {
+      printLine(
+        "An ensemble continues from this tree only if you restore all its servers before you " +
+          "start one. A restored server that finds the others running joins them, and takes " +
+          "their data instead. For a test server, prevent that with --separate-ensemble.",
+      );
+    }
     if (options.epoch === undefined) {
       printLine(
         "If servers have already run on an earlier restore of this backup, " +
@@ -124,6 +132,9 @@ function checkOptions(options: Options): void {
   if (to === undefined && options.epoch !== undefined) {
     throw new Refusal("--epoch is for --to, not for --into.");
   }
+  if (to === undefined && options.separateEnsemble !== undefined) {
+    throw new Refusal("--separate-ensemble is for --to, not for --into.");
+  }
 
   if (pathProblem(only) !== null) {
     throw new Refusal(`--only is the path of a node, such as /app, not ${only}.`);
@@ -135,7 +146,7 @@ async function restoreToDirectory(
   to: string,
   zxid: Zxid,
   database: Database,
-  subtree: string,
+  { only: subtree, separateEnsemble: ensembleName }: Options,
   backup: string,
 ): Promise<void> {
   const dirs = makePrivate(to);
@@ -143,7 +154,14 @@ async function restoreToDirectory(
 
   try {
     await using target = openDirectory(dirs);
-    await writeNewDirectory({ database, subtree, zxid, target: target.directory, environment });
+    await writeNewDirectory({
+      database,
+      subtree,
+      zxid,
+      ensembleName,
+      target: target.directory,
+      environment,
+    });
     await removeMarks(dirs);
     printLine(`${to} is ready; its history begins with ${formatZxid(zxid)}, without sessions.`);
   } finally {
