@@ -1,5 +1,5 @@
 /** Many manifests keep only dataDir, so that each new pod has an empty dataLogDir. */
-import { renameSync, rmSync } from "node:fs";
+import { cpSync, renameSync, rmSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { startEnsemble } from "../../harness/processes/ensemble.ts";
 import type { ServerProcess } from "../../harness/processes/server-process.ts";
@@ -41,6 +41,7 @@ describe("servers that lose their logs", { timeout: 120_000 }, () => {
       server.start();
       await ensemble.serves();
     }
+    expect(ensemble.logs).not.toContain("COMMITTED_TXNS_LOST");
 
     await ensemble.stopAll();
     ensemble.startAll();
@@ -80,6 +81,32 @@ describe("servers that lose their logs", { timeout: 120_000 }, () => {
     ensemble.startAll();
     await ensemble.serves();
     expect(await hasIt(loser)).toBe(true);
+  });
+
+  test("raise an alarm if the others come back without a committed write", async () => {
+    await using ensemble = await three();
+    const [loser, ...others] = ensemble.servers as [ServerProcess, ...ServerProcess[]];
+    const volumes = others.flatMap((server) => [server.filesDir, logOf(server)]);
+
+    await ensemble.stopAll();
+    for (const volume of volumes) cpSync(volume, `${volume}-old`, { recursive: true });
+    ensemble.startAll();
+    await ensemble.serves();
+    await write(loser);
+
+    // A server that is killed has recorded what was committed half a tick earlier.
+    await sleep(1500);
+    await unmount(loser);
+    await ensemble.stopAll();
+    for (const volume of volumes) {
+      rmSync(volume, { recursive: true });
+      renameSync(`${volume}-old`, volume);
+    }
+
+    ensemble.startAll();
+    await ensemble.serves();
+    expect(await hasIt(loser)).toBe(false);
+    expect(loser.log).toContain("code=COMMITTED_TXNS_LOST");
   });
 
   test("all at once change nothing, and serve when the volumes are back", async () => {

@@ -15,7 +15,7 @@ import { constants } from "node:fs";
 import { type FileHandle, open, rename, stat, unlink } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import type { DiskArea, DiskEffect, DiskInput } from "../../common/io/disk-io.ts";
-import { COMMIT_MARK_FILE } from "../../server/persistence/commit-mark.ts";
+import { COMMIT_MARK_COPY, COMMIT_MARK_FILE } from "../../server/persistence/commit-mark.ts";
 import { isTemporary } from "../../server/persistence/file-names.ts";
 import { createDirectory, isErrno, listFiles } from "./directory-listing.ts";
 import { deflate, GunzipReader } from "./gzip.ts";
@@ -346,7 +346,8 @@ export class NodeDisk {
 
     // A backup by hard links (`cp -al`) must keep the mark of its time, since it gets no later
     // logs.
-    const opensMark = name === COMMIT_MARK_FILE && this.#files.get(path)?.writable !== true;
+    const isMark = name === COMMIT_MARK_FILE || name === COMMIT_MARK_COPY;
+    const opensMark = isMark && this.#files.get(path)?.writable !== true;
     if (opensMark && bytes.length > 0 && (await hasSecondName(path))) await unlinkIfThere(path);
 
     // If the file has been removed since its first write, a new one would begin with a hole.

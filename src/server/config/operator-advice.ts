@@ -124,6 +124,18 @@ export function explainLoss(loss: Loss, origin: Origin, paths: ServerPaths): str
   return `${finding} ${cause} ${lastCopyAdvice(paths)}`;
 }
 
+/** For a repaired server whose leader's history ends at `kept`, or leaves its own there. */
+export function explainForgottenTxns(kept: Zxid, committed: Zxid, paths: ServerPaths): string {
+  return (
+    `Before its repair, this server knew that the transactions up to ${formatZxid(committed)} ` +
+    `were committed. Its leader lacks those after ${formatZxid(kept)}, so acknowledged writes ` +
+    "may be lost. If you have given them up with `zoetrope rejoin`, nothing needs to be done. " +
+    "Otherwise the other servers have come back with empty or older files. Check their volumes, " +
+    `and keep the files damaged-* in ${paths.dataDir}/version-2 and with the logs. Then follow ` +
+    '"Committed transactions are lost" in docs/guide/troubleshoot.md.'
+  );
+}
+
 function changesIn({ after }: { readonly after: Zxid | null }): string {
   return after === null ? "changes of nodes" : `changes of nodes after ${formatZxid(after)} and`;
 }

@@ -15,6 +15,9 @@
  * the logs, so a snapshot of their volume has both of one moment. And it says when it was written,
  * so it does not vouch for a file that was created later, which must be a copy. A copy that
  * overwrites an existing file is not recognized, and counts as damaged if it is shorter.
+ *
+ * If the logs have a volume of their own, the mark is lost with it. So a member also keeps a copy
+ * beside its snapshots. The copy vouches for no file. It only tells a damaged server what it had.
  */
 import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Environment } from "../../common/io/environment.ts";
@@ -23,6 +26,7 @@ import { logsOf, type StoredFile, snapshotsOf } from "./file-names.ts";
 import { type Job, readOrEmpty, remove, write } from "./job.ts";
 
 export const COMMIT_MARK_FILE = "lastCommitted";
+export const COMMIT_MARK_COPY = "lastCommitted.copy";
 
 /**
  * The file has two lines. The first has the zxid, the second the time of the write in ms since 1970
@@ -50,8 +54,8 @@ type Clock = Pick<Environment, "monotonicMs" | "wallMs">;
 
 const ENSEMBLE_RATE: RateLimit = { refillMs: 100, burst: 500, minIntervalMs: 10 };
 
-/** A standalone server needs the mark only to tell damage from a torn write. */
-const STANDALONE_RATE: RateLimit = { refillMs: 200, burst: 25, minIntervalMs: 200 };
+/** For a mark that matters only after damage: that of a standalone server, and the copy. */
+const SLOW_RATE: RateLimit = { refillMs: 200, burst: 25, minIntervalMs: 200 };
 
 /** The zxid in the content of the file; NO_ZXID if the file is incomplete or damaged. */
 export function parseCommitMark(bytes: Buffer): Zxid {
@@ -93,8 +97,15 @@ function vouchesFor(content: Buffer, { logFiles, snapFiles }: HistoryFiles): boo
   return !isCopy(holder);
 }
 
+/** The zxid in the copy of the mark; NO_ZXID if it cannot be read. */
+export function* readMarkCopy(disk: DiskClient): Job<Zxid> {
+  return parseCommitMark(yield* readOrEmpty(disk, "snap", COMMIT_MARK_COPY, FILE_BYTES));
+}
+
 export class CommitMark {
   readonly #disk: DiskClient;
+  readonly #area: "snap" | "log";
+  readonly #file: string;
   readonly #rate: RateLimit;
   #readZxid: Zxid = NO_ZXID;
   #writtenZxid: Zxid = NO_ZXID;
@@ -105,9 +116,11 @@ export class CommitMark {
   /** The state of the token bucket: it is empty until this time. */
   #nextTokenMs = Number.NEGATIVE_INFINITY;
 
-  constructor(disk: DiskClient, { isStandalone = false } = {}) {
+  constructor(disk: DiskClient, { isStandalone = false, isCopy = false } = {}) {
     this.#disk = disk;
-    this.#rate = isStandalone ? STANDALONE_RATE : ENSEMBLE_RATE;
+    this.#area = isCopy ? "snap" : "log";
+    this.#file = isCopy ? COMMIT_MARK_COPY : COMMIT_MARK_FILE;
+    this.#rate = isStandalone || isCopy ? SLOW_RATE : ENSEMBLE_RATE;
   }
 
   /** The mark as it was last read or written; NO_ZXID if it is unknown. */
@@ -129,7 +142,7 @@ export class CommitMark {
     this.#isMissing = !files.logFiles.some(({ name }) => name === COMMIT_MARK_FILE);
     if (this.#isMissing) return this.zxid;
 
-    const content = yield* readOrEmpty(this.#disk, "log", COMMIT_MARK_FILE, FILE_BYTES);
+    const content = yield* readOrEmpty(this.#disk, this.#area, this.#file, FILE_BYTES);
     this.#readZxid = parseCommitMark(content);
 
     return vouchesFor(content, files) ? this.zxid : this.#writtenZxid;
@@ -140,7 +153,7 @@ export class CommitMark {
     if (!this.#isMissing) return;
 
     this.#isMissing = false;
-    this.#disk.write("log", COMMIT_MARK_FILE, 0, [], { sync: true }, () => {});
+    this.#disk.write(this.#area, this.#file, 0, [], { sync: true }, () => {});
   }
 
   /**
@@ -166,7 +179,7 @@ export class CommitMark {
     this.#isMissing = false;
 
     const bytes = [encode(zxid, clock.wallMs(), "running")];
-    this.#disk.write("log", COMMIT_MARK_FILE, 0, bytes, { sync }, () => {
+    this.#disk.write(this.#area, this.#file, 0, bytes, { sync }, () => {
       this.#isWriting = false;
     });
   }
@@ -176,7 +189,7 @@ export class CommitMark {
     this.#writtenZxid = zxid;
 
     const bytes = [encode(zxid, clock.wallMs(), "stopped")];
-    this.#disk.write("log", COMMIT_MARK_FILE, 0, bytes, { sync: false }, () => {});
+    this.#disk.write(this.#area, this.#file, 0, bytes, { sync: false }, () => {});
   }
 
   /** Lets the next write pass the rate limit, so that the mark does not lag for long. */
@@ -189,7 +202,7 @@ export class CommitMark {
     if (this.zxid === NO_ZXID) return;
 
     const options = { sync: true, retryOnFullDisk: true };
-    yield* write(this.#disk, "log", COMMIT_MARK_FILE, 0, [], options);
+    yield* write(this.#disk, this.#area, this.#file, 0, [], options);
   }
 
   /** To be called when the file is set aside or removed. */
@@ -207,6 +220,6 @@ export class CommitMark {
     if (this.zxid <= zxid) return;
 
     this.forget();
-    yield* remove(this.#disk, "log", COMMIT_MARK_FILE);
+    yield* remove(this.#disk, this.#area, this.#file);
   }
 }

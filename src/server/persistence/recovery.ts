@@ -31,7 +31,12 @@ import { ChartRunner } from "../../common/charts/chart-runner.ts";
 import type { ChartStepListener } from "../../common/charts/chart-trace.ts";
 import type { Environment, Logger } from "../../common/io/environment.ts";
 import type { Database } from "../tree/database.ts";
-import { COMMIT_MARK_FILE, type CommitMark } from "./commit-mark.ts";
+import {
+  COMMIT_MARK_COPY,
+  COMMIT_MARK_FILE,
+  type CommitMark,
+  readMarkCopy,
+} from "./commit-mark.ts";
 import type { DiskClient } from "./disk-client.ts";
 import { EPOCH_ENDS_FILE, readEpochEnds } from "./epoch-ends.ts";
 import { ACCEPTED_COPY, type EpochFiles, type EpochRead, filesOf } from "./epoch-files.ts";
@@ -111,6 +116,9 @@ interface RecoveryFindings {
 
   /** null unless a member has a standalone or a restored history, or `examinesHistory` is set. */
   readonly ownHistory: HistoryEnd | null;
+
+  /** The last txn that a damaged history is known to have had committed; otherwise NO_ZXID. */
+  readonly hadCommitted: Zxid;
 
   /** The snapshot that the history begins with, and the id of the ensemble in it. */
   readonly snapshot: { readonly name: string | null; readonly ensembleId: string | null };
@@ -693,7 +701,8 @@ export class Recovery {
 
   *#finish(result: RecoveryResult): Job {
     const { epochs, mark, config, recovered } = this.#options;
-    if (result.damage !== null) this.#logDamage(result.damage);
+    const hadCommitted = result.damage === null ? NO_ZXID : yield* this.#lastKnownCommit();
+    if (result.damage !== null) this.#logDamage(result.damage, hadCommitted);
 
     // Without a mark, this member would take its first txns for committed ones, and refuse a leader
     // that rightly removes them.
@@ -719,6 +728,7 @@ export class Recovery {
       epochMetadata: this.#epochMetadata,
       commits: hasHistory && config.epochFiles ? this.#commits : null,
       ownHistory: hasHistory ? this.#ownHistory : null,
+      hadCommitted,
       snapshot: this.#snapshot,
       logs: this.#logs,
     });
@@ -732,8 +742,16 @@ export class Recovery {
     return { ...failure, wholeUpTo: this.#options.database.lastProcessedZxid };
   }
 
-  #logDamage({ code, message, file, offset }: StorageFailure): void {
-    const { zxid } = this.#options.mark;
+  /** The mark may have been lost with the logs, or replaced by an older one. */
+  *#lastKnownCommit(): Job<Zxid> {
+    const { disk, mark } = this.#options;
+    const inCopy = this.#snapFileNames.has(COMMIT_MARK_COPY) ? yield* readMarkCopy(disk) : NO_ZXID;
+
+    return Math.max(mark.zxid, inCopy) as Zxid;
+  }
+
+  /** @param zxid the last txn that is known to have been committed */
+  #logDamage({ code, message, file, offset }: StorageFailure, zxid: Zxid): void {
     const extent =
       zxid === NO_ZXID ? "" : ` It had the transactions up to at least ${formatZxid(zxid)}.`;
     const remedy =

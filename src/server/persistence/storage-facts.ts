@@ -54,6 +54,8 @@ export type StorageFact =
       readonly commits?: KnownCommits;
       /** For a member with a standalone or a restored history, and after `examineHistory`. */
       readonly ownHistory?: HistoryEnd;
+      /** With `damaged`: the last txn that the lost history is known to have had committed. */
+      readonly hadCommitted?: Zxid;
     }
   /** Everything appended up to this zxid is durable. Sent once per group, in order. */
   | { readonly type: "LOG_APPENDED"; readonly upTo: Zxid }

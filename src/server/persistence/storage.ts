@@ -23,7 +23,7 @@ import {
   type StorageEffect,
   type StorageJob,
 } from "../../../spec/storage/storage.machine.ts";
-import { NO_EPOCH, type Zxid } from "../../../spec/vocabulary.ts";
+import { NO_EPOCH, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { unreachable } from "../../common/assert.ts";
 import type { ChartStepListener } from "../../common/charts/chart-trace.ts";
 import type { DiskEffect } from "../../common/io/disk-io.ts";
@@ -162,10 +162,12 @@ export class Storage {
     this.#logWriter = writer;
     this.#epochFiles = epochFiles;
     this.#mark = new CommitMark(this.disk, { isStandalone: !config.epochFiles });
+    const copiesMark = config.epochFiles && config.separateLogDir;
 
     this.log = new TxnLog(services, {
       writer,
       mark: this.#mark,
+      markCopy: copiesMark ? new CommitMark(this.disk, { isCopy: true }) : null,
       tracer: this.#tracer,
       awaitedWrite: () => this.health.awaitedWrite,
     });
@@ -342,7 +344,7 @@ export class Storage {
 
     const recovered: RecoveryOptions["recovered"] = (result, found) => {
       const { lastZxid, currentEpoch, acceptedEpoch, damage } = result;
-      const { epochMetadata, commits, ownHistory, snapshot, logs } = found;
+      const { epochMetadata, commits, ownHistory, hadCommitted, snapshot, logs } = found;
       counters?.recoveryMs.add(Math.floor(environment.monotonicMs() - sinceMs));
       counters?.recoveredTxns.add(replayedTxns);
       if (setsAside) this.#filesSetAside();
@@ -365,6 +367,7 @@ export class Storage {
         ...(epochMetadata === null ? {} : { epochMetadata }),
         ...(commits === null ? {} : { commits }),
         ...(ownHistory === null ? {} : { ownHistory }),
+        ...(hadCommitted === NO_ZXID ? {} : { hadCommitted }),
       });
     };
 

@@ -21,6 +21,7 @@ import {
 } from "../../../spec/ensemble/histories.ts";
 import { decidedId } from "../../../spec/ensemble/identity.ts";
 import {
+  counterOf,
   type Epoch,
   epochOf,
   formatZxid,
@@ -33,6 +34,7 @@ import type { ServerConfig } from "../config/config.ts";
 import {
   commandFor,
   explainFailure,
+  explainForgottenTxns,
   explainLoss,
   lastCopyAdvice,
   refusalToRunStandalone,
@@ -78,6 +80,9 @@ export class OwnHistory implements RoleHistory {
 
   #isFirstRecovery = true;
 
+  /** The last committed txn of a damaged history, until a leader's history has replaced it. */
+  #hadCommitted: Zxid | null = null;
+
   /** The servers that this one does not vote for, and until when in monotonic ms. */
   readonly #avoided = new Map<ServerId, number>();
 
@@ -104,9 +109,11 @@ export class OwnHistory implements RoleHistory {
     return this.#examined?.origin ?? "ensemble";
   }
 
-  recovered({ ownHistory, epochMetadata, lastZxid }: RecoveredFact): string | null {
+  recovered(fact: RecoveredFact): string | null {
+    const { ownHistory, epochMetadata, lastZxid, hadCommitted } = fact;
     const { config, storage } = this.#options;
     const metadata = epochMetadata ?? null;
+    this.#hadCommitted = hadCommitted ?? this.#hadCommitted;
 
     if (!config.standalone) {
       this.#takeRecovered(ownHistory ?? null, lastZxid);
@@ -221,6 +228,30 @@ export class OwnHistory implements RoleHistory {
 
     if (!isKnown) storage.examineHistory();
     return !isKnown;
+  }
+
+  checkRepair(epoch: Epoch, { isObserver }: { readonly isObserver: boolean }): void {
+    const { config, storage, replica, logger } = this.#options;
+    const committed = this.#hadCommitted;
+    this.#hadCommitted = null;
+
+    // The start of an epoch is no txn. Without fsync, the operator has accepted such losses.
+    if (committed === null || counterOf(committed) === 0 || !config.forceSync) return;
+
+    // An observer may learn from a follower that has not got the latest txns of this epoch yet.
+    if (isObserver && epochOf(committed) >= epoch) return;
+
+    // The leader may have sent txns that this server has logged and not applied yet.
+    const { lineage, lastProcessedZxid } = replica.database;
+    const last = Math.max(lastProcessedZxid, storage.log.lastAppended);
+    const kept = Math.min(lineage.lastUpTo(committed), last) as Zxid;
+    if (kept === committed) return;
+
+    logger({
+      level: "error",
+      message: explainForgottenTxns(kept, committed, config),
+      data: { code: "COMMITTED_TXNS_LOST" },
+    });
   }
 
   explainLoss(loss: Loss): string {

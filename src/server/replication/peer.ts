@@ -700,6 +700,7 @@ export class Peer implements ReconfigurablePeer {
     election.established(epoch);
 
     learnerOf(roles).open();
+    services.history?.checkRepair(epoch, { isObserver: chart.matches("observing") });
   }
 
   #closeLearner(): void {

@@ -183,6 +183,12 @@ export interface RoleHistory {
   accepted(): void;
 
   /**
+   * This server has caught up with its leader. If it has been repaired, it raises an alarm unless
+   * it has got back every txn that it knew to be committed.
+   */
+  checkRepair(epoch: Epoch, options: { readonly isObserver: boolean }): void;
+
+  /**
    * Finds out how a learner's history relates to this server's. That may need the disk, but `done`
    * may also be called at once.
    * @returns a function that cancels the comparison

@@ -20,6 +20,8 @@ import type { LogWriter } from "./log-writer.ts";
 export interface TxnLogOptions {
   readonly writer: LogWriter;
   readonly mark: CommitMark;
+  /** null if the logs have no directory of their own, or nobody could repair this server. */
+  readonly markCopy: CommitMark | null;
   readonly tracer: Tracer | null;
   /** A number that identifies the write that waits for the disk; null if none waits. */
   readonly awaitedWrite: () => number | null;
@@ -36,6 +38,7 @@ export class TxnLog {
   readonly #chart: StorageChart;
   readonly #writer: LogWriter;
   readonly #mark: CommitMark;
+  readonly #markCopy: CommitMark | null;
   readonly #tracer: Tracer | null;
   readonly #awaitedWrite: () => number | null;
 
@@ -54,6 +57,7 @@ export class TxnLog {
     this.#chart = services.chart;
     this.#writer = options.writer;
     this.#mark = options.mark;
+    this.#markCopy = options.markCopy;
     this.#tracer = options.tracer;
     this.#awaitedWrite = options.awaitedWrite;
   }
@@ -82,6 +86,11 @@ export class TxnLog {
     const { disk, environment } = this.#services;
     if (disk.isFull) disk.retry();
     if (this.#writer.unwritten > 0) this.#writer.flush();
+
+    // The copy says nothing about this disk, so it need not wait until the txn is durable here.
+    if (this.#markCopy !== null && this.#chart.isOpen) {
+      this.#markCopy.write(this.#committed, true, environment);
+    }
 
     if (this.#committed <= this.#mark.zxid || !this.#chart.matches("open.ready")) return;
 
@@ -123,6 +132,7 @@ export class TxnLog {
     const zxid = Math.max(committed, this.#mark.zxid) as Zxid;
     if (zxid > 0 && this.#chart.matches("open.ready")) {
       this.#mark.writeLast(zxid, this.#services.environment);
+      this.#markCopy?.writeLast(zxid, this.#services.environment);
     }
   }
 
