@@ -55,6 +55,12 @@ export function includes(history: History, part: History): boolean {
   return false;
 }
 
+/** Whether the last change has removed a node. A tree does not show which txn has done that. */
+export function endsWithRemoval({ before, nodes, lock }: History): boolean {
+  if (before === null) return false;
+  return nodes.length < before.nodes.length || (lock === null && before.lock !== null);
+}
+
 /** The beginning of a history, up to the change with this zxid. */
 export function upTo(history: History, zxid: number): History {
   return history.zxid <= zxid || history.before === null ? history : upTo(history.before, zxid);

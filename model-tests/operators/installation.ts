@@ -307,6 +307,7 @@ export class Installation {
         wasInFirstElection: areTogether,
         serves: await this.historyAt(host),
         isAhead: host.output.includes("code=OTHER_HISTORY"),
+        hasReportedLoss: host.output.includes("code=COMMITTED_TXNS_LOST"),
       });
     }
     return observations;
@@ -334,7 +335,13 @@ export class Installation {
       const lacksOldLogs =
         before.lacksOldLogs || before.atLeast !== served || before.kind === "damaged";
 
-      const history = { atLeast: served, atMost: served, voters: this.config.voters, line };
+      const history = {
+        atLeast: served,
+        atMost: served,
+        knowsOf: EMPTY,
+        voters: this.config.voters,
+        line,
+      };
       this.learn(host, { ...history, ensemble, kind: "committed", hasRunAlone, lacksOldLogs });
       this.#intact.add(host);
     }
@@ -407,8 +414,10 @@ export class Installation {
       throw new Violation("NoLostWrite", `salvage drops ${describe(lost.atLeast)} without a word`);
     }
 
+    // By serving, the members have founded an ensemble with an id of its own.
+    const ensemble = this.config === STANDALONE ? null : ++this.#foundings;
     const content = { ...NOTHING, atLeast: salvaged, atMost: salvaged, lacksOldLogs: true };
-    for (const host of members) this.touch(host, content);
+    for (const host of members) this.touch(host, { ...content, ensemble });
   }
 
   /** Does nothing for Apache ZooKeeper, whose servers do not remember their voters. */

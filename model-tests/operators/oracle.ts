@@ -3,7 +3,7 @@
  * changes each directory really holds, so it can fail both a lost write and a refusal that has
  * protected nothing (the two rules of spec/ensemble/histories.ts).
  */
-import { describe, EMPTY, type History, includes } from "./history.ts";
+import { describe, EMPTY, endsWithRemoval, type History, includes } from "./history.ts";
 
 /** The truth about the files of one host, or of a copy. */
 export interface Content {
@@ -12,6 +12,9 @@ export interface Content {
    */
   readonly atLeast: History;
   readonly atMost: History;
+
+  /** Damaged files no longer have this history, but still say that it was committed. */
+  readonly knowsOf: History;
 
   /** The same number for all files that come from one founding of an ensemble; null without one. */
   readonly ensemble: number | null;
@@ -45,6 +48,7 @@ export interface Content {
 export const NOTHING: Content = {
   atLeast: EMPTY,
   atMost: EMPTY,
+  knowsOf: EMPTY,
   ensemble: null,
   line: null,
   kind: "committed",
@@ -72,6 +76,9 @@ export interface Observation {
 
   /** Whether it has reported that it comes from a later epoch than its leader. */
   readonly isAhead: boolean;
+
+  /** Whether it has reported that its leader lacks txns which were committed. */
+  readonly hasReportedLoss: boolean;
 }
 
 /** A broken promise. `rule` names it. */
@@ -104,6 +111,7 @@ export function judge(servers: readonly Observation[], acknowledged: History): H
       checkRefusal(server, servers, served);
     } else {
       checkNothingLost(server, served);
+      checkLossIsReported(server, served);
     }
   }
   return served;
@@ -210,6 +218,16 @@ function checkNothingLost({ id, content }: Observation, served: History): void {
   );
 }
 
+/** A damaged server takes any leader's history, but it must say so if that lacks a write. */
+function checkLossIsReported({ id, content, hasReportedLoss }: Observation, served: History): void {
+  if (hasReportedLoss || includes(served, content.knowsOf)) return;
+
+  throw new Violation(
+    "LossIsReported",
+    `server ${id} knew of ${describe(content.knowsOf)}, and silently serves ${describe(served)}`,
+  );
+}
+
 function checkRefusal(server: Observation, servers: readonly Observation[], served: History): void {
   const { id, content, isAhead } = server;
   const serving = servers.filter(({ serves }) => serves !== null).map((one) => one.content);
@@ -220,7 +238,7 @@ function checkRefusal(server: Observation, servers: readonly Observation[], serv
     content.ensemble !== null && serving.every((it) => it.ensemble !== content.ensemble);
   // A copy that the leader cannot tell from another history must wait for its operator.
   const possibleLeaders = serving.filter(({ atMost }) => includes(atMost, served));
-  const isInDoubt = hasGoneOnAlone(content) && possibleLeaders.some((it) => it.lacksOldLogs);
+  const isInDoubt = hasGoneOnAlone(content) && possibleLeaders.some((it) => lackProof(content, it));
 
   const awaitsOthers = content.voters.some((voter) => servers.every(({ id }) => id !== voter));
 
@@ -262,11 +280,21 @@ function mayFollow(content: Content, leader: Content): boolean {
     [content, leader],
     [leader, content],
   ].some(([one, other]) => one!.kind === "restored" && other!.ensemble !== null);
-  const isInDoubt = [content, leader].some(hasGoneOnAlone) && leader.lacksOldLogs;
+  const isInDoubt = [content, leader].some(hasGoneOnAlone) && lackProof(content, leader);
 
-  return (
-    includes(leader.atLeast, content.atMost) && !areForeign && !isRestoreHalfDone && !isInDoubt
-  );
+  // A server that has run apart may win every election with its sessions, although it lacks
+  // changes. Only a standalone server that never had a node knows that it has nothing to offer.
+  const hasNothingToKeep = content.hasRunAlone && content.atMost === EMPTY;
+  const hasRunApart = hasGoneOnAlone(content) && content.line !== leader.line && !hasNothingToKeep;
+  const mayOutvote = hasRunApart && !includes(content.atLeast, leader.atMost);
+
+  const isHindered = areForeign || isRestoreHalfDone || isInDoubt || mayOutvote;
+  return includes(leader.atLeast, content.atMost) && !isHindered;
+}
+
+/** Whether the logs may be gone that show that the leader has the learner's last change. */
+function lackProof(learner: Content, leader: Content): boolean {
+  return leader.lacksOldLogs || (learner.lacksOldLogs && endsWithRemoval(learner.atMost));
 }
 
 /** As a standalone server, or as an ensemble of one. */

@@ -403,7 +403,9 @@ export const PROCEDURES: readonly Procedure[] = [
         const end = log!.bytes.findLastIndex((byte) => byte !== 0);
         log!.bytes[installation.random.int(Math.max(16, end - 300), end)]! ^= 4;
         host.overwrite(log!);
-        installation.touch(host, { atLeast: EMPTY, kind: "damaged" });
+
+        const knowsOf = installation.contentOf(host).atLeast;
+        installation.touch(host, { atLeast: EMPTY, knowsOf, kind: "damaged" });
       }
     },
   },
@@ -434,6 +436,30 @@ export const PROCEDURES: readonly Procedure[] = [
       installation.note(`copy ${host.id} by cp`);
       const files = readAll(host, host.files());
       installation.copies.push({ by: "cp", files, content: installation.contentOf(host) });
+    },
+  },
+  {
+    name: "start a test server with production's addresses",
+    weight: 1,
+    needsCommands: true,
+    isPossible: (installation) =>
+      !isStandalone(installation) && isAtRest(installation) && installation.spareHosts.length > 0,
+    async run(installation) {
+      const { commands, config, random, site } = installation;
+      const host = random.pick(installation.spareHosts);
+      const copy = await takeCopy(installation);
+      installation.note(`restore that copy to ${host.id} for tests, and start it`);
+
+      installation.wipe(host);
+      required(await commands.restore(host, copy.files, "tests"));
+      host.start({ ...config, observers: [host.id] });
+      await site.sleep(1500);
+
+      if (await host.serves()) {
+        throw new Violation("TestsStayApart", `the test server ${host.id} has joined production`);
+      }
+      await installation.stop([host]);
+      installation.wipe(host);
     },
   },
   {

@@ -210,13 +210,14 @@ const COMMANDS: Commands = {
     }));
   },
 
-  restore(host, backup) {
+  restore(host, backup, ensembleName) {
     const { dataDir } = host as ProcessHost;
     const source = (host as ProcessHost).scratchDirectory();
     mkdirSync(join(source, "version-2"));
     for (const { name, bytes } of backup) writeFileSync(join(source, "version-2", name), bytes);
 
-    return run("restore", source, "--to", dataDir);
+    const separate = ensembleName === undefined ? [] : ["--separate-ensemble", ensembleName];
+    return run("restore", source, "--to", dataDir, ...separate);
   },
 
   salvage(hosts, from) {

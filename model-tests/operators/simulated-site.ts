@@ -198,7 +198,7 @@ function commandsOf({ clock, random }: ScenarioEnsemble): Commands {
       }));
     },
 
-    restore: (host, backup) =>
+    restore: (host, backup, ensembleName) =>
       answerOf(async () => {
         const disk = emptyDisk();
         for (const { area, name, bytes } of backup) disk.put(area, name, bytes, clock.wallMs);
@@ -208,6 +208,7 @@ function commandsOf({ clock, random }: ScenarioEnsemble): Commands {
           database: (await source.treeAt(null)).database,
           subtree: "/",
           zxid: firstZxidAfter(await source.lastZxid()),
+          ensembleName,
           target: open(host),
           environment,
         });

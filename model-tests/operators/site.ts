@@ -67,8 +67,11 @@ export interface Commands {
   purge(host: Host): Promise<Answer>;
   backup(host: Host): Promise<readonly CopiedFile[]>;
 
-  /** `restore --to` the emptied directories of this host. */
-  restore(host: Host, backup: readonly CopiedFile[]): Promise<Answer>;
+  /**
+   * `restore --to` the emptied directories of this host.
+   * @param ensembleName for `--separate-ensemble`
+   */
+  restore(host: Host, backup: readonly CopiedFile[], ensembleName?: string): Promise<Answer>;
 
   /** `salvage --apply` with the zoo.cfg files of these hosts. */
   salvage(hosts: readonly Host[], from?: Host): Promise<Answer>;
