@@ -63,6 +63,9 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
   /** Zoetrope or Apache. A change takes effect at the next start. */
   kind: ServerKind;
 
+  /** What the file `myid` says at the next start; by default, `id`. */
+  myid: number;
+
   /** Runs the server under another program, such as a tracer. */
   wrap = (launch: Launch): Launch => launch;
 
@@ -90,6 +93,7 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
   constructor(options: ServerProcessOptions) {
     super();
     this.id = options.ports.id;
+    this.myid = this.id;
     this.ports = options.ports;
     this.clientPort = options.ports.client;
     this.directory = options.directory;
@@ -241,7 +245,7 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
 
     mkdirSync(this.dataDir, { recursive: true });
     writeFileSync(file, this.#zooCfg);
-    writeFileSync(join(this.dataDir, "myid"), `${this.id}\n`);
+    writeFileSync(join(this.dataDir, "myid"), `${this.myid}\n`);
     this.#configWritten = true;
     return file;
   }

@@ -207,6 +207,35 @@ async function runAlone(installation: Installation, host: Host): Promise<void> {
   });
 }
 
+/** Restores a backup as the guide says for a test server, and starts it with a voter's zoo.cfg. */
+async function restoreForTests(
+  installation: Installation,
+  host: Host,
+  backup: Copy,
+): Promise<void> {
+  const { commands, config, members, site } = installation;
+  if (config === STANDALONE) return;
+
+  // Servers accept connections only from higher ids, so this is the voter that it could replace.
+  const myid = Math.max(...config.voters);
+  installation.note(`restore that copy to ${host.id} for tests, and start it as server ${myid}`);
+  installation.wipe(host);
+  required(await commands.restore(host, backup.files, "tests"));
+
+  const lostLeaders = () =>
+    members.flatMap(({ output }) => output.match(/the leader is lost/g) ?? []).length;
+  const lostBefore = lostLeaders();
+  host.start({ ...config, myid });
+  await site.sleep(3000);
+
+  if ((await host.serves()) || lostLeaders() > lostBefore) {
+    throw new Violation("TestsStayApart", `the test server on ${host.id} has disturbed production`);
+  }
+
+  await host.stop("SIGKILL");
+  installation.wipe(host);
+}
+
 // ---- the procedures
 
 export const PROCEDURES: readonly Procedure[] = [
@@ -425,7 +454,7 @@ export const PROCEDURES: readonly Procedure[] = [
     async run(installation) {
       const host = installation.random.pick(installation.spareHosts);
       const original = await takeCopy(installation);
-      if (original.by === "zoetrope backup") return;
+      if (original.by === "zoetrope backup") return restoreForTests(installation, host, original);
 
       installation.note(`put that copy onto ${host.id}`);
       installation.wipe(host);
@@ -436,30 +465,6 @@ export const PROCEDURES: readonly Procedure[] = [
       installation.note(`copy ${host.id} by cp`);
       const files = readAll(host, host.files());
       installation.copies.push({ by: "cp", files, content: installation.contentOf(host) });
-    },
-  },
-  {
-    name: "start a test server with production's addresses",
-    weight: 1,
-    needsCommands: true,
-    isPossible: (installation) =>
-      !isStandalone(installation) && isAtRest(installation) && installation.spareHosts.length > 0,
-    async run(installation) {
-      const { commands, config, random, site } = installation;
-      const host = random.pick(installation.spareHosts);
-      const copy = await takeCopy(installation);
-      installation.note(`restore that copy to ${host.id} for tests, and start it`);
-
-      installation.wipe(host);
-      required(await commands.restore(host, copy.files, "tests"));
-      host.start({ ...config, observers: [host.id] });
-      await site.sleep(1500);
-
-      if (await host.serves()) {
-        throw new Violation("TestsStayApart", `the test server ${host.id} has joined production`);
-      }
-      await installation.stop([host]);
-      installation.wipe(host);
     },
   },
   {

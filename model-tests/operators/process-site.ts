@@ -95,9 +95,9 @@ class ProcessHost implements Host {
   }
 
   /** Writes the host's zoo.cfg and myid, as an operator does before a command or a start. */
-  configure({ voters, observers }: Members): void {
+  configure({ voters, observers, myid = this.id }: Members): void {
     const lineOf = (kind: "participant" | "observer") => (id: number) =>
-      serverLine(this.#all[id - 1]!.ports, kind);
+      serverLine({ ...this.#all[(id === myid ? this.id : id) - 1]!.ports, id }, kind);
 
     this.#server.configure((zooCfg) => {
       const lines = [
@@ -108,6 +108,7 @@ class ProcessHost implements Host {
       ];
       return `${lines.join("\n")}\n`;
     });
+    this.#server.myid = myid;
     this.#server.writeConfig();
   }
 

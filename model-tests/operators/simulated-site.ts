@@ -125,16 +125,17 @@ class SimulatedHost implements Host {
 
   link(): void {}
 
-  #configOf({ voters, observers }: Members): ServerConfig {
+  #configOf({ voters, observers, myid = this.id }: Members): ServerConfig {
+    const addressOf = (id: number) => `s${id === myid ? this.id : id}:2888:3888`;
     const lines = [
       "dataDir=/data",
       "clientPort=2181",
       `standaloneEnabled=${voters.length === 0}`,
       ...this.#settings,
-      ...voters.map((id) => `server.${id}=s${id}:2888:3888`),
-      ...observers.map((id) => `server.${id}=s${id}:2888:3888:observer`),
+      ...voters.map((id) => `server.${id}=${addressOf(id)}`),
+      ...observers.map((id) => `server.${id}=${addressOf(id)}:observer`),
     ];
-    return withMyId(parseConfig(lines.join("\n"), "zoo.cfg"), String(this.id)).config;
+    return withMyId(parseConfig(lines.join("\n"), "zoo.cfg"), String(myid)).config;
   }
 }
 

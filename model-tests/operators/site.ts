@@ -18,6 +18,9 @@ export interface CopiedFile extends FileName {
 export interface Members {
   readonly voters: readonly number[];
   readonly observers: readonly number[];
+
+  /** Set if the host poses as this member, whose line then has the host's own address. */
+  readonly myid?: number;
 }
 
 export interface SessionOptions {
