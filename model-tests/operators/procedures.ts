@@ -220,7 +220,7 @@ async function restoreForTests(
   const myid = Math.max(...config.voters);
   installation.note(`restore that copy to ${host.id} for tests, and start it as server ${myid}`);
   installation.wipe(host);
-  required(await commands.restore(host, backup.files, "tests"));
+  required(await commands.restore(host, backup.files, { isSeparate: true }));
 
   const lostLeaders = () =>
     members.flatMap(({ output }) => output.match(/the leader is lost/g) ?? []).length;

@@ -211,13 +211,13 @@ const COMMANDS: Commands = {
     }));
   },
 
-  restore(host, backup, ensembleName) {
+  restore(host, backup, options) {
     const { dataDir } = host as ProcessHost;
     const source = (host as ProcessHost).scratchDirectory();
     mkdirSync(join(source, "version-2"));
     for (const { name, bytes } of backup) writeFileSync(join(source, "version-2", name), bytes);
 
-    const separate = ensembleName === undefined ? [] : ["--separate-ensemble", ensembleName];
+    const separate = options?.isSeparate ? ["--separate-ensemble", "tests"] : [];
     return run("restore", source, "--to", dataDir, ...separate);
   },
 

@@ -199,7 +199,7 @@ function commandsOf({ clock, random }: ScenarioEnsemble): Commands {
       }));
     },
 
-    restore: (host, backup, ensembleName) =>
+    restore: (host, backup, options) =>
       answerOf(async () => {
         const disk = emptyDisk();
         for (const { area, name, bytes } of backup) disk.put(area, name, bytes, clock.wallMs);
@@ -209,7 +209,7 @@ function commandsOf({ clock, random }: ScenarioEnsemble): Commands {
           database: (await source.treeAt(null)).database,
           subtree: "/",
           zxid: firstZxidAfter(await source.lastZxid()),
-          ensembleName,
+          ensembleId: options?.isSeparate ? "0123456789abcdef" : null,
           target: open(host),
           environment,
         });

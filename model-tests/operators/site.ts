@@ -72,9 +72,13 @@ export interface Commands {
 
   /**
    * `restore --to` the emptied directories of this host.
-   * @param ensembleName for `--separate-ensemble`
+   * @param options.isSeparate whether to add `--separate-ensemble`
    */
-  restore(host: Host, backup: readonly CopiedFile[], ensembleName?: string): Promise<Answer>;
+  restore(
+    host: Host,
+    backup: readonly CopiedFile[],
+    options?: { readonly isSeparate: boolean },
+  ): Promise<Answer>;
 
   /** `salvage --apply` with the zoo.cfg files of these hosts. */
   salvage(hosts: readonly Host[], from?: Host): Promise<Answer>;

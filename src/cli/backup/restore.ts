@@ -3,7 +3,6 @@
  * the epoch files. The state becomes the initial history of an epoch after all those in the backup,
  * so the same backup can be continued; it then contains both histories in sequence.
  */
-import { createHash } from "node:crypto";
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import type { Environment } from "../../common/io/environment.ts";
 import { beginHistory } from "../../server/persistence/new-history.ts";
@@ -21,8 +20,8 @@ export interface RestoreOptions {
   readonly subtree: string;
   /** The beginning of the new history, from `firstZxidAfter`. */
   readonly zxid: Zxid;
-  /** With a name, the server never joins an ensemble that was not restored under that name. */
-  readonly ensembleName?: string | undefined;
+  /** With an id, the server ignores every ensemble that has another one, from its first start. */
+  readonly ensembleId?: string | null;
   /** Must contain neither logs nor snapshots. */
   readonly target: DataDirectory;
   readonly environment: Environment;
@@ -37,7 +36,7 @@ export async function writeNewDirectory({
   database,
   subtree,
   zxid,
-  ensembleName,
+  ensembleId = null,
   target,
   environment,
 }: RestoreOptions): Promise<void> {
@@ -47,13 +46,7 @@ export async function writeNewDirectory({
   }
 
   keepOnly(database, subtree);
-  const ensembleId = ensembleName === undefined ? null : idOf(ensembleName);
   await runJob(beginHistory({ disk: target.disk, database, zxid, ensembleId, environment }));
-}
-
-/** The servers of an ensemble are restored one by one, and must all get the same id. */
-function idOf(ensembleName: string): string {
-  return createHash("sha256").update(ensembleName).digest("hex").slice(0, 16);
 }
 
 /** Deletes all nodes except the subtree, its ancestors and the server's own nodes. */

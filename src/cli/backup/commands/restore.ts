@@ -3,6 +3,7 @@
  * running ensemble.
  */
 
+import { createHash } from "node:crypto";
 import { formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
 import { connect } from "../../../client/connect.ts";
 import { pathProblem } from "../../../client/operations.ts";
@@ -146,7 +147,7 @@ async function restoreToDirectory(
   to: string,
   zxid: Zxid,
   database: Database,
-  { only: subtree, separateEnsemble: ensembleName }: Options,
+  { only: subtree, separateEnsemble }: Options,
   backup: string,
 ): Promise<void> {
   const dirs = makePrivate(to);
@@ -158,7 +159,7 @@ async function restoreToDirectory(
       database,
       subtree,
       zxid,
-      ensembleName,
+      ensembleId: separateEnsemble === undefined ? null : idOf(separateEnsemble),
       target: target.directory,
       environment,
     });
@@ -167,6 +168,11 @@ async function restoreToDirectory(
   } finally {
     release();
   }
+}
+
+/** The servers of an ensemble are restored one by one, and must all get the same id. */
+function idOf(ensembleName: string): string {
+  return createHash("sha256").update(ensembleName).digest("hex").slice(0, 16);
 }
 
 /** `--into`: changes the nodes of a running ensemble, as its client. */
