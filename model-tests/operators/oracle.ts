@@ -197,7 +197,7 @@ function checkNotOutvoted(
   if (possibleWinners.every((winner) => winner.content.line === content.line)) {
     throw new Violation(
       "ElectionPrefersContinuation",
-      `${describe(served)} has won, although server ${id} continues it to ${describe(content.atLeast)}`,
+      `${describe(served)} has won, although server ${id} has ${describe(content.atLeast)}`,
     );
   }
 }

@@ -164,7 +164,7 @@ describe("the procedures of the page", { timeout: 120_000 }, () => {
     await using production = await filled(3, false);
     await using tests = await startEnsemble({ servers: 3, start: false });
 
-    // Servers accept connections from those with a higher id, so the copy of server 3 is the danger.
+    // Servers accept connections only from higher ids, so a copy of server 3 is the danger.
     const voter = production.server(3);
     await voter.stop();
     const leader = await production.leader();

@@ -127,8 +127,8 @@ export class OwnHistory implements RoleHistory {
     // its directory must say so.
     const hasBeenMember = metadata !== null || epochOf(lastZxid) > 0;
     if (hasBeenMember && originIn(metadata) === "ensemble") {
-      // An epoch may have no txn. With a lower epoch than before, this server would lose an election
-      // against the history that it continues.
+      // An epoch may have no txn. With a lower epoch than before, this server would lose an
+      // election against the history that it continues.
       const epoch = Math.max(storage.epochs.storedCurrentEpoch ?? 0, epochOf(lastZxid)) as Epoch;
       storage.epochs.writeEpochMetadata(epoch, "standalone");
     }

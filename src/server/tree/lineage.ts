@@ -33,7 +33,7 @@ export const MAX_EPOCH_ENDS_BYTES = MAX_EPOCHS * EPOCH_BYTES;
 export function changesNodes(body: TxnBody): boolean {
   switch (body.type) {
     case OpCode.closeSession:
-      // Without a list, which Apache ZooKeeper writes only since 3.6, the session may have had nodes.
+      // Apache ZooKeeper has the list only since 3.6. Without it, the session may have had nodes.
       return body.paths === null || body.paths.length > 0;
     case OpCode.createSession:
     case OpCode.check:
