@@ -436,6 +436,15 @@ export const PROCEDURES: readonly Procedure[] = [
         const knowsOf = installation.contentOf(host).atLeast;
         installation.touch(host, { atLeast: EMPTY, knowsOf, kind: "damaged" });
       }
+
+      // An outage that damages one server may bring the others back with older volumes.
+      const others = installation.members.filter((host) => !hosts.includes(host));
+      const copy = plainCopies(installation).at(-1);
+      if (others.length < 2 || copy === undefined) return;
+
+      installation.note(`put the last copy onto ${ids(others)}`);
+      await installation.stop(others);
+      for (const host of others) putCopy(installation, host, copy, "all files");
     },
   },
   {
