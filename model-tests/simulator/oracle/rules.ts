@@ -44,7 +44,7 @@ export const RULES = {
   ExpiredOnlyIfClosed:
     "A client is told that its session has expired only if the session has ended.",
   ExpiryNotEarly:
-    "A session expires only a whole timeout after the last request that its client got an answer to.",
+    "A session expires only a whole timeout after its client's last answered request.",
   ExpiryNotLate:
     "Without faults, a silent session expires within its timeout, the margin and two ticks.",
   TimeoutIsKept: "A session lives for the timeout that a server has granted, whatever comes later.",

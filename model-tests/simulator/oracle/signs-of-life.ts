@@ -12,8 +12,9 @@
  *
  * The oracle never looks at the reports themselves, only at the state of the network.
  */
+import type { ServerConfig } from "../../../src/server/config/config.ts";
 import type { Server } from "../../../src/server/server.ts";
-import type { Facts } from "./facts.ts";
+import type { VirtualClock } from "../../../src/testing/host/clock.ts";
 
 /** One term of a server as a leader or a learner: the object that the server has for that role. */
 type Role = object;
@@ -43,8 +44,15 @@ interface PreVote {
   readonly laterRoles: Set<Role>;
 }
 
+/** The part of the oracle's `Facts` that is needed here. */
+interface Run {
+  readonly config: ServerConfig;
+  readonly clock: VirtualClock;
+  readonly drift: number;
+}
+
 export class SignsOfLife {
-  readonly #facts: Facts;
+  readonly #run: Run;
 
   /** By the role that has made the contacts. */
   readonly #contacts = new WeakMap<Role, Contacts>();
@@ -57,8 +65,8 @@ export class SignsOfLife {
   /** When a server was last pre-voting. Sessions may live for syncLimit longer after that. */
   lastPreVoteMs = Number.NEGATIVE_INFINITY;
 
-  constructor(facts: Facts) {
-    this.#facts = facts;
+  constructor(run: Run) {
+    this.#run = run;
   }
 
   /** The record of an answer that this server gives now. */
@@ -68,7 +76,7 @@ export class SignsOfLife {
 
   /** A serving server begins to pre-vote against a leader that is not replaced yet. */
   preVoted(server: Server): void {
-    const { clock, config, drift } = this.#facts;
+    const { clock, config, drift } = this.#run;
     const syncLimitMs = config.syncLimitTicks * config.tickTimeMs;
 
     // The fault has begun about `suspectAfter` earlier.
@@ -86,7 +94,7 @@ export class SignsOfLife {
    * it sends there; otherwise null
    */
   observe(server: Server, master: Server | null): void {
-    const { clock, config } = this.#facts;
+    const { clock, config } = this.#run;
     const role = roleOf(server);
     if (role === null) return;
 
@@ -114,7 +122,7 @@ export class SignsOfLife {
 
   /** The arrival of the last request among these answers that this leader must respect. */
   lastBindingMs(answers: readonly SignOfLife[], leader: Server): number {
-    const { config } = this.#facts;
+    const { config } = this.#run;
     const ownRole = roleOf(leader);
     const contacts = this.#contactsOf(ownRole);
 
