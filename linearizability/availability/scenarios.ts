@@ -351,6 +351,20 @@ export const SCENARIOS: readonly Scenario[] = [
     observers: 1,
     isApache: (id, voters) => id > voters,
   }),
+  {
+    name: "apache-observer/wakes-cut-off",
+    about: "the leader freezes, and wakes up cut off, with an observer that is Apache's",
+    observers: 1,
+    isApache: (id, voters) => id > voters,
+    silencesLeader: true,
+    run: async (stage) => {
+      const { leader, observers, rest } = stage;
+      await Promise.all([
+        pauseFor(stage, leader, 8500),
+        rest(1500).then(() => cutOff(stage, [leader, ...observers])),
+      ]);
+    },
+  },
 
   // Among servers with equal histories, the highest id of a quorum is elected.
   ...losingTheLeader("apache-follower", "with a follower that is Apache's", {

@@ -44,6 +44,9 @@ export abstract class LearnerMaster implements LearnerHandlerOwner {
 
   readonly #admission: LearnerAdmission;
 
+  /** Monotonic time in ms of the last `checkLearners`; null before the first. */
+  #lastCheckMs: number | null = null;
+
   constructor(services: RoleServices, chart: PeerChart) {
     this.services = services;
     this.chart = chart;
@@ -173,10 +176,19 @@ export abstract class LearnerMaster implements LearnerHandlerOwner {
 
   /** Pings the learners, and disconnects those that are silent or for which `isStuck` holds. */
   protected checkLearners(isStuck: (handler: LearnerHandler) => boolean): void {
-    const { initLimitMs, syncLimitMs } = this.services.limits;
+    const { initLimitMs, syncLimitMs, tickTimeMs } = this.services.limits;
     const now = this.services.nowMs();
+    const lastCheckMs = this.#lastCheckMs ?? now;
+    const wasPaused = now - lastCheckMs > tickTimeMs;
+    this.#lastCheckMs = now;
 
     for (const { handler } of this.learners()) {
+      // What this process reads after a pause may have been sent when the pause began. If that
+      // counted as news, a replaced leader would keep its observers for a second syncLimit.
+      if (wasPaused && handler.streaming) {
+        handler.link.markActive(Math.min(handler.link.lastActivityMs, lastCheckMs));
+      }
+
       // Synchronization may take long, so it has its own time limit.
       const silentMs = now - handler.link.lastActivityMs;
       const limitMs = handler.streaming ? syncLimitMs : initLimitMs;
