@@ -31,6 +31,7 @@ export const CONFIG: ServingConfig = {
   maxClientCnxns: 0,
   leaderServes: true,
   syncLimitTicks: 5,
+  suspectAfterMs: 2000,
   tickTimeMs: 2000,
   localSessionsEnabled: false,
   localSessionsUpgradingEnabled: false,

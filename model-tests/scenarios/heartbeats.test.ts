@@ -131,6 +131,66 @@ test.for(SEEDS)("an idle owner keeps 4 s through a frozen leader (seed %i)", asy
   expect(await ensemble.get(zk.exists("/lock"))).not.toBeNull();
 });
 
+test.for(SEEDS)("idle owners with 4 s notice no pause of 1 s (seed %i)", async (seed) => {
+  const { ensemble, leader, followers, clientAt } = await idle(seed);
+  const [home] = followers as [SimServer];
+  await ensemble.get(clientAt(home, 4000).create("/lock", "", { ephemeral: true }));
+
+  for (let pauses = 0; pauses < 10; pauses++) {
+    await ensemble.run(2000 + ensemble.random.next() * 1400);
+    leader.pause();
+    await ensemble.run(1000);
+    leader.resume();
+  }
+  expect(home.server!.counters.connectionsAccepted).toBe(1);
+});
+
+test.for(SEEDS)("idle readers stay while a quorum stalls for 8 s (seed %i)", async (seed) => {
+  const { ensemble, leader, followers, clientAt } = await idle(seed);
+  const [home, ...others] = followers as [SimServer, ...SimServer[]];
+  const timeoutsMs = [4000, 10_000, 10_000, 10_000, 12_000];
+  for (const timeoutMs of timeoutsMs) {
+    await ensemble.get(clientAt(home, timeoutMs).connected());
+    await ensemble.run(700);
+  }
+
+  for (const server of [leader, ...others]) server.pause();
+  await ensemble.run(8000);
+  expect(home.server!.service.connectionCount).toBe(timeoutsMs.length);
+});
+
+test.for(SEEDS)("a cut-off follower lets its readers go at syncLimit (seed %i)", async (seed) => {
+  const { ensemble, followers, clientAt } = await idle(seed);
+  const [home] = followers as [SimServer];
+  await ensemble.get(clientAt(home, 11_000).connected());
+
+  for (const { name } of ensemble.servers) ensemble.network.cut(name, home.name);
+  await ensemble.run(9500);
+  expect(home.server!.service.hasSessions).toBe(true);
+  await ensemble.until(() => !home.server!.service.hasSessions, 600);
+});
+
+// Its observers may be Apache's, which answer the holder of a lock for as long as it leads.
+test.for(SEEDS)(
+  "a leader that wakes up cut off gets no second syncLimit (seed %i)",
+  async (seed) => {
+    const { ensemble, leader, followers, clientAt } = await idle(seed);
+    for (const home of followers) await ensemble.get(clientAt(home, 4000).connected());
+
+    // The followers' reports of their clients wait in the sockets of the frozen leader.
+    leader.pause();
+    await ensemble.run(1500);
+    for (const { name } of followers) {
+      ensemble.network.cut(name, leader.name);
+      ensemble.network.cut(leader.name, name);
+    }
+
+    await ensemble.run(7500);
+    leader.resume();
+    await ensemble.until(() => leader.server!.view.mode() === null, 3500);
+  },
+);
+
 describe("the lock of a holder with a session of 4 s, which has died,", () => {
   /** How long after the fault the lock is freed. */
   async function untilFreed(

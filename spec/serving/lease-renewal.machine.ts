@@ -50,6 +50,12 @@ export const CONFIRM_WITHIN = 1 / 6;
 /** A session expires this much later than T, to allow for clock drift and answers under way. */
 export const EXPIRY_MARGIN = 1 / 100;
 
+/** The report and its confirmation must leave the client time, which gives up at 2T/3. */
+const REPORT_AND_CONFIRM_WITHIN = 0.3;
+
+/** A pause of the leader that should disconnect no owner, as a fraction of `patienceMs`: 1.2 s. */
+const BRIEF_PAUSE = 3 / 5;
+
 /**
  * A check looks at every session, so deadlines that lie closer together than this share one. It is
  * a fraction of the shortest timeout that the server grants.
@@ -57,21 +63,25 @@ export const EXPIRY_MARGIN = 1 / 100;
 const CHECK_EVERY = 1 / 100;
 
 /**
- * How long the leader may take to confirm a report, for a session with this timeout. A leader whose
- * last confirmation was late is slow and not dead, so it gets twice the time that it needed then.
+ * How long the leader may take to confirm a report, for a session with this timeout. A short
+ * session waits out a pause of the leader, as far as it can afford that. A leader whose last
+ * confirmation was late is slow and not dead, so it gets twice the time that it needed then.
+ * @param patienceMs the longest delay that the settings regard as normal
  */
-export function confirmLimitMs(timeoutMs: number, lastConfirmationMs: number): number {
+export function confirmLimitMs(
+  timeoutMs: number,
+  patienceMs: number,
+  lastConfirmationMs: number,
+): number {
+  const forPauseMs = Math.min(patienceMs * BRIEF_PAUSE, timeoutMs * REPORT_AND_CONFIRM_WITHIN);
   const forSlowLeaderMs = Math.min(2 * lastConfirmationMs, timeoutMs * SEND_AWAY_FROM);
-  return Math.max(timeoutMs * CONFIRM_WITHIN, forSlowLeaderMs);
+  return Math.max(timeoutMs * CONFIRM_WITHIN, forPauseMs, forSlowLeaderMs);
 }
 
-/**
- * The age of the lease at which a client without an ephemeral node is disconnected. Apache's
- * learners let their clients go syncLimit after they have last reported them, which saves the
- * sessions that last at least as long. A longer session can stay until a tick before it may expire.
- */
-export function readerStaysMs(timeoutMs: number, syncLimitMs: number, tickTimeMs: number): number {
-  return Math.max(syncLimitMs, timeoutMs - tickTimeMs);
+/** How long the activity of an owner may wait for a report: what its confirmation leaves over. */
+export function ownersReportLimitMs(timeoutMs: number, patienceMs: number): number {
+  const leftMs = timeoutMs * REPORT_AND_CONFIRM_WITHIN - confirmLimitMs(timeoutMs, patienceMs, 0);
+  return Math.min(timeoutMs * REPORT_WITHIN, leftMs);
 }
 
 /** `minTimeoutMs` is the shortest session timeout that this server grants. */

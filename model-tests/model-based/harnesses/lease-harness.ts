@@ -225,9 +225,9 @@ export class LeaseHarness extends RecordingHarness {
     return null;
   }
 
-  /** Decision 9: after half of the timeout, if the leader has not answered for a sixth. */
+  /** Decision 9: after half of the timeout, if the leader has not answered for 1.2 s. */
   #deadlineOf({ lease, timeoutMs }: ClientConnection): number {
-    return Math.max(lease.fromMs + timeoutMs / 2, this.#waitsSinceMs + timeoutMs / 6);
+    return Math.max(lease.fromMs + timeoutMs / 2, this.#waitsSinceMs + 1200);
   }
 
   /** Whatever the chart says, a client with a deadline needs a check that comes in time. */

@@ -624,6 +624,9 @@ export function hasQuorumWithout(config: ServerConfig, absent: ServerId | null):
  * The longest delay in ms that the settings regard as normal: `tickTime` or
  * `zoetrope.suspectAfter`, whichever is longer. That is 2 s with the usual settings.
  */
-export function patienceMsOf({ tickTimeMs, suspectAfterMs }: ServerConfig): number {
+export function patienceMsOf({
+  tickTimeMs,
+  suspectAfterMs,
+}: Pick<ServerConfig, "tickTimeMs" | "suspectAfterMs">): number {
   return Math.max(tickTimeMs, suspectAfterMs);
 }

@@ -37,6 +37,9 @@ export interface ServingConfig extends AuthConfig, BudgetSettings, LimitSettings
   /** For how many ticks a server that is cut off goes on answering readers. */
   readonly syncLimitTicks: number;
 
+  /** The silence after which a leader is suspected. Shorter pauses should disconnect nobody. */
+  readonly suspectAfterMs: number;
+
   /**
    * Whether a session is known only to the server that accepted it, so that creating and closing it
    * takes no txn.

@@ -52,6 +52,9 @@ export interface Upstream {
    */
   readonly asksQuorum: boolean;
 
+  /** For a learner: the monotonic time in ms at which anything last arrived from its leader. */
+  readonly leaderHeardMs?: number;
+
   /**
    * Whether the leader understands the ops that ClickHouse Keeper adds to a multi. Any other leader
    * refuses such a multi as malformed.

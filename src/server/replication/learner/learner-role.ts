@@ -307,6 +307,10 @@ export class LearnerRole implements Upstream {
     return this.connection.recordsMoves;
   }
 
+  get leaderHeardMs(): number {
+    return this.connection.link.lastActivityMs;
+  }
+
   get preparesKeeperWrites(): boolean {
     return this.connection.preparesKeeperWrites;
   }

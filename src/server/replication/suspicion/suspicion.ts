@@ -113,8 +113,8 @@ export class Suspicion {
   #isBeatDue = false;
 
   /**
-   * This server's last pre-vote: in which epoch it was cast, and until when, in monotonic ms, an
-   * Apache server would have kept the leader.
+   * This server's last pre-vote: in which epoch it was cast, and the monotonic time in ms at which
+   * syncLimit has passed since.
    */
   #lastPreVote: { readonly epoch: Epoch; readonly keptUntilMs: number } | null = null;
 
@@ -192,7 +192,7 @@ export class Suspicion {
    * Apache's session timeouts are safe because its failover is slow: by the time that it has a new
    * leader, the old leader and its learners have let their clients go. If this server has voted
    * to replace that leader sooner, they may still be answering. So it reports all sessions to the
-   * new leader, with timeouts that are longer by the time that was saved. That leader may be this
+   * new leader, with timeouts that begin only syncLimit after its pre-vote. That leader may be this
    * server, or one that knows nothing of the suspicion.
    */
   prolongSessions(upstream: Upstream, epoch: Epoch): void {
@@ -200,12 +200,12 @@ export class Suspicion {
     const preVote = this.#lastPreVote;
     if (preVote === null || epoch <= preVote.epoch) return;
 
-    const savedMs = Math.ceil(preVote.keptUntilMs - environment.monotonicMs());
-    if (savedMs <= 0) return;
+    const extraMs = Math.ceil(preVote.keptUntilMs - environment.monotonicMs());
+    if (extraMs <= 0) return;
 
     const sessions = [...replica.database.sessions].map(([sessionId, timeoutMs]) => ({
       sessionId: sessionId as SessionId,
-      timeoutMs: Math.min(timeoutMs + savedMs, MAX_TIMEOUT_MS),
+      timeoutMs: Math.min(timeoutMs + extraMs, MAX_TIMEOUT_MS),
     }));
     upstream.keepAlive(sessions);
   }

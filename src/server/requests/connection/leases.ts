@@ -20,9 +20,9 @@ import {
   type LeaseEvent,
   type LeaseHot,
   leaseRenewalMachine,
+  ownersReportLimitMs,
   RENEW_FROM,
   REPORT_WITHIN,
-  readerStaysMs,
   SEND_AWAY_FROM,
 } from "../../../../spec/serving/lease-renewal.machine.ts";
 import { required } from "../../../common/assert.ts";
@@ -31,6 +31,7 @@ import { compileTable, UNEXPECTED } from "../../../common/charts/compiled-table.
 import type { HandlersOf } from "../../../common/charts/hot-handlers.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import type { Txn } from "../../../common/protocol/txn.ts";
+import { patienceMsOf } from "../../config/config.ts";
 import type { ServingOptions } from "../serving-options.ts";
 import type { Upstream } from "../upstream.ts";
 import type { ClientConnection } from "./client-connection.ts";
@@ -135,8 +136,13 @@ export class Leases {
     this.send({ type: "REPORT_DUE" });
     if (!this.awaitsConfirmation) return true;
 
-    const deadlineMs = this.#waitBeganMs + confirmLimitMs(timeoutMs, this.#lastWaitMs);
-    return this.#options.environment.monotonicMs() < deadlineMs;
+    return this.#options.environment.monotonicMs() < this.#leaderOverdueMs(timeoutMs);
+  }
+
+  /** When the leader has had enough time to confirm, for a session with this timeout. */
+  #leaderOverdueMs(timeoutMs: number): number {
+    const patienceMs = patienceMsOf(this.#options.config);
+    return this.#waitBeganMs + confirmLimitMs(timeoutMs, patienceMs, this.#lastWaitMs);
   }
 
   /** A client has asked for a session, so there is one more deadline. */
@@ -274,7 +280,9 @@ export class Leases {
 
     // With the usual settings, the next half tick is early enough for a timeout of 12 s or more.
     const { config, charts, environment } = this.#options;
-    const limitMs = timeoutMs * REPORT_WITHIN;
+    const limitMs = this.#needsLease(connection)
+      ? ownersReportLimitMs(timeoutMs, patienceMsOf(config))
+      : timeoutMs * REPORT_WITHIN;
     const dueMs = Math.max(lastActiveMs + limitMs, lease.fromMs + timeoutMs * RENEW_FROM);
     if (dueMs >= Math.min(this.#lastTickMs + config.tickTimeMs / 2, this.#earlyReportMs)) return;
 
@@ -367,7 +375,7 @@ export class Leases {
    */
   #deadlineOf(connection: ClientConnection, nowMs: number): number {
     const { state, timeoutMs, lease, queue, counters } = connection;
-    const leaderOverdueMs = this.#waitBeganMs + confirmLimitMs(timeoutMs, this.#lastWaitMs);
+    const leaderOverdueMs = this.#leaderOverdueMs(timeoutMs);
     if (awaitsSession[state]) return leaderOverdueMs;
 
     const leaseOldMs = lease.fromMs + timeoutMs * SEND_AWAY_FROM;
@@ -379,10 +387,11 @@ export class Leases {
       return Math.max(leaseOldMs, leaderOverdueMs, waitedLongMs);
     }
 
-    // A reader stays as long as at an Apache server, which still lets it save its session.
+    // A reader stays exactly as long as at an Apache learner, which lets its clients go when the
+    // leader has been silent for syncLimit. Waiting for the next leader could cost its session.
     const { syncLimitTicks, tickTimeMs } = this.#options.config;
-    const staysMs = readerStaysMs(timeoutMs, syncLimitTicks * tickTimeMs, tickTimeMs);
-    const deadlineMs = Math.max(lease.fromMs + staysMs, leaderOverdueMs);
+    const leaderHeardMs = this.#upstream?.leaderHeardMs ?? Number.POSITIVE_INFINITY;
+    const deadlineMs = leaderHeardMs + syncLimitTicks * tickTimeMs;
 
     // It is looked at again before that, because it may have written by then.
     return Math.min(deadlineMs, nowMs + timeoutMs * CONFIRM_WITHIN);
