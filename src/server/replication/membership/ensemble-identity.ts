@@ -142,7 +142,8 @@ export class EnsembleIdentity implements RoleIdentity {
 
     const message =
       `Server ${sid} at ${address} belongs to another ensemble, and is ignored. ` +
-      "If an address in a list of servers is wrong, correct it. " +
+      "If an address in a list of servers is wrong, or one side is a test ensemble with a " +
+      "copied zoo.cfg, correct the list and do nothing else. " +
       `Otherwise one side has lost or replaced its data. ${this.#advice()}`;
     this.#lastRefusal = { atMs: environment.monotonicMs(), message, hadLeader: hasLeader() };
 
