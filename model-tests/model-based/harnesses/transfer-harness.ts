@@ -32,7 +32,7 @@ export const TRANSFER_INPUT = {
   self: 3,
   answerLimitMs: 500,
   patienceMs: 2000,
-  syncLimitMs: 10_000,
+  syncLimitMs: 4000,
 } as const;
 const SUCCESSOR = 1 as ServerId;
 /** Simulated time in which the servers must cause an event. */
