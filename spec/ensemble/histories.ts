@@ -88,7 +88,7 @@ export function isOnlyRestored({
 
 // ---- elections
 //
-// Every server votes with its last zxid, as in Zab. So a history wins against its own beginning.
+// Every server votes with its last zxid, as in Zab. So a server wins against its older copies.
 
 /**
  * The epoch with which a server votes. A restored history has a late epoch, so that no zxid is used

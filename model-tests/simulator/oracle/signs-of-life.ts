@@ -7,10 +7,11 @@
  *
  * 1. The leader has given the answer itself.
  * 2. A learner has given it, and has since had the time and a working link to report its client.
- * 3. It was given under an earlier leader that a server has voted to replace, while Apache would
- *    still have followed that leader.
+ * 3. A server of an earlier epoch has given it, less than syncLimit after the fault for which that
+ *    epoch's leader was voted out. Apache would not have had a new leader by then.
  *
- * The oracle never looks at the reports themselves, only at the state of the network.
+ * The oracle looks at the network, the roles and the pre-votes, and never at the reports
+ * themselves.
  */
 import type { ServerConfig } from "../../../src/server/config/config.ts";
 import type { Server } from "../../../src/server/server.ts";
@@ -29,7 +30,7 @@ export interface SignOfLife {
   readonly epoch: number;
 }
 
-/** For each role, the end of the last tick in which it was running and its packets could arrive. */
+/** For each learner's role: the last time at which its link had worked for a whole tick. */
 type Contacts = Map<Role, number>;
 
 /** A serving server has begun to vote for the replacement of its leader. */
@@ -54,7 +55,7 @@ interface Run {
 export class SignsOfLife {
   readonly #run: Run;
 
-  /** By the role that has made the contacts. */
+  /** For each leader or observer master: its contacts with its learners, and with theirs. */
   readonly #contacts = new WeakMap<Role, Contacts>();
 
   /** By the role of a learner: since when its packets arrive at its master without delay. */

@@ -244,10 +244,11 @@ const SESSION: Annotations = {
 const SUSPICION: Annotations = {
   rule:
     "What starts an election? A follower whose connection to the leader closes starts one at " +
-    "once. If the connection stays open, a server suspects its leader when the failure detector " +
-    "has heard nothing for zoetrope.suspectAfter (2 s), or when the leader's check quorum finds " +
-    "that it hears no quorum. The server then only casts a pre-vote, and keeps its role. The " +
-    "election starts when a quorum has cast pre-votes.",
+    "once (NO_LEADER). If the connection stays open, a server suspects its leader when the " +
+    "failure detector has heard nothing for zoetrope.suspectAfter (2 s), when the leader's check " +
+    "quorum finds that it hears no quorum, or when the leader's disk has failed. The server then " +
+    "only casts a pre-vote, and keeps its role. The election starts when a quorum has cast " +
+    "pre-votes.",
   staysOpen: true,
   normalWay: [
     "leader.trusting.recent",
@@ -267,6 +268,7 @@ const SUSPICION: Annotations = {
     "trusting LEADER_SUSPECTED":
       "(failure detector: the leader is silent; check quorum: it hears no quorum; " +
       "or its disk has failed)",
+    "leader NO_LEADER": "(the connection to the leader has closed)",
     "suspecting LEADER_WORKS": "(a false alarm)",
   },
 };
