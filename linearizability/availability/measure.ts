@@ -318,7 +318,7 @@ const FALSE_ALARMS = 1;
  * alone. Returns a sentence for each way in which ours is worse.
  */
 export function needlessDisturbances(
-  { silencesLeader, hasApacheLeader }: Scenario,
+  { silencesLeader }: Scenario,
   ours: Measurement,
   theirs: Measurement,
 ): string[] {
@@ -328,10 +328,8 @@ export function needlessDisturbances(
     problems.push(`${ours.elections} elections instead of ${theirs.elections}`);
   }
 
-  // An Apache leader that is cut off tells clients that their sessions have expired, and it is
-  // chance which of them come to it. So under such a leader, only the number can be compared.
   const lost = ours.expired.filter((name) => !theirs.expired.includes(name));
-  if (hasApacheLeader ? ours.expired.length > theirs.expired.length : lost.length > 0) {
+  if (lost.length > 0) {
     problems.push(`the session has expired for ${lost.join(", ")}`);
   }
 

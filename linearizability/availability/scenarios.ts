@@ -42,9 +42,6 @@ export interface Scenario {
   /** For an ensemble in the middle of a migration: which of its servers are Apache's. */
   isApache?(id: number, voters: number): boolean;
 
-  /** Whether these servers are so many that one of them is the first leader. */
-  readonly hasApacheLeader?: boolean;
-
   /**
    * Whether the leader is silent for `zoetrope.suspectAfter` or longer, which nobody can tell from
    * the beginning of a freeze.
@@ -174,9 +171,9 @@ async function cutOff({ cluster, rest }: Stage, servers: readonly Machine[]): Pr
 function losingTheLeader(
   name: string,
   where: string,
-  ensemble: Pick<Scenario, "observers" | "isApache" | "hasApacheLeader">,
+  ensemble: Pick<Scenario, "observers" | "isApache" | "sessionMs">,
 ): Scenario[] {
-  const common = { ...ensemble, silencesLeader: true, sessionMs: 4000 };
+  const common = { silencesLeader: true, sessionMs: 4000, ...ensemble };
   return [
     {
       ...common,
@@ -370,8 +367,11 @@ export const SCENARIOS: readonly Scenario[] = [
   ...losingTheLeader("apache-follower", "with a follower that is Apache's", {
     isApache: (id) => id === 1,
   }),
+
+  // An Apache leader that is cut off tells clients with short sessions that these have expired. It
+  // is chance which clients come to it, whatever the other servers are.
   ...losingTheLeader("apache-leader", "and only one server is ours", {
     isApache: (id) => id > 1,
-    hasApacheLeader: true,
+    sessionMs: 20_000,
   }),
 ];
