@@ -341,7 +341,8 @@ export const SCENARIOS: readonly Scenario[] = [
     name: "cut-off/follower",
     about: "a follower is cut off from the other servers, with sessions just above syncLimit",
     sessionMs: 11_000,
-    run: (stage) => cutOff(stage, stage.followers.slice(0, 1)),
+    // The clients work first. A session that has been idle for 2 s is at risk with Apache too.
+    run: (stage) => later(stage, () => cutOff(stage, stage.followers.slice(0, 1))),
   },
   ...losingTheLeader("observer", "with an observer", { observers: 1 }),
   ...losingTheLeader("apache-observer", "with an observer that is Apache's", {
