@@ -306,16 +306,26 @@ export class Ledger {
    * leader must respect (signs-of-life.ts).
    */
   #lifeLeftMs(
-    { id, timeoutsMs, servedMs, answers }: Session,
+    { id, timeoutsMs, answers }: Session,
     tree: ZnodeTree,
     { leadsSinceMs, process }: Proposer,
   ): number {
-    const { clock, quietSinceMs, drift, signsOfLife } = this.#facts;
+    const { clock, config, quietSinceMs, drift, signsOfLife } = this.#facts;
     const timeoutMs = Math.min(tree.sessions.get(id) ?? 0, ...timeoutsMs);
 
-    const answeredMs =
-      servedMs >= quietSinceMs ? servedMs : signsOfLife.lastBindingMs(answers, process);
-    const renewedMs = Math.max(leadsSinceMs, answeredMs);
+    // Even without faults, a learner needs some time to report a client. That matters only for one
+    // that speaks again just as its timeout ends.
+    const reportedMs = answers.reduce(
+      (lastMs, { arrivedMs }) =>
+        arrivedMs + config.tickTimeMs <= clock.nowMs ? Math.max(lastMs, arrivedMs) : lastMs,
+      0,
+    );
+
+    const renewedMs = Math.max(
+      leadsSinceMs,
+      reportedMs >= quietSinceMs ? reportedMs : 0,
+      signsOfLife.lastBindingMs(answers, process),
+    );
     return renewedMs + timeoutMs * (1 - drift) - clock.nowMs;
   }
 
