@@ -20,6 +20,8 @@ import { DASHBOARD_METRICS, Prometheus } from "./prometheus.ts";
 const RULES = inCheckout("deploy/prometheus/alerts.yml");
 const PROVIDER = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider";
 
+const SERVERS = 3;
+
 const say = (text: string): void => void process.stdout.write(`${text}\n`);
 
 const command = commandLine(
@@ -47,9 +49,9 @@ async function main(): Promise<number> {
 
 /** Starts the servers and Prometheus, and provokes one alert after another. */
 async function drill(directory: string): Promise<void> {
-  const ports = await freePorts(3);
+  const ports = await freePorts(SERVERS);
   await using ensemble = await startEnsemble({
-    servers: 3,
+    servers: SERVERS,
     settings: [`metricsProvider.className=${PROVIDER}`, "metricsProvider.httpHost=127.0.0.1"],
     ownSettings: ({ id }) => [`metricsProvider.httpPort=${ports[id - 1]}`],
   });
@@ -82,6 +84,12 @@ async function dashboardIsAnswered(prometheus: Prometheus): Promise<void> {
 
 /** Checks that no alert fires. */
 async function expectNoAlert(prometheus: Prometheus): Promise<void> {
+  // The servers are first scraped at different moments. Between a follower's and the leader's,
+  // nobody seems to lead. In production, an alert's delay covers that.
+  const isScraped = async () => (await prometheus.query("quorum_size")).size === SERVERS;
+  await until("all servers to be scraped", isScraped, { timeoutMs: 20_000 });
+  await prometheus.untilEvaluated();
+
   const firing = await prometheus.firing();
   if (firing.size > 0) throw new Error(`Alerts fire without a reason: ${[...firing].join(", ")}`);
   say("healthy ensemble: no alert fires");

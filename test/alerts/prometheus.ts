@@ -59,6 +59,15 @@ interface AlertsAnswer {
   };
 }
 
+interface RulesAnswer {
+  readonly data: {
+    readonly groups: readonly { readonly rules: readonly { readonly lastEvaluation: string }[] }[];
+  };
+}
+
+/** How often the servers are scraped, and the rules are evaluated. */
+const INTERVAL_MS = 1000;
+
 export class Prometheus implements AsyncDisposable {
   readonly #url: string;
   readonly #process: ReturnType<typeof launch>;
@@ -86,7 +95,7 @@ export class Prometheus implements AsyncDisposable {
     );
 
     const config = {
-      global: { scrape_interval: "1s", evaluation_interval: "1s" },
+      global: { scrape_interval: `${INTERVAL_MS}ms`, evaluation_interval: `${INTERVAL_MS}ms` },
       rule_files: ["alerts.yml"],
       scrape_configs: [{ job_name: "zookeeper", static_configs: [{ targets }] }],
     };
@@ -107,6 +116,21 @@ export class Prometheus implements AsyncDisposable {
       ({ metric, value }) => [metric["instance"] ?? "", Number(value[1])] as const,
     );
     return new Map(samples.filter(([, value]) => !Number.isNaN(value)));
+  }
+
+  /** Waits until the rules have been evaluated with everything that has been scraped so far. */
+  async untilEvaluated(): Promise<void> {
+    const sinceMs = Date.now();
+    const areEvaluated = async (): Promise<boolean> => {
+      const { data } = await this.#get<RulesAnswer>("/api/v1/rules");
+
+      // An evaluation looks at the data as of the time for which it was scheduled, which may be up
+      // to one interval before it has begun.
+      return data.groups.every(({ rules }) =>
+        rules.every(({ lastEvaluation }) => Date.parse(lastEvaluation) > sinceMs + INTERVAL_MS),
+      );
+    };
+    await until("an evaluation of the rules", areEvaluated, { timeoutMs: 20_000 });
   }
 
   /** Names of the firing alerts. */
