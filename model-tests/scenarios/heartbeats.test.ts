@@ -191,6 +191,32 @@ test.for(SEEDS)(
   },
 );
 
+test.for(SEEDS)(
+  "neither does a leader that freezes before its first tick (seed %i)",
+  async (seed) => {
+    const { ensemble, leader: first, followers, isReplaced, clientAt } = await idle(seed);
+    for (const home of followers) await ensemble.get(clientAt(home, 4000).connected());
+
+    first.crash({ losesPower: false });
+    await ensemble.until(
+      () => isReplaced() && ensemble.serving().length === followers.length,
+      5000,
+    );
+    const leader = ensemble.leader()!;
+
+    leader.pause();
+    await ensemble.run(1500);
+    for (const { name } of followers.filter((server) => server !== leader)) {
+      ensemble.network.cut(name, leader.name);
+      ensemble.network.cut(leader.name, name);
+    }
+
+    await ensemble.run(7500);
+    leader.resume();
+    await ensemble.until(() => leader.server!.view.mode() === null, 3500);
+  },
+);
+
 describe("the lock of a holder with a session of 4 s, which has died,", () => {
   /** How long after the fault the lock is freed. */
   async function untilFreed(

@@ -44,11 +44,12 @@ export abstract class LearnerMaster implements LearnerHandlerOwner {
 
   readonly #admission: LearnerAdmission;
 
-  /** Monotonic time in ms of the last `checkLearners`; null before the first. */
-  #lastCheckMs: number | null = null;
+  /** Monotonic time in ms of the last `checkLearners`, or of the start of this role. */
+  #lastCheckMs: number;
 
   constructor(services: RoleServices, chart: PeerChart) {
     this.services = services;
+    this.#lastCheckMs = services.nowMs();
     this.chart = chart;
     this.#admission = new LearnerAdmission({
       self: services.self,
@@ -178,7 +179,7 @@ export abstract class LearnerMaster implements LearnerHandlerOwner {
   protected checkLearners(isStuck: (handler: LearnerHandler) => boolean): void {
     const { initLimitMs, syncLimitMs, tickTimeMs } = this.services.limits;
     const now = this.services.nowMs();
-    const lastCheckMs = this.#lastCheckMs ?? now;
+    const lastCheckMs = this.#lastCheckMs;
     const wasPaused = now - lastCheckMs > tickTimeMs;
     this.#lastCheckMs = now;
 
