@@ -8,6 +8,7 @@ import { type PeerStateName, peerStates } from "../../spec/peer/peer.machine.ts"
 import type { ServerId } from "../../spec/vocabulary.ts";
 import { ChartRunners } from "../../src/common/charts/chart-runners.ts";
 import type { LogMessage } from "../../src/common/io/environment.ts";
+import { TimeSlice, TXN_SLICE_MS } from "../../src/common/io/time-slice.ts";
 import { Timers } from "../../src/common/io/timers.ts";
 import { ServerCounters } from "../../src/common/telemetry/counters.ts";
 import { CommittedLog } from "../../src/server/replication/committed-log.ts";
@@ -61,7 +62,8 @@ export class TestRoleServices {
         logger,
         tracer: null,
         storage: { snapshots: { takeIfOwed: nothing } } as never,
-        service: null as never,
+        service: { isBehindWithEvents: false } as never,
+        slice: new TimeSlice(() => 0, TXN_SLICE_MS),
         reconfigured: nothing,
       }),
       links: {

@@ -9,6 +9,7 @@ import { assert } from "../../src/common/assert.ts";
 import { ChartRunners, type Charts } from "../../src/common/charts/chart-runners.ts";
 import type { Environment, LogMessage } from "../../src/common/io/environment.ts";
 import type { Effect, Effects } from "../../src/common/io/inputs-and-effects.ts";
+import type { Stopwatch } from "../../src/common/io/time-slice.ts";
 import { Timers } from "../../src/common/io/timers.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import { decodeTxn, type Txn } from "../../src/common/protocol/txn.ts";
@@ -115,6 +116,9 @@ export class StandaloneServer implements Upstream {
    */
   revalidates = true;
 
+  /** Decides where turns end. Unless a test replaces it, every turn has time for everything. */
+  stopwatch: Stopwatch = () => 0;
+
   /** The zxid of the last txn that was prepared. */
   zxid = ZERO_ZXID;
 
@@ -148,6 +152,7 @@ export class StandaloneServer implements Upstream {
       charts,
       database: this.database,
       environment: this.time,
+      stopwatch: () => this.stopwatch(),
       cryptography: simCryptography,
       logger: (logMessage) => this.logMessages.push(logMessage),
       config: settings,

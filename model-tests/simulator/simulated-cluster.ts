@@ -117,6 +117,7 @@ export class SimulatedCluster implements Testbed {
       (id) =>
         new SimulatedMachine({
           id,
+          seed: options.seed,
           time,
           random,
           traced,

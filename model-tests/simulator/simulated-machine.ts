@@ -13,13 +13,14 @@ import type { ServerId, SessionId, Zxid } from "../../spec/vocabulary.ts";
 import type { DiskArea } from "../../src/common/io/disk-io.ts";
 import type { LogMessage } from "../../src/common/io/environment.ts";
 import type { Effect, Input } from "../../src/common/io/inputs-and-effects.ts";
+import type { Stopwatch } from "../../src/common/io/time-slice.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import type { ServerConfig } from "../../src/server/config/config.ts";
 import { COMMIT_MARK_FILE } from "../../src/server/persistence/commit-mark.ts";
 import type { Server } from "../../src/server/server.ts";
 import type { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import { SimServer } from "../../src/testing/host/sim-server.ts";
-import type { Random } from "../../src/testing/random.ts";
+import { Random } from "../../src/testing/random.ts";
 import type { Oracle } from "./oracle/oracle.ts";
 import { SPOILED_PATH } from "./oracle/replicas.ts";
 import type { SimulatedRoutes } from "./simulated-routes.ts";
@@ -38,6 +39,8 @@ const STALL_POLL_MS = 5;
 const AREAS = ["log", "snap"] as const;
 
 export interface MachineOptions {
+  /** The seed of the run. */
+  readonly seed: number;
   readonly id: number;
   readonly config: ServerConfig;
   readonly time: VirtualTime;
@@ -118,6 +121,7 @@ export class SimulatedMachine implements Machine {
       network,
       random,
       traced,
+      stopwatch: randomStopwatch(Random.of(options.seed, `stopwatch ${this.id}`)),
       clock: {
         get nowMs() {
           return nowMs();
@@ -468,4 +472,16 @@ export function filesOn(disk: FakeDisk, changed = () => {}): DataFiles {
 function addFault<T>(faults: Set<T>, fault: T): Heal {
   faults.add(fault);
   return () => faults.delete(fault);
+}
+
+/**
+ * Chooses where a server's turns end. Up to 8 µs pass between two readings, so a slice of the usual
+ * length has time for everything, and a lowered one ends after a few requests, txns or events.
+ */
+function randomStopwatch(random: Random): Stopwatch {
+  let nowMs = 0;
+  return () => {
+    nowMs += 0.008 * random.next();
+    return nowMs;
+  };
 }

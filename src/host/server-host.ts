@@ -236,6 +236,12 @@ class Supervisor {
   };
 }
 
+interface RunningTimer {
+  /** Monotonic time in ms. */
+  readonly dueMs: number;
+  clear(): void;
+}
+
 /** One `Server` with its sockets, files and timers, from its start to its exit. */
 class ServerHost {
   /** Resolves with the exit code when the server has stopped, and all its writes have ended. */
@@ -250,8 +256,7 @@ class ServerHost {
   readonly #audit: AuditLog | null;
   #resolveEnded: (code: number) => void = () => {};
 
-  /** For each running timer, the function that clears it. */
-  readonly #timers = new Map<string, () => void>();
+  readonly #timers = new Map<string, RunningTimer>();
 
   /** Functions that stop what runs beside the server, such as its HTTP ports. */
   #closers: (() => void)[] = [];
@@ -294,6 +299,7 @@ class ServerHost {
     this.#server = new Server({
       config,
       environment,
+      stopwatch: environment.monotonicMs,
       cryptography,
       host: hostFacts(config),
       lostLog,
@@ -376,10 +382,18 @@ class ServerHost {
       this.#isStepping = false;
     }
 
+    // Node would go on reading a busy socket, up to 32 times in this turn. So its pause cannot wait
+    // for the other effects. Performing it again with them does no harm.
+    const last = this.#effects.at(-1);
+    const isPausedByInput =
+      input.type === "SOCKET_DATA" && last?.type === "socket.pause" && last.socket === input.socket;
+    if (isPausedByInput) this.#perform(last);
+
     this.#inputsOfTurn++;
     if (this.#inputsOfTurn >= MAX_INPUTS_OF_TURN && !this.#isPerforming) {
       this.#isTurnEndDue = true;
       this.#endTurn();
+      this.#fireDueTimers();
     } else if (!this.#isTurnEndDue) {
       this.#isTurnEndDue = true;
       // Runs after the poll phase, when every socket that was readable in this turn has been read.
@@ -392,10 +406,11 @@ class ServerHost {
     if (!this.#isTurnEndDue || this.#hasExited) return;
     this.#isTurnEndDue = false;
     this.#inputsOfTurn = 0;
+    const hasAccepted = this.#sockets.takeHasAccepted();
 
     this.#isStepping = true;
     try {
-      this.#server.step({ type: "TURN_ENDED" }, this.#effects);
+      this.#server.step({ type: "TURN_ENDED", hasAccepted }, this.#effects);
     } catch (error) {
       this.#crash(error);
       return;
@@ -454,27 +469,41 @@ class ServerHost {
   #setTimer(id: string, delayMs: number): void {
     this.#clearTimer(id);
 
-    const fire = (): void => {
-      this.#timers.delete(id);
-
-      // Do not fire if the server has cleared or reset this timer in the current turn: that effect
-      // has not been performed yet.
-      if (this.#effects.some((effect) => "id" in effect && effect.id === id)) return;
-      this.input({ type: "TIMER", id });
-    };
+    const dueMs = environment.monotonicMs() + delayMs;
+    const fire = (): void => this.#fire(id);
 
     if (delayMs === 0) {
       // The server divides long work into slices with such timers. The next slice runs as soon as
       // every socket has been read.
       const immediate = setImmediate(fire);
-      this.#timers.set(id, () => clearImmediate(immediate));
+      this.#timers.set(id, { dueMs, clear: () => clearImmediate(immediate) });
     } else {
-      this.#timers.set(id, setLongTimeout(fire, delayMs));
+      this.#timers.set(id, { dueMs, clear: setLongTimeout(fire, delayMs) });
+    }
+  }
+
+  #fire(id: string): void {
+    this.#clearTimer(id);
+
+    // Do not fire if the server has cleared or reset this timer in the current turn: that effect
+    // has not been performed yet.
+    if (this.#effects.some((effect) => "id" in effect && effect.id === id)) return;
+    this.input({ type: "TIMER", id });
+  }
+
+  /**
+   * While thousands of sockets are readable, Node reads up to 49,000 of them before it looks at its
+   * timers. Heartbeats must not wait for that.
+   */
+  #fireDueTimers(): void {
+    const nowMs = environment.monotonicMs();
+    for (const [id, timer] of [...this.#timers]) {
+      if (timer.dueMs <= nowMs && this.#timers.get(id) === timer) this.#fire(id);
     }
   }
 
   #clearTimer(id: string): void {
-    this.#timers.get(id)?.();
+    this.#timers.get(id)?.clear();
     this.#timers.delete(id);
   }
 
@@ -502,7 +531,7 @@ class ServerHost {
     if (this.#hasExited) return;
     this.#hasExited = true;
 
-    for (const clear of this.#timers.values()) clear();
+    for (const timer of this.#timers.values()) timer.clear();
     this.#timers.clear();
     this.#sockets.closeAll();
     for (const close of this.#closers) close();

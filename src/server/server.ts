@@ -23,6 +23,7 @@ import type {
   SocketId,
   SocketInput,
 } from "../common/io/inputs-and-effects.ts";
+import { type Stopwatch, TimeSlice, TXN_SLICE_MS } from "../common/io/time-slice.ts";
 import { Timers } from "../common/io/timers.ts";
 import { ServerCounters } from "../common/telemetry/counters.ts";
 import { MessageLog } from "../common/telemetry/message-log.ts";
@@ -42,13 +43,14 @@ import { EnsembleMember } from "./replication/ensemble-member.ts";
 import type { ConfigurationHistory } from "./replication/membership/ensemble-membership.ts";
 import { Replica } from "./replication/replica.ts";
 import { Audit, type AuditEvent } from "./requests/audit.ts";
-import { ClientService } from "./requests/client-service.ts";
+import { askForTurn, ClientService } from "./requests/client-service.ts";
 import { operatedServer } from "./server-view.ts";
 import { Database } from "./tree/database.ts";
 
 export interface ServerOptions {
   readonly config: ServerConfig;
   readonly environment: Environment;
+  readonly stopwatch: Stopwatch;
   readonly cryptography: Cryptography;
 
   /** Facts about the process and its machine, for monitoring commands. */
@@ -118,6 +120,11 @@ export class Server implements OperatedServer {
   readonly #tracer: Tracer | null;
   readonly #audit: Audit | null;
   readonly #clock: StepClock;
+
+  /** The time of each turn in which requests become txns, and that in which txns are applied. */
+  readonly #prepareSlice: TimeSlice;
+  readonly #applySlice: TimeSlice;
+
   readonly #owners = new Map<SocketId, SocketOwner>();
 
   readonly #timers = new Timers((id, delayMs) => {
@@ -139,11 +146,13 @@ export class Server implements OperatedServer {
   #rotateAtMs = 0;
 
   constructor(options: ServerOptions) {
-    const { config } = options;
+    const { config, stopwatch } = options;
     const environment = new StepClock(options.environment);
     const timers = this.#timers;
     this.config = config;
     this.#clock = environment;
+    this.#prepareSlice = new TimeSlice(stopwatch, TXN_SLICE_MS);
+    this.#applySlice = new TimeSlice(stopwatch, TXN_SLICE_MS);
 
     // Telemetry, which all layers report to.
     this.counters = new ServerCounters(environment.monotonicMs());
@@ -171,6 +180,7 @@ export class Server implements OperatedServer {
       charts,
       database: this.database,
       environment,
+      stopwatch,
       cryptography: options.cryptography,
       logger,
       config,
@@ -215,6 +225,7 @@ export class Server implements OperatedServer {
       counters: this.counters,
       environment,
       tracer,
+      slice: this.#applySlice,
       reconfigured: (configuration) => this.member.reconfigApplied(configuration),
     });
     const shared = {
@@ -228,6 +239,7 @@ export class Server implements OperatedServer {
       ...shared,
       storage: this.storage,
       replica: this.replica,
+      prepareSlice: this.#prepareSlice,
       counters: this.counters,
       timers,
       newSocket: (owner) => this.#newSocket(owner),
@@ -289,7 +301,7 @@ export class Server implements OperatedServer {
       case "SOCKET_DATA":
         return this.#data(input.socket, input.chunk, effects);
       case "TURN_ENDED":
-        return this.#endTurn(effects);
+        return this.#endTurn(effects, input);
       case "DISK_DONE":
         return this.#diskDone(input);
       case "DISK_FAILED":
@@ -354,15 +366,20 @@ export class Server implements OperatedServer {
   }
 
   /** All inputs of this turn have been processed: sends and writes what they have produced. */
-  #endTurn(effects: Effects, turn: "ordinary" | "last" = "ordinary"): void {
+  #endTurn(effects: Effects, { hasAccepted = false, isLast = false }): void {
     // Time limits are checked only now, after all data that has arrived was read. A peer must not
     // count as silent if its message was waiting in a buffer because this process was busy.
     if (this.#tickedMs !== null) this.#tick(this.#tickedMs);
-    if (turn === "ordinary") this.member.suspicion.turnEnded();
+    if (!isLast) this.member.suspicion.turnEnded();
 
-    // Both may still propose txns, so they come before the links and the log.
-    this.service.flush(effects);
+    // These may still propose txns, so they come before the links and the log.
+    if (!isLast) this.member.continueWork();
+    this.service.flush(effects, { hasAccepted });
     this.transfer.progress();
+
+    if (!isLast && this.member.hasWorkLeft) askForTurn(effects);
+    this.#prepareSlice.renew();
+    this.#applySlice.renew();
 
     // Proposals are sent to learners before they are passed to this server's disk, so that all
     // disks write at the same time. All txns of this turn share one fsync.
@@ -379,7 +396,7 @@ export class Server implements OperatedServer {
     this.#clock.setMonotonicMs(atMs);
 
     this.member.tick();
-    this.service.leases.tick();
+    this.service.tick();
     if (this.member.peer.hasTag("serving")) {
       this.storage.snapshots.takeIfOwed();
       this.storage.scrubber.watchFiles();
@@ -516,7 +533,7 @@ export class Server implements OperatedServer {
     // A last turn closes the clients' connections, and records how far the log is committed.
     this.storage.log.markStop();
     this.service.close(effects);
-    this.#endTurn(effects, "last");
+    this.#endTurn(effects, { isLast: true });
 
     this.storage.close();
     effects.push({ type: "process.exit", code: 0, reason: "stopped" });

@@ -537,7 +537,7 @@ export class Oracle implements Facts {
     const reached = commitPoint(broadcast.quorum, (voter) => acked.get(voter));
     this.verdict.require(
       "CommitNotLate",
-      reached <= broadcast.lastCommitted,
+      reached <= broadcast.lastCommitted || broadcast.isBehind,
       () => `s${id} has not committed ${hex(reached)}`,
     );
   }

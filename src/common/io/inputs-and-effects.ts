@@ -70,9 +70,10 @@ export type Input =
   | { readonly type: "LISTEN_FAILED"; readonly port: ListenPort; readonly error: string }
   /**
    * All inputs of this turn of the event loop have been passed. The server now sends what it has
-   * collected during the turn: replies, proposals and log records.
+   * collected during the turn: replies, proposals and log records. `hasAccepted`: a client port has
+   * taken a connection in this turn, perhaps one whose TLS handshake is still to come.
    */
-  | { readonly type: "TURN_ENDED" }
+  | { readonly type: "TURN_ENDED"; readonly hasAccepted?: boolean }
   /** An operator requests a snapshot. */
   | { readonly type: "SNAPSHOT_ORDERED" }
   /** An operator wants this follower to lead instead of this server. */

@@ -10,6 +10,13 @@ import { createServer, type Server, Socket } from "node:net";
  */
 const RECEIVE_BYTES = 128 * 1024;
 
+/**
+ * What one read brings stays in memory if its connection has to wait. So the more connections a
+ * port has, the less is read from a new one at a time: its even share of this, but at least a page.
+ */
+const CROWD_BYTES = 16 * 2 ** 20;
+const MIN_RECEIVE_BYTES = 4096;
+
 /** libuv's handle of a connection. */
 interface Handle {
   readonly useUserBuffer?: unknown;
@@ -41,12 +48,19 @@ export function sharedBufferSocket(onData: OnData): Socket {
  * Node's internals are not as expected, its normal sockets are used.
  */
 export function sharedBufferServer(accepted: (socket: Socket) => void, onData: OnData): Server {
-  const server = createServer({ noDelay: true, pauseOnConnect: true }, (socket) =>
-    accepted(socket.on("data", (chunk: Buffer) => onData(socket, chunk)).resume()),
-  );
+  const server = createServer({ noDelay: true, pauseOnConnect: true }, (socket) => {
+    // Only a socket that Node has made knows its server.
+    const isIntercepted = (socket as { server?: Server | null }).server !== server;
+    if (!isIntercepted) socket.on("data", (chunk: Buffer) => onData(socket, chunk));
+    accepted(socket.resume());
+  });
 
-  // All connections share these options, since there may be many thousands.
-  const reading = onread(onData);
+  // All connections share these functions, since there may be many thousands.
+  const { buffer, callback } = onread(onData);
+  let openCount = 0;
+  const countClose = (): void => {
+    openCount--;
+  };
 
   server.on("listening", () => {
     const listener = (server as unknown as { _handle: Listener | null })._handle;
@@ -63,8 +77,13 @@ export function sharedBufferServer(accepted: (socket: Socket) => void, onData: O
         return;
       }
 
+      openCount++;
+      const receiveBytes = Math.max(MIN_RECEIVE_BYTES, Math.floor(CROWD_BYTES / openCount));
+      const reading = { buffer: buffer.subarray(0, receiveBytes), callback };
+
       handle.setNoDelay(true);
-      accepted(new Socket({ handle, onread: reading } as SocketOptions).resume());
+      const socket = new Socket({ handle, onread: reading } as SocketOptions);
+      server.emit("connection", socket.on("close", countClose));
     };
   });
 

@@ -5,7 +5,7 @@
  *
  * Accepted connections get odd numbers here. The server gives even numbers to those that it opens.
  */
-import { isIP, type Socket } from "node:net";
+import { isIP, type Server, type Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { Logger } from "../../common/io/environment.ts";
 import type {
@@ -20,7 +20,7 @@ import { setLongTimeout } from "../long-timeout.ts";
 import { Listener } from "./listener.ts";
 import { lookUpServer } from "./name-cache.ts";
 import type { OnData } from "./shared-receive-buffer.ts";
-import type { Transports } from "./transport.ts";
+import type { OnAccepted, Transports } from "./transport.ts";
 
 type ListenEffect = Extract<Effect, { type: "listen" }>;
 type ConnectEffect = Extract<Effect, { type: "socket.connect" }>;
@@ -30,7 +30,7 @@ export interface SocketsOptions {
   readonly deliver: (input: Input) => void;
   readonly logger: Logger;
   readonly transports: Transports;
-  /** Listen backlog of the client port; -1: the system's default. */
+  /** Listen backlog of the client port; -1: the longest that the system allows. */
   readonly clientBacklog: number;
   /**
    * Number of further attempts, one second apart, if a port for other servers is in use
@@ -44,6 +44,12 @@ export interface SocketsOptions {
 }
 
 const BIND_RETRY_MS = 1000;
+
+/**
+ * The system lowers this to its own limit. With Node's default of 511, the rest of a fleet that
+ * connects at once would have to try again seconds later.
+ */
+const MAX_BACKLOG = 65_535;
 
 /** File descriptors that clients cannot take, because a server that cannot open its log stops. */
 const RESERVED_DESCRIPTORS = 100;
@@ -93,6 +99,9 @@ export class Sockets {
 
   #nextAcceptedId = 1;
 
+  /** Whether a client port has taken a connection since the last `takeHasAccepted`. */
+  #hasAccepted = false;
+
   constructor(options: SocketsOptions) {
     const { deliver } = options;
     const sockets = this.#sockets;
@@ -119,7 +128,7 @@ export class Sockets {
    */
   listen(effect: ListenEffect, attempt = 0): void {
     const { port, host, number } = effect;
-    const { transports, clientBacklog, logger } = this.#options;
+    const { clientBacklog, logger } = this.#options;
     const key = `${port} ${host} ${number}`;
 
     // The port may be closed, or opened anew, before this attempt has an outcome.
@@ -135,9 +144,8 @@ export class Sockets {
       host,
       port: number,
       addresses: host === null ? undefined : this.#ownAddresses.get(host),
-      backlog: isForClients(port) && clientBacklog > 0 ? clientBacklog : undefined,
-      createServer: () =>
-        transports[port].server((socket, tls) => this.#accept(port, socket, tls), this.#onData),
+      backlog: isForClients(port) && clientBacklog > 0 ? clientBacklog : MAX_BACKLOG,
+      createServer: () => this.#createServer(port),
       skipped: (address, error) => {
         const message =
           `The ${port} port ${number} is not open at ${address}, one of the addresses of ` +
@@ -152,6 +160,23 @@ export class Sockets {
     listener.open().then(() => {
       if (isWanted()) this.#listening(effect, listener);
     }, failed);
+  }
+
+  #createServer(port: ListenPort): Server {
+    const accepted: OnAccepted = (socket, tls) => this.#accept(port, socket, tls);
+    const server = this.#options.transports[port].server(accepted, this.#onData);
+
+    // With TLS, this event comes before the handshake, and `accepted` is called only after it.
+    return server.on("connection", () => {
+      this.#hasAccepted ||= isForClients(port);
+    });
+  }
+
+  /** Whether a client port has taken a connection since the last call. */
+  takeHasAccepted(): boolean {
+    const hasAccepted = this.#hasAccepted;
+    this.#hasAccepted = false;
+    return hasAccepted;
   }
 
   #listening({ port, host, number }: ListenEffect, { addresses }: Listener): void {

@@ -55,6 +55,7 @@ export interface EnsembleMemberOptions {
   readonly config: ServerConfig;
   readonly storage: Storage;
   readonly replica: Replica;
+  readonly prepareSlice: PrimaryOptions["slice"];
   readonly service: ClientService;
   readonly environment: Environment;
   readonly counters: ServerCounters;
@@ -406,6 +407,19 @@ export class EnsembleMember {
     this.peer.send({ type: "LISTEN_FAILED", message });
   }
 
+  /** Called at the end of each turn: goes on with the txns for which there was no time. */
+  continueWork(): void {
+    // The commit of a reconfig can end the role, so the primary is looked up again.
+    this.primary?.broadcast.continueCommits();
+    this.primary?.continueRequests();
+    this.roles.learner?.connection.continuePackets();
+  }
+
+  /** Whether txns wait for nothing but the next turn. */
+  get hasWorkLeft(): boolean {
+    return this.primary?.hasWorkLeft ?? this.roles.learner?.connection.isBehind ?? false;
+  }
+
   /** Sends what the roles have written to other servers in this turn of the event loop. */
   flush(effects: Effects): void {
     this.observed.chart.hot.TURN_ENDED?.();
@@ -595,6 +609,7 @@ export class EnsembleMember {
       replica,
       service,
       environment,
+      slice: this.#options.prepareSlice,
       counters,
       logger,
       unexpected,

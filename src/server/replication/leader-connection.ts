@@ -57,6 +57,9 @@ export interface LeaderConnectionOptions {
   /** `packet` is valid only during the call. */
   hot(type: HotPacket, packet: QuorumPacket): void;
 
+  /** Whether this turn has time for another packet; if left out, it always has. */
+  hasTime?(): boolean;
+
   /** Monotonic time in ms. */
   nowMs(): number;
 }
@@ -88,6 +91,8 @@ const WITH_TXNS: readonly number[] = [
   PacketType.INFORM,
   PacketType.INFORMANDACTIVATE,
 ];
+
+const NO_BYTES = Buffer.alloc(0);
 
 /** Server ids and zxids in the data of packets are Java longs. */
 const LONG_BYTES = 8;
@@ -126,6 +131,7 @@ export class LeaderConnection {
   #snapshot: { readonly sink: SnapshotSink; readonly zxid: Zxid; trailer: Buffer } | null = null;
 
   #isLost = false;
+  #isBehind = false;
 
   /**
    * The first zxid after the leader's epoch. Txns from there on are refused: this server may lead
@@ -142,7 +148,20 @@ export class LeaderConnection {
   data(chunk: Buffer): void {
     if (this.#isLost) return;
     this.link.markActive(this.#options.nowMs());
+    this.#read(chunk);
+  }
 
+  /** Whether packets were left for a later turn. */
+  get isBehind(): boolean {
+    return this.#isBehind && !this.#isLost;
+  }
+
+  /** Called at the end of each turn: handles the packets for which there was no time. */
+  continuePackets(): void {
+    if (this.isBehind) this.#read(NO_BYTES);
+  }
+
+  #read(chunk: Buffer): void {
     try {
       this.#decode(chunk);
     } catch (error) {
@@ -158,7 +177,7 @@ export class LeaderConnection {
     if (packetBytes === null) return;
     incoming.push(packetBytes);
 
-    for (let packet = incoming.next(); packet !== null; packet = incoming.next()) {
+    for (let packet = this.#nextPacket(); packet !== null; packet = this.#nextPacket()) {
       this.packet(packet);
       if (this.#isLost) return;
 
@@ -172,6 +191,14 @@ export class LeaderConnection {
 
     // The chunk may end within a packet, whose beginning must outlive this call.
     incoming.copyUnread();
+    this.link.setBacklog(this.#isBehind ? incoming.pendingBytes : 0);
+  }
+
+  /** null if the next packet has not arrived completely, or must wait for the next turn. */
+  #nextPacket(): QuorumPacket | null {
+    const { incoming } = this.link;
+    this.#isBehind = incoming.pendingBytes > 0 && this.#options.hasTime?.() === false;
+    return this.#isBehind ? null : incoming.next();
   }
 
   /** From the next byte on, the stream is a snapshot. */

@@ -48,7 +48,10 @@ type Effects = {
           readonly bytes: Buffer;
           readonly slab: Slab | null;
         }
-      | { readonly type: "socket.drain"; readonly socket: number },
+      | {
+          readonly type: "socket.drain" | "socket.pause" | "socket.resume";
+          readonly socket: number;
+        },
   ): unknown;
 };
 
@@ -83,6 +86,10 @@ export class PacketLink {
    * Number of bytes that the answer to the last `socket.drain` will cover; 0 if none is pending.
    */
   #drainCovers = 0;
+
+  /** Whether the socket should be paused, and whether the host has been told so. */
+  #wantsPause = false;
+  #isPaused = false;
 
   constructor(socket: number, nowMs: number, traced: LinkTrace | null = null) {
     this.socket = socket;
@@ -168,6 +175,11 @@ export class PacketLink {
     this.#addPiece(held.take(), null);
   }
 
+  /** So many received bytes wait for a later turn. While they are many, no more are read. */
+  setBacklog(bytes: number): void {
+    this.#wantsPause = bytes > BULK_HIGH_WATER.value;
+  }
+
   /** Number of bytes that may still be in this process. */
   get unsentBytes(): number {
     return this.#bytesInSocket + this.#pieceBytes + this.#out.offset;
@@ -189,6 +201,11 @@ export class PacketLink {
    */
   flush(effects: Effects): void {
     const { socket } = this;
+    if (this.#wantsPause !== this.#isPaused) {
+      this.#isPaused = this.#wantsPause;
+      effects.push({ type: this.#isPaused ? "socket.pause" : "socket.resume", socket });
+    }
+
     this.#finishPiece();
     if (this.#pieceBytes === 0) return;
 

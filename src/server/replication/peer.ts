@@ -736,6 +736,7 @@ export class Peer implements ReconfigurablePeer {
     const broadcast = new LeaderBroadcast(self, quorum, state.lastProcessed, {
       log,
       deliver: (proposal) => primary.deliver(proposal),
+      hasTime: () => state.hasTime(),
     });
     const primary = clients.primary(broadcast, {
       mode: "standalone",
@@ -784,7 +785,7 @@ function peerHandlers(roles: Roles): HandlersOf<PeerHot, PeerFunctions> {
   const entryOf = (packet: QuorumPacket): Buffer => learnerOf(roles).entryOf(packet);
 
   return {
-    "standalone.appended": (upTo) => standaloneOf(roles).broadcast.commitUpTo(upTo),
+    "standalone.appended": (upTo) => standaloneOf(roles).broadcast.appended(upTo),
 
     // A leader in the broadcast phase. A follower may have acknowledged proposals before it was
     // caught up, and does not repeat these acks, so they are counted at that moment.

@@ -9,6 +9,7 @@ import type { OwnComparison } from "../../../spec/suspicion/divergence.ts";
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import type { Environment, Logger } from "../../common/io/environment.ts";
+import type { TimeSlice } from "../../common/io/time-slice.ts";
 import { JuteError } from "../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { decodeTxn, type Txn, type TxnBody } from "../../common/protocol/txn.ts";
@@ -39,6 +40,12 @@ export interface RoleState {
    * @throws JuteError if it is not a txn with this zxid
    */
   keep(zxid: Zxid, entry: Buffer): Buffer;
+
+  /**
+   * Whether this turn has time for another txn. If not, a serving role leaves its committed txns
+   * for the next turn, as if the packets that commit them had been slower.
+   */
+  hasTime(): boolean;
 
   /** Applies a committed txn and answers its client. Called in zxid order, once for each txn. */
   deliver(zxid: Zxid, entry: Buffer): void;
@@ -78,6 +85,9 @@ export interface ReplicaOptions {
   readonly logger: Logger;
   readonly tracer: Tracer | null;
 
+  /** The time of each turn in which txns are applied. */
+  readonly slice: TimeSlice;
+
   /** Called when a txn that changes the members of the ensemble was applied, with their list. */
   reconfigured(configuration: string): void;
 }
@@ -106,6 +116,7 @@ export class Replica implements RoleState {
   readonly #environment: Pick<Environment, "wallMs">;
   readonly #logger: Logger;
   readonly #tracer: Tracer | null;
+  readonly #slice: TimeSlice;
   readonly #reconfigured: ReplicaOptions["reconfigured"];
 
   /** Received txns that wait for their commit, indexed by the low bits of their zxids. */
@@ -124,6 +135,7 @@ export class Replica implements RoleState {
     this.#environment = options.environment;
     this.#logger = options.logger;
     this.#tracer = options.tracer;
+    this.#slice = options.slice;
     this.#reconfigured = options.reconfigured;
   }
 
@@ -184,6 +196,10 @@ export class Replica implements RoleState {
   received(zxid: Zxid, epochEnds: Buffer | null): void {
     if (epochEnds !== null) this.database.lineage.inherit(epochEnds, zxid);
     this.database.loadedAt(zxid);
+  }
+
+  hasTime(): boolean {
+    return !this.#service.isBehindWithEvents && !this.#slice.isOver();
   }
 
   /** Applies a committed txn that is given as an entry, as on a learner. */

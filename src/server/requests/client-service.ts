@@ -37,7 +37,7 @@ import { OpCode } from "../../common/protocol/opcodes.ts";
 import { isSessionMove, type Txn } from "../../common/protocol/txn.ts";
 import { Authentication } from "../auth/authentication.ts";
 import type { ApplyResult } from "../tree/database.ts";
-import { WatchTable } from "../tree/watches/watch-table.ts";
+import type { WatchTable } from "../tree/watches/watch-table.ts";
 import { ClientConnection } from "./connection/client-connection.ts";
 import {
   awaitsFirstFrame,
@@ -71,6 +71,11 @@ export interface ClientServiceOptions extends ServingOptions {
 
 /** Id of a timer whose only purpose is to cause another turn. */
 const NEXT_TURN = "next turn";
+
+/** Has the host begin another turn at once, even if no input arrives. */
+export function askForTurn(effects: Effects): void {
+  effects.push({ type: "timer.set", id: NEXT_TURN, delayMs: 0 });
+}
 
 /** The serving chart's hot event, which is so frequent that its handler is called directly. */
 interface ServingFunctions {
@@ -124,13 +129,9 @@ export class ClientService {
     this.#options = options;
 
     // Watches: the database triggers them, and `Notifications` writes their events.
-    const notifications = new Notifications(database, counters, config, (watcher) =>
-      this.watches.removeWatcher(watcher),
-    );
+    const notifications = new Notifications(options);
     this.#notifications = notifications;
-    this.watches = new WatchTable((watchers, ...event) =>
-      notifications.changed(watchers, ...event),
-    );
+    this.watches = notifications.watches;
     database.watches = this.watches;
 
     // Connections, and what limits and authenticates them.
@@ -168,7 +169,14 @@ export class ClientService {
     // Requests and sessions.
     this.keeper = config.keeperExtensions ? new KeeperFeatures(config) : null;
     const reads = this.#createReads();
-    this.#requests = new Requests(options, this.#connections, reads, this.#logins, this.keeper);
+    this.#requests = new Requests(
+      options,
+      this.#connections,
+      reads,
+      notifications,
+      this.#logins,
+      this.keeper,
+    );
     this.leases = new Leases(options, this.#connections);
 
     const confirmBeforeMove = (connection: ClientConnection): void => {
@@ -217,6 +225,7 @@ export class ClientService {
       connections.outbox,
       environment,
     );
+    connection.isEncrypted = tls !== null;
     connections.add(connection);
     counters.connectionsAccepted++;
 
@@ -295,13 +304,15 @@ export class ClientService {
    * Ends a turn: resumes paused connections, and passes the turn's output to the sockets. To be
    * called before the upstream sends what it has collected, because resumed connections may submit
    * requests.
+   * @param hasAccepted whether a client has connected in this turn
    */
-  flush(effects: Effects): void {
+  flush(effects: Effects, { hasAccepted = false } = {}): void {
     const nowMs = this.#options.environment.monotonicMs();
     const hasWordsLeft = this.#openings.words.endTurn(nowMs, effects);
 
     this.#requests.nowMs = this.#options.environment.monotonicMs();
-    const hasRequestsLeft = this.#requests.scheduler.endTurn(this.#markActive);
+    const hasRequestsLeft = this.#requests.scheduler.endTurn(this.#markActive, { hasAccepted });
+    const hasEventsLeft = this.#notifications.continueBacklog();
 
     // A client for which a watch event was left out must be disconnected before any output is sent.
     this.#notifications.endTurn(this.#disconnectOverflowed);
@@ -309,9 +320,7 @@ export class ClientService {
     // Work that is left needs another turn, which nothing else may cause: a paused client is not
     // read, and only waits for its answers.
     const hasWatchesLeft = this.watches.sweep();
-    if (hasWordsLeft || hasRequestsLeft || hasWatchesLeft) {
-      effects.push({ type: "timer.set", id: NEXT_TURN, delayMs: 0 });
-    }
+    if (hasWordsLeft || hasRequestsLeft || hasEventsLeft || hasWatchesLeft) askForTurn(effects);
 
     // Output that turns out to wait for a lease has its report sent in this turn. A leader that is
     // a quorum by itself confirms that report at once, so the output is tried again.
@@ -328,6 +337,17 @@ export class ClientService {
     this.#localSessions?.expire(nowMs);
 
     this.#connections.takeEffects(effects);
+  }
+
+  /** Called every half tick, to report the clients that are alive. */
+  tick(): void {
+    this.#requests.scheduler.tick(this.#markActive);
+    this.leases.tick();
+  }
+
+  /** Whether so many watch events wait that no further txn should be applied for now. */
+  get isBehindWithEvents(): boolean {
+    return this.#notifications.isBacklogFull;
   }
 
   /** Sends the report of active clients if it is due, and all output that need not wait. */
@@ -454,7 +474,6 @@ export class ClientService {
     }
 
     const connection = this.#connections.bySession.get(txn.sessionId);
-    this.#requests.scheduler.applied(connection);
 
     if (txn.type === OpCode.createSession || txn.type === OpCode.closeSession) {
       this.#localSessions?.applied(txn.sessionId);
@@ -567,7 +586,6 @@ export class ClientService {
 
     return new Reads(database, this.watches, config, counters, {
       keeper: this.keeper,
-      visited: (connection, nodes) => this.#requests.scheduler.visited(connection, nodes),
       missedEvent: (watcher, type, path) => notifications.missed(watcher, type, path),
       watchLimitExceeded: (watcher) => {
         const reason = "its watches take too much memory (zoetrope.watchMemory)";

@@ -36,7 +36,9 @@ import {
 } from "./connection/request-queue.ts";
 import { asksForFeatures, type KeeperFeatures } from "./keeper/features.ts";
 import { KeeperWrite } from "./keeper/keeper-write.ts";
-import type { Reads } from "./read/reads.ts";
+import { answerBytes } from "./read/answer-size.ts";
+import type { Notifications } from "./read/notifications.ts";
+import { isSetWatches, type Reads } from "./read/reads.ts";
 import {
   kindOf,
   needsKeeperExtensions,
@@ -46,6 +48,7 @@ import {
   RequestKind,
 } from "./request-kinds.ts";
 import { type Executor, Scheduler } from "./scheduler/scheduler.ts";
+import { SMALL_BYTES } from "./scheduler/small-requests.ts";
 import type { ServingOptions } from "./serving-options.ts";
 import type { Upstream } from "./upstream.ts";
 import { saysSessionMoved, writeTxnReply } from "./write/txn-reply.ts";
@@ -75,6 +78,7 @@ export class Requests implements Executor {
   readonly #options: ServingOptions;
   readonly #connections: Connections;
   readonly #reads: Reads;
+  readonly #notifications: Notifications;
   readonly #logins: Logins;
 
   /** null without `zoetrope.keeperExtensions`. */
@@ -101,12 +105,14 @@ export class Requests implements Executor {
     options: ServingOptions,
     connections: Connections,
     reads: Reads,
+    notifications: Notifications,
     logins: Logins,
     keeper: KeeperFeatures | null,
   ) {
     this.#options = options;
     this.#connections = connections;
     this.#reads = reads;
+    this.#notifications = notifications;
     this.#logins = logins;
     this.#keeper = keeper;
     this.scheduler = new Scheduler(options, connections, reads, this);
@@ -177,22 +183,43 @@ export class Requests implements Executor {
     handle.call(this, connection, bytes, start, end);
   }
 
-  /**
-   * A write waits for earlier syncs. Its commit could overtake them, and a read between the two
-   * would then see it.
-   */
-  isBlocked(connection: ClientConnection): boolean {
-    return connection.queue.syncs > 0;
+  mustWait(connection: ClientConnection, request: PendingRequest): boolean {
+    const { queue } = connection;
+    const { limits } = this.scheduler;
+
+    // A write waits for earlier syncs. Its commit could overtake them, and a read between the two
+    // would then see it.
+    if (kindOf(request.op) === RequestKind.write) {
+      return queue.syncs > 0 || !limits.hasRoomForWrite(request);
+    }
+
+    // A queued read is answered all at once, so a long one stays out of the queue.
+    if (queue.head === null) return false;
+    const hasSteps = takesSteps(request.op, request.end - request.start);
+    return hasSteps || !limits.hasRoomForRead(connection, request);
   }
 
-  execute(connection: ClientConnection, request: PendingRequest): void {
+  execute(connection: ClientConnection, request: PendingRequest): boolean {
     const { xid, op, bytes, start, end, receivedMs } = request;
 
     if (kindOf(op) === RequestKind.write) {
       this.#submit(connection, request);
-    } else {
-      this.#answer(connection, xid, op, bytes, start, end, receivedMs);
+      return true;
     }
+
+    if (connection.queue.head !== null) {
+      this.#push(connection, request);
+      return true;
+    }
+
+    this.#notifications.catchUp(connection);
+    const hasStepsLeft = this.#reads.continueSetWatches(connection, request);
+    if (!hasStepsLeft) this.#answer(connection, xid, op, bytes, start, end, receivedMs);
+    return !hasStepsLeft;
+  }
+
+  isFarBehind(connection: ClientConnection): boolean {
+    return this.#notifications.isFarBehind(connection);
   }
 
   throttle(connection: ClientConnection, xid: number, op: number): void {
@@ -200,14 +227,16 @@ export class Requests implements Executor {
     this.#refuse(connection, xid, op, ErrorCode.THROTTLEDOP);
   }
 
+  // ---- answers of the ensemble
+
   /**
    * Answers requests at the head of the queue, up to the next one that the ensemble must answer.
    */
-  advance(connection: ClientConnection): void {
+  #advance(connection: ClientConnection): void {
     const { queue } = connection;
 
     for (let head = queue.head; head !== null; head = queue.head) {
-      if (!isRunnable(head) || !this.scheduler.admitsQueued(connection, head)) return;
+      if (!isRunnable(head)) return;
       this.#shift(connection);
 
       if (head.refusal !== ErrorCode.OK) {
@@ -243,8 +272,6 @@ export class Requests implements Executor {
     }
   }
 
-  // ---- answers of the ensemble
-
   /**
    * The client gets its session before the *move* is committed, which is the txn that records its
    * new connection. Until then, writes of older connections may still take effect. So a placeholder
@@ -268,7 +295,7 @@ export class Requests implements Executor {
     this.#shift(connection);
 
     // The reads at the head are answered, and then the writes and syncs are submitted.
-    this.advance(connection);
+    this.#advance(connection);
     for (const request of connection.queue.requests()) {
       if (this.#upstream !== null) this.#step(connection, request, events.LEADER_PRESENT);
     }
@@ -301,7 +328,6 @@ export class Requests implements Executor {
     if (!this.#step(connection, head, events.COMMITTED)) return;
 
     this.nowMs = this.#options.environment.monotonicMs();
-    this.scheduler.committed(head);
     this.#shift(connection);
 
     // The client is connected to another server now, so it gets no answer here.
@@ -316,12 +342,13 @@ export class Requests implements Executor {
       return;
     }
 
+    this.#notifications.catchUp(connection);
     const size =
       keeperWrite === null
         ? writeTxnReply(connection.output(), txn, result, this.#options.database)
         : keeperWrite.writeReply(connection.output(), txn, result);
     this.replied(connection, head.op, head.xid, txn.zxid, size, head.receivedMs);
-    this.advance(connection);
+    this.#advance(connection);
   }
 
   /** Whether this txn is what a leader without Keeper's extensions makes of such a write. */
@@ -380,7 +407,7 @@ export class Requests implements Executor {
     if (this.#upstream?.asksQuorum) confirmSync(request.bytes, request.start, request.end);
 
     this.nowMs = this.#options.environment.monotonicMs();
-    this.advance(connection);
+    this.#advance(connection);
   }
 
   /**
@@ -432,7 +459,7 @@ export class Requests implements Executor {
         // An unknown request is answered in its order, and then the connection is closed.
         this.#connections.step(connection, "LAST_REQUEST");
         this.#push(connection, new PendingRequest(xid, op, this.nowMs));
-        this.advance(connection);
+        this.#advance(connection);
     }
   }
 
@@ -474,15 +501,15 @@ export class Requests implements Executor {
         (this.#upstream === null || head.receivedMs <= connection.handshake.heldUntilMs));
 
     // The usual case, which creates no object for the request.
-    if (isNext && this.scheduler.admitsRead(op, bytes, start, end)) {
+    if (isNext && !takesSteps(op, end - start)) {
       this.#answer(connection, xid, op, bytes, start, end, this.nowMs);
       return;
     }
 
-    // The read waits: for a later turn if it is too costly for this one, or for earlier requests.
+    // The read waits: for its first step, or for earlier requests.
     const request = this.#copies.keep(new PendingRequest(xid, op, this.nowMs, bytes, start, end));
-    this.scheduler.estimateRead(request);
-    if (isNext) {
+    request.chargeBytes += answerBytes(this.#options.database.tree, op, bytes, start, end);
+    if (isNext || this.mustWait(connection, request)) {
       this.scheduler.defer(connection, request);
     } else {
       this.#push(connection, request);
@@ -509,7 +536,7 @@ export class Requests implements Executor {
       request.keeperWrite = KeeperWrite.of(request.op, request.bytes, request.start, request.end);
     }
 
-    if (!this.scheduler.admitsWrite(connection, request) || this.isBlocked(connection)) {
+    if (this.mustWait(connection, request)) {
       this.scheduler.defer(connection, this.#copies.keep(request));
       return;
     }
@@ -526,8 +553,8 @@ export class Requests implements Executor {
 
   /** Logins are answered at once, before waiting requests. */
   #login(connection: ClientConnection, bytes: Buffer, start: number, end: number): void {
-    const op = bytes.readInt32BE(start + OP_OFFSET);
-    this.scheduler.loginReceived(connection, op, end - start - REQUEST_HEADER_BYTES);
+    // Whether the client may learn of an earlier change depends on who it was then.
+    this.#notifications.catchUp(connection);
     this.#logins.handleRequest(connection, bytes, start, end);
   }
 
@@ -538,7 +565,7 @@ export class Requests implements Executor {
     const request = new PendingRequest(xid, op, this.nowMs);
     request.refusal = code;
     this.#push(connection, request);
-    this.advance(connection);
+    this.#advance(connection);
   }
 
   // ---- requests that this server answers by itself
@@ -553,12 +580,13 @@ export class Requests implements Executor {
     end: number,
     receivedMs: number,
   ): void {
+    this.#notifications.catchUp(connection);
+
     const replyXid = op === OpCode.ping ? Xid.ping : xid;
     const size = this.#reads.answer(connection, replyXid, op, bytes, start, end);
 
     this.#options.counters.reads++;
     connection.recordAnswerSize(size);
-    this.scheduler.answered(connection, op, end - start, size);
     this.replied(connection, op, xid, this.#options.database.lastProcessedZxid, size, receivedMs);
   }
 
@@ -569,6 +597,8 @@ export class Requests implements Executor {
     code: number,
     zxid: number,
   ): void {
+    this.#notifications.catchUp(connection);
+
     const writer = connection.output();
     const size = endReply(writer, beginReply(writer, xid, zxid), code);
     this.replied(connection, op, xid, zxid, size, receivedMs);
@@ -600,10 +630,11 @@ export class Requests implements Executor {
     this.#options.counters.outstanding++;
     connection.counters.outstanding++;
     connection.queue.push(request);
+    this.scheduler.limits.queued(request);
   }
 
   #shift(connection: ClientConnection): void {
-    this.scheduler.dequeued(connection.queue.shift());
+    this.scheduler.limits.dequeued(connection.queue.shift());
     this.#options.counters.outstanding--;
     connection.counters.outstanding--;
   }
@@ -616,7 +647,6 @@ export class Requests implements Executor {
     } else {
       this.#options.counters.writes++;
     }
-    this.scheduler.submitted(connection, request);
 
     if (request.op === OpCode.closeSession) this.#connections.step(connection, "LAST_REQUEST");
 
@@ -707,4 +737,9 @@ export class Requests implements Executor {
       upstream.submit(forwarded);
     }
   }
+}
+
+/** Whether this is a long setWatches, which is done in steps so that others are served between. */
+function takesSteps(op: number, recordBytes: number): boolean {
+  return isSetWatches(op) && recordBytes > SMALL_BYTES.value;
 }

@@ -1,5 +1,6 @@
 /** What the code that serves clients (this folder) needs from the rest of the server. */
 import type { Environment, Logger } from "../../common/io/environment.ts";
+import type { Stopwatch } from "../../common/io/time-slice.ts";
 import type { ServerCounters } from "../../common/telemetry/counters.ts";
 import type { AuthConfig } from "../auth/authentication.ts";
 import type { BudgetSettings, LimitSettings } from "../config/settings.ts";
@@ -10,6 +11,7 @@ import type { Audit } from "./audit.ts";
 export interface ServingOptions {
   readonly database: Database;
   readonly environment: Environment;
+  readonly stopwatch: Stopwatch;
   readonly logger: Logger;
   readonly config: ServingConfig;
   readonly counters: ServerCounters;

@@ -77,8 +77,13 @@ type Mutable<T> = { -readonly [Key in keyof T]: T[Key] };
 
 const TWO_32 = 2 ** 32;
 
-/** A longer list of children needs more memory than a writer starts with. */
-const LONG_LIST_BYTES = threshold("long list", 96 * 1024, 10);
+/** A longer list of children, or longer data, needs more memory than a writer starts with. */
+const LONG_ANSWER_BYTES = threshold("long list", 96 * 1024, 10);
+
+/**
+ * How many nodes' long data is remembered for other readers; Apache's ResponseCache has 400 too.
+ */
+const MAX_SHARED_NODES = 400;
 
 /** A read-only view of the znodes. */
 export class DataTree {
@@ -97,6 +102,9 @@ export class DataTree {
    * The cached result of `childList`. It is usually garbage-collected some time after it was sent.
    */
   #list: WeakRef<Buffer> | null = null;
+
+  /** The results of `sharedData`. Each is kept alive only by the output that contains it. */
+  readonly #sharedData = new Map<Znode, WeakRef<Buffer>>();
 
   /** @param extendedTypes whether an owner whose top byte is 0xff is a TTL, and not a session */
   constructor(store: ZnodeStore, acls: AclCache, extendedTypes: boolean) {
@@ -378,6 +386,29 @@ export class DataTree {
     writer.rawRange(this.#store.cellBytes(node), from, from + length);
   }
 
+  /** Whether the node's data is so long that clients should share it: see `sharedData`. */
+  hasLongData(node: Znode): boolean {
+    return this.#store.word(node, DATA_LENGTH) > LONG_ANSWER_BYTES.value;
+  }
+
+  /**
+   * A copy of the node's data. The caller must not change it, because clients that read the same
+   * data get the same memory.
+   */
+  sharedData(node: Znode): Buffer {
+    const from = this.#store.dataOffset(node);
+    const data = this.#store.cellBytes(node).subarray(from, from + this.dataLength(node));
+
+    // Comparing takes little time beside sending, and no edit of the tree has to know of the copy.
+    const known = this.#sharedData.get(node)?.deref();
+    if (known?.equals(data)) return known;
+
+    const copy = Buffer.from(data);
+    if (this.#sharedData.size >= MAX_SHARED_NODES) this.#sharedData.clear();
+    this.#sharedData.set(node, new WeakRef(copy));
+    return copy;
+  }
+
   /** Estimated size of the encoded list of children, in bytes. */
   childListBytes(node: Znode): number {
     return this.#store.childLists.bytes(node, this.numChildren(node));
@@ -385,7 +416,7 @@ export class DataTree {
 
   /** Whether the list of children is so long that clients should share it: see `childList`. */
   hasLongChildList(node: Znode): boolean {
-    return this.childListBytes(node) > LONG_LIST_BYTES.value;
+    return this.childListBytes(node) > LONG_ANSWER_BYTES.value;
   }
 
   /**

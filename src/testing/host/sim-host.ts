@@ -8,6 +8,7 @@ import type { DiskEffect } from "../../common/io/disk-io.ts";
 import type { LogMessage } from "../../common/io/environment.ts";
 import type { Effect, Effects, Input, ListenPort } from "../../common/io/inputs-and-effects.ts";
 import type { Slab } from "../../common/io/slab.ts";
+import type { Stopwatch } from "../../common/io/time-slice.ts";
 import type { HostFacts } from "../../server/admin/view.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
 import { Server } from "../../server/server.ts";
@@ -47,6 +48,8 @@ export interface SimHostOptions {
   /** null: nothing listens or connects, and the caller passes the inputs of sockets itself. */
   readonly network: Sockets | null;
   readonly random: () => number;
+  /** Decides where turns end. By default it stands still, so every turn has time for everything. */
+  readonly stopwatch?: Stopwatch | undefined;
   readonly memory?: MemoryRules | undefined;
   /** How far this host's wall clock is ahead of the virtual one. Default 0. */
   readonly aheadMs?: number;
@@ -93,6 +96,7 @@ export class SimHost {
   /** The effects of the current turn. */
   #effects: Effects = [];
   #isTurnEndScheduled = false;
+  #hasAccepted = false;
   #isKilled = false;
 
   /** Inputs that arrived during a pause; null if not paused. */
@@ -103,13 +107,14 @@ export class SimHost {
 
   /** The server begins to work with the input STARTED. */
   constructor(options: SimHostOptions) {
-    const { config, clock, random, traced, aheadMs = 0 } = options;
+    const { config, clock, random, traced, aheadMs = 0, stopwatch = () => 0 } = options;
     this.#options = options;
     this.server = new Server({
       config,
       host: NO_FACTS,
       ...(traced === undefined ? {} : { traced }),
       cryptography: simCryptography,
+      stopwatch,
       environment: { monotonicMs: () => clock.nowMs, wallMs: () => clock.wallMs + aheadMs, random },
     });
     options.memory?.created(this.server);
@@ -158,7 +163,8 @@ export class SimHost {
     if (this.#isKilled) return;
 
     this.#isTurnEndScheduled = false;
-    this.#step({ type: "TURN_ENDED" });
+    this.#step({ type: "TURN_ENDED", hasAccepted: this.#hasAccepted });
+    this.#hasAccepted = false;
 
     // An effect can cause new inputs, whose effects belong to the next turn, or end the process.
     const effects = this.#effects;
@@ -174,6 +180,7 @@ export class SimHost {
     this.#nextAccepted += 2;
     if (stream !== null) this.#streams.set(socket, stream);
     this.peers.set(socket, peer);
+    this.#hasAccepted ||= port === "client";
 
     this.input({
       type: "SOCKET_ACCEPTED",

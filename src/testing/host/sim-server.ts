@@ -11,7 +11,7 @@ import { FakeDisk } from "./fake-disk.ts";
 import { SimHost, type SimHostOptions } from "./sim-host.ts";
 
 export interface SimServerOptions
-  extends Pick<SimHostOptions, "name" | "config" | "clock" | "network" | "memory"> {
+  extends Pick<SimHostOptions, "name" | "config" | "clock" | "network" | "memory" | "stopwatch"> {
   readonly random: Random;
   /**
    * Time in ms by which each start of a server advances its wall clock. Session ids begin with the

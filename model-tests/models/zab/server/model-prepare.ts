@@ -71,6 +71,7 @@ export function primaryOptions(member: MemberView, counters: ServerCounters): Pr
     replica: replica as unknown as PrimaryOptions["replica"],
     service: {} as PrimaryOptions["service"],
     environment: { wallMs: () => 0, monotonicMs: () => 0 } as PrimaryOptions["environment"],
+    slice: { isOver: () => false },
     counters,
     logger: nothing,
     unexpected: nothing,

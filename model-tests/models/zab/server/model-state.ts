@@ -31,6 +31,9 @@ export class ModelState implements RoleState {
   readonly committedLog: CommittedLog;
   readonly maxLogBytes = 0;
 
+  /** The search delays commits by delaying their packets. */
+  readonly hasTime = (): boolean => true;
+
   /** Called for each txn after it was applied. */
   applied: (txn: Txn) => void = () => {};
 

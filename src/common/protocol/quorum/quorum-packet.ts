@@ -262,6 +262,11 @@ export class QuorumPacketDecoder {
     this.limit = limit;
   }
 
+  /** The number of received bytes that have not been decoded yet. */
+  get pendingBytes(): number {
+    return this.#queue.length;
+  }
+
   push(chunk: Buffer): void {
     this.#queue.push(chunk);
   }

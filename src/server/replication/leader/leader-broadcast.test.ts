@@ -20,6 +20,7 @@ const ids = (...numbers: number[]) => numbers as ServerId[];
  */
 function leading(voters = 3, lastZxid = makeZxid(1, 0)) {
   const out: string[] = [];
+  const turn = { hasTime: true };
   const counter = (zxid: number) => zxid - makeZxid(1, 0);
   const broadcast = new LeaderBroadcast(
     1 as ServerId,
@@ -28,6 +29,7 @@ function leading(voters = 3, lastZxid = makeZxid(1, 0)) {
     {
       log: { append: (zxid) => out.push(`log ${counter(zxid)}`) },
       deliver: ({ zxid }) => out.push(`deliver ${counter(zxid)}`),
+      hasTime: () => turn.hasTime,
     },
   );
 
@@ -39,6 +41,7 @@ function leading(voters = 3, lastZxid = makeZxid(1, 0)) {
 
   return {
     broadcast,
+    turn,
     link,
     out: () => out.splice(0),
     propose: (except: ForwardingLink | null = null): Zxid => {
@@ -200,4 +203,25 @@ test("uncommitted txns are returned in order when the role ends", () => {
   const second = leader.propose();
   expect(leader.broadcast.takeUncommitted().map(({ zxid }) => zxid)).toEqual([first, second]);
   expect(leader.broadcast.outstandingCount).toBe(0);
+});
+
+test.each([
+  ["follows in the next", "stays", ["2 COMMIT 1", "deliver 1"]],
+  ["does not follow if the follower has left, because it may truncate the txn", "leaves", []],
+])("a commit for which a turn has no time %s", (_, follower, expected) => {
+  const { broadcast, turn, link, out, propose } = leading();
+  const second = link(2);
+  broadcast.forward(second);
+  const zxid = propose();
+  out();
+
+  turn.hasTime = false;
+  broadcast.appended(zxid);
+  broadcast.ack(second.sid, zxid);
+  expect(out()).toEqual([]);
+
+  if (follower === "leaves") broadcast.forget(second);
+  turn.hasTime = true;
+  broadcast.continueCommits();
+  expect(out()).toEqual(expected);
 });

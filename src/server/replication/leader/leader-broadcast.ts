@@ -76,6 +76,9 @@ export interface LeaderBroadcastOptions {
    * order.
    */
   deliver(proposal: Proposal): void;
+
+  /** Whether this turn has time for another commit; if left out, it always has. */
+  hasTime?(): boolean;
 }
 
 export class LeaderBroadcast {
@@ -92,6 +95,7 @@ export class LeaderBroadcast {
   /** The proposals that are not committed, oldest first, starting at the index `#oldest`. */
   #outstanding: Proposal[] = [];
   #oldest = 0;
+  #isBehind = false;
 
   #lastProposed: Zxid;
   #lastCommitted: Zxid;
@@ -143,8 +147,8 @@ export class LeaderBroadcast {
 
   /**
    * Changes the quorum rule, when a reconfig is proposed and again when it is applied. The acks so
-   * far stay valid. Nothing is committed here: the rule can become weaker only within `commitUpTo`,
-   * which then counts the acks again.
+   * far stay valid. Nothing is committed here: the rule can become weaker only within
+   * `#commitUpTo`, which then counts the acks again.
    */
   changeQuorum(quorum: QuorumConfig): void {
     this.#quorum = quorum;
@@ -216,7 +220,20 @@ export class LeaderBroadcast {
     if (zxid <= before) return;
 
     this.#ackedUpTo.set(from, zxid);
-    this.commitUpTo(this.#commitPoint());
+    this.#commitUpTo(this.#commitPoint());
+  }
+
+  /**
+   * Called at the end of each turn: commits what earlier calls have had no time for. The acks are
+   * counted again, because those of a learner that has left meanwhile prove nothing any more.
+   */
+  continueCommits(): void {
+    if (this.#isBehind) this.#commitUpTo(this.#commitPoint());
+  }
+
+  /** Whether a proposal that a quorum has logged was left for a later turn. */
+  get isBehind(): boolean {
+    return this.#isBehind;
   }
 
   /** Number of outstanding proposals that this learner has not acknowledged. */
@@ -277,17 +294,18 @@ export class LeaderBroadcast {
     return rest;
   }
 
-  /**
-   * Commits everything up to this zxid, because a quorum has logged it (on a standalone server, its
-   * own log).
-   */
-  commitUpTo(reached: Zxid): void {
+  /** Commits everything up to this zxid, which a quorum has logged, as far as the turn has time. */
+  #commitUpTo(reached: Zxid): void {
     let hasCommittedReconfig = false;
+    this.#isBehind = false;
 
     while (this.#oldest < this.#outstanding.length) {
       const proposal = this.#outstanding[this.#oldest] as Proposal;
       if (proposal.zxid > reached) break;
       assert(proposal.zxid > this.#lastCommitted, "Proposals are committed in order, each once.");
+
+      this.#isBehind = this.#options.hasTime?.() === false;
+      if (this.#isBehind) break;
 
       // The bookkeeping comes first, because `deliver` may lead to new proposals.
       this.#outstanding[this.#oldest] = COMMITTED;
@@ -307,7 +325,7 @@ export class LeaderBroadcast {
 
     // The txns after a reconfig need only a quorum of the new configuration. That quorum may have
     // acknowledged them already, and then no further ack would come to commit them.
-    if (hasCommittedReconfig) this.commitUpTo(this.#commitPoint());
+    if (hasCommittedReconfig) this.#commitUpTo(this.#commitPoint());
 
     if (this.#oldest > COMPACT_AFTER.value && this.#oldest * 2 > this.#outstanding.length) {
       this.#outstanding = this.#outstanding.slice(this.#oldest);

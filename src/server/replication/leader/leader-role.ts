@@ -442,10 +442,11 @@ export class LeaderRole extends LearnerMaster {
 
   /** Creates the broadcast and its primary, which do not serve clients yet. */
   #createBroadcast(lastZxid: Zxid): LeaderBroadcast {
-    const { self, quorum, log, clients } = this.services;
+    const { self, quorum, log, state, clients } = this.services;
     const broadcast = new LeaderBroadcast(self, quorum, lastZxid, {
       log,
       deliver: (proposal) => this.serving.deliver(proposal),
+      hasTime: () => state.hasTime(),
     });
     this.broadcast = broadcast;
     this.primary = clients.primary(broadcast, {

@@ -18,6 +18,7 @@ import {
 } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../common/assert.ts";
 import type { Environment, Logger } from "../../../common/io/environment.ts";
+import type { TimeSlice } from "../../../common/io/time-slice.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { MOVE_CXID } from "../../../common/protocol/txn.ts";
@@ -52,6 +53,9 @@ export interface PrimaryOptions {
   readonly environment: Environment;
   readonly counters: ServerCounters;
   readonly logger: Logger;
+
+  /** The time of each turn in which requests become txns. */
+  readonly slice: Pick<TimeSlice, "isOver">;
 
   /** Called for an event that a chart does not expect in its state. */
   unexpected(chart: string, state: string, event: string): void;
@@ -95,8 +99,14 @@ export class Primary implements Upstream {
   readonly #prepare: Prepare;
   readonly #containers: ContainerManager;
 
-  /** While a transfer of the leadership has paused the requests: those that wait. Else null. */
-  #held: (() => void)[] | null = null;
+  /**
+   * The requests that wait for a later turn, or for the end of a pause, oldest first. If this role
+   * ends, their servers submit them to the next leader.
+   */
+  #held: (() => void)[] = [];
+
+  /** Whether a transfer of the leadership has paused the requests. */
+  #isPaused = false;
 
   /** Number of syncs that wait for a commit or for the confirmation of the leadership. */
   #waitingSyncs = 0;
@@ -149,11 +159,34 @@ export class Primary implements Upstream {
 
   /** Turns a request into a txn and proposes it. A request that fails becomes an error txn. */
   submit(request: WriteRequest): void {
-    if (this.#held !== null) {
-      this.#held.push(this.submit.bind(this, copyOf(request)));
-      return;
+    if (this.#mustHold()) {
+      this.#held.push(this.#propose.bind(this, copyOf(request)));
+    } else {
+      this.#propose(request);
     }
+  }
 
+  /** Whether a new request must wait. It must not overtake those that are waiting. */
+  #mustHold(): boolean {
+    return this.#isPaused || this.#held.length > 0 || this.#options.slice.isOver();
+  }
+
+  /** Called at the end of each turn: goes on with the requests that had to wait. */
+  continueRequests(): void {
+    // A held request may cause new ones, which join the end of the list.
+    let count = 0;
+    while (count < this.#held.length && !this.#isPaused && !this.#options.slice.isOver()) {
+      (this.#held[count++] as () => void)();
+    }
+    if (count > 0) this.#held = this.#held.slice(count);
+  }
+
+  /** Whether commits or requests wait for nothing but the next turn. */
+  get hasWorkLeft(): boolean {
+    return this.broadcast.isBehind || (this.#held.length > 0 && !this.#isPaused);
+  }
+
+  #propose(request: WriteRequest): void {
     // In both cases this leader is stepping down. The request is dropped, and the client's server
     // submits it again to the next leader.
     if (!this.mayPropose) return;
@@ -192,30 +225,28 @@ export class Primary implements Upstream {
    * @param applied the last txn that the learner had applied when it sent the request
    */
   submitAt(request: WriteRequest, applied: Zxid): void {
-    // The owner is determined after the pause, because a move may be waiting before this request.
-    if (this.#held !== null) {
-      this.#held.push(this.submitAt.bind(this, copyOf(request), applied));
-      return;
+    if (this.#mustHold()) {
+      this.#held.push(this.#proposeAt.bind(this, copyOf(request), applied));
+    } else {
+      this.#proposeAt(request, applied);
     }
+  }
 
+  /** The owner is determined only now, because a move may have waited before this request. */
+  #proposeAt(request: WriteRequest, applied: Zxid): void {
     const owner = this.tracker.ownerAt(request.sessionId, request.owner, applied);
-    this.submit({ ...request, owner });
+    this.#propose({ ...request, owner });
   }
 
-  /**
-   * Lets requests wait from now on, for a transfer of the leadership. If this role ends before
-   * `resume`, their servers submit them to the next leader.
-   */
+  /** Lets requests wait from now on, for a transfer of the leadership. */
   pause(): void {
-    this.#held ??= [];
+    this.#isPaused = true;
   }
 
-  /** The transfer has failed: submits the requests that have waited, in their order. */
+  /** The transfer has failed, so the requests that have waited go on, in their order. */
   resume(): void {
-    const held = this.#held ?? [];
-    this.#held = null;
-
-    for (const submit of held) submit();
+    this.#isPaused = false;
+    this.continueRequests();
   }
 
   /**
@@ -232,7 +263,7 @@ export class Primary implements Upstream {
    * or end the epoch, because its zxid must not get a second meaning.
    */
   emptyProposal(): Proposal {
-    assert(this.#held !== null, "No request takes the zxid of a txn that is not proposed yet.");
+    assert(this.#isPaused, "No request takes the zxid of a txn that is not proposed yet.");
 
     const zxid = this.broadcast.nextZxid();
     const { environment, self } = this.#options;
@@ -258,6 +289,15 @@ export class Primary implements Upstream {
    * have led at some moment after the call.
    */
   syncFor(complete: () => void): void {
+    // Apache's followers rely on getting the answers to their writes and syncs in their order.
+    if (this.#held.length > 0) {
+      this.#held.push(() => this.#awaitSync(complete));
+    } else {
+      this.#awaitSync(complete);
+    }
+  }
+
+  #awaitSync(complete: () => void): void {
     this.#waitingSyncs++;
     this.readIndex.awaitSync(this.broadcast.lastProposed, this.broadcast.lastCommitted, () => {
       this.#waitingSyncs--;
@@ -285,10 +325,19 @@ export class Primary implements Upstream {
     answer: (valid: boolean) => void,
   ): void {
     // A move is a txn, so it waits or is dropped like a write. It must not be answered without it.
-    if (this.#held !== null) {
-      this.#held.push(() => this.revalidateFor(owner, sessionId, timeoutMs, answer));
-      return;
+    if (this.#mustHold()) {
+      this.#held.push(() => this.#move(owner, sessionId, timeoutMs, answer));
+    } else {
+      this.#move(owner, sessionId, timeoutMs, answer);
     }
+  }
+
+  #move(
+    owner: ServerId,
+    sessionId: SessionId,
+    timeoutMs: number,
+    answer: (valid: boolean) => void,
+  ): void {
     if (!this.mayPropose) return;
 
     const nowMs = this.#options.environment.monotonicMs();
@@ -307,7 +356,7 @@ export class Primary implements Upstream {
     // The move is recorded as a txn, so that the session's previous server closes the old
     // connection, even if it learns of the move only from a later leader.
     if (valid) {
-      this.submit({
+      this.#propose({
         sessionId,
         cxid: MOVE_CXID,
         op: OpCode.error,
@@ -320,7 +369,7 @@ export class Primary implements Upstream {
 
     // The answer waits for the commit of the move. A refusal waits too: the end of the session may
     // not be committed yet, and a deposed leader may not know the session at all.
-    this.syncFor(() => answer(valid));
+    this.#awaitSync(() => answer(valid));
   }
 
   /** Tells whether a session lives, once a quorum has confirmed the leadership. Needs no disk. */

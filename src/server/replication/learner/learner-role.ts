@@ -90,6 +90,7 @@ export class LearnerRole implements Upstream {
         services.membership.follows(text);
       },
       hot: (type, packet) => this.#hot(type, packet),
+      hasTime: () => this.broadcast === null || services.state.hasTime(),
       nowMs: () => services.nowMs(),
     });
   }

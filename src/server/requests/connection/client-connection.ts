@@ -8,7 +8,7 @@
  * 1. The *writer*, which the connection borrows from the `Outbox` for the turn. It writes into a
  *    *slab*, a reusable buffer.
  * 2. *Chunks*: full slabs, and ranges of memory that several connections send without copying it
- *    (watch events, long lists of children).
+ *    (watch events, long data, long lists of children).
  * 3. The socket. Its bytes count as unsent until the host answers a `socket.drain`.
  */
 import type { Id, SessionId } from "../../../../spec/vocabulary.ts";
@@ -59,6 +59,7 @@ const MIN_SHARED_BYTES = threshold("shared output", 16_384, 30);
 
 /** Shared by all connections that have no chunks, and never modified. */
 const NO_SLABS: (Slab | null)[] = [];
+const NO_BUFFERS: readonly Buffer[] = [];
 
 /**
  * One client's connection: its chart state, its input and output, and the requests that its session
@@ -105,10 +106,18 @@ export class ClientConnection {
   longAnswerBytes = 0;
 
   /**
-   * The last long list of children in the unsent output. Other connections may send the same
-   * buffer, which `ClientMemory` then counts only once.
+   * The long data and lists in the unsent output, oldest first. Other connections may send the same
+   * buffers, which `ClientMemory` then counts only once.
    */
-  sharedList: Buffer | null = null;
+  sharedAnswers: readonly Buffer[] = NO_BUFFERS;
+
+  /** Whether the client uses TLS. Its output is then copied when it is passed to the socket. */
+  isEncrypted = false;
+
+  /**
+   * The number of the first watch event that this client may not have got yet (`Notifications`).
+   */
+  nextEvent = 0;
 
   readonly #outbox: Outbox<ClientConnection>;
 
@@ -187,6 +196,12 @@ export class ClientConnection {
 
     this.#sharedTo = to;
     this.#chunkBytes += to - from;
+  }
+
+  /** Appends the long part of an answer without copying it. It must never change. */
+  shareAnswer(bytes: Buffer): void {
+    this.share(bytes, 0, bytes.length);
+    if (!this.isEncrypted) this.sharedAnswers = [...this.sharedAnswers, bytes];
   }
 
   /**
@@ -268,7 +283,7 @@ export class ClientConnection {
 
   /** Discards output that was not passed to the socket. */
   discard(): void {
-    this.sharedList = null;
+    this.sharedAnswers = NO_BUFFERS;
     if (this.#writer === null) return;
 
     this.#shared = null;
@@ -283,8 +298,11 @@ export class ClientConnection {
 
     // If fewer bytes are left than a long answer has, that answer has been sent.
     if (this.unsentBytes < this.longAnswerBytes) this.longAnswerBytes = 0;
-    if (this.sharedList !== null && this.unsentBytes < this.sharedList.length) {
-      this.sharedList = null;
+
+    let sharedBytes = this.sharedAnswers.reduce((sum, { length }) => sum + length, 0);
+    while (sharedBytes > this.unsentBytes) {
+      sharedBytes -= (this.sharedAnswers[0] as Buffer).length;
+      this.sharedAnswers = this.sharedAnswers.slice(1);
     }
 
     this.#askForDrain(effects);

@@ -309,9 +309,17 @@ export class Connections {
   #perform(connection: ClientConnection, effect: ServerConnectionEffect): void {
     const { socket } = connection;
     switch (effect.type) {
-      case "connection.pause":
-        this.#effects.push({ type: "socket.pause", socket });
+      case "connection.pause": {
+        // A client in a long line is resumed and paused again in each round. Its socket stays as it
+        // is, which saves two system calls.
+        const last = this.#effects.at(-1);
+        if (last?.type === "socket.resume" && last.socket === socket) {
+          this.#effects.pop();
+        } else {
+          this.#effects.push({ type: "socket.pause", socket });
+        }
         return;
+      }
 
       case "connection.resume":
         this.#effects.push({ type: "socket.resume", socket });

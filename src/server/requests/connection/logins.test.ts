@@ -69,6 +69,7 @@ describe("a SASL login", () => {
   test("can fail many times in one packet, but leaves room for other clients", () => {
     const server = new StandaloneServer({ saslUsers, allowSaslFailedClients: true });
     const client = server.connect();
+    server.stopwatch = () => 0.2 * server.counters.packetsReceived;
 
     client.send(
       Buffer.concat(Array.from({ length: 200 }, (_, xid) => request(xid, ...sasl(EMPTY)))),

@@ -10,6 +10,7 @@ import { compileTable, UNEXPECTED } from "../../../common/charts/compiled-table.
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { threshold } from "../../../common/threshold.ts";
 import type { KeeperWrite } from "../keeper/keeper-write.ts";
+import { kindOf, RequestKind } from "../request-kinds.ts";
 
 /**
  * The chart that says what becomes of a write or a sync, compiled so that a state is an integer.
@@ -79,9 +80,6 @@ export class PendingRequest {
    */
   chargeBytes: number;
 
-  /** Estimated time in µs (cost.ts) to answer a read, or to apply a long write; otherwise 0. */
-  work = 0;
-
   /** State in the forwarded-write chart. A read stays in the initial state. */
   state = RECEIVED;
 
@@ -142,8 +140,8 @@ export class RequestQueue {
   /** Sum of the requests' `chargeBytes`. */
   chargeBytes = 0;
 
-  /** Sum of the requests' `work`, which is done at once when the write before them is applied. */
-  work = 0;
+  /** The part of that sum which belongs to reads. */
+  readBytes = 0;
 
   /** Number of syncs in the queue that the ensemble has not answered. */
   syncs = 0;
@@ -160,7 +158,7 @@ export class RequestQueue {
 
     this.length++;
     this.chargeBytes += request.chargeBytes;
-    this.work += request.work;
+    if (kindOf(request.op) === RequestKind.read) this.readBytes += request.chargeBytes;
   }
 
   /** Removes and returns the oldest request. The queue must not be empty. */
@@ -174,7 +172,7 @@ export class RequestQueue {
 
     this.length--;
     this.chargeBytes -= head.chargeBytes;
-    this.work -= head.work;
+    if (kindOf(head.op) === RequestKind.read) this.readBytes -= head.chargeBytes;
     return head;
   }
 
@@ -206,7 +204,7 @@ export class RequestQueue {
     this.#tail = null;
     this.length = 0;
     this.chargeBytes = 0;
-    this.work = 0;
+    this.readBytes = 0;
     this.syncs = 0;
   }
 }

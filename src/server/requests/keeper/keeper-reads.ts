@@ -37,9 +37,6 @@ export interface KeeperReadsOptions {
 
   /** Called when a request is refused because its answer, of at least `bytes`, is too long. */
   refused(connection: ClientConnection, reason: string, bytes: number): void;
-
-  /** Called with the number of nodes that a request has read. Its answer may show fewer. */
-  visited(connection: ClientConnection, nodes: number): void;
 }
 
 type List = Exclude<KeeperRead, { readonly type: typeof OpCode.exists | typeof OpCode.getData }>;
@@ -164,7 +161,7 @@ export class KeeperReads {
       this.#answerBytes += tree.childListBytes(parent) + tree.numChildren(parent) * bytesBesideName;
       if (this.#refusesLength(connection)) return TOO_LONG;
 
-      for (const child of this.#childrenOf(connection, parent)) {
+      for (const child of this.#childrenOf(parent)) {
         if (this.#options.mayRead(connection, child)) found.push(child);
       }
       if (found.length - 1 > limit) return ErrorCode.BADARGUMENTS;
@@ -215,7 +212,7 @@ export class KeeperReads {
       tree.writeChildren(writer, parent);
     } else {
       // Even the filter shows a part of each child's Stat, so each child must be readable.
-      const all = this.#childrenOf(connection, parent);
+      const all = this.#childrenOf(parent);
       if (!all.every((child) => this.#options.mayRead(connection, child))) return ErrorCode.NOAUTH;
 
       children = all.filter((child) => kind === ListKind.all || kind === this.#kindOf(child));
@@ -244,10 +241,9 @@ export class KeeperReads {
     return ErrorCode.OK;
   }
 
-  #childrenOf(connection: ClientConnection, parent: Znode): Znode[] {
+  #childrenOf(parent: Znode): Znode[] {
     const children: Znode[] = [];
     this.#tree.forEachChild(parent, (child) => children.push(child));
-    this.#options.visited(connection, children.length);
     return children;
   }
 

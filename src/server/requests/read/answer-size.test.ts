@@ -74,7 +74,7 @@ test("short multiReads with long answers are not all answered in one turn", () =
   const effects: Effects = [];
   for (const { socket } of clients) server.service.data(socket, reads, effects);
   server.endTurn();
-  expect(clients.map((client) => client.replies().length)).toEqual([1, 0, 0, 0]);
+  expect(clients.map((client) => client.replies().length)).toEqual([1, 1, 0, 0]);
 });
 
 test("a client that is reading a list of 17 MB stays connected if an event follows, or if a write preceded it", () => {

@@ -1,7 +1,7 @@
 /**
  * Estimates the sizes of the answers to reads before they are built, because a request of a few
- * bytes can ask for gigabytes. The scheduler uses the estimates to postpone costly reads, and
- * `Reads` to refuse a multiRead that is too large.
+ * bytes can ask for gigabytes. The scheduler uses the estimates to recognize small reads, and to
+ * limit those that wait for a write. `Reads` uses them to refuse a multiRead that is too large.
  */
 import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { keeperReadTypes } from "../../../common/protocol/keeper.ts";
@@ -23,8 +23,8 @@ const CHILD_DETAILS_BYTES = 72;
 const LISTED_PATH_BYTES = 128;
 
 /**
- * An answer of this size uses up a turn in any case. Beyond it, an estimate visits no more nodes,
- * since that would cost nearly as much as the answer.
+ * An answer of this size is long for every purpose of the scheduler. Beyond it, an estimate visits
+ * no more nodes, since that would cost nearly as much as the answer.
  */
 const MAX_MEASURED_BYTES = 2 ** 20;
 
@@ -65,6 +65,9 @@ export function answerBytes(
   if (op === OpCode.multiRead) {
     return findMultiRead(tree, bytes, at, end)?.answerBytes ?? SMALL_REPLY_BYTES;
   }
+
+  // These may visit the whole tree, even for a short answer.
+  if (op === OpCode.getEphemerals || op === OpCode.getAllChildrenNumber) return MAX_MEASURED_BYTES;
 
   if (!dependsOnNode(op) || end - at < LENGTH_BYTES) return SMALL_REPLY_BYTES;
 

@@ -1,9 +1,9 @@
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { StandaloneClient } from "../../../../harness/in-memory/standalone-server.ts";
 import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
 import { request } from "../../../../harness/wire/raw-client.ts";
 import * as op from "../../../../harness/wire/raw-requests.ts";
-import { AddWatchMode } from "../../../common/protocol/opcodes.ts";
+import { AddWatchMode, OpCode, Xid } from "../../../common/protocol/opcodes.ts";
 
 const PATH = `/${"x".repeat(500)}`;
 
@@ -64,21 +64,77 @@ test("a few events for a client that does not read do not keep the memory of man
   expect(watcher.replies()).toHaveLength(3);
 });
 
-test("a multi stops causing events at the limit of memory; a client with few events gets them", () => {
-  const server = new StandaloneServer({ clientMemoryBytes: 2 ** 20 });
-  const writer = server.connect();
-  const modest = server.connect();
-  writer.one(...op.create(PATH));
-  modest.one(...op.exists("/last", true));
-  const watchers = Array.from({ length: 20 }, () => server.connect());
-  for (const watcher of watchers) watcher.one(...op.addWatch(PATH, AddWatchMode.persistent));
+describe("if a multi fires more watches than a turn has time for,", () => {
+  const NODES = Array.from({ length: 100 }, (_, i) => `/${i}`);
+  const ALL_EVENTS = NODES.map(() => Xid.notification);
+  const xidsOf = (client: StandaloneClient): number[] => client.replies().map(({ xid }) => xid);
 
-  writer.one(...op.multi([...Array(1000).fill(op.setData(PATH, "")), op.create("/last")]));
+  /** Five clients watch each node, and firing a watch takes 1 ms. */
+  function afterMulti(watch: (path: string) => op.RawRequest = (path) => op.exists(path, true)) {
+    const server = new StandaloneServer();
+    const writer = server.connect();
+    const watchers = Array.from({ length: 5 }, () => server.connect());
+    for (const watcher of watchers) {
+      for (const path of NODES) watcher.one(...watch(path));
+    }
 
-  expect(server.counters.watchesFired).toBeLessThan(2100);
-  expect(watchers.filter(({ closed }) => !closed).length, "open connections").toBe(0);
-  expect(server.logMessages.at(-1)?.message).toContain("zoetrope.clientMemory");
-  expect(modest.replies()).toHaveLength(1);
+    server.stopwatch = () => server.counters.watchesFired;
+    expect(writer.one(...op.multi(NODES.map((path) => op.create(path)))).err).toBe(0);
+
+    const finish = (): void => {
+      for (let turn = 0; turn < NODES.length; turn++) server.endTurn();
+    };
+    return { server, writer, watchers, finish };
+  }
+
+  test("the rest is fired in later turns, and nobody is disconnected", () => {
+    const { server, watchers, finish } = afterMulti();
+    expect(server.counters.watchesFired).toBeLessThan(30);
+
+    finish();
+    for (const watcher of watchers) expect(xidsOf(watcher)).toEqual(ALL_EVENTS);
+  });
+
+  test.each([
+    ["standard", (path: string) => op.exists(path, true)],
+    ["persistent", (path: string) => op.addWatch(path, AddWatchMode.persistent)],
+    ["recursive", () => op.addWatch("/", AddWatchMode.persistentRecursive)],
+  ])("the events of %s watches precede their client's next answer, and come once", (_, watch) => {
+    const { watchers, finish } = afterMulti(watch);
+    const [watcher] = watchers as [StandaloneClient];
+
+    watcher.send(request(7, ...op.getData("/99")));
+    finish();
+    expect(xidsOf(watcher)).toEqual([...ALL_EVENTS, 7]);
+  });
+
+  test("a watch that is set meanwhile fires only for a later change", () => {
+    const { writer, finish } = afterMulti();
+
+    writer.one(...op.getData("/99", true));
+    finish();
+    expect(xidsOf(writer)).toEqual([]);
+
+    writer.send(request(7, ...op.setData("/99", "x")));
+    expect(xidsOf(writer)).toEqual([Xid.notification, 7]);
+  });
+
+  test("an event is judged by the ACL at the time of its change", () => {
+    const { writer, watchers, finish } = afterMulti();
+
+    writer.one(...op.setAcl("/99", [{ perms: 31, scheme: "ip", id: "10.0.0.1" }]));
+    finish();
+    expect(xidsOf(watchers[0]!)).toEqual(ALL_EVENTS);
+  });
+
+  test("further txns wait only if thousands of events are queued behind those of the first", () => {
+    const persistent = (path: string) => op.addWatch(path, AddWatchMode.persistent);
+    const { server, writer } = afterMulti(persistent);
+    expect(server.service.isBehindWithEvents).toBe(false);
+
+    writer.one(...op.multi(Array(5000).fill(op.setData("/0", ""))));
+    expect(server.service.isBehindWithEvents).toBe(true);
+  });
 });
 
 test("thousands of watches of a client that left are removed over several turns, and cause no events meanwhile", () => {
@@ -121,13 +177,25 @@ test.each([1, 200])(
 test.each(["role", "connection"])(
   "no answer follows an event that was left out, even if the %s ends",
   (ending) => {
-    const server = new StandaloneServer({ clientMemoryBytes: 10_000 });
+    const server = new StandaloneServer();
     const client = server.connect();
-    client.one(...op.create(PATH));
-    client.one(...op.addWatch(PATH, AddWatchMode.persistent));
+    const path = `/${"x".repeat(900_000)}`;
+    client.one(...op.create(path));
+    client.one(...op.addWatch(path, AddWatchMode.persistent));
 
+    // These events are more than a client may have unread.
     server.immediate = false;
-    client.ask(...op.multi(Array(50).fill(op.setData(PATH, ""))));
+    const write = {
+      sessionId: client.sessionId,
+      op: OpCode.setData,
+      body: op.bytesOf(op.setData(path, "")[1]),
+      authInfo: [],
+      owner: server.serverId,
+    };
+    for (let cxid = 1000; cxid < 1025; cxid++) {
+      server.submit({ ...write, cxid });
+    }
+    client.ask(...op.setData("/", ""));
     server.commit();
 
     if (ending === "role") {

@@ -65,9 +65,6 @@ export interface ReadsOptions {
   /** null without `zoetrope.keeperExtensions`. */
   readonly keeper: KeeperFeatures | null;
 
-  /** Called with the number of nodes that a read has looked at, which its answer may not show. */
-  visited(connection: ClientConnection, nodes: number): void;
-
   /** Writes a watch event for a change that setWatches has found. */
   missedEvent(watcher: ClientConnection, type: EventType, path: string): void;
 
@@ -79,6 +76,17 @@ export interface ReadsOptions {
 
   /** Called when a request is refused because its answer, of about `bytes`, would be too long. */
   refused(connection: ClientConnection, reason: string, bytes: number): void;
+}
+
+/**
+ * The data or the list of children in an answer, if it is long. It is not copied, so a crowd that
+ * reads the same node shares its memory.
+ */
+interface LongPart {
+  readonly bytes: Buffer;
+
+  /** The node whose Stat ends the answer; null if the answer has none. */
+  readonly statOf: Znode | null;
 }
 
 type ReadsConfig = Pick<
@@ -111,8 +119,8 @@ export class Reads {
   /** The connections for which the warning about their watches has been logged. */
   readonly #warned = new WeakSet<ClientConnection>();
 
-  /** Set by `#getChildren` if the node has a long list, which `answer` appends without a copy. */
-  #longListNode: Znode | null = null;
+  /** Set by a read whose answer has a long part, which `answer` appends without a copy. */
+  #longPart: LongPart | null = null;
 
   /** The remaining steps of each long setWatches that is in progress. */
   readonly #setWatchesSteps = new WeakMap<ClientConnection, Iterator<void, void>>();
@@ -140,7 +148,6 @@ export class Reads {
       mayRead: (connection, node) => this.#allows(connection, node, Perms.READ),
       watch: (connection, path, kind) => this.#watch(connection, path, kind),
       refused: options.refused,
-      visited: options.visited,
     });
   }
 
@@ -171,11 +178,11 @@ export class Reads {
     }
     if (err === ErrorCode.MARSHALLINGERROR) this.#counters.malformedRequests++;
 
-    const listedNode = this.#longListNode;
-    if (listedNode === null) return endReply(writer, start, err);
+    const longPart = this.#longPart;
+    if (longPart === null) return endReply(writer, start, err);
 
-    this.#longListNode = null;
-    return endWithLongList(connection, start, this.#database.tree, listedNode, op);
+    this.#longPart = null;
+    return endWithLongPart(connection, start, this.#database.tree, longPart);
   }
 
   /**
@@ -320,6 +327,12 @@ export class Reads {
 
     if (watch) this.#watch(connection, bytes.toString("utf8", pathEnd - length, pathEnd), "data");
 
+    if (tree.hasLongData(node)) {
+      writer.int(tree.dataLength(node));
+      this.#longPart = { bytes: tree.sharedData(node), statOf: node };
+      return ErrorCode.OK;
+    }
+
     tree.writeData(writer, node);
     tree.writeStat(writer, node);
     return ErrorCode.OK;
@@ -374,7 +387,8 @@ export class Reads {
     if (watch) this.#watch(connection, bytes.toString("utf8", pathEnd - length, pathEnd), "child");
 
     if (isLong) {
-      this.#longListNode = node;
+      const statOf = op === OpCode.getChildren2 ? node : null;
+      this.#longPart = { bytes: tree.childList(node), statOf };
       return ErrorCode.OK;
     }
 
@@ -660,29 +674,21 @@ const SELECTIONS: Readonly<Record<number, WatchSelection>> = {
   [WatcherType.persistentRecursive]: "persistentRecursive",
 };
 
-/**
- * Completes the answer to getChildren or getChildren2 that begins at `start`, and returns its
- * length. The list, which may have megabytes, is not copied, so clients that ask for the same list
- * share its memory.
- */
-function endWithLongList(
+/** Completes the answer that begins at `start`, and returns its length. */
+function endWithLongPart(
   connection: ClientConnection,
   start: number,
   tree: DataTree,
-  node: Znode,
-  op: number,
+  { bytes, statOf }: LongPart,
 ): number {
   const writer = connection.output();
-  const list = tree.childList(node);
-  const hasStat = op !== OpCode.getChildren;
 
-  const headerBytes = writer.offset - start - LENGTH_PREFIX_BYTES;
-  const length = headerBytes + list.length + (hasStat ? STAT_BYTES : 0);
+  const writtenBytes = writer.offset - start - LENGTH_PREFIX_BYTES;
+  const length = writtenBytes + bytes.length + (statOf === null ? 0 : STAT_BYTES);
   writer.patchInt(start, length);
 
-  connection.share(list, 0, list.length);
-  connection.sharedList = list;
-  if (hasStat) tree.writeStat(connection.output(), node);
+  connection.shareAnswer(bytes);
+  if (statOf !== null) tree.writeStat(connection.output(), statOf);
 
   return length;
 }

@@ -118,10 +118,12 @@ export class ClientMemory {
   #disconnectLargest(excessBytes: number, readers: ReadonlyMap<Buffer, number>): void {
     const { limitBytes, connections, disconnect } = this.#options;
 
-    // A list that several clients share is divided evenly among them.
+    // An answer that several clients share is divided evenly among them.
     const clients = Array.from(connections(), (connection) => {
-      const { sharedList: list } = connection;
-      const ofOthers = list === null ? 0 : list.length * (1 - 1 / (readers.get(list) as number));
+      let ofOthers = 0;
+      for (const answer of connection.sharedAnswers) {
+        ofOthers += answer.length * (1 - 1 / (readers.get(answer) as number));
+      }
       return { connection, bytes: Math.ceil(this.usedBy(connection) - ofOthers) };
     });
     clients.sort((a, b) => b.bytes - a.bytes);
@@ -137,7 +139,7 @@ export class ClientMemory {
   }
 
   /**
-   * Adds up all connections. A long list of children that several of them send from the same buffer
+   * Adds up all connections. A long answer that several of them send from the same buffer
    * counts once. `readers` is filled with the number of connections that have each such buffer.
    */
   #sum(readers: Map<Buffer, number>): ClientMemoryUsage {
@@ -149,12 +151,11 @@ export class ClientMemory {
       totalBytes += bytes;
       largestBytes = Math.max(largestBytes, bytes);
 
-      const { sharedList: list } = connection;
-      if (list === null) continue;
-
-      const others = readers.get(list) ?? 0;
-      readers.set(list, others + 1);
-      if (others > 0) totalBytes -= list.length;
+      for (const answer of connection.sharedAnswers) {
+        const others = readers.get(answer) ?? 0;
+        readers.set(answer, others + 1);
+        if (others > 0) totalBytes -= answer.length;
+      }
     }
 
     return { totalBytes, largestBytes };

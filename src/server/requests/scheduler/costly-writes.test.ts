@@ -1,7 +1,6 @@
 /** Short writes that cause much work, at once or later. */
 import { expect, test } from "vitest";
 import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
-import { request } from "../../../../harness/wire/raw-client.ts";
 import * as op from "../../../../harness/wire/raw-requests.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 
@@ -52,10 +51,9 @@ test("the end of a session considers pending changes of its nodes, but not those
   expect(tree.childNames(tree.root).sort()).toEqual(["taken", "zookeeper"]);
 });
 
-test("new quotas are counted one at a time, and one multi cannot have a tree counted a thousand times", () => {
+test("one multi cannot have a tree counted a thousand times", () => {
   const server = new StandaloneServer();
   const client = server.connect();
-  const other = server.connect();
   client.one(...op.create("/zookeeper/quota/a"));
   server.connect().one(...op.multi(Array.from({ length: 2000 }, (_, i) => op.create(`/${i}`))));
 
@@ -66,12 +64,6 @@ test("new quotas are counted one at a time, and one multi cannot have a tree cou
   expect(["/many", "/few"].filter((path) => server.database.tree.get(path) !== undefined)).toEqual([
     "/few",
   ]);
-
-  server.immediate = false;
-  const before = server.entries.length;
-  client.send(Buffer.concat(changes(20).map((change, at) => request(at + 1, ...change))));
-  other.ask(...op.multi([op.check("/"), op.create(STATS), op.check("/")]));
-  expect(server.entries.length).toBe(before + 1);
 });
 
 test("a long text is refused as the limits of a quota", () => {
@@ -98,16 +90,4 @@ test("a client at the limit of identities may repeat a login", () => {
   const client = new StandaloneServer({ maxIdentities: 1 }).connect();
   const errors = ["a:x", "a:x", "b:x"].map((login) => client.one(...op.auth("digest", login)).err);
   expect(errors).toEqual([ErrorCode.OK, ErrorCode.OK, ErrorCode.AUTHFAILED]);
-});
-
-test("a short ACL that many identities make long is a costly write", () => {
-  const server = new StandaloneServer();
-  const client = server.connect();
-  client.one(...op.create("/a"));
-  for (let i = 0; i < 100; i++) client.one(...op.auth("digest", `user${i}:secret`));
-  const acl = Array.from({ length: 32 }, (_, perms) => ({ perms, scheme: "auth", id: "" }));
-  server.immediate = false;
-  const before = server.entries.length;
-  client.send(Buffer.concat([1, 2, 3].map((xid) => request(xid, ...op.setAcl("/a", acl)))));
-  expect(server.entries.length).toBe(before + 1);
 });

@@ -1,13 +1,35 @@
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
-import type { LimitSettings } from "../../config/settings.ts";
+import { threshold } from "../../../common/threshold.ts";
+import type { BudgetSettings, LimitSettings } from "../../config/settings.ts";
 import { type ClientConnection, HIGH_WATER_BYTES } from "../connection/client-connection.ts";
-import { MAX_QUEUED_WHILE_YIELDING, MAX_WORK_PER_CONNECTION } from "./cost.ts";
+import type { PendingRequest } from "../connection/request-queue.ts";
+import { kindOf, RequestKind } from "../request-kinds.ts";
+import { SMALL_BYTES } from "./small-requests.ts";
 
 /**
- * The limits on what clients may have in progress: unsent output, waiting requests, work, and large
+ * A write that is not small waits while this many bytes of such writes are under way. Every server
+ * must hold and apply them all before any later write.
+ */
+const MAX_WRITE_BYTES = threshold("writes under way", 2 ** 20, 200);
+
+/**
+ * The most that one connection's reads may ask for while they wait for its writes. They are all
+ * answered at the moment when the write before them is applied.
+ */
+const MAX_QUEUED_READ_BYTES = threshold("queued reads", 512 * 1024, 300);
+
+/** An *upload* is a request of more than this size, which arrives in several pieces. */
+const UPLOAD_BYTES = threshold("upload", 16 * 1024, 140);
+
+/** The part of `zoetrope.clientMemory` that uploads may take. */
+const UPLOAD_SHARE = 1 / 8;
+
+type Settings = LimitSettings & Pick<BudgetSettings, "clientMemoryBytes">;
+
+/**
+ * The limits on what clients may have in progress: unsent output, waiting requests, and large
  * requests (ZooKeeper's RequestThrottler and `globalOutstandingLimit`, and some of our own). The
- * `Scheduler` pauses a connection that exceeds a limit. Most limits must fall to half before it is
- * resumed, so that it is not paused again after one request.
+ * `Scheduler` pauses a connection that meets a limit.
  */
 export class RequestLimits {
   /** Whether the number of concurrent requests is limited for all connections together. */
@@ -16,13 +38,27 @@ export class RequestLimits {
   /** Whether large requests are limited at all. */
   readonly countsLarge: boolean;
 
-  readonly #settings: LimitSettings;
+  readonly #settings: Settings;
   readonly #counters: ServerCounters;
 
   /** Total size in bytes of large requests that are being received. */
   #largeBytes = 0;
 
-  constructor(settings: LimitSettings, counters: ServerCounters) {
+  /** Total size in bytes of the writes in all connections' queues, without the small ones. */
+  #writeBytes = 0;
+
+  /** The memory that is reserved for each upload, and for all of them. */
+  readonly #uploads = new Map<ClientConnection, number>();
+  #uploadBytes = 0;
+
+  /**
+   * Whether a write, or an upload, has found no room since `beginRound`. Later ones must then wait
+   * too, or they could take all room that becomes free, for ever.
+   */
+  #isWriteWaiting = false;
+  #isUploadWaiting = false;
+
+  constructor(settings: Settings, counters: ServerCounters) {
     this.#settings = settings;
     this.#counters = counters;
     this.#isThrottleEnabled = settings.requestThrottleMaxRequests > 0;
@@ -39,42 +75,118 @@ export class RequestLimits {
 
   /** Whether the server stops reading from this connection. */
   isExceededBy(connection: ClientConnection): boolean {
-    const { account, queue } = connection;
+    return connection.reservedBytes > HIGH_WATER_BYTES.value || this.#hasTooManyWaiting(connection);
+  }
 
-    if (connection.reservedBytes > HIGH_WATER_BYTES.value) return true;
+  /** The paused connections are about to be asked for in their order, longest waiting first. */
+  beginRound(): void {
+    this.#isWriteWaiting = false;
+    this.#isUploadWaiting = false;
+  }
 
-    // Queued work counts too: reads that wait for a write are all executed when it is applied.
-    if (
-      account.work > MAX_WORK_PER_CONNECTION.value ||
-      queue.work > MAX_WORK_PER_CONNECTION.value
-    ) {
-      return true;
-    }
+  /** Whether there is room by now for a write or an upload that has found none. */
+  get needsRound(): boolean {
+    return (
+      (this.#isWriteWaiting && !this.#areWritesFull) ||
+      (this.#isUploadWaiting && !this.#areUploadsFull)
+    );
+  }
 
-    const yieldsToInteractive = account.weight > 1;
-    if (queue.length > MAX_QUEUED_WHILE_YIELDING.value && yieldsToInteractive) return true;
+  get #areWritesFull(): boolean {
+    return this.#writeBytes >= MAX_WRITE_BYTES.value;
+  }
 
-    // Even above the global limit, each connection may have one waiting request.
-    return this.#counters.outstanding > this.#settings.globalOutstandingLimit && queue.length > 0;
+  get #areUploadsFull(): boolean {
+    return this.#uploadBytes >= UPLOAD_SHARE * this.#settings.clientMemoryBytes;
   }
 
   /** Whether a paused connection may be read again. */
   allowsResuming(connection: ClientConnection): boolean {
-    const { account, queue } = connection;
-
+    // With less room, the connection would be paused again after one request.
     if (connection.reservedBytes > HIGH_WATER_BYTES.value / 2) return false;
-    if (queue.work > MAX_WORK_PER_CONNECTION.value / 2) return false;
 
-    // A deferred request has been read already, so the limit on reading does not hold it back.
-    if (this.isFull && account.deferred === null) return false;
+    // A deferred request has been read already, so the limits on reading do not hold it back.
+    const mayRead = !this.isFull && !this.#lacksRoomForUpload(connection);
+    if (!mayRead && connection.account.deferred === null) return false;
 
-    const yieldsToInteractive = account.weight > 1;
-    if (queue.length > MAX_QUEUED_WHILE_YIELDING.value / 2 && yieldsToInteractive) return false;
-
-    return (
-      this.#counters.outstanding <= this.#settings.globalOutstandingLimit || queue.length === 0
-    );
+    return !this.#hasTooManyWaiting(connection);
   }
+
+  /** Even above the global limit, each connection may have one waiting request. */
+  #hasTooManyWaiting({ queue }: ClientConnection): boolean {
+    return this.#counters.outstanding > this.#settings.globalOutstandingLimit && queue.length > 0;
+  }
+
+  // ---- requests that wait in a connection's queue
+
+  /** Whether a write may be submitted now. */
+  hasRoomForWrite(request: PendingRequest): boolean {
+    if (!isLongWrite(request)) return true;
+
+    this.#isWriteWaiting ||= this.#areWritesFull;
+    return !this.#isWriteWaiting;
+  }
+
+  /** Whether a read may join the queue of its connection. */
+  hasRoomForRead({ queue }: ClientConnection, { chargeBytes }: PendingRequest): boolean {
+    return queue.readBytes + chargeBytes <= MAX_QUEUED_READ_BYTES.value;
+  }
+
+  queued(request: PendingRequest): void {
+    if (isLongWrite(request)) this.#writeBytes += request.chargeBytes;
+  }
+
+  dequeued(request: PendingRequest): void {
+    if (isLongWrite(request)) this.#writeBytes -= request.chargeBytes;
+  }
+
+  // ---- uploads
+
+  /**
+   * The connection's next request is incomplete. If it is an upload, reserves memory for it.
+   * Returns false if there is none, so that the rest must stay with the client for now.
+   */
+  beginUpload(connection: ClientConnection): boolean {
+    if (!needsReservation(connection)) return true;
+    if (this.#lacksRoomForUpload(connection)) return false;
+
+    const bytes = connection.decoder.awaitedFrameBytes;
+    connection.account.mayUpload = true;
+    this.#uploads.set(connection, bytes);
+    this.#uploadBytes += bytes;
+    return true;
+  }
+
+  /** The connection's upload, if it has one, has been executed or given up. */
+  endUpload(connection: ClientConnection): void {
+    connection.account.mayUpload = false;
+    this.#cancelReservation(connection);
+  }
+
+  /**
+   * Called every half tick. An upload that waits for its client goes on without its reservation,
+   * because nobody may block the uploads of others by sending slowly. `ClientMemory` still counts
+   * the bytes that have arrived.
+   */
+  forgetSlowUploads(): void {
+    for (const connection of this.#uploads.keys()) {
+      if (connection.isReading) this.#cancelReservation(connection);
+    }
+  }
+
+  #cancelReservation(connection: ClientConnection): void {
+    this.#uploadBytes -= this.#uploads.get(connection) ?? 0;
+    this.#uploads.delete(connection);
+  }
+
+  #lacksRoomForUpload(connection: ClientConnection): boolean {
+    if (!needsReservation(connection)) return false;
+
+    this.#isUploadWaiting ||= this.#areUploadsFull;
+    return this.#isUploadWaiting;
+  }
+
+  // ---- Apache's settings for late and for large requests
 
   /** Whether a request that has waited since `sinceMs` is refused (`throttledOpWaitTime`). */
   isLate(sinceMs: number, nowMs: number): boolean {
@@ -108,4 +220,13 @@ export class RequestLimits {
     this.#largeBytes -= connection.account.largeBytes;
     connection.account.largeBytes = 0;
   }
+}
+
+function isLongWrite({ op, chargeBytes }: PendingRequest): boolean {
+  return chargeBytes > SMALL_BYTES.value && kindOf(op) === RequestKind.write;
+}
+
+/** Whether the connection has begun an upload that has not been admitted. */
+function needsReservation({ decoder, account }: ClientConnection): boolean {
+  return decoder.awaitedFrameBytes > UPLOAD_BYTES.value && !account.mayUpload;
 }

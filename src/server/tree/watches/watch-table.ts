@@ -37,7 +37,7 @@ export type WatchKind = "data" | "child" | "persistent" | "persistentRecursive";
 export type WatchSelection = WatchKind | "any";
 
 /**
- * Called while a txn is applied, once for each event, with all watchers that are to receive it. The
+ * Called once for each event, with all watchers that are to receive it. The
  * array is reused after the call. A sink must not apply another txn, but may remove watchers.
  */
 export type WatchSink<W> = (
@@ -46,6 +46,10 @@ export type WatchSink<W> = (
   path: string,
   zxid: Zxid,
 ) => void;
+
+type Exemption<W> = ((watcher: W) => boolean) | null;
+
+const NO_PATHS: readonly string[] = [];
 
 // Bits of a registration: one per kind. The standard watches, DATA and CHILD, fire only once.
 const DATA = 1;
@@ -90,9 +94,16 @@ export function weightOf(path: string): number {
   return 1 + (path.length >>> 6);
 }
 
+/**
+ * Called before an event is passed to the sink. It returns true to take the event over, and must
+ * then `fire` it later, in its order.
+ */
+export type Postpone = (path: string, type: EventType, zxid: Zxid) => boolean;
+
 /** All watches of one server. W is the type of the watchers. */
 export class WatchTable<W extends object> implements WatchTriggers {
   readonly #sink: WatchSink<W>;
+  readonly #postpone: Postpone;
   #records = new WatchRecords<W>(bytesOfBits);
 
   /**
@@ -119,8 +130,9 @@ export class WatchTable<W extends object> implements WatchTriggers {
   /** Number of calls of `add` since the last `takeGrowth`. */
   #added = 0;
 
-  constructor(sink: WatchSink<W>) {
+  constructor(sink: WatchSink<W>, postpone: Postpone = () => false) {
     this.#sink = sink;
+    this.#postpone = postpone;
   }
 
   get isEmpty(): boolean {
@@ -218,21 +230,43 @@ export class WatchTable<W extends object> implements WatchTriggers {
     this.trigger(path, EventType.dataChanged, zxid);
   }
 
+  /** Reports one event, which is fired at once unless it is postponed. */
+  trigger(path: string, type: EventType, zxid: Zxid): void {
+    if (!this.#postpone(path, type, zxid)) this.fire(path, type, zxid, null);
+  }
+
+  /** Whether any watch is on this path, or may reach it from above. */
+  isWatched(path: string, type: EventType): boolean {
+    return this.#records.firstOfPath(path) !== 0 || this.#watchedAncestors(path, type).length > 0;
+  }
+
+  /**
+   * Fires an event for one watcher, without the sink: removes the standard watches that it uses up.
+   * @returns whether the event reaches the watcher
+   */
+  fireFor(watcher: W, path: string, type: EventType): boolean {
+    const records = this.#records;
+    const record = records.find(watcher, path);
+    const bits = record === 0 ? 0 : records.bits(record);
+
+    if ((bits & reachedBy(type)) !== 0) {
+      this.#setBits(record, bits & ~spentBy(type));
+      return true;
+    }
+
+    const ancestors = this.#watchedAncestors(path, type);
+    return ancestors.some((above) => this.has(watcher, above, "persistentRecursive"));
+  }
+
   /**
    * Passes one event to the sink, if any watch matches, and removes the standard watches it fires.
+   * @param isExempt names the watchers whose watches the event must leave alone; null: none
    */
-  trigger(path: string, type: EventType, zxid: Zxid): void {
-    const records = this.#records;
-
-    records.startGathering();
-    this.#gather(path, reachedBy(type), type);
-
-    // Recursive watches on ancestors match too. A prefix is an ancestor only if it ends before a
-    // slash: /app is not above /apple.
-    if (this.#recursive.size > 0 && type !== EventType.childrenChanged) {
-      for (const above of this.#recursive.prefixesOf(path)) {
-        if (above === "/" || path[above.length] === "/") this.#gather(above, RECURSIVE, type);
-      }
+  fire(path: string, type: EventType, zxid: Zxid, isExempt: Exemption<W>): void {
+    this.#records.startGathering();
+    this.#gather(path, reachedBy(type), type, isExempt);
+    for (const above of this.#watchedAncestors(path, type)) {
+      this.#gather(above, RECURSIVE, type, isExempt);
     }
 
     const reached = this.#reached;
@@ -313,8 +347,17 @@ export class WatchTable<W extends object> implements WatchTriggers {
     return record === 0;
   }
 
+  /** The paths above this one whose recursive watches the event reaches. */
+  #watchedAncestors(path: string, type: EventType): readonly string[] {
+    if (this.#recursive.size === 0 || type === EventType.childrenChanged) return NO_PATHS;
+
+    // A prefix is an ancestor only if it ends before a slash: /app is not above /apple.
+    const prefixes = this.#recursive.prefixesOf(path);
+    return prefixes.filter((above) => above === "/" || path[above.length] === "/");
+  }
+
   /** Adds to `#reached` the watchers that have one of the kinds in `mask` on this path. */
-  #gather(path: string, mask: number, type: EventType): void {
+  #gather(path: string, mask: number, type: EventType, isExempt: Exemption<W>): void {
     const records = this.#records;
     let record = records.firstOfPath(path);
     while (record !== 0) {
@@ -322,7 +365,7 @@ export class WatchTable<W extends object> implements WatchTriggers {
       const next = records.nextOfPath(record);
       const bits = records.bits(record);
 
-      if ((bits & mask) !== 0) {
+      if ((bits & mask) !== 0 && !isExempt?.(records.watcher(record))) {
         const watcher = records.watcher(record);
         const hasLeft = this.#leaving.size > 0 && this.#leaving.has(watcher);
         if (!hasLeft && records.gatherOnce(record)) this.#reached.push(watcher);

@@ -1,0 +1,324 @@
+/** Neither one client nor a crowd makes a turn long, and everybody is served in turn. */
+import { describe, expect, test } from "vitest";
+import {
+  type StandaloneClient,
+  StandaloneServer,
+} from "../../../../harness/in-memory/standalone-server.ts";
+import { request } from "../../../../harness/wire/raw-client.ts";
+import * as op from "../../../../harness/wire/raw-requests.ts";
+import type { Effects } from "../../../common/io/inputs-and-effects.ts";
+import { ErrorCode } from "../../../common/protocol/error-codes.ts";
+import { OpCode } from "../../../common/protocol/opcodes.ts";
+import type { ServingConfig } from "../serving-options.ts";
+
+const MIB = 2 ** 20;
+
+/** A read that is not small, whatever the tree holds. */
+const COUNT_NODES = op.plain(OpCode.getAllChildrenNumber, "/");
+
+/** A server on which each read takes `readMs`, with the node /a and these clients. */
+function crowd(size: number, readMs: number, config: Partial<ServingConfig> = {}) {
+  const server = new StandaloneServer(config);
+  const clients = Array.from({ length: size }, () => server.connect());
+  const bystander = server.connect();
+  bystander.one(...op.create("/a"));
+
+  server.stopwatch = () => server.counters.reads * readMs;
+  return { server, clients, bystander };
+}
+
+/** The frames of `count` equal requests, numbered from 1. */
+function repeated(count: number, raw: op.RawRequest): Buffer {
+  return Buffer.concat(Array.from({ length: count }, (_, i) => request(i + 1, ...raw)));
+}
+
+/** These bytes arrive from each of the clients, in a turn that has not ended yet. */
+function arrive(clients: readonly StandaloneClient[], bytes: Buffer): void {
+  for (const { server, socket } of clients) {
+    const effects: Effects = [];
+    server.service.data(socket, bytes, effects);
+    server.perform(effects);
+  }
+}
+
+/** Ends a turn, and returns whether the server has asked for another one. */
+function endTurn(server: StandaloneServer, { hasAccepted = false } = {}): boolean {
+  const effects: Effects = [];
+  server.service.flush(effects, { hasAccepted });
+  server.perform(effects);
+  return effects.some((effect) => effect.type === "timer.set" && effect.delayMs === 0);
+}
+
+const xidsOf = (client: StandaloneClient): number[] => client.replies().map(({ xid }) => xid);
+const upTo = (count: number): number[] => Array.from({ length: count }, (_, i) => i + 1);
+
+describe.each([
+  ["quick lookups", op.exists("/a"), 0.002, 200],
+  ["slow reads", COUNT_NODES, 2, 3],
+])("a crowd that pipelines %s", (_, read, readMs, count) => {
+  test("gets two slices of each turn, and all its answers in order", () => {
+    const { server, clients } = crowd(100, readMs);
+
+    arrive(clients, repeated(count, read));
+    let beganMs = 0;
+    for (let hasMore = true; hasMore; beganMs = server.stopwatch()) {
+      hasMore = endTurn(server);
+      expect(server.stopwatch() - beganMs).toBeLessThanOrEqual(12);
+    }
+
+    for (const client of clients) {
+      expect(xidsOf(client)).toEqual(upTo(count));
+      expect(client.paused).toBe(false);
+    }
+  });
+
+  test("is served in turn: everybody has an answer before anybody has all", () => {
+    const { server, clients } = crowd(100, readMs);
+    arrive(clients, repeated(10 * count, read));
+
+    const answers = clients.map(() => 0);
+    while (answers.includes(0)) {
+      endTurn(server);
+      for (const [at, client] of clients.entries()) answers[at]! += client.replies().length;
+    }
+    expect(Math.max(...answers)).toBeLessThan(5 * count);
+  });
+
+  test.each([
+    ["ping", op.ping],
+    ["read", op.getData("/a")],
+    ["short list", op.getChildren("/a")],
+    ["write", op.setData("/a", "x")],
+  ])("does not delay a bystander's %s", (_, small) => {
+    const { clients, bystander } = crowd(100, readMs);
+    arrive(clients, repeated(count, read));
+
+    expect(bystander.one(...small).err).toBe(ErrorCode.OK);
+  });
+});
+
+test("one busy client gets a fifth of a slice, so that turns stay short", () => {
+  const { server, clients } = crowd(1, 0.002);
+
+  arrive(clients, repeated(3000, op.getData("/a")));
+  expect(server.stopwatch()).toBeLessThan(1.1);
+  expect(clients[0]!.paused).toBe(true);
+});
+
+test("long answers end a slice, although they take their time only when they are sent", () => {
+  const { server, clients, bystander } = crowd(30, 0);
+  bystander.one(...op.setData("/a", Buffer.alloc(MIB - 1000)));
+
+  arrive(clients, repeated(1, op.getData("/a")));
+  endTurn(server);
+  expect(clients.flatMap(xidsOf)).toHaveLength(10);
+});
+
+describe("while newcomers connect,", () => {
+  test("the line waits, and is served once for 32 of them", () => {
+    const { server, clients } = crowd(100, 2);
+    arrive(clients, repeated(1, COUNT_NODES));
+    const readsBefore = server.counters.reads;
+
+    for (let turn = 1; turn < 32; turn++) expect(endTurn(server, { hasAccepted: true })).toBe(true);
+    expect(server.counters.reads).toBe(readsBefore);
+
+    endTurn(server, { hasAccepted: true });
+    expect(server.counters.reads).toBeGreaterThan(readsBefore);
+  });
+
+  test("small requests wait too once the slice is used up, and then come first", () => {
+    const { server, clients, bystander } = crowd(100, 2);
+    arrive(clients, repeated(1, COUNT_NODES));
+    endTurn(server, { hasAccepted: true });
+
+    arrive([bystander], repeated(1, op.getData("/a")));
+    endTurn(server, { hasAccepted: true });
+    expect(xidsOf(bystander)).toEqual([]);
+
+    endTurn(server);
+    expect(xidsOf(bystander)).toEqual([1]);
+  });
+});
+
+describe("a session", () => {
+  /** Lets half a minute pass, with one turn in each second. */
+  function passHalfMinute(server: StandaloneServer): void {
+    for (let second = 0; second < 30; second++) {
+      server.service.tick();
+      server.pass(1000);
+    }
+  }
+
+  test("does not expire while its requests wait in the line", () => {
+    const { server, clients } = crowd(100, 5);
+    arrive(clients, repeated(1, COUNT_NODES));
+    passHalfMinute(server);
+
+    const last = clients.at(-1)!;
+    expect(last.replies()).toEqual([]);
+    expect(server.database.sessions.has(last.sessionId)).toBe(true);
+  });
+
+  test("expires if it is paused because its client reads nothing", () => {
+    const { server, clients, bystander } = crowd(1, 0);
+    bystander.one(...op.setData("/a", Buffer.alloc(MIB - 1000)));
+    arrive(clients, repeated(100, op.getData("/a")));
+    passHalfMinute(server);
+
+    expect(server.database.sessions.has(clients[0]!.sessionId)).toBe(false);
+  });
+});
+
+describe("reads behind a write", () => {
+  test("are not answered together when it is applied, if they may be slow", () => {
+    const { server, clients } = crowd(1, 2);
+    const [client] = clients as [StandaloneClient];
+    server.immediate = false;
+    arrive(
+      clients,
+      Buffer.concat([request(0, ...op.setData("/a", "x")), repeated(9, COUNT_NODES)]),
+    );
+
+    server.commit();
+    expect(server.counters.reads).toBe(0);
+
+    while (endTurn(server));
+    expect(xidsOf(client)).toEqual([0, ...upTo(9)]);
+  });
+
+  test("let later writes be submitted, if they are short", () => {
+    const { server, clients } = crowd(1, 0);
+    server.immediate = false;
+    const entriesBefore = server.entries.length;
+
+    const pair = [request(1, ...op.setData("/a", "x")), request(2, ...op.getChildren("/"))];
+    arrive(clients, Buffer.concat(Array.from({ length: 100 }, () => pair).flat()));
+    expect(server.entries.length - entriesBefore).toBe(100);
+  });
+});
+
+describe("long writes", () => {
+  const LONG_WRITE = op.setData("/a", Buffer.alloc(0.6 * MIB));
+
+  test("wait while a megabyte of them is under way, and a small write passes them", () => {
+    const { server, clients, bystander } = crowd(5, 0);
+    server.immediate = false;
+    const entriesBefore = server.entries.length;
+
+    arrive(clients, repeated(1, LONG_WRITE));
+    expect(server.entries.length - entriesBefore).toBe(2);
+
+    bystander.ask(...op.setData("/a", "x"));
+    expect(server.entries.length - entriesBefore).toBe(3);
+  });
+
+  test("take their turns: a later one does not take the room for which another waits", () => {
+    const { server, clients, bystander } = crowd(4, 0);
+    server.immediate = false;
+    arrive(clients, repeated(1, LONG_WRITE));
+    endTurn(server);
+
+    server.commit();
+    arrive([bystander], repeated(1, LONG_WRITE));
+    endTurn(server);
+    server.commit();
+    endTurn(server);
+
+    expect(clients.flatMap(xidsOf)).toEqual([1, 1, 1, 1]);
+    expect(xidsOf(bystander)).toEqual([]);
+  });
+
+  test("are received only as far as an eighth of the clients' memory allows", () => {
+    const { server, clients } = crowd(5, 0, { clientMemoryBytes: 8 * MIB });
+    const frame = repeated(1, LONG_WRITE);
+    arrive(clients, frame.subarray(0, 100));
+    endTurn(server);
+    expect(clients.map(({ paused }) => paused)).toEqual([false, false, true, true, true]);
+
+    arrive(clients.slice(0, 1), frame.subarray(100));
+    endTurn(server);
+    expect(clients.map(({ paused }) => paused)).toEqual([false, false, false, true, true]);
+  });
+
+  test("are not kept out by clients that begin one and send no more", () => {
+    const { server, clients } = crowd(3, 0, { clientMemoryBytes: 8 * MIB });
+    arrive(clients, repeated(1, LONG_WRITE).subarray(0, 100));
+
+    server.service.tick();
+    endTurn(server);
+    expect(clients.at(-1)!.paused).toBe(false);
+  });
+});
+
+test("a server without a leader refuses every long write", () => {
+  const server = new StandaloneServer();
+  server.service.openReadOnly(server.serverId);
+  for (let i = 0; i < 3; i++) {
+    const client = server.accept();
+    client.connect({ readOnly: true });
+    const checks = op.multi(Array.from({ length: 3000 }, () => op.check("/a")));
+    expect(client.one(...checks).err).toBe(ErrorCode.NOTREADONLY);
+  }
+});
+
+test("long requests are answered even if nothing else causes a turn", () => {
+  const server = new StandaloneServer();
+  const first = server.connect();
+  const second = server.connect();
+  const long = op.setWatches(server.zxid, [`/${"x".repeat(200_000)}`], [], []);
+
+  const effects: Effects = [];
+  server.service.data(first.socket, request(1, ...long), effects);
+  const three = [1, 2, 3].map((xid) => request(xid, ...long));
+  server.service.data(second.socket, Buffer.concat(three), effects);
+  server.perform(effects);
+
+  for (let again = true; again; ) {
+    const turn: Effects = [];
+    server.service.flush(turn);
+    server.perform(turn);
+    again = turn.some(({ type }) => type === "timer.set");
+  }
+
+  expect(second.replies().filter(({ xid }) => xid > 0)).toHaveLength(3);
+});
+
+test("a long setWatches continues over many turns, also after a write, and reports changes made in the meantime", () => {
+  for (const behindWrite of [false, true]) {
+    const server = new StandaloneServer();
+    const client = server.connect();
+    const other = server.connect();
+    const paths = Array.from({ length: 40_000 }, (_, i) => `/w${i}`);
+    other.one(...op.create("/w39999"));
+    const since = server.zxid;
+
+    server.immediate = !behindWrite;
+    const requests = [
+      request(2, ...op.setWatches(since, [], paths.slice(0, -1), ["/w39999"])),
+      request(3, ...op.ping),
+    ];
+    client.send(
+      Buffer.concat([...(behindWrite ? [request(1, ...op.setData("/", "x"))] : []), ...requests]),
+    );
+    server.immediate = true;
+    server.commit();
+
+    other.one(...op.create("/w39998"));
+    other.one(...op.create("/w39999/child"));
+    other.one(...op.create("/w0"));
+    expect(server.service.watches.watchCount).toBeLessThan(10_000);
+
+    let turns = 0;
+    const replies = client.replies();
+    for (; !replies.some(({ xid }) => xid === 2) && turns < 100; turns++) {
+      server.endTurn();
+      replies.push(...client.replies());
+    }
+
+    expect(turns).toBeGreaterThan(30);
+    expect(replies.map(({ xid }) => xid)).toEqual([...(behindWrite ? [1] : []), -1, -1, -1, 2, -2]);
+    expect(server.service.watches.watchCount).toBe(39_997);
+    expect(client.paused).toBe(false);
+  }
+});
