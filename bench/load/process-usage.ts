@@ -57,7 +57,8 @@ function threadNanoseconds(pid: number, thread: number | string): number {
   return Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "latin1").split(" ")[0]);
 }
 
-function cpuSecondsInTicks(pid: number): number {
+/** Like `cpuSeconds`, but in steps of 10 ms. It is cheap even if there are many threads. */
+export function cpuSecondsInTicks(pid: number): number {
   // The name in brackets can contain any character, including spaces.
   const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
@@ -66,6 +67,16 @@ function cpuSecondsInTicks(pid: number): number {
 
 /** Resident memory in bytes. */
 export function residentBytes(pid: number): number {
-  const line = /^VmRSS:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, "latin1"));
+  return statusBytes(pid, "VmRSS");
+}
+
+/** The most resident memory that the process has ever had, in bytes. */
+export function peakResidentBytes(pid: number): number {
+  return statusBytes(pid, "VmHWM");
+}
+
+function statusBytes(pid: number, field: string): number {
+  const status = readFileSync(`/proc/${pid}/status`, "latin1");
+  const line = new RegExp(`^${field}:\\s+(\\d+) kB$`, "m").exec(status);
   return Number(line?.[1] ?? 0) * KIB;
 }

@@ -21,15 +21,19 @@ export interface SessionOptions extends ConnectFields {
 
 /** Connects when it is created. A session needs `openSession`, or use `TcpClient.open`. */
 export class TcpClient extends RawClient {
-  /** After `openSession`, all frames go to these two. Replies to pings are dropped. */
+  /** After `openSession`, all frames go to these three. */
   onReply: (reply: Reply) => void = () => {};
   onNotification: () => void = () => {};
+  onPingReply: () => void = () => {};
 
   /** Called when the connection is lost; not after `close` or `drop`. */
   onLost: () => void = () => {};
 
   /** The password of the session; null before `openSession`. */
   passwd: Buffer | null = null;
+
+  /** Whether the server has answered `openSession` with a refusal. */
+  isRefused = false;
 
   readonly socket: Socket;
 
@@ -91,7 +95,8 @@ export class TcpClient extends RawClient {
 
       // A timeout of 0 is a refusal. The password is copied, because a view would keep the whole
       // chunk in memory.
-      if (response.timeOut > 0) this.passwd = Buffer.from(response.passwd ?? []);
+      this.isRefused = response.timeOut <= 0;
+      if (!this.isRefused) this.passwd = Buffer.from(response.passwd ?? []);
       return true;
     }, timeoutMs);
     return this.passwd !== null;
@@ -150,7 +155,9 @@ export class TcpClient extends RawClient {
     for (const reply of this.replies()) {
       if (reply.xid === Xid.notification) {
         this.onNotification();
-      } else if (reply.xid !== Xid.ping) {
+      } else if (reply.xid === Xid.ping) {
+        this.onPingReply();
+      } else {
         this.#answered++;
         this.onReply(reply);
       }
