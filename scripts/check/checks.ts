@@ -101,10 +101,13 @@ const LONGEST_SEARCHES = [
 ];
 
 /**
- * All cases of `budgets` take a quarter of an hour, and some use most of their budget. These have
- * requests of different kinds, and stay far enough below it to pass on a slow machine too.
+ * All named cases of `crowds` take 20 minutes, and some use most of their budget. The short form has
+ * three crowds, and five kinds of expensive requests that pass on a slow machine too.
  */
-const SHORT_BUDGETS = [
+const SHORT_CROWDS = [
+  "watch-storm",
+  "return-to-busy",
+  "large-value-herd",
   "counting",
   "quota-recount",
   "auth-expansion",
@@ -242,11 +245,12 @@ const SYSTEMS: readonly Check[] = [
     tests: { folder: "test/security" },
   },
   {
-    name: "budgets",
-    shows: "five kinds of expensive requests do not delay other clients for long",
-    seconds: 45,
-    program: "test/budgets",
-    args: ({ isNightly }) => (isNightly ? [] : SHORT_BUDGETS),
+    name: "crowds",
+    shows: "crowds of clients and expensive requests cost no session, and delay nobody for long",
+    seconds: 55,
+    program: "test/crowds",
+    args: ({ seed = 1, isNightly }) =>
+      isNightly ? ["--named", `--from=${seed}`, "--runs=40"] : SHORT_CROWDS,
     runsAlone: true,
   },
   {

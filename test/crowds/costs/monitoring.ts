@@ -1,5 +1,5 @@
 /**
- * Cases of the check `budgets`, which tests that one client's expensive requests do not
+ * Cases of the check `crowds`, which tests that one client's expensive requests do not
  * delay others. In these cases monitoring commands have very much to list, or the server has very
  * many expired nodes to delete.
  */
@@ -13,7 +13,8 @@ import {
   setWatches,
 } from "../../../harness/wire/raw-requests.ts";
 import type { TcpClient } from "../../../harness/wire/tcp-client.ts";
-import { ALMOST_MIB, type Cost, EPHEMERAL, range, type Target } from "./cost.ts";
+import type { Target } from "../case.ts";
+import { ALMOST_MIB, type Cost, EPHEMERAL, range } from "./cost.ts";
 
 type Open = () => Promise<TcpClient>;
 

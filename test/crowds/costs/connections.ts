@@ -1,5 +1,5 @@
 /**
- * Cases of the check `budgets`, which tests that one client's expensive requests do not
+ * Cases of the check `crowds`, which tests that one client's expensive requests do not
  * delay others. In these cases a client or a peer misuses its connections: it sends too slowly,
  * floods a port, or does not read.
  */
@@ -99,7 +99,6 @@ export const CONNECTIONS: readonly Cost[] = [
     name: "election-port",
     what: "asks on the election port for 12 s and reads no answer",
     servers: 3,
-    atFollower: true,
     sendRequests: ({ electionPort }) =>
       flood(electionPort, Buffer.concat(Array(1000).fill(question))),
   },
@@ -107,7 +106,6 @@ export const CONNECTIONS: readonly Cost[] = [
     name: "election-garbage",
     what: "sends messages of one byte on the election port for 12 s",
     servers: 3,
-    atFollower: true,
     sendRequests: ({ electionPort }) =>
       flood(electionPort, Buffer.alloc(500_000, Buffer.from([0, 0, 0, 1, 0]))),
   },
@@ -115,7 +113,6 @@ export const CONNECTIONS: readonly Cost[] = [
     name: "election-lists",
     what: "sends configurations of 500 KB on the election port for 12 s",
     servers: 3,
-    atFollower: true,
     sendRequests({ electionPort }) {
       const list = range(17_000)
         .map((i) => `server.${i + 1}=h${i}:1:2\n`)
@@ -131,7 +128,6 @@ export const CONNECTIONS: readonly Cost[] = [
     name: "election-blanks",
     what: "sends a configuration with 60,000 blanks in a line on the election port",
     servers: 3,
-    atFollower: true,
     sendRequests: ({ electionPort }) =>
       flood(electionPort, questionWith(`server.1=a${" ".repeat(60_000)}b`)),
   },

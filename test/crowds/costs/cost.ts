@@ -1,29 +1,10 @@
 /**
- * The shape of a case of the check `budgets`, and helpers that several cases use. A case,
- * called a cost, is one way in which a client or a peer can make a server work hard with valid
- * requests.
+ * The shape of a cost, and helpers that several costs use. A cost is a case of the check `crowds`
+ * in which one client or one peer makes a server work hard with valid requests.
  */
 import { create, multi } from "../../../harness/wire/raw-requests.ts";
 import type { TcpClient } from "../../../harness/wire/tcp-client.ts";
-
-/** The servers that a case sends its requests to. */
-export interface Target {
-  readonly clientPort: number;
-  readonly electionPort: number;
-
-  /** The quorum port of the leader. */
-  readonly quorumPort: number;
-
-  /** The process of the observer; null unless the case asks for an observer. */
-  readonly observerPid: number | null;
-
-  /** The two HTTP ports are open only for a case with `http`. */
-  readonly adminPort: number;
-  readonly metricsPort: number;
-
-  /** Ends the preparation: only the waits from now until `sendRequests` resolves are judged. */
-  prepared(): Promise<void>;
-}
+import type { Target } from "../case.ts";
 
 export interface Cost {
   /** Selects the case on the command line. */
@@ -41,14 +22,11 @@ export interface Cost {
   /** The size of the ensemble. Default: one standalone server. */
   readonly servers?: number;
 
-  /** The id of a server that is an observer. The well-behaved client does not use that server. */
+  /** The id of a server that is an observer. The bystanders do not use that server. */
   readonly observer?: number;
 
   /** Additional lines for zoo.cfg. */
   readonly settings?: readonly string[];
-
-  /** Whether waits are measured at the follower that gets the requests, instead of the leader. */
-  readonly atFollower?: true;
 
   /** Whether the server opens its AdminServer and `/metrics`. */
   readonly http?: true;
@@ -60,7 +38,7 @@ export interface Cost {
   sendRequests(target: Target, open: () => Promise<TcpClient>): Promise<void>;
 }
 
-const MIB = 2 ** 20;
+export const MIB = 2 ** 20;
 
 /** The flag of a create request for an ephemeral node. */
 export const EPHEMERAL = 1;

@@ -1,5 +1,5 @@
 /**
- * Cases of the check `budgets`, which tests that one client's expensive requests do not
+ * Cases of the check `crowds`, which tests that one client's expensive requests do not
  * delay others. These cases are writes that change or search a large part of the tree.
  */
 

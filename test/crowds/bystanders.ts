@@ -1,0 +1,164 @@
+/**
+ * The clients that the check `crowds` runs beside the load, to see whether they are affected.
+ *
+ * At each server, one session owns an ephemeral node. Every 50 ms it reads that node with a watch,
+ * and writes it. Ten more sessions only send pings, and a newcomer connects every 100 ms.
+ */
+
+import { create, getData, setData } from "../../harness/wire/raw-requests.ts";
+import { TcpClient } from "../../harness/wire/tcp-client.ts";
+import { type Losses, noLosses } from "./case.ts";
+import { EPHEMERAL, range } from "./costs/cost.ts";
+import { batchOf, Session } from "./session.ts";
+import { type LongestWaits, noWaits, type WaitKind, Waits } from "./waits.ts";
+
+const REQUEST_EVERY_MS = 50;
+const NEWCOMER_EVERY_MS = 100;
+const SAMPLE_EVERY_MS = 5;
+const PING_EVERY_MS = 1300;
+const SESSION_TIMEOUT_MS = 4000;
+const PINGING_SESSIONS = 10;
+
+/** A request that has waited for longer than this at the end counts as unanswered. */
+const UNANSWERED_AFTER_MS = 1000;
+
+export interface WatchedServer {
+  readonly port: number;
+
+  /** Reads the server's CPU time. */
+  readonly cpuMs: () => number;
+}
+
+export interface MeasuredWaits {
+  /** The longest waits at any server. */
+  readonly longest: LongestWaits;
+
+  /** The number of requests that are still waiting after a second. */
+  readonly unanswered: number;
+}
+
+export class Bystanders implements Disposable {
+  readonly losses: Losses = noLosses();
+
+  /** The epochs in the answers to writes. Each leader has its own. */
+  readonly #epochs = new Set<number>();
+
+  readonly #sessions: Session[] = [];
+  readonly #newcomers = new Set<TcpClient>();
+  readonly #waits: Waits[] = [];
+  readonly #timers: NodeJS.Timeout[] = [];
+
+  /** True from the intended loss of the leader until the next leader has committed a write. */
+  #expectsElection = false;
+
+  static async start(servers: readonly WatchedServer[]): Promise<Bystanders> {
+    const bystanders = new Bystanders();
+    await Promise.all(servers.map((server) => bystanders.#startAt(server)));
+    return bystanders;
+  }
+
+  get elections(): number {
+    return this.#epochs.size - 1;
+  }
+
+  /** Forgets the waits so far. */
+  restartWaits(): void {
+    for (const waits of this.#waits) {
+      waits.longest = noWaits();
+      waits.restartOpenWaits();
+    }
+  }
+
+  /** The leader is to be killed. No wait counts until there is a new one. */
+  expectElection(): void {
+    this.#expectsElection = true;
+    for (const session of this.#sessions) session.expectDisconnection();
+  }
+
+  measuredWaits(): MeasuredWaits {
+    const longest = noWaits();
+    for (const kind of Object.keys(longest) as WaitKind[]) {
+      longest[kind] = Math.max(...this.#waits.map((waits) => waits.longest[kind]));
+    }
+
+    const counts = this.#waits.map((waits) => waits.countOlderThan(UNANSWERED_AFTER_MS));
+    return { longest, unanswered: counts.reduce((sum, count) => sum + count) };
+  }
+
+  [Symbol.dispose](): void {
+    for (const timer of this.#timers) clearInterval(timer);
+    for (const session of this.#sessions) session.abandon();
+    for (const newcomer of this.#newcomers) newcomer.drop();
+  }
+
+  async #startAt({ port, cpuMs }: WatchedServer): Promise<void> {
+    const waits = new Waits(cpuMs);
+    this.#waits.push(waits);
+
+    const path = `/bystander-${port}`;
+    const read = batchOf([getData(path, true)]);
+    const write = batchOf([setData(path, "still here")]);
+    const active = this.#openSession(port);
+    const pinging = range(PINGING_SESSIONS).map(() => this.#openSession(port));
+    this.#recordEpoch(await active.send(batchOf([create(path, { flags: EPHEMERAL })])));
+
+    let pings = 0;
+    this.#every(PING_EVERY_MS / PINGING_SESSIONS, () =>
+      waits.measure("ping", pinging[pings++ % PINGING_SESSIONS]!.ping()),
+    );
+    this.#every(REQUEST_EVERY_MS, async () => {
+      // A client that has to connect again waits for its own timer, and not for the server.
+      if (!active.isConnected) return;
+
+      void waits.measure("read", active.send(read));
+      this.#recordEpoch(await waits.measure("write", active.send(write)));
+    });
+    this.#every(NEWCOMER_EVERY_MS, () => this.#connectNewcomer(port, waits));
+    this.#every(SAMPLE_EVERY_MS, async () => {
+      if (!this.#expectsElection) await waits.sample();
+    });
+  }
+
+  #openSession(port: number): Session {
+    const options = { ports: [port], timeoutMs: SESSION_TIMEOUT_MS, losses: this.losses };
+    const session = new Session(options);
+    this.#sessions.push(session);
+    return session;
+  }
+
+  #every(ms: number, action: () => Promise<unknown>): void {
+    this.#timers.push(setInterval(action, ms));
+  }
+
+  #recordEpoch(replyToWrite: { readonly zxid: number } | null): void {
+    if (replyToWrite === null) return;
+
+    const epoch = Math.floor(replyToWrite.zxid / 2 ** 32);
+    if (this.#epochs.has(epoch)) return;
+    this.#epochs.add(epoch);
+
+    if (this.#expectsElection) {
+      this.#expectsElection = false;
+      for (const waits of this.#waits) waits.restartOpenWaits();
+    }
+  }
+
+  async #connectNewcomer(port: number, waits: Waits): Promise<void> {
+    if (this.#expectsElection) return;
+
+    const newcomer = new TcpClient(port);
+    this.#newcomers.add(newcomer);
+
+    // If the listen backlog is full, the kernel tries again after a second, whatever the server
+    // does meanwhile. So the wait begins when the kernel has made the connection.
+    await new Promise((resolve) => newcomer.socket.once("connect", resolve).once("close", resolve));
+    const isGranted = await waits.measure("connect", newcomer.openSession());
+
+    if (isGranted) {
+      await newcomer.close();
+    } else if (!this.#expectsElection) {
+      this.losses.disconnections++;
+    }
+    this.#newcomers.delete(newcomer);
+  }
+}

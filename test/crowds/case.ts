@@ -1,0 +1,102 @@
+/**
+ * What the check `crowds` runs. A case is either a crowd of well-behaved clients (crowd.ts) or the
+ * expensive requests of one client (costs/). The clients of a case are called its load.
+ */
+
+/** The servers that the load is sent to. */
+export interface Target {
+  /**
+   * The client port of a follower, or of the standalone server. If a server is killed in this case,
+   * it is the port of that server.
+   */
+  readonly clientPort: number;
+
+  /** The client ports of all voters, including `clientPort`. */
+  readonly clientPorts: readonly number[];
+
+  /** The election port of the server that has `clientPort`. */
+  readonly electionPort: number;
+
+  /** The quorum port of the leader. */
+  readonly quorumPort: number;
+
+  /** The process of the observer; null unless the case asks for an observer. */
+  readonly observerPid: number | null;
+
+  /** The two HTTP ports are open only for a case with `http`. */
+  readonly adminPort: number;
+  readonly metricsPort: number;
+
+  /**
+   * Ends the preparation: only the waits from now until the load is done are judged. If the case
+   * kills a server, that happens now.
+   */
+  prepared(): Promise<void>;
+}
+
+/** What has happened to a group of clients. */
+export interface Losses {
+  /** Connections that a server has closed, apart from those that a killed server explains. */
+  disconnections: number;
+
+  lostSessions: number;
+
+  /** The number of unexpected replies by error code. */
+  readonly errors: Record<number, number>;
+}
+
+export const noLosses = (): Losses => ({ disconnections: 0, lostSessions: 0, errors: {} });
+
+/** What the process of the load reports at its end. */
+export interface LoadReport extends Losses {
+  /** Whether that process was too slow to ping in time. Its losses then prove nothing. */
+  readonly wasLate: boolean;
+}
+
+export interface Limits {
+  /** How long a server may work while a bystander waits for an answer. */
+  readonly waitMs: number;
+
+  /**
+   * With "container", each server is told that it has `bytes`, and must stay below that. With
+   * "growth", all servers together may grow by `bytes`.
+   */
+  readonly memory: { readonly kind: "container" | "growth"; readonly bytes: number };
+
+  /** Whether a server may refuse the load's requests, and close its connections. */
+  readonly mayRefuseLoad: boolean;
+}
+
+export interface Case {
+  /** Selects the case on the command line. */
+  readonly name: string;
+
+  /** What the load does. */
+  readonly what: string;
+
+  /** The size of the ensemble; 1 is a standalone server. */
+  readonly servers: number;
+
+  /** The id of a server that is an observer. */
+  readonly observer?: number;
+
+  /** Additional lines for zoo.cfg. */
+  readonly settings: readonly string[];
+
+  /** Whether the server opens its AdminServer and `/metrics`. */
+  readonly http?: true;
+
+  /** The server that is killed at the end of the preparation. */
+  readonly kills?: "leader" | "follower";
+
+  readonly limits: Limits;
+
+  /** The time after the load in which its consequences, such as closing connections, still count. */
+  readonly settleMs: number;
+
+  /** Runs in the process of the load, and resolves when all its requests are done. */
+  sendLoad(target: Target): Promise<LoadReport>;
+}
+
+/** How long a server may work while a bystander of a crowd, or any newcomer, waits. */
+export const MAX_WAIT_MS = 250;

@@ -1,0 +1,239 @@
+/** The description of a crowd, and the generator that draws one from a seed. */
+
+import { Random } from "../../src/testing/random.ts";
+
+/** What makes all clients act at the same time. */
+export const MOMENTS = {
+  start: "start",
+  signal: "get a signal",
+  reconnect: "return after their connections have broken",
+  "follower-fails": "return after their follower was killed",
+  "leader-fails": "return after their leader was killed",
+  writes: "are woken by pipelined writes",
+  multi: "are woken by one multi",
+  "session-end": "are woken by the end of one session",
+} as const;
+
+export type Moment = keyof typeof MOMENTS;
+
+/** What each client does at that moment. */
+export type Operation =
+  | { readonly kind: "nothing" | "close" | "expire" }
+  /** All clients try to create one node, and the losers watch it. */
+  | { readonly kind: "lock"; readonly handovers: number }
+  | Requests;
+
+export interface Requests {
+  readonly kind: "exists" | "getData" | "getChildren" | "setData" | "create" | "multi";
+
+  /** The number of requests of each client. */
+  readonly count: number;
+
+  /** How many of them may be unanswered. With 1, a client waits for each answer. */
+  readonly outstanding: number;
+
+  /** The bytes of the value, the children in the list, or the creates in the multi. */
+  readonly size?: number;
+
+  /** Whether a read sets a watch. */
+  readonly watch?: boolean;
+}
+
+/** The watches that each client holds. The moments that wake clients change all `nodes`. */
+export interface Watches {
+  /** "children" and "recursive" are one watch on the parent. The others are one for each node. */
+  readonly kind: "data" | "children" | "persistent" | "recursive";
+  readonly nodes: number;
+}
+
+/** Other clients, which keep the servers busy before and during the moment. */
+export interface Background {
+  readonly clients: number;
+  readonly kind: "getData" | "setData";
+  readonly outstanding: number;
+}
+
+export interface Crowd {
+  readonly servers: 1 | 3;
+  readonly clients: number;
+  readonly moment: Moment;
+  readonly operation: Operation;
+  readonly watches?: Watches | undefined;
+
+  /** The number of ephemeral nodes that each client owns. */
+  readonly ephemerals?: number;
+
+  readonly background?: Background | undefined;
+
+  /** Additional lines for zoo.cfg. */
+  readonly settings?: readonly string[];
+}
+
+/** The largest value. It leaves room for the rest of a request in 1 MiB. */
+export const MAX_VALUE_BYTES = 1_000_000;
+
+/**
+ * The most work that all clients of a drawn crowd cause together. So a crowd takes seconds, and
+ * what it stores fits into a small container.
+ */
+export const MAX_WORK = {
+  watches: 1_000_000,
+  reads: 500_000,
+  readBytes: 1_000_000_000,
+  listedChildren: 10_000_000,
+  writes: 50_000,
+  writtenBytes: 200_000_000,
+  nodes: 50_000,
+} as const;
+
+const MAX_CLIENTS = 10_000;
+const MAX_REQUESTS_OF_CLIENT = 1000;
+const MAX_WATCHED_NODES = 1000;
+const MAX_CHILDREN = 50_000;
+const MAX_CREATES_OF_MULTI = 10_000;
+
+const BACKGROUNDS: readonly Background[] = [
+  { clients: 20, kind: "getData", outstanding: 10_000 },
+  { clients: 5, kind: "setData", outstanding: 1000 },
+  { clients: 200, kind: "getData", outstanding: 1 },
+  { clients: 200, kind: "setData", outstanding: 1 },
+];
+
+export const wakesClients = (moment: Moment): boolean =>
+  moment === "writes" || moment === "multi" || moment === "session-end";
+
+export const killsServer = (moment: Moment): boolean =>
+  moment === "leader-fails" || moment === "follower-fails";
+
+/** The same seed always gives the same crowd. */
+export function drawCrowd(seed: number): Crowd {
+  const random = Random.of(seed, "crowd");
+  const clients = drawSize(random, 10, MAX_CLIENTS);
+  const moment = random.pick(Object.keys(MOMENTS) as Moment[]);
+  const operation = drawOperation(random, clients);
+
+  // The check sees that sessions have expired when their nodes are gone.
+  const hasEphemerals = operation.kind === "expire" || random.chance(0.5);
+  const hasWatches = wakesClients(moment) || random.chance(0.5);
+
+  return {
+    servers: killsServer(moment) || random.chance(0.3) ? 3 : 1,
+    clients,
+    moment,
+    operation,
+    watches: hasWatches ? drawWatches(random, clients) : undefined,
+    ephemerals: hasEphemerals ? drawSize(random, 1, Math.min(100, MAX_WORK.nodes / clients)) : 0,
+    background: random.chance(0.4) ? random.pick(BACKGROUNDS) : undefined,
+  };
+}
+
+function drawWatches(random: Random, clients: number): Watches {
+  return {
+    kind: random.pick(["data", "children", "persistent", "recursive"] as const),
+    nodes: drawSize(random, 1, Math.min(MAX_WATCHED_NODES, MAX_WORK.watches / clients)),
+  };
+}
+
+function drawOperation(random: Random, clients: number): Operation {
+  const kind = random.weighted({
+    exists: 2,
+    getData: 3,
+    getChildren: 3,
+    setData: 3,
+    create: 2,
+    multi: 2,
+    lock: 1,
+    close: 1,
+    expire: 1,
+    nothing: 1,
+  });
+
+  /** Draws a size and a count, so that all clients together stay within both totals. */
+  const drawRequests = (totalRequests: number, totalSize = totalRequests, maxSize = 1) => {
+    const size = drawSize(random, 1, Math.min(maxSize, totalSize / clients));
+    const maxCount = Math.min(totalRequests, totalSize / size) / clients;
+    const count = drawSize(random, 1, Math.min(MAX_REQUESTS_OF_CLIENT, maxCount));
+    return { size, count, outstanding: random.chance(0.6) ? count : 1 };
+  };
+
+  const { reads, readBytes, listedChildren, writes, writtenBytes, nodes } = MAX_WORK;
+  const watch = random.chance(0.5);
+  switch (kind) {
+    case "exists":
+      return { kind, watch, ...drawRequests(reads) };
+    case "getData":
+      return { kind, watch, ...drawRequests(reads, readBytes, MAX_VALUE_BYTES) };
+    case "getChildren":
+      return { kind, watch, ...drawRequests(reads, listedChildren, MAX_CHILDREN) };
+    case "setData":
+      return { kind, ...drawRequests(writes, writtenBytes, MAX_VALUE_BYTES) };
+    case "create":
+      return { kind, ...drawRequests(nodes) };
+    case "multi":
+      return { kind, ...drawRequests(writes, nodes, MAX_CREATES_OF_MULTI) };
+    case "lock":
+      return { kind, handovers: drawSize(random, 1, Math.min(100, writes / clients)) };
+    default:
+      return { kind };
+  }
+}
+
+/**
+ * Draws a whole number from `min` to `max`. Harm is most likely at the limits, so a quarter of the
+ * results are the maximum. Among the others, each order of magnitude is equally likely.
+ */
+function drawSize(random: Random, min: number, max: number): number {
+  const size = random.chance(0.25) ? max : min * (max / min) ** random.next();
+  return Math.max(min, Math.floor(size));
+}
+
+/** Says in one sentence what the crowd does. */
+export function describeCrowd(crowd: Crowd): string {
+  const { servers, clients, moment, operation, watches, ephemerals, background } = crowd;
+  const parts = [`${quantity(clients, "client")} of ${quantity(servers, "server")}`];
+
+  if (watches) parts.push(`with ${watches.kind} watches on ${quantity(watches.nodes, "node")}`);
+  if (ephemerals) parts.push(`with ${quantity(ephemerals, "ephemeral node")} each`);
+  parts.push(MOMENTS[moment], `and ${describeOperation(operation)}`);
+
+  if (background) {
+    const { kind, outstanding } = background;
+    parts.push(`while ${background.clients} others keep ${outstanding} ${kind} outstanding`);
+  }
+  return parts.join(", ");
+}
+
+function describeOperation(operation: Operation): string {
+  switch (operation.kind) {
+    case "nothing":
+      return "do nothing else";
+    case "close":
+      return "close their sessions";
+    case "expire":
+      return "let their sessions expire";
+    case "lock":
+      return `compete for a lock that is taken ${quantity(operation.handovers, "time")}`;
+    default:
+      return describeRequests(operation);
+  }
+}
+
+function describeRequests({ kind, count, outstanding, size = 0, watch }: Requests): string {
+  const sizes = {
+    exists: "of absent nodes",
+    getData: `of ${quantity(size, "byte")}`,
+    getChildren: `of ${quantity(size, "name")}`,
+    setData: `of ${quantity(size, "byte")}`,
+    create: "of ephemeral nodes",
+    multi: `of ${quantity(size, "create")}`,
+  };
+
+  const words = [`each send ${count.toLocaleString("en")} ${kind} ${sizes[kind]}`];
+  if (watch) words.push("with a watch");
+  if (count > 1) words.push(`(${outstanding.toLocaleString("en")} at a time)`);
+  return words.join(" ");
+}
+
+function quantity(count: number, noun: string): string {
+  return `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
+}

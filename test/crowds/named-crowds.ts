@@ -1,0 +1,75 @@
+/** Fixed crowds, which have harmed a server before or are typical of large installations. */
+
+import { type Crowd, MAX_VALUE_BYTES } from "./crowd.ts";
+
+const WATCH_STORM: Crowd = {
+  servers: 1,
+  clients: 1000,
+  moment: "signal",
+  operation: { kind: "exists", count: 1000, outstanding: 1000, watch: true },
+};
+
+const MILLION_WATCHES = {
+  servers: 1,
+  clients: 1000,
+  watches: { kind: "data", nodes: 1000 },
+  operation: { kind: "nothing" },
+} as const;
+
+const MANY_SESSIONS = { servers: 1, clients: 10_000, moment: "signal", ephemerals: 1 } as const;
+
+const ONE_CLIENT = { servers: 1, clients: 1, moment: "signal" } as const;
+
+export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
+  "watch-storm": WATCH_STORM,
+  "watch-storm-ensemble": { ...WATCH_STORM, servers: 3 },
+  "return-to-busy": {
+    servers: 1,
+    clients: 500,
+    moment: "reconnect",
+    operation: { kind: "nothing" },
+    background: { clients: 20, kind: "getData", outstanding: 10_000 },
+  },
+  "large-value-herd": {
+    servers: 1,
+    clients: 1000,
+    moment: "writes",
+    watches: { kind: "data", nodes: 1 },
+    operation: { kind: "getData", count: 1, outstanding: 1, size: MAX_VALUE_BYTES, watch: true },
+  },
+  "events-of-multi": { ...MILLION_WATCHES, moment: "multi" },
+  "events-of-writes": { ...MILLION_WATCHES, moment: "writes" },
+  "events-of-session-end": { ...MILLION_WATCHES, moment: "session-end" },
+  "sessions-close": { ...MANY_SESSIONS, operation: { kind: "close" } },
+  "sessions-expire": { ...MANY_SESSIONS, operation: { kind: "expire" } },
+  "large-multi": {
+    ...ONE_CLIENT,
+    servers: 3,
+    operation: { kind: "multi", count: 1, outstanding: 1, size: 65_000 },
+
+    // As in docs/guide/clickhouse.md.
+    settings: ["zoetrope.keeperExtensions=true", "jute.maxbuffer=16777216"],
+  },
+  "large-writes": {
+    servers: 1,
+    clients: 1000,
+    moment: "signal",
+    operation: { kind: "setData", count: 1, outstanding: 1, size: MAX_VALUE_BYTES },
+  },
+  "leader-fails": {
+    servers: 3,
+    clients: 2000,
+    moment: "leader-fails",
+    watches: { kind: "data", nodes: 100 },
+    ephemerals: 1,
+    operation: { kind: "getChildren", count: 1, outstanding: 1, size: 1000, watch: true },
+  },
+  "busy-reads": {
+    ...ONE_CLIENT,
+    operation: { kind: "getData", count: 1_000_000, outstanding: 10_000, size: 1 },
+  },
+  "busy-writes": {
+    ...ONE_CLIENT,
+    operation: { kind: "setData", count: 200_000, outstanding: 10_000, size: 1 },
+  },
+};

@@ -1,0 +1,130 @@
+/** Starts the servers of a case, and reads what they use. */
+
+import {
+  cpuSecondsInTicks,
+  mainThreadMs,
+  peakResidentBytes,
+  residentBytes,
+} from "../../bench/load/process-usage.ts";
+import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
+import {
+  apacheLauncher,
+  type Launcher,
+  type ServerKind,
+  zoetropeLauncher,
+} from "../../harness/processes/launch.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
+import type { Case, Target } from "./case.ts";
+import { MIB } from "./costs/cost.ts";
+import type { ServerMemory } from "./verdict.ts";
+
+/**
+ * All clients come from one address. And a write that waits for a slow disk must not be charged
+ * with the work that the server does for others meanwhile.
+ */
+const SETTINGS = ["maxClientCnxns=0", "forceSync=no"];
+
+/** In a small container, Node gives half of the memory to the old generation, and this to the young. */
+const YOUNG_GENERATION_MIB = 3;
+
+/** Apache ZooKeeper keeps everything in its heap. The rest is for the JVM itself. */
+const JAVA_HEAP_PERCENT = 70;
+
+const MEMORY_SAMPLE_MS = 50;
+
+type HttpPorts = Pick<Target, "adminPort" | "metricsPort">;
+
+export function startServers(
+  testCase: Case,
+  kind: ServerKind,
+  httpPorts: HttpPorts,
+): Promise<Ensemble> {
+  const { servers, observer, http, settings, limits } = testCase;
+  const isInContainer = limits.memory.kind === "container";
+
+  return startEnsemble({
+    servers,
+    kind,
+    observers: observer === undefined ? [] : [observer],
+    settings: [...SETTINGS, ...(http ? httpSettings(httpPorts) : []), ...settings],
+    ...(isInContainer && { launcher: containerLauncher(kind, testCase) }),
+  });
+}
+
+function httpSettings({ adminPort, metricsPort }: HttpPorts): string[] {
+  return [
+    "admin.enableServer=true",
+    "admin.serverAddress=127.0.0.1",
+    `admin.serverPort=${adminPort}`,
+    "metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
+    "metricsProvider.httpHost=127.0.0.1",
+    `metricsProvider.httpPort=${metricsPort}`,
+  ];
+}
+
+/**
+ * A real container needs privileges. So the server is only told of the limit, and chooses its heap
+ * and its budgets as it would in a container. The oracle then compares its peak with the limit.
+ */
+function containerLauncher(kind: ServerKind, { limits, settings }: Case): Launcher {
+  const { bytes } = limits.memory;
+
+  if (kind === "apache") {
+    // Apache ZooKeeper reads jute.maxbuffer only from a system property.
+    const properties = settings.filter((line) => line.startsWith("jute."));
+    return apacheLauncher([
+      `-XX:MaxRAM=${bytes}`,
+      `-XX:MaxRAMPercentage=${JAVA_HEAP_PERCENT}`,
+      ...properties.map((line) => `-D${line}`),
+    ]);
+  }
+
+  return zoetropeLauncher({
+    nodeArgs: [
+      `--max-heap-size=${bytes / MIB / 2 + YOUNG_GENERATION_MIB}`,
+      `--import=data:text/javascript,process.constrainedMemory=()=>${bytes}`,
+    ],
+  });
+}
+
+/**
+ * Returns a function that reads the server's CPU time in ms. Zoetrope serves all clients on its main
+ * thread. A JVM has no such thread, so all its threads count.
+ */
+export function cpuClockOf(server: ServerProcess): () => number {
+  const { pid } = server;
+  if (server.kind === "zoetrope") return () => mainThreadMs(pid);
+
+  return () => readOrZero(() => cpuSecondsInTicks(pid) * 1000);
+}
+
+/** Follows the servers' peak memory. It samples, because an ended process cannot be asked. */
+export class MemoryMonitor implements Disposable {
+  readonly #servers: { readonly pid: number; readonly startBytes: number; peakBytes: number }[];
+  readonly #timer = setInterval(() => this.read(), MEMORY_SAMPLE_MS);
+
+  constructor(pids: readonly number[]) {
+    this.#servers = pids.map((pid) => ({ pid, startBytes: residentBytes(pid), peakBytes: 0 }));
+  }
+
+  read(): readonly ServerMemory[] {
+    for (const server of this.#servers) {
+      const peakBytes = readOrZero(() => peakResidentBytes(server.pid));
+      server.peakBytes = Math.max(server.peakBytes, peakBytes);
+    }
+    return this.#servers;
+  }
+
+  [Symbol.dispose](): void {
+    clearInterval(this.#timer);
+  }
+}
+
+function readOrZero(read: () => number): number {
+  try {
+    return read();
+  } catch {
+    // The server has ended, which the oracle reports.
+    return 0;
+  }
+}

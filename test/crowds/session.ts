@@ -1,0 +1,212 @@
+/**
+ * A well-behaved client that is cheap enough to have 10,000 of them in one process. Like the Java
+ * client, it reads all answers, and returns with its session and its watches after a disconnection.
+ */
+
+import { sleep } from "../../harness/processes/until.ts";
+import { type Reply, request } from "../../harness/wire/raw-client.ts";
+import type { RawRequest } from "../../harness/wire/raw-requests.ts";
+import { TcpClient } from "../../harness/wire/tcp-client.ts";
+import type { Losses } from "./case.ts";
+
+/** The Java client waits for a random time of up to a second before it tries the next server. */
+const MAX_RETRY_DELAY_MS = 1000;
+
+/** Requests that are encoded once, and can then be sent by any number of clients. */
+export interface Batch {
+  readonly bytes: Buffer;
+  readonly count: number;
+
+  /** An error code that is a normal answer to these requests. */
+  readonly expectedError: number;
+}
+
+export function batchOf(requests: readonly RawRequest[], expectedError = 0): Batch {
+  const frames = requests.map(([type, write], index) => request(index + 1, type, write));
+  return { bytes: Buffer.concat(frames), count: requests.length, expectedError };
+}
+
+interface SessionOptions {
+  /** The client ports, in the order in which they are tried. */
+  readonly ports: readonly number[];
+
+  readonly timeoutMs: number;
+
+  /** Where the session counts what happens to it. */
+  readonly losses: Losses;
+}
+
+interface PendingBatch {
+  readonly batch: Batch;
+  readonly resolve: (lastReply: Reply | null) => void;
+  unanswered: number;
+}
+
+/** Connects when it is created. Its owner must call `ping` regularly. */
+export class Session {
+  /** The number of watch events so far. */
+  events = 0;
+
+  /** The highest zxid in any reply. */
+  lastZxid = 0;
+
+  /** The request that is sent first on each new connection. */
+  setWatches: Batch | null = null;
+
+  readonly #options: SessionOptions;
+
+  /** Null between two connections, and after the session's end. */
+  #client: TcpClient | null = null;
+
+  /** Resolves when the session has a connection again, or has ended. */
+  #connected: Promise<void>;
+
+  #credentials: { readonly sessionId: bigint; readonly passwd: Buffer | null } | null = null;
+  #attempts = 0;
+  #hasEnded = false;
+  #expectsDisconnection = false;
+
+  readonly #pendingBatches: PendingBatch[] = [];
+  readonly #pendingPings: (() => void)[] = [];
+  #eventWaiter: { readonly count: number; readonly resolve: () => void } | null = null;
+
+  constructor(options: SessionOptions) {
+    this.#options = options;
+    this.#connected = this.#connect();
+  }
+
+  get isConnected(): boolean {
+    return this.#client !== null;
+  }
+
+  get hasEnded(): boolean {
+    return this.#hasEnded;
+  }
+
+  /**
+   * Sends the requests as soon as there is a connection. Returns the last reply, or null if the
+   * connection or the session was lost.
+   */
+  async send(batch: Batch): Promise<Reply | null> {
+    if (this.#client === null) await this.#connected;
+
+    const client = this.#client;
+    if (client === null) return null;
+
+    client.send(batch.bytes);
+    return new Promise((resolve) => {
+      this.#pendingBatches.push({ batch, resolve, unanswered: batch.count });
+    });
+  }
+
+  /** Resolves when the ping is answered, or when there is no connection. */
+  async ping(): Promise<void> {
+    if (this.#client === null) return;
+
+    this.#client.ping();
+    await new Promise<void>((resolve) => this.#pendingPings.push(resolve));
+  }
+
+  /** Resolves when `events` has reached `count`, or when there is no connection. */
+  async untilEvents(count: number): Promise<void> {
+    if (this.events >= count || this.#client === null) return;
+
+    await new Promise<void>((resolve) => {
+      this.#eventWaiter = { count, resolve };
+    });
+  }
+
+  /** The loss of the current connection will not be counted, because a server is to be killed. */
+  expectDisconnection(): void {
+    this.#expectsDisconnection = true;
+  }
+
+  /** Breaks the connection, as a network does, and connects again at once. */
+  reconnect(): void {
+    this.#disconnect();
+    this.#connected = this.#connect();
+  }
+
+  /** Resolves when the session has left the connection that it has now. */
+  async untilDisconnected(): Promise<void> {
+    await this.#client?.untilOrGiveUp(() => false);
+  }
+
+  /** Ends the session with a request. */
+  async close(): Promise<void> {
+    await this.#connected;
+    await this.#client?.close();
+    this.abandon();
+  }
+
+  /** Goes away without a word, so that the session expires. */
+  abandon(): void {
+    this.#hasEnded = true;
+    this.#disconnect();
+  }
+
+  /** Tries one server after another, until one of them grants or refuses the session. */
+  async #connect(): Promise<void> {
+    const { ports, timeoutMs, losses } = this.#options;
+
+    while (!this.#hasEnded) {
+      const client = new TcpClient(ports[this.#attempts++ % ports.length]!);
+      const fields = { ...this.#credentials, timeOut: timeoutMs, lastZxidSeen: this.lastZxid };
+      const isGranted = await client.openSession(fields, timeoutMs / ports.length);
+      if (isGranted && !client.closed && !this.#hasEnded) return this.#use(client);
+
+      client.drop();
+      if (client.isRefused) {
+        losses.lostSessions++;
+        this.#hasEnded = true;
+      } else {
+        await sleep(Math.random() * MAX_RETRY_DELAY_MS);
+      }
+    }
+  }
+
+  #use(client: TcpClient): void {
+    this.#client = client;
+    this.#credentials = { sessionId: client.sessionId, passwd: client.passwd };
+
+    client.onReply = (reply) => this.#onReply(reply);
+    client.onPingReply = () => this.#pendingPings.shift()?.();
+    client.onNotification = () => {
+      this.events++;
+      if (this.events === this.#eventWaiter?.count) this.#eventWaiter.resolve();
+    };
+    client.onLost = () => {
+      if (!this.#expectsDisconnection) this.#options.losses.disconnections++;
+      this.reconnect();
+    };
+
+    if (this.setWatches !== null) void this.send(this.setWatches);
+  }
+
+  #onReply(reply: Reply): void {
+    const pending = this.#pendingBatches[0];
+    if (pending === undefined) return;
+
+    const { errors } = this.#options.losses;
+    const isUnexpected = reply.err !== 0 && reply.err !== pending.batch.expectedError;
+    if (isUnexpected) errors[reply.err] = (errors[reply.err] ?? 0) + 1;
+    this.lastZxid = Math.max(this.lastZxid, reply.zxid);
+
+    pending.unanswered--;
+    if (pending.unanswered === 0) {
+      this.#pendingBatches.shift();
+      pending.resolve(reply);
+    }
+  }
+
+  /** Drops the connection, and releases everybody who waits for something on it. */
+  #disconnect(): void {
+    this.#client?.drop();
+    this.#client = null;
+    this.#expectsDisconnection = false;
+
+    for (const { resolve } of this.#pendingBatches.splice(0)) resolve(null);
+    for (const resolve of this.#pendingPings.splice(0)) resolve();
+    this.#eventWaiter?.resolve();
+  }
+}

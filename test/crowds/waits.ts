@@ -1,0 +1,69 @@
+/** Measures how long one server works while requests wait for it. */
+
+export type WaitKind = "read" | "write" | "ping" | "connect";
+
+/** The longest wait of each kind, in ms of the server's CPU time. */
+export type LongestWaits = Record<WaitKind, number>;
+
+export const noWaits = (): LongestWaits => ({ read: 0, write: 0, ping: 0, connect: 0 });
+
+/** A reading of both clocks. */
+interface Instant {
+  readonly cpuMs: number;
+  readonly realMs: number;
+}
+
+/**
+ * The moment at which this process handles an answer says little, because the process may have had
+ * to wait for a core. So `sample` reads the server's CPU time first, and then lets Node handle all
+ * answers that have arrived. A request that is still open has waited at least until that reading.
+ */
+export class Waits {
+  longest = noWaits();
+
+  readonly #cpuMs: () => number;
+  readonly #open = new Set<{ readonly kind: WaitKind; since: Instant }>();
+
+  /** `cpuMs` reads the CPU time of the server. */
+  constructor(cpuMs: () => number) {
+    this.#cpuMs = cpuMs;
+  }
+
+  /** Measures the wait for the answer to a request that has just been sent. */
+  async measure<Answer>(kind: WaitKind, answer: Promise<Answer>): Promise<Answer> {
+    const wait = { kind, since: this.#now() };
+    this.#open.add(wait);
+    return answer.finally(() => this.#open.delete(wait));
+  }
+
+  /** Call this from a timer, every few ms. */
+  async sample(): Promise<void> {
+    if (this.#open.size === 0) return;
+
+    const now = this.#now();
+    await new Promise(setImmediate);
+
+    // The threads of a JVM can together use more CPU time than has passed.
+    for (const { kind, since } of this.#open) {
+      const waitedMs = Math.min(now.cpuMs - since.cpuMs, now.realMs - since.realMs);
+      this.longest[kind] = Math.max(this.longest[kind], waitedMs);
+    }
+  }
+
+  /** Counts the open waits as if they had begun now. */
+  restartOpenWaits(): void {
+    const now = this.#now();
+    for (const wait of this.#open) wait.since = now;
+  }
+
+  /** The number of requests that have been open for longer than this real time. */
+  countOlderThan(realMs: number): number {
+    const limitMs = performance.now() - realMs;
+    const requests = [...this.#open].filter(({ kind }) => kind !== "connect");
+    return requests.filter(({ since }) => since.realMs < limitMs).length;
+  }
+
+  #now(): Instant {
+    return { cpuMs: this.#cpuMs(), realMs: performance.now() };
+  }
+}
