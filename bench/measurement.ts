@@ -52,7 +52,7 @@ export function measurementOf(
 }
 
 /** NaN if there are no values. */
-export function percentile(values: readonly number[], percent: number): number {
+function percentile(values: readonly number[], percent: number): number {
   return quantile(values, percent / 100) ?? Number.NaN;
 }
 

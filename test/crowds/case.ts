@@ -91,7 +91,7 @@ export interface Case {
 
   readonly limits: Limits;
 
-  /** The time after the load in which its consequences, such as closing connections, still count. */
+  /** How long after the load its consequences, such as closing connections, still count. */
   readonly settleMs: number;
 
   /** Runs in the process of the load, and resolves when all its requests are done. */

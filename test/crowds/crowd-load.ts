@@ -55,7 +55,7 @@ const SEQUENTIAL = 2;
 const VALUE = "/value";
 const BUSY = "/busy";
 
-/** The parents of: listed nodes, watched nodes, the clients' own nodes, and what requests create. */
+/** The parents of the nodes that clients list, watch, own and create. */
 const LIST = "/list";
 const WATCHED = "/watched";
 const MEMBERS = "/members";

@@ -17,7 +17,7 @@ export const MOMENTS = {
 export type Moment = keyof typeof MOMENTS;
 
 /** What each client does at that moment. */
-export type Operation =
+type Operation =
   | { readonly kind: "nothing" | "close" | "expire" }
   /** All clients try to create one node, and the losers watch it. */
   | { readonly kind: "lock"; readonly handovers: number }

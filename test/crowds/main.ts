@@ -47,8 +47,8 @@ const command = commandLine(
 const MEANING_OF_WAITS = {
   zoetrope: "A wait is the CPU time of the server's main thread until a bystander is answered.",
   zookeeper:
-    "A wait is the CPU time of all threads of the JVM until a bystander is answered, but at most\n" +
-    "the real time. It includes the compiler and the garbage collector, so it is an upper bound.",
+    "A wait is the CPU time of all threads of the JVM until a bystander is answered, but at\n" +
+    "most the real time. With the compiler and the garbage collector, it is an upper bound.",
 };
 
 await runTool(command, async (names, { runs = 0, from, named, list, peer, logs }) => {

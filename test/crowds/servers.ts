@@ -24,7 +24,7 @@ import type { ServerMemory } from "./verdict.ts";
  */
 const SETTINGS = ["maxClientCnxns=0", "forceSync=no"];
 
-/** In a small container, Node gives half of the memory to the old generation, and this to the young. */
+/** In a small container, Node's heap is half of the memory, and this for the young generation. */
 const YOUNG_GENERATION_MIB = 3;
 
 /** Apache ZooKeeper keeps everything in its heap. The rest is for the JVM itself. */
@@ -88,8 +88,8 @@ function containerLauncher(kind: ServerKind, { limits, settings }: Case): Launch
 }
 
 /**
- * Returns a function that reads the server's CPU time in ms. Zoetrope serves all clients on its main
- * thread. A JVM has no such thread, so all its threads count.
+ * Returns a function that reads the server's CPU time in ms. Zoetrope serves all clients on its
+ * main thread. A JVM has no such thread, so all its threads count.
  */
 export function cpuClockOf(server: ServerProcess): () => number {
   const { pid } = server;
