@@ -14,7 +14,9 @@ import { PathBytes } from "./store/path-bytes.ts";
 import { DATA_LENGTH, NO_NODE, ROOT, type Znode } from "./store/znode-records.ts";
 import type { ZnodeStore } from "./store/znode-store.ts";
 
-const QUOTA_ROOT = Buffer.from("/zookeeper/quota");
+/** The quota node of a path has this prefix. */
+export const QUOTA_PATH = "/zookeeper/quota";
+const QUOTA_ROOT = Buffer.from(QUOTA_PATH);
 const QUOTA_ROOT_CRC = crc32(QUOTA_ROOT, 0, QUOTA_ROOT.length, 0);
 const LIMITS = Buffer.from("/zookeeper_limits");
 

@@ -137,10 +137,10 @@ export class ChangeRecords {
   readonly #byPath = new TextMap<ChangeRecord>();
 
   /**
-   * The paths in `#byPath`, by the path of their parent. Only a recursive remove needs this, so it
-   * is null until one asks, and again as soon as no change is pending.
+   * The records in `#byPath` whose nodes will exist, by the path of their parent. Only a recursive
+   * remove needs this, so it is null until one asks, and again as soon as no change is pending.
    */
-  #byParent: Map<string, Set<string>> | null = null;
+  #byParent: TextMap<Set<ChangeRecord>> | null = null;
 
   /**
    * The records with pending changes that have an `ephemeralOwner`, including those that later
@@ -203,27 +203,51 @@ export class ChangeRecords {
     return isOfClosingSession ? undefined : this.#fromTree(tree, node, path);
   }
 
-  /** The children that a result of `get` will have, in no particular order. Not for the root. */
-  childrenOf({ path, czxid, childCount }: ChangeRecord): ChangeRecord[] {
-    if (childCount === 0) return [];
+  /**
+   * Yields the children that a result of `get` will have, in no particular order. Not for the root.
+   * Nothing may be changed until the iteration has ended.
+   */
+  *childrenOf(parent: ChangeRecord): Generator<ChangeRecord> {
+    if (parent.childCount === 0) return;
 
-    // If the node will be deleted and created again, no child in the tree is one of the new node.
+    yield* this.#changedChildren().get(parent.path) ?? [];
+
+    const node = this.#nodeOf(parent);
+    if (node === undefined) return;
+
+    const { store } = this.#database;
+    for (let child = store.firstChild(node); child !== NO_NODE; child = store.nextSibling(child)) {
+      const path = `${parent.path}/${store.name(child)}`;
+      const unchanged = this.#byPath.get(path) === undefined ? this.get(path) : undefined;
+      if (unchanged !== undefined) yield unchanged;
+    }
+  }
+
+  /**
+   * How many children in the tree `childrenOf` looks at. They can be many more than it yields,
+   * because pending txns may delete them.
+   */
+  childrenInTree(parent: ChangeRecord): number {
+    const node = parent.childCount === 0 ? undefined : this.#nodeOf(parent);
+    return node === undefined ? 0 : this.#database.tree.numChildren(node);
+  }
+
+  /** The record's node in the tree; undefined if a pending txn creates it, perhaps once more. */
+  #nodeOf({ path, czxid }: ChangeRecord): Znode | undefined {
     const { tree } = this.#database;
     const node = tree.get(path);
-    const names = node !== undefined && tree.czxid(node) === czxid ? tree.childNames(node) : [];
-
-    const paths = new Set(names.map((name) => `${path}/${name}`));
-    for (const changed of this.#changedChildren().get(path) ?? []) paths.add(changed);
-
-    return [...paths].flatMap((child) => this.get(child) ?? []);
+    return node !== undefined && tree.czxid(node) === czxid ? node : undefined;
   }
 
   /** `#byParent`, which is built if there is none. */
-  #changedChildren(): Map<string, Set<string>> {
+  #changedChildren(): TextMap<Set<ChangeRecord>> {
     if (this.#byParent !== null) return this.#byParent;
 
-    const byParent = new Map<string, Set<string>>();
-    for (const { path } of this.#queue.slice(this.#first)) addChild(byParent, path);
+    const byParent = new TextMap<Set<ChangeRecord>>();
+    for (const [, record] of this.#byPath.entries()) {
+      if (record.exists) addChild(byParent, record);
+    }
+
     this.#byParent = byParent;
     return byParent;
   }
@@ -286,6 +310,7 @@ export class ChangeRecords {
     const record = this.forUpdate(before, zxid);
     record.exists = false;
     this.#append(record);
+    this.#removeFromParent(record);
   }
 
   /**
@@ -369,6 +394,11 @@ export class ChangeRecords {
 
     this.#startDigest();
     return { version: DIGEST_VERSION, hi: this.#digest.hi, lo: this.#digest.lo };
+  }
+
+  /** Number of changes that are not applied yet. A create or a delete also changes its parent. */
+  get pendingChanges(): number {
+    return this.#queue.length - this.#first;
   }
 
   /** The nodes of this session that pending txns create or change. */
@@ -461,18 +491,27 @@ export class ChangeRecords {
 
   /** Makes the record the one that is found by its path. */
   #setNewest(record: ChangeRecord): void {
+    if (this.#byParent !== null) {
+      this.#removeFromParent(this.#byPath.get(record.path));
+      if (record.exists) addChild(this.#byParent, record);
+    }
+
     this.#byPath.set(record.path, record);
-    if (this.#byParent !== null) addChild(this.#byParent, record.path);
   }
 
   /** The node with this path has no pending change any more. */
   #forgetPath(path: string): void {
+    if (this.#byParent !== null) this.#removeFromParent(this.#byPath.get(path));
     this.#byPath.delete(path);
-    if (this.#byParent === null) return;
+  }
 
-    const parent = parentOf(path);
+  /** Removes the record from `#byParent`. */
+  #removeFromParent(record: ChangeRecord | undefined): void {
+    if (this.#byParent === null || record === undefined) return;
+
+    const parent = parentOf(record.path);
     const siblings = this.#byParent.get(parent);
-    siblings?.delete(path);
+    siblings?.delete(record);
     if (siblings?.size === 0) this.#byParent.delete(parent);
   }
 
@@ -572,9 +611,9 @@ export class ChangeRecords {
   }
 }
 
-function addChild(byParent: Map<string, Set<string>>, path: string): void {
-  const parent = parentOf(path);
-  byParent.set(parent, (byParent.get(parent) ?? new Set<string>()).add(path));
+function addChild(byParent: TextMap<Set<ChangeRecord>>, record: ChangeRecord): void {
+  const parent = parentOf(record.path);
+  byParent.set(parent, (byParent.get(parent) ?? new Set<ChangeRecord>()).add(record));
 }
 
 /** By how many bytes and nodes pending txns change the usage of a quota. */
@@ -583,7 +622,7 @@ interface Usage {
   count: number;
 }
 
-/** The effect of one change on one quota. */
+/** The effect of consecutive changes of one txn on one quota. */
 interface Change extends Usage {
   readonly zxid: number;
   /** The quota's znode. */
@@ -611,8 +650,16 @@ class PendingUsage {
   }
 
   add(quota: number, bytes: number, count: number, zxid: number): void {
-    this.changes.push({ quota, bytes, count, zxid });
     this.#addToSum(quota, bytes, count);
+
+    // The ops of a txn share an entry, because `applied` moves all later entries for each txn.
+    const last = this.changes.at(-1);
+    if (last?.zxid === zxid && last.quota === quota) {
+      last.bytes += bytes;
+      last.count += count;
+    } else {
+      this.changes.push({ quota, bytes, count, zxid });
+    }
   }
 
   /** To be called when the database has applied everything up to `zxid`. */

@@ -25,7 +25,7 @@ import {
   lowHalf,
   ttlOwner,
 } from "../../tree/ephemeral-owner.ts";
-import { isValidLimitsText, STATS_NAME } from "../../tree/quota.ts";
+import { isValidLimitsText, QUOTA_PATH, STATS_NAME } from "../../tree/quota.ts";
 import { NO_NODE } from "../../tree/store/znode-records.ts";
 import { type Check, resultOfCheck } from "../keeper/checks.ts";
 import type { ServingConfig } from "../serving-options.ts";
@@ -61,8 +61,9 @@ const SEQUENCE_DIGITS = 10;
 const ANY_VERSION = -1;
 
 /**
- * How many nodes one request may remove recursively. All other clients wait meanwhile, about as
- * long as for the largest multi with the default `jute.maxbuffer`.
+ * How many nodes the recursive removes of one request may look at. That includes nodes which
+ * pending txns delete. All other clients wait meanwhile, about as long as for the largest multi
+ * with the default `jute.maxbuffer`.
  */
 const MAX_REMOVED_NODES = 50_000;
 
@@ -93,11 +94,14 @@ export class PrepareChange {
    */
   readonly #spareBytes: AclGrowth = { left: 0 };
 
-  /** Number of quotas that the current request has set. */
-  #newQuotas = 0;
+  /** Whether the current request has set a quota. */
+  #hasSetQuota = false;
 
-  /** Number of nodes that the current request has removed recursively. */
-  #removedNodes = 0;
+  /** At most this many nodes must be counted for its further quotas. */
+  #countedNodes = 0;
+
+  /** Number of nodes that the recursive removes of the current request have looked at. */
+  #searchedNodes = 0;
 
   /** For the log: the limit of this server that made the current request fail; otherwise null. */
   exceededLimit: string | null = null;
@@ -111,8 +115,9 @@ export class PrepareChange {
   /** To be called before each request. Its txn may be `spareBytes` longer than the request. */
   begin(spareBytes: number): void {
     this.#spareBytes.left = spareBytes;
-    this.#newQuotas = 0;
-    this.#removedNodes = 0;
+    this.#hasSetQuota = false;
+    this.#countedNodes = 0;
+    this.#searchedNodes = 0;
     this.exceededLimit = null;
   }
 
@@ -408,27 +413,34 @@ export class PrepareChange {
 
   /** A node and its descendants; null if they are more than `limit`, or too many for one txn. */
   #subtreeWithin(top: ChangeRecord, limit: number): ChangeRecord[] | null {
-    const maxNodes = Math.min(limit, MAX_REMOVED_NODES - this.#removedNodes);
-
     // The list grows while it is read. The delete of its first node is no longer than the request.
     const nodes = [top];
+    this.#searchedNodes++;
+
     for (const node of nodes) {
       // Children are counted before they are listed, because they may be millions.
-      const count = nodes.length + node.childCount;
-      const leastChildBytes = node.childCount * bytesOfDelete(node);
-      if (count > maxNodes || this.#spareBytes.left < leastChildBytes) {
-        if (count <= limit) this.exceededLimit = TOO_LARGE_A_REMOVAL;
-        return null;
-      }
+      if (nodes.length + node.childCount > limit) return null;
+      this.#searchedNodes += Math.max(node.childCount, this.#records.childrenInTree(node));
 
-      for (const child of this.#records.childrenOf(node)) {
-        nodes.push(child);
-        this.#spareBytes.left -= bytesOfDelete(child);
+      const fits = this.#searchedNodes <= MAX_REMOVED_NODES && this.#addChildren(node, nodes);
+      if (!fits) {
+        this.exceededLimit = TOO_LARGE_A_REMOVAL;
+        return null;
       }
     }
 
-    this.#removedNodes += nodes.length;
     return nodes;
+  }
+
+  /** Adds a node's children to `nodes`. Stops and returns false if their deletes do not fit. */
+  #addChildren(parent: ChangeRecord, nodes: ChangeRecord[]): boolean {
+    for (const child of this.#records.childrenOf(parent)) {
+      this.#spareBytes.left -= bytesOfDelete(child);
+      if (this.#spareBytes.left < 0) return false;
+
+      nodes.push(child);
+    }
+    return true;
   }
 
   /**
@@ -478,12 +490,29 @@ export class PrepareChange {
 
     // Creating the statistics node of a quota makes every server count the quota's subtree.
     if (!isOfQuota(path, STATS_NAME)) return null;
-    const countedNodes = this.#newQuotas * this.#database.nodeCount;
-    this.#newQuotas++;
+    if (this.#hasSetQuota) {
+      this.#countedNodes += this.#maxDescendants(path.slice(QUOTA_PATH.length, -STATS_NAME.length));
+    }
+    this.#hasSetQuota = true;
 
-    return countedNodes > MAX_COUNTED_NODES
-      ? "its multi sets too many quotas for a tree of this size"
+    return this.#countedNodes > MAX_COUNTED_NODES
+      ? `its multi sets quotas on more than ${MAX_COUNTED_NODES} nodes; set them one by one`
       : null;
+  }
+
+  /**
+   * An upper bound for the number of nodes that will be below this path. The count stops where it
+   * exceeds MAX_COUNTED_NODES.
+   */
+  #maxDescendants(path: string): number {
+    if ((this.#records.get(path)?.childCount ?? 0) === 0) return 0;
+
+    const { tree } = this.#database;
+    const node = tree.get(path);
+    const inTree = node === undefined ? 0 : tree.descendantCount(node, MAX_COUNTED_NODES + 1);
+
+    // Any pending change may add a node there, also those of the current multi.
+    return inTree + this.#records.pendingChanges;
   }
 
   /**
@@ -577,7 +606,7 @@ function isBadLimit(path: string, data: Buffer | null): boolean {
 
 /** Whether the path is that of a quota's node with this name, which includes its slash. */
 function isOfQuota(path: string, name: string): boolean {
-  return isSystemPath(path) && path.startsWith("/zookeeper/quota/") && path.endsWith(name);
+  return isSystemPath(path) && path.startsWith(`${QUOTA_PATH}/`) && path.endsWith(name);
 }
 
 function isSequential(flags: number): boolean {

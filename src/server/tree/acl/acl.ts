@@ -13,6 +13,9 @@ import { isIpPattern } from "./ip-pattern.ts";
 /** If entries and identities make more pairs than this, an index is used. */
 const MAX_PAIRS = threshold("ACL index", 32, 1);
 
+/** A longer id is compared only once, by the index, and not again for each op of a multi. */
+const MAX_COMPARED_LENGTH = 256;
+
 /** Encoded size of an entry without its two texts. */
 const PERMS_AND_LENGTHS_BYTES = 12;
 
@@ -40,6 +43,7 @@ export function checkAcl(acl: readonly Acl[], perms: number, ids: readonly Id[])
 
     // The index remembers which addresses match, so that they are not parsed for each check.
     if (entry.scheme === "ip") return (grantedPerms(acl, ids) & perms) !== 0;
+    if (entry.id.length > MAX_COMPARED_LENGTH) return (grantedPerms(acl, ids) & perms) !== 0;
 
     for (let j = 0; j < ids.length; j++) {
       const id = ids[j]!;
