@@ -14,6 +14,7 @@ import { messageOf } from "../common/errors.ts";
 import type { Cryptography } from "../common/io/cryptography.ts";
 import type { Environment, Logger, LogMessage } from "../common/io/environment.ts";
 import type { Effect, Effects, Input } from "../common/io/inputs-and-effects.ts";
+import { onProgress } from "../common/progress.ts";
 import { PRODUCT_VERSION } from "../common/version.ts";
 import type { ParsedConfig, ServerConfig } from "../server/config/config.ts";
 import { firstZxidAfter } from "../server/persistence/new-history.ts";
@@ -34,6 +35,7 @@ import { type AuditLog, openAuditLog } from "./logging/audit-log.ts";
 import { warnWhileNotServing } from "./logging/not-serving.ts";
 import { stateReport } from "./logging/state-report.ts";
 import { setLongTimeout } from "./long-timeout.ts";
+import { LateHeartbeats } from "./net/late-heartbeats.ts";
 import { Sockets } from "./net/sockets.ts";
 import { transportsFor } from "./transports.ts";
 
@@ -249,6 +251,7 @@ class ServerHost {
 
   readonly #server: Server;
   readonly #sockets: Sockets;
+  readonly #lateHeartbeats: LateHeartbeats;
   readonly #disk: NodeDisk;
   readonly #membershipFiles: MembershipFiles;
   readonly #logger: Logger;
@@ -310,6 +313,9 @@ class ServerHost {
       ...(trace === null ? {} : { traced: (line) => trace.add(line) }),
     });
 
+    const syncLimitMs = config.syncLimitTicks * config.tickTimeMs;
+    this.#lateHeartbeats = new LateHeartbeats(syncLimitMs, environment.monotonicMs);
+
     this.#sockets = new Sockets({
       deliver: this.input,
       logger,
@@ -324,6 +330,7 @@ class ServerHost {
       maxFileDescriptors: maxFileDescriptors(),
       peerHosts: () => this.#server.view.members().map(({ host }) => host),
       bindRetries: config.electionPortBindRetry,
+      lateHeartbeats: this.#lateHeartbeats,
     });
 
     this.#disk = new NodeDisk(diskDirs(config.dataDir, config.dataLogDir), this.input);
@@ -353,6 +360,7 @@ class ServerHost {
     });
 
     this.#closers = [closeHttpServices, warnWhileNotServing(this.#server.view, this.#logger)];
+    this.#closers.push(onProgress(this.#lateHeartbeats.announce));
     if (config.kerberos !== null) {
       this.#closers.push(watchKeytab(config.kerberos.keytab, this.#logger));
     }

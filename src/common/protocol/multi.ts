@@ -5,6 +5,7 @@
  * A body is a sequence of parts. Each part is a MultiHeader (type, done, err) and the record of
  * that type. The header (-1, true, -1) ends the sequence.
  */
+import { reportProgress } from "../progress.ts";
 import { type Field, tag, ustring } from "./jute/fields.ts";
 import { JuteError, type JuteReader } from "./jute/jute-reader.ts";
 import type { JuteWriter } from "./jute/jute-writer.ts";
@@ -151,6 +152,8 @@ export function readParts<T>(reader: JuteReader, types: ReadonlyMap<number, Fiel
 
 /** Reads the header of a part, and returns its type; null if the header ends the sequence. */
 export function readOpType(reader: JuteReader): number | null {
+  reportProgress();
+
   const type = reader.int();
   const done = reader.bool();
 

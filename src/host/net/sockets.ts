@@ -17,6 +17,7 @@ import type {
 } from "../../common/io/inputs-and-effects.ts";
 import type { Slab } from "../../common/io/slab.ts";
 import { setLongTimeout } from "../long-timeout.ts";
+import type { LateHeartbeats } from "./late-heartbeats.ts";
 import { Listener } from "./listener.ts";
 import { lookUpServer } from "./name-cache.ts";
 import type { OnData } from "./shared-receive-buffer.ts";
@@ -41,6 +42,8 @@ export interface SocketsOptions {
   readonly maxFileDescriptors?: number;
   /** The host names or addresses of the ensemble's current members. */
   peerHosts?(): readonly string[];
+  /** Is told what is written to election sockets. */
+  readonly lateHeartbeats?: LateHeartbeats;
 }
 
 const BIND_RETRY_MS = 1000;
@@ -114,6 +117,7 @@ export class Sockets {
     this.#onClose = function () {
       const { hostId: socket, failure: error } = this;
       sockets.delete(socket);
+      options.lateHeartbeats?.closed(this);
       deliver(
         error === undefined
           ? { type: "SOCKET_CLOSED", socket }
@@ -267,6 +271,7 @@ export class Sockets {
         this.destroy(id);
       } else {
         socket.write(bytes);
+        if (isForElection) this.#options.lateHeartbeats?.written(socket, bytes);
       }
     } else if (socket.writableLength > 0) {
       // Earlier output still waits, perhaps because the peer does not read. A small write is then

@@ -8,6 +8,7 @@
  */
 
 import { type Acl, formatSessionId, type Id, type SessionId } from "../../../spec/vocabulary.ts";
+import { reportProgress } from "../../common/progress.ts";
 import { KeeperOpCode, OpCode } from "../../common/protocol/opcodes.ts";
 import type { Txn } from "../../common/protocol/txn.ts";
 import { escapeControls, shorten } from "../../common/untrusted-text.ts";
@@ -204,6 +205,7 @@ export class Audit {
     let loggedUser = user;
 
     for (const { type, path } of results) {
+      reportProgress();
       const operation = OPERATIONS.get(type);
       if (operation === undefined) continue;
 
@@ -219,6 +221,7 @@ export class Audit {
 
     const operation = "ephemeralZNodeDeletionOnSessionCloseOrExpire";
     for (const znode of paths) {
+      reportProgress();
       this.#sink({
         session: formatSessionId(session),
         user: this.#serverUser,

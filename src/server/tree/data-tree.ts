@@ -6,7 +6,9 @@
  * properties are read with methods: `tree.version(tree.get("/a"))`. The `write…` methods copy from
  * the store straight into a reply in ZooKeeper's wire format (Jute), without creating objects.
  */
+
 import type { Acl, Zxid } from "../../../spec/vocabulary.ts";
+import { reportProgress } from "../../common/progress.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import { threshold } from "../../common/threshold.ts";
 import type { AclCache } from "./acl/acl-cache.ts";
@@ -305,6 +307,7 @@ export class DataTree {
   forEachChild(node: Znode, visit: (child: Znode) => void): void {
     const store = this.#store;
     for (let child = store.firstChild(node); child !== NO_NODE; child = store.nextSibling(child)) {
+      reportProgress();
       visit(child);
     }
   }
@@ -328,6 +331,7 @@ export class DataTree {
       here !== NO_NODE && here !== end && count < max;
       count++
     ) {
+      reportProgress();
       const child = store.firstChild(here);
       here = child === NO_NODE ? store.nextAfterSubtree(here) : child;
     }
@@ -444,6 +448,7 @@ export class DataTree {
 
     const { arena } = store;
     for (let child = store.firstChild(node); child !== NO_NODE; ) {
+      reportProgress();
       const page = store.page(child);
       const at = store.at(child);
       const length = page[at + NAME_LENGTH]!;

@@ -17,6 +17,7 @@ import {
   ZERO_ZXID,
   type Zxid,
 } from "../../../spec/vocabulary.ts";
+import { reportProgress } from "../../common/progress.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import type { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import { OpCode, Perms } from "../../common/protocol/opcodes.ts";
@@ -207,6 +208,7 @@ export class Database {
   ephemeralsOf(session: SessionId): string[] {
     const paths: string[] = [];
     for (let node = this.owned.firstOf(session); node !== NO_NODE; node = this.owned.next(node)) {
+      reportProgress();
       paths.push(this.tree.path(node));
     }
     return paths;
@@ -225,6 +227,7 @@ export class Database {
     writer.vectorCount(0);
     let count = 0;
     for (let node = this.owned.firstOf(session); node !== NO_NODE; node = this.owned.next(node)) {
+      reportProgress();
       if (prefixBytes.length > 0 && !this.store.pathStartsWith(node, prefixBytes)) continue;
       this.tree.writePath(writer, node);
       count++;
@@ -346,6 +349,7 @@ export class Database {
   /** Applies the body of a txn, or one sub-txn of a multi, and overwrites `result`. */
   #applyOne(txn: Txn, body: TxnBody, result: ApplyResult): void {
     this.operations++;
+    reportProgress();
 
     switch (body.type) {
       case OpCode.create:
@@ -454,10 +458,15 @@ export class Database {
     const { sessionId, zxid } = txn;
 
     if (paths !== null) {
-      for (const path of paths) this.#delete(path, zxid);
+      for (const path of paths) {
+        reportProgress();
+        this.#delete(path, zxid);
+      }
     }
 
     for (let node = owned.firstOf(sessionId); node !== NO_NODE; ) {
+      reportProgress();
+
       // Only during replay can the node have children. They are deleted with it and may be next in
       // the session's list, so the loop then starts again at the head of the list.
       const next = this.tree.numChildren(node) === 0 ? owned.next(node) : null;

@@ -9,6 +9,7 @@
  * So the quota of a path is found by walking that subtree. (Apache keeps a separate trie of the
  * same shape.) Usage is not part of any txn: each server counts it while it applies txns.
  */
+import { reportProgress } from "../../common/progress.ts";
 import { crc32 } from "./store/crc32.ts";
 import { PathBytes } from "./store/path-bytes.ts";
 import { DATA_LENGTH, NO_NODE, ROOT, type Znode } from "./store/znode-records.ts";
@@ -234,6 +235,7 @@ export class Quotas {
     let bytes = 0;
     const end = top === NO_NODE || top === ROOT ? NO_NODE : store.nextAfterSubtree(top);
     for (let node = top; node !== NO_NODE && node !== end; ) {
+      reportProgress();
       count++;
       bytes += Math.max(0, store.word(node, DATA_LENGTH));
       const child = store.firstChild(node);

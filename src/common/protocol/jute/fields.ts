@@ -4,7 +4,9 @@
  * objects (record.ts), and tests derive their generators of random values from the same
  * declarations.
  */
+
 import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
+import { reportProgress } from "../../progress.ts";
 import type { JuteReader } from "./jute-reader.ts";
 import type { JuteWriter } from "./jute-writer.ts";
 
@@ -135,7 +137,10 @@ class NullableVector<T> implements Field<readonly T[] | null> {
     if (count < 0) return null;
 
     const values: T[] = [];
-    for (let i = 0; i < count; i++) values.push(this.of.read(reader));
+    for (let i = 0; i < count; i++) {
+      reportProgress();
+      values.push(this.of.read(reader));
+    }
     return values;
   }
 
@@ -146,7 +151,10 @@ class NullableVector<T> implements Field<readonly T[] | null> {
     }
 
     writer.vectorCount(values.length);
-    for (let i = 0; i < values.length; i++) this.of.write(writer, values[i]!);
+    for (let i = 0; i < values.length; i++) {
+      reportProgress();
+      this.of.write(writer, values[i]!);
+    }
   }
 }
 
@@ -162,13 +170,19 @@ class Vector<T> implements Field<readonly T[]> {
   read(reader: JuteReader): T[] {
     const values: T[] = [];
     const count = reader.vectorCount();
-    for (let i = 0; i < count; i++) values.push(this.of.read(reader));
+    for (let i = 0; i < count; i++) {
+      reportProgress();
+      values.push(this.of.read(reader));
+    }
     return values;
   }
 
   write(writer: JuteWriter, values: readonly T[]): void {
     writer.vectorCount(values.length);
-    for (let i = 0; i < values.length; i++) this.of.write(writer, values[i]!);
+    for (let i = 0; i < values.length; i++) {
+      reportProgress();
+      this.of.write(writer, values[i]!);
+    }
   }
 }
 

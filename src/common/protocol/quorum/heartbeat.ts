@@ -23,7 +23,7 @@ export const HEARTBEAT_MARK = 0x42454154;
 export interface Heartbeat extends Status, Comparison {
   /** Whether the sender currently gets the receiver's heartbeats. */
   readonly hearsUs: boolean;
-  /** The sender's interval between heartbeats. */
+  /** The sender's interval between heartbeats. It is longer while a long txn holds them up. */
   readonly beatMs: number;
   readonly sender?: Sender;
 }
@@ -67,6 +67,24 @@ export function writeHeartbeat(writer: JuteWriter, heartbeat: Heartbeat): void {
   if (heartbeat.sender !== undefined) writeSender(writer, heartbeat.sender);
 
   writer.patchInt(lengthAt, writer.offset - lengthAt - 4);
+}
+
+/** Positions in a frame that begins with its length. */
+const MARK_OFFSET = 4;
+const BEAT_MS_OFFSET = 8;
+
+/** The interval in an encoded message of the election port; null if it is not a heartbeat. */
+export function beatMsOfFrame(frame: Buffer): number | null {
+  const isHeartbeat =
+    frame.length > BEAT_MS_OFFSET && frame.readInt32BE(MARK_OFFSET) === HEARTBEAT_MARK;
+  return isHeartbeat ? frame.readInt32BE(BEAT_MS_OFFSET) : null;
+}
+
+/** A copy of an encoded heartbeat, with another interval. */
+export function withBeatMs(frame: Buffer, beatMs: number): Buffer {
+  const copy = Buffer.from(frame);
+  copy.writeInt32BE(beatMs, BEAT_MS_OFFSET);
+  return copy;
 }
 
 /**

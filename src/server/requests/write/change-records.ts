@@ -14,6 +14,7 @@
  */
 
 import type { Acl, SessionId } from "../../../../spec/vocabulary.ts";
+import { reportProgress } from "../../../common/progress.ts";
 import { parentOf } from "../../../common/protocol/path.ts";
 import type { TxnDigest } from "../../../common/protocol/txn.ts";
 import { threshold } from "../../../common/threshold.ts";
@@ -190,6 +191,8 @@ export class ChangeRecords {
    * `forUpdate`.
    */
   get(path: string): ChangeRecord | undefined {
+    reportProgress();
+
     const record = this.#byPath.get(path);
     if (record !== undefined) return record.exists ? record : undefined;
 
@@ -217,6 +220,7 @@ export class ChangeRecords {
 
     const { store } = this.#database;
     for (let child = store.firstChild(node); child !== NO_NODE; child = store.nextSibling(child)) {
+      reportProgress();
       const path = `${parent.path}/${store.name(child)}`;
       const unchanged = this.#byPath.get(path) === undefined ? this.get(path) : undefined;
       if (unchanged !== undefined) yield unchanged;
@@ -245,6 +249,7 @@ export class ChangeRecords {
 
     const byParent = new TextMap<Set<ChangeRecord>>();
     for (const [, record] of this.#byPath.entries()) {
+      reportProgress();
       if (record.exists) addChild(byParent, record);
     }
 
@@ -361,6 +366,7 @@ export class ChangeRecords {
     let count = 0;
 
     for (let node = owned.firstOf(session); node !== NO_NODE; node = owned.next(node)) {
+      reportProgress();
       if (changing.has(node)) continue;
 
       const parent = tree.parent(node) as Znode;
@@ -418,6 +424,7 @@ export class ChangeRecords {
     const zxids = this.#zxids;
     const queue = this.#queue;
     while (this.#first < queue.length && (zxids[this.#first] as number) <= zxid) {
+      reportProgress();
       const record = queue[this.#first] as ChangeRecord;
       this.#first++;
       record.pending--;
@@ -478,6 +485,7 @@ export class ChangeRecords {
 
     this.usage.rollBack();
     for (const record of this.#queue.splice(checkpoint.length)) {
+      reportProgress();
       this.#forgetPath(record.path);
       this.#disown(record);
     }

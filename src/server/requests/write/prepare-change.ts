@@ -8,8 +8,10 @@
  * earlier txns are applied. If it passes, it is added to those records, so that later writes see
  * it. The tree itself changes only when the txn is committed.
  */
+
 import type { Acl, Id, SessionId } from "../../../../spec/vocabulary.ts";
 import { required } from "../../../common/assert.ts";
+import { reportProgress } from "../../../common/progress.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { CreateFlags, OpCode, Perms } from "../../../common/protocol/opcodes.ts";
 import { isSystemPath, parentOf, validatePath } from "../../../common/protocol/path.ts";
@@ -435,6 +437,7 @@ export class PrepareChange {
   /** Adds a node's children to `nodes`. Stops and returns false if their deletes do not fit. */
   #addChildren(parent: ChangeRecord, nodes: ChangeRecord[]): boolean {
     for (const child of this.#records.childrenOf(parent)) {
+      reportProgress();
       this.#spareBytes.left -= bytesOfDelete(child);
       if (this.#spareBytes.left < 0) return false;
 
@@ -458,6 +461,7 @@ export class PrepareChange {
     const nodes = this.#records.removeOwned(sessionId, zxid);
     if (this.#config.enforceQuota) {
       for (const node of nodes.oneOfEachParent.concat(nodes.others)) {
+        reportProgress();
         this.#addQuotaUsage(tree.path(node), -tree.dataLength(node), -1, zxid);
       }
     }

@@ -12,6 +12,7 @@
 
 import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
 import type { Environment } from "../../../common/io/environment.ts";
+import { reportProgress } from "../../../common/progress.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
@@ -503,6 +504,7 @@ function closingPaths(
 
   let freeBytes = maxBytes;
   const reserve = (pathBytes: number): boolean => {
+    reportProgress();
     const size = LENGTH_BYTES + pathBytes;
     if (size > freeBytes) return false;
 

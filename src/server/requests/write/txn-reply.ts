@@ -3,6 +3,7 @@
  * half of ZooKeeper's FinalRequestProcessor). It runs on the server to which the client is
  * connected.
  */
+import { reportProgress } from "../../../common/progress.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import type { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { writeMultiEnd, writeMultiHeader } from "../../../common/protocol/multi.ts";
@@ -89,6 +90,8 @@ function writeMultiResults(writer: JuteWriter, results: readonly ApplyResult[]):
 
 /** Writes the result of one op of a multi, with its header. */
 export function writeOpResult(writer: JuteWriter, result: ApplyResult): void {
+  reportProgress();
+
   switch (result.type) {
     case OpCode.create:
       writeMultiHeader(writer, result.type, ErrorCode.OK);
