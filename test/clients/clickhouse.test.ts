@@ -21,6 +21,14 @@ const [EXTENSIONS, LARGE_REQUESTS] = blocksOf(PAGE, "ini").map((it) => it.trim()
 const MAP = "(k UInt64, v String) ENGINE = KeeperMap";
 const REPLICATED = "(k UInt64) ENGINE = ReplicatedMergeTree";
 
+/** A table whose paths have about 700 bytes, so that 2,000 of them exceed jute.maxbuffer. */
+const LONG_KEYS = [
+  "CREATE DATABASE d",
+  "CREATE TABLE d.m (k String, v String) ENGINE = KeeperMap('/m') PRIMARY KEY k",
+];
+const insertLongKeys = (first: number, rows: number) =>
+  `INSERT INTO d.m SELECT leftPad(toString(number), 500, '0'), '' FROM numbers(${first}, ${rows})`;
+
 class ClickHouse implements AsyncDisposable {
   readonly #home = mkdtempSync(join(tmpdir(), "zoetrope-clickhouse-"));
   readonly #program: InteractiveProgram;
@@ -30,10 +38,13 @@ class ClickHouse implements AsyncDisposable {
     const nodes = servers.map(
       ({ clientPort }) => `<node><host>127.0.0.1</host><port>${clientPort}</port></node>`,
     );
+    const backups = `<backups><allowed_path>${this.#home}</allowed_path></backups>`;
     const config = join(this.#home, "config.xml");
     writeFileSync(
       config,
-      blocksOf(PAGE, "xml")[0]!.replace(/<node>.*<\/node>/s, nodes.join("") + options),
+      blocksOf(PAGE, "xml")[0]!
+        .replace(/<node>.*<\/node>/s, nodes.join("") + options)
+        .replace("</clickhouse>", `${backups}</clickhouse>`),
     );
 
     this.#program = new InteractiveProgram("python3", [SCRIPT, join(this.#home, "data"), config], {
@@ -185,20 +196,26 @@ describe.skipIf(!isInstalled)(
       expect(sessions).not.toEqual([]);
     });
 
-    test("is told the limit of a request that is too large, which the page's setting lifts", async () => {
-      const insert = "INSERT INTO d.m SELECT number, '' FROM numbers(25000)";
-      const resultWith = async (...settings: string[]) => {
-        await using ensemble = await startEnsemble({ servers: 1, settings });
-        await using clickHouse = new ClickHouse(ensemble.servers);
-        await clickHouse.execute(
-          "CREATE DATABASE d",
-          `CREATE TABLE d.m ${MAP}('/m') PRIMARY KEY k`,
-        );
-        return await clickHouse.query(insert);
-      };
+    test("reads and backs up more keys than fit into jute.maxbuffer, but cannot write them at once", async () => {
+      await using ensemble = await startEnsemble({ servers: 1, settings: [EXTENSIONS] });
+      await using clickHouse = new ClickHouse(ensemble.servers);
+      await clickHouse.execute(...LONG_KEYS, insertLongKeys(0, 1000), insertLongKeys(1000, 1000));
 
-      expect(await resultWith(EXTENSIONS)).toMatch(/Request size \d+ exceeds limit 1048575/);
-      expect(await resultWith(EXTENSIONS, LARGE_REQUESTS)).toBe("");
+      expect(await clickHouse.query("SELECT count() FROM d.m SETTINGS max_threads = 1")).toBe(
+        "2000",
+      );
+      expect(await clickHouse.query("BACKUP TABLE d.m TO File('m')")).toContain("BACKUP_CREATED");
+
+      expect(await clickHouse.query(insertLongKeys(2000, 2000))).toContain("Bad arguments");
+      expect(ensemble.server(1).log).toContain(blocksOf(PAGE, "text")[0]!.trim());
+    });
+
+    test("can write them at once with the page's setting", async () => {
+      const settings = [EXTENSIONS, LARGE_REQUESTS];
+      await using ensemble = await startEnsemble({ servers: 1, settings });
+      await using clickHouse = new ClickHouse(ensemble.servers);
+
+      await clickHouse.execute(...LONG_KEYS, insertLongKeys(0, 2000));
     });
 
     test("is refused with use_xid_64, and the log says what to switch off", async () => {

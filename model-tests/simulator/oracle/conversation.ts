@@ -132,7 +132,9 @@ export class Conversation {
     this.#receivedMs = clock.nowMs;
     if (!this.#in.isWithinFrame) this.#beganMs = clock.nowMs;
 
-    const frames = this.#hasLastRequest ? [] : this.#in.of(chunk, config.juteMaxBuffer);
+    // ClickHouse may send longer frames. Any other client loses its connection for them.
+    const maxBytes = config.keeperExtensions ? config.maxListBytes : config.juteMaxBuffer;
+    const frames = this.#hasLastRequest ? [] : this.#in.of(chunk, maxBytes);
     for (const frame of frames) {
       if (handshake.request === undefined) {
         handshake.received(frame);
@@ -183,6 +185,9 @@ export class Conversation {
   /** Whether the client has given the server a reason to close the connection. */
   get mayBeClosed(): boolean {
     const isSilent = this.#wasSilent || this.#isSilent;
+    const isTooLong = this.#in.longestBytes > this.context.facts.config.juteMaxBuffer;
+    if (isTooLong && this.#isClickHouse !== true) return true;
+
     return this.#hasLastRequest || isSilent || this.mayLackRoom || this.handshake.mayBeClosed;
   }
 
@@ -441,7 +446,7 @@ export class Conversation {
   }
 
   /** The error with which a server may, or must, answer without asking its leader; 0 if none. */
-  #refusal({ type, arrivedMs, beganMs }: Call, err: number): number {
+  #refusal({ type, bytes, arrivedMs, beganMs }: Call, err: number): number {
     const { config, clock } = this.context.facts;
     const { response, session } = this.handshake;
 
@@ -449,6 +454,8 @@ export class Conversation {
     const mayBeThrottled =
       maxWaitMs > 0 && clock.nowMs - arrivedMs >= maxWaitMs * 0.9 && type !== OpCode.closeSession;
     if (err === ErrorCode.THROTTLEDOP && mayBeThrottled) return err;
+
+    if (bytes > config.juteMaxBuffer && type !== OpCode.multiRead) return ErrorCode.BADARGUMENTS;
 
     // A write right behind a ConnectRequest may be refused if the client may have opened another
     // connection since.

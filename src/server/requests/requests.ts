@@ -435,6 +435,12 @@ export class Requests implements Executor {
     const recordStart = start + REQUEST_HEADER_BYTES;
     connection.dialect ??= this.#dialectOf(connection, op, bytes, recordStart, end);
 
+    // Only ClickHouse's connections admit such long frames, and only for the sake of multiRead.
+    if (end - start > this.#options.config.juteMaxBuffer && op !== OpCode.multiRead) {
+      this.#refuseLength(connection, xid, op, end - start);
+      return;
+    }
+
     switch (kindOf(op)) {
       case RequestKind.read:
         this.#read(connection, xid, op, bytes, recordStart, end);
@@ -463,7 +469,19 @@ export class Requests implements Executor {
     }
   }
 
-  /** Tells ClickHouse from other clients by its first request; null if this one shows nothing. */
+  /** The connection stays open, because ClickHouse would repeat the request in a new session. */
+  #refuseLength(connection: ClientConnection, xid: number, op: number, bytes: number): void {
+    const message =
+      `A request is refused: it is longer than ${this.#options.config.juteMaxBuffer} bytes. ` +
+      "Write fewer rows at once, or raise jute.maxbuffer on all servers";
+    this.#connections.warn(connection, message, bytes);
+    this.#refuse(connection, xid, op, ErrorCode.BADARGUMENTS);
+  }
+
+  /**
+   * Tells ClickHouse from other clients by its first request; null if this one shows nothing.
+   * ClickHouse may send longer frames from then on.
+   */
   #dialectOf(
     connection: ClientConnection,
     op: number,
@@ -473,7 +491,10 @@ export class Requests implements Executor {
   ): ClientConnection["dialect"] {
     if (op === OpCode.ping || op === OpCode.auth || op === OpCode.sasl) return null;
     if (this.#keeper === null || !asksForFeatures(op, bytes, start, end)) return "zookeeper";
-    if (this.#options.database.tree.get(FEATURE_FLAGS_PATH) === undefined) return "keeper";
+    if (this.#options.database.tree.get(FEATURE_FLAGS_PATH) === undefined) {
+      connection.decoder.limit = this.#keeper.maxRequestBytes;
+      return "keeper";
+    }
 
     // The node may belong to an application, which must go on working as before.
     this.#connections.warn(

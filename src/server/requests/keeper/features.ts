@@ -38,7 +38,7 @@ const FEATURES_THAT_NEED_THE_LEADER: readonly KeeperFeature[] = [
   "try_remove",
 ];
 
-type FeatureConfig = Pick<ServingConfig, "extendedTypesEnabled" | "juteMaxBuffer">;
+type FeatureConfig = Pick<ServingConfig, "extendedTypesEnabled" | "juteMaxBuffer" | "maxListBytes">;
 
 /** The features of one server. They depend on its leader. */
 export class KeeperFeatures {
@@ -61,12 +61,22 @@ export class KeeperFeatures {
   }
 
   /**
+   * The longest request that ClickHouse may send. Once it is offered multiRead, it puts tens of
+   * thousands of reads into one request, which it would otherwise send one by one. A multiRead never
+   * becomes a txn, so it may be as long as its answer. For all other requests, `jute.maxbuffer`
+   * still applies.
+   */
+  get maxRequestBytes(): number {
+    return Math.max(this.#config.juteMaxBuffer, this.#config.maxListBytes);
+  }
+
+  /**
    * The answer to a getData of one of Keeper's own nodes; null for any other path. These nodes are
    * not in the tree, and a real node with the same path takes precedence.
    */
   dataOf(path: string): Buffer | null {
     if (path === FEATURE_FLAGS_PATH) return encodeFeatureFlags(this.offered);
-    if (path === MAX_REQUEST_SIZE_PATH) return Buffer.from(String(this.#config.juteMaxBuffer));
+    if (path === MAX_REQUEST_SIZE_PATH) return Buffer.from(String(this.maxRequestBytes));
     return null;
   }
 }

@@ -4,6 +4,7 @@
  * reply. Each public method reads a request's record, writes the reply's record, and returns an
  * ErrorCode. After an error, whatever it has written is discarded.
  */
+import { reportProgress } from "../../../common/progress.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import type { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import type { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
@@ -14,7 +15,7 @@ import {
   keeperReadTypes,
   ListKind,
 } from "../../../common/protocol/keeper.ts";
-import { readParts, writeMultiEnd, writeMultiHeader } from "../../../common/protocol/multi.ts";
+import { readOpType, writeMultiEnd, writeMultiHeader } from "../../../common/protocol/multi.ts";
 import { KeeperOpCode, OpCode } from "../../../common/protocol/opcodes.ts";
 import { validatePath } from "../../../common/protocol/path.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
@@ -86,12 +87,16 @@ export class KeeperReads {
    * that has failed is answered with its own opcode, its error code, and no record.
    */
   multiRead(connection: ClientConnection, reader: JuteReader, writer: JuteWriter): number {
-    const reads = readParts(reader, keeperReadTypes);
-    const errors: number[] = [];
+    const watched: { read: KeeperRead; err: number }[] = [];
     const answerStart = writer.offset;
+    let hasDetails = false;
     this.#answerBytes = 0;
 
-    for (const read of reads) {
+    // There may be a million reads, so they are decoded one at a time. `Reads` has checked their types.
+    for (let type = readOpType(reader); type !== null; type = readOpType(reader)) {
+      const read = keeperReadTypes.get(type)!.read(reader);
+      hasDetails ||= type === KeeperOpCode.listWithData;
+
       const start = writer.offset;
       writeMultiHeader(writer, read.type, ErrorCode.OK);
       const err = this.#writeRecord(connection, read, writer);
@@ -101,14 +106,13 @@ export class KeeperReads {
         writer.truncate(start);
         writeMultiHeader(writer, read.type, err);
       }
-      errors.push(err);
+      if (read.watch) watched.push({ read, err });
     }
     writeMultiEnd(writer);
 
     // `Reads` has applied this limit to the names in lists, and to the data of getData.
     const { multiReadMaxBytes } = this.#options.config;
     const bytes = writer.offset - answerStart;
-    const hasDetails = reads.some(({ type }) => type === KeeperOpCode.listWithData);
     if (hasDetails && multiReadMaxBytes > 0 && bytes > multiReadMaxBytes) {
       const reason = "its multiRead is too large (multiRead.maxResponseBytes)";
       this.#options.refused(connection, reason, bytes);
@@ -116,8 +120,10 @@ export class KeeperReads {
     }
 
     // The watches come last, so that a request that is refused sets none.
-    for (const [index, read] of reads.entries())
-      this.#watchIfAsked(connection, read, errors[index]!);
+    for (const { read, err } of watched) {
+      reportProgress();
+      this.#watchIfAsked(connection, read, err);
+    }
     return ErrorCode.OK;
   }
 

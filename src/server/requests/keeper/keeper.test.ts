@@ -71,8 +71,8 @@ describe("discovery", () => {
     expect(dataIn(started({ extendedTypesEnabled: true }).flags).toString("hex")).toBe("ffee");
   });
 
-  test("the largest request is that of jute.maxbuffer", () => {
-    const { clickHouse } = started({ juteMaxBuffer: 5_000_000 });
+  test("the largest request is that of zoetrope.maxListBytes", () => {
+    const { clickHouse } = started({ maxListBytes: 5_000_000 });
     const size = clickHouse.one(...op.getData("/keeper/max_request_size"));
     expect(String(dataIn(size))).toBe("5000000");
   });
@@ -135,6 +135,44 @@ test("each client gets its own form of a failed op in a multiRead", () => {
 
   expect([clickHouse, withLogin].map(answerTo)).toEqual([keeperForm, keeperForm]);
   expect([server.connect(), browser].map(answerTo)).toEqual([apacheForm, apacheForm]);
+});
+
+describe("a request that is longer than jute.maxbuffer", () => {
+  const limits = { juteMaxBuffer: 4096, maxListBytes: MIB };
+  const longRead = (reads: number) => multiRead(...new Array(reads).fill(op.getData("/")));
+
+  test("is answered if it is a multiRead of ClickHouse", () => {
+    const { clickHouse } = started(limits);
+    expect(clickHouse.one(...longRead(1000)).err).toBe(ErrorCode.OK);
+  });
+
+  test("is refused if it is a multiRead whose answer would be too long", () => {
+    const { server, clickHouse } = started(limits);
+    expect(clickHouse.one(...longRead(10_000)).err).toBe(ErrorCode.BADARGUMENTS);
+    expect(server.logMessages.at(-1)?.message).toContain("zoetrope.maxListBytes");
+  });
+
+  test("is refused in its order, and becomes no txn, if it is a write of ClickHouse", () => {
+    const { server, clickHouse } = started(limits);
+    const before = server.entries.length;
+
+    server.immediate = false;
+    clickHouse.pipeline([op.create("/a"), op.create("/b", { data: Buffer.alloc(4096) })]);
+    server.commit();
+    server.endTurn();
+
+    expect(clickHouse.replies().map(({ err }) => err)).toEqual([0, ErrorCode.BADARGUMENTS]);
+    expect(server.entries.length).toBe(before + 1);
+    expect(server.logMessages.at(-1)?.message).toContain("raise jute.maxbuffer");
+  });
+
+  test("ends the connection of any other client", () => {
+    const client = started(limits).server.connect();
+    client.one(...op.exists("/"));
+
+    client.pipeline([longRead(1000)]);
+    expect(client.closed).toBe(true);
+  });
 });
 
 describe("writes", () => {

@@ -63,7 +63,9 @@ export function answerBytes(
   end: number,
 ): number {
   if (op === OpCode.multiRead) {
-    return findMultiRead(tree, bytes, at, end)?.answerBytes ?? SMALL_REPLY_BYTES;
+    return (
+      findMultiRead(tree, bytes, at, end, MAX_MEASURED_BYTES)?.answerBytes ?? SMALL_REPLY_BYTES
+    );
   }
 
   // These may visit the whole tree, even for a short answer.
@@ -88,12 +90,14 @@ export function answerBytes(
 
 /**
  * Finds the nodes of the multiRead whose record is `bytes[at, end)`; null if the record is invalid.
+ * The search stops as soon as the answer is longer than `maxAnswerBytes`.
  */
 export function findMultiRead(
   tree: DataTree,
   bytes: Buffer,
   at: number,
   end: number,
+  maxAnswerBytes: number,
 ): MultiRead | null {
   const ops: number[] = [];
   const nodes: (Znode | undefined)[] = [];
@@ -122,6 +126,7 @@ export function findMultiRead(
       } else {
         answerBytes += nodeAnswerBytes(tree, op, node);
       }
+      if (answerBytes > maxAnswerBytes) break;
     }
   } catch (error) {
     if (!(error instanceof JuteError)) throw error;

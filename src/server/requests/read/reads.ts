@@ -442,7 +442,8 @@ export class Reads {
 
   /** Unlike the ops of a multi, each read succeeds or fails on its own. */
   #multiRead(connection: ClientConnection, writer: JuteWriter, bytes: Buffer): number {
-    const found = findMultiRead(this.#database.tree, bytes, this.#reader.offset, this.#reader.end);
+    const { offset, end } = this.#reader;
+    const found = findMultiRead(this.#database.tree, bytes, offset, end, this.#maxListBytes);
     if (found === null) return ErrorCode.MARSHALLINGERROR;
 
     // No client but ClickHouse sends the ops that Apache ZooKeeper lacks.
