@@ -18,7 +18,7 @@ function stage(frame: Buffer) {
   let nowMs = 0;
   const socket = new PassThrough();
   const heartbeats = new LateHeartbeats(SYNC_LIMIT_MS, () => nowMs);
-  heartbeats.written(socket, frame);
+  heartbeats.outgoing(socket, frame);
 
   /** The interval in what is written at a report of progress at this time; null if nothing is. */
   const announcedAt = (ms: number): number | null => {
@@ -27,7 +27,7 @@ function stage(frame: Buffer) {
     const written = socket.read() as Buffer | null;
     return written === null ? null : written.readInt32BE(8);
   };
-  return { socket, announcedAt };
+  return { socket, heartbeats, announcedAt };
 }
 
 test("a missed heartbeat is repeated once, with a fifth of syncLimit as its interval", () => {
@@ -40,6 +40,15 @@ test("a missed heartbeat is repeated once, with a fifth of syncLimit as its inte
 
   // The server sends the same bytes at its next beat.
   expect(beatMsOfFrame(frame)).toBe(BEAT_MS);
+});
+
+test("the second heartbeat after the long work has the usual interval again", () => {
+  const frame = frameOf(HEARTBEAT_MARK);
+  const { socket, heartbeats, announcedAt } = stage(frame);
+  announcedAt(2 * BEAT_MS);
+
+  expect(beatMsOfFrame(heartbeats.outgoing(socket, frame))).toBe(SYNC_LIMIT_MS / 5);
+  expect(beatMsOfFrame(heartbeats.outgoing(socket, frame))).toBe(BEAT_MS);
 });
 
 test("a vote is not repeated", () => {

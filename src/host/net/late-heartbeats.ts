@@ -3,7 +3,7 @@
  *
  * Such a server misses its beats, but its loops report progress (src/common/progress.ts). When a
  * heartbeat is overdue at such a report, the last one is sent again with a longer interval. The
- * receiver then waits up to syncLimit for the next heartbeat, which restores the usual interval.
+ * receiver then waits up to syncLimit for the next heartbeat.
  * A process that is frozen reports no progress, and is suspected as soon as ever.
  *
  * The heartbeat is not simply repeated at each beat, because a TLS socket sends only one write
@@ -21,6 +21,8 @@ interface SentHeartbeat {
 
   /** Monotonic time in ms at which the next one is overdue. */
   readonly overdueMs: number;
+
+  isRepeated: boolean;
 }
 
 export class LateHeartbeats {
@@ -29,7 +31,7 @@ export class LateHeartbeats {
   /** The interval that makes a receiver wait for syncLimit. */
   readonly #longBeatMs: number;
 
-  /** The last heartbeat on each socket, unless it has been sent again already. */
+  /** The last heartbeat on each socket. */
   readonly #last = new Map<Writable, SentHeartbeat>();
 
   constructor(syncLimitMs: number, nowMs: () => number) {
@@ -37,12 +39,18 @@ export class LateHeartbeats {
     this.#nowMs = nowMs;
   }
 
-  /** To be called with each message that the server writes to an election socket. */
-  written(socket: Writable, frame: Buffer): void {
+  /** To be called with each message for an election socket. Returns the bytes to write. */
+  outgoing(socket: Writable, frame: Buffer): Buffer {
     const beatMs = beatMsOfFrame(frame);
-    if (beatMs === null || beatMs >= this.#longBeatMs) return;
+    if (beatMs === null || beatMs >= this.#longBeatMs) return frame;
 
-    this.#last.set(socket, { frame, overdueMs: this.#nowMs() + OVERDUE_BEATS * beatMs });
+    const wasHeldUp = this.#last.get(socket)?.isRepeated === true;
+    const overdueMs = this.#nowMs() + OVERDUE_BEATS * beatMs;
+    this.#last.set(socket, { frame, overdueMs, isRepeated: false });
+
+    // More long work often follows at once. With TLS, an announcement would then be stuck behind
+    // this write. So only the heartbeat after this one restores the usual interval.
+    return wasHeldUp ? withBeatMs(frame, this.#longBeatMs) : frame;
   }
 
   closed(socket: Writable): void {
@@ -54,11 +62,11 @@ export class LateHeartbeats {
     if (this.#last.size === 0) return;
 
     const nowMs = this.#nowMs();
-    for (const [socket, { frame, overdueMs }] of this.#last) {
-      if (nowMs < overdueMs) continue;
+    for (const [socket, last] of this.#last) {
+      if (last.isRepeated || nowMs < last.overdueMs) continue;
 
-      this.#last.delete(socket);
-      if (socket.writable) socket.write(withBeatMs(frame, this.#longBeatMs));
+      last.isRepeated = true;
+      if (socket.writable) socket.write(withBeatMs(last.frame, this.#longBeatMs));
     }
   };
 }

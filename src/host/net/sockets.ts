@@ -42,7 +42,7 @@ export interface SocketsOptions {
   readonly maxFileDescriptors?: number;
   /** The host names or addresses of the ensemble's current members. */
   peerHosts?(): readonly string[];
-  /** Is told what is written to election sockets. */
+  /** Everything for an election socket passes through it. */
   readonly lateHeartbeats?: LateHeartbeats;
 }
 
@@ -270,8 +270,8 @@ export class Sockets {
       if (isForElection && socket.writableLength > MAX_UNSENT_ELECTION_BYTES) {
         this.destroy(id);
       } else {
-        socket.write(bytes);
-        if (isForElection) this.#options.lateHeartbeats?.written(socket, bytes);
+        const lateHeartbeats = isForElection ? this.#options.lateHeartbeats : undefined;
+        socket.write(lateHeartbeats?.outgoing(socket, bytes) ?? bytes);
       }
     } else if (socket.writableLength > 0) {
       // Earlier output still waits, perhaps because the peer does not read. A small write is then
