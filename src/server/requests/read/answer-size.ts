@@ -28,6 +28,9 @@ const LISTED_PATH_BYTES = 128;
  */
 const MAX_MEASURED_BYTES = 2 ** 20;
 
+/** The estimate for a multiRead stops at this size, because it may have millions of reads. */
+const MAX_ESTIMATED_BYTES = 64 * 2 ** 20;
+
 /** Size of the length that precedes a path. */
 const LENGTH_BYTES = 4;
 
@@ -64,7 +67,7 @@ export function answerBytes(
 ): number {
   if (op === OpCode.multiRead) {
     return (
-      findMultiRead(tree, bytes, at, end, MAX_MEASURED_BYTES)?.answerBytes ?? SMALL_REPLY_BYTES
+      findMultiRead(tree, bytes, at, end, MAX_ESTIMATED_BYTES)?.answerBytes ?? SMALL_REPLY_BYTES
     );
   }
 
