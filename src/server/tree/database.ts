@@ -137,6 +137,7 @@ export class Database {
     } else {
       this.#applyOne(txn, body, result);
     }
+    this.acls.forgetUnused();
 
     // Zxids within an epoch are consecutive, so a jump shows where the previous epoch ended.
     if (txn.zxid > this.lastProcessedZxid + 1) {

@@ -55,7 +55,8 @@ test("one multi cannot have a tree counted a thousand times", () => {
   const server = new StandaloneServer();
   const client = server.connect();
   client.one(...op.create("/zookeeper/quota/a"));
-  server.connect().one(...op.multi(Array.from({ length: 2000 }, (_, i) => op.create(`/${i}`))));
+  client.one(...op.create("/a"));
+  server.connect().one(...op.multi(Array.from({ length: 2000 }, (_, i) => op.create(`/a/${i}`))));
 
   const changes = (count: number) =>
     Array.from({ length: count }, () => [op.create(STATS), op.remove(STATS)]).flat();

@@ -509,18 +509,22 @@ export class ChangeRecords {
 
   /** The node with this path has no pending change any more. */
   #forgetPath(path: string): void {
-    if (this.#byParent !== null) this.#removeFromParent(this.#byPath.get(path));
+    if (this.#byParent !== null) {
+      this.#removeFromParent(this.#byPath.get(path));
+
+      const parent = parentOf(path);
+      if (this.#byParent.get(parent)?.size === 0) this.#byParent.delete(parent);
+    }
+
     this.#byPath.delete(path);
   }
 
-  /** Removes the record from `#byParent`. */
+  /**
+   * Removes the record from `#byParent`. An empty set stays until `#forgetPath`, because V8's Map
+   * gets slower each time that the same key is deleted and added again.
+   */
   #removeFromParent(record: ChangeRecord | undefined): void {
-    if (this.#byParent === null || record === undefined) return;
-
-    const parent = parentOf(record.path);
-    const siblings = this.#byParent.get(parent);
-    siblings?.delete(record);
-    if (siblings?.size === 0) this.#byParent.delete(parent);
+    if (record !== undefined) this.#byParent?.get(parentOf(record.path))?.delete(record);
   }
 
   /** Removes the record from `#byOwner`. */

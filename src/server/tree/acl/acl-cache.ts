@@ -36,6 +36,12 @@ export class AclCache {
   readonly #byKey = new Map<number, CachedAcl>();
   #lastKey = 0;
 
+  /**
+   * Lists that are no longer used, but still in `#byText`. V8's Map gets slower each time that the
+   * same key is deleted and added again, which one multi could do thousands of times.
+   */
+  readonly #unused: CachedAcl[] = [];
+
   /** Number of different lists in use. */
   get size(): number {
     return this.#byKey.size;
@@ -61,7 +67,7 @@ export class AclCache {
 
     const text = textOf(acl);
     let cached = this.#byText.get(text);
-    if (cached === undefined) {
+    if (cached === undefined || cached.uses === 0) {
       assert(this.#lastKey < MAX_KEY, "A tree never sees 2^31 different ACLs.");
       const copy = acl.map(({ perms, scheme, id }) => ({ perms, scheme, id }));
       indexIfCostly(copy);
@@ -91,13 +97,21 @@ export class AclCache {
     if (cached.uses > 0) return;
 
     this.#byKey.delete(key);
-    this.#byText.delete(cached.text);
+    this.#unused.push(cached);
+  }
+
+  /** Frees the memory of the lists that `release` has removed. To be called after each txn. */
+  forgetUnused(): void {
+    for (let cached = this.#unused.pop(); cached !== undefined; cached = this.#unused.pop()) {
+      if (this.#byText.get(cached.text) === cached) this.#byText.delete(cached.text);
+    }
   }
 
   /** Removes all lists. Their keys are still not reused. */
   clear(): void {
     this.#byKey.clear();
     this.#byText.clear();
+    this.#unused.length = 0;
   }
 
   forEach(visit: (key: number, acl: readonly Acl[]) => void): void {
