@@ -185,8 +185,8 @@ export class Conversation {
   /** Whether the client has given the server a reason to close the connection. */
   get mayBeClosed(): boolean {
     const isSilent = this.#wasSilent || this.#isSilent;
-    const isTooLong = this.#in.longestBytes > this.context.facts.config.juteMaxBuffer;
-    if (isTooLong && this.#isClickHouse !== true) return true;
+    const hasLongFrame = this.#in.longestBytes > this.context.facts.config.juteMaxBuffer;
+    if (hasLongFrame && this.#isClickHouse !== true) return true;
 
     return this.#hasLastRequest || isSilent || this.mayLackRoom || this.handshake.mayBeClosed;
   }
@@ -289,13 +289,15 @@ export class Conversation {
       voters: ledger.voters,
       previousWrite: this.#lastWrite,
       zxid: null,
-      isRefused: caller === null,
+      isRefused: caller === null || isTooLong({ type, bytes }, facts.config),
     };
 
     this.#callers.received = call.caller;
     this.#hasLastRequest =
       caller === null || type === OpCode.closeSession || !isTaken(type, facts.config);
-    if (isWrite(type)) this.#lastWrite = call;
+
+    // A write that is too long fails like any invalid one, but without a txn.
+    if (isWrite(type) && !isTooLong(call, facts.config)) this.#lastWrite = call;
     this.#waiting.push(call);
     this.#register(call);
     if (type !== OpCode.ping) facts.addToTimeline?.(`→ ${describeCall(call)}`);
@@ -455,7 +457,7 @@ export class Conversation {
       maxWaitMs > 0 && clock.nowMs - arrivedMs >= maxWaitMs * 0.9 && type !== OpCode.closeSession;
     if (err === ErrorCode.THROTTLEDOP && mayBeThrottled) return err;
 
-    if (bytes > config.juteMaxBuffer && type !== OpCode.multiRead) return ErrorCode.BADARGUMENTS;
+    if (isTooLong({ type, bytes }, config)) return ErrorCode.BADARGUMENTS;
 
     // A write right behind a ConnectRequest may be refused if the client may have opened another
     // connection since.
@@ -608,4 +610,12 @@ function loggedIn(
 
   const powers = config.superDigest?.split(",").includes(id) ? [{ scheme: "super", id: "" }] : [];
   return { ...caller, ids: [...caller.ids, ...powers, { scheme, id }] };
+}
+
+/** Whether the request fails because of its length, whatever else happens. */
+function isTooLong(
+  { type, bytes }: Pick<Call, "type" | "bytes">,
+  { juteMaxBuffer }: { readonly juteMaxBuffer: number },
+): boolean {
+  return bytes > juteMaxBuffer && type !== OpCode.multiRead;
 }

@@ -62,9 +62,9 @@ export class KeeperFeatures {
 
   /**
    * The longest request that ClickHouse may send. Once it is offered multiRead, it puts tens of
-   * thousands of reads into one request, which it would otherwise send one by one. A multiRead never
-   * becomes a txn, so it may be as long as its answer. For all other requests, `jute.maxbuffer`
-   * still applies.
+   * thousands of reads into one request, which it would otherwise send one by one. A multiRead
+   * never becomes a txn, so it may be as long as its answer. For all other requests,
+   * `jute.maxbuffer` still applies.
    */
   get maxRequestBytes(): number {
     return Math.max(this.#config.juteMaxBuffer, this.#config.maxListBytes);

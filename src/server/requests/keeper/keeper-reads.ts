@@ -92,7 +92,8 @@ export class KeeperReads {
     let hasDetails = false;
     this.#answerBytes = 0;
 
-    // There may be a million reads, so they are decoded one at a time. `Reads` has checked their types.
+    // There may be a million reads, so they are decoded one at a time.
+    // `Reads` has checked their types.
     for (let type = readOpType(reader); type !== null; type = readOpType(reader)) {
       const read = keeperReadTypes.get(type)!.read(reader);
       hasDetails ||= type === KeeperOpCode.listWithData;
