@@ -34,7 +34,7 @@ export const RULES = {
   NewVotersElect:
     "A server that has logged a reconfig wins an election only with a quorum of the new voters.",
   CommitNotLate:
-    "A leader commits a txn in the step in which a quorum has acknowledged it, if the turn has time.",
+    "A leader commits a txn in the step in which a quorum has acknowledged it, if there is time.",
   GroupsDecide: "With groups, a leader has a weight, and commits only what a quorum has logged.",
   EnsemblesStayApart: "A wrong address neither ends a server of another ensemble, nor changes it.",
   LargeRequestsFit:

@@ -10,6 +10,7 @@ import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import type { Environment, Logger } from "../../common/io/environment.ts";
 import type { TimeSlice } from "../../common/io/time-slice.ts";
+import { reportProgress } from "../../common/progress.ts";
 import { JuteError } from "../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { decodeTxn, type Txn, type TxnBody } from "../../common/protocol/txn.ts";
@@ -268,7 +269,10 @@ export class Replica implements RoleState {
 /** Adds the size of path and data of each node that a txn writes to the metrics. */
 function countWrites(sizes: NamespaceSizes, body: TxnBody): void {
   if (body.type === OpCode.multi) {
-    for (const part of body.txns) countWrites(sizes, part);
+    for (const part of body.txns) {
+      reportProgress();
+      countWrites(sizes, part);
+    }
   } else if (body.type === OpCode.closeSession) {
     for (const path of body.paths ?? []) sizes.add(path ?? "", path?.length ?? 0);
   } else if ("data" in body) {

@@ -52,6 +52,7 @@ import { SMALL_BYTES } from "./scheduler/small-requests.ts";
 import type { ServingOptions } from "./serving-options.ts";
 import type { Upstream } from "./upstream.ts";
 import { saysSessionMoved, writeTxnReply } from "./write/txn-reply.ts";
+import { hiddenBytesOf } from "./write/write-size.ts";
 
 const { events } = writeTable;
 
@@ -556,6 +557,9 @@ export class Requests implements Executor {
     if (this.#keeper !== null) {
       request.keeperWrite = KeeperWrite.of(request.op, request.bytes, request.start, request.end);
     }
+
+    const { tree } = this.#options.database;
+    request.chargeBytes += hiddenBytesOf(request, connection.login.identityBytes, tree);
 
     if (this.mustWait(connection, request)) {
       this.scheduler.defer(connection, this.#copies.keep(request));

@@ -92,3 +92,29 @@ test("a client at the limit of identities may repeat a login", () => {
   const errors = ["a:x", "a:x", "b:x"].map((login) => client.one(...op.auth("digest", login)).err);
   expect(errors).toEqual([ErrorCode.OK, ErrorCode.OK, ErrorCode.AUTHFAILED]);
 });
+
+test("new quotas are counted one at a time", () => {
+  const server = new StandaloneServer();
+  const client = server.connect();
+  const other = server.connect();
+  client.one(...op.create("/zookeeper/quota/a"));
+
+  server.immediate = false;
+  const before = server.entries.length;
+  client.pipeline([op.create(STATS), op.remove(STATS), op.create(STATS)]);
+  other.ask(...op.multi([op.check("/"), op.create(STATS), op.check("/")]));
+  expect(server.entries.length).toBe(before + 1);
+});
+
+test("a short ACL that many identities make long counts as a long write", () => {
+  const server = new StandaloneServer();
+  const client = server.connect();
+  client.one(...op.create("/a"));
+  for (let i = 0; i < 250; i++) client.one(...op.auth("digest", `user${i}:secret`));
+
+  server.immediate = false;
+  const before = server.entries.length;
+  const acl = Array.from({ length: 32 }, (_, perms) => ({ perms, scheme: "auth", id: "" }));
+  client.pipeline(Array(20).fill(op.setAcl("/a", acl)));
+  expect(server.entries.length - before).toBeLessThan(5);
+});

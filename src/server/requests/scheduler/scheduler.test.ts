@@ -115,12 +115,12 @@ test("long answers end a slice, although they take their time only when they are
 });
 
 describe("while newcomers connect,", () => {
-  test("the line waits, and is served once for 32 of them", () => {
+  test("the line waits, and is served once for 64 of them", () => {
     const { server, clients } = crowd(100, 2);
     arrive(clients, repeated(1, COUNT_NODES));
     const readsBefore = server.counters.reads;
 
-    for (let turn = 1; turn < 32; turn++) expect(endTurn(server, { hasAccepted: true })).toBe(true);
+    for (let turn = 1; turn < 64; turn++) expect(endTurn(server, { hasAccepted: true })).toBe(true);
     expect(server.counters.reads).toBe(readsBefore);
 
     endTurn(server, { hasAccepted: true });

@@ -47,7 +47,7 @@ const LOOKUPS_PER_READING = threshold("lookups between clock readings", 32, 1);
  * Node accepts only one connection in each turn, so turns must be short while a fleet connects.
  * The established clients get their next slice after at most this many newcomers.
  */
-const NEWCOMERS_PER_SLICE = 32;
+const NEWCOMERS_PER_SLICE = 64;
 
 /**
  * In one turn, paused connections are resumed until they have added this many waiting requests. If
