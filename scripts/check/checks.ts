@@ -102,11 +102,10 @@ const LONGEST_SEARCHES = [
 
 /**
  * All named cases of `crowds` take 20 minutes, and some use most of their budget. The short form
- * has three crowds, and five kinds of expensive requests that pass on a slow machine too.
+ * has two crowds, and five kinds of expensive requests, that pass on a slow machine too.
  */
 const SHORT_CROWDS = [
   "watch-storm",
-  "return-to-busy",
   "large-value-herd",
   "counting",
   "quota-recount",

@@ -34,7 +34,7 @@ export interface Settings
   readonly clientPort: number | null;
   /** The address on which the port for clients listens; null: all addresses. */
   readonly clientPortAddress: string | null;
-  /** How many connections may wait to be accepted; -1: the default. */
+  /** How many connections may wait to be accepted; -1: as many as the system allows. */
   readonly clientPortListenBacklog: number;
   /** The server's role. It is only compared with its own `server.N` line, which decides. */
   readonly configuredPeerType: LearnerKind | null;

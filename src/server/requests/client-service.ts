@@ -311,6 +311,7 @@ export class ClientService {
     const hasWordsLeft = this.#openings.words.endTurn(nowMs, effects);
 
     this.#requests.nowMs = this.#options.environment.monotonicMs();
+    const hasSyncsLeft = this.#requests.continueSyncs();
     const hasRequestsLeft = this.#requests.scheduler.endTurn(this.#markActive, { hasAccepted });
     const hasEventsLeft = this.#notifications.continueBacklog();
 
@@ -320,7 +321,8 @@ export class ClientService {
     // Work that is left needs another turn, which nothing else may cause: a paused client is not
     // read, and only waits for its answers.
     const hasWatchesLeft = this.watches.sweep();
-    if (hasWordsLeft || hasRequestsLeft || hasEventsLeft || hasWatchesLeft) askForTurn(effects);
+    const hasAnswersLeft = hasWordsLeft || hasSyncsLeft || hasRequestsLeft;
+    if (hasAnswersLeft || hasEventsLeft || hasWatchesLeft) askForTurn(effects);
 
     // Output that turns out to wait for a lease has its report sent in this turn. A leader that is
     // a quorum by itself confirms that report at once, so the output is tried again.

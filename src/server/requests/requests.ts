@@ -16,6 +16,7 @@ import type { ForwardedWriteEffect } from "../../../spec/serving/forwarded-write
 import { assert, required } from "../../common/assert.ts";
 import { UNEXPECTED } from "../../common/charts/compiled-table.ts";
 import type { HandlersOf } from "../../common/charts/hot-handlers.ts";
+import { TimeSlice, TXN_SLICE_MS } from "../../common/io/time-slice.ts";
 import { confirmSync } from "../../common/protocol/confirmed-sync.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { FEATURE_FLAGS_PATH } from "../../common/protocol/keeper.ts";
@@ -102,6 +103,10 @@ export class Requests implements Executor {
   /** Syncs that wait for the ensemble, oldest first. Their connections may have ended. */
   #syncs: { readonly connection: ClientConnection; readonly request: PendingRequest }[] = [];
 
+  /** How many of those the ensemble has answered, and a turn's time for their clients. */
+  #completeSyncs = 0;
+  readonly #syncSlice: TimeSlice;
+
   constructor(
     options: ServingOptions,
     connections: Connections,
@@ -116,6 +121,7 @@ export class Requests implements Executor {
     this.#notifications = notifications;
     this.#logins = logins;
     this.#keeper = keeper;
+    this.#syncSlice = new TimeSlice(options.stopwatch, TXN_SLICE_MS);
     this.scheduler = new Scheduler(options, connections, reads, this);
 
     const handlers: HandlersOf<ServerConnectionHot, ConnectionFunctions> = {
@@ -153,6 +159,7 @@ export class Requests implements Executor {
   suspend(): void {
     this.#upstream = null;
     this.#syncs = [];
+    this.#completeSyncs = 0;
     this.#keepsWrites = true;
     this.#stepAll(events.LEADER_LOST);
   }
@@ -162,6 +169,7 @@ export class Requests implements Executor {
     this.#upstream = null;
     this.orphans.clear();
     this.#syncs = [];
+    this.#completeSyncs = 0;
     this.scheduler.clear();
   }
 
@@ -394,10 +402,27 @@ export class Requests implements Executor {
 
   /** The oldest pending sync is complete. */
   synced(): void {
-    const sync = this.#syncs.shift();
-    if (sync === undefined) return;
+    if (this.#completeSyncs < this.#syncs.length) this.#completeSyncs++;
+    this.#answerSyncs();
+  }
 
-    const { connection, request } = sync;
+  /** Called at the end of each turn. Returns whether complete syncs are left for the next one. */
+  continueSyncs(): boolean {
+    this.#answerSyncs();
+    this.#syncSlice.renew();
+    return this.#completeSyncs > 0;
+  }
+
+  /** The syncs of a crowd are complete all at once, and each may have reads behind it. */
+  #answerSyncs(): void {
+    while (this.#completeSyncs > 0 && !this.#syncSlice.isOver()) {
+      this.#completeSyncs--;
+      const { connection, request } = required(this.#syncs.shift(), "A complete sync is listed.");
+      this.#answerSync(connection, request);
+    }
+  }
+
+  #answerSync(connection: ClientConnection, request: PendingRequest): void {
     if (!this.#step(connection, request, events.SYNCED)) return;
 
     assert(connection.queue.syncs > 0, "A sync is counted until it is complete.");

@@ -170,6 +170,18 @@ describe("a session", () => {
   });
 });
 
+test("syncs that are complete at once are answered over several turns, with their reads", () => {
+  const { server, clients } = crowd(100, 1);
+  server.immediate = false;
+  arrive(clients, Buffer.concat([request(1, ...op.sync("/")), request(2, ...op.getData("/a"))]));
+
+  server.commit();
+  expect(server.stopwatch()).toBeLessThan(25);
+
+  while (endTurn(server));
+  for (const client of clients) expect(xidsOf(client)).toEqual([1, 2]);
+});
+
 describe("reads behind a write", () => {
   test("are not answered together when it is applied, if they may be slow", () => {
     const { server, clients } = crowd(1, 2);
