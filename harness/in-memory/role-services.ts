@@ -8,9 +8,9 @@ import { type PeerStateName, peerStates } from "../../spec/peer/peer.machine.ts"
 import type { ServerId } from "../../spec/vocabulary.ts";
 import { ChartRunners } from "../../src/common/charts/chart-runners.ts";
 import type { LogMessage } from "../../src/common/io/environment.ts";
-import { TimeSlice, TXN_SLICE_MS } from "../../src/common/io/time-slice.ts";
 import { Timers } from "../../src/common/io/timers.ts";
 import { ServerCounters } from "../../src/common/telemetry/counters.ts";
+import { TimeSlice, TXN_SLICE_MS } from "../../src/common/time-slice.ts";
 import { CommittedLog } from "../../src/server/replication/committed-log.ts";
 import { PacketLink } from "../../src/server/replication/packet-link.ts";
 import type { PeerChart } from "../../src/server/replication/peer-chart.ts";

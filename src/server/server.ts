@@ -23,12 +23,12 @@ import type {
   SocketId,
   SocketInput,
 } from "../common/io/inputs-and-effects.ts";
-import { type Stopwatch, TimeSlice, TXN_SLICE_MS } from "../common/io/time-slice.ts";
 import { Timers } from "../common/io/timers.ts";
 import { ServerCounters } from "../common/telemetry/counters.ts";
 import { MessageLog } from "../common/telemetry/message-log.ts";
 import { StepClock } from "../common/telemetry/step-clock.ts";
 import { TRACE_FORMAT, Tracer } from "../common/telemetry/tracer.ts";
+import { type Stopwatch, TimeSlice, TXN_SLICE_MS } from "../common/time-slice.ts";
 import { FourLetterWords } from "./admin/four-letter-words.ts";
 import type { HostFacts, OperatedServer, ServerActions, ServerView } from "./admin/view.ts";
 import type { ServerConfig } from "./config/config.ts";

@@ -9,7 +9,6 @@ import type { OwnComparison } from "../../../spec/suspicion/divergence.ts";
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import type { Environment, Logger } from "../../common/io/environment.ts";
-import type { TimeSlice } from "../../common/io/time-slice.ts";
 import { reportProgress } from "../../common/progress.ts";
 import { JuteError } from "../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
@@ -17,6 +16,7 @@ import { decodeTxn, type Txn, type TxnBody } from "../../common/protocol/txn.ts"
 import type { NamespaceSizes, ServerCounters } from "../../common/telemetry/counters.ts";
 import type { Tracer } from "../../common/telemetry/tracer.ts";
 import { threshold } from "../../common/threshold.ts";
+import type { TimeSlice } from "../../common/time-slice.ts";
 import type { Storage } from "../persistence/storage.ts";
 import type { ClientService } from "../requests/client-service.ts";
 import type { Database } from "../tree/database.ts";

@@ -16,12 +16,12 @@ import type { ForwardedWriteEffect } from "../../../spec/serving/forwarded-write
 import { assert, required } from "../../common/assert.ts";
 import { UNEXPECTED } from "../../common/charts/compiled-table.ts";
 import type { HandlersOf } from "../../common/charts/hot-handlers.ts";
-import { TimeSlice, TXN_SLICE_MS } from "../../common/io/time-slice.ts";
 import { confirmSync } from "../../common/protocol/confirmed-sync.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { FEATURE_FLAGS_PATH } from "../../common/protocol/keeper.ts";
 import { OpCode, Xid } from "../../common/protocol/opcodes.ts";
 import type { Txn } from "../../common/protocol/txn.ts";
+import { TimeSlice, TXN_SLICE_MS } from "../../common/time-slice.ts";
 import type { ApplyResult } from "../tree/database.ts";
 import type { ClientConnection } from "./connection/client-connection.ts";
 import { connectionTable } from "./connection/connection-table.ts";

@@ -1,7 +1,7 @@
 /** What the code that serves clients (this folder) needs from the rest of the server. */
 import type { Environment, Logger } from "../../common/io/environment.ts";
-import type { Stopwatch } from "../../common/io/time-slice.ts";
 import type { ServerCounters } from "../../common/telemetry/counters.ts";
+import type { Stopwatch } from "../../common/time-slice.ts";
 import type { AuthConfig } from "../auth/authentication.ts";
 import type { BudgetSettings, LimitSettings } from "../config/settings.ts";
 import type { Database } from "../tree/database.ts";

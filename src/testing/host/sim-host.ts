@@ -8,7 +8,7 @@ import type { DiskEffect } from "../../common/io/disk-io.ts";
 import type { LogMessage } from "../../common/io/environment.ts";
 import type { Effect, Effects, Input, ListenPort } from "../../common/io/inputs-and-effects.ts";
 import type { Slab } from "../../common/io/slab.ts";
-import type { Stopwatch } from "../../common/io/time-slice.ts";
+import type { Stopwatch } from "../../common/time-slice.ts";
 import type { HostFacts } from "../../server/admin/view.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
 import { Server } from "../../server/server.ts";

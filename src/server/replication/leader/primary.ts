@@ -18,11 +18,11 @@ import {
 } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../common/assert.ts";
 import type { Environment, Logger } from "../../../common/io/environment.ts";
-import type { TimeSlice } from "../../../common/io/time-slice.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { MOVE_CXID } from "../../../common/protocol/txn.ts";
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
+import type { TimeSlice } from "../../../common/time-slice.ts";
 import type { ClientService } from "../../requests/client-service.ts";
 import type { ActiveSession, Upstream, WriteRequest } from "../../requests/upstream.ts";
 import type { Prepare } from "../../requests/write/prepare.ts";

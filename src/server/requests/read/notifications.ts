@@ -1,9 +1,9 @@
 import type { Acl, Zxid } from "../../../../spec/vocabulary.ts";
-import { TimeSlice, TXN_SLICE_MS } from "../../../common/io/time-slice.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { Perms } from "../../../common/protocol/opcodes.ts";
 import type { EventType } from "../../../common/protocol/watch-events.ts";
 import { threshold } from "../../../common/threshold.ts";
+import { TimeSlice, TXN_SLICE_MS } from "../../../common/time-slice.ts";
 import { checkAcl } from "../../tree/acl/acl.ts";
 import { WatchTable } from "../../tree/watches/watch-table.ts";
 import type { ClientConnection } from "../connection/client-connection.ts";

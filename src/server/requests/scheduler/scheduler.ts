@@ -17,10 +17,10 @@
  */
 
 import { assert } from "../../../common/assert.ts";
-import { TimeSlice } from "../../../common/io/time-slice.ts";
 import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { threshold } from "../../../common/threshold.ts";
+import { TimeSlice } from "../../../common/time-slice.ts";
 import { type ClientConnection, HIGH_WATER_BYTES } from "../connection/client-connection.ts";
 import { canBePaused, isPaused } from "../connection/connection-table.ts";
 import type { Connections } from "../connection/connections.ts";

@@ -2,7 +2,7 @@
  * Bounds the time that one kind of work takes in a turn of the event loop
  * (docs/decisions/0023-a-turn-is-bounded-by-the-clock.md).
  */
-import { type Threshold, threshold } from "../threshold.ts";
+import { type Threshold, threshold } from "./threshold.ts";
 
 /**
  * Returns the milliseconds of a clock that runs while the server works. The host supplies it, like
