@@ -165,12 +165,12 @@ export class RequestLimits {
 
   /**
    * Called every half tick. An upload that waits for its client goes on without its reservation,
-   * because nobody may block the uploads of others by sending slowly. `ClientMemory` still counts
-   * the bytes that have arrived.
+   * because nobody may block the uploads of others by sending or reading slowly. `ClientMemory`
+   * still counts the bytes that have arrived.
    */
   forgetSlowUploads(): void {
     for (const connection of this.#uploads.keys()) {
-      if (connection.isReading) this.#cancelReservation(connection);
+      if (connection.isReading || connection.hasBacklog) this.#cancelReservation(connection);
     }
   }
 
