@@ -38,8 +38,8 @@ const SLICE_MS = threshold("time for clients", 5, 0.01);
 const MIN_SHARES = 5;
 
 /**
- * Reading the clock takes a tenth as long as a getData or an exists, so it is read only after this
- * many of them. After any other request it is read at once.
+ * A getData or an exists is so quick that reading the clock for each would be noticeable. So it is
+ * read only after this many of them. After any other request it is read at once.
  */
 const LOOKUPS_PER_READING = threshold("lookups between clock readings", 32, 1);
 
