@@ -4,19 +4,27 @@
  */
 
 import { connect, type Socket } from "node:net";
+import { connect as connectSecurely, type SecureContext } from "node:tls";
 import { OpCode, Xid } from "../../src/common/protocol/opcodes.ts";
 import { type ConnectFields, RawClient, type Reply, request } from "./raw-client.ts";
 import type { RawRequest } from "./raw-requests.ts";
 
 const PING = request(Xid.ping, OpCode.ping);
 
+/** How a client connects. */
+export interface SocketOptions {
+  /** The source address. One address has only 28,000 ports, but 127.0.0.0/8 has many addresses. */
+  readonly localAddress?: string | undefined;
+
+  /** The certificates for TLS; default: no TLS. */
+  readonly tls?: SecureContext | undefined;
+}
+
 /** The options of `TcpClient.open`. */
-export interface SessionOptions extends ConnectFields {
+export interface SessionOptions extends ConnectFields, SocketOptions {
   readonly port: number;
   /** Time limit for the handshake; default: none. */
   readonly timeoutMs?: number;
-  /** The source address. One address has only 28,000 ports, but 127.0.0.0/8 has many addresses. */
-  readonly localAddress?: string;
 }
 
 /** Connects when it is created. A session needs `openSession`, or use `TcpClient.open`. */
@@ -43,13 +51,10 @@ export class TcpClient extends RawClient {
   /** The number of replies so far, without pings and watch events. */
   #answered = 0;
 
-  constructor(port: number, localAddress?: string) {
-    const socket = connect({
-      host: "127.0.0.1",
-      port,
-      noDelay: true,
-      ...(localAddress && { localAddress }),
-    });
+  constructor(port: number, { localAddress, tls }: SocketOptions = {}) {
+    const address = { host: "127.0.0.1", port, ...(localAddress && { localAddress }) };
+    const socket = tls ? connectSecurely({ ...address, secureContext: tls }) : connect(address);
+    socket.setNoDelay(true);
     super((bytes) => {
       socket.write(bytes);
     });
@@ -77,10 +82,11 @@ export class TcpClient extends RawClient {
   static async open({
     port,
     localAddress,
+    tls,
     timeoutMs,
     ...fields
   }: SessionOptions): Promise<TcpClient> {
-    const client = new TcpClient(port, localAddress);
+    const client = new TcpClient(port, { localAddress, tls });
     if (await client.openSession(fields, timeoutMs)) return client;
     client.drop();
     throw new Error(`No session at port ${port}`);

@@ -276,6 +276,9 @@ class ServerHost {
   #isTurnEndDue = false;
   #inputsOfTurn = 0;
 
+  /** Whether a client has connected in the last whole turn of the event loop. */
+  #hadAccepted = false;
+
   /**
    * Whether effects are being performed. An input that one of them causes must not end the turn
    * early, or its own effects would overtake those that are still to be performed.
@@ -399,22 +402,32 @@ class ServerHost {
 
     this.#inputsOfTurn++;
     if (this.#inputsOfTurn >= MAX_INPUTS_OF_TURN && !this.#isPerforming) {
-      this.#isTurnEndDue = true;
-      this.#endTurn();
-      this.#fireDueTimers();
+      this.#endTurnEarly();
     } else if (!this.#isTurnEndDue) {
       this.#isTurnEndDue = true;
       // Runs after the poll phase, when every socket that was readable in this turn has been read.
-      setImmediate(this.#endTurn);
+      setImmediate(this.#endTurnOfLoop);
     }
   };
 
+  readonly #endTurnOfLoop = (): void => {
+    if (!this.#isTurnEndDue) return;
+
+    this.#hadAccepted = this.#sockets.takeHasAccepted();
+    this.#endTurn({ hasAccepted: this.#hadAccepted });
+  };
+
+  /** The listening socket may not have had its turn yet, so newcomers may still be waiting. */
+  #endTurnEarly(): void {
+    this.#endTurn({ hasAccepted: this.#hadAccepted });
+    this.#fireDueTimers();
+  }
+
   /** Lets the server flush its buffers, and performs all effects of the turn. */
-  readonly #endTurn = (): void => {
-    if (!this.#isTurnEndDue || this.#hasExited) return;
+  #endTurn({ hasAccepted }: { readonly hasAccepted: boolean }): void {
+    if (this.#hasExited) return;
     this.#isTurnEndDue = false;
     this.#inputsOfTurn = 0;
-    const hasAccepted = this.#sockets.takeHasAccepted();
 
     this.#isStepping = true;
     try {
@@ -439,7 +452,7 @@ class ServerHost {
       this.#perform(effect);
     }
     this.#isPerforming = false;
-  };
+  }
 
   #perform(effect: Effect): void {
     switch (effect.type) {

@@ -49,6 +49,7 @@ export function transportsFor(
       accepts,
       connects: "plain",
       acceptedHosts: clientTls.clientHostnameVerification === true ? () => [] : null,
+      memoryBytes: config.clientMemoryBytes,
       logger,
       portName,
     });
@@ -71,6 +72,7 @@ export function transportsFor(
       accepts: portUnification ? "both" : "tls",
       connects: sslQuorum ? "tls" : "plain",
       acceptedHosts: verifiesHost ? memberHosts : null,
+      memoryBytes: config.clientMemoryBytes,
       logger,
       portName: "ports for servers",
     });

@@ -2,7 +2,8 @@
  * The clients that the check `crowds` runs beside the load, to see whether they are affected.
  *
  * At each server, one session owns an ephemeral node. Every 50 ms it reads that node with a watch,
- * and writes it. Ten more sessions only send pings, and a newcomer connects every 100 ms.
+ * and writes it, unless its last write is unanswered. Ten more sessions only send pings, and a
+ * newcomer connects every 100 ms.
  */
 
 import { create, getData, setData } from "../../harness/wire/raw-requests.ts";
@@ -106,12 +107,19 @@ export class Bystanders implements Disposable {
     this.#every(PING_EVERY_MS / PINGING_SESSIONS, () =>
       waits.measure("ping", pinging[pings++ % PINGING_SESSIONS]!.ping()),
     );
-    this.#every(REQUEST_EVERY_MS, async () => {
-      // A client that has to connect again waits for its own timer, and not for the server.
-      if (!active.isConnected) return;
 
+    this.#every(PING_EVERY_MS, () => active.ping());
+
+    let isWriting = false;
+    this.#every(REQUEST_EVERY_MS, async () => {
+      // A client that has to connect again waits for its own timer, and a request behind a write
+      // waits for that write. Neither would show how long the server needs for one answer.
+      if (!active.isConnected || isWriting) return;
+
+      isWriting = true;
       void waits.measure("read", active.send(read));
       this.#recordEpoch(await waits.measure("write", active.send(write)));
+      isWriting = false;
     });
     this.#every(NEWCOMER_EVERY_MS, () => this.#connectNewcomer(port, waits));
     this.#every(SAMPLE_EVERY_MS, async () => {

@@ -3,6 +3,8 @@
  * expensive requests of one client (costs/). The clients of a case are called its load.
  */
 
+import type { LongestWaits } from "./waits.ts";
+
 /** The servers that the load is sent to. */
 export interface Target {
   /**
@@ -13,6 +15,9 @@ export interface Target {
 
   /** The client ports of all voters, including `clientPort`. */
   readonly clientPorts: readonly number[];
+
+  /** With TLS, the client ports are secure ones, and these are the files that a client needs. */
+  readonly certificates: { readonly authority: string; readonly client: string } | null;
 
   /** The election port of the server that has `clientPort`. */
   readonly electionPort: number;
@@ -54,8 +59,8 @@ export interface LoadReport extends Losses {
 }
 
 export interface Limits {
-  /** How long a server may work while a bystander waits for an answer. */
-  readonly waitMs: number;
+  /** How long a server may work while a bystander waits for an answer of each kind. */
+  readonly waits: Readonly<LongestWaits>;
 
   /**
    * With "container", each server is told that it has `bytes`, and must stay below that. With
@@ -86,6 +91,9 @@ export interface Case {
   /** Whether the server opens its AdminServer and `/metrics`. */
   readonly http?: true;
 
+  /** Whether the load uses TLS, with certificates on both sides. The bystanders do not. */
+  readonly tls?: true;
+
   /** The server that is killed at the end of the preparation. */
   readonly kills?: "leader" | "follower";
 
@@ -98,5 +106,5 @@ export interface Case {
   sendLoad(target: Target): Promise<LoadReport>;
 }
 
-/** How long a server may work while a bystander of a crowd, or any newcomer, waits. */
+/** How long a server may work while a bystander waits, unless the case has a reason for more. */
 export const MAX_WAIT_MS = 250;

@@ -1,6 +1,8 @@
 /** Plays a crowd (crowd.ts) against real servers. It runs in the process of the load. */
 
+import { readFileSync } from "node:fs";
 import { monitorEventLoopDelay } from "node:perf_hooks";
+import { createSecureContext, type SecureContext } from "node:tls";
 import { sleep } from "../../harness/processes/until.ts";
 import {
   create,
@@ -18,7 +20,7 @@ import { TcpClient } from "../../harness/wire/tcp-client.ts";
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
 import { ExistsResponse } from "../../src/common/protocol/records.ts";
-import { type Case, type LoadReport, MAX_WAIT_MS, noLosses, type Target } from "./case.ts";
+import { type Case, type LoadReport, noLosses, type Target } from "./case.ts";
 import { createMany, EPHEMERAL, MIB, range } from "./costs/cost.ts";
 import {
   type Background,
@@ -30,6 +32,7 @@ import {
   wakesClients,
 } from "./crowd.ts";
 import { type Batch, batchOf, Session } from "./session.ts";
+import { waitLimitsOf } from "./wait-limits.ts";
 
 const CONTAINER_BYTES = 512 * MIB;
 
@@ -77,8 +80,9 @@ export function caseOfCrowd(name: string, crowd: Crowd): Case {
     settings: [...USUAL_TIMES, ...(crowd.settings ?? [])],
     ...(crowd.moment === "leader-fails" && { kills: "leader" }),
     ...(crowd.moment === "follower-fails" && { kills: "follower" }),
+    ...(crowd.tls && { tls: true }),
     limits: {
-      waitMs: MAX_WAIT_MS,
+      waits: waitLimitsOf(crowd),
       memory: { kind: "container", bytes: CONTAINER_BYTES },
       mayRefuseLoad: false,
     },
@@ -92,6 +96,7 @@ class CrowdLoad {
   readonly #target: Target;
   readonly #losses = noLosses();
   readonly #timeoutMs: number;
+  readonly #tls: SecureContext | undefined;
 
   /** The client ports of the servers that are not killed. */
   readonly #survivors: readonly number[];
@@ -115,6 +120,7 @@ class CrowdLoad {
     this.#crowd = crowd;
     this.#target = target;
     this.#timeoutMs = operation.kind === "expire" ? SHORT_SESSION_TIMEOUT_MS : SESSION_TIMEOUT_MS;
+    this.#tls = secureContextOf(target);
     this.#survivors = target.clientPorts.filter(
       (port) => !killsServer(moment) || port !== target.clientPort,
     );
@@ -162,7 +168,12 @@ class CrowdLoad {
   }
 
   #openSession(ports: readonly number[]): Session {
-    const session = new Session({ ports, timeoutMs: this.#timeoutMs, losses: this.#losses });
+    const session = new Session({
+      ports,
+      tls: this.#tls,
+      timeoutMs: this.#timeoutMs,
+      losses: this.#losses,
+    });
     setInterval(() => session.ping(), this.#timeoutMs / 3);
     this.#sessions.push(session);
     return session;
@@ -173,6 +184,7 @@ class CrowdLoad {
 
     const client = await TcpClient.open({
       port: this.#survivors[0]!,
+      tls: this.#tls,
       timeOut: SESSION_TIMEOUT_MS,
     });
     await client.call([BUSY, WATCHED, MEMBERS, CREATED].map((path) => create(path)));
@@ -303,6 +315,13 @@ class CrowdLoad {
       await sleep(POLL_MS);
     }
   }
+}
+
+function secureContextOf({ certificates }: Target): SecureContext | undefined {
+  if (certificates === null) return undefined;
+
+  const own = readFileSync(certificates.client);
+  return createSecureContext({ ca: readFileSync(certificates.authority), cert: own, key: own });
 }
 
 /** As many of the requests as a client sends at once. `path` is the node with the value. */

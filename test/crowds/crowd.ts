@@ -65,6 +65,9 @@ export interface Crowd {
 
   readonly background?: Background | undefined;
 
+  /** Whether all these clients use TLS. */
+  readonly tls?: boolean;
+
   /** Additional lines for zoo.cfg. */
   readonly settings?: readonly string[];
 }
@@ -87,6 +90,10 @@ export const MAX_WORK = {
 } as const;
 
 const MAX_CLIENTS = 10_000;
+
+/** One process plays all clients, and it needs some ms for each handshake. */
+const MAX_TLS_CLIENTS = 3000;
+
 const MAX_REQUESTS_OF_CLIENT = 1000;
 const MAX_WATCHED_NODES = 1000;
 const MAX_CHILDREN = 50_000;
@@ -124,6 +131,7 @@ export function drawCrowd(seed: number): Crowd {
     watches: hasWatches ? drawWatches(random, clients) : undefined,
     ephemerals: hasEphemerals ? drawSize(random, 1, Math.min(100, MAX_WORK.nodes / clients)) : 0,
     background: random.chance(0.4) ? random.pick(BACKGROUNDS) : undefined,
+    tls: clients <= MAX_TLS_CLIENTS && random.chance(0.3),
   };
 }
 
@@ -192,6 +200,7 @@ export function describeCrowd(crowd: Crowd): string {
   const { servers, clients, moment, operation, watches, ephemerals, background } = crowd;
   const parts = [`${quantity(clients, "client")} of ${quantity(servers, "server")}`];
 
+  if (crowd.tls) parts.push("with TLS");
   if (watches) parts.push(`with ${watches.kind} watches on ${quantity(watches.nodes, "node")}`);
   if (ephemerals) parts.push(`with ${quantity(ephemerals, "ephemeral node")} each`);
   parts.push(MOMENTS[moment], `and ${describeOperation(operation)}`);

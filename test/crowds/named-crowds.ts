@@ -9,6 +9,21 @@ const WATCH_STORM: Crowd = {
   operation: { kind: "exists", count: 1000, outstanding: 1000, watch: true },
 };
 
+const LARGE_VALUE_HERD: Crowd = {
+  servers: 1,
+  clients: 1000,
+  moment: "writes",
+  watches: { kind: "data", nodes: 1 },
+  operation: { kind: "getData", count: 1, outstanding: 1, size: MAX_VALUE_BYTES, watch: true },
+};
+
+const LARGE_WRITES: Crowd = {
+  servers: 1,
+  clients: 1000,
+  moment: "signal",
+  operation: { kind: "setData", count: 1, outstanding: 1, size: MAX_VALUE_BYTES },
+};
+
 const MILLION_WATCHES = {
   servers: 1,
   clients: 1000,
@@ -30,13 +45,22 @@ export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
     operation: { kind: "nothing" },
     background: { clients: 20, kind: "getData", outstanding: 10_000 },
   },
-  "large-value-herd": {
+  "fleet-returns": {
     servers: 1,
-    clients: 1000,
-    moment: "writes",
-    watches: { kind: "data", nodes: 1 },
-    operation: { kind: "getData", count: 1, outstanding: 1, size: MAX_VALUE_BYTES, watch: true },
+    clients: 10_000,
+    moment: "reconnect",
+    operation: { kind: "getData", count: 40, outstanding: 1, size: 200 },
   },
+  "fleet-starts-tls": {
+    servers: 3,
+    clients: 3000,
+    tls: true,
+    moment: "start",
+    ephemerals: 1,
+    operation: { kind: "nothing" },
+  },
+  "large-value-herd": LARGE_VALUE_HERD,
+  "large-value-herd-tls": { ...LARGE_VALUE_HERD, tls: true },
   "events-of-multi": { ...MILLION_WATCHES, moment: "multi" },
   "events-of-writes": { ...MILLION_WATCHES, moment: "writes" },
   "events-of-session-end": { ...MILLION_WATCHES, moment: "session-end" },
@@ -50,11 +74,13 @@ export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
     // As in docs/guide/clickhouse.md.
     settings: ["zoetrope.keeperExtensions=true", "jute.maxbuffer=16777216"],
   },
-  "large-writes": {
+  "large-writes": LARGE_WRITES,
+  "large-writes-tls": { ...LARGE_WRITES, tls: true },
+  "medium-writes": {
     servers: 1,
-    clients: 1000,
+    clients: 10_000,
     moment: "signal",
-    operation: { kind: "setData", count: 1, outstanding: 1, size: MAX_VALUE_BYTES },
+    operation: { kind: "setData", count: 1, outstanding: 1, size: 16_000 },
   },
   "leader-fails": {
     servers: 3,

@@ -6,9 +6,11 @@ import { execaNode } from "execa";
 import type { Ensemble } from "../../harness/processes/ensemble.ts";
 import type { ServerKind } from "../../harness/processes/launch.ts";
 import { freePorts } from "../../harness/processes/ports.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
 import { sleep } from "../../harness/processes/until.ts";
 import { Bystanders, type MeasuredWaits } from "./bystanders.ts";
 import type { Case, LoadReport, Target } from "./case.ts";
+import { SecurePorts } from "./secure-ports.ts";
 import { cpuClockOf, MemoryMonitor, startServers } from "./servers.ts";
 import type { Observation } from "./verdict.ts";
 
@@ -27,13 +29,14 @@ export interface Outcome {
 
 export async function runCase(testCase: Case, kind: ServerKind): Promise<Outcome> {
   const [adminPort, metricsPort] = (await freePorts(2)) as [number, number];
-  await using ensemble = await startServers(testCase, kind, { adminPort, metricsPort });
+  using secure = testCase.tls ? await SecurePorts.reserve(testCase.servers) : null;
+  await using ensemble = await startServers(testCase, kind, { adminPort, metricsPort }, secure);
 
   // The bystanders need little CPU, but should not be delayed by busy processes. The servers have
   // been started before, because they would inherit the priority.
   trySetPriority(constants.priority.PRIORITY_HIGHEST);
   try {
-    return await observe(testCase, ensemble, { adminPort, metricsPort });
+    return await observe(testCase, ensemble, { adminPort, metricsPort }, secure);
   } finally {
     trySetPriority(constants.priority.PRIORITY_NORMAL);
   }
@@ -43,6 +46,7 @@ async function observe(
   testCase: Case,
   ensemble: Ensemble,
   httpPorts: Pick<Target, "adminPort" | "metricsPort">,
+  secure: SecurePorts | null,
 ): Promise<Outcome> {
   const { observer, kills } = testCase;
   const leader = await ensemble.leader();
@@ -58,10 +62,12 @@ async function observe(
       .map((server) => ({ port: server.clientPort, cpuMs: cpuClockOf(server) })),
   );
 
+  const portOf = ({ id, clientPort }: ServerProcess) => secure?.portOf(id) ?? clientPort;
   const loadProcess = startLoad(testCase, {
     ...httpPorts,
-    clientPort: loaded.clientPort,
-    clientPorts: voters.map(({ clientPort }) => clientPort),
+    clientPort: portOf(loaded),
+    clientPorts: voters.map(portOf),
+    certificates: secure?.certificates ?? null,
     electionPort: loaded.ports.election,
     quorumPort: leader.ports.quorum,
     observerPid: observer === undefined ? null : ensemble.server(observer).pid,

@@ -16,6 +16,7 @@ import {
 import type { ServerProcess } from "../../harness/processes/server-process.ts";
 import type { Case, Target } from "./case.ts";
 import { MIB } from "./costs/cost.ts";
+import type { SecurePorts } from "./secure-ports.ts";
 import type { ServerMemory } from "./verdict.ts";
 
 /**
@@ -38,6 +39,7 @@ export function startServers(
   testCase: Case,
   kind: ServerKind,
   httpPorts: HttpPorts,
+  securePorts: SecurePorts | null,
 ): Promise<Ensemble> {
   const { servers, observer, http, settings, limits } = testCase;
   const isInContainer = limits.memory.kind === "container";
@@ -47,6 +49,7 @@ export function startServers(
     kind,
     observers: observer === undefined ? [] : [observer],
     settings: [...SETTINGS, ...(http ? httpSettings(httpPorts) : []), ...settings],
+    ownSettings: ({ id }) => securePorts?.settingsOf(id) ?? [],
     ...(isInContainer && { launcher: containerLauncher(kind, testCase) }),
   });
 }

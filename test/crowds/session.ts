@@ -3,6 +3,7 @@
  * client, it reads all answers, and returns with its session and its watches after a disconnection.
  */
 
+import type { SecureContext } from "node:tls";
 import { sleep } from "../../harness/processes/until.ts";
 import { type Reply, request } from "../../harness/wire/raw-client.ts";
 import type { RawRequest } from "../../harness/wire/raw-requests.ts";
@@ -29,6 +30,9 @@ export function batchOf(requests: readonly RawRequest[], expectedError = 0): Bat
 interface SessionOptions {
   /** The client ports, in the order in which they are tried. */
   readonly ports: readonly number[];
+
+  /** The certificates for TLS; default: no TLS. */
+  readonly tls?: SecureContext | undefined;
 
   readonly timeoutMs: number;
 
@@ -147,10 +151,10 @@ export class Session {
 
   /** Tries one server after another, until one of them grants or refuses the session. */
   async #connect(): Promise<void> {
-    const { ports, timeoutMs, losses } = this.#options;
+    const { ports, tls, timeoutMs, losses } = this.#options;
 
     while (!this.#hasEnded) {
-      const client = new TcpClient(ports[this.#attempts++ % ports.length]!);
+      const client = new TcpClient(ports[this.#attempts++ % ports.length]!, { tls });
       const fields = { ...this.#credentials, timeOut: timeoutMs, lastZxidSeen: this.lastZxid };
       const isGranted = await client.openSession(fields, timeoutMs / ports.length);
       if (isGranted && !client.closed && !this.#hasEnded) return this.#use(client);

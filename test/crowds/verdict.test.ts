@@ -5,13 +5,13 @@ import { findHarm, type Observation } from "./verdict.ts";
 import { noWaits } from "./waits.ts";
 
 const OF_CROWD: Limits = {
-  waitMs: 250,
+  waits: { read: 250, write: 250, ping: 250, connect: 250 },
   memory: { kind: "container", bytes: 512 * MIB },
   mayRefuseLoad: false,
 };
 
 const OF_COST: Limits = {
-  waitMs: 100,
+  waits: { read: 100, write: 100, ping: 100, connect: 250 },
   memory: { kind: "growth", bytes: 1024 * MIB },
   mayRefuseLoad: true,
 };

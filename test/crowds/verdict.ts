@@ -1,6 +1,6 @@
 /** The oracle of the check `crowds`: it says what harm a case has done. */
 
-import { type Case, type LoadReport, type Losses, MAX_WAIT_MS } from "./case.ts";
+import type { Case, LoadReport, Losses } from "./case.ts";
 import { MIB } from "./costs/cost.ts";
 import type { LongestWaits, WaitKind } from "./waits.ts";
 
@@ -51,9 +51,8 @@ export function findHarm(
     harm.push(...describeLosses("The clients of the crowd", load));
   }
 
-  // A new session takes several steps, so a budget below the general limit does not apply to it.
   for (const [kind, ms] of Object.entries(observation.longestWaits) as [WaitKind, number][]) {
-    const limitMs = kind === "connect" ? Math.max(limits.waitMs, MAX_WAIT_MS) : limits.waitMs;
+    const limitMs = limits.waits[kind];
     if (ms > limitMs) {
       harm.push(
         `A bystander's ${kind} waited for ${Math.ceil(ms)} ms. The limit is ${limitMs} ms.`,

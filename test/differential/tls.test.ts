@@ -195,6 +195,7 @@ async function reachedBy(trustStoreLocation: string, chains: typeof CLIENTS): Pr
     connects: "tls",
     acceptedHosts: null,
     logger: () => {},
+    memoryBytes: 2 ** 25,
     portName: "",
   });
 

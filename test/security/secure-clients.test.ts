@@ -113,6 +113,8 @@ username="bob" password="secret"; };`,
       `secureClientPort=${securePort}`,
       "secureClientPortAddress=127.0.0.1",
       "client.portUnification=true",
+      // This is the memory of 1,000 unfinished handshakes.
+      `zoetrope.clientMemory=${1000 * 32 * 1024}`,
       `ssl.keyStore.location=${file("tls.pem")}`,
       `ssl.trustStore.location=${authority.certificate}`,
       "ssl.crl=true",

@@ -14,7 +14,7 @@ const RECEIVE_BYTES = 128 * 1024;
  * What one read brings stays in memory if its connection has to wait. So the more connections a
  * port has, the less is read from a new one at a time: its even share of this, but at least a page.
  */
-const CROWD_BYTES = 16 * 2 ** 20;
+const CROWD_BYTES = 8 * 2 ** 20;
 const MIN_RECEIVE_BYTES = 4096;
 
 /** libuv's handle of a connection. */

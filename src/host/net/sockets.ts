@@ -21,7 +21,8 @@ import type { LateHeartbeats } from "./late-heartbeats.ts";
 import { Listener } from "./listener.ts";
 import { lookUpServer } from "./name-cache.ts";
 import type { OnData } from "./shared-receive-buffer.ts";
-import type { OnAccepted, Transports } from "./transport.ts";
+import { keepWritesApart, writeInRecords } from "./tls-records.ts";
+import { HANDSHAKE_BEGUN, type OnAccepted, type Transports } from "./transport.ts";
 
 type ListenEffect = Extract<Effect, { type: "listen" }>;
 type ConnectEffect = Extract<Effect, { type: "socket.connect" }>;
@@ -77,6 +78,7 @@ interface HostSocket extends Duplex {
   /** Whether a write copies its bytes at once, as TLS does to encrypt them. */
   copiesOnWrite: boolean;
   isForElection: boolean;
+  isSecureClient: boolean;
 }
 
 export class Sockets {
@@ -170,10 +172,11 @@ export class Sockets {
     const accepted: OnAccepted = (socket, tls) => this.#accept(port, socket, tls);
     const server = this.#options.transports[port].server(accepted, this.#onData);
 
-    // With TLS, this event comes before the handshake, and `accepted` is called only after it.
-    return server.on("connection", () => {
+    // With TLS, `accepted` is called only after the handshake, which needs short turns too.
+    const noteNewcomer = (): void => {
       this.#hasAccepted ||= isForClients(port);
-    });
+    };
+    return server.on("connection", noteNewcomer).on(HANDSHAKE_BEGUN, noteNewcomer);
   }
 
   /** Whether a client port has taken a connection since the last call. */
@@ -265,7 +268,9 @@ export class Sockets {
       return;
     }
 
-    if (slab === null) {
+    if (slab === null && (socket as HostSocket).isSecureClient) {
+      writeInRecords(socket, bytes);
+    } else if (slab === null) {
       const { isForElection } = socket as HostSocket;
       if (isForElection && socket.writableLength > MAX_UNSENT_ELECTION_BYTES) {
         this.destroy(id);
@@ -410,6 +415,8 @@ export class Sockets {
     hostSocket.failure = undefined;
     hostSocket.isForElection = port === "election";
     hostSocket.copiesOnWrite = "encrypted" in socket;
+    hostSocket.isSecureClient = hostSocket.copiesOnWrite && isForClients(port);
+    if (hostSocket.isSecureClient) keepWritesApart(socket);
 
     this.#sockets.set(id, socket);
     socket.on("error", recordFailure).on("close", this.#onClose);

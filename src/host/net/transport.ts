@@ -14,6 +14,9 @@ import { type OnData, sharedBufferServer, sharedBufferSocket } from "./shared-re
  */
 export type OnAccepted = (socket: Socket, tls: TlsPeer | null) => void;
 
+/** The event that a transport's server emits when it takes up a TLS handshake that has waited. */
+export const HANDSHAKE_BEGUN = "handshakeBegun";
+
 export interface Transport {
   /** Creates a server that is not listening yet. `onData` gets the data of all its connections. */
   server(accepted: OnAccepted, onData: OnData): Server;

@@ -37,6 +37,7 @@ test.skipIf(!openssl)(
       connects: "tls",
       acceptedHosts: null,
       logger,
+      memoryBytes: 2 ** 25,
       portName: "client port",
     });
 

@@ -81,6 +81,7 @@ test.skipIf(!openssl)(
       accepts: "tls",
       connects: "tls",
       logger,
+      memoryBytes: 2 ** 25,
       portName: "port for servers",
     } as const;
 

@@ -11,16 +11,20 @@ import type { TlsPeer } from "../../common/io/inputs-and-effects.ts";
 import type { TlsSettings } from "../../server/config/settings.ts";
 import { lookUpServer } from "../net/name-cache.ts";
 import { type OnData, sharedBufferServer } from "../net/shared-receive-buffer.ts";
-import { closeOnError, type OnAccepted, plain, type Transport } from "../net/transport.ts";
+import {
+  closeOnError,
+  HANDSHAKE_BEGUN,
+  type OnAccepted,
+  plain,
+  type Transport,
+} from "../net/transport.ts";
 import { fitsNameOf, hostMismatch } from "./host-names.ts";
 import type { LiveContext } from "./live-context.ts";
 import { certificateRefusal } from "./peer-certificate.ts";
 
-/**
- * Maximum number of handshakes in progress per port. At this limit, the oldest is cancelled, so
- * that silent clients cannot block the port.
- */
-const MAX_HANDSHAKES = 1000;
+/** The memory that an unfinished handshake takes, roughly. */
+const HANDSHAKE_BYTES = 32 * 1024;
+
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 
 /** Time in ms after which a persistent error is reported again. */
@@ -46,6 +50,11 @@ export interface TlsTransportOptions {
    * is accepted.
    */
   readonly acceptedHosts: (() => readonly string[]) | null;
+  /**
+   * The memory for unfinished handshakes. When it is used up, the oldest is cancelled, so that
+   * silent clients cannot block the port.
+   */
+  readonly memoryBytes: number;
   readonly logger: Logger;
   /** Names the port in messages, such as "secureClientPort". */
   readonly portName: string;
@@ -87,7 +96,7 @@ export class TlsTransport implements Transport {
   }
 
   server(accepted: OnAccepted, onData: OnData): Server {
-    const { accepts, context, settings } = this.#options;
+    const { context, settings } = this.#options;
     const { createServer } = process.getBuiltinModule("node:tls");
     const handshakes = new Handshakes(this.#options, accepted, onData);
 
@@ -104,9 +113,60 @@ export class TlsTransport implements Transport {
     handshakes.attach(tls);
     context.supply(tls);
 
-    return accepts === "both"
-      ? unifiedServer(accepted, onData, handshakes, tls, settings.detectionTimeoutMs)
-      : tlsOnlyServer(handshakes, tls);
+    return this.#tcpServer(tls, handshakes, accepted, onData);
+  }
+
+  /**
+   * Waits for the first bytes of each connection. Plain ones are then read as on any other port.
+   */
+  #tcpServer(tls: TlsServer, handshakes: Handshakes, accepted: OnAccepted, onData: OnData): Server {
+    const { accepts, settings } = this.#options;
+    const silenceMs = accepts === "both" ? settings.detectionTimeoutMs : HANDSHAKE_TIMEOUT_MS;
+
+    // Answering a ClientHello takes milliseconds, and thousands may arrive together. The oldest of
+    // them would be the worst choice: its client is about to give up, and to come again.
+    const waiting = new NewestFirst((socket: NewSocket) => {
+      if (socket.destroyed) return;
+
+      handshakes.begin(socket);
+      socket.pause().unshift(socket.hello);
+      socket.hello = undefined;
+      tls.emit("connection", socket);
+      server.emit(HANDSHAKE_BEGUN);
+    });
+
+    const receiveFirst = (socket: NewSocket, chunk: Buffer): void => {
+      socket.isUndecided = false;
+
+      if (accepts === "both" && !beginsTls(chunk)) {
+        handshakes.end(socket);
+        accepted(socket, null);
+        onData(socket, chunk);
+        return;
+      }
+
+      // The socket is still read while it waits, which shows if its client gives up.
+      handshakes.begin(socket);
+      socket.hello = Buffer.from(chunk);
+      waiting.add(socket);
+    };
+
+    const receive = (socket: NewSocket, chunk: Buffer): void => {
+      if (socket.isUndecided === true) {
+        receiveFirst(socket, chunk);
+      } else if (socket.hello === undefined) {
+        onData(socket, chunk);
+      } else {
+        socket.hello = Buffer.concat([socket.hello, chunk]);
+        socket.pause();
+      }
+    };
+
+    const server = sharedBufferServer((socket: NewSocket) => {
+      socket.isUndecided = true;
+      handshakes.opened(socket, silenceMs);
+    }, receive);
+    return server;
   }
 
   connect(host: string, port: number, ready: () => void, onData: OnData): Socket {
@@ -174,59 +234,34 @@ function remoteOf({ remoteAddress, remotePort }: Socket): {
   return { host: remoteAddress?.replace(/^::ffff:(?=\d+\.)/, ""), port: remotePort };
 }
 
-function tlsOnlyServer(handshakes: Handshakes, tls: TlsServer): Server {
-  const { createServer } = process.getBuiltinModule("node:net");
-  return createServer({ noDelay: true }, (socket) => {
-    handshakes.opened(socket);
-    tls.emit("connection", socket);
-  });
-}
-
-/** A connection to a port that accepts both TLS and plain connections. */
-interface UnifiedSocket extends Socket {
-  /** True until its first bytes show which of the two it is. */
+/** A connection that a port has accepted. */
+interface NewSocket extends Socket {
+  /** True until its first bytes show whether it uses TLS. */
   isUndecided?: boolean;
+
+  /** A copy of what it has sent, while it waits for its handshake to begin. */
+  hello?: Buffer | undefined;
 }
 
-/** A server for both TLS and plain connections. Plain ones are read as on any other port. */
-function unifiedServer(
-  accepted: OnAccepted,
-  onData: OnData,
-  handshakes: Handshakes,
-  tls: TlsServer,
-  detectionTimeoutMs: number,
-): Server {
-  const receive = (socket: UnifiedSocket, chunk: Buffer): void => {
-    if (socket.isUndecided !== true) {
-      onData(socket, chunk);
-      return;
-    }
-    socket.isUndecided = false;
+/** Handles one item in each turn of the event loop, the one that was added last. */
+class NewestFirst<Item> {
+  readonly #items: Item[] = [];
+  readonly #handle: (item: Item) => void;
 
-    if (!beginsTls(chunk)) {
-      handshakes.end(socket);
-      accepted(socket, null);
-      onData(socket, chunk);
-      return;
-    }
+  constructor(handle: (item: Item) => void) {
+    this.#handle = handle;
+  }
 
-    handshakes.begin(socket);
-    socket.pause();
+  add(item: Item): void {
+    this.#items.push(item);
+    if (this.#items.length === 1) setImmediate(this.#handleNext);
+  }
 
-    // TLS takes over the socket's handle, so it must wait until the current read is complete. The
-    // shared receive buffer is reused by then, hence the copy.
-    const first = Buffer.from(chunk);
-    setImmediate(() => {
-      if (socket.destroyed) return;
-      socket.unshift(first);
-      tls.emit("connection", socket);
-    });
+  readonly #handleNext = (): void => {
+    const item = this.#items.pop() as Item;
+    if (this.#items.length > 0) setImmediate(this.#handleNext);
+    this.#handle(item);
   };
-
-  return sharedBufferServer((socket: UnifiedSocket) => {
-    socket.isUndecided = true;
-    handshakes.opened(socket, detectionTimeoutMs);
-  }, receive);
 }
 
 /** What the handshake has verified about an accepted client, or the reason for refusing it. */
@@ -251,22 +286,21 @@ class Handshakes {
    * Starts or restarts the time limit of a connection, and cancels the oldest if there are many.
    */
   begin(socket: Socket, limitMs = HANDSHAKE_TIMEOUT_MS): void {
-    if (this.#pending.size >= MAX_HANDSHAKES && !this.#pending.has(socket)) {
+    const maxCount = Math.ceil(this.#options.memoryBytes / HANDSHAKE_BYTES);
+    if (this.#pending.size >= maxCount && !this.#pending.has(socket)) {
       const [oldest] = this.#pending.keys();
       if (oldest !== undefined) {
         this.#refuse(
           oldest,
-          `its handshake is the oldest unfinished one, and ${MAX_HANDSHAKES} ` +
-            "newer connections are waiting",
+          `its handshake is the oldest unfinished one, and ${maxCount} newer connections are ` +
+            "waiting. No more fit into zoetrope.clientMemory",
         );
       }
     }
 
     const tooLong = (): void => {
       const what =
-        (socket as UnifiedSocket).isUndecided === true
-          ? "it sent nothing"
-          : "no complete handshake";
+        (socket as NewSocket).isUndecided === true ? "it sent nothing" : "no complete handshake";
       this.#refuse(socket, `${what} within ${limitMs} ms`);
     };
     clearTimeout(this.#pending.get(socket));
@@ -274,7 +308,7 @@ class Handshakes {
   }
 
   /** A connection was accepted, and has not sent anything yet. */
-  opened(socket: Socket, limitMs?: number): void {
+  opened(socket: Socket, limitMs: number): void {
     this.begin(socket, limitMs);
     socket.on("error", closeOnError).once("close", () => this.end(socket));
   }

@@ -44,6 +44,7 @@ import {
   awaitsSession,
   isClosed,
   isDraining,
+  isPaused,
   isServed,
 } from "./connection/connection-table.ts";
 import { Connections } from "./connection/connections.ts";
@@ -225,7 +226,6 @@ export class ClientService {
       connections.outbox,
       environment,
     );
-    connection.isEncrypted = tls !== null;
     connections.add(connection);
     counters.connectionsAccepted++;
 
@@ -283,10 +283,14 @@ export class ClientService {
     if (connection === undefined) return;
 
     connection.drained(effects);
-    connection.lastActiveMs = this.#options.environment.monotonicMs();
 
-    // Nothing is read from a paused client, but it accepts output, so it is alive.
-    if (isServed[connection.state]) this.#touch(connection);
+    // The kernel accepts megabytes for a client that is frozen or cut off. So accepted output is a
+    // sign of life only where there can be no other, because the client is not read.
+    if (isPaused[connection.state]) {
+      this.#markActive(connection);
+    } else if (!isServed[connection.state]) {
+      connection.lastActiveMs = this.#options.environment.monotonicMs();
+    }
   }
 
   /** The socket is gone. This is its last input. */
@@ -318,11 +322,7 @@ export class ClientService {
     // A client for which a watch event was left out must be disconnected before any output is sent.
     this.#notifications.endTurn(this.#disconnectOverflowed);
 
-    // Work that is left needs another turn, which nothing else may cause: a paused client is not
-    // read, and only waits for its answers.
     const hasWatchesLeft = this.watches.sweep();
-    const hasAnswersLeft = hasWordsLeft || hasSyncsLeft || hasRequestsLeft;
-    if (hasAnswersLeft || hasEventsLeft || hasWatchesLeft) askForTurn(effects);
 
     // Output that turns out to wait for a lease has its report sent in this turn. A leader that is
     // a quorum by itself confirms that report at once, so the output is tried again.
@@ -331,6 +331,12 @@ export class ClientService {
       this.leases.send({ type: "REPORT_DUE" });
       this.#reportAndSend(effects);
     }
+
+    // Work that is left needs another turn, which nothing else may cause: a paused client is not
+    // read, and only waits for its answers.
+    const hasAnswersLeft = hasWordsLeft || hasSyncsLeft || hasRequestsLeft;
+    const { hasOutputLeft } = this.#connections;
+    if (hasAnswersLeft || hasEventsLeft || hasWatchesLeft || hasOutputLeft) askForTurn(effects);
 
     this.memory.trafficBytes += this.watches.takeGrowth();
     this.memory.check(nowMs);
@@ -452,7 +458,7 @@ export class ClientService {
   close(effects: Effects): void {
     // Output that is ready, and need not be held back, is still sent.
     this.#notifications.endTurn(this.#disconnectOverflowed);
-    this.#connections.flush(effects, this.#mustHoldOutput);
+    this.#connections.flush(effects, this.#mustHoldOutput, Number.POSITIVE_INFINITY);
 
     this.chart.send({ type: "ROLE_ENDED" });
     this.#connections.takeEffects(effects);

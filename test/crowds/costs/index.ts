@@ -4,7 +4,7 @@
  */
 
 import { TcpClient } from "../../../harness/wire/tcp-client.ts";
-import { type Case, type LoadReport, noLosses, type Target } from "../case.ts";
+import { type Case, type LoadReport, MAX_WAIT_MS, noLosses, type Target } from "../case.ts";
 import { ACCESS } from "./access.ts";
 import { CONNECTIONS } from "./connections.ts";
 import { type Cost, MIB } from "./cost.ts";
@@ -28,12 +28,15 @@ const SETTLE_MS = 5000;
 const SESSION_TIMEOUT_MS = 10_000;
 
 export function caseOfCost(cost: Cost): Case {
+  const ms = cost.budget?.ms ?? BUDGET_MS;
+
   return {
     ...cost,
     servers: cost.servers ?? 1,
     settings: [...SETTINGS, ...(cost.settings ?? [])],
     limits: {
-      waitMs: cost.budget?.ms ?? BUDGET_MS,
+      // A new session takes several steps, so a budget below the general limit does not apply.
+      waits: { read: ms, write: ms, ping: ms, connect: Math.max(ms, MAX_WAIT_MS) },
       memory: { kind: "growth", bytes: MAX_GROWTH_BYTES },
       mayRefuseLoad: true,
     },

@@ -111,9 +111,6 @@ export class ClientConnection {
    */
   sharedAnswers: readonly Buffer[] = NO_BUFFERS;
 
-  /** Whether the client uses TLS. Its output is then copied when it is passed to the socket. */
-  isEncrypted = false;
-
   /**
    * The number of the first watch event that this client may not have got yet (`Notifications`).
    */
@@ -201,7 +198,7 @@ export class ClientConnection {
   /** Appends the long part of an answer without copying it. It must never change. */
   shareAnswer(bytes: Buffer): void {
     this.share(bytes, 0, bytes.length);
-    if (!this.isEncrypted) this.sharedAnswers = [...this.sharedAnswers, bytes];
+    this.sharedAnswers = [...this.sharedAnswers, bytes];
   }
 
   /**
@@ -217,9 +214,17 @@ export class ClientConnection {
     return this.unsentBytes - this.#socketBytes;
   }
 
-  /** Bytes written for this client that have not left the process. */
+  /** Bytes written for this client that may not have left the process. */
   get unsentBytes(): number {
     return this.#socketBytes + this.#chunkBytes + (this.#writer === null ? 0 : this.#writer.offset);
+  }
+
+  /**
+   * The unsent bytes that count as memory. Without a backlog, the socket has got only a little
+   * since its last report, and has nearly always sent it at once.
+   */
+  get heldBytes(): number {
+    return this.hasBacklog ? this.unsentBytes : this.unflushedBytes;
   }
 
   /** Unsent bytes, plus the memory that waiting requests use or will use for their answers. */
@@ -279,6 +284,7 @@ export class ClientConnection {
     if (this.#drainingBytes === 0) this.#askForDrain(effects);
 
     this.#releaseWriter(writer);
+    this.#forgetSentAnswers();
   }
 
   /** Discards output that was not passed to the socket. */
@@ -299,13 +305,8 @@ export class ClientConnection {
     // If fewer bytes are left than a long answer has, that answer has been sent.
     if (this.unsentBytes < this.longAnswerBytes) this.longAnswerBytes = 0;
 
-    let sharedBytes = this.sharedAnswers.reduce((sum, { length }) => sum + length, 0);
-    while (sharedBytes > this.unsentBytes) {
-      sharedBytes -= (this.sharedAnswers[0] as Buffer).length;
-      this.sharedAnswers = this.sharedAnswers.slice(1);
-    }
-
     this.#askForDrain(effects);
+    this.#forgetSentAnswers();
   }
 
   /** Whether reading is not paused, as the command `cons` shows it. */
@@ -324,6 +325,17 @@ export class ClientConnection {
 
     effects.push({ type: "socket.drain", socket: this.socket });
     this.#drainingBytes = this.#socketBytes;
+  }
+
+  /** Keeps only the shared answers that can be among the `heldBytes`. */
+  #forgetSentAnswers(): void {
+    if (this.sharedAnswers.length === 0) return;
+
+    let sharedBytes = this.sharedAnswers.reduce((sum, { length }) => sum + length, 0);
+    while (sharedBytes > this.heldBytes) {
+      sharedBytes -= (this.sharedAnswers[0] as Buffer).length;
+      this.sharedAnswers = this.sharedAnswers.slice(1);
+    }
   }
 
   /** Gives the shared range its place in the output, so that other output can follow it. */

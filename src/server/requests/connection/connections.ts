@@ -4,6 +4,7 @@ import { UNEXPECTED } from "../../../common/charts/compiled-table.ts";
 import type { Logger, LogMessage } from "../../../common/io/environment.ts";
 import type { Effects, SocketId } from "../../../common/io/inputs-and-effects.ts";
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
+import { threshold } from "../../../common/threshold.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import {
   awaitsFirstFrame,
@@ -20,6 +21,13 @@ import { Pauses } from "./pauses.ts";
 
 const NO_SESSION = 0n as SessionId;
 const SWEEP_INTERVAL_MS = 1000;
+
+/**
+ * Each connection with output costs a system call after the turn, which no slice measures. So only
+ * this many are flushed in one turn. The output of the others grows meanwhile, and needs fewer
+ * calls.
+ */
+const FLUSHES_PER_TURN = threshold("flushed connections", 1024, 2);
 
 /**
  * Additional time in ms before a silent connection is closed, so that its session can expire first
@@ -57,8 +65,11 @@ export class Connections {
   /** Number of connections by remote address. */
   readonly #countByHost = new Map<string, number>();
 
-  /** Connections whose output the last `flush` has held back. */
+  /** Connections whose output the last `flush` has held back, oldest first. */
   #heldBack: ClientConnection[] = [];
+
+  /** Whether some of those wait only for the next turn. */
+  hasOutputLeft = false;
 
   readonly #pauses = new Pauses();
 
@@ -193,23 +204,36 @@ export class Connections {
    * that. The output of a session stays here as long as `mustHold` says so. Returns the number of
    * bytes that the flushed sockets have not sent yet.
    */
-  flush(effects: Effects, mustHold: (connection: ClientConnection) => boolean): number {
+  flush(
+    effects: Effects,
+    mustHold: (connection: ClientConnection) => boolean,
+    maxConnections = FLUSHES_PER_TURN.value,
+  ): number {
     const withOutput = this.#heldBack.concat(this.outbox.dirty.splice(0));
     this.#heldBack = [];
+    this.hasOutputLeft = false;
 
-    let unsentBytes = 0;
+    let flushed = 0;
+    let heldBytes = 0;
     for (const connection of withOutput) {
       if (connection.sessionId !== NO_SESSION && mustHold(connection)) {
         this.#heldBack.push(connection);
         continue;
       }
 
+      if (flushed === maxConnections) {
+        this.#heldBack.push(connection);
+        this.hasOutputLeft = true;
+        continue;
+      }
+
+      flushed++;
       connection.flush(effects);
-      unsentBytes += connection.unsentBytes;
+      heldBytes += connection.heldBytes;
       if (isDraining[connection.state]) this.step(connection, "FLUSHED");
     }
 
-    return unsentBytes;
+    return heldBytes;
   }
 
   /**

@@ -30,15 +30,20 @@ export class Outbox<Connection> {
   readonly #large = new WriterPool(new SlabPool(SLAB_BYTES, SLABS_KEPT));
   readonly #small = new WriterPool(new SlabPool(SMALL_SLAB_BYTES, SMALL_SLABS_KEPT));
 
+  /** The number of writers that connections have, from this turn or from earlier ones. */
+  #lent = 0;
+
   /** Returns an empty writer, and marks the connection as dirty. */
   lend(to: Connection): JuteWriter {
-    const pool = this.dirty.length < SLABS_KEPT ? this.#large : this.#small;
+    const pool = this.#lent < SLABS_KEPT ? this.#large : this.#small;
+    this.#lent++;
     this.dirty.push(to);
     return pool.idle.pop() ?? new JuteWriter(pool.slabs);
   }
 
   /** Takes back a writer, which must be empty. */
   giveBack(writer: JuteWriter): void {
+    this.#lent--;
     const pool = writer.slabBytes === SLAB_BYTES ? this.#large : this.#small;
     if (pool.idle.length < WRITERS_KEPT) pool.idle.push(writer);
   }

@@ -3,6 +3,7 @@ import type { StandaloneClient } from "../../../../harness/in-memory/standalone-
 import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
 import { request } from "../../../../harness/wire/raw-client.ts";
 import * as op from "../../../../harness/wire/raw-requests.ts";
+import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { AddWatchMode, OpCode, Xid } from "../../../common/protocol/opcodes.ts";
 
 const PATH = `/${"x".repeat(500)}`;
@@ -117,6 +118,20 @@ describe("if a multi fires more watches than a turn has time for,", () => {
 
     writer.send(request(7, ...op.setData("/99", "x")));
     expect(xidsOf(writer)).toEqual([Xid.notification, 7]);
+  });
+
+  test("a client with few watches does not wait for the watchers' requests", () => {
+    const { server, writer, watchers } = afterMulti();
+    writer.one(...op.getData("/0", true));
+
+    const effects: Effects = [];
+    for (const { socket } of [...watchers, writer]) {
+      server.service.data(socket, request(7, ...op.getData("/0")), effects);
+    }
+    server.perform(effects);
+
+    expect(watchers.at(-1)!.paused).toBe(true);
+    expect(writer.paused).toBe(false);
   });
 
   test("an event is judged by the ACL at the time of its change", () => {

@@ -107,7 +107,11 @@ export class Notifications {
 
   /** Whether `catchUp` may take long for this client. */
   isFarBehind(client: ClientConnection): boolean {
-    return this.#lagOf(client) > FEW_EVENTS.value;
+    const lag = this.#lagOf(client);
+    if (lag <= FEW_EVENTS.value) return false;
+
+    // Looking at an event is much quicker than sending it, and a bystander has few watches.
+    return lag > MAX_LATER_EVENTS.value || this.watches.mayGetMoreThan(client, FEW_EVENTS.value);
   }
 
   /** Whether further txns should wait, so that writers cannot get ever further ahead of events. */

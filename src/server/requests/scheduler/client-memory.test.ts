@@ -77,6 +77,22 @@ describe("limits of memory:", () => {
     expect(server.service.memory.usage().totalBytes).toBeLessThan((count + 1) * MIB);
   });
 
+  test.each([
+    ["short", 100, 100],
+    ["shared", 20_000, 2],
+  ])("%s answers that were sent long ago do not count", (_, bytes, count) => {
+    const server = new StandaloneServer({ clientMemoryBytes: MIB });
+    server.connect().one(...op.create("/a", { data: Buffer.alloc(bytes) }));
+
+    const readers = Array.from({ length: 100 }, () => server.connect());
+    for (const reader of readers) {
+      for (let i = 0; i < count; i++) reader.one(...op.getData("/a"));
+    }
+
+    expect(readers.filter(({ closed }) => closed)).toEqual([]);
+    expect(server.service.memory.usage().totalBytes).toBe(0);
+  });
+
   test("a reader of long data gets what the node has now, not what an earlier reader got", () => {
     const client = new StandaloneServer().connect();
     client.one(...op.create("/a"));

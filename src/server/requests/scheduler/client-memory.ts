@@ -64,10 +64,10 @@ export class ClientMemory {
 
   /** Memory in bytes that one connection uses. */
   usedBy(connection: ClientConnection): number {
-    const { unsentBytes, decoder, queue, account, login } = connection;
+    const { heldBytes, decoder, queue, account, login } = connection;
     const requestBytes = decoder.pendingBytes + bytesOf(queue.head) + bytesOf(account.deferred);
 
-    return unsentBytes + requestBytes + login.identityBytes + this.#options.watchBytes(connection);
+    return heldBytes + requestBytes + login.identityBytes + this.#options.watchBytes(connection);
   }
 
   /** To be called at the end of each turn of the event loop. Enforces the limit now and then. */

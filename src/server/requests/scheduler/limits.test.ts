@@ -134,13 +134,14 @@ test("a client that does not read its watch events is disconnected when they exc
   expect(server.counters.unexpectedEvents).toBe(0);
 });
 
-test("a slow client keeps its session, because accepted output counts as a sign of life", () => {
+test("a slow client that is paused keeps its session for as long as it accepts output", () => {
   const server = new StandaloneServer();
   const slow = server.connect(4000);
   slow.one(...op.create("/big", { data: Buffer.alloc(1000 * KB) }));
-  flood(slow, 40, op.getData("/big"));
+  flood(slow, 200, op.getData("/big"));
   for (let turn = 0; turn < 20; turn++) {
     server.pass(3000);
+    expect(slow.paused).toBe(true);
     slow.drain();
     expect(slow.closed).toBe(false);
   }

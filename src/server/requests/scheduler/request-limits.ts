@@ -18,10 +18,10 @@ const MAX_WRITE_BYTES = threshold("writes under way", 2 ** 20, 200);
  */
 const MAX_QUEUED_READ_BYTES = threshold("queued reads", 512 * 1024, 300);
 
-/** An *upload* is a request of more than this size, which arrives in several pieces. */
-const UPLOAD_BYTES = threshold("upload", 16 * 1024, 140);
-
-/** The part of `zoetrope.clientMemory` that uploads may take. */
+/**
+ * An *upload* is a request that is not small, and arrives in several pieces. Uploads may take this
+ * part of `zoetrope.clientMemory`.
+ */
 const UPLOAD_SHARE = 1 / 8;
 
 type Settings = LimitSettings & Pick<BudgetSettings, "clientMemoryBytes">;
@@ -228,5 +228,5 @@ function isLongWrite({ op, chargeBytes }: PendingRequest): boolean {
 
 /** Whether the connection has begun an upload that has not been admitted. */
 function needsReservation({ decoder, account }: ClientConnection): boolean {
-  return decoder.awaitedFrameBytes > UPLOAD_BYTES.value && !account.mayUpload;
+  return decoder.awaitedFrameBytes > SMALL_BYTES.value && !account.mayUpload;
 }

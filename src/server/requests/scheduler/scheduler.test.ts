@@ -8,7 +8,7 @@ import { request } from "../../../../harness/wire/raw-client.ts";
 import * as op from "../../../../harness/wire/raw-requests.ts";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
-import { OpCode } from "../../../common/protocol/opcodes.ts";
+import { AddWatchMode, OpCode } from "../../../common/protocol/opcodes.ts";
 import type { ServingConfig } from "../serving-options.ts";
 
 const MIB = 2 ** 20;
@@ -114,13 +114,30 @@ test("long answers end a slice, although they take their time only when they are
   expect(clients.flatMap(xidsOf)).toHaveLength(10);
 });
 
+test("the answers for thousands of clients are sent in several turns, oldest first", () => {
+  const { server, clients } = crowd(1500, 0);
+  arrive(clients, repeated(1, op.getData("/a")));
+
+  expect(endTurn(server)).toBe(true);
+  expect(clients.slice(0, 1024).flatMap(xidsOf)).toHaveLength(1024);
+  expect(clients.slice(1024).flatMap(xidsOf)).toEqual([]);
+
+  expect(endTurn(server)).toBe(false);
+  expect(clients.flatMap(xidsOf)).toHaveLength(1500 - 1024);
+});
+
 describe("while newcomers connect,", () => {
-  test("the line waits, and is served once for 64 of them", () => {
+  test.each([
+    ["quick ones", 0.25, 400],
+    ["at least 50 slow ones", 30, 50],
+  ])("the line waits for 100 ms of them: %s", (_, newcomerMs, count) => {
     const { server, clients } = crowd(100, 2);
     arrive(clients, repeated(1, COUNT_NODES));
     const readsBefore = server.counters.reads;
 
-    for (let turn = 1; turn < 64; turn++) expect(endTurn(server, { hasAccepted: true })).toBe(true);
+    let turns = 0;
+    server.stopwatch = () => server.counters.reads * 2 + turns * newcomerMs;
+    for (; turns < count; turns++) expect(endTurn(server, { hasAccepted: true })).toBe(true);
     expect(server.counters.reads).toBe(readsBefore);
 
     endTurn(server, { hasAccepted: true });
@@ -158,6 +175,22 @@ describe("a session", () => {
     const last = clients.at(-1)!;
     expect(last.replies()).toEqual([]);
     expect(server.database.sessions.has(last.sessionId)).toBe(true);
+  });
+
+  test("expires if its client is silent, although the kernel still accepts its events", () => {
+    const { server, clients, bystander } = crowd(1, 0);
+    const [frozen] = clients as [StandaloneClient];
+    const path = `/${"x".repeat(100_000)}`;
+    bystander.one(...op.create(path));
+    frozen.one(...op.addWatch(path, AddWatchMode.persistent));
+
+    for (let second = 0; second < 30; second++) {
+      bystander.one(...op.setData(path, ""));
+      if (frozen.drainAsked) frozen.drain();
+      server.service.tick();
+      server.pass(1000);
+    }
+    expect(server.database.sessions.has(frozen.sessionId)).toBe(false);
   });
 
   test("expires if it is paused because its client reads nothing", () => {
@@ -251,6 +284,14 @@ describe("long writes", () => {
     arrive(clients.slice(0, 1), frame.subarray(100));
     endTurn(server);
     expect(clients.map(({ paused }) => paused)).toEqual([false, false, false, true, true]);
+  });
+
+  test("of a few KB count as uploads too", () => {
+    const { server, clients } = crowd(30, 0, { clientMemoryBytes: MIB });
+    arrive(clients, repeated(1, op.setData("/a", Buffer.alloc(8192))).subarray(0, 100));
+    endTurn(server);
+
+    expect(clients.filter(({ paused }) => !paused)).toHaveLength(16);
   });
 
   test("are not kept out by clients that begin one and send no more", () => {

@@ -11,7 +11,7 @@
  * - A few *small* requests, such as a ping, do not join the line (small-requests.ts).
  * - A request that was read and cannot be executed yet is *deferred*. Its connection is paused, and
  *   the request is executed first when the connection is resumed.
- * - While *newcomers* are connecting, the slice is renewed less often.
+ * - While *newcomers* are connecting, the slice is renewed less often (newcomers.ts).
  *
  * docs/decisions/0023-a-turn-is-bounded-by-the-clock.md gives the reasons.
  */
@@ -28,6 +28,7 @@ import type { PendingRequest } from "../connection/request-queue.ts";
 import { MIN_PREFETCH_BYTES, type Reads } from "../read/reads.ts";
 import { isThrottlable, OP_OFFSET, REQUEST_HEADER_BYTES } from "../request-kinds.ts";
 import type { ServingOptions } from "../serving-options.ts";
+import { Newcomers } from "./newcomers.ts";
 import { RequestLimits } from "./request-limits.ts";
 import { hasOnlySmallRequests } from "./small-requests.ts";
 
@@ -42,12 +43,6 @@ const MIN_SHARES = 5;
  * read only after this many of them. After any other request it is read at once.
  */
 const LOOKUPS_PER_READING = threshold("lookups between clock readings", 32, 1);
-
-/**
- * Node accepts only one connection in each turn, so turns must be short while a fleet connects.
- * The established clients get their next slice after at most this many newcomers.
- */
-const NEWCOMERS_PER_SLICE = 64;
 
 /**
  * In one turn, paused connections are resumed until they have added this many waiting requests. If
@@ -92,6 +87,7 @@ export class Scheduler {
   readonly #reads: Reads;
   readonly #executor: Executor;
   readonly #slice: TimeSlice;
+  readonly #newcomers: Newcomers;
 
   /** The paused connections, in the order in which they will be resumed. */
   #line: ClientConnection[] = [];
@@ -105,15 +101,13 @@ export class Scheduler {
   /** The answers of this slice, in bytes. Sending them takes time too, but only after the turn. */
   #outputBytes = 0;
 
-  /** The number of turns that have accepted a connection since the slice was renewed. */
-  #newcomers = 0;
-
   constructor(options: ServingOptions, connections: Connections, reads: Reads, executor: Executor) {
     this.#options = options;
     this.#connections = connections;
     this.#reads = reads;
     this.#executor = executor;
     this.#slice = new TimeSlice(options.stopwatch, SLICE_MS);
+    this.#newcomers = new Newcomers(options.stopwatch);
     this.limits = new RequestLimits(options.config, options.counters);
   }
 
@@ -129,7 +123,7 @@ export class Scheduler {
       this.#serve(connection, nowMs + SLICE_MS.value / MIN_SHARES);
     } else if (!this.#isCheap(connection)) {
       this.#awaitShare(connection);
-    } else if (isUsedUp && this.#newcomers > 0) {
+    } else if (isUsedUp && this.#newcomers.comeFirst) {
       this.#pause(connection, this.#small);
     } else {
       this.#serve(connection, Number.POSITIVE_INFINITY);
@@ -160,10 +154,10 @@ export class Scheduler {
     markActive: (connection: ClientConnection) => void,
     { hasAccepted }: { readonly hasAccepted: boolean },
   ): boolean {
-    this.#newcomers = hasAccepted ? (this.#newcomers + 1) % NEWCOMERS_PER_SLICE : 0;
+    this.#newcomers.endTurn({ hasAccepted });
 
     // During the turns for newcomers, the line gets only what is left of the last slice.
-    if (this.#newcomers > 0) {
+    if (this.#newcomers.comeFirst) {
       this.#serveLine(markActive);
     } else {
       this.#serveSmall(markActive);

@@ -240,6 +240,18 @@ export class WatchTable<W extends object> implements WatchTriggers {
     return this.#records.firstOfPath(path) !== 0 || this.#watchedAncestors(path, type).length > 0;
   }
 
+  /** Whether the watcher watches more than `count` paths, or has a watch that fires repeatedly. */
+  mayGetMoreThan(watcher: W, count: number): boolean {
+    const records = this.#records;
+
+    let record = records.firstOfWatcher(watcher);
+    for (let seen = 0; record !== 0 && seen < count; seen++) {
+      if ((records.bits(record) & (PERSISTENT | RECURSIVE)) !== 0) return true;
+      record = records.nextOfWatcher(record);
+    }
+    return record !== 0;
+  }
+
   /**
    * Fires an event for one watcher, without the sink: removes the standard watches that it uses up.
    * @returns whether the event reaches the watcher
