@@ -153,8 +153,8 @@ const rootState = connectionSetup.createStateConfig({
 
         paused: {
           description:
-            "The client reads too slowly or sends too much. " +
-            "Nothing more is read until it has received its replies.",
+            "Nothing is read until it is this client's turn again, " +
+            "and it has received enough of its replies.",
           on: {
             RESUMED: { target: "reading", actions: "connection.resume" },
           },

@@ -1,7 +1,8 @@
+import { threshold } from "../../../common/threshold.ts";
 import type { Stopwatch } from "../../../common/time-slice.ts";
 
 /** The established clients wait for newcomers for this long, and then get a turn. */
-const NEWCOMERS_SLICE_MS = 100;
+const NEWCOMERS_SLICE_MS = threshold("time for newcomers", 100, 0.01);
 
 /** A longer turn has had other work too, such as sending what the established clients are owed. */
 const MAX_MS_OF_NEWCOMER = 2;
@@ -37,7 +38,7 @@ export class Newcomers {
     const turnMs = Math.min(nowMs - this.#lastTurnEndMs, MAX_MS_OF_NEWCOMER);
     this.#lastTurnEndMs = nowMs;
 
-    this.#leftMs = this.comeFirst ? this.#leftMs - turnMs : NEWCOMERS_SLICE_MS;
+    this.#leftMs = this.comeFirst ? this.#leftMs - turnMs : NEWCOMERS_SLICE_MS.value;
     this.comeFirst = this.#leftMs > 0;
   }
 }
