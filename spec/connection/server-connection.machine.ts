@@ -153,7 +153,7 @@ const rootState = connectionSetup.createStateConfig({
 
         paused: {
           description:
-            "Nothing is read until it is this client's turn again, " +
+            "No request is executed until it is this client's turn again, " +
             "and it has received enough of its replies.",
           on: {
             RESUMED: { target: "reading", actions: "connection.resume" },

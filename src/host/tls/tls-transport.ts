@@ -125,9 +125,7 @@ export class TlsTransport implements Transport {
 
     // Answering a ClientHello takes milliseconds, and thousands may arrive together. The oldest of
     // them would be the worst choice: its client is about to give up, and to come again.
-    const waiting = new NewestFirst((socket: NewSocket) => {
-      if (socket.destroyed) return;
-
+    const waiting = new WaitingHellos((socket) => {
       handshakes.begin(socket);
       socket.pause().unshift(socket.hello);
       socket.hello = undefined;
@@ -243,24 +241,30 @@ interface NewSocket extends Socket {
   hello?: Buffer | undefined;
 }
 
-/** Handles one item in each turn of the event loop, the one that was added last. */
-class NewestFirst<Item> {
-  readonly #items: Item[] = [];
-  readonly #handle: (item: Item) => void;
+/** Begins one handshake in each turn of the event loop, for the socket that was added last. */
+class WaitingHellos {
+  readonly #sockets: NewSocket[] = [];
+  readonly #begin: (socket: NewSocket) => void;
 
-  constructor(handle: (item: Item) => void) {
-    this.#handle = handle;
+  constructor(begin: (socket: NewSocket) => void) {
+    this.#begin = begin;
   }
 
-  add(item: Item): void {
-    this.#items.push(item);
-    if (this.#items.length === 1) setImmediate(this.#handleNext);
+  add(socket: NewSocket): void {
+    this.#sockets.push(socket);
+    if (this.#sockets.length === 1) setImmediate(this.#beginNext);
   }
 
-  readonly #handleNext = (): void => {
-    const item = this.#items.pop() as Item;
-    if (this.#items.length > 0) setImmediate(this.#handleNext);
-    this.#handle(item);
+  readonly #beginNext = (): void => {
+    const sockets = this.#sockets;
+
+    // In a lasting flood, the oldest sockets never get their turn. They are closed in the end.
+    while (sockets[0]?.destroyed) sockets.shift();
+    while (sockets.at(-1)?.destroyed) sockets.pop();
+
+    const newest = sockets.pop();
+    if (sockets.length > 0) setImmediate(this.#beginNext);
+    if (newest !== undefined) this.#begin(newest);
   };
 }
 

@@ -265,6 +265,10 @@ export class ClientService {
       this.#openings.readFirstBytes(connection, chunk);
     }
 
+    if (isPaused[connection.state] && !connection.mayReceiveWhilePaused) {
+      this.#connections.setReceiving(connection, { isReceiving: false });
+    }
+
     // One chunk can hold both the ConnectRequest and the first requests.
     if (awaitsFirstFrame[connection.state]) this.#openings.takeFirstFrame(connection);
     if (isServed[connection.state]) {
@@ -285,7 +289,7 @@ export class ClientService {
     connection.drained(effects);
 
     // The kernel accepts megabytes for a client that is frozen or cut off. So accepted output is a
-    // sign of life only where there can be no other, because the client is not read.
+    // sign of life only while the client is paused, when its pings may be unread.
     if (isPaused[connection.state]) {
       this.#markActive(connection);
     } else if (!isServed[connection.state]) {

@@ -319,6 +319,19 @@ export class ClientConnection {
     return this.#drainingBytes > 0;
   }
 
+  /** Whether the client has left so much output unread that it cannot be resumed. */
+  get isSlowReader(): boolean {
+    return this.hasBacklog && this.unsentBytes > HIGH_WATER_BYTES.value / 2;
+  }
+
+  /**
+   * Whether input is received, although it cannot be executed yet. A slow reader may need longer
+   * than its session timeout to take its output, so its pings must be noticed meanwhile.
+   */
+  get mayReceiveWhilePaused(): boolean {
+    return this.isSlowReader && this.decoder.pendingBytes < HIGH_WATER_BYTES.value / 4;
+  }
+
   #askForDrain(effects: Effects): void {
     // A paused connection is resumed below half of the high water, so a drain must come by then.
     if (this.#socketBytes < Math.min(MIN_DRAIN_BYTES.value, HIGH_WATER_BYTES.value / 2)) return;

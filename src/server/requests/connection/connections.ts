@@ -142,6 +142,11 @@ export class Connections {
     if (representsSession(from) && !representsSession(next)) this.#leaveSession(connection);
   }
 
+  /** Starts or stops receiving on the socket of a paused connection, which stays paused. */
+  setReceiving({ socket }: ClientConnection, { isReceiving }: { isReceiving: boolean }): void {
+    this.#effects.push({ type: isReceiving ? "socket.resume" : "socket.pause", socket });
+  }
+
   /** Closes the connection without sending anything, and logs the reason. */
   drop(connection: ClientConnection, reason: string, level: LogMessage["level"] = "warn"): void {
     const { remote, socket } = connection;

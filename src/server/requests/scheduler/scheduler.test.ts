@@ -144,6 +144,18 @@ describe("while newcomers connect,", () => {
     expect(server.counters.reads).toBeGreaterThan(readsBefore);
   });
 
+  test("and never stop coming, the line gets half of the time", () => {
+    const { server, clients } = crowd(100, 2);
+    arrive(clients, repeated(100, COUNT_NODES));
+
+    let newcomersMs = 0;
+    server.stopwatch = () => server.counters.reads * 2 + newcomersMs;
+    for (; newcomersMs < 1000; newcomersMs += 0.25) endTurn(server, { hasAccepted: true });
+
+    expect(server.counters.reads * 2).toBeGreaterThan(0.8 * newcomersMs);
+    expect(server.counters.reads * 2).toBeLessThan(1.2 * newcomersMs);
+  });
+
   test("small requests wait too once the slice is used up, and then come first", () => {
     const { server, clients, bystander } = crowd(100, 2);
     arrive(clients, repeated(1, COUNT_NODES));
@@ -191,6 +203,24 @@ describe("a session", () => {
       server.pass(1000);
     }
     expect(server.database.sessions.has(frozen.sessionId)).toBe(false);
+  });
+
+  test("does not expire while its client pings, however slowly that takes its answers", () => {
+    const { server, clients, bystander } = crowd(1, 0);
+    const [slow] = clients as [StandaloneClient];
+    bystander.one(...op.setData("/a", Buffer.alloc(MIB - 1000)));
+    arrive(clients, repeated(100, op.getData("/a")));
+
+    for (let second = 0; second < 30; second++) {
+      server.service.tick();
+      server.pass(1000);
+      if (!slow.paused) arrive(clients, repeated(1, op.ping));
+    }
+    expect(server.database.sessions.has(slow.sessionId)).toBe(true);
+
+    // What it sends meanwhile is kept, but only up to a limit.
+    arrive(clients, repeated(100_000, op.ping));
+    expect(slow.paused).toBe(true);
   });
 
   test("expires if it is paused because its client reads nothing", () => {

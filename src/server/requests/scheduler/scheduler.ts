@@ -3,15 +3,15 @@
  * one client nor a crowd can keep the rest of the server waiting. It can delay a connection but
  * never reorder its requests: `Requests` executes them, and keeps the order within a session.
  *
- * - All clients together have a *slice* of each turn, which is measured by the clock. One
- *   connection gets a *share* of it.
+ * - The requests that arrive in a turn have a *slice* of it, which is measured by the clock. One
+ *   connection gets a *share* of that slice.
  * - A connection that has requests left after its share, or exceeds one of the `RequestLimits`, is
  *   *paused*: its socket is not read, and it joins the *line*. At the end of each turn, the line is
- *   served for one slice, longest waiting first.
+ *   served for a second slice, longest waiting first.
  * - A few *small* requests, such as a ping, do not join the line (small-requests.ts).
  * - A request that was read and cannot be executed yet is *deferred*. Its connection is paused, and
  *   the request is executed first when the connection is resumed.
- * - While *newcomers* are connecting, the slice is renewed less often (newcomers.ts).
+ * - While *newcomers* are connecting, all of this stops for short periods (newcomers.ts).
  *
  * docs/decisions/0023-a-turn-is-bounded-by-the-clock.md gives the reasons.
  */
@@ -45,9 +45,9 @@ const MIN_SHARES = 5;
 const LOOKUPS_PER_READING = threshold("lookups between clock readings", 32, 1);
 
 /**
- * In one turn, paused connections are resumed until they have added this many waiting requests. If
- * a single turn used up `globalOutstandingLimit`, the event loop would be idle while the disk
- * writes that group, and the disk would be idle before.
+ * In one turn, paused connections are resumed until they have added this many waiting requests. So
+ * `globalOutstandingLimit` has room for several groups of writes, and the next group can be
+ * prepared while the disk writes the last one.
  */
 const MAX_RESUMED_REQUESTS = threshold("resumed requests", 250, 1);
 
@@ -95,7 +95,7 @@ export class Scheduler {
   /** Whether a connection in the line waits for nothing but its share. */
   #isShareAwaited = false;
 
-  /** Connections whose small requests wait for newcomers. They are served before the line. */
+  /** Connections with small requests in the newcomers' period. They are served first after it. */
   #small: ClientConnection[] = [];
 
   /** The answers of this slice, in bytes. Sending them takes time too, but only after the turn. */
@@ -170,12 +170,19 @@ export class Scheduler {
   }
 
   /**
-   * Called every half tick. A session must not expire because this server does not read its pings,
-   * so `markActive` is called for each paused client, unless that leaves its own answers unread.
+   * Called every half tick. A session must not expire because this server does not read its pings.
+   * So `markActive` is called for each client that waits for this server. A client that has not
+   * taken its answers may be dead, so its socket is read again to find out.
    */
   tick(markActive: (connection: ClientConnection) => void): void {
     for (const connection of [...this.#small, ...this.#line]) {
-      if (isPaused[connection.state] && !connection.hasBacklog) markActive(connection);
+      if (!isPaused[connection.state]) continue;
+
+      if (!connection.isSlowReader) {
+        markActive(connection);
+      } else if (connection.mayReceiveWhilePaused) {
+        this.#connections.setReceiving(connection, { isReceiving: true });
+      }
     }
 
     this.limits.forgetSlowUploads();
@@ -247,7 +254,7 @@ export class Scheduler {
     const line = this.#line;
     this.#line = [];
 
-    // Everybody must get answers often enough to trust the connection, however long the line is.
+    // A client gives up if it hears nothing for long, so a longer line means shorter shares.
     const shareMs = SLICE_MS.value / Math.max(MIN_SHARES, line.length);
     const maxOutstanding = counters.outstanding + MAX_RESUMED_REQUESTS.value;
 
