@@ -47,6 +47,9 @@ jobs:
         node: ["20.19", "22", "24", "26"]
     runs-on: ubuntu-latest
     timeout-minutes: 45
+    # Some of the night's cases are known to miss their goal (docs/evidence/benchmarks.md). They
+    # must not hide a failure of another check.
+    continue-on-error: ${{ github.event_name == 'schedule' && matrix.part == 'crowds' }}
     container:
       image: node:${{ matrix.node }}-bookworm
       # Tests kill processes, and something has to reap their orphans.

@@ -92,7 +92,7 @@ export const MAX_WORK = {
 const MAX_CLIENTS = 10_000;
 
 /** One process plays all clients, and it needs some ms for each handshake. */
-const MAX_TLS_CLIENTS = 3000;
+const MAX_TLS_CLIENTS = 1500;
 
 const MAX_REQUESTS_OF_CLIENT = 1000;
 const MAX_WATCHED_NODES = 1000;

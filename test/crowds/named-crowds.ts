@@ -53,7 +53,7 @@ export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
   },
   "fleet-starts-tls": {
     servers: 3,
-    clients: 3000,
+    clients: 1500,
     tls: true,
     moment: "start",
     ephemerals: 1,

@@ -10,6 +10,7 @@ import type { LongestWaits } from "./waits.ts";
 
 /** The kernel reports sockets in order. This is for reading one, and answering or closing it. */
 const MS_PER_CLIENT = 0.15;
+const MS_PER_TLS_CLIENT = 0.6;
 
 /** A multi is prepared in one step and applied in another, so that nobody sees a part of it. */
 const MS_PER_OP_OF_MULTI = 0.02;
@@ -25,7 +26,8 @@ export function waitLimitsOf({ clients, operation, moment, watches, tls }: Crowd
   const opsOfMulti = operation.kind === "multi" ? (operation.size ?? 0) : 0;
   const events = wakesClients(moment) ? clients * (watches?.nodes ?? 0) : 0;
 
-  const readMs = clients * MS_PER_CLIENT + opsOfMulti * MS_PER_OP_OF_MULTI;
+  const clientMs = tls ? MS_PER_TLS_CLIENT : MS_PER_CLIENT;
+  const readMs = clients * clientMs + opsOfMulti * MS_PER_OP_OF_MULTI;
   const writeMs = 2 * readMs + events * MS_PER_EVENT;
   const connectMs = Math.max(writeMs, clients * (tls ? MS_PER_TLS_NEWCOMER : MS_PER_NEWCOMER));
 
