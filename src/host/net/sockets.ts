@@ -21,7 +21,7 @@ import type { LateHeartbeats } from "./late-heartbeats.ts";
 import { Listener } from "./listener.ts";
 import { lookUpServer } from "./name-cache.ts";
 import type { OnData } from "./shared-receive-buffer.ts";
-import { keepWritesApart, writeInRecords } from "./tls-records.ts";
+import { RecordWriter } from "./tls-records.ts";
 import { HANDSHAKE_BEGUN, type OnAccepted, type Transports } from "./transport.ts";
 
 type ListenEffect = Extract<Effect, { type: "listen" }>;
@@ -78,7 +78,8 @@ interface HostSocket extends Duplex {
   /** Whether a write copies its bytes at once, as TLS does to encrypt them. */
   copiesOnWrite: boolean;
   isForElection: boolean;
-  isSecureClient: boolean;
+  /** null unless this is a client with TLS. */
+  records: RecordWriter | null;
 }
 
 export class Sockets {
@@ -268,8 +269,9 @@ export class Sockets {
       return;
     }
 
-    if (slab === null && (socket as HostSocket).isSecureClient) {
-      writeInRecords(socket, bytes);
+    const { records } = socket as HostSocket;
+    if (records !== null) {
+      records.write(bytes, slab);
     } else if (slab === null) {
       const { isForElection } = socket as HostSocket;
       if (isForElection && socket.writableLength > MAX_UNSENT_ELECTION_BYTES) {
@@ -359,7 +361,17 @@ export class Sockets {
 
   closeAll(): void {
     for (const { port } of [...this.#listeners.values()]) this.unlisten(port);
-    for (const socket of this.#sockets.values()) socket.destroy();
+
+    for (const socket of this.#sockets.values()) {
+      // TLS passes one write to the kernel at once, and the following ones before the next
+      // `setImmediate`. A client's last answer may be among them.
+      if ((socket as HostSocket).records !== null && socket.writableLength > 0) {
+        setImmediate(() => socket.destroy());
+      } else {
+        socket.destroy();
+      }
+    }
+
     this.#options.transports.close();
   }
 
@@ -415,8 +427,8 @@ export class Sockets {
     hostSocket.failure = undefined;
     hostSocket.isForElection = port === "election";
     hostSocket.copiesOnWrite = "encrypted" in socket;
-    hostSocket.isSecureClient = hostSocket.copiesOnWrite && isForClients(port);
-    if (hostSocket.isSecureClient) keepWritesApart(socket);
+    hostSocket.records =
+      hostSocket.copiesOnWrite && isForClients(port) ? new RecordWriter(socket) : null;
 
     this.#sockets.set(id, socket);
     socket.on("error", recordFailure).on("close", this.#onClose);

@@ -1,23 +1,70 @@
 /**
  * Decides how the output for a client with TLS is cut into records. Node encrypts each write at
- * once and as a whole, and keeps the result until the kernel has taken all of it.
+ * once and as a whole, so a new write begins a new record.
+ *
+ * Some clients, such as kazoo, wait until their socket is readable, and then take only one frame.
+ * If more frames came in the same record, those lie in the client's TLS library, and the client
+ * waits in vain. Apache ZooKeeper never causes that, because it sends a record for each frame. In
+ * Node, that would cost a system call for each frame. But it is enough that the *last* frame of
+ * each write has a record of its own: that record keeps the socket readable until its frame is due.
  */
 import type { Writable } from "node:stream";
+import type { Slab } from "../../common/io/slab.ts";
 
 /** The most that one record can hold (RFC 8446, section 5.1). */
 const RECORD_BYTES = 16_384;
 
-/** Keeps Node from joining the writes that wait, which it does if a stream has `_writev`. */
-export function keepWritesApart(socket: Writable): void {
-  Object.assign(socket, { _writev: null });
-}
+const LENGTH_PREFIX_BYTES = 4;
 
-/**
- * Writes bytes that never change, one record at a time. So a crowd that reads the same long value
- * shares its memory, and each client has only one record of its own.
- */
-export function writeInRecords(socket: Writable, bytes: Buffer): void {
-  for (let at = 0; at < bytes.length; at += RECORD_BYTES) {
-    socket.write(bytes.subarray(at, at + RECORD_BYTES));
+/** All output for one client goes through this. */
+export class RecordWriter {
+  readonly #socket: Writable;
+
+  /** How much of the last frame is still to come. */
+  #missingBytes = 0;
+
+  constructor(socket: Writable) {
+    // Node joins the writes that wait, unless the stream has no `_writev`.
+    this.#socket = Object.assign(socket, { _writev: null });
+  }
+
+  /** @param slab the reusable memory that holds `bytes`; null if they never change */
+  write(bytes: Buffer, slab: Slab | null): void {
+    const lastFrameAt = this.#findLastFrame(bytes);
+
+    for (const part of [bytes.subarray(0, lastFrameAt), bytes.subarray(lastFrameAt)]) {
+      if (slab === null) {
+        this.#writeShared(part);
+      } else if (part.length > 0) {
+        this.#socket.write(Buffer.from(part));
+      }
+    }
+    slab?.release();
+  }
+
+  /**
+   * Has the bytes encrypted one record at a time. So a crowd that reads the same long value shares
+   * its memory, and each client has only one record of its own.
+   */
+  #writeShared(bytes: Buffer): void {
+    for (let at = 0; at < bytes.length; at += RECORD_BYTES) {
+      this.#socket.write(bytes.subarray(at, at + RECORD_BYTES));
+    }
+  }
+
+  /**
+   * Returns where the last frame begins that begins in these bytes; 0 if none does. A length is
+   * never divided between two writes. The text for a four-letter word looks like one huge frame.
+   */
+  #findLastFrame(bytes: Buffer): number {
+    let lastFrameAt = 0;
+    let at = this.#missingBytes;
+    while (at + LENGTH_PREFIX_BYTES <= bytes.length) {
+      lastFrameAt = at;
+      at += LENGTH_PREFIX_BYTES + bytes.readUInt32BE(at);
+    }
+
+    this.#missingBytes = Math.max(0, at - bytes.length);
+    return lastFrameAt;
   }
 }
