@@ -1,5 +1,7 @@
 import { expect, test } from "vitest";
+import { Txns } from "../../harness/fixtures/tree-txns.ts";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
+import type { SessionId } from "../../spec/vocabulary.ts";
 
 test("empty containers and expired TTL nodes are deleted on every server, and no others", async () => {
   const ensemble = new ScenarioEnsemble({
@@ -91,3 +93,32 @@ test.for(["refreshed", "created anew"])(
     expect(outcomes.size).toBe(2);
   },
 );
+
+test("a new leader deletes the nodes of a lost session, but none that may have a TTL", async () => {
+  const ensemble = new ScenarioEnsemble({ seed: 4, servers: 3 });
+  ensemble.start();
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+
+  // Every tree gets these nodes, as if an old snapshot had brought them.
+  const owners = {
+    "/lost": 0x0100_0000_0000_0001n,
+    "/ttl": 0xff00_0000_0000_1000n,
+    "/ttl-of-3.5.3": 0x8000_0000_0000_1000n,
+  };
+  for (const { database } of ensemble.servers.map(({ server }) => server!)) {
+    for (const [path, owner] of Object.entries(owners)) {
+      const txns = new Txns(BigInt.asIntN(64, owner) as SessionId);
+      txns.zxid = database.lastProcessedZxid - 1;
+      database.apply(txns.create(path, "", { ephemeral: true }));
+    }
+  }
+
+  ensemble.server(3).crash({ losesPower: false });
+  await ensemble.run(10_000);
+
+  const names = await ensemble.get(ensemble.client().getChildren("/"));
+  expect([...names].sort()).toEqual(["ttl", "ttl-of-3.5.3", "zookeeper"]);
+
+  const messages = ensemble.servers.flatMap(({ logMessages }) => logMessages);
+  expect(JSON.stringify(messages)).toContain("Some TTL nodes will never expire");
+});

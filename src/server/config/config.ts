@@ -37,6 +37,7 @@ import {
 } from "./security/auth-providers.ts";
 import {
   aclSchemes,
+  checkAuditClass,
   checkClientTls,
   checkTransports,
   enforcedAuthSchemes,
@@ -302,7 +303,9 @@ function complete(draft: ConfigDraft, readFile: ReadFile, loadModule: LoadModule
     warn("only one server line, so this server is standalone.");
   }
 
+  if (standalone) dropProtectionBetweenServers(draft);
   checkTransports(settings, missing, warn);
+  checkAuditClass(settings, draft.placeOf("audit.impl.class"));
   checkMetricsPorts(draft);
   checkClientAccess(draft, { standalone });
   const snapRetainCount = snapRetainCountOf(draft);
@@ -370,6 +373,28 @@ function complete(draft: ConfigDraft, readFile: ReadFile, loadModule: LoadModule
   return standalone && servers[0] !== undefined
     ? withClientAddresses(config, servers[0], warnings)
     : config;
+}
+
+/**
+ * A standalone server has no ports for other servers. So it needs neither the certificates nor the
+ * logins that a zoo.cfg from an ensemble may ask for, and Apache does not look for them either.
+ */
+function dropProtectionBetweenServers(draft: ConfigDraft): void {
+  const { settings } = draft;
+  const requested = {
+    sslQuorum: settings.sslQuorum,
+    portUnification: settings.portUnification,
+    "quorum.auth.enableSasl": settings.quorumAuthEnabled,
+  };
+  for (const [key, isOn] of Object.entries(requested)) {
+    if (isOn) draft.warnOrRefuse(key, `${key} has no effect, because this server is standalone.`);
+  }
+
+  settings.sslQuorum = false;
+  settings.portUnification = false;
+  settings.quorumAuthEnabled = false;
+  settings.quorumLearnerRequiresSasl = false;
+  settings.quorumServerRequiresSasl = false;
 }
 
 function checkClientAccess(draft: ConfigDraft, { standalone }: { standalone: boolean }): void {

@@ -196,6 +196,8 @@ export interface AdminSettings {
 export interface AuditSettings {
   /** Whether the server writes an audit log. */
   readonly auditEnabled: boolean;
+  /** The class of Java that gets the audit events. Only Apache's own classes are accepted. */
+  readonly auditClass: string;
   /** File to append to; null: the operator's log. */
   readonly auditFile: string | null;
   /** The format of the audit log. `text` is Apache's, with fields separated by tabs. */

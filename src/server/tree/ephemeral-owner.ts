@@ -39,6 +39,15 @@ export function kindOfOwner(high: number, low: number, extendedTypes: boolean): 
   return extendedTypes && high >>> 8 === TTL_PREFIX ? "ttl" : "ephemeral";
 }
 
+/**
+ * Whether an owner that is no known session may be a TTL that this server does not take for one:
+ * without `extendedTypes`, or in the form of ZooKeeper 3.5.3, which is 0x8 and 60 bits of TTL.
+ */
+export function mayBeUnreadTtl(owner: bigint): boolean {
+  const high = highHalf(owner);
+  return high >>> 8 === TTL_PREFIX || high >>> 28 === 0x8;
+}
+
 /** TTL in ms of an owner of kind "ttl". */
 export function ttlOf(high: number, low: number): number {
   return (high & 0xff) * 2 ** 32 + (low >>> 0);

@@ -94,12 +94,17 @@ export const ADMIN_KEYS = {
 
 export const AUDIT_DEFAULTS: AuditSettings = {
   auditEnabled: false,
+  auditClass: "",
   auditFile: null,
   auditFormat: "text",
 };
 
 export const AUDIT_KEYS = {
   "audit.enable": strict(systemProperty("auditEnabled", flag), MEANS_OFF),
+  "audit.impl.class": systemProperty("auditClass", {
+    expected: "the name of a class of Java",
+    parse: (value: string) => value,
+  }),
   // In Apache ZooKeeper, the file and the format are settings of the logging framework.
   "zoetrope.auditFile": fileKey("auditFile", text("a file")),
   "zoetrope.auditFormat": fileKey(

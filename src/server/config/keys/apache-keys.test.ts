@@ -51,11 +51,20 @@ test.each([
 );
 
 test.each([
-  "zookeeper.emulate353TTLNodes",
-  "zookeeper.audit.impl.class",
-  "com.sun.net.ssl.checkRevocation",
-])("the property %s stops the start", (name) =>
-  expect(() => parsed("", { [name]: "true" })).toThrow("is not supported"),
+  { "com.sun.net.ssl.checkRevocation": "true" },
+  { "zookeeper.audit.impl.class": "my.Logger", "zookeeper.audit.enable": "true" },
+])("the properties %o stop the start", (properties) =>
+  expect(() => parsed("", properties as Record<string, string>)).toThrow("is not supported"),
+);
+
+test.each([
+  "extendedTypesEnabled=true\nemulate353TTLNodes=true",
+  "audit.impl.class=my.Logger",
+  "sslQuorum=true",
+  "portUnification=true",
+  "quorum.auth.enableSasl=true\nquorum.auth.learnerRequireSasl=true",
+])("a standalone server starts with %j, because nothing is at stake", (lines) =>
+  expect(() => parseConfig(`dataDir=d\nclientPort=2181\n${lines}`, "zoo.cfg")).not.toThrow(),
 );
 
 test.each(["/a b/jaas", "file:/a%20b/jaas", "file:///a%20b/jaas", "=file://localhost/a b/jaas"])(

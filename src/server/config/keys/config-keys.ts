@@ -254,7 +254,6 @@ const APACHE_ONLY_KEYS = [
   "shuffleDnsResponse",
   "IPAuthenticationProvider.*",
   "admin.httpVersion",
-  "audit.impl.class",
   "emulate353TTLNodes",
   "serializeLastProcessedZxid*",
 ];

@@ -188,6 +188,17 @@ export function aclSchemes(
   return schemes;
 }
 
+/** @throws ConfigError if audit events are meant for a class of Java */
+export function checkAuditClass({ auditEnabled, auditClass }: Settings, place: Place): void {
+  if (!auditEnabled || /^$|\.(Slf4j|Log4j)AuditLogger$/.test(auditClass)) return;
+
+  const key = "audit.impl.class";
+  const problem =
+    `${key}=${auditClass} is not supported: that class would get no audit events. ` +
+    "Remove the line, and see zoetrope.auditFile.";
+  throw new ConfigError(place, key, auditClass, "no such line", problem);
+}
+
 /** A security setting of Apache ZooKeeper that is not implemented. */
 interface UnsupportedKey {
   /** Whether this value asks for the protection. */
@@ -217,14 +228,6 @@ const UNSUPPORTED: ReadonlyMap<string, UnsupportedKey> = new Map(
     "ssl.authProvider": {
       isRequested: (value) => isSet(value) && value !== "x509",
       consequence: "certificates would be judged by their signatures alone",
-    },
-    "audit.impl.class": {
-      isRequested: (value) => isSet(value) && !/\.(Slf4j|Log4j)AuditLogger$/.test(value),
-      consequence: "that class would get no audit events (see zoetrope.auditFile)",
-    },
-    emulate353TTLNodes: {
-      isRequested: isOn,
-      consequence: "the TTL nodes of ZooKeeper 3.5.3 would be deleted as ephemeral ones",
     },
   }),
 );

@@ -27,6 +27,7 @@ import type { ClientService } from "../../requests/client-service.ts";
 import type { ActiveSession, Upstream, WriteRequest } from "../../requests/upstream.ts";
 import type { Prepare } from "../../requests/write/prepare.ts";
 import { SessionTracker } from "../../sessions/session-tracker.ts";
+import { mayBeUnreadTtl } from "../../tree/ephemeral-owner.ts";
 import type { Replica } from "../replica.ts";
 import { ContainerManager, type ContainerRules } from "./container-manager.ts";
 import type { LeaderBroadcast, Proposal } from "./leader-broadcast.ts";
@@ -152,9 +153,23 @@ export class Primary implements Upstream {
    */
   closeLostSessions(): void {
     const { database } = this.#options.replica;
-    for (const owner of [...database.ephemeralOwners()]) {
-      if (!database.sessions.has(owner)) this.closeSession(owner);
+    const lost = [...database.ephemeralOwners()].filter((owner) => !database.sessions.has(owner));
+    for (const owner of lost) {
+      if (!mayBeUnreadTtl(owner)) this.closeSession(owner);
     }
+
+    // Deleting a TTL node before its time would lose data.
+    const ttlOwner = lost.find(mayBeUnreadTtl);
+    if (ttlOwner === undefined) return;
+
+    const [example] = database.ephemeralsOf(ttlOwner);
+    this.#options.logger({
+      level: "warn",
+      message:
+        "Some TTL nodes will never expire: extendedTypesEnabled is off, or ZooKeeper 3.5.3 has " +
+        "made them. Set extendedTypesEnabled=true, and create the nodes of 3.5.3 again.",
+      data: { example },
+    });
   }
 
   /** Turns a request into a txn and proposes it. A request that fails becomes an error txn. */
