@@ -22,6 +22,7 @@ const TOOLS = {
   "ts-jest": "29.4.15",
   typescript: "5.9.3",
   zod: "4.6.7",
+  "original-zookeeper": "npm:zookeeper@7.3.0",
   // It depends on node-zookeeper-client.
   "zookeeper-watcher": "1.0.2",
 };
@@ -83,6 +84,16 @@ test.for(["zoetrope", "zoetrope-client", "zoetrope-node-zookeeper-client", "zoet
     await succeeds("attw", "--no-definitely-typed", tarball(name));
   },
 );
+
+test.for([
+  ["zookeeper", join(project, "node_modules/original-zookeeper")],
+  ["node-zookeeper-client", inCheckout("node_modules/node-zookeeper-client")],
+] as const)("the replacement of %s has all that the original offers", async ([name, original]) => {
+  const walker = join(import.meta.dirname, "original-members.cjs");
+  const output = await succeeds("node", walker, original, join(project, "node_modules", name));
+
+  expect(output).toMatch(/^compared \d{3}$/);
+});
 
 test.for(["commonjs", "node16", "nodenext"])(
   "TypeScript with the module %s compiles a program, which runs",

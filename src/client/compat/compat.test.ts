@@ -122,6 +122,9 @@ test("a program on zookeeper", async (t) => {
     expect(children).toEqual(["r"]);
   }) as never);
 
+  expect(client.set_servers(ensemble.connectString)).toBe(ZooKeeper.constants.ZOK);
+  expect(client.set_servers("")).toBe(ZooKeeper.constants.ZBADARGUMENTS);
+
   client.setEncoding("utf8");
   expect((await client.get("/a"))[1]).toBe("2");
 

@@ -5,6 +5,7 @@
  */
 import type { Acl } from "../../../spec/vocabulary.ts";
 import { type Stat, ZooKeeperError } from "../index.ts";
+import { leaveOut } from "./left-out.ts";
 
 /** The permission bits of an `ACL`. */
 export const Permission = { READ: 1, WRITE: 2, CREATE: 4, DELETE: 8, ADMIN: 16, ALL: 31 } as const;
@@ -65,6 +66,12 @@ export class ACL {
   }
 }
 
+// These convert to and from the old client's classes for the wire protocol.
+leaveOut(Id, "Id", ["fromRecord"]);
+leaveOut(Id.prototype, "Id", ["toRecord"]);
+leaveOut(ACL, "ACL", ["fromRecord"]);
+leaveOut(ACL.prototype, "ACL", ["toRecord"]);
+
 /** Converts the old client's access control list to this client's. */
 export function toAcl(acls: readonly ACL[]): Acl[] {
   return acls.map(({ permission, id }) => ({ perms: permission, scheme: id.scheme, id: id.id }));
@@ -116,6 +123,13 @@ export class State {
   }
 }
 
+const EVENT_NAMES = [
+  "NODE_CREATED",
+  "NODE_DELETED",
+  "NODE_DATA_CHANGED",
+  "NODE_CHILDREN_CHANGED",
+] as const;
+
 /** What a watcher is called with. */
 export class Event {
   /** The `type` for a node that was created. */
@@ -138,6 +152,14 @@ export class Event {
     this.type = type;
     this.name = name;
     this.path = path;
+  }
+
+  /** Returns the event of this type. @throws Error if the type is none of the constants */
+  static create({ type, path }: { readonly type: number; readonly path: string }): Event {
+    const name = EVENT_NAMES.find((candidate) => Event[candidate] === type);
+    if (name === undefined) throw new Error("type must be a valid event type.");
+
+    return new Event(type, name, path);
   }
 
   /** Returns `type`. */

@@ -24,6 +24,7 @@ import {
   type ZooKeeperError,
 } from "../index.ts";
 import { childPath } from "../paths.ts";
+import { leaveOut } from "./left-out.ts";
 import {
   ACL,
   CreateMode,
@@ -86,6 +87,19 @@ const MAX_BYTES = 1024 * 1024;
 
 /** The delay before the first retry of an operation. It doubles with each further retry. */
 const FIRST_RETRY_MS = 1000;
+
+/** The members of the old client's `connectionManager`, apart from `state`. */
+const OF_CONNECTION_MANAGER = `
+  watcherManager connectionStringParser servers chrootPath nextServerIndex serverAttempts
+  options spinDelay sessionTimeout connectTimeout pingTimeout connectTimeoutHandler xid
+  sessionId sessionPassword credentials zxid pendingBuffer packetQueue pendingQueue
+  updateTimeout findNextServer setState registerDataWatcher registerChildWatcher
+  registerExistenceWatcher cleanupPendingQueue getSessionId getSessionPassword getSessionTimeout
+  connect close onSocketClosed onSocketError onSocketConnectTimeout onSocketConnected
+  onSocketTimeout onSocketData onSocketDrain onPacketQueueReadable addAuthInfo queue socket on
+  once`
+  .trim()
+  .split(/\s+/);
 
 /** The states through which the old client goes for each state of this client. */
 const STATES: Readonly<Record<SessionState, readonly State[]>> = {
@@ -181,7 +195,9 @@ export class Client extends EventEmitter {
 
   /** Not part of the old client's API, but used by other packages (zookeeper-watcher). */
   get connectionManager(): { readonly state: number } {
-    return { state: CONNECTION_STATES.get(this.#state) ?? 0 };
+    const manager = { state: CONNECTION_STATES.get(this.#state) ?? 0 };
+    leaveOut(manager, "connectionManager", OF_CONNECTION_MANAGER);
+    return manager;
   }
 
   /** The current state. */
@@ -672,6 +688,9 @@ function copyOf(data: Buffer | null | undefined): Buffer | null {
   }
   return Buffer.from(data);
 }
+
+leaveOut(Client.prototype, "Client", ["onConnectionManagerState"]);
+leaveOut(LegacyTransaction.prototype, "Transaction", ["ops", "connectionManager"]);
 
 /** Parses the arguments `(version, callback)` or `(callback)`. */
 function parseVersionAndCallback<C>([first, second]: readonly unknown[]): [number, C] {

@@ -20,6 +20,7 @@ import {
   type Watcher,
   ZooKeeperError,
 } from "../index.ts";
+import { leaveOut } from "./left-out.ts";
 import { CONSTANTS, errorText } from "./zookeeper-constants.ts";
 
 /** The options of a client. */
@@ -94,7 +95,7 @@ export class CallbackZooKeeper extends EventEmitter {
   /** The encoding in which data is read as text; null to read it as a Buffer. */
   encoding: BufferEncoding | null = null;
 
-  /** The function that `setLogger` has set. This implementation logs nothing. */
+  /** The function that `setLogger` has set. Only calls of `log` reach it. */
   logger: ((...text: unknown[]) => void) | undefined;
 
   #zk: Client | null = null;
@@ -114,6 +115,11 @@ export class CallbackZooKeeper extends EventEmitter {
     } else {
       this.logger = logger ? (text) => this.emit("log", text) : undefined;
     }
+  }
+
+  /** Passes its arguments to `logger`, if there is one. */
+  log(...text: unknown[]): void {
+    this.logger?.(...text);
   }
 
   /** Begins to connect, with a new session unless the options name one. */
@@ -319,6 +325,16 @@ export class CallbackZooKeeper extends EventEmitter {
     return this.#runWithData(callback, (zk) => zk.reconfig({ ...change, fromVersion: version }));
   }
 
+  /** Replaces the list of servers, `host:port,host:port`. Returns an error code. */
+  set_servers(servers: string): number {
+    try {
+      this.#client().updateServerList(servers);
+      return CONSTANTS.ZOK;
+    } catch (error) {
+      return codeOf(error);
+    }
+  }
+
   /** Creates the missing nodes of a path. */
   mkdirp(path: string, callback: (error: Error | null, made?: boolean) => void): void {
     const make = async (): Promise<void> => {
@@ -497,6 +513,10 @@ export class CallbackZooKeeper extends EventEmitter {
     return CONSTANTS.ZOK;
   }
 }
+
+// The constants are also static properties, which the class with promises inherits.
+Object.assign(CallbackZooKeeper, CONSTANTS);
+leaveOut(CallbackZooKeeper.prototype, "ZooKeeper", ["native"]);
 
 function clientOptionsOf(config: Config): ClientOptions {
   const { timeout, client_id: id, client_password: password } = config;

@@ -3,6 +3,7 @@
  * is a native addon around the C client; this one needs no compiler. This file has its promise API,
  * which wraps the callback API (zookeeper-callbacks.ts).
  */
+import { LegacyPromise } from "./legacy-promise.ts";
 import {
   type Callback,
   CallbackZooKeeper,
@@ -24,7 +25,7 @@ class ZooKeeper extends CallbackZooKeeper {
 
   /** Resolves at the next "connect" event. */
   on_connected(): Promise<this> {
-    return new Promise((resolve) => this.once("connect", () => resolve(this)));
+    return new LegacyPromise((resolve) => this.once("connect", () => resolve(this)));
   }
 
   /** Creates a node of the kind that `flags` names, and resolves with its path. */
@@ -126,6 +127,11 @@ class ZooKeeper extends CallbackZooKeeper {
   ): Promise<unknown> {
     return promisify((callback) => this.a_reconfig(joining, leaving, members, version, callback));
   }
+
+  /** Calls a method of the callback API with these arguments, and returns a promise instead. */
+  promisify<T>(method: (...args: never[]) => number, args: readonly unknown[]): Promise<T> {
+    return promisify((callback) => Reflect.apply(method, this, [...args, callback]));
+  }
 }
 
 // For `require`, the module is the class itself. So its types are exported as `ZooKeeper.Config`
@@ -134,8 +140,8 @@ declare namespace ZooKeeper {
   export type { Callback, CallbackZooKeeper, Config, Data, LegacyAcl, WatchCallback };
 }
 
-// Older names of the package's class, and its constants as static properties.
-Object.assign(ZooKeeper, CONSTANTS, {
+// Older names of the package's classes.
+Object.assign(ZooKeeper, {
   default: ZooKeeper,
   ZK: ZooKeeper,
   Promise: ZooKeeper,
@@ -148,7 +154,7 @@ export { ZooKeeper as "module.exports" };
 
 /** Runs a method of the callback API. The promise gets its one result, or an array of several. */
 function promisify<T>(call: (callback: Callback) => number): Promise<T> {
-  return new Promise((resolve, reject) => {
+  return new LegacyPromise((resolve, reject) => {
     call((rc: number, error: string, ...results: unknown[]) => {
       if (rc === CONSTANTS.ZOK) {
         resolve((results.length === 1 ? results[0] : results) as T);
