@@ -29,7 +29,7 @@ const PROJECTS = {
     "src/host/disk/{directory-lock,disk-append,log-appender}.test.ts",
     "src/host/http/http-service.test.ts",
     "src/host/tls/{certificate-stores,peer-certificate,tls-transport}.test.ts",
-    "test/{alerts,crowds,fuzz}/*.test.ts",
+    "test/{alerts,crowds,fuzz,matrix}/*.test.ts",
   ],
 
   /** The folders of the checks that run processes, a browser or other software. */

@@ -114,6 +114,15 @@ const SHORT_CROWDS = [
   "quorum-pings",
 ];
 
+/**
+ * The short form of `matrix` has the libraries that need no download. One of its deployments has
+ * all features, and the other has a separate port for TLS.
+ */
+const SHORT_MATRIX = [
+  ...["kazoo", "java", "zoetrope", "node-zookeeper-client"],
+  ...["--deployments", "A", "B"],
+];
+
 /** The checks of the protocol and of whole ensembles in virtual time. They need only Node.js. */
 const MODELS: readonly Check[] = [
   {
@@ -236,6 +245,14 @@ const SYSTEMS: readonly Check[] = [
     shows: "unmodified clients for Java, Python, C and JavaScript work",
     seconds: 170,
     tests: { folder: "test/clients" },
+  },
+  {
+    name: "matrix",
+    shows: "client libraries are answered rightly and in time, with each pair of features",
+    seconds: 45,
+    program: "test/matrix",
+    args: ({ isNightly }) => (isNightly ? [] : SHORT_MATRIX),
+    runsAlone: true,
   },
   {
     name: "security",
