@@ -119,8 +119,13 @@ const SHORT_CROWDS = [
  * all features, and the other has a separate port for TLS.
  */
 const SHORT_MATRIX = [
-  ...["kazoo", "java", "zoetrope", "node-zookeeper-client"],
-  ...["--deployments", "A", "B"],
+  "kazoo",
+  "java",
+  "zoetrope",
+  "node-zookeeper-client",
+  "--deployments",
+  "A",
+  "B",
 ];
 
 /** The checks of the protocol and of whole ensembles in virtual time. They need only Node.js. */

@@ -30,8 +30,9 @@ const command = commandLine(
   A cell (one library in one deployment) fails on a wrong answer, and on a step that takes more
   than ${STEP_LIMIT_MS / 1000} s. It is then repeated on Apache ZooKeeper, to tell whose fault it is.
 
-  Without names, all libraries run. That needs pip, go, cargo, cmake and gcc, and the first run
-  builds for some minutes.
+  Without any argument, npm run check chooses a short form. With --nightly, or with options but no
+  names, all libraries run. That needs pip, go, cargo, cmake and gcc, and the first run builds for
+  some minutes.
 
   Exit code: 0 all cells passed, 1 a cell failed or a library could not run, 2 wrong usage.`,
 )

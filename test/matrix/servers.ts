@@ -111,7 +111,13 @@ function settingsOf(feature: Feature, kind: ServerKind, secrets: string): readon
 
   const settings: Record<Feature, readonly string[]> = {
     TLS: tls,
-    "port unification": [...tls, "client.portUnification=true"],
+
+    // Without a separate port for TLS, Apache ZooKeeper does not find this provider by itself.
+    "port unification": [
+      ...tls,
+      "client.portUnification=true",
+      "authProvider.x509=org.apache.zookeeper.server.auth.X509AuthenticationProvider",
+    ],
     SASL: [
       "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
       `java.security.auth.login.config=${secrets}/jaas.conf`,

@@ -6,6 +6,7 @@ import sys
 
 from aiozk import WatchEvent, ZKClient
 from aiozk.exc import NotReadOnly
+from aiozk.states import States
 
 HOME = os.environ["MATRIX_HOME"]
 WATCHED = f"{HOME}/watched"
@@ -75,9 +76,12 @@ class Conversation:
         await self.zk.get(WATCHED, watch=True)
 
     async def reconnection(self):
-        # aiozk notices a lost connection only when it sends something.
-        expect(await self.zk.get_data(WATCHED), b"changed")
+        # With any server, an idle aiozk reconnects only after a ping has timed out, which takes
+        # the whole session timeout. So it is told that its connection is lost.
+        self.zk.session.state.transition_to(States.SUSPENDED)
+
         await self.change
+        expect(await self.zk.get_data(WATCHED), b"changed")
         expect(self.zk.session.session_id, self.session_id)
 
     async def lock(self):
