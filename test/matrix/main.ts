@@ -28,7 +28,8 @@ const command = commandLine(
   deployments, which switch on TLS, SASL, an observer and other features.
 
   A cell (one library in one deployment) fails on a wrong answer, and on a step that takes more
-  than ${STEP_LIMIT_MS / 1000} s. It is then repeated on Apache ZooKeeper, to tell whose fault it is.
+  than ${STEP_LIMIT_MS / 1000} s. It is then repeated on Apache ZooKeeper, to tell whose
+  fault it is.
 
   Without any argument, npm run check chooses a short form. With --nightly, or with options but no
   names, all libraries run. That needs pip, go, cargo, cmake and gcc, and the first run builds for

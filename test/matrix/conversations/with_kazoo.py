@@ -29,7 +29,8 @@ def open_session():
         options["certfile"] = f"{SECRETS}/client.crt"
         options["keyfile"] = f"{SECRETS}/client.key"
     if os.environ["MATRIX_SASL"] == "yes":
-        options["sasl_options"] = {"mechanism": "DIGEST-MD5", "username": "bob", "password": "secret"}
+        user = {"username": "bob", "password": "secret"}
+        options["sasl_options"] = {"mechanism": "DIGEST-MD5", **user}
 
     zk = KazooClient(os.environ["MATRIX_SERVER"], timeout=30, handler=Handler(), **options)
     zk.start()
