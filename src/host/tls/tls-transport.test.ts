@@ -27,6 +27,7 @@ test.skipIf(!openssl)(
       accepts: "both",
       connects: "tls",
       acceptedHosts: null,
+      memoryBytes: 2 ** 25,
       logger,
     } as const;
 
