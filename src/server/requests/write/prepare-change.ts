@@ -137,7 +137,7 @@ export class PrepareChange {
     zxid: number,
     timeMs: number,
   ): SubTxn | ErrorCode {
-    // Some clients ask for a container with the opcode of plain nodes.
+    // In a multi, the flags make a container, whatever the opcode.
     const isContainer = op.flags === CreateFlags.container && requestedType !== OpCode.createTTL;
     const type = isContainer ? OpCode.createContainer : requestedType;
 

@@ -362,8 +362,8 @@ test("an empty or invalid write from another server is refused as moved, too", (
   }
 });
 
-// go-zookeeper asks for containers by the opcode of plain nodes.
-test("the container flag creates a container, whatever the opcode", () => {
+// aiozk and go-zookeeper send such requests.
+test("the container flag with the opcode of plain nodes creates a persistent node, as in Apache", () => {
   const server = new StandaloneServer();
   const client = server.connect();
   for (const type of [OpCode.create, OpCode.create2]) {
@@ -371,7 +371,7 @@ test("the container flag creates a container, whatever the opcode", () => {
     const { err, body } = client.one(...op.create(path, { flags: 4, type }));
     expect(err).toBe(ErrorCode.OK);
     expect(new JuteReader(body).ustring()).toBe(path);
-    expect(bodyOf(server.entries.at(-1))).toMatchObject({ type: OpCode.createContainer, path });
+    expect(bodyOf(server.entries.at(-1))).toMatchObject({ type, path, ephemeral: false });
   }
 });
 

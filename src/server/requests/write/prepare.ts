@@ -18,7 +18,7 @@ import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { type KeeperChange, keeperMultiTypes } from "../../../common/protocol/keeper.ts";
 import { type MultiOp, multiOpTypes, readParts } from "../../../common/protocol/multi.ts";
-import { KeeperOpCode, OpCode } from "../../../common/protocol/opcodes.ts";
+import { CreateFlags, KeeperOpCode, OpCode } from "../../../common/protocol/opcodes.ts";
 import {
   CreateRequest,
   CreateSessionRequest,
@@ -308,7 +308,14 @@ export class Prepare {
       case OpCode.create:
       case OpCode.create2:
       case OpCode.createContainer: {
-        const create = CreateRequest.read(this.#reader);
+        let create = CreateRequest.read(this.#reader);
+
+        // Outside a multi, only the opcode makes a container in Apache ZooKeeper. aiozk sets the
+        // flag for every parent that it creates, and its users count on those nodes to stay.
+        if (op !== OpCode.createContainer && create.flags === CreateFlags.container) {
+          create = { ...create, flags: CreateFlags.persistent };
+        }
+
         const sessionError = this.#checkSession(request, create.flags);
         return change.create(op, create, null, sessionId, sessionError, authInfo, zxid, timeMs);
       }
