@@ -36,7 +36,9 @@ export class RecordWriter {
       if (slab === null) {
         this.#writeShared(part);
       } else if (part.length > 0) {
-        this.#socket.write(Buffer.from(part));
+        // A write that must wait is encrypted only later, when the slab has been reused.
+        const mustWait = this.#socket.writableLength > 0;
+        this.#socket.write(mustWait ? Buffer.from(part) : part);
       }
     }
     slab?.release();
