@@ -138,3 +138,18 @@ test("the default import of node-zookeeper-client has the same properties as wit
   const { default: _, Client: __, ...named } = zookeeper;
   expect(imported).toEqual(named);
 });
+
+test("a program can find and wrap all methods, and an internal member throws when it is used", () => {
+  const client = zookeeper.createClient("127.0.0.1:1");
+  const members = client as unknown as Record<string, unknown>;
+
+  const found: string[] = [];
+  for (const name in client) found.push(name);
+  expect(found).toContain("getData");
+
+  const names = Object.getOwnPropertyNames(Object.getPrototypeOf(client));
+  expect(() => names.map((name) => typeof members[name])).not.toThrow();
+
+  expect(members["onConnectionManagerState"]).toThrow("Client.onConnectionManagerState is an");
+  expect(() => Reflect.get(client.transaction(), "ops")).toThrow("Transaction.ops is an internal");
+});

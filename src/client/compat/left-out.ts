@@ -1,18 +1,24 @@
 /**
  * Makes members of an original package throw when they are used. Otherwise a program would get
  * `undefined`, which often goes unnoticed: as a flag, it means a persistent node.
- * @param owner names `target` in the message, such as "ACL"
+ *
+ * In both functions, `owner` names `target` in the message, such as "ACL".
  */
-export function leaveOut(target: object, owner: string, names: readonly string[]): void {
+
+/** These methods throw when they are called. A program may still wrap all methods of a class. */
+export function leaveOutMethods(target: object, owner: string, names: readonly string[]): void {
+  for (const name of names) {
+    const value = (): never => fail(owner, name);
+    Object.defineProperty(target, name, { value, writable: true, configurable: true });
+  }
+}
+
+/** These members throw when they are read. */
+export function leaveOutFields(target: object, owner: string, names: readonly string[]): void {
   for (const name of names) {
     Object.defineProperty(target, name, {
       configurable: true,
-      get() {
-        throw new Error(
-          `${owner}.${name} is an internal part of the original package, and Zoetrope's ` +
-            'replacement does not have it. See the guide "From another client".',
-        );
-      },
+      get: () => fail(owner, name),
 
       // A subclass may use the name for something of its own.
       set(value: unknown) {
@@ -21,4 +27,11 @@ export function leaveOut(target: object, owner: string, names: readonly string[]
       },
     });
   }
+}
+
+function fail(owner: string, name: string): never {
+  throw new Error(
+    `${owner}.${name} is an internal part of the original package, and Zoetrope's ` +
+      'replacement does not have it. See the guide "From another client".',
+  );
 }

@@ -5,7 +5,7 @@
  */
 import type { Acl } from "../../../spec/vocabulary.ts";
 import { type Stat, ZooKeeperError } from "../index.ts";
-import { leaveOut } from "./left-out.ts";
+import { leaveOutMethods } from "./left-out.ts";
 
 /** The permission bits of an `ACL`. */
 export const Permission = { READ: 1, WRITE: 2, CREATE: 4, DELETE: 8, ADMIN: 16, ALL: 31 } as const;
@@ -67,10 +67,10 @@ export class ACL {
 }
 
 // These convert to and from the old client's classes for the wire protocol.
-leaveOut(Id, "Id", ["fromRecord"]);
-leaveOut(Id.prototype, "Id", ["toRecord"]);
-leaveOut(ACL, "ACL", ["fromRecord"]);
-leaveOut(ACL.prototype, "ACL", ["toRecord"]);
+leaveOutMethods(Id, "Id", ["fromRecord"]);
+leaveOutMethods(Id.prototype, "Id", ["toRecord"]);
+leaveOutMethods(ACL, "ACL", ["fromRecord"]);
+leaveOutMethods(ACL.prototype, "ACL", ["toRecord"]);
 
 /** Converts the old client's access control list to this client's. */
 export function toAcl(acls: readonly ACL[]): Acl[] {

@@ -24,7 +24,7 @@ import {
   type ZooKeeperError,
 } from "../index.ts";
 import { childPath } from "../paths.ts";
-import { leaveOut } from "./left-out.ts";
+import { leaveOutFields, leaveOutMethods } from "./left-out.ts";
 import {
   ACL,
   CreateMode,
@@ -196,7 +196,7 @@ export class Client extends EventEmitter {
   /** Not part of the old client's API, but used by other packages (zookeeper-watcher). */
   get connectionManager(): { readonly state: number } {
     const manager = { state: CONNECTION_STATES.get(this.#state) ?? 0 };
-    leaveOut(manager, "connectionManager", OF_CONNECTION_MANAGER);
+    leaveOutFields(manager, "connectionManager", OF_CONNECTION_MANAGER);
     return manager;
   }
 
@@ -573,6 +573,7 @@ class LegacyTransaction {
   /** Programs call `Client.transaction` instead. @internal */
   constructor(client: () => ZooKeeper) {
     this.#client = client;
+    leaveOutFields(this, "Transaction", ["ops", "connectionManager"]);
   }
 
   /** Adds the creation of a node. */
@@ -689,8 +690,14 @@ function copyOf(data: Buffer | null | undefined): Buffer | null {
   return Buffer.from(data);
 }
 
-leaveOut(Client.prototype, "Client", ["onConnectionManagerState"]);
-leaveOut(LegacyTransaction.prototype, "Transaction", ["ops", "connectionManager"]);
+// Programs find the old client's methods with `for … in`, for example to add promises to them.
+for (const { prototype } of [Client, LegacyTransaction]) {
+  for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
+    const isMethod = typeof value === "function" && name !== "constructor";
+    if (isMethod) Object.defineProperty(prototype, name, { enumerable: true });
+  }
+}
+leaveOutMethods(Client.prototype, "Client", ["onConnectionManagerState"]);
 
 /** Parses the arguments `(version, callback)` or `(callback)`. */
 function parseVersionAndCallback<C>([first, second]: readonly unknown[]): [number, C] {

@@ -20,7 +20,7 @@ import {
   type Watcher,
   ZooKeeperError,
 } from "../index.ts";
-import { leaveOut } from "./left-out.ts";
+import { leaveOutFields } from "./left-out.ts";
 import { CONSTANTS, errorText } from "./zookeeper-constants.ts";
 
 /** The options of a client. */
@@ -106,6 +106,7 @@ export class CallbackZooKeeper extends EventEmitter {
   constructor(config?: Config | string) {
     super();
     this.config = typeof config === "string" ? { connect: config } : config;
+    leaveOutFields(this, "ZooKeeper", ["native"]);
   }
 
   /** Sets `logger`: to this function, to one that emits "log", or to none. */
@@ -516,7 +517,6 @@ export class CallbackZooKeeper extends EventEmitter {
 
 // The constants are also static properties, which the class with promises inherits.
 Object.assign(CallbackZooKeeper, CONSTANTS);
-leaveOut(CallbackZooKeeper.prototype, "ZooKeeper", ["native"]);
 
 function clientOptionsOf(config: Config): ClientOptions {
   const { timeout, client_id: id, client_password: password } = config;

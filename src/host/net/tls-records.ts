@@ -6,7 +6,8 @@
  * If more frames came in the same record, those lie in the client's TLS library, and the client
  * waits in vain. Apache ZooKeeper never causes that, because it sends a record for each frame. In
  * Node, that would cost a system call for each frame. But it is enough that the *last* frame of
- * each write has a record of its own: that record keeps the socket readable until its frame is due.
+ * each write has a record of its own. The client's library takes one record at a time from the
+ * socket. So the socket stays readable until the client has taken all earlier frames.
  */
 import type { Writable } from "node:stream";
 import type { Slab } from "../../common/io/slab.ts";
@@ -20,7 +21,7 @@ const LENGTH_PREFIX_BYTES = 4;
 export class RecordWriter {
   readonly #socket: Writable;
 
-  /** How much of the last frame is still to come. */
+  /** How many bytes were missing from the frame with which the previous write has ended. */
   #missingBytes = 0;
 
   constructor(socket: Writable) {
@@ -46,7 +47,7 @@ export class RecordWriter {
 
   /**
    * Has the bytes encrypted one record at a time. So a crowd that reads the same long value shares
-   * its memory, and each client has only one record of its own.
+   * its memory, and needs only 16 KiB more for each client.
    */
   #writeShared(bytes: Buffer): void {
     for (let at = 0; at < bytes.length; at += RECORD_BYTES) {
@@ -55,8 +56,9 @@ export class RecordWriter {
   }
 
   /**
-   * Returns where the last frame begins that begins in these bytes; 0 if none does. A length is
-   * never divided between two writes. The text for a four-letter word looks like one huge frame.
+   * Returns the offset of the last length prefix in these bytes; 0 if there is none. The server
+   * never divides a prefix between two writes. Its text for a four-letter word has no frames, and
+   * looks like the beginning of a huge one.
    */
   #findLastFrame(bytes: Buffer): number {
     let lastFrameAt = 0;

@@ -166,8 +166,8 @@ export class Primary implements Upstream {
     this.#options.logger({
       level: "warn",
       message:
-        "Some TTL nodes will never expire: extendedTypesEnabled is off, or ZooKeeper 3.5.3 has " +
-        "made them. Set extendedTypesEnabled=true, and create the nodes of 3.5.3 again.",
+        "Some TTL nodes will never expire. If extendedTypesEnabled is off, set it to true. " +
+        "Otherwise they date from ZooKeeper 3.5.3: delete them, and create them again.",
       data: { example },
     });
   }
