@@ -23,7 +23,8 @@ def create_secure_client(client, hosts="127.0.0.1:2181", *arguments, **options):
 
     secure_hosts = hosts
     for server in cluster:
-        secure_hosts = secure_hosts.replace(f":{server.client_port}", f":{server.secure_client_port}")
+        plain_port, secure_port = f":{server.client_port}", f":{server.secure_client_port}"
+        secure_hosts = secure_hosts.replace(plain_port, secure_port)
 
     # Some tests give a client addresses at which there is no server.
     if secure_hosts != hosts:
