@@ -85,8 +85,8 @@ export type DiskEffect =
       readonly bytes: readonly Buffer[];
       readonly sync: boolean;
       /** Before writing, extends the file with zeros to this size if it is smaller. */
-      readonly size?: number;
-      readonly requires?: FileRequirement;
+      readonly size?: number | undefined;
+      readonly requires?: FileRequirement | undefined;
     }
   /**
    * Renames atomically. The directory is synced before the answer, but the content of the file is

@@ -13,7 +13,7 @@
  */
 import { constants } from "node:fs";
 import { type FileHandle, open, rename, stat, unlink } from "node:fs/promises";
-import { dirname, join, resolve } from "node:path";
+import { dirname, join, resolve, sep } from "node:path";
 import type { DiskArea, DiskEffect, DiskInput } from "../../common/io/disk-io.ts";
 import { COMMIT_MARK_COPY, COMMIT_MARK_FILE } from "../../server/persistence/commit-mark.ts";
 import { isTemporary } from "../../server/persistence/file-names.ts";
@@ -198,7 +198,8 @@ export class NodeDisk {
     const dir = this.#dirs[effect.area];
     if (effect.type === "disk.list") return dir;
 
-    return join(dir, effect.type === "disk.rename" ? effect.from : effect.file);
+    // Both parts are normalised already, and `join` would take several µs of each flush.
+    return dir + sep + (effect.type === "disk.rename" ? effect.from : effect.file);
   }
 
   // ---- the operations
@@ -356,7 +357,7 @@ export class NodeDisk {
 
   async #rename(path: string, { area, to }: EffectOf<"disk.rename">): Promise<Answer> {
     // Open files are found by their paths, and both paths will refer to something else.
-    const newPath = join(this.#dirs[area], to);
+    const newPath = this.#dirs[area] + sep + to;
     await this.#closeFile(path);
     await this.#closeFile(newPath);
     this.#unsyncedNames.delete(path);

@@ -53,8 +53,8 @@ export interface WriteOptions {
   /** Whether the bytes must be durable before the write is answered. */
   readonly sync: boolean;
   /** Minimum size of the file in bytes afterwards. */
-  readonly size?: number;
-  readonly requires?: FileRequirement;
+  readonly size?: number | undefined;
+  readonly requires?: FileRequirement | undefined;
   /** Whether to wait for free space on a full disk instead of failing. */
   readonly retryOnFullDisk?: boolean;
 }
@@ -149,12 +149,22 @@ export class DiskClient {
     file: string,
     offset: number,
     bytes: readonly Buffer[],
-    { retryOnFullDisk = false, ...options }: WriteOptions,
+    { sync, size, requires, retryOnFullDisk = false }: WriteOptions,
     done: Done,
   ): void {
     // The effect is registered for retries, so it needs its id before `#register` returns that id.
     const id = this.#lastId + 1;
-    const effect: DiskEffect = { type: "disk.write", id, area, file, offset, bytes, ...options };
+    const effect: DiskEffect = {
+      type: "disk.write",
+      id,
+      area,
+      file,
+      offset,
+      bytes,
+      sync,
+      size,
+      requires,
+    };
 
     this.#register("write", area, file, offset, done, retryOnFullDisk ? effect : null);
     this.#effects().push(effect);

@@ -11,6 +11,7 @@
  * (spec/serving/forwarded-write.machine.ts) decides what becomes of a write or a sync, also when
  * the leader changes.
  */
+
 import type { ServerConnectionHot } from "../../../spec/connection/server-connection.machine.ts";
 import type { ForwardedWriteEffect } from "../../../spec/serving/forwarded-write.machine.ts";
 import { assert, required } from "../../common/assert.ts";
@@ -18,6 +19,7 @@ import { UNEXPECTED } from "../../common/charts/compiled-table.ts";
 import type { HandlersOf } from "../../common/charts/hot-handlers.ts";
 import { confirmSync } from "../../common/protocol/confirmed-sync.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
+import { intAt } from "../../common/protocol/jute/jute-reader.ts";
 import { FEATURE_FLAGS_PATH } from "../../common/protocol/keeper.ts";
 import { OpCode, Xid } from "../../common/protocol/opcodes.ts";
 import type { Txn } from "../../common/protocol/txn.ts";
@@ -180,7 +182,7 @@ export class Requests implements Executor {
   }
 
   opOf(bytes: Buffer, start: number): number {
-    const op = bytes.readInt32BE(start + OP_OFFSET);
+    const op = intAt(bytes, start + OP_OFFSET);
     return this.#keeper === null && needsKeeperExtensions(op) ? REFUSED_OP : op;
   }
 
@@ -456,7 +458,7 @@ export class Requests implements Executor {
 
   /** Handles the request whose header and record are `bytes[start, end)`. */
   #handleRequest(connection: ClientConnection, bytes: Buffer, start: number, end: number): void {
-    const xid = bytes.readInt32BE(start);
+    const xid = intAt(bytes, start);
     const op = this.opOf(bytes, start);
     const recordStart = start + REQUEST_HEADER_BYTES;
     connection.dialect ??= this.#dialectOf(connection, op, bytes, recordStart, end);

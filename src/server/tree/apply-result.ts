@@ -7,7 +7,7 @@ import type { Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import type { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import { threshold } from "../../common/threshold.ts";
-import { CLIENT_STAT_WORDS, type DataTree, writeWords } from "./data-tree.ts";
+import { CLIENT_STAT_WORDS, type DataTree } from "./data-tree.ts";
 import type { Znode } from "./store/znode-records.ts";
 
 /**
@@ -45,7 +45,7 @@ export class ApplyResult {
    */
   writeStat(writer: JuteWriter): void {
     if (this.#isCaptured) {
-      writeWords(writer, this.#captured!);
+      writer.ints(this.#captured!);
       return;
     }
 

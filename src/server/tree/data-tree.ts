@@ -341,7 +341,7 @@ export class DataTree {
   /** Writes the Stat that clients see, 68 bytes. */
   writeStat(writer: JuteWriter, node: Znode): void {
     this.fillStat(node, this.#stat);
-    writeWords(writer, this.#stat);
+    writer.ints(this.#stat);
   }
 
   /**
@@ -458,11 +458,6 @@ export class DataTree {
       child = page[at + NEXT_SIBLING] as Znode;
     }
   }
-}
-
-/** Writes each word as a 32-bit integer. */
-export function writeWords(writer: JuteWriter, words: Int32Array): void {
-  for (let i = 0; i < words.length; i++) writer.int(words[i]!);
 }
 
 function orUndefined(node: Znode): Znode | undefined {

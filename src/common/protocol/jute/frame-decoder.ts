@@ -3,7 +3,7 @@
  * in big-endian order.
  */
 import { ChunkQueue } from "./chunk-queue.ts";
-import { JuteError } from "./jute-reader.ts";
+import { intAt, JuteError } from "./jute-reader.ts";
 
 /** Default of `jute.maxbuffer`: the largest frame that a server accepts, in bytes. */
 const DEFAULT_MAX_FRAME_BYTES = 0xfffff;
@@ -82,12 +82,7 @@ export class FrameDecoder {
     if (this.#length < 0) {
       if (!queue.take(LENGTH_PREFIX_BYTES)) return false;
 
-      const { bytes, start } = queue;
-      const length =
-        (bytes[start]! << 24) |
-        (bytes[start + 1]! << 16) |
-        (bytes[start + 2]! << 8) |
-        bytes[start + 3]!;
+      const length = intAt(queue.bytes, queue.start);
       if (length < 0 || length > this.limit) {
         this.#failure = new JuteError(
           "BAD_LENGTH",

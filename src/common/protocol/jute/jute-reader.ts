@@ -89,9 +89,7 @@ export class JuteReader {
 
   /** 32 bits, signed. */
   int(): number {
-    const at = this.#advance(4);
-    const bytes = this.#bytes;
-    return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
+    return intAt(this.#bytes, this.#advance(4));
   }
 
   /**
@@ -233,4 +231,12 @@ export class JuteReader {
     this.#offset = at + size;
     return at;
   }
+}
+
+/**
+ * Reads 32 bits, signed and big endian. The caller has checked that they are there, so this is
+ * faster than `Buffer.readInt32BE`.
+ */
+export function intAt(bytes: Buffer, at: number): number {
+  return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
 }

@@ -74,6 +74,17 @@ export class JuteWriter {
     this.#at += 4;
   }
 
+  /** Each value as by `int`. This is faster, because it checks for room only once. */
+  ints(values: Int32Array): void {
+    const { length } = values;
+    this.#reserve(4 * length);
+
+    const view = this.#view;
+    const at = this.#at;
+    for (let i = 0; i < length; i++) view.setInt32(at + 4 * i, values[i]!);
+    this.#at = at + 4 * length;
+  }
+
   /** A safe integer as 64 bits. */
   long(value: number): void {
     assert(Number.isSafeInteger(value), "A long on the wire is a safe integer.");

@@ -3,7 +3,9 @@
  * of the client whose request a learner forwards to the leader. On the wire it is a count, followed
  * by two length-prefixed texts for each identity.
  */
+
 import type { Id } from "../../../../spec/vocabulary.ts";
+import { intAt } from "../jute/jute-reader.ts";
 
 /** Longer schemes and ids are rare, and are left to the decoder, which checks their limits. */
 const MAX_TEXT_BYTES = 256;
@@ -52,16 +54,6 @@ export class IdListMemo {
     this.#last = { bytes: Buffer.from(bytes.subarray(at, to)), decoded };
     return decoded;
   }
-}
-
-/** Reads 32 bits, signed and big endian. The caller has checked that they are there. */
-export function intAt(bytes: Buffer, at: number): number {
-  return (
-    ((bytes[at] as number) << 24) |
-    ((bytes[at + 1] as number) << 16) |
-    ((bytes[at + 2] as number) << 8) |
-    (bytes[at + 3] as number)
-  );
 }
 
 /** Decodes `count` ids whose lengths have been checked. */

@@ -9,9 +9,9 @@
 import type { Id, SessionId, Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../assert.ts";
 import { ChunkQueue } from "../jute/chunk-queue.ts";
-import { JuteError, JuteReader } from "../jute/jute-reader.ts";
+import { intAt, JuteError, JuteReader } from "../jute/jute-reader.ts";
 import type { JuteWriter } from "../jute/jute-writer.ts";
-import { IdListMemo, intAt, NO_IDS } from "./id-list-memo.ts";
+import { IdListMemo, NO_IDS } from "./id-list-memo.ts";
 
 /**
  * The packet types of Leader.java. Each comment gives the direction (L is the leader, F a follower,

@@ -331,9 +331,9 @@ export class LogWriter {
     const options: WriteOptions = {
       sync: config.forceSync,
       retryOnFullDisk: true,
-      ...this.#preallocate(),
+      size: this.#preallocate(),
       // A log that has this name already holds txns that this server does not know of.
-      ...(beginsFile && { requires: "new" }),
+      requires: beginsFile ? "new" : undefined,
     };
     disk.write("log", name, offset, bytes, options, (failure) => {
       if (failure === null) {
@@ -354,21 +354,21 @@ export class LogWriter {
     }
 
     const group = this.#gathering;
-    this.#gathering = { ...emptyGroup(), bytes: this.#spare ?? EMPTY };
+    this.#gathering = emptyGroup(this.#spare ?? EMPTY);
     this.#spare = null;
     return group;
   }
 
   /**
    * Extends the file in large steps, so that a sync need not also store a new file size each time.
-   * @returns the option for the next write; undefined if enough padding is left
+   * @returns the size of the file after the next write; undefined if enough padding is left
    */
-  #preallocate(): { size: number } | undefined {
+  #preallocate(): number | undefined {
     const { preAllocSizeBytes } = this.#options.config;
     if (preAllocSizeBytes === 0 || this.#end + MIN_PADDING_BYTES < this.#size) return undefined;
 
     this.#size = this.#end + preAllocSizeBytes;
-    return { size: this.#size };
+    return this.#size;
   }
 
   #groupWritten(group: Group, sinceMs: number, file: string): void {
@@ -446,6 +446,6 @@ export class LogWriter {
 
 const EMPTY = Buffer.alloc(0);
 
-function emptyGroup(): Group {
-  return { bytes: EMPTY, used: 0, txns: 0, firstZxid: NO_ZXID, lastZxid: NO_ZXID };
+function emptyGroup(bytes: Buffer = EMPTY): Group {
+  return { bytes, used: 0, txns: 0, firstZxid: NO_ZXID, lastZxid: NO_ZXID };
 }

@@ -214,9 +214,13 @@ export class Connections {
     mustHold: (connection: ClientConnection) => boolean,
     maxConnections = FLUSHES_PER_TURN.value,
   ): number {
-    const withOutput = this.#heldBack.concat(this.outbox.dirty.splice(0));
-    this.#heldBack = [];
     this.hasOutputLeft = false;
+    if (this.#heldBack.length === 0 && this.outbox.dirty.length === 0) return 0;
+
+    const withOutput = this.#heldBack;
+    this.#heldBack = [];
+    for (const connection of this.outbox.dirty) withOutput.push(connection);
+    this.outbox.dirty.length = 0;
 
     let flushed = 0;
     let heldBytes = 0;

@@ -3,7 +3,7 @@
  * bytes can ask for gigabytes. The scheduler uses the estimates to recognize small reads, and to
  * limit those that wait for a write. `Reads` uses them to refuse a multiRead that is too large.
  */
-import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
+import { intAt, JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { keeperReadTypes } from "../../../common/protocol/keeper.ts";
 import { readOpType } from "../../../common/protocol/multi.ts";
 import { KeeperOpCode, OpCode } from "../../../common/protocol/opcodes.ts";
@@ -78,7 +78,7 @@ export function answerBytes(
 
   // The record begins with the path. An invalid one is answered with an error, which is small.
   const pathStart = at + LENGTH_BYTES;
-  const pathEnd = pathStart + bytes.readInt32BE(at);
+  const pathEnd = pathStart + intAt(bytes, at);
   if (pathEnd < pathStart || pathEnd > end) return SMALL_REPLY_BYTES;
 
   const node = tree.getByBytes(bytes, pathStart, pathEnd);

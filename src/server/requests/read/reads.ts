@@ -8,7 +8,7 @@
  * exists create no strings or objects unless they set a watch.
  */
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
-import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
+import { intAt, JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import type { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { KeeperRequests, ListKind } from "../../../common/protocol/keeper.ts";
 import { writeMultiEnd, writeMultiHeader } from "../../../common/protocol/multi.ts";
@@ -232,12 +232,12 @@ export class Reads {
     let at = start;
     let frames = 0;
     for (; frames < READS_PER_GROUP && end - at >= PATH_OFFSET; frames++) {
-      const frameEnd = at + LENGTH_PREFIX_BYTES + bytes.readInt32BE(at);
+      const frameEnd = at + LENGTH_PREFIX_BYTES + intAt(bytes, at);
       if (frameEnd <= at || frameEnd > end) break;
 
-      if (startsWithPath(bytes.readInt32BE(at + OP_OFFSET))) {
+      if (startsWithPath(intAt(bytes, at + OP_OFFSET))) {
         const pathStart = at + PATH_OFFSET;
-        const pathEnd = pathStart + bytes.readInt32BE(at + PATH_LENGTH_OFFSET);
+        const pathEnd = pathStart + intAt(bytes, at + PATH_LENGTH_OFFSET);
         const isValid = pathEnd >= pathStart && pathEnd <= frameEnd;
         if (isValid) warmer.announce(bytes, pathStart, pathEnd);
       }

@@ -561,13 +561,17 @@ export class ZnodeStore extends ZnodeRecords {
    */
   #hasPath(node: Znode, bytes: Uint8Array, end: number): boolean {
     let at = end;
-    for (let here = node; here !== ROOT; here = this.word(here, PARENT) as Znode) {
-      const length = this.word(here, NAME_LENGTH);
+    for (let here = node; here !== ROOT; ) {
+      const page = this.page(here);
+      const record = this.at(here);
+
+      const length = page[record + NAME_LENGTH]!;
       at -= length;
-      if (!this.#hasName(this.word(here, CELL), length, bytes, at)) return false;
+      if (!this.#hasName(page[record + CELL]!, length, bytes, at)) return false;
 
       at--;
       if (bytes[at] !== SLASH) return false;
+      here = page[record + PARENT]! as Znode;
     }
     return true;
   }
