@@ -1,19 +1,17 @@
 /**
  * `npm run bench`, which has these modes:
  * - compare (the default): is the working tree slower than the recorded baseline?
- * - record: makes a commit the new baseline.
+ * - record: adds a commit to the history, whose newest commit is the baseline.
  * - measure: prints tables of throughput and latency, also beside Apache ZooKeeper.
  * - connect: puts load on servers that are already running.
  * - clients: compares client libraries.
- * - history, publish: show earlier results, or write one into the documentation.
+ * - publish: writes a result into the documentation.
  */
 import { runTool } from "../src/cli/command-line.ts";
 import { measureClients } from "./clients/compare-clients.ts";
 import { compareRevisions, recordRevision } from "./comparison/command.ts";
-import { formatTrend, readHistory } from "./comparison/history.ts";
 import { measure } from "./measure.ts";
 import { benchOptions, command } from "./options.ts";
-import { HISTORY } from "./paths.ts";
 import { publish } from "./report/publish.ts";
 import { measureRunning } from "./running-ensemble.ts";
 
@@ -39,9 +37,6 @@ await runTool(command, (given) => {
       return measure(options);
     case "clients":
       return measureClients(options);
-    case "history":
-      console.log(formatTrend(readHistory(HISTORY)));
-      return 0;
     case "publish":
       publish(options.file);
       return 0;

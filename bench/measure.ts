@@ -79,14 +79,14 @@ export async function writeResult(
 
 /** Our system, followed by the one that `--peer` names, if any. */
 function systemsOf(
-  { peer, serverBuild, plantedSlowdown, tls }: MeasureOptions,
+  { peer, serverBuild, slowdown, tls }: MeasureOptions,
   profileDir: string | null,
 ): System[] {
   const ours = zoetrope(CHECKOUT, {
     name: OURS,
     profileDir,
     build: serverBuild,
-    plantedPercent: plantedSlowdown,
+    slowdown,
   });
   if (peer === null) return [ours];
   if (peer !== "zookeeper") return [ours, zoetrope(peer, { name: "peer" })];

@@ -9,20 +9,24 @@ import {
   positive,
   UsageError,
 } from "../src/cli/command-line.ts";
+import { MINUTES } from "./comparison/compare.ts";
+import { HEADLINE_LOADS, LOAD_NAMES, type LoadName } from "./comparison/loads.ts";
 import { SETS, type SetName } from "./scenarios.ts";
+import { SLOWDOWN_NAMES, type SlowdownName } from "./slowdowns/catalogue.ts";
 
-/** Compares two revisions side by side. */
+/** Compares two revisions. */
 export interface CompareOptions {
   readonly kind: "compare";
 
   /** The revision to compare with; null for the recorded baseline. */
   readonly against: string | null;
 
+  readonly loads: readonly LoadName[];
   readonly minutes: number;
   readonly out: string | null;
   readonly dataDir: string | null;
   readonly serverBuild: string | null;
-  readonly plantedSlowdown: number;
+  readonly slowdown: SlowdownName | null;
 }
 
 /** Measures a commit and adds it to the recorded ones. */
@@ -30,7 +34,7 @@ export interface RecordOptions {
   readonly kind: "record";
   readonly revision: string;
 
-  /** Why the commit may cost more than the baseline; "" if it must not. */
+  /** Why the commit may be worse than the reference; "" if it must not. */
   readonly reason: string;
 
   readonly minutes: number;
@@ -65,8 +69,8 @@ export interface MeasureOptions {
   /** The build that our servers run; null for that of this checkout. */
   readonly serverBuild: string | null;
 
-  /** Percentage of additional CPU time per request that our servers waste. */
-  readonly plantedSlowdown: number;
+  /** The slowdown that is planted in our servers; null for none. */
+  readonly slowdown: SlowdownName | null;
 
   /** Whether to measure only the limit of the load generator itself. */
   readonly generatorCheck: boolean;
@@ -94,7 +98,6 @@ export type BenchOptions =
   | RecordOptions
   | MeasureOptions
   | ClientsOptions
-  | { readonly kind: "history" }
   | { readonly kind: "publish"; readonly file: string };
 
 /** The options that need servers which the bench starts itself. */
@@ -103,24 +106,21 @@ const OWN_SERVERS = ["set", "goals", "peer", "profile", "tls", "generatorCheck"]
 /** The options that ask for a measurement of speed instead of a comparison of revisions. */
 const MEASURING = [...OWN_SERVERS, "only", "rounds", "seconds", "connect"];
 
-/** With the time that npm and the compiler need, a comparison takes about five minutes. */
-const MINUTES = 4.5;
-
 export const command = commandLine(
   "npm run bench --",
-  `Without options: shows whether read-heavy throughput, p99 latency or the CPU time of a request
-  has changed since the recorded commit, which is built and run beside the working tree. Takes
-  about five minutes.
+  `Without options: shows whether throughput, latency or the round trip of a read-heavy load has
+  changed since the last recorded commit. That commit is built, and its servers run in turns with
+  those of the working tree. Takes up to five minutes, and needs a machine that does nothing else.
 
-  Exit code: 1 if something is confirmed to be slower. An undecided result is no failure.`,
+  Exit code: 1 if something is confirmed to be worse. An undecided result is no failure.`,
 )
   .option("--out <file>", "file for the results as JSON; the page is written next to it")
   .option("--data <dir>", "directory for the servers' data")
   .option("--server-build <dir>", "run Zoetrope servers from this build instead of build/")
-  .option(
-    "--planted-slowdown <p>",
-    "make Zoetrope servers use p % more CPU time, to test the detection",
-    positive,
+  .addOption(
+    new Option("--planted-slowdown <name>", "slow Zoetrope's servers down, to test the bench")
+      .choices(SLOWDOWN_NAMES)
+      .conflicts("serverBuild"),
   )
   .optionsGroup("To compare with another commit:")
   .addOption(
@@ -129,7 +129,15 @@ export const command = commandLine(
     ),
   )
   .addOption(
-    new Option("--minutes <m>", "time for measuring; building a revision is not counted")
+    new Option(
+      "--loads <names...>",
+      `the loads to compare, instead of ${HEADLINE_LOADS.join(", ")}`,
+    )
+      .choices(LOAD_NAMES)
+      .conflicts(MEASURING),
+  )
+  .addOption(
+    new Option("--minutes <m>", "the longest time for measuring, without building a revision")
       .argParser(positive)
       .default(MINUTES)
       .conflicts(MEASURING),
@@ -137,11 +145,11 @@ export const command = commandLine(
   .addOption(
     new Option(
       "--record [revision]",
-      "measure HEAD or this commit, and add it to bench/baseline.json as the " +
-        "baseline of later comparisons",
-    ).conflicts([...MEASURING, "against", "out", "serverBuild", "plantedSlowdown"]),
+      "measure HEAD or this commit beside the fixed reference, and add it to the history in " +
+        "bench/baseline.json. Later comparisons are made with the newest commit there",
+    ).conflicts([...MEASURING, "against", "loads", "out", "serverBuild", "plantedSlowdown"]),
   )
-  .option("--reason <text>", "with --record: why the commit may cost more than earlier ones")
+  .option("--reason <text>", "with --record: why the commit may be worse than the reference")
   .optionsGroup("To measure speed, with tables and a page with plots:")
   .addOption(
     new Option(
@@ -185,7 +193,6 @@ export const command = commandLine(
       "kazoo. The npm packages are installed into runs/bench/clients first. It takes --rounds, " +
       "and --peer zookeeper for Apache's server",
   )
-  .option("--history", "show how the results of the comparisons on this machine have changed")
   .option(
     "--publish <file>",
     "write the tables of a run with --goals --peer zookeeper into README.md and " +
@@ -207,10 +214,6 @@ const LENGTHS: Readonly<Record<SetName | "only", readonly [rounds: number, secon
 
 /** Decides what is asked for, and fills in the defaults that depend on other options. */
 export function benchOptions(given: OptionsOf<typeof command>): BenchOptions {
-  if (given.history) {
-    refuseOthers("history");
-    return { kind: "history" };
-  }
   if (given.publish !== undefined) {
     refuseOthers("publish");
     return { kind: "publish", file: given.publish };
@@ -224,7 +227,7 @@ export function benchOptions(given: OptionsOf<typeof command>): BenchOptions {
     return { kind: "clients", rounds, onApache: peer !== undefined };
   }
 
-  const { out = null, data: dataDir = null, serverBuild = null, plantedSlowdown = 0 } = given;
+  const { out = null, data: dataDir = null, serverBuild = null } = given;
 
   if (given.record !== undefined) {
     return {
@@ -237,9 +240,10 @@ export function benchOptions(given: OptionsOf<typeof command>): BenchOptions {
   }
   if (given.reason !== undefined) throw new UsageError("--reason needs --record.");
 
-  const common = { out, dataDir, serverBuild, plantedSlowdown };
+  const common = { out, dataDir, serverBuild, slowdown: given.plantedSlowdown ?? null };
   if (!MEASURING.some((name) => name in given)) {
-    return { kind: "compare", against: given.against ?? null, minutes: given.minutes, ...common };
+    const { against = null, loads = HEADLINE_LOADS, minutes } = given;
+    return { kind: "compare", against, loads: [...new Set(loads)], minutes, ...common };
   }
 
   const { peer = null, profile = false, tls = false, generatorCheck = false } = given;

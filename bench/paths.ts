@@ -6,11 +6,8 @@ import { inCheckout } from "../harness/checkout.ts";
 export const CHECKOUT = inCheckout(".");
 export const RESULTS = join(CHECKOUT, "runs", "bench");
 
-/** The recorded commits, of which the last is the one that others are compared with. */
+/** The recorded commits, and the reference beside which they were measured. */
 export const BASELINE = join(CHECKOUT, "bench", "baseline.json");
-
-/** All comparisons made here, one line of JSON each. */
-export const HISTORY = join(RESULTS, "history.jsonl");
 
 /** Other revisions, each checked out and built in its own folder. */
 export const REVISIONS = join(RESULTS, "revisions");

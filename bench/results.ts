@@ -1,6 +1,5 @@
 /**
- * The schemas of the files that `npm run bench` writes: results, comparisons, their history, and
- * the baseline.
+ * The schemas of the files that `npm run bench` writes: results, comparisons and the baseline.
  *
  * A scenario is either a steady load or an event, such as a start or a failover. A system is a kind
  * of servers, such as Zoetrope or Apache ZooKeeper. A figure is one named number.
@@ -148,55 +147,33 @@ export const BenchResult = S.Struct({
 });
 export type BenchResult = typeof BenchResult.Type;
 
-/** One figure, measured on two revisions. */
+/** A change, of which 0.1 means a tenth more than before, and its 95 % confidence interval. */
+const Estimate = S.Struct({ change: Quantity, low: Quantity, high: Quantity });
+export type Estimate = typeof Estimate.Type;
+
+const Verdict = S.Literal("worse", "better", "unchanged", "undecided");
+export type Verdict = typeof Verdict.Type;
+
+/** One figure, measured on two revisions (comparison/figures.ts). */
 const Change = S.Struct({
   name: S.String,
+  group: S.String,
+  unit: Unit,
 
-  /**
-   * The value, such as µs per request. `before` is the median of the other revision, and `now` is
-   * that value with the estimated change applied.
-   */
+  /** `before` is the other revision's median, and `now` is that value with the change applied. */
   now: Quantity,
   before: Quantity,
-  unit: S.Literal("µs", "ms", "bytes", "/s"),
+  ...Estimate.fields,
 
-  /** 0.1 means a tenth more than before. */
-  change: Quantity,
+  verdict: Verdict,
 
-  /** Standard error of the logarithm of the change; not finite if it was not measured. */
-  error: Quantity,
+  /** Why the verdict is "undecided", in whole sentences; null for all other verdicts. */
+  doubt: S.NullOr(S.String),
 
-  verdict: S.Literal("slower", "faster", "same", "undecided"),
-
-  /** The change and its error in each pass, which has servers of its own. Oldest first. */
-  passes: S.Array(S.Struct({ change: Quantity, error: Quantity })),
+  /** now / before in each pass, oldest first. */
+  ratios: S.Array(Quantity),
 });
 export type Change = typeof Change.Type;
-
-/** One figure beside the recorded commit at which it was best (comparison/drift.ts). */
-const Drift = S.Struct({
-  ...Change.pick("name", "change", "error").fields,
-
-  /** The hash of that commit. */
-  best: S.String,
-
-  /** Whether it seems worse than the recorded reasons cover. */
-  isUnexplained: S.Boolean,
-
-  /** The hash of the commit with which a direct comparison would confirm that. */
-  since: S.String,
-});
-export type Drift = typeof Drift.Type;
-
-/** A revision under a read-heavy load (comparison/speed.ts). */
-const Speed = S.Struct({
-  revision: S.String,
-  machine: Machine,
-  operationsPerSecond: Quantity,
-  p50Micros: Quantity,
-  p99Micros: Quantity,
-});
-export type Speed = typeof Speed.Type;
 
 /** The file of a comparison of two revisions. */
 export const Comparison = S.Struct({
@@ -205,47 +182,30 @@ export const Comparison = S.Struct({
   now: S.String,
   before: S.String,
   changes: S.Array(Change),
-
-  /** Empty if the other revision is not the last recorded one. */
-  drifts: S.Array(Drift),
 });
+export type Comparison = typeof Comparison.Type;
 
-/** A line in the history of comparisons. */
-export const HistoryEntry = S.Struct({
-  date: S.String,
-  revision: S.String,
-
-  /** The other revision. Changes against different revisions are not shown together. */
-  against: S.String,
-
-  /** By figure: 0.1 means a tenth more than the other revision. */
-  changes: S.Record({ key: S.String, value: Quantity }),
-});
-export type HistoryEntry = typeof HistoryEntry.Type;
-
-/** A commit that was made the baseline with `--record`. */
+/** A commit that was measured with `--record`. */
 const RecordedCommit = S.Struct({
-  ...Speed.fields,
+  /** The full hash. */
+  revision: S.String,
   committed: S.String,
+  machine: Machine,
 
-  /**
-   * Its figures beside those of the recorded commit before it. A figure that is missing counts as
-   * unchanged.
-   */
-  changes: S.Array(Change.pick("name", "change", "error")),
+  /** Its figures beside those of the reference. */
+  changes: S.Array(Change.pick("name", "verdict", "change", "low", "high")),
 
-  /** The figures that have become worse with it, and why that was accepted. */
-  worse: S.optionalWith(S.Struct({ names: S.Array(S.String), reason: S.NonEmptyTrimmedString }), {
-    exact: true,
-  }),
-
-  /** The figures that seem worse by `changes`, although no measurement has confirmed it. */
-  unconfirmed: S.optionalWith(S.Array(S.String), { exact: true }),
+  /** Why it was accepted although it is worse than the reference. */
+  reason: S.optionalWith(S.NonEmptyTrimmedString, { exact: true }),
 });
+export type RecordedCommit = typeof RecordedCommit.Type;
 
-/**
- * The recorded commits, oldest first, with full hashes. The last is the one that others are
- * compared with.
- */
-export const Baseline = S.Struct({ recorded: S.Array(RecordedCommit) });
-export type Recorded = (typeof Baseline.Type)["recorded"];
+/** The file bench/baseline.json. */
+export const Baseline = S.Struct({
+  /** The full hash of the commit beside which all recorded ones were measured. */
+  reference: S.String,
+
+  /** Oldest first. `npm run bench` compares the working tree with the last. */
+  recorded: S.Array(RecordedCommit),
+});
+export type Baseline = typeof Baseline.Type;

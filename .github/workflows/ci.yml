@@ -46,7 +46,8 @@ jobs:
         # The oldest supported version, and the LTS lines.
         node: ["20.19", "22", "24", "26"]
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    # At night, slowdowns makes 14 comparisons of up to five minutes each.
+    timeout-minutes: ${{ matrix.part == 'slowdowns' && 90 || 45 }}
     # Some of the night's cases are known to miss their goal (docs/evidence/benchmarks.md). They
     # must not hide a failure of another check.
     continue-on-error: ${{ github.event_name == 'schedule' && matrix.part == 'crowds' }}

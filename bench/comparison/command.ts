@@ -1,203 +1,124 @@
 /**
  * The two modes of `npm run bench` that compare revisions. Without options, or with `--against`, it
- * checks whether the working tree is slower than another revision. With `--record`, it makes a
- * commit the new baseline.
- *
- * bench/baseline.json lists the recorded commits, and the last of them is the baseline. A figure is
- * one measured number, such as the throughput or the CPU time of a getData. Its drift is its change
- * over several recorded commits.
+ * checks whether the working tree is slower than another revision. With `--record`, it adds a
+ * commit to bench/baseline.json, whose newest commit is the baseline of later comparisons.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { UsageError } from "../../src/cli/command-line.ts";
 import { readJsonFile, writeJsonFile } from "../../src/cli/json-files.ts";
 import type { CompareOptions, RecordOptions } from "../options.ts";
-import { BASELINE, CHECKOUT, HISTORY, resultFile } from "../paths.ts";
-import { Countdown } from "../report/progress.ts";
-import { Baseline, type Change, Comparison, type Drift, thisMachine } from "../results.ts";
-import { revision, type System, zoetrope } from "../systems/system.ts";
-import { compare, roundOf } from "./compare.ts";
-import { driftsOf, worseFigures } from "./drift.ts";
-import { appendHistory, entryOf } from "./history.ts";
-import type { Sides } from "./in-turns.ts";
-import { READ_HEAVY_LOAD } from "./read-heavy.ts";
+import { BASELINE, CHECKOUT, resultFile } from "../paths.ts";
+import { Baseline, Comparison, thisMachine } from "../results.ts";
+import { zoetrope } from "../systems/system.ts";
+import { unexplained, withCommit } from "./baseline.ts";
+import { compare } from "./compare.ts";
+import { HEADLINE_LOADS } from "./loads.ts";
+import { describeLoad, isBusy, measureFreeShare } from "./machine.ts";
 import { exitCodeOf, resultText } from "./report.ts";
 import { buildRevision } from "./revision.ts";
-import { speedOf } from "./speed.ts";
-
-const MS_PER_MINUTE = 60_000;
 
 /**
  * Compares the working tree with another revision, prints the result and writes it as JSON and
  * HTML.
- * @returns the exit code: 1 if something is confirmed to be slower
+ * @returns the exit code: 1 if something is confirmed to be worse
  */
 export async function compareRevisions(options: CompareOptions): Promise<number> {
-  const { against, serverBuild, plantedSlowdown } = options;
+  const { against, serverBuild, slowdown } = options;
+  const baseline = readJsonFile(Baseline, BASELINE);
+  const date = new Date().toISOString();
+  const out = resultFile(options.out, date);
 
-  const { recorded } = readJsonFile(Baseline, BASELINE);
-  const other = against ?? recorded.at(-1)?.revision;
-  if (other === undefined) {
-    throw new UsageError(`${BASELINE} has no commit: npm run bench -- --record adds one.`);
+  const freeShare = await measureFreeShare();
+  if (isBusy(freeShare)) {
+    announce(
+      `This machine is too busy: ${describeLoad(freeShare)}. If it stays so, the bench ` +
+        'can still find a large slowdown, but will not call the speed "unchanged".',
+    );
   }
 
-  const before = buildRevision(other, announce);
-  const date = new Date().toISOString();
+  const revision = against ?? baseline.recorded.at(-1)?.revision ?? baseline.reference;
+  const other = buildRevision(revision, announce);
 
-  // The launcher starts a bundle. If one side runs without its launcher, the
-  // other must do so too.
-  const isDirect = serverBuild !== null || plantedSlowdown > 0;
+  // The launcher starts a bundle. If one side runs without its launcher, the other must do so too.
+  const isDirect = serverBuild !== null || slowdown !== null;
   const build = (directory: string): string | null => (isDirect ? join(directory, "build") : null);
-  const ours = zoetrope(CHECKOUT, {
-    name: "now",
-    probe: false,
-    build: serverBuild ?? build(CHECKOUT),
-    plantedPercent: plantedSlowdown,
-  });
-  const theirs = zoetrope(before.directory, {
-    name: "before",
-    probe: false,
-    build: build(before.directory),
-  });
+  const now = zoetrope(CHECKOUT, { probe: false, build: serverBuild ?? build(CHECKOUT), slowdown });
+  const before = zoetrope(other.directory, { probe: false, build: build(other.directory) });
 
-  const changes = await compareInTime({ now: ours, before: theirs }, options);
+  const { changes } = await compare({ now, before }, options);
+  say(`${resultText(changes)}\n\nnow:    ${now.title}\nbefore: ${other.title}`);
 
-  // The recorded changes lead up to the baseline, so they continue only a comparison with it.
-  const drifts = before.commit === recorded.at(-1)?.revision ? driftsOf(changes, recorded) : [];
-  say(resultText(changes, drifts));
-  say(`\nnow:    ${ours.title}\nbefore: ${before.title}\nload:   ${READ_HEAVY_LOAD}`);
-
-  const out = resultFile(options.out, date);
   const html = out.replace(/(\.json)?$/, ".html");
-  const comparison = {
-    date,
-    machine: thisMachine(),
-    now: ours.title,
-    before: before.title,
-    changes,
-    drifts,
-  };
+  const comparison = { date, machine: thisMachine(), now: now.title, before: other.title, changes };
   writeJsonFile(Comparison, out, comparison, 1);
   const { comparisonPage } = await import("./comparison-page.tsx");
-  writeFileSync(html, comparisonPage(comparison, recorded));
-
-  // Runs with another build or a planted slowdown say nothing about the working tree.
-  if (!isDirect) {
-    const run = { date, revision: revision(CHECKOUT), against: before.title };
-    appendHistory(HISTORY, entryOf(changes, run));
-  }
+  writeFileSync(html, comparisonPage(comparison, baseline));
 
   say(`\nWritten: ${out}\n         ${html}`);
   return exitCodeOf(changes);
 }
 
 /**
- * Compares a commit with the last recorded one, and makes it the baseline.
+ * Compares a commit with the reference, and adds it to the recorded ones.
  * @returns the exit code: 1 if the commit is confirmed to be worse and no reason was given
+ * @throws UsageError if the machine is busy
  */
 export async function recordRevision(options: RecordOptions): Promise<number> {
-  const { revision, reason, dataDir } = options;
+  const { revision, reason } = options;
+  const { reference, recorded } = readJsonFile(Baseline, BASELINE);
+  refuseIfBusy(await measureFreeShare());
+
   const { directory, commit, committed } = buildRevision(revision, announce);
-  const { recorded } = readJsonFile(Baseline, BASELINE);
-  const earlier = recorded.filter((entry) => entry.revision !== commit);
-  const last = earlier.at(-1);
-  if (last !== undefined && last.committed > committed) {
-    throw new UsageError(
-      `${revision} is older than the last recorded commit, ${last.revision.slice(0, 12)}.`,
-    );
-  }
+  const other = buildRevision(reference, announce);
+  const now = zoetrope(directory, { probe: false });
+  const before = zoetrope(other.directory, { probe: false });
 
-  const now = zoetrope(directory, { name: "commit", probe: false });
-  const speed = await speedOf(now, commit, dataDir);
-  const measured = last ? await compareInTime({ now, before: built(last.revision) }, options) : [];
-  if (last) say(`\n${resultText(measured, driftsOf(measured, earlier))}\n`);
-
-  const changes = measured.map(({ name, change, error }) => ({
-    name,
-    change: rounded(change),
-    error: rounded(error),
-  }));
-  const results = [
-    speed.operationsPerSecond,
-    speed.p99Micros,
-    ...changes.map(({ error }) => error),
-  ];
-  if (!results.every(Number.isFinite)) {
-    throw new UsageError(
-      `${revision} could not be measured, and is not recorded. --minutes gives it more time.`,
-    );
-  }
-
-  // All later comparisons accept the baseline's figures, so a worse one needs a stated reason.
-  const slower = slowerOf(measured);
-  const suspected = driftsOf(changes, earlier).filter(
-    ({ name, isUnexplained }) => isUnexplained && !slower.includes(name),
+  const { changes, freeShare } = await compare(
+    { now, before },
+    { ...options, loads: HEADLINE_LOADS },
   );
-  const names = [...slower, ...(await confirmDrifts(suspected, now, options))];
+  say(`${resultText(changes)}\n\nbefore: the reference, ${other.title}\n`);
+  refuseIfBusy(freeShare);
+
+  // Later comparisons accept the speed of the baseline, so a worse one needs a stated reason.
+  const earlier = recorded.filter((entry) => entry.committed < committed);
+  const names = unexplained(changes, earlier).map(({ name }) => name);
   if (names.length > 0 && reason === "") {
     say(
-      `Not recorded, because these are worse: ${names.join("; ")}. ` +
+      `Not recorded, because these are worse than the reference: ${names.join("; ")}. ` +
         "If that is intended, say why with --reason.",
     );
     return 1;
   }
 
-  const unconfirmed = worseFigures(changes, earlier).filter((name) => !names.includes(name));
   const entry = {
-    ...speed,
+    revision: commit,
     committed,
-    changes,
-    ...(names.length > 0 && { worse: { names, reason } }),
-    ...(unconfirmed.length > 0 && { unconfirmed }),
+    machine: thisMachine(),
+    changes: changes.map(({ name, verdict, change, low, high }) => ({
+      name,
+      verdict,
+      change: rounded(change),
+      low: rounded(low),
+      high: rounded(high),
+    })),
+    ...(reason !== "" && { reason }),
   };
-  writeJsonFile(Baseline, BASELINE, { recorded: [...earlier, entry] });
-  say(`Written: ${BASELINE}. npm run bench compares with ${commit.slice(0, 12)} from now on.`);
+  const all = withCommit(recorded, entry);
+  writeJsonFile(Baseline, BASELINE, { reference, recorded: all });
+
+  say(`Written: ${BASELINE}. npm run bench compares with ${all.at(-1)?.revision.slice(0, 8)}.`);
   return 0;
 }
 
-/**
- * Measures each suspected drift directly, against the commit at which it began.
- * @returns the names of the figures that are confirmed to be worse
- */
-async function confirmDrifts(
-  suspected: readonly Drift[],
-  now: System,
-  options: RecordOptions,
-): Promise<string[]> {
-  const confirmed: string[] = [];
-  for (const commit of new Set(suspected.map(({ since }) => since))) {
-    const names = suspected.filter(({ since }) => since === commit).map(({ name }) => name);
-    announce(`Measuring a possible drift since ${commit.slice(0, 7)}: ${names.join("; ")}`);
+function refuseIfBusy(freeShare: number): void {
+  if (!isBusy(freeShare)) return;
 
-    const changes = await compareInTime({ now, before: built(commit) }, options, names);
-    say(`${resultText(changes, [])}\n`);
-    confirmed.push(...slowerOf(changes));
-  }
-  return confirmed;
-}
-
-/** Compares all figures, or `only` some, within the time limit. Shows one progress bar. */
-async function compareInTime(
-  sides: Sides,
-  { minutes, dataDir }: CompareOptions | RecordOptions,
-  only?: readonly string[],
-): Promise<Change[]> {
-  using countdown = new Countdown(minutes * MS_PER_MINUTE);
-  return await compare(roundOf(sides, dataDir), {
-    nowMs: () => performance.now(),
-    endMs: countdown.endMs,
-    onPass: (title) => countdown.beginStep(title),
-    ...(only && { only }),
-  });
-}
-
-/** The servers of an earlier commit, which is built if necessary. */
-function built(commit: string): System {
-  return zoetrope(buildRevision(commit, announce).directory, { name: "before", probe: false });
-}
-
-function slowerOf(changes: readonly Change[]): string[] {
-  return changes.filter(({ verdict }) => verdict === "slower").map(({ name }) => name);
+  throw new UsageError(
+    `Nothing is recorded, because this machine is too busy: ${describeLoad(freeShare)}. ` +
+      "Repeat the command on a quiet machine.",
+  );
 }
 
 const rounded = (share: number): number => Number(share.toFixed(3));

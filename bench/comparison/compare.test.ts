@@ -1,98 +1,157 @@
 /**
- * Whole comparisons with the real schedule, verdicts and exit code, on a simulated clock. Instead
- * of starting servers, each pass draws its estimates from recorded noise: the passes of real runs
- * that compared a commit with itself on a busy machine.
+ * Whole comparisons with the real figures, verdicts and reports. The passes are made up, so that
+ * thousands of runs can show how often the verdicts are wrong. `npm run check -- slowdowns` does
+ * the same on real servers.
  */
-
-import * as S from "effect/Schema";
-import { expect, test } from "vitest";
-import { inCheckout } from "../../harness/checkout.ts";
-import { readJsonFile } from "../../src/cli/json-files.ts";
+import { describe, expect, test } from "vitest";
 import { Random } from "../../src/testing/random.ts";
 import type { Change } from "../results.ts";
-import { bareSocket } from "../systems/system.ts";
-import { compare, roundOf } from "./compare.ts";
-import { isSpeed, P99_LATENCY, THROUGHPUT } from "./figures.ts";
-import { exitCodeOf, resultText } from "./report.ts";
+import { changesOf, mayEndEarly } from "./compare.ts";
+import { comparisonPage } from "./comparison-page.tsx";
+import { figuresOf, type Observed, P99 } from "./figures.ts";
+import { HEADLINE_LOADS, type LoadName } from "./loads.ts";
+import type { Pass } from "./pass.ts";
+import { conclusionOf, exitCodeOf, headlinesOf, resultText } from "./report.ts";
 
-/** By figure, the change and the error of each pass, copied from the runs' JSON files. */
-const NOISE = readJsonFile(
-  S.Record({ key: S.String, value: S.Array(S.Tuple(S.Number, S.Number)) }),
-  inCheckout("bench/comparison/recorded-noise.json"),
-);
+const FIGURES = figuresOf(HEADLINE_LOADS);
 
-const DEFAULT_MS = 270_000;
+/** So many passes fit into five minutes on two cores. */
+const MAX_PASSES = 12;
 
-/** @param planted the true change of some figures, as a share */
-function simulate(
-  seed: number,
-  planted: Readonly<Record<string, number>> = {},
-  endMs = DEFAULT_MS,
-): Promise<Change[]> {
+interface World {
+  /** The standard deviation of a pass's ratio. That of the p99 is three times as large. */
+  readonly noise?: number;
+
+  /** By how much longer the new revision takes under each load: 1.2 is a fifth longer. */
+  readonly slowdown?: Partial<Record<LoadName, number>>;
+
+  readonly freeShare?: number;
+
+  /** The µs by which the load generator itself is late. */
+  readonly lateP99?: number;
+}
+
+/** The noise of real passes on a quiet machine with two cores. */
+const QUIET = 0.05;
+
+function simulate(seed: number, world: World): Change[] {
+  const { noise = QUIET, slowdown = {}, freeShare = 1, lateP99 = 0 } = world;
   const random = new Random(seed);
-  let clockMs = 0;
 
-  // Both sides ran the same code, so the opposite of a recorded change is just as likely.
-  const draw = (name: string) => {
-    const [change, error] = random.pick(NOISE[name]!);
-    const ratio = (1 + change) ** random.pick([1, -1]);
-    return { change: ratio * (1 + (planted[name] ?? 0)) - 1, error };
+  // Nearly normal, but one value in 50 is disturbed three times as much.
+  const factor = (deviation: number): number => {
+    const normal = (random.below(1000) + random.below(1000) + random.below(1000) - 1498.5) / 500;
+    return Math.exp((normal * deviation * (random.below(50) === 0 ? 3 : 1)) / Math.SQRT2);
   };
 
-  const round = roundOf({ now: bareSocket(), before: bareSocket() }, null).map((pass) => ({
-    ...pass,
-    measure: async () => {
-      clockMs += pass.limitMs;
-      return pass.figures.map((figure) => ({ ...figure, before: 1000, ...draw(figure.name) }));
-    },
-  }));
-  return compare(round, { nowMs: () => clockMs, endMs, onPass: () => {} });
+  const observe = (slower: NonNullable<World["slowdown"]>): Observed => {
+    const turnsOf = (load: LoadName) => {
+      const time = (slower[load] ?? 1) * factor(noise);
+      const p99 = 4000 * (slower[load] ?? 1) * factor(3 * noise);
+      const latency = { p50: 500 * time, p99, lateP99 };
+      return [{ seconds: time, requests: 1000, serverCpu: factor(noise), ...latency }];
+    };
+    return {
+      turns: Object.fromEntries(HEADLINE_LOADS.map((load) => [load, turnsOf(load)])),
+      start: { cpuMs: 400 * factor(noise), bytes: 7e7 * factor(0.01) },
+    };
+  };
+
+  const passes: Pass[] = [];
+  while (passes.length < MAX_PASSES && !mayEndEarly(passes, FIGURES)) {
+    passes.push({ now: observe(slowdown), before: observe({}), freeShare });
+  }
+  return changesOf(passes, FIGURES);
 }
 
-/** How many of the simulated runs exit with 1. */
-async function failures(runs: number, planted: Record<string, number> = {}): Promise<number> {
-  let count = 0;
-  for (let seed = 1; seed <= runs; seed++) count += exitCodeOf(await simulate(seed, planted));
-  return count;
+function shareOfRuns(world: World, counts: (changes: Change[]) => boolean): number {
+  const runs = Array.from({ length: 1000 }, (_, seed) => simulate(seed + 1, world));
+  return runs.filter(counts).length / runs.length;
 }
 
-test("an unchanged tree fails in fewer than 1 of 50 runs", async () => {
-  expect(await failures(1000)).toBeLessThan(1000 / 50);
+const headings = (changes: Change[]) => headlinesOf(changes).map(({ heading }) => heading);
+const fails = (changes: Change[]) => exitCodeOf(changes) === 1;
+
+describe("an unchanged tree", () => {
+  test.for([QUIET, 2 * QUIET])("fails in fewer than 1 of 50 runs, at a noise of %f", (noise) => {
+    expect(shareOfRuns({ noise }, fails)).toBeLessThan(1 / 50);
+  });
+
+  test("is usually called unchanged in all three headlines", () => {
+    const isUnchanged = (changes: Change[]) =>
+      headings(changes).every((heading) => heading.endsWith("unchanged"));
+    expect(shareOfRuns({}, isUnchanged)).toBeGreaterThan(0.85);
+  });
 });
 
-const CPU_TIMES = Object.keys(NOISE).filter(
-  (name) => !isSpeed({ name }) && name !== "memory of a server",
-);
+describe.for([
+  ["throughput", "Throughput"],
+  ["reads", "Throughput"],
+  ["latency", "Latency"],
+  ["round-trip", "Round trip"],
+] as const)("a slowdown of 15 %% under the load %s", ([load, headline]) => {
+  const slowdown = { [load]: 1 / 0.85 };
+  const has = (verdict: string) => (changes: Change[]) =>
+    headings(changes).includes(`${headline}: ${verdict}`);
 
-test.for([
-  ["20 % less throughput", { [THROUGHPUT]: -0.2 }],
-  ["a p99 that is 50 % higher", { [P99_LATENCY]: 0.5 }],
-  ["15 % more CPU time", Object.fromEntries(CPU_TIMES.map((name) => [name, 0.15]))],
-] as const)("%s is found in at least 9 of 10 runs", async ([, planted]) => {
-  expect(await failures(100, planted)).toBeGreaterThanOrEqual(90);
+  test(`makes ${headline} slower`, () => {
+    expect(shareOfRuns({ slowdown }, has("SLOWER"))).toBeGreaterThan(0.98);
+  });
+
+  test("is hardly ever called unchanged, even with three times the noise", () => {
+    expect(shareOfRuns({ slowdown, noise: 3 * QUIET }, has("unchanged"))).toBeLessThan(0.01);
+  });
 });
 
-test("the result begins with throughput and p99, and more throughput is faster", async () => {
-  const changes = await simulate(1, { [THROUGHPUT]: 1, [P99_LATENCY]: 2 });
+describe("an undecided figure says why", () => {
+  test("on a busy machine no headline is unchanged", () => {
+    const changes = simulate(1, { freeShare: 0.6, noise: 0.001 });
+    expect(headings(changes)).toEqual([
+      "Throughput: UNDECIDED",
+      "Latency: UNDECIDED",
+      "Round trip: UNDECIDED",
+    ]);
+    expect(resultText(changes)).toContain("other programs take 40 % of the CPU time");
+  });
 
-  const [first, second] = resultText(changes, []).split("\n");
-  expect(first).toMatch(/^Read-heavy throughput: FASTER\. .*95 % confidence interval \+.* to \+/);
-  expect(second).toMatch(/^Read-heavy p99 latency: SLOWER\. .*95 % confidence interval \+/);
+  test("a busy machine still shows a slowdown", () => {
+    expect(fails(simulate(1, { freeShare: 0.6, slowdown: { reads: 2 } }))).toBe(true);
+  });
+
+  test("a p99 that is the machine's own queue is not unchanged", () => {
+    const conclusion = conclusionOf(simulate(1, { lateP99: 20_000, noise: 0.001 }));
+    expect(conclusion[1]).toMatch(/^UNDECIDED: latency, p99\. This p99 is mostly the machine's/);
+  });
+
+  test("exactly the undecided figures have a reason", () => {
+    const changes = [1, 2, 3].flatMap((seed) => simulate(seed, { noise: 0.12 }));
+    const undecided = changes.filter(({ verdict }) => verdict === "undecided");
+
+    expect(undecided).not.toHaveLength(0);
+    expect(changes.filter(({ doubt }) => doubt !== null)).toEqual(undecided);
+  });
 });
 
-test("without time for a confirmation nothing is decided, and nothing fails", async () => {
-  const changes = await simulate(1, { [THROUGHPUT]: -0.9 }, 20_000);
-  const drifts = changes.map((change) => ({
-    ...change,
-    best: "0123456",
-    since: "0123456",
-    isUnexplained: true,
-  }));
+test("a turn in which the machine has stalled does not count for the p99", () => {
+  const turn = { seconds: 1, requests: 1, serverCpu: 1, p50: 500, p99: 3000, lateP99: 0 };
+  const turns = { latency: [turn, { ...turn, p99: 20_000, lateP99: 15_000 }] };
+  expect(P99.read({ turns, start: { cpuMs: 1, bytes: 1 } })).toBeCloseTo(3000);
+});
 
-  expect(new Set(changes.map(({ verdict }) => verdict))).toEqual(new Set(["undecided"]));
-  expect(exitCodeOf(changes)).toBe(0);
+test("the page has the headlines, all figures, and the history with its reasons", () => {
+  const changes = simulate(1, { slowdown: { reads: 2 }, noise: 0.001 });
+  const machine = { cpu: "a", cores: 2, kernel: "6", node: "v20" };
+  const commit = { revision: "abcdef0123", committed: "2025-12-31T10:00:00.000Z", machine };
 
-  const text = resultText(changes, drifts);
-  expect(text).toMatch(/no time to confirm it.*not measured/s);
-  expect(text).not.toMatch(/NaN|Infinity|REGRESSION|small steps/);
+  const html = comparisonPage(
+    { date: "2026-01-02T03:04", machine, now: "<b>now", before: "before", changes },
+    { reference: "0123456789", recorded: [{ ...commit, changes, reason: "a good reason" }] },
+  );
+
+  expect(html).toMatch(/<header><h1[^>]*>Throughput: SLOWER.*Latency: unchanged.*Round trip: un/);
+  for (const { name } of FIGURES) expect(html).toContain(name);
+  for (const text of ["ratio to the reference", "0123456", "abcdef0", "a good reason"]) {
+    expect(html).toContain(text);
+  }
+  expect(html).not.toMatch(/NaN|undefined|Infinity|<b>now/);
 });

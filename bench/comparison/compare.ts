@@ -1,149 +1,155 @@
 /**
- * Compares two revisions within a given time.
- *
- * A pass starts new servers of both revisions, and measures some figures on them. Two processes of
- * the same code can differ by chance, so no verdict rests on one pass. The passes are repeated
- * until every figure has a verdict, or the time is over.
+ * Compares two revisions: repeats passes (pass.ts) until every figure of speed has a verdict, or
+ * the time is over.
  */
-
+import { mean } from "d3-array";
 import { median } from "../measurement.ts";
-import type { Change } from "../results.ts";
-import { asCost, isSpeed, toleranceOf } from "./figures.ts";
-import { HEADLINES } from "./headlines.ts";
-import { type Measured, measureRequests, type PassOptions, type Sides } from "./in-turns.ts";
-import { measureReadHeavy, READ_HEAVY_FIGURES } from "./read-heavy.ts";
-import { measureStarts, START_FIGURES } from "./starts.ts";
-import { awaitsConfirmation, combined, type Estimate, verdictOf } from "./statistics.ts";
+import { Countdown } from "../report/progress.ts";
+import type { Change, Estimate } from "../results.ts";
+import { type Figure, figuresOf, isStalled, P99 } from "./figures.ts";
+import { describeLoad, isBusy } from "./machine.ts";
+import { measurePass, type Pass, type PassOptions, type Sides } from "./pass.ts";
+import { estimateOf, percent, verdictOf } from "./statistics.ts";
 
-type Figure = Pick<Change, "name" | "unit">;
+/** A confidence interval needs two passes, even if they take longer than the time limit. */
+const MIN_PASSES = 2;
 
-/** A kind of pass. */
-export interface Pass {
-  /** What the progress bar says. */
-  readonly title: string;
+/** A few passes can agree by chance, so a comparison with time left does not end before these. */
+const MIN_PASSES_TO_END_EARLY = 4;
 
-  readonly figures: readonly Figure[];
+/** With the time that npm and the compiler need, a comparison takes at most about five minutes. */
+export const MINUTES = 4.75;
 
-  /** Measures at least the `wanted` figures. It should end soon after `hasTimeLeft` is false. */
-  readonly measure: (
-    wanted: readonly string[],
-    hasTimeLeft: PassOptions["hasTimeLeft"],
-  ) => Promise<Measured[]>;
+export interface CompareOptions extends PassOptions {
+  readonly minutes: number;
 
-  /** Its share of the time, in ms. It takes longer only if it has no estimates by then. */
-  readonly limitMs: number;
+  /** Whether the comparison may end early; default: if it has decided all that it can. */
+  readonly isEnough?: (changes: readonly Change[]) => boolean;
 }
 
-export interface CompareOptions {
-  /** The clock, in ms. */
-  readonly nowMs: () => number;
+export interface Compared {
+  readonly changes: readonly Change[];
 
-  /** When the time is over, by that clock. */
-  readonly endMs: number;
-
-  /** Called with the title of each pass when it begins. */
-  readonly onPass: (title: string) => void;
-
-  /** The names of the figures to compare; default: all. */
-  readonly only?: readonly string[];
+  /** The share of the machine's CPU time that other programs have left free. */
+  readonly freeShare: number;
 }
 
-/** The passes of one round, in order. On a busy machine, five minutes suffice for two rounds. */
-export function roundOf(sides: Sides, dataDir: string | null): Pass[] {
-  const readHeavy: Pass = {
-    title: "throughput and latency",
-    figures: READ_HEAVY_FIGURES,
-    measure: () => measureReadHeavy(sides, { dataDir }),
-    limitMs: 45_000,
-  };
-  const requests: Pass = {
-    title: "CPU time per request",
-    figures: HEADLINES.map(({ name }) => ({ name, unit: "µs" })),
-    measure: (wanted, hasTimeLeft) => {
-      const headlines = HEADLINES.filter(({ name }) => wanted.includes(name));
-      return measureRequests(headlines, sides, { dataDir, hasTimeLeft });
-    },
-    limitMs: 35_000,
-  };
-  const starts: Pass = {
-    title: "start of a server",
-    figures: START_FIGURES,
-    measure: (_, hasTimeLeft) => measureStarts(sides, { dataDir, hasTimeLeft }),
-    limitMs: 12_000,
-  };
+/** Shows its progress on standard error. */
+export async function compare(sides: Sides, options: CompareOptions): Promise<Compared> {
+  const { minutes, loads, isEnough = isSpeedDecided } = options;
+  const figures = figuresOf(loads);
+  const passes: Pass[] = [];
+  using countdown = new Countdown(minutes * 60_000);
 
-  // Throughput and latency matter most and vary most. While undecided, they get a second pass.
-  return [
-    readHeavy,
-    requests,
-    starts,
-    { ...readHeavy, figures: readHeavy.figures.filter(isSpeed) },
-  ];
-}
+  for (let passMs = 0; ; ) {
+    const hasTime = performance.now() + passMs <= countdown.endMs;
+    if (passes.length >= MIN_PASSES && !hasTime) break;
+    if (mayEndEarly(passes, figures, isEnough)) break;
 
-/** Repeats the round, and returns the change of each figure with its verdict. */
-export async function compare(
-  round: readonly Pass[],
-  { nowMs, endMs, onPass, only }: CompareOptions,
-): Promise<Change[]> {
-  const allFigures = [...new Set(round.flatMap(({ figures }) => figures))];
-  const measured: Measured[] = [];
-  const changesOf = (figures: readonly Figure[]): Change[] =>
-    figures
-      .filter(({ name }) => only?.includes(name) ?? true)
-      .map((figure) => changeOf(figure, measured));
-
-  for (let hasMeasured = true; hasMeasured; ) {
-    hasMeasured = false;
-
-    for (const pass of round) {
-      const undecided = changesOf(pass.figures).filter(({ verdict }) => verdict === "undecided");
-      if (undecided.length === 0) continue;
-
-      // A likely change of throughput or latency gets the time of costs that show nothing.
-      const isNeededElsewhere = changesOf(allFigures.filter(isSpeed)).some(awaitsConfirmation);
-      const showsNothing = undecided.every(
-        (change) => change.passes.length > 0 && !awaitsConfirmation(change),
-      );
-      if (isNeededElsewhere && showsNothing) continue;
-
-      // The last pass may overrun the time, but not by its whole length.
-      if (nowMs() + pass.limitMs / 3 > endMs) continue;
-
-      const passEndMs = Math.min(nowMs() + pass.limitMs, endMs);
-      const hasTimeLeft = (estimates: readonly Estimate[]): boolean =>
-        nowMs() < passEndMs || !estimates.every(isKnown);
-
-      onPass(pass.title);
-      const wanted = undecided.map(({ name }) => name);
-      measured.push(...(await pass.measure(wanted, hasTimeLeft)));
-      hasMeasured = true;
-    }
+    countdown.beginStep(`pass ${passes.length + 1}${undecidedText(passes, figures)}`);
+    const startedMs = performance.now();
+    passes.push(await measurePass(sides, passes.length, options));
+    passMs = performance.now() - startedMs;
   }
 
-  return changesOf(allFigures);
+  return { changes: changesOf(passes, figures), freeShare: freeShareOf(passes) };
 }
 
-/** Combines what all passes have measured of one figure. */
-function changeOf({ name, unit }: Figure, measured: readonly Measured[]): Change {
-  const passes = measured.filter((pass) => pass.name === name && isKnown(pass));
-  const { change, error } = combined(passes);
+export function mayEndEarly(
+  passes: readonly Pass[],
+  figures: readonly Figure[],
+  isEnough: (changes: readonly Change[]) => boolean = isSpeedDecided,
+): boolean {
+  return passes.length >= MIN_PASSES_TO_END_EARLY && isEnough(changesOf(passes, figures));
+}
 
-  // The median of "now" could contradict the estimated change, which compares the two revisions
-  // moment by moment. The value that is shown for "now" is therefore derived from that change.
-  const before = median(passes.map((pass) => pass.before));
-  return {
-    name,
-    now: before * (1 + change),
-    before,
-    unit,
-    change,
-    error,
-    verdict: verdictOf(passes.map(asCost), toleranceOf({ name })),
-    passes: passes.map((pass) => ({ change: pass.change, error: pass.error })),
+/** The costs are measured along with the speed, and get no time of their own. */
+function isSpeedDecided(changes: readonly Change[]): boolean {
+  return undecidedSpeeds(changes).length === 0;
+}
+
+function undecidedSpeeds(changes: readonly Change[]): Change[] {
+  return changes.filter(({ group, verdict }) => group !== "Costs" && verdict === "undecided");
+}
+
+function undecidedText(passes: readonly Pass[], figures: readonly Figure[]): string {
+  if (passes.length < MIN_PASSES) return "";
+
+  const names = undecidedSpeeds(changesOf(passes, figures)).map(({ name }) => name);
+  return names.length === 0 ? "" : `, still undecided: ${names.join("; ")}`;
+}
+
+function freeShareOf(passes: readonly Pass[]): number {
+  return mean(passes, ({ freeShare }) => freeShare) ?? 1;
+}
+
+/** Judges each figure by at least two passes. */
+export function changesOf(passes: readonly Pass[], figures: readonly Figure[]): Change[] {
+  return figures.map((figure) => {
+    const { name, group, unit, read } = figure;
+    const ratios = passes.map(({ now, before }) => read(now) / read(before));
+    const estimate = estimateOf(ratios);
+
+    // The median of "now" could contradict the estimate, which compares the revisions pass by pass.
+    const before = median(passes.map((pass) => read(pass.before)));
+    const now = before * (1 + estimate.change);
+
+    const judged = judge(estimate, figure, passes);
+    return { name, group, unit, now, before, ...estimate, ...judged, ratios };
+  });
+}
+
+function judge(
+  estimate: Estimate,
+  figure: Figure,
+  passes: readonly Pass[],
+): Pick<Change, "verdict" | "doubt"> {
+  const verdict = verdictOf(estimate, figure);
+  if (verdict === "worse" || verdict === "better") return { verdict, doubt: null };
+
+  const hidden = whatHidesChange(figure, passes);
+  if (hidden !== null) return { verdict: "undecided", doubt: hidden };
+
+  const isTooWide = verdict === "undecided";
+  return { verdict, doubt: isTooWide ? whyTooWide(estimate, figure, passes.length) : null };
+}
+
+/** Why equal values would not show that the revisions are equal; null if they would. */
+function whatHidesChange(figure: Figure, passes: readonly Pass[]): string | null {
+  const freeShare = freeShareOf(passes);
+  if (figure.group !== "Costs" && isBusy(freeShare)) {
+    return (
+      `The machine is too busy: ${describeLoad(freeShare)}. ` +
+      "A server that waits for a core anyway can hide a new delay. Repeat this on a quiet machine."
+    );
+  }
+
+  if (figure !== P99) return null;
+
+  const stalledShareOf = (side: keyof Sides): number => {
+    const turns = passes.flatMap((pass) => pass[side].turns.latency ?? []);
+    return turns.filter(isStalled).length / turns.length;
   };
+  const stalledShare = Math.max(stalledShareOf("now"), stalledShareOf("before"));
+  if (stalledShare < 1 / 2) return null;
+
+  return (
+    "This p99 is mostly the machine's own queue: the load generator had to wait for a core in " +
+    `${Math.round(100 * stalledShare)} % of the turns. Repeat this on a quieter or faster machine.`
+  );
 }
 
-function isKnown({ error }: Estimate): boolean {
-  return Number.isFinite(error);
+function whyTooWide({ low, high }: Estimate, { tolerance }: Figure, passes: number): string {
+  const limit = `${tolerance * 100} %`;
+  if (low > 0 || high < 0) {
+    return (
+      `It has probably changed, by ${percent(low)} to ${percent(high)}. A verdict needs at least ` +
+      `${tolerance * 50} % confirmed, or ${limit} ruled out. More --minutes may decide it.`
+    );
+  }
+
+  return (
+    `The ${passes} passes differ too much to rule out a change of ${limit}. ` +
+    "More --minutes may decide it."
+  );
 }

@@ -1,120 +1,79 @@
 /**
  * The HTML page that `npm run bench` writes for a comparison of two revisions. It begins with the
- * verdicts on throughput and latency. The costs follow, then the commits in bench/baseline.json
- * with the reasons for which they were accepted.
+ * three headlines. All figures follow, and then the history of the recorded commits.
  */
 import { barX, dot, gridX, line, ruleX, ruleY } from "@observablehq/plot";
 import { Figure, htmlDocument, Legend, Section, Table } from "../../harness/pages/document.tsx";
 import { Plot } from "../../harness/pages/plot.ts";
 import { BENCH_STYLE, benchDocument } from "../report/page.tsx";
-import type { Change, Comparison, Recorded } from "../results.ts";
-import { isSpeed } from "./figures.ts";
-import { percent } from "./history.ts";
-import { READ_HEAVY_LOAD } from "./read-heavy.ts";
-import { COSTS_NOTE, cells, conclusionOf, detailsOf, HEAD, headingOf } from "./report.ts";
-import { SPEED_LOAD } from "./speed.ts";
-import { intervalOf } from "./statistics.ts";
+import type { Baseline, Change, Comparison, Verdict } from "../results.ts";
+import { FIGURES, GROUPS, HEADLINES } from "./figures.ts";
+import { cells, conclusionOf, HEAD, headlinesOf, intervalText, VERDICTS_NOTE } from "./report.ts";
+import { percent } from "./statistics.ts";
 
 /** The plot extends to a change of 30 % to 100 %. Larger changes are drawn at its edge. */
 const MIN_EXTENT = 0.3;
 const MAX_EXTENT = 1;
 
-const COLOURS = {
-  slower: "var(--bad)",
-  faster: "var(--good)",
-  same: "var(--blue)",
+const COLOURS: Readonly<Record<Verdict, string>> = {
+  worse: "var(--bad)",
+  better: "var(--good)",
+  unchanged: "var(--blue)",
   undecided: "var(--soft)",
 };
 
-/** Returns a self-contained HTML document. */
-export function comparisonPage(comparison: typeof Comparison.Type, recorded: Recorded): string {
-  const { now, before, changes, drifts } = comparison;
-  const costs = changes.filter((change) => !isSpeed(change));
+const colourOf = ({ verdict }: { readonly verdict: Verdict }) => COLOURS[verdict];
 
-  const heading = changes.filter(isSpeed).map((speed) => (
+/** Returns a self-contained HTML document. */
+export function comparisonPage(comparison: Comparison, baseline: Baseline): string {
+  const { now, before, changes } = comparison;
+
+  const heading = headlinesOf(changes).map(({ heading, verdict, meaning }) => (
     <>
-      <h1 class={speed.verdict}>{headingOf(speed)}</h1>
-      <p class="details">{detailsOf(speed)}</p>
+      <h1 class={verdict}>{heading}</h1>
+      <p class="details">{meaning}</p>
     </>
   ));
-  const about = [`now: ${now}`, `before: ${before}`, `load: ${READ_HEAVY_LOAD}`];
 
   return benchDocument(
-    { ...comparison, heading, about },
+    { ...comparison, heading, about: [`now: ${now}`, `before: ${before}`] },
     <>
-      <Section title="All changes, with their 95 % confidence intervals">
-        {conclusionOf(changes, drifts).map((text) => (
-          <div>{text}</div>
-        ))}
-        <Intervals changes={changes} />
-      </Section>
-      <Section title="CPU time and memory" note={COSTS_NOTE.join(" ")}>
+      <Section title="All figures" note={`${GROUPS.Costs} ${VERDICTS_NOTE}`}>
         <Table
           head={HEAD}
           numbersFrom={1}
-          rows={costs.map((cost) => ({ cells: cells(cost, drifts), class: cost.verdict }))}
+          rows={changes.map((change) => ({ cells: cells(change), class: change.verdict }))}
         />
+        {conclusionOf(changes).map((text) => (
+          <p>{text}</p>
+        ))}
       </Section>
-      <OverCommits recorded={recorded} />
-      <Reasons recorded={recorded} />
+      <Section title="The changes, with their 95 % confidence intervals">
+        <Intervals changes={changes} />
+      </Section>
+      <History {...baseline} />
     </>,
   );
 }
 
 /** The recorded commits alone, as a self-contained HTML document for the site. */
-export function baselinesPage(recorded: Recorded): string {
+export function historyPage(baseline: Baseline): string {
   return htmlDocument(
     { title: "Zoetrope bench: the recorded commits", style: BENCH_STYLE },
     <main>
-      <OverCommits recorded={recorded} />
-      <Reasons recorded={recorded} />
-      <Steps recorded={recorded} />
+      <History {...baseline} />
     </main>,
-  );
-}
-
-/** Lists every change that was measured between two recorded commits, newest first. */
-function Steps({ recorded }: { readonly recorded: Recorded }) {
-  const rows = recorded.toReversed().flatMap(({ revision, committed, changes, worse }) =>
-    changes.map(({ name, change }, at) => ({
-      cells: [
-        at === 0 ? `${revision.slice(0, 7)}, ${committed.slice(0, 10)}` : "",
-        name,
-        <span class={worse?.names.includes(name) ? "bad" : undefined}>{percent(change)}</span>,
-      ],
-      class: at === 0 ? "" : "continued",
-    })),
-  );
-
-  return (
-    <Section
-      title="Each baseline beside the one before"
-      note={
-        "For throughput, more is better. All other figures are latency, CPU time or memory, so " +
-        "less is better. Red figures were accepted as worse, for the reasons above."
-      }
-    >
-      <Table head={["commit", "figure", "change"]} numbersFrom={2} rows={rows} />
-    </Section>
   );
 }
 
 /** Plots each change as a bar in the colour of its verdict, and its interval as a line. */
 function Intervals({ changes }: { readonly changes: readonly Change[] }) {
-  const known = changes.filter(({ error }) => Number.isFinite(error));
-  const ends = known.flatMap(intervalOf).map(Math.abs);
+  const ends = changes.flatMap(({ low, high }) => [-low, high]);
   const extent = Math.min(Math.max(MIN_EXTENT, ...ends), MAX_EXTENT);
 
   return (
     <>
-      <Legend
-        entries={[
-          ["worse", COLOURS.slower],
-          ["better", COLOURS.faster],
-          ["unchanged", COLOURS.same],
-          ["undecided", COLOURS.undecided],
-        ]}
-      />
+      <Legend entries={Object.entries(COLOURS)} />
       <Plot
         width={1200}
         marginLeft={200}
@@ -131,19 +90,8 @@ function Intervals({ changes }: { readonly changes: readonly Change[] }) {
         y={{ domain: changes.map(({ name }) => name), label: null, padding: 0.4 }}
         marks={[
           gridX(),
-          barX(known, {
-            x1: 0,
-            x2: "change",
-            y: "name",
-            fill: ({ verdict }: Change) => COLOURS[verdict],
-            fillOpacity: 0.7,
-          }),
-          ruleY(known, {
-            x1: (change: Change) => intervalOf(change)[0],
-            x2: (change: Change) => intervalOf(change)[1],
-            y: "name",
-            stroke: "var(--ink)",
-          }),
+          barX(changes, { x1: 0, x2: "change", y: "name", fill: colourOf, fillOpacity: 0.7 }),
+          ruleY(changes, { x1: "low", x2: "high", y: "name", stroke: "var(--ink)" }),
           ruleX([0]),
         ]}
       />
@@ -151,46 +99,16 @@ function Intervals({ changes }: { readonly changes: readonly Change[] }) {
   );
 }
 
-/** Lists the recorded commits that increased a cost, each with the reason that was given. */
-function Reasons({ recorded }: { readonly recorded: Recorded }) {
-  const rows = recorded.flatMap(({ revision, changes, worse }) => {
-    const costs = changes
-      .filter(({ name }) => worse?.names.includes(name))
-      .map(({ name, change }) => <div>{`${name}: ${percent(change)}`}</div>);
-    return worse === undefined ? [] : { cells: [revision.slice(0, 7), costs, worse.reason] };
-  });
-  if (rows.length === 0) return null;
-
-  return (
-    <Section
-      title="Why costs have grown"
-      note="A commit that is worse becomes the baseline only with a reason."
-    >
-      <Table head={["commit", "change from the previous commit", "reason"]} rows={rows} />
-    </Section>
-  );
-}
-
 /** The axis has room for the names of this many commits. */
 const MAX_TICKS = 6;
 
-const SERIES_COLOURS = ["var(--orange)", "var(--blue)", "var(--good)", "var(--soft)", "var(--bad)"];
-
-/**
- * Plots throughput and latency of the recorded commits. Each machine has a line of its own, since
- * figures of different machines cannot be compared.
- */
-function OverCommits({ recorded }: { readonly recorded: Recorded }) {
-  const points = recorded.map((speed) => ({
-    ...speed,
-    series: `recorded on ${speed.machine.cpu}, ${speed.machine.cores} cores`,
-    commit: `${speed.revision.slice(0, 7)}\n${speed.committed.slice(0, 10)}`,
-    p50: speed.p50Micros / 1000,
-    p99: speed.p99Micros / 1000,
-  }));
-
-  const series = [...new Set(points.map((point) => point.series))];
-  const colours = series.map((_, at) => SERIES_COLOURS[at % SERIES_COLOURS.length] as string);
+/** Plots each figure of the headlines over the recorded commits, and lists the reasons. */
+function History({ reference, recorded }: Baseline) {
+  const points = recorded.flatMap(({ revision, committed, changes }) => {
+    const commit = `${revision.slice(0, 7)}\n${committed.slice(0, 10)}`;
+    return changes.map((change) => ({ ...change, commit, ratio: 1 + change.change }));
+  });
+  if (points.length === 0) return null;
 
   // The ticks are counted from the right, so that the newest commit always has one.
   const commits = [...new Set(points.map(({ commit }) => commit))];
@@ -198,69 +116,75 @@ function OverCommits({ recorded }: { readonly recorded: Recorded }) {
     (_, at) => (commits.length - 1 - at) % Math.ceil(commits.length / MAX_TICKS) === 0,
   );
 
-  const shared = {
-    width: 590,
-    height: 270,
-    marginTop: 30,
-    marginBottom: 56,
-    marginLeft: 50,
-    x: { type: "point", domain: commits, ticks, label: "commit" },
-    color: { domain: series, range: colours },
-  } as const;
+  const plots = FIGURES.filter(({ group }) => HEADLINES.includes(group)).map(({ name, unit }) => {
+    const own = points.filter((point) => point.name === name);
+    return (
+      <Figure caption={`${name} (${unit === "/s" ? "higher" : "lower"} is better)`}>
+        <Plot
+          width={590}
+          height={250}
+          marginTop={30}
+          marginBottom={44}
+          marginLeft={50}
+          x={{ type: "point", domain: commits, ticks, label: null }}
+          y={{ label: "ratio to the reference", grid: true, nice: true }}
+          marks={[
+            ruleY([1]),
+            line(own, { x: "commit", y: "ratio", stroke: "var(--soft)" }),
+            ruleX(own, {
+              x: "commit",
+              y1: ({ low }) => 1 + low,
+              y2: ({ high }) => 1 + high,
+              stroke: colourOf,
+              strokeWidth: 2,
+            }),
+            dot(own, {
+              x: "commit",
+              y: "ratio",
+              fill: colourOf,
+              r: 4,
+              title: (point) => `${percent(point.change)} (${intervalText(point)})`,
+            }),
+          ]}
+        />
+      </Figure>
+    );
+  });
 
-  const curve = (y: "operationsPerSecond" | "p50" | "p99") => {
-    const known = points.filter((point) => Number.isFinite(point[y]));
-    return [
-      line(known, {
-        x: "commit",
-        y,
-        z: "series",
-        stroke: "series",
-        strokeWidth: 2,
-        strokeDasharray: y === "p99" ? "4 4" : "none",
-      }),
-      dot(known, {
-        x: "commit",
-        y,
-        fill: "series",
-        r: 4,
-        title: (point) => point[y].toLocaleString("en"),
-      }),
-    ];
-  };
+  return (
+    <>
+      <Section
+        title="History: the recorded commits"
+        note={
+          `Each commit ran in turns with the same reference commit, ${reference.slice(0, 7)}, so ` +
+          "the speed of the machine cancels out. A ratio of 1 means: the same as the reference. " +
+          "The vertical lines are 95 % confidence intervals."
+        }
+      >
+        <Legend entries={Object.entries(COLOURS)} />
+        <div class="columns">{plots}</div>
+      </Section>
+      <Reasons recorded={recorded} />
+    </>
+  );
+}
+
+/** Lists the recorded commits that were accepted with a reason. */
+function Reasons({ recorded }: Pick<Baseline, "recorded">) {
+  const rows = recorded.flatMap(({ revision, changes, reason }) => {
+    const worse = changes
+      .filter(({ verdict }) => verdict === "worse")
+      .map(({ name, change }) => <div>{`${name}: ${percent(change)}`}</div>);
+    return reason === undefined ? [] : { cells: [revision.slice(0, 7), worse, reason] };
+  });
+  if (rows.length === 0) return null;
 
   return (
     <Section
-      title="Earlier baselines, under a heavier load"
-      note={
-        `${SPEED_LOAD} Each point was measured for a few seconds and varies with other work on ` +
-        "the machine, so no verdict uses these points."
-      }
+      title="What is worse than the reference, and why"
+      note="A commit that is worse is recorded only with a reason."
     >
-      <Legend entries={series.map((name, at) => [name, colours[at] as string])} />
-      <div class="columns">
-        <Figure caption="Throughput">
-          <Plot
-            {...shared}
-            y={{ label: "operations per second", tickFormat: "~s", grid: true, nice: true }}
-            marks={[ruleY([0]), curve("operationsPerSecond")]}
-          />
-        </Figure>
-        <Figure caption="Latency: p50 (solid) and p99 (dashed)">
-          <Plot
-            {...shared}
-            y={{
-              type: "log",
-              label: "latency (ms)",
-              ticks: 5,
-              tickFormat: ",~f",
-              grid: true,
-              nice: true,
-            }}
-            marks={[curve("p50"), curve("p99")]}
-          />
-        </Figure>
-      </div>
+      <Table head={["commit", "change from the reference", "reason"]} rows={rows} />
     </Section>
   );
 }

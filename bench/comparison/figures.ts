@@ -1,32 +1,130 @@
 /**
- * The figures by which `npm run bench` compares two revisions. Throughput and p99 latency are the
- * result. All others are costs, in CPU time or memory, which help to explain that result.
+ * The figures by which `npm run bench` compares two revisions. Each belongs to a group. Three
+ * groups are the headlines: throughput, latency and round trip.
  */
-import type { Estimate } from "./statistics.ts";
+import { mean, sum } from "d3-array";
+import type { Turn } from "../load/jobs/job.ts";
+import type { Unit } from "../results.ts";
+import { FIXED_RATE, LOADS, type LoadName } from "./loads.ts";
 
-export const THROUGHPUT = "read-heavy throughput";
-export const P99_LATENCY = "read-heavy p99 latency";
+/** What one pass has measured of one revision. */
+export interface Observed {
+  readonly turns: Partial<Record<LoadName, readonly Turn[]>>;
 
-/** The estimated change of one figure. */
-export type NamedEstimate = Estimate & { readonly name: string };
-
-/** Whether the figure is throughput or latency, and no cost. */
-export function isSpeed({ name }: { readonly name: string }): boolean {
-  return name === THROUGHPUT || name === P99_LATENCY;
+  /** The mean of the servers, at the moment when the ensemble first served. */
+  readonly start: { readonly cpuMs: number; readonly bytes: number };
 }
 
-/**
- * The change, as a share, that must be ruled out before a figure is called unchanged. A p99 rests
- * on few requests, so it varies about twice as much as the other figures.
- */
-export function toleranceOf({ name }: { readonly name: string }): number {
-  return name === P99_LATENCY ? 0.2 : 0.1;
+/** What the figures of each group mean. */
+export const GROUPS = {
+  Throughput:
+    `The most requests a second that 3 servers answer, to ${LOADS.throughput.sessions} sessions ` +
+    `with ${LOADS.throughput.outstanding} requests in progress each.`,
+  Latency:
+    "The time from when a request was due until its answer, at a fixed " +
+    `${FIXED_RATE.toLocaleString("en")} requests a second with 90 % reads.`,
+  "Round trip":
+    `The mean time of a request, for ${LOADS["round-trip"].sessions} clients that wait for each ` +
+    "answer, with 90 % reads. It shows waiting for disks and peers.",
+  "Other requests": "The most requests a second that 3 servers answer.",
+  Costs: "The CPU time of all servers for one request, and what one server needs to start.",
+} as const;
+
+export type Group = keyof typeof GROUPS;
+
+export const HEADLINES: readonly Group[] = ["Throughput", "Latency", "Round trip"];
+
+export interface Figure {
+  readonly name: string;
+  readonly group: Group;
+
+  /** More is better for "/s", and less for all other units. */
+  readonly unit: Unit;
+
+  /** The load that it is measured under; null if it needs none. */
+  readonly load: LoadName | null;
+
+  /** "Unchanged" means that a change of this share is ruled out. */
+  readonly tolerance: number;
+
+  readonly read: (observed: Observed) => number;
 }
 
-/**
- * Returns the estimate so that a positive change is worse: throughput becomes time per request.
- * Applied to its own result, it returns the original.
- */
-export function asCost<T extends NamedEstimate>(figure: T): T {
-  return figure.name === THROUGHPUT ? { ...figure, change: 1 / (1 + figure.change) - 1 } : figure;
+const TOLERANCE = 0.1;
+
+/** A p99 rests on few requests, so it varies much more than the other figures. */
+const TOLERANCE_OF_P99 = 0.2;
+
+/** The load generator is late by this many µs only if the machine has left it without a core. */
+const STALL_MICROS = 4000;
+
+function underLoad(
+  load: LoadName,
+  figure: Pick<Figure, "name" | "group" | "unit">,
+  read: (turns: readonly Turn[]) => number,
+): Figure {
+  return { ...figure, load, tolerance: TOLERANCE, read: ({ turns }) => read(turns[load] ?? []) };
+}
+
+// Only the p99 leaves turns out. A rare stall of a server is among the things to be found.
+const perSecond = (turns: readonly Turn[]) =>
+  sum(turns, ({ requests }) => requests) / sum(turns, ({ seconds }) => seconds);
+
+const cpuMicros = (turns: readonly Turn[]) =>
+  (1e6 * sum(turns, ({ serverCpu }) => serverCpu)) / sum(turns, ({ requests }) => requests);
+
+const meanP50 = (turns: readonly Turn[]) => mean(turns, ({ p50 }) => p50) ?? Number.NaN;
+
+/** Whether the turn's p99 shows the machine's own queue, in which the generator has waited too. */
+export function isStalled({ lateP99 }: Turn): boolean {
+  return lateP99 >= STALL_MICROS;
+}
+
+/** The geometric mean of the turns' p99, without those of stalled turns if there are others. */
+function typicalP99(turns: readonly Turn[]): number {
+  const counted = turns.every(isStalled) ? turns : turns.filter((turn) => !isStalled(turn));
+  return Math.exp(mean(counted, ({ p99 }) => Math.log(p99)) ?? Number.NaN);
+}
+
+function capacity(load: LoadName, group: Group, name: string = load): Figure {
+  return underLoad(load, { name, group, unit: "/s" }, perSecond);
+}
+
+function atStart(name: string, unit: Unit, key: keyof Observed["start"]): Figure {
+  const read = ({ start }: Observed) => start[key];
+  return { name, group: "Costs", unit, load: null, tolerance: TOLERANCE, read };
+}
+
+export const P99: Figure = {
+  ...underLoad("latency", { name: "latency, p99", group: "Latency", unit: "µs" }, typicalP99),
+  tolerance: TOLERANCE_OF_P99,
+};
+
+export const FIGURES: readonly Figure[] = [
+  capacity("throughput", "Throughput", "throughput, 90 % reads"),
+  capacity("reads", "Throughput", "throughput, reads only"),
+
+  underLoad("latency", { name: "latency, p50", group: "Latency", unit: "µs" }, meanP50),
+  P99,
+
+  underLoad(
+    "round-trip",
+    { name: "round trip", group: "Round trip", unit: "µs" },
+    (turns) => (1e6 * LOADS["round-trip"].sessions) / perSecond(turns),
+  ),
+
+  capacity("getChildren", "Other requests"),
+  capacity("setData", "Other requests"),
+  capacity("create-and-delete", "Other requests"),
+  capacity("multi", "Other requests"),
+
+  underLoad("throughput", { name: "CPU time, saturated", group: "Costs", unit: "µs" }, cpuMicros),
+  underLoad("latency", { name: "CPU time, fixed rate", group: "Costs", unit: "µs" }, cpuMicros),
+  atStart("CPU time of a start", "ms", "cpuMs"),
+  atStart("memory after a start", "bytes", "bytes"),
+];
+
+/** The figures that these loads give. */
+export function figuresOf(loads: readonly LoadName[]): Figure[] {
+  return FIGURES.filter(({ load }) => load === null || loads.includes(load));
 }

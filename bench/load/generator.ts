@@ -9,7 +9,6 @@
 import { failover } from "./jobs/failover.ts";
 import type { FromGenerator, Job, JobContext, OutcomeOf } from "./jobs/job.ts";
 import { manySessions } from "./jobs/sessions.ts";
-import { sideBySide } from "./jobs/side-by-side.ts";
 import { load, prepare } from "./jobs/steady.ts";
 import { turns } from "./jobs/turns.ts";
 import { distinctWatches, fanOut, heldWatches } from "./jobs/watching.ts";
@@ -36,8 +35,6 @@ function run(job: Job): Promise<OutcomeOf[Job["kind"]]> {
       return prepare(job, context);
     case "load":
       return load(job, context);
-    case "side-by-side":
-      return sideBySide(job, context);
     case "turns":
       return turns(job, context);
     case "fan-out":

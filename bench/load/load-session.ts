@@ -38,8 +38,13 @@ const ERROR_OFFSET = 16;
 const MIN_CONNECT_RESPONSE_BYTES = 20;
 const TIMEOUT_OFFSET = 8;
 
+/**
+ * A session sends no pings, so it asks for a timeout that outlasts its pauses. Most servers grant
+ * only 40 s.
+ */
+export const SESSION_TIMEOUT_MS = 600_000;
+
 const RECEIVE_BYTES = 256 * 1024;
-const SESSION_TIMEOUT_MS = 30_000;
 const MICROS_PER_MS = 1000;
 
 /** Only one read happens at a time, so all sessions share this buffer. */

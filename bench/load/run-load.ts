@@ -55,10 +55,7 @@ export async function runLoad<M extends Job>(
 
 function timeoutMsOf(job: Job): number {
   if (job.kind === "load") return job.warmUpMs + job.windowMs + BASE_TIMEOUT_MS;
-  if (job.kind === "side-by-side") {
-    return job.steps.flat().reduce((sum, { windowMs }) => sum + windowMs, BASE_TIMEOUT_MS);
-  }
-  if (job.kind === "turns") return job.loads.length * BASE_TIMEOUT_MS;
+  if (job.kind === "turns") return (1 + job.loads.length) * BASE_TIMEOUT_MS;
   if (job.kind === "sessions") return job.holdMs + job.count * PER_SESSION_MS + BASE_TIMEOUT_MS;
   if (job.kind === "fan-out") return job.watchers * PER_SESSION_MS + BASE_TIMEOUT_MS;
   if (job.kind === "prepare" && job.work.kind === "mix") {

@@ -27,11 +27,11 @@ import { COLUMNS, cell, eventsOf, figureOf, inUnit, loadsOf } from "./table.ts";
 export const BENCH_STYLE = `${REPORT_STYLE}
 :root { color-scheme: light dark; }
 tr.continued td { border: 0; padding-top: 0; }
-h1.slower { color: var(--bad); }
-h1.faster { color: var(--good); }
+h1.worse { color: var(--bad); }
+h1.better { color: var(--good); }
 h1 + p.details { margin-bottom: 18px; font-size: 17px; }
-tr.slower td { color: var(--bad); font-weight: 600; }
-tr.faster td { color: var(--good); font-weight: 600; }
+tr.worse td { color: var(--bad); font-weight: 600; }
+tr.better td { color: var(--good); font-weight: 600; }
 `;
 
 interface Head {

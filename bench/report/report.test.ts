@@ -1,6 +1,4 @@
 import { expect, test } from "vitest";
-import { comparisonPage } from "../comparison/comparison-page.tsx";
-import { P99_LATENCY, THROUGHPUT } from "../comparison/figures.ts";
 import { SCENARIOS, selectScenarios } from "../scenarios.ts";
 import { eventMeasurement, loadMeasurement } from "../test-measurements.ts";
 import { goalsOf } from "./goals.ts";
@@ -95,91 +93,6 @@ test("the page contains its plots, and no number is missing", () => {
   expect(html).not.toContain("</script>");
 
   expect(html.match(/<svg/g)?.length).toBe(8);
-});
-
-test("the page of a comparison shows every figure, also one that could not be measured", () => {
-  const slower = {
-    name: "<b>reads",
-    now: 3,
-    before: 2,
-    unit: "µs",
-    change: 0.5,
-    error: 0.02,
-    verdict: "slower",
-    passes: [{ change: 0.5, error: 0.02 }],
-  } as const;
-
-  const unknown = {
-    ...slower,
-    name: "writes",
-    change: Number.NaN,
-    error: Number.NaN,
-    verdict: "undecided",
-    passes: [],
-  } as const;
-
-  const speeds = [
-    { ...slower, name: THROUGHPUT, unit: "/s", change: -0.5 },
-    { ...unknown, name: P99_LATENCY },
-  ] as const;
-
-  const machine = { cpu: "a", cores: 2, kernel: "6", node: "v20" };
-  const speed = {
-    revision: "abcdef0123",
-    machine,
-    operationsPerSecond: 123_456,
-    p50Micros: 700,
-    p99Micros: 4500,
-  };
-  const later = { ...speed, committed: "2026-01-01T10:00:00.000Z", changes: [] };
-
-  const recorded = [
-    {
-      ...speed,
-      operationsPerSecond: 99_000,
-      committed: "2025-12-31T10:00:00.000Z",
-      changes: [slower],
-      worse: { names: [slower.name], reason: "a good reason" },
-    },
-    { ...later, revision: "1234567890", p99Micros: Number.NaN },
-  ];
-
-  const drifts = [
-    { ...slower, change: 1.25, best: "0123456789", since: "0123456789", isUnexplained: true },
-  ];
-
-  const html = comparisonPage(
-    {
-      date: "2026-01-02T03:04",
-      machine,
-      now: "a",
-      before: "b",
-      changes: [slower, unknown, ...speeds],
-      drifts,
-    },
-    recorded,
-  );
-
-  for (const text of [
-    "operations per second",
-    "latency (ms)",
-    "abcdef0",
-    "2025-12-31",
-    "99,000",
-    "123,456",
-    ">4.5<",
-  ]) {
-    expect(html).toContain(text);
-  }
-  expect(html).toMatch(/<header><h1[^>]*>Read-heavy throughput: SLOWER.*p99 latency: UNDECIDED/);
-  expect(html).toContain(
-    "REGRESSION: &lt;b>reads costs +50.0 % (95 % confidence interval +44.2 % to +56.0 %)",
-  );
-
-  for (const text of ["UNDECIDED", "+125.0 % (0123456)", "a good reason"]) {
-    expect(html).toContain(text);
-  }
-  expect(html).not.toMatch(/NaN|undefined|Infinity|<b>reads/);
 });
 
 test("scenario names are unique, and a full name selects only that scenario", () => {

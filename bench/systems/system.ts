@@ -6,8 +6,9 @@
  */
 import { existsSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import { execaSync } from "execa";
+import { inCheckout } from "../../harness/checkout.ts";
 import { Authority } from "../../harness/processes/certificates.ts";
 import {
   type Ensemble,
@@ -82,7 +83,7 @@ export function tlsSettings(directory: string): readonly string[] {
 }
 
 const PROBE = new URL("../probe/server-probe.js", import.meta.url).href;
-const PLANTED = new URL("../probe/planted-slowdown.js", import.meta.url).href;
+const PLANTED = pathToFileURL(inCheckout("build/bench/slowdowns/plant.js")).href;
 
 export interface ZoetropeOptions {
   readonly name?: string;
@@ -93,8 +94,8 @@ export interface ZoetropeOptions {
   /** The folder that contains src/cli/main.js; default: this checkout's build. */
   readonly build?: string | null;
 
-  /** Percentage of additional CPU time per request, to prove that it is noticed. */
-  readonly plantedPercent?: number;
+  /** The name of a slowdown to plant (slowdowns/catalogue.ts); only in this checkout's build. */
+  readonly slowdown?: string | null;
 
   /** Whether to load the probe; default: true. */
   readonly probe?: boolean;
@@ -102,10 +103,10 @@ export interface ZoetropeOptions {
 
 /** Zoetrope from a checkout or a build: this one, or another one for comparison. */
 export function zoetrope(checkout: string, options: ZoetropeOptions = {}): System {
-  const { profileDir = null, plantedPercent = 0, probe = true } = options;
+  const { profileDir = null, slowdown = null, probe = true } = options;
   const directory = resolve(checkout);
   const build = resolve(options.build ?? join(directory, "build"));
-  const isSlowedDown = plantedPercent > 0;
+  const isSlowedDown = slowdown !== null;
 
   // Users run the launcher. It starts a bundle, into which no slowdown can be
   // injected, so a slowed server is started from its compiled entry point.
@@ -120,11 +121,11 @@ export function zoetrope(checkout: string, options: ZoetropeOptions = {}): Syste
 
   const version =
     options.build === undefined || options.build === null ? revision(directory) : `build ${build}`;
-  const slowdown = isSlowedDown ? ` slowed down by ${plantedPercent} %` : "";
+  const planted = isSlowedDown ? ` with the slowdown ${slowdown}` : "";
 
   return {
     name: options.name ?? basename(directory),
-    title: `Zoetrope ${version}${slowdown}, Node ${process.version}`,
+    title: `Zoetrope ${version}${planted}, Node ${process.version}`,
     ...(probe ? { unprobed: zoetrope(checkout, { ...options, probe: false }) } : {}),
     launcher: zoetropeLauncher({
       main,
@@ -132,7 +133,7 @@ export function zoetrope(checkout: string, options: ZoetropeOptions = {}): Syste
       ipc: probe,
       env: {
         NODE_OPTIONS: nodeOptions.join(" "),
-        ...(isSlowedDown ? { PLANTED_PERCENT: String(plantedPercent), PLANTED_BUILD: build } : {}),
+        ...(isSlowedDown ? { PLANTED_SLOWDOWN: slowdown } : {}),
       },
     }),
   };
@@ -171,7 +172,7 @@ export function bareSocket(): System {
 }
 
 /** The checked-out commit, with a + if the server's sources were changed; "unknown" outside git. */
-export function revision(directory: string): string {
+function revision(directory: string): string {
   try {
     const run = (...args: string[]) => execaSync("git", ["-C", directory, ...args]).stdout;
     const changed =

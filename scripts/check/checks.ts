@@ -275,6 +275,15 @@ const SYSTEMS: readonly Check[] = [
     runsAlone: true,
   },
   {
+    name: "slowdowns",
+    shows: "the bench finds slowdowns that are planted in the servers",
+    seconds: 50,
+    program: "bench/slowdowns",
+    args: ({ isNightly }) =>
+      isNightly ? ["--unchanged=2"] : ["frequent-blocking", "--loads", "reads"],
+    runsAlone: true,
+  },
+  {
     name: "commands",
     shows: "the commands of bin work, and explain their errors",
     seconds: 120,

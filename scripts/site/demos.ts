@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
-import { baselinesPage } from "../../bench/comparison/comparison-page.tsx";
+import { historyPage } from "../../bench/comparison/comparison-page.tsx";
 import { BASELINE } from "../../bench/paths.ts";
 import { Baseline } from "../../bench/results.ts";
 import { inCheckout } from "../../harness/checkout.ts";
@@ -57,8 +57,8 @@ const DEMOS = [
     file: "app/bench.html",
     title: "The history of the bench",
     text:
-      "These are all commits that were recorded as a baseline. [How we measure](../benchmarks.md)" +
-      ", and [results beside Apache ZooKeeper](../evidence/benchmarks.md).",
+      "Are reads as fast as last month? See also [how we measure](../benchmarks.md), " +
+      "and [the results beside Apache ZooKeeper](../evidence/benchmarks.md).",
   },
 ];
 
@@ -85,7 +85,7 @@ export const DEMO_PAGES: readonly Page[] = DEMOS.map(({ name, file, title, text 
 export async function demoFiles(say: (step: string) => void): Promise<Files> {
   const files: Files = new Map();
   files.set("app/lab.html", readFileSync(inCheckout("build/web/lab.html")));
-  files.set("app/bench.html", baselinesPage(readJsonFile(Baseline, BASELINE).recorded));
+  files.set("app/bench.html", historyPage(readJsonFile(Baseline, BASELINE)));
 
   // The build has laid out the charts already, and the pictures are committed.
   const chartData = JSON.parse(readFileSync(CHART_DATA_FILE, "utf8"));

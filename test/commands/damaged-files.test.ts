@@ -7,7 +7,6 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { execa } from "execa";
 import { expect, onTestFinished, test } from "vitest";
-import { readHistory } from "../../bench/comparison/history.ts";
 import { BenchResult, thisMachine } from "../../bench/results.ts";
 import { eventMeasurement, loadMeasurement } from "../../bench/test-measurements.ts";
 import { drawnFiles } from "../../scripts/diagrams/files.ts";
@@ -83,16 +82,9 @@ test("a damaged trace is rejected", async () => {
   expect(await run({ torn }, "bin/zoetrope", "explain", "torn")).toMatch(/^2: torn:2: /);
 });
 
-// These commands read fixed paths in the checkout, so the test calls their functions.
-test("a damaged history of comparisons and damaged chart coverage are rejected", async () => {
-  const entry = { date: "", revision: "a", against: "b", changes: {} };
-  const folder = folderWith({
-    history: lines(entry, { ...entry, changes: { get: "x" } }),
-    "coverage.json": indented({ charts: { peer: { X: ["ran"] } } }),
-  });
-  expect(() => readHistory(join(folder, "history"))).toThrow(
-    "history:2: field changes.get: expected number",
-  );
+// This command reads a fixed path in the checkout, so the test calls its function.
+test("damaged chart coverage is rejected", async () => {
+  const folder = folderWith({ "coverage.json": indented({ charts: { peer: { X: ["ran"] } } }) });
   await expect(drawnFiles(join(folder, "coverage.json"))).rejects.toThrow(
     'coverage.json:5: field charts.peer.X[0]: expected "run" | "path"',
   );

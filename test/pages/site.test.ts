@@ -151,7 +151,7 @@ describe.skipIf(executablePath === "")("the site (needs chromium)", { timeout: 1
     const { recorded } = JSON.parse(readFileSync(inCheckout("bench/baseline.json"), "utf8"));
     await open("demo/bench.html");
 
-    const points = frame().locator("figure", { hasText: "Throughput" }).locator("circle");
+    const points = frame().locator("figure", { hasText: "reads only" }).locator("circle");
     await expect.poll(() => points.count()).toBe(recorded.length);
   });
 

@@ -8,7 +8,6 @@ import type { Work } from "../requests.ts";
 export type Job =
   | PrepareJob
   | LoadJob
-  | SideBySideJob
   | TurnsJob
   | FanOutJob
   | DistinctWatchesJob
@@ -57,46 +56,54 @@ export interface LoadJob extends OnPorts {
   readonly windowMs: number;
 }
 
-/** Loads on several systems at the same time. */
-export interface SideBySideJob {
-  readonly kind: "side-by-side";
-
-  /** The steps follow each other. The loads of one step run together, and share their window. */
-  readonly steps: readonly (readonly LoadJob[])[];
-}
-
-/** Loads on several systems in turns, one load after the other. */
+/** The same loads on several ensembles, which take turns at having the machine to themselves. */
 export interface TurnsJob {
   readonly kind: "turns";
+
+  readonly targets: readonly Target[];
   readonly loads: readonly TurnsLoad[];
+
+  /** The rounds of each load. In a round, each ensemble has one turn. */
+  readonly warmUpRounds: number;
+  readonly rounds: number;
+
+  /** Sessions that each ensemble has beside those of the loads. They only hold watches. */
+  readonly bystanders: Pick<HeldWatchesJob, "sessions" | "paths" | "pathLength">;
 }
 
 /** One of the ensembles that take turns. */
 export interface Target extends OnPorts {
   readonly pids: readonly number[];
+  readonly followerPorts: readonly number[];
 }
 
-export interface TurnsLoad {
-  /** Name for error messages. */
-  readonly name: string;
+export interface TurnsLoad
+  extends Pick<LoadJob, "work" | "sessions" | "outstanding" | "ratePerSecond"> {
+  /** For how long requests are sent in one turn. */
+  readonly turnMs: number;
 
-  readonly targets: readonly Target[];
-  readonly work: Work;
+  /** Whether the sessions are only on the followers; default: on all servers. */
+  readonly sparesLeader?: true;
+}
 
-  /** Number of sessions per target. */
-  readonly sessions: number;
-
-  /** Number of turns per target. In each turn, every session sends `requests` requests at once. */
-  readonly rounds: number;
+/** What one turn has measured, from its first request to its last answer. */
+export interface Turn {
+  readonly seconds: number;
   readonly requests: number;
+
+  /** The CPU time of all servers together, in seconds. */
+  readonly serverCpu: number;
+
+  /** The latency of the requests, in µs. */
+  readonly p50: number;
+  readonly p99: number;
+
+  /** The p99 of the µs by which the generator has sent requests too late; 0 in a closed loop. */
+  readonly lateP99: number;
 }
 
-export interface TurnsOutcome {
-  /**
-   * CPU time of all servers per request in µs: by load, then by target, in the order of the rounds.
-   */
-  readonly micros: readonly (readonly (readonly number[])[])[];
-}
+/** The turns by load, then by target, in the order of the rounds. */
+export type TurnsOutcome = readonly (readonly (readonly Turn[])[])[];
 
 /** Times in seconds, memory in bytes; arrays by server, in the order of `pids`. */
 export interface LoadOutcome {
@@ -212,7 +219,6 @@ export interface FailoverOutcome {
 export interface OutcomeOf {
   readonly prepare: { readonly requests: number };
   readonly load: LoadOutcome;
-  readonly "side-by-side": readonly (readonly LoadOutcome[])[];
   readonly turns: TurnsOutcome;
   readonly "fan-out": WatchOutcome;
   readonly "distinct-watches": WatchOutcome;

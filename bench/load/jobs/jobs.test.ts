@@ -9,10 +9,10 @@ import { connect } from "../../../src/client/index.ts";
 import { startSystem, stopSystem, zoetrope } from "../../systems/system.ts";
 import { LoadSession } from "../load-session.ts";
 import type { WorkKind } from "../requests.ts";
-import type { JobContext, Moment } from "./job.ts";
+import type { JobContext, Moment, TurnsLoad } from "./job.ts";
 import { manySessions } from "./sessions.ts";
-import { sideBySide } from "./side-by-side.ts";
 import { load, prepare } from "./steady.ts";
+import { turns } from "./turns.ts";
 import { distinctWatches, fanOut } from "./watching.ts";
 
 const CHECKOUT = inCheckout(".");
@@ -135,20 +135,31 @@ test("every watcher of a znode is notified of each write", async () => {
   expect(outcome.latency.count).toBe(120);
 });
 
-test("loads side by side have one outcome each, also a load without sessions", async () => {
-  const { ports, pids } = ensemble;
+test("an ensemble is frozen outside its own turns, and runs again afterwards", async () => {
+  await using other = await startSystem(zoetrope(CHECKOUT, { probe: false }), { servers: 1 });
   const work = { kind: "mix", readPercent: 90, valueBytes: 10, nodes: 10 } as const;
-  await prepare({ kind: "prepare", ports, work }, context);
+  const targets = [ensemble, other].map(({ ports, pids }) => ({ ports, pids, followerPorts: [] }));
+  for (const { ports } of targets) await prepare({ kind: "prepare", ports, work }, context);
 
-  const timing = { ratePerSecond: null, warmUpMs: 0, windowMs: 20 };
-  const busy = { kind: "load", ports, pids, work, sessions: 2, outstanding: 1, ...timing } as const;
-  const idle = { ...busy, sessions: 0 };
-  const steps = [[busy, idle], [idle]];
+  // The state in /proc follows a signal after a moment, so the signals themselves are watched.
+  const kill = vi.spyOn(process, "kill");
+  onTestFinished(() => kill.mockRestore());
+  const closedLoop = { work, sessions: 2, outstanding: 3, ratePerSecond: null, turnMs: 20 };
+  const outcome = await runLoadHere([closedLoop, { ...closedLoop, ratePerSecond: 1000 }]);
 
-  expect(await sideBySide({ kind: "side-by-side", steps }, context)).toMatchObject([
-    [{ errors: 0 }, { operations: 0 }],
-    [{ operations: 0 }],
-  ]);
+  const signals = kill.mock.calls.map(([pid, name]) => `${name} ${pid === other.pids[0] ? 2 : 1}`);
+  const round = ["SIGCONT 1", "SIGSTOP 1", "SIGCONT 2", "SIGSTOP 2"];
+  expect(signals.join()).toMatch(RegExp(`^SIGSTOP 1,SIGSTOP 2,(${round},)+SIGCONT 1,SIGCONT 2$`));
+  expect(outcome.flat(2)).toHaveLength(8);
+  for (const { requests } of outcome.flat(2)) expect(requests).toBeGreaterThan(0);
+
+  function runLoadHere(loads: readonly TurnsLoad[]) {
+    const bystanders = { sessions: 2, paths: 3, pathLength: 10 };
+
+    // The job leaves its sessions open, so they fail when their servers are stopped.
+    const quiet = { ...context, fail: () => {} };
+    return turns({ kind: "turns", targets, loads, warmUpRounds: 1, rounds: 2, bystanders }, quiet);
+  }
 });
 
 test("the watcher of each znode is notified", async () => {

@@ -8,6 +8,7 @@ import { createHistogram } from "node:perf_hooks";
 import { sleep } from "../../../harness/processes/until.ts";
 import { latenciesOf } from "../latencies.ts";
 import { LoadSession, type Tally } from "../load-session.ts";
+import { Pacer } from "../pacer.ts";
 import { cpuSeconds, residentBytes } from "../process-usage.ts";
 import type { RequestRing } from "../requests.ts";
 import { hasRingPerSession, preparationOf, ringOf, valuesRing } from "../requests.ts";
@@ -22,12 +23,6 @@ const NODEEXISTS = -110;
  * reaches it.
  */
 const MAX_UNANSWERED = 100_000;
-
-/**
- * Precision of the platform's timers. A request that is late by less counts from the time when it
- * was sent.
- */
-const TIMER_MS = 2;
 
 /** Returns empty counters, which ignore latencies until the window is opened. */
 export function newTally(): Tally {
@@ -91,7 +86,7 @@ export async function load(job: LoadJob, context: JobContext): Promise<LoadOutco
   await context.moment("opens");
   const cpuBefore = pids.map(cpuSeconds);
   const generatorCpuBefore = process.cpuUsage();
-  if (pacer !== null) pacer.lateMs = 0;
+  pacer?.lateness.reset();
   const startedMs = performance.now();
   tally.open = true;
   await Promise.all([sleep(windowMs), context.moment("during")]);
@@ -119,7 +114,7 @@ export async function load(job: LoadJob, context: JobContext): Promise<LoadOutco
     serverCpu,
     serverMemory,
     generatorCpu: (generatorCpu.user + generatorCpu.system) / 1e6,
-    lateMs: pacer?.lateMs ?? 0,
+    lateMs: (pacer?.lateness.max ?? 0) / 1000,
     dropped: pacer?.dropped ?? 0,
   };
 }
@@ -132,10 +127,11 @@ function shortSessions({ ports, work, sessions }: LoadJob, tally: Tally): ShortS
 }
 
 /** Opens the sessions. If they share a ring, each begins at a different place in it. */
-function openAll(
-  { hosts, ports, tls = false, work, sessions, outstanding, ratePerSecond }: LoadJob,
+export function openAll(
+  job: Omit<LoadJob, "kind" | "pids" | "warmUpMs" | "windowMs">,
   tally: Tally,
-) {
+): Promise<LoadSession[]> {
+  const { hosts, ports, tls = false, work, sessions, outstanding, ratePerSecond } = job;
   const shared: RequestRing | null = hasRingPerSession(work.kind) ? null : ringOf(work, 0);
 
   return Promise.all(
@@ -155,62 +151,4 @@ function openAll(
       });
     }),
   );
-}
-
-/**
- * An open loop: requests are sent on a schedule that does not depend on the answers, and their
- * latency counts from the scheduled time. A stall of the server thus affects all requests that fall
- * into it (no coordinated omission).
- */
-class Pacer {
-  /** The longest time between two ticks, if it was more than the precision of timers. */
-  lateMs = 0;
-
-  /** Number of requests that could not be sent because too many were unanswered. */
-  dropped = 0;
-
-  readonly #sessions: readonly LoadSession[];
-  readonly #perMs: number;
-  #next = 0;
-  #sent = 0;
-  #startMs = 0;
-  #lastMs = 0;
-  #timer: NodeJS.Timeout | null = null;
-
-  constructor(sessions: readonly LoadSession[], perSecond: number) {
-    this.#sessions = sessions;
-    this.#perMs = perSecond / 1000;
-  }
-
-  start(): void {
-    this.#startMs = performance.now();
-    this.#lastMs = this.#startMs;
-    this.#timer = setInterval(() => this.#tick(), 1);
-  }
-
-  stop(): void {
-    if (this.#timer !== null) clearInterval(this.#timer);
-    this.#timer = null;
-  }
-
-  /** Sends all requests that have become due, to one session after the other. */
-  #tick(): void {
-    const nowMs = performance.now();
-    const gapMs = nowMs - this.#lastMs;
-    if (gapMs > TIMER_MS && gapMs > this.lateMs) this.lateMs = gapMs;
-
-    const due = Math.floor((nowMs - this.#startMs) * this.#perMs);
-    for (; this.#sent < due; this.#sent++) {
-      const plannedMs = this.#startMs + (this.#sent + 1) / this.#perMs;
-      const session = this.#sessions[this.#next] as LoadSession;
-      this.#next = (this.#next + 1) % this.#sessions.length;
-
-      const dueMs = nowMs - plannedMs > TIMER_MS ? plannedMs : nowMs;
-      if (!session.offer(dueMs)) this.dropped++;
-    }
-
-    // With a system call for each request, a generator that is late would fall further behind.
-    for (const session of this.#sessions) session.flush();
-    this.#lastMs = nowMs;
-  }
 }

@@ -1,98 +1,127 @@
 /**
- * The load generator's job for comparing revisions: it puts the same loads on several ensembles in
- * short turns, and measures their CPU time per request. A round is one turn of each ensemble.
+ * The load generator's job for comparing revisions: it puts the same loads on several ensembles, in
+ * turns of a fraction of a second. The speed of a machine changes more slowly than that, so it
+ * affects all ensembles alike.
  *
- * Other activity on the machine either lasts longer than a turn and affects all ensembles alike, or
- * disturbs single turns, which the statistics ignore.
+ * An ensemble's processes run only during its turns, and are frozen in between (SIGSTOP). What a
+ * server does in the background, such as collecting garbage, thus counts against its own revision.
+ * For the same reason a turn has no warm-up: it is measured from the thaw to the last answer.
  */
 
+import { shuffle } from "d3-array";
 import { sleep } from "../../../harness/processes/until.ts";
-import { LoadSession, type Tally } from "../load-session.ts";
+import { latenciesOf } from "../latencies.ts";
+import type { LoadSession, Tally } from "../load-session.ts";
+import { Pacer } from "../pacer.ts";
 import { totalCpuSeconds } from "../process-usage.ts";
-import { hasRingPerSession, ringOf } from "../requests.ts";
-import type { JobContext, Target, TurnsJob, TurnsLoad, TurnsOutcome } from "./job.ts";
-import { newTally } from "./steady.ts";
+import type { JobContext, Target, Turn, TurnsJob, TurnsLoad, TurnsOutcome } from "./job.ts";
+import { newTally, openAll } from "./steady.ts";
+import { openWatchers } from "./watching.ts";
 
-/** Time in ms after the last turn, for work that servers do after their last answer. */
-const TRAILING_MS = 30;
+/** These rounds are not counted, because the servers may still have work left from another load. */
+const SETTLING_ROUNDS = 2;
 
-/** One ensemble with the sessions that load it. */
+/** One load on one ensemble. */
 interface Side {
-  readonly pids: readonly number[];
+  readonly load: TurnsLoad;
+  readonly target: Target;
   readonly sessions: readonly LoadSession[];
   readonly tally: Tally;
 }
 
-export async function turns({ loads }: TurnsJob, { fail }: JobContext): Promise<TurnsOutcome> {
-  const micros: number[][][] = [];
-  for (const load of loads) micros.push(await inTurns(load, fail));
-  return { micros };
+/** The sessions are left open, because the ensembles are not used again. */
+export async function turns(job: TurnsJob, { fail }: JobContext): Promise<TurnsOutcome> {
+  const { targets, loads, warmUpRounds, rounds, bystanders } = job;
+
+  await Promise.all(targets.map(({ ports }) => openWatchers({ ports, ...bystanders }, fail)));
+  const sidesByLoad = await Promise.all(
+    loads.map((load) => Promise.all(targets.map((target) => open(load, target, fail)))),
+  );
+
+  using _frozen = freeze(targets);
+  for (const sides of sidesByLoad) await takeTurns(sides, warmUpRounds);
+
+  // In a fixed order, a periodic stall of the servers could always fall into the same load.
+  const measured = new Map<readonly Side[], Turn[][]>();
+  for (const sides of shuffle([...sidesByLoad])) {
+    await takeTurns(sides, SETTLING_ROUNDS);
+    measured.set(sides, await takeTurns(sides, rounds));
+  }
+  return sidesByLoad.map((sides) => measured.get(sides) ?? []);
 }
 
-/** @returns CPU time in µs per request, by target, in the order of the rounds */
-async function inTurns(load: TurnsLoad, fail: JobContext["fail"]): Promise<number[][]> {
-  const sides = await Promise.all(load.targets.map((target) => open(load, target, fail)));
+/** Runs one load for some rounds, and returns the turns of each side. */
+async function takeTurns(sides: readonly Side[], rounds: number): Promise<Turn[][]> {
+  const turns = sides.map((): Turn[] => []);
+  for (let round = 0; round < rounds; round++) {
+    for (const [at, side] of sides.entries()) turns[at]!.push(await takeTurn(side));
+  }
+  return turns;
+}
 
-  // The total CPU time of each side is read before each of its turns, and once at the end.
-  const cpuReadings: number[][] = sides.map(() => []);
-  for (let round = 0; round < load.rounds; round++) {
-    // Every second round is in reverse order, so that no system always follows the same other one.
-    const order = sides.map((_, index) => index);
-    if (round % 2 === 1) order.reverse();
-    for (const index of order) {
-      cpuReadings[index]!.push(totalCpuSeconds(sides[index]!.pids));
-      await runTurn(sides[index]!, load.requests);
+async function open(load: TurnsLoad, target: Target, fail: JobContext["fail"]): Promise<Side> {
+  const tally = { ...newTally(), open: true };
+  const ports = load.sparesLeader ? target.followerPorts : target.ports;
+
+  const sessions = await openAll({ ...load, ports }, tally);
+  for (const session of sessions) session.onFailure(fail);
+  return { load, target, sessions, tally };
+}
+
+/** @throws Error if a request is answered with an error */
+async function takeTurn({ load, target, sessions, tally }: Side): Promise<Turn> {
+  const pacer = load.ratePerSecond === null ? null : new Pacer(sessions, load.ratePerSecond);
+  tally.reads.reset();
+  tally.writes.reset();
+  const cpuBefore = totalCpuSeconds(target.pids);
+
+  const startedMs = performance.now();
+  signal(target, "SIGCONT");
+  if (pacer === null) {
+    for (const session of sessions) session.start();
+  } else {
+    pacer.start();
+  }
+  await sleep(load.turnMs);
+
+  pacer?.stop();
+  await Promise.all(sessions.map((session) => session.stop()));
+  const seconds = (performance.now() - startedMs) / 1000;
+  signal(target, "SIGSTOP");
+
+  if (tally.errors > 0) {
+    throw new Error(`${tally.errors} requests were answered with an error (${tally.firstError})`);
+  }
+
+  const latency = latenciesOf(tally.reads, tally.writes);
+  return {
+    seconds,
+    requests: latency.count,
+    serverCpu: totalCpuSeconds(target.pids) - cpuBefore,
+    p50: latency.percentiles.p50,
+    p99: latency.percentiles.p99,
+    lateP99: pacer?.lateness.percentile(99) ?? 0,
+  };
+}
+
+/** Freezes the ensembles until the result is disposed of, or this process exits. */
+function freeze(targets: readonly Target[]): Disposable {
+  const thaw = (): void => {
+    process.off("exit", thaw);
+    for (const target of targets) signal(target, "SIGCONT");
+  };
+
+  process.on("exit", thaw);
+  for (const target of targets) signal(target, "SIGSTOP");
+  return { [Symbol.dispose]: thaw };
+}
+
+function signal({ pids }: Target, name: "SIGSTOP" | "SIGCONT"): void {
+  for (const pid of pids) {
+    try {
+      process.kill(pid, name);
+    } catch {
+      // The server has ended. Its sessions report that.
     }
   }
-  await sleep(TRAILING_MS);
-  for (const [index, side] of sides.entries()) cpuReadings[index]!.push(totalCpuSeconds(side.pids));
-
-  await Promise.all(sides.flatMap(({ sessions }) => sessions.map((session) => session.close())));
-  const refused = sides.find(({ tally }) => tally.errors > 0);
-  if (refused !== undefined) {
-    const { errors, firstError } = refused.tally;
-    fail(new Error(`${load.name}: ${errors} requests were answered with an error (${firstError})`));
-  }
-
-  // A turn lasts until the next one starts, so that work after the last answer is included.
-  const microsPerSecond = 1e6 / (load.requests * load.sessions);
-  return cpuReadings.map((readings) =>
-    readings.slice(1).map((cpu, round) => (cpu - readings[round]!) * microsPerSecond),
-  );
-}
-
-/**
- * Opens the sessions of one side. If they share a list of requests, each begins elsewhere in it.
- */
-async function open(
-  { work, sessions, requests }: TurnsLoad,
-  target: Target,
-  fail: JobContext["fail"],
-): Promise<Side> {
-  const { ports, pids } = target;
-  const tally = newTally();
-  const shared = hasRingPerSession(work.kind) ? null : ringOf(work, 0);
-
-  const opened = await Promise.all(
-    Array.from({ length: sessions }, (_, i) => {
-      const ring = shared ?? ringOf(work, i);
-      const first = shared === null ? 0 : Math.floor((i * ring.length) / sessions);
-      return LoadSession.open({
-        port: ports[i % ports.length] as number,
-        ring,
-        first,
-        outstanding: requests,
-        tally,
-      });
-    }),
-  );
-
-  for (const session of opened) session.onFailure(fail);
-  return { pids, sessions: opened, tally };
-}
-
-/** Sends the same number of requests on every session, and waits for the last reply. */
-async function runTurn({ sessions }: Side, requests: number): Promise<void> {
-  for (const session of sessions) session.start(requests);
-  await Promise.all(sessions.map((session) => session.idle()));
 }

@@ -119,6 +119,18 @@ export async function heldWatches(
   job: HeldWatchesJob,
   { fail, moment }: JobContext,
 ): Promise<null> {
+  const sessions = await openWatchers(job, fail);
+
+  await moment("closes");
+  for (const session of sessions) session.drop();
+  return null;
+}
+
+/** Opens sessions that each watch the same absent znodes, and resolves when all watches are set. */
+export async function openWatchers(
+  job: Omit<HeldWatchesJob, "kind">,
+  fail: JobContext["fail"],
+): Promise<TcpClient[]> {
   const pathOf = (i: number) => `/${String(i).padStart(job.pathLength - 1, "w")}`;
   const frames = Array.from({ length: job.paths }, (_, i) =>
     request(0, ...exists(pathOf(i), true)),
@@ -135,10 +147,7 @@ export async function heldWatches(
   await Promise.all(
     sessions.map((session) => new Requests(session, fail).sendAll(frames, options)),
   );
-
-  await moment("closes");
-  for (const session of sessions) session.drop();
-  return null;
+  return sessions;
 }
 
 async function openWriter(

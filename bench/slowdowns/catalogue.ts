@@ -1,0 +1,32 @@
+/**
+ * The slowdowns with which the bench itself is tested. Each is planted in the servers of one side
+ * (plant.ts), and costs about 15 % of one headline on two cores. Only "frequent-blocking" costs
+ * much more, so that it is found quickly on any machine.
+ */
+import type { Group } from "../comparison/figures.ts";
+
+interface Slowdown {
+  readonly what: string;
+
+  /** The headline that must be called slower. */
+  readonly headline: Group;
+}
+
+export const SLOWDOWNS = {
+  cpu: { what: "more CPU time for each read", headline: "Throughput" },
+  blocking: { what: "every 1,000th read blocks for 1 ms", headline: "Throughput" },
+  "frequent-blocking": { what: "every 100th read blocks for 1 ms", headline: "Throughput" },
+  garbage: { what: "each read leaves garbage", headline: "Throughput" },
+  background: { what: "another thread of each server uses the CPU", headline: "Throughput" },
+  "small-batches": { what: "the log is flushed in smaller batches", headline: "Throughput" },
+  nodes: { what: "each write costs time for every znode", headline: "Throughput" },
+  watches: { what: "each write costs time for every watch", headline: "Throughput" },
+  connections: { what: "each turn costs time for every connection", headline: "Round trip" },
+  flush: { what: "some flushes of the log are delayed by 1 ms", headline: "Round trip" },
+  packet: { what: "some packets to the leader are delayed by 1 ms", headline: "Round trip" },
+  stall: { what: "the event loop stalls a few times a second", headline: "Latency" },
+} as const satisfies Record<string, Slowdown>;
+
+export type SlowdownName = keyof typeof SLOWDOWNS;
+
+export const SLOWDOWN_NAMES = Object.keys(SLOWDOWNS) as SlowdownName[];

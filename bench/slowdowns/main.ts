@@ -1,0 +1,98 @@
+/**
+ * `npm run check -- slowdowns` tests the bench. It compares this checkout with itself, once for
+ * each slowdown of the catalogue, which is planted in one side and must be found. Comparisons
+ * without a slowdown must find nothing.
+ */
+import { join } from "node:path";
+import { Argument, Option } from "@commander-js/extra-typings";
+import { markdownTable } from "../../harness/doc-tables.ts";
+import { commandLine, integer, runTool } from "../../src/cli/command-line.ts";
+import { compare, MINUTES } from "../comparison/compare.ts";
+import { HEADLINE_LOADS, LOAD_NAMES, type LoadName } from "../comparison/loads.ts";
+import { exitCodeOf, headlinesOf, intervalText, resultText } from "../comparison/report.ts";
+import { percent } from "../comparison/statistics.ts";
+import { CHECKOUT } from "../paths.ts";
+import { clock } from "../report/progress.ts";
+import type { Change } from "../results.ts";
+import { zoetrope } from "../systems/system.ts";
+import { SLOWDOWN_NAMES, SLOWDOWNS, type SlowdownName } from "./catalogue.ts";
+
+const command = commandLine(
+  "npm run check -- slowdowns",
+  `Plants slowdowns in the servers, and fails unless npm run bench calls each of them slower. One
+  slowdown takes about two minutes, and needs a machine that does nothing else.`,
+)
+  .addArgument(new Argument("[names...]", "the slowdowns; default: all").choices(SLOWDOWN_NAMES))
+  .option("--unchanged <n>", "also make n comparisons without a slowdown", integer(0), 0)
+  .addOption(new Option("--loads <names...>", "only these loads of the bench").choices(LOAD_NAMES));
+
+/** What one comparison has shown. */
+interface Trial {
+  readonly hasPassed: boolean;
+
+  /** The slowdown, what was measured, and the result. */
+  readonly cells: readonly string[];
+}
+
+// A normal exit runs the exit handlers, which stop the servers and remove their files.
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => process.exit(1));
+
+await runTool(command, async (names, { unchanged, loads = HEADLINE_LOADS }) => {
+  const slowdowns = names.length > 0 ? names : SLOWDOWN_NAMES;
+  const planned = [...slowdowns, ...new Array<null>(unchanged).fill(null)];
+
+  const rows: string[][] = [];
+  let failures = 0;
+  for (const [at, name] of planned.entries()) {
+    console.log(`\n[${at + 1}/${planned.length}] ${name ?? "no slowdown"}`);
+    const startedMs = performance.now();
+    const { hasPassed, cells } = await (name === null ? tryNone(loads) : trySlowdown(name, loads));
+
+    rows.push([...cells, clock((performance.now() - startedMs) / 1000)]);
+    if (!hasPassed) failures++;
+  }
+
+  console.log(`\n${markdownTable([["slowdown", "measured", "result", "minutes"], ...rows])}`);
+  console.log(`The bench was right in ${planned.length - failures} of ${planned.length} cases.`);
+  return failures === 0 ? 0 : 1;
+});
+
+async function trySlowdown(name: SlowdownName, loads: readonly LoadName[]): Promise<Trial> {
+  const { what, headline } = SLOWDOWNS[name];
+  const ofHeadline = (changes: readonly Change[]) => changes.filter((it) => it.group === headline);
+  const isFound = (changes: readonly Change[]) => exitCodeOf(ofHeadline(changes)) === 1;
+
+  const changes = await compareWithItself(name, loads, isFound);
+  const measured = ofHeadline(changes).map(
+    (figure) => `${figure.name}: ${percent(figure.change)} (${intervalText(figure)})`,
+  );
+
+  const hasPassed = isFound(changes);
+  const result = hasPassed ? "found" : "**missed**";
+  return { hasPassed, cells: [`\`${name}\`: ${what}`, measured.join("; "), result] };
+}
+
+async function tryNone(loads: readonly LoadName[]): Promise<Trial> {
+  const changes = await compareWithItself(null, loads);
+  const measured = headlinesOf(changes).map(({ heading }) => heading);
+
+  const hasPassed = exitCodeOf(changes) === 0;
+  const result = hasPassed ? "no alarm" : "**false alarm**";
+  return { hasPassed, cells: ["none", measured.join("; "), result] };
+}
+
+/** Both sides run the single modules, because nothing can be planted in the bundle. */
+async function compareWithItself(
+  slowdown: SlowdownName | null,
+  loads: readonly LoadName[],
+  isEnough?: (changes: readonly Change[]) => boolean,
+): Promise<readonly Change[]> {
+  const options = { probe: false, build: join(CHECKOUT, "build") };
+  const now = zoetrope(CHECKOUT, { ...options, slowdown });
+  const before = zoetrope(CHECKOUT, options);
+
+  const limits = { loads, minutes: MINUTES, dataDir: null, ...(isEnough && { isEnough }) };
+  const { changes } = await compare({ now, before }, limits);
+  console.log(resultText(changes));
+  return changes;
+}

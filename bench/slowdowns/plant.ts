@@ -1,0 +1,150 @@
+/**
+ * Plants the slowdown PLANTED_SLOWDOWN (catalogue.ts) in a server. The bench loads this module
+ * before the server's own (`node --import`), and it wraps their methods.
+ *
+ * The sizes were chosen by trial. Most are counted in steps of work and not in time, so that they
+ * cost about the same share on a faster machine.
+ */
+import fs from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
+import { Socket } from "node:net";
+import { isMainThread, Worker } from "node:worker_threads";
+import { required } from "../../src/common/assert.ts";
+import { THRESHOLDS } from "../../src/common/threshold.ts";
+import { Reads } from "../../src/server/requests/read/reads.ts";
+import { Server } from "../../src/server/server.ts";
+import { Database } from "../../src/server/tree/database.ts";
+import type { SlowdownName } from "./catalogue.ts";
+
+const PLANTS: Readonly<Record<SlowdownName, () => void>> = {
+  cpu: () => after(Reads.prototype, "answer", () => work(350)),
+
+  blocking: () =>
+    after(
+      Reads.prototype,
+      "answer",
+      everyNth(1000, () => block(1)),
+    ),
+
+  "frequent-blocking": () =>
+    after(
+      Reads.prototype,
+      "answer",
+      everyNth(100, () => block(1)),
+    ),
+
+  garbage: () => {
+    // Garbage that dies young is nearly free, so each piece is kept for a while.
+    const kept: unknown[] = [];
+    let reads = 0;
+    after(Reads.prototype, "answer", () => {
+      kept[reads++ % 20_000] = new Array(12).fill(reads);
+    });
+  },
+
+  background: () => {
+    const loop = `
+      const cell = new Int32Array(new SharedArrayBuffer(4));
+      for (;;) {
+        for (const endMs = performance.now() + 1; performance.now() < endMs; );
+        Atomics.wait(cell, 0, 0, 7);
+      }`;
+    new Worker(loop, { eval: true }).unref();
+  },
+
+  "small-batches": () => {
+    required(THRESHOLDS.get("largest group"), "The log writes groups of txns.").value = 170_000;
+  },
+
+  nodes: () => after(Database.prototype, "apply", (database) => work(database.nodeCount / 4)),
+
+  watches: () => {
+    let watches = 0;
+    after(Server.prototype, "step", ({ view }) => {
+      watches = view.watches.watchCount();
+    });
+    after(Database.prototype, "apply", () => work(watches / 3));
+  },
+
+  connections: () =>
+    after(Server.prototype, "step", ({ view }, [input]) => {
+      if (input.type === "TURN_ENDED") work(view.connectionCount() * 60);
+    }),
+
+  flush: () => {
+    // The log is opened with O_DSYNC, so a write is a flush. Only the log is written with fs.write.
+    const write = fs.write as (...args: unknown[]) => void;
+    const isDelayed = oneIn(4);
+    fs.write = ((...args: unknown[]) => {
+      if (isDelayed()) {
+        setTimeout(write, 1, ...args);
+      } else {
+        write(...args);
+      }
+    }) as typeof fs.write;
+    syncBuiltinESMExports();
+  },
+
+  packet: () =>
+    // Only the connections to other servers are opened by a server itself.
+    after(Socket.prototype, "connect", (socket) => {
+      const write = socket.write.bind(socket) as (...args: unknown[]) => boolean;
+      const isDelayed = oneIn(10);
+      socket.write = (...args: unknown[]) => {
+        if (isDelayed()) {
+          socket.cork();
+          setTimeout(() => socket.uncork(), 1);
+        }
+        return write(...args);
+      };
+    }),
+
+  stall: () => void setInterval(block, 500, 8).unref(),
+};
+
+type Method = (...args: never[]) => unknown;
+
+/** Makes a method do something more after its own work. */
+function after<Name extends string, Owner extends Record<Name, Method>>(
+  prototype: Owner,
+  name: Name,
+  more: (self: Owner, args: Parameters<Owner[Name]>) => void,
+): void {
+  const original: Method = prototype[name];
+  prototype[name] = function (this: Owner, ...args: Parameters<Owner[Name]>) {
+    const result = original.apply(this, args);
+    more(this, args);
+    return result;
+  } as Method as Owner[Name];
+}
+
+/** Returns a function that is true at every nth call. */
+function oneIn(n: number): () => boolean {
+  let calls = 0;
+  return () => ++calls % n === 0;
+}
+
+function everyNth(n: number, action: () => void): () => void {
+  const isDue = oneIn(n);
+  return () => {
+    if (isDue()) action();
+  };
+}
+
+/** The work writes its result here, so that the compiler cannot leave it out. */
+const cell = new Int32Array(new SharedArrayBuffer(4));
+
+/** A step takes a nanosecond or two. */
+function work(steps: number): void {
+  let value = cell[0] as number;
+  for (let step = 0; step < steps; step++) value = (Math.imul(value, 31) + step) | 0;
+  cell[0] = value;
+}
+
+/** Stops the thread without using the CPU, as a synchronous system call would. */
+function block(ms: number): void {
+  Atomics.wait(cell, 0, cell[0] as number, ms);
+}
+
+// A worker thread loads this module too.
+if (isMainThread) PLANTS[process.env["PLANTED_SLOWDOWN"] as SlowdownName]();
