@@ -7,13 +7,16 @@
  * - clients: compares client libraries.
  * - publish: writes a result into the documentation.
  */
-import { runTool } from "../src/cli/command-line.ts";
+import { runTool, UsageError } from "../src/cli/command-line.ts";
 import { measureClients } from "./clients/compare-clients.ts";
 import { compareRevisions, recordRevision } from "./comparison/command.ts";
 import { measure } from "./measure.ts";
 import { benchOptions, command } from "./options.ts";
 import { publish } from "./report/publish.ts";
 import { measureRunning } from "./running-ensemble.ts";
+
+/** The exit code that shells give a program after Ctrl-C. */
+const INTERRUPTED = 130;
 
 const interrupted = new AbortController();
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
@@ -27,12 +30,12 @@ await runTool(command, (given) => {
   if (options.kind === "connect") return measureRunning(options, interrupted.signal);
 
   // A normal exit runs the exit handlers, which stop the servers and remove their files.
-  interrupted.signal.addEventListener("abort", () => process.exit(1));
+  interrupted.signal.addEventListener("abort", () => process.exit(INTERRUPTED));
   switch (options.kind) {
     case "compare":
-      return compareRevisions(options);
+      return compareRevisions(options).catch(asNoResult);
     case "record":
-      return recordRevision(options);
+      return recordRevision(options).catch(asNoResult);
     case "measure":
       return measure(options);
     case "clients":
@@ -42,3 +45,8 @@ await runTool(command, (given) => {
       return 0;
   }
 });
+
+/** An uncaught error would exit with 1, which means that something has become slower. */
+function asNoResult(error: Error): never {
+  throw error instanceof UsageError ? error : new UsageError(`No result. ${error.message}`);
+}

@@ -112,7 +112,8 @@ export const command = commandLine(
   changed since the last recorded commit. That commit is built, and its servers run in turns with
   those of the working tree. Takes up to five minutes, and needs a machine that does nothing else.
 
-  Exit code: 1 if something is confirmed to be worse. An undecided result is no failure.`,
+  Exit code: 1 if something is confirmed to be worse, and 2 if nothing could be measured. An
+  undecided result is no failure.`,
 )
   .option("--out <file>", "file for the results as JSON; the page is written next to it")
   .option("--data <dir>", "directory for the servers' data")
@@ -124,20 +125,17 @@ export const command = commandLine(
   )
   .optionsGroup("To compare with another commit:")
   .addOption(
-    new Option("--against <revision>", "compare with this commit, tag or branch instead").conflicts(
+    new Option("--against <revision>", "the commit, tag or branch to compare with").conflicts(
       MEASURING,
     ),
   )
   .addOption(
-    new Option(
-      "--loads <names...>",
-      `the loads to compare, instead of ${HEADLINE_LOADS.join(", ")}`,
-    )
+    new Option("--loads <names...>", `the loads to compare; default: ${HEADLINE_LOADS.join(", ")}`)
       .choices(LOAD_NAMES)
       .conflicts(MEASURING),
   )
   .addOption(
-    new Option("--minutes <m>", "the longest time for measuring, without building a revision")
+    new Option("--minutes <m>", "time limit, not counting the build; two passes run in any case")
       .argParser(positive)
       .default(MINUTES)
       .conflicts(MEASURING),

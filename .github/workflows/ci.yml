@@ -46,7 +46,7 @@ jobs:
         # The oldest supported version, and the LTS lines.
         node: ["20.19", "22", "24", "26"]
     runs-on: ubuntu-latest
-    # At night, slowdowns makes 14 comparisons of up to five minutes each.
+    # At night, slowdowns makes 15 comparisons of up to five minutes each.
     timeout-minutes: ${{ matrix.part == 'slowdowns' && 90 || 45 }}
     # Some of the night's cases are known to miss their goal (docs/evidence/benchmarks.md). They
     # must not hide a failure of another check.

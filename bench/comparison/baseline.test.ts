@@ -19,6 +19,10 @@ test("a figure that is worse than the reference's needs a reason", () => {
   expect(unexplained([slower(-0.1)], [])).toHaveLength(1);
 });
 
+test("so does an undecided figure whose whole interval is worse", () => {
+  expect(unexplained([{ ...slower(-0.075), verdict: "undecided" }], [])).toHaveLength(1);
+});
+
 test("a reason also covers later commits that are no worse", () => {
   expect(unexplained([slower(-0.11)], [commit("a", 1, -0.1, "leases")])).toEqual([]);
 });

@@ -6,8 +6,8 @@
 import type { Change, RecordedCommit } from "../results.ts";
 
 /**
- * The figures that are worse than the reference's, unless an earlier commit was accepted with a
- * reason for being just as bad.
+ * The figures that are worse than the reference's, or probably so. A figure is left out if an
+ * earlier commit was accepted with a reason, and was just as bad in it.
  */
 export function unexplained(
   changes: readonly Change[],
@@ -15,14 +15,11 @@ export function unexplained(
 ): Change[] {
   const accepted = earlier.findLast(({ reason }) => reason !== undefined)?.changes ?? [];
 
-  return changes.filter(({ name, verdict, change, low, high }) => {
-    if (verdict !== "worse") return false;
+  return changes.filter(({ name, unit, verdict, low, high }) => {
+    if (verdict === "unchanged") return false;
 
-    const then = accepted.find((figure) => figure.name === name && figure.verdict === "worse");
-    if (then === undefined) return true;
-
-    // Whichever direction is the worse one, the nearer end of the interval is that towards zero.
-    return change < 0 ? high < then.change : low > then.change;
+    const then = accepted.find((figure) => figure.name === name)?.change ?? 0;
+    return unit === "/s" ? high < Math.min(0, then) : low > Math.max(0, then);
   });
 }
 

@@ -16,10 +16,10 @@ import { conclusionOf, exitCodeOf, headlinesOf, resultText } from "./report.ts";
 const FIGURES = figuresOf(HEADLINE_LOADS);
 
 /** So many passes fit into five minutes on two cores. */
-const MAX_PASSES = 12;
+const MAX_PASSES = 9;
 
 interface World {
-  /** The standard deviation of a pass's ratio. That of the p99 is three times as large. */
+  /** The standard deviation of a pass's ratio. The p99 and the long turn vary more. */
   readonly noise?: number;
 
   /** By how much longer the new revision takes under each load: 1.2 is a fifth longer. */
@@ -46,7 +46,7 @@ function simulate(seed: number, world: World): Change[] {
 
   const observe = (slower: NonNullable<World["slowdown"]>): Observed => {
     const turnsOf = (load: LoadName) => {
-      const time = (slower[load] ?? 1) * factor(noise);
+      const time = (slower[load] ?? 1) * factor(load === "sustained" ? 2.5 * noise : noise);
       const p99 = 4000 * (slower[load] ?? 1) * factor(3 * noise);
       const latency = { p50: 500 * time, p99, lateP99 };
       return [{ seconds: time, requests: 1000, serverCpu: factor(noise), ...latency }];

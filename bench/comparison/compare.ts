@@ -110,8 +110,11 @@ function judge(
   const hidden = whatHidesChange(figure, passes);
   if (hidden !== null) return { verdict: "undecided", doubt: hidden };
 
-  const isTooWide = verdict === "undecided";
-  return { verdict, doubt: isTooWide ? whyTooWide(estimate, figure, passes.length) : null };
+  if (verdict === "unchanged") return { verdict, doubt: null };
+
+  const advice = isBusy(freeShareOf(passes)) ? "A quiet machine" : "More --minutes";
+  const why = whyTooWide(estimate, figure, passes.length);
+  return { verdict, doubt: `${why} ${advice} may decide it.` };
 }
 
 /** Why equal values would not show that the revisions are equal; null if they would. */
@@ -141,15 +144,9 @@ function whatHidesChange(figure: Figure, passes: readonly Pass[]): string | null
 
 function whyTooWide({ low, high }: Estimate, { tolerance }: Figure, passes: number): string {
   const limit = `${tolerance * 100} %`;
-  if (low > 0 || high < 0) {
-    return (
-      `It has probably changed, by ${percent(low)} to ${percent(high)}. A verdict needs at least ` +
-      `${tolerance * 50} % confirmed, or ${limit} ruled out. More --minutes may decide it.`
-    );
-  }
-
-  return (
-    `The ${passes} passes differ too much to rule out a change of ${limit}. ` +
-    "More --minutes may decide it."
-  );
+  const hasMoved = low > 0 || high < 0;
+  return hasMoved
+    ? `It has probably changed, but the interval has room for changes below ${tolerance * 50} % ` +
+        `and above ${limit}.`
+    : `The ${passes} passes differ too much to rule out a change of ${limit}.`;
 }

@@ -7,8 +7,8 @@ import { Figure, htmlDocument, Legend, Section, Table } from "../../harness/page
 import { Plot } from "../../harness/pages/plot.ts";
 import { BENCH_STYLE, benchDocument } from "../report/page.tsx";
 import type { Baseline, Change, Comparison, Verdict } from "../results.ts";
-import { FIGURES, GROUPS, HEADLINES } from "./figures.ts";
-import { cells, conclusionOf, HEAD, headlinesOf, intervalText, VERDICTS_NOTE } from "./report.ts";
+import { FIGURES, HEADLINES } from "./figures.ts";
+import { cells, conclusionOf, HEAD, headlinesOf, intervalText, NOTES } from "./report.ts";
 import { percent } from "./statistics.ts";
 
 /** The plot extends to a change of 30 % to 100 %. Larger changes are drawn at its edge. */
@@ -38,7 +38,7 @@ export function comparisonPage(comparison: Comparison, baseline: Baseline): stri
   return benchDocument(
     { ...comparison, heading, about: [`now: ${now}`, `before: ${before}`] },
     <>
-      <Section title="All figures" note={`${GROUPS.Costs} ${VERDICTS_NOTE}`}>
+      <Section title="All figures" note={NOTES.join(" ")}>
         <Table
           head={HEAD}
           numbersFrom={1}

@@ -27,7 +27,7 @@ export const GROUPS = {
     `The mean time of a request, for ${LOADS["round-trip"].sessions} clients that wait for each ` +
     "answer, with 90 % reads. It shows waiting for disks and peers.",
   "Other requests": "The most requests a second that 3 servers answer.",
-  Costs: "The CPU time of all servers for one request, and what one server needs to start.",
+  Costs: "CPU time is that of all servers for one request, or that of one server for its start.",
 } as const;
 
 export type Group = keyof typeof GROUPS;
@@ -47,13 +47,19 @@ export interface Figure {
   /** "Unchanged" means that a change of this share is ruled out. */
   readonly tolerance: number;
 
+  /** Set if a gain need not be ruled out, as the figure only looks for losses that others miss. */
+  readonly isCrossCheck?: true;
+
   readonly read: (observed: Observed) => number;
 }
 
 const TOLERANCE = 0.1;
 
 /** A p99 rests on few requests, so it varies much more than the other figures. */
-const TOLERANCE_OF_P99 = 0.2;
+const TOLERANCE_OF_P99 = 0.25;
+
+/** So does one long turn, because the speed of the machine does not cancel out in it. */
+const TOLERANCE_OF_SUSTAINED = 0.15;
 
 /** The load generator is late by this many µs only if the machine has left it without a core. */
 const STALL_MICROS = 4000;
@@ -66,24 +72,25 @@ function underLoad(
   return { ...figure, load, tolerance: TOLERANCE, read: ({ turns }) => read(turns[load] ?? []) };
 }
 
-// Only the p99 leaves turns out. A rare stall of a server is among the things to be found.
+// No turn is left out as an outlier, because a rare stall is among the things to be found.
 const perSecond = (turns: readonly Turn[]) =>
   sum(turns, ({ requests }) => requests) / sum(turns, ({ seconds }) => seconds);
 
 const cpuMicros = (turns: readonly Turn[]) =>
   (1e6 * sum(turns, ({ serverCpu }) => serverCpu)) / sum(turns, ({ requests }) => requests);
 
-const meanP50 = (turns: readonly Turn[]) => mean(turns, ({ p50 }) => p50) ?? Number.NaN;
+const typicalP50 = (turns: readonly Turn[]) =>
+  Math.exp(mean(turns, ({ p50 }) => Math.log(p50)) ?? Number.NaN);
 
 /** Whether the turn's p99 shows the machine's own queue, in which the generator has waited too. */
 export function isStalled({ lateP99 }: Turn): boolean {
   return lateP99 >= STALL_MICROS;
 }
 
-/** The geometric mean of the turns' p99, without those of stalled turns if there are others. */
-function typicalP99(turns: readonly Turn[]): number {
+/** The mean of the turns' p99. Stalled turns are left out, unless there are no others. */
+function meanP99(turns: readonly Turn[]): number {
   const counted = turns.every(isStalled) ? turns : turns.filter((turn) => !isStalled(turn));
-  return Math.exp(mean(counted, ({ p99 }) => Math.log(p99)) ?? Number.NaN);
+  return mean(counted, ({ p99 }) => p99) ?? Number.NaN;
 }
 
 function capacity(load: LoadName, group: Group, name: string = load): Figure {
@@ -96,15 +103,20 @@ function atStart(name: string, unit: Unit, key: keyof Observed["start"]): Figure
 }
 
 export const P99: Figure = {
-  ...underLoad("latency", { name: "latency, p99", group: "Latency", unit: "µs" }, typicalP99),
+  ...underLoad("latency", { name: "latency, p99", group: "Latency", unit: "µs" }, meanP99),
   tolerance: TOLERANCE_OF_P99,
 };
 
 export const FIGURES: readonly Figure[] = [
   capacity("throughput", "Throughput", "throughput, 90 % reads"),
+  {
+    ...capacity("sustained", "Throughput", "throughput, sustained"),
+    tolerance: TOLERANCE_OF_SUSTAINED,
+    isCrossCheck: true,
+  },
   capacity("reads", "Throughput", "throughput, reads only"),
 
-  underLoad("latency", { name: "latency, p50", group: "Latency", unit: "µs" }, meanP50),
+  underLoad("latency", { name: "latency, p50", group: "Latency", unit: "µs" }, typicalP50),
   P99,
 
   underLoad(

@@ -15,6 +15,7 @@ const SATURATING: TurnsLoad = {
   sessions: 60,
   outstanding: 50,
   ratePerSecond: null,
+  rounds: 16,
   turnMs: 100,
 };
 
@@ -25,8 +26,13 @@ function other(kind: Work["kind"], outstanding: number): TurnsLoad {
 
 export const LOADS = {
   throughput: SATURATING,
+
+  // A limit that follows the clock, such as a throttle or a disk's credits, recovers while an
+  // ensemble is frozen. So it shows only in a long turn, which is less precise.
+  sustained: { ...SATURATING, rounds: 1, turnMs: 2500 },
+
   reads: { ...SATURATING, work: { ...READ_HEAVY, readPercent: 100 }, turnMs: 50 },
-  latency: { ...SATURATING, ratePerSecond: FIXED_RATE },
+  latency: { ...SATURATING, ratePerSecond: FIXED_RATE, rounds: 28 },
 
   // A saturated server has other work while it waits for a timer, its disk or a peer. So waiting
   // shows only with few clients: here one on each follower, with one request at a time.
@@ -43,7 +49,13 @@ export type LoadName = keyof typeof LOADS;
 export const LOAD_NAMES = Object.keys(LOADS) as LoadName[];
 
 /** The loads that run by default. */
-export const HEADLINE_LOADS: readonly LoadName[] = ["throughput", "reads", "latency", "round-trip"];
+export const HEADLINE_LOADS: readonly LoadName[] = [
+  "throughput",
+  "sustained",
+  "reads",
+  "latency",
+  "round-trip",
+];
 
 /**
  * Beside what the loads use, each ensemble has idle sessions with watches, and 10,000 znodes that

@@ -3,6 +3,7 @@
  * take turns under the loads (load/jobs/turns.ts), and stops them.
  */
 import type { Ensemble } from "../../harness/processes/ensemble.ts";
+import type { Launcher } from "../../harness/processes/launch.ts";
 import type { Target } from "../load/jobs/job.ts";
 import { SESSION_TIMEOUT_MS } from "../load/load-session.ts";
 import { residentBytes, totalCpuSeconds } from "../load/process-usage.ts";
@@ -30,12 +31,16 @@ export interface PassOptions {
   readonly dataDir: string | null;
 }
 
-/** The first rounds are not counted, because the servers' code is still being compiled. */
-const WARM_UP_ROUNDS = 6;
-const ROUNDS = 16;
+const SETTINGS = [
+  // With the default, a pass on a slow machine would end before the first snapshot.
+  "snapCount=30000",
+
+  // The sessions of one load are silent for as long as the other loads run.
+  `maxSessionTimeout=${SESSION_TIMEOUT_MS}`,
+];
 
 /**
- * Takes about 25 s with the usual loads.
+ * Takes about 30 s with the usual loads.
  * @param number counts the passes; it decides which revision starts first
  * @throws Error if servers do not start, or refuse requests
  */
@@ -59,8 +64,6 @@ export async function measurePass(
     kind: "turns",
     targets,
     loads: loads.map((name) => LOADS[name]),
-    warmUpRounds: WARM_UP_ROUNDS,
-    rounds: ROUNDS,
     bystanders: BYSTANDERS,
   });
 
@@ -74,9 +77,11 @@ export async function measurePass(
 
 /** Starts an ensemble, and reads what its average server has needed for that. */
 async function start(system: System, dataDir: string | null) {
-  // The sessions of one load are silent for as long as the other loads run.
-  const settings = [`maxSessionTimeout=${SESSION_TIMEOUT_MS}`];
-  const ensemble = await startSystem(system, { servers: SERVERS, settings, parentDir: dataDir });
+  // With an IPC channel, a server ends when this process does, even if that is killed.
+  const launcher: Launcher = (configFile) => ({ ...system.launcher(configFile), ipc: true });
+
+  const options = { servers: SERVERS, settings: SETTINGS, parentDir: dataDir };
+  const ensemble = await startSystem({ ...system, launcher }, options);
   const { pids } = ensemble;
 
   const cpuMs = (totalCpuSeconds(pids) * 1000) / SERVERS;

@@ -10,8 +10,12 @@ import { percent } from "./statistics.ts";
 
 export const HEAD = ["", "now", "before", "change", "95 % confidence interval", "verdict"];
 
-export const VERDICTS_NOTE =
-  '"Unchanged" means that the interval rules out a change of 10 %, or of 20 % for the p99.';
+/** The sentences below the table. */
+export const NOTES = [
+  GROUPS.Costs,
+  'The p99 is the mean of the p99 of short turns. "Sustained" is one long turn with 90 % reads.',
+  '"Unchanged" rules out a change of 10 % (for the p99: 25 %; for "sustained": a loss of 15 %).',
+];
 
 /** The verdict on a group is the first of these that one of its figures has. */
 const PRECEDENCE: readonly Verdict[] = ["worse", "undecided", "better", "unchanged"];
@@ -23,9 +27,9 @@ export interface Headline {
   readonly meaning: string;
 }
 
-/** The headlines whose loads have run. */
+/** The verdict on each group of speeds whose loads have run. */
 export function headlinesOf(changes: readonly Change[]): Headline[] {
-  return HEADLINES.flatMap((group) => {
+  return [...HEADLINES, "Other requests" as const].flatMap((group) => {
     const own = changes.filter((change) => change.group === group);
     const verdict = PRECEDENCE.find((wanted) => own.some((change) => change.verdict === wanted));
     if (verdict === undefined) return [];
@@ -39,7 +43,7 @@ export function resultText(changes: readonly Change[]): string {
   const paragraphs = [
     headlinesOf(changes).map(({ heading, meaning }) => `${heading}\n  ${meaning}`),
     formatTable([HEAD, ...changes.map(cells)], { right: [1, 2, 3, 4] }),
-    [GROUPS.Costs, VERDICTS_NOTE],
+    NOTES,
     conclusionOf(changes),
   ];
   return paragraphs.map((lines) => lines.join("\n")).join("\n\n");
@@ -56,7 +60,7 @@ export function cells(change: Change): string[] {
 export function conclusionOf(changes: readonly Change[]): string[] {
   const lines = changes
     .filter(({ verdict }) => verdict === "worse")
-    .map(({ name, change }) => `REGRESSION: ${name}, by ${percent(change)}.`);
+    .map(({ name, change }) => `REGRESSION: ${name} has changed by ${percent(change)}.`);
   if (lines.length === 0) lines.push("No regression is confirmed.");
 
   // Figures with the same reason share a line.

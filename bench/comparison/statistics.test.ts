@@ -31,3 +31,9 @@ test.for([
   const estimate = { change: (low + high) / 2, low, high };
   expect(verdictOf(estimate, { tolerance: 0.1, unit })).toBe(verdict);
 });
+
+test("a cross-check must rule out a loss, but not a gain", () => {
+  const figure = { tolerance: 0.1, unit: "/s", isCrossCheck: true } as const;
+  expect(verdictOf({ change: 0.05, low: -0.05, high: 0.15 }, figure)).toBe("unchanged");
+  expect(verdictOf({ change: -0.05, low: -0.15, high: 0.05 }, figure)).toBe("undecided");
+});

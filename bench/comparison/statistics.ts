@@ -7,6 +7,7 @@
  */
 import { deviation, mean } from "d3-array";
 import type { Estimate, Verdict } from "../results.ts";
+import type { Figure } from "./figures.ts";
 
 /** The 97.5 % quantiles of Student's t distribution, for 1 to 10 degrees of freedom. */
 const STUDENT = [12.71, 4.3, 3.18, 2.78, 2.57, 2.45, 2.36, 2.31, 2.26, 2.23];
@@ -40,13 +41,14 @@ export function estimateOf(ratios: readonly number[]): Estimate {
  */
 export function verdictOf(
   { low, high }: Estimate,
-  { tolerance, unit }: { readonly tolerance: number; readonly unit: string },
+  { tolerance, unit, isCrossCheck }: Pick<Figure, "tolerance" | "unit" | "isCrossCheck">,
 ): Verdict {
   const isMoreBetter = unit === "/s";
   if (low > tolerance / 2) return isMoreBetter ? "better" : "worse";
   if (high < -tolerance / 2) return isMoreBetter ? "worse" : "better";
 
-  return low > -tolerance && high < tolerance ? "unchanged" : "undecided";
+  const [loss, gain] = isMoreBetter ? [-low, high] : [high, -low];
+  return loss < tolerance && (gain < tolerance || isCrossCheck) ? "unchanged" : "undecided";
 }
 
 /** Formats a change with its sign: 0.05 is "+5.0 %". */

@@ -45,11 +45,11 @@ export async function runLoad<M extends Job>(
     await child.sendMessage("go on").catch(() => {});
   }
 
-  const { timedOut, exitCode } = await child;
+  const { timedOut, exitCode, signal } = await child;
   throw new Error(
     timedOut
       ? "The load does not come to its end"
-      : `The load generator ended with code ${exitCode}`,
+      : `The load generator ended with ${signal ?? `code ${exitCode}`}`,
   );
 }
 

@@ -6,8 +6,9 @@
 import { join } from "node:path";
 import { Argument, Option } from "@commander-js/extra-typings";
 import { markdownTable } from "../../harness/doc-tables.ts";
-import { commandLine, integer, runTool } from "../../src/cli/command-line.ts";
+import { commandLine, integer, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { compare, MINUTES } from "../comparison/compare.ts";
+import { figuresOf } from "../comparison/figures.ts";
 import { HEADLINE_LOADS, LOAD_NAMES, type LoadName } from "../comparison/loads.ts";
 import { exitCodeOf, headlinesOf, intervalText, resultText } from "../comparison/report.ts";
 import { percent } from "../comparison/statistics.ts";
@@ -20,7 +21,8 @@ import { SLOWDOWN_NAMES, SLOWDOWNS, type SlowdownName } from "./catalogue.ts";
 const command = commandLine(
   "npm run check -- slowdowns",
   `Plants slowdowns in the servers, and fails unless npm run bench calls each of them slower. One
-  slowdown takes about two minutes, and needs a machine that does nothing else.`,
+  slowdown takes about two minutes, and needs a machine that does nothing else. With --nightly, all
+  slowdowns are planted, and two comparisons are made without one.`,
 )
   .addArgument(new Argument("[names...]", "the slowdowns; default: all").choices(SLOWDOWN_NAMES))
   .option("--unchanged <n>", "also make n comparisons without a slowdown", integer(0), 0)
@@ -39,6 +41,13 @@ for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => p
 
 await runTool(command, async (names, { unchanged, loads = HEADLINE_LOADS }) => {
   const slowdowns = names.length > 0 ? names : SLOWDOWN_NAMES;
+  for (const name of slowdowns) {
+    const { headline } = SLOWDOWNS[name];
+    if (!figuresOf(loads).some(({ group }) => group === headline)) {
+      throw new UsageError(`${name} shows in "${headline}", which these --loads do not measure.`);
+    }
+  }
+
   const planned = [...slowdowns, ...new Array<null>(unchanged).fill(null)];
 
   const rows: string[][] = [];

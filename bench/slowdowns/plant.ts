@@ -11,6 +11,7 @@ import { Socket } from "node:net";
 import { isMainThread, Worker } from "node:worker_threads";
 import { required } from "../../src/common/assert.ts";
 import { THRESHOLDS } from "../../src/common/threshold.ts";
+import { NodeDisk } from "../../src/host/disk/disk.ts";
 import { Reads } from "../../src/server/requests/read/reads.ts";
 import { Server } from "../../src/server/server.ts";
 import { Database } from "../../src/server/tree/database.ts";
@@ -56,6 +57,12 @@ const PLANTS: Readonly<Record<SlowdownName, () => void>> = {
     required(THRESHOLDS.get("largest group"), "The log writes groups of txns.").value = 170_000;
   },
 
+  snapshots: () =>
+    after(NodeDisk.prototype, "perform", (_disk, [effect]) => {
+      const beginsFile = effect.type === "disk.write" && effect.offset === 0;
+      if (beginsFile && effect.file.includes("snapshot")) work(70_000_000);
+    }),
+
   nodes: () => after(Database.prototype, "apply", (database) => work(database.nodeCount / 4)),
 
   watches: () => {
@@ -99,7 +106,7 @@ const PLANTS: Readonly<Record<SlowdownName, () => void>> = {
       };
     }),
 
-  stall: () => void setInterval(block, 500, 8).unref(),
+  stall: () => void setInterval(block, 500, 15).unref(),
 };
 
 type Method = (...args: never[]) => unknown;

@@ -63,10 +63,6 @@ export interface TurnsJob {
   readonly targets: readonly Target[];
   readonly loads: readonly TurnsLoad[];
 
-  /** The rounds of each load. In a round, each ensemble has one turn. */
-  readonly warmUpRounds: number;
-  readonly rounds: number;
-
   /** Sessions that each ensemble has beside those of the loads. They only hold watches. */
   readonly bystanders: Pick<HeldWatchesJob, "sessions" | "paths" | "pathLength">;
 }
@@ -79,6 +75,9 @@ export interface Target extends OnPorts {
 
 export interface TurnsLoad
   extends Pick<LoadJob, "work" | "sessions" | "outstanding" | "ratePerSecond"> {
+  /** In a round, each ensemble has one turn. */
+  readonly rounds: number;
+
   /** For how long requests are sent in one turn. */
   readonly turnMs: number;
 

@@ -144,7 +144,14 @@ test("an ensemble is frozen outside its own turns, and runs again afterwards", a
   // The state in /proc follows a signal after a moment, so the signals themselves are watched.
   const kill = vi.spyOn(process, "kill");
   onTestFinished(() => kill.mockRestore());
-  const closedLoop = { work, sessions: 2, outstanding: 3, ratePerSecond: null, turnMs: 20 };
+  const closedLoop = {
+    work,
+    sessions: 2,
+    outstanding: 3,
+    ratePerSecond: null,
+    rounds: 2,
+    turnMs: 20,
+  };
   const outcome = await runLoadHere([closedLoop, { ...closedLoop, ratePerSecond: 1000 }]);
 
   const signals = kill.mock.calls.map(([pid, name]) => `${name} ${pid === other.pids[0] ? 2 : 1}`);
@@ -158,7 +165,7 @@ test("an ensemble is frozen outside its own turns, and runs again afterwards", a
 
     // The job leaves its sessions open, so they fail when their servers are stopped.
     const quiet = { ...context, fail: () => {} };
-    return turns({ kind: "turns", targets, loads, warmUpRounds: 1, rounds: 2, bystanders }, quiet);
+    return turns({ kind: "turns", targets, loads, bystanders }, quiet);
   }
 });
 

@@ -1,7 +1,7 @@
 /**
  * The load generator's job for comparing revisions: it puts the same loads on several ensembles, in
- * turns of a fraction of a second. The speed of a machine changes more slowly than that, so it
- * affects all ensembles alike.
+ * turns. Most turns last a fraction of a second. The speed of a machine changes more slowly than
+ * that, so it affects all ensembles alike.
  *
  * An ensemble's processes run only during its turns, and are frozen in between (SIGSTOP). What a
  * server does in the background, such as collecting garbage, thus counts against its own revision.
@@ -18,8 +18,11 @@ import type { JobContext, Target, Turn, TurnsJob, TurnsLoad, TurnsOutcome } from
 import { newTally, openAll } from "./steady.ts";
 import { openWatchers } from "./watching.ts";
 
-/** These rounds are not counted, because the servers may still have work left from another load. */
-const SETTLING_ROUNDS = 2;
+/** Rounds before all measurements, in which the servers' code is compiled. */
+const WARM_UP = { rounds: 3, turnMs: 100 };
+
+/** Rounds before each load is measured, in which the servers finish the work of the last one. */
+const SETTLING = { rounds: 2, turnMs: 50 };
 
 /** One load on one ensemble. */
 interface Side {
@@ -31,7 +34,7 @@ interface Side {
 
 /** The sessions are left open, because the ensembles are not used again. */
 export async function turns(job: TurnsJob, { fail }: JobContext): Promise<TurnsOutcome> {
-  const { targets, loads, warmUpRounds, rounds, bystanders } = job;
+  const { targets, loads, bystanders } = job;
 
   await Promise.all(targets.map(({ ports }) => openWatchers({ ports, ...bystanders }, fail)));
   const sidesByLoad = await Promise.all(
@@ -39,22 +42,25 @@ export async function turns(job: TurnsJob, { fail }: JobContext): Promise<TurnsO
   );
 
   using _frozen = freeze(targets);
-  for (const sides of sidesByLoad) await takeTurns(sides, warmUpRounds);
+  for (const sides of sidesByLoad) await takeTurns(sides, WARM_UP);
 
   // In a fixed order, a periodic stall of the servers could always fall into the same load.
   const measured = new Map<readonly Side[], Turn[][]>();
   for (const sides of shuffle([...sidesByLoad])) {
-    await takeTurns(sides, SETTLING_ROUNDS);
-    measured.set(sides, await takeTurns(sides, rounds));
+    await takeTurns(sides, SETTLING);
+    measured.set(sides, await takeTurns(sides, sides[0]!.load));
   }
   return sidesByLoad.map((sides) => measured.get(sides) ?? []);
 }
 
 /** Runs one load for some rounds, and returns the turns of each side. */
-async function takeTurns(sides: readonly Side[], rounds: number): Promise<Turn[][]> {
+async function takeTurns(
+  sides: readonly Side[],
+  { rounds, turnMs }: Pick<TurnsLoad, "rounds" | "turnMs">,
+): Promise<Turn[][]> {
   const turns = sides.map((): Turn[] => []);
   for (let round = 0; round < rounds; round++) {
-    for (const [at, side] of sides.entries()) turns[at]!.push(await takeTurn(side));
+    for (const [at, side] of sides.entries()) turns[at]!.push(await takeTurn(side, turnMs));
   }
   return turns;
 }
@@ -69,7 +75,7 @@ async function open(load: TurnsLoad, target: Target, fail: JobContext["fail"]): 
 }
 
 /** @throws Error if a request is answered with an error */
-async function takeTurn({ load, target, sessions, tally }: Side): Promise<Turn> {
+async function takeTurn({ load, target, sessions, tally }: Side, turnMs: number): Promise<Turn> {
   const pacer = load.ratePerSecond === null ? null : new Pacer(sessions, load.ratePerSecond);
   tally.reads.reset();
   tally.writes.reset();
@@ -82,7 +88,7 @@ async function takeTurn({ load, target, sessions, tally }: Side): Promise<Turn> 
   } else {
     pacer.start();
   }
-  await sleep(load.turnMs);
+  await sleep(turnMs);
 
   pacer?.stop();
   await Promise.all(sessions.map((session) => session.stop()));
