@@ -9,7 +9,7 @@ import type { Change, Estimate } from "../results.ts";
 import { type Figure, figuresOf, isStalled, P99 } from "./figures.ts";
 import { describeLoad, isBusy } from "./machine.ts";
 import { measurePass, type Pass, type PassOptions, type Sides } from "./pass.ts";
-import { estimateOf, percent, verdictOf } from "./statistics.ts";
+import { estimateOf, verdictOf } from "./statistics.ts";
 
 /** A confidence interval needs two passes, even if they take longer than the time limit. */
 const MIN_PASSES = 2;
