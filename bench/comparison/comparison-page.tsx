@@ -174,7 +174,7 @@ function Reasons({ recorded }: Pick<Baseline, "recorded">) {
   const rows = recorded.flatMap(({ revision, changes, reason }) => {
     const worse = changes
       .filter(({ verdict }) => verdict === "worse")
-      .map(({ name, change }) => <div>{`${name}: ${percent(change)}`}</div>);
+      .map(({ name, change }) => <div class="figure">{`${name}: ${percent(change)}`}</div>);
     return reason === undefined ? [] : { cells: [revision.slice(0, 7), worse, reason] };
   });
   if (rows.length === 0) return null;

@@ -47,8 +47,8 @@ export interface Figure {
   /** "Unchanged" means that a change of this share is ruled out. */
   readonly tolerance: number;
 
-  /** Set if a gain need not be ruled out, as the figure only looks for losses that others miss. */
-  readonly isCrossCheck?: true;
+  /** Set for the noisy figures: "unchanged" rules out a worsening, but no improvement. */
+  readonly isOneSided?: true;
 
   readonly read: (observed: Observed) => number;
 }
@@ -105,6 +105,7 @@ function atStart(name: string, unit: Unit, key: keyof Observed["start"]): Figure
 export const P99: Figure = {
   ...underLoad("latency", { name: "latency, p99", group: "Latency", unit: "µs" }, meanP99),
   tolerance: TOLERANCE_OF_P99,
+  isOneSided: true,
 };
 
 export const FIGURES: readonly Figure[] = [
@@ -112,7 +113,7 @@ export const FIGURES: readonly Figure[] = [
   {
     ...capacity("sustained", "Throughput", "throughput, sustained"),
     tolerance: TOLERANCE_OF_SUSTAINED,
-    isCrossCheck: true,
+    isOneSided: true,
   },
   capacity("reads", "Throughput", "throughput, reads only"),
 

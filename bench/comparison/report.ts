@@ -14,7 +14,8 @@ export const HEAD = ["", "now", "before", "change", "95 % confidence interval", 
 export const NOTES = [
   GROUPS.Costs,
   'The p99 is the mean of the p99 of short turns. "Sustained" is one long turn with 90 % reads.',
-  '"Unchanged" rules out a change of 10 % (for the p99: 25 %; for "sustained": a loss of 15 %).',
+  '"Unchanged" rules out a change of 10 %; for the p99 a rise of 25 %, and for "sustained" a ' +
+    "fall of 15 %.",
 ];
 
 /** The verdict on a group is the first of these that one of its figures has. */

@@ -32,8 +32,8 @@ test.for([
   expect(verdictOf(estimate, { tolerance: 0.1, unit })).toBe(verdict);
 });
 
-test("a cross-check must rule out a loss, but not a gain", () => {
-  const figure = { tolerance: 0.1, unit: "/s", isCrossCheck: true } as const;
+test("a one-sided figure must rule out a loss, but not a gain", () => {
+  const figure = { tolerance: 0.1, unit: "/s", isOneSided: true } as const;
   expect(verdictOf({ change: 0.05, low: -0.05, high: 0.15 }, figure)).toBe("unchanged");
   expect(verdictOf({ change: -0.05, low: -0.15, high: 0.05 }, figure)).toBe("undecided");
 });

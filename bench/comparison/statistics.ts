@@ -37,18 +37,18 @@ export function estimateOf(ratios: readonly number[]): Estimate {
 /**
  * A figure has changed if its whole interval lies beyond half of the tolerance. That margin keeps
  * false alarms rare, although many figures are judged again after each pass. It is unchanged if the
- * whole interval lies within the tolerance.
+ * whole interval lies within the tolerance, which a one-sided figure has only on its worse side.
  */
 export function verdictOf(
   { low, high }: Estimate,
-  { tolerance, unit, isCrossCheck }: Pick<Figure, "tolerance" | "unit" | "isCrossCheck">,
+  { tolerance, unit, isOneSided }: Pick<Figure, "tolerance" | "unit" | "isOneSided">,
 ): Verdict {
   const isMoreBetter = unit === "/s";
   if (low > tolerance / 2) return isMoreBetter ? "better" : "worse";
   if (high < -tolerance / 2) return isMoreBetter ? "worse" : "better";
 
   const [loss, gain] = isMoreBetter ? [-low, high] : [high, -low];
-  return loss < tolerance && (gain < tolerance || isCrossCheck) ? "unchanged" : "undecided";
+  return loss < tolerance && (gain < tolerance || isOneSided) ? "unchanged" : "undecided";
 }
 
 /** Formats a change with its sign: 0.05 is "+5.0 %". */

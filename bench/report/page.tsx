@@ -27,6 +27,7 @@ import { COLUMNS, cell, eventsOf, figureOf, inUnit, loadsOf } from "./table.ts";
 export const BENCH_STYLE = `${REPORT_STYLE}
 :root { color-scheme: light dark; }
 tr.continued td { border: 0; padding-top: 0; }
+td .figure { white-space: nowrap; }
 h1.worse { color: var(--bad); }
 h1.better { color: var(--good); }
 h1 + p.details { margin-bottom: 18px; font-size: 17px; }

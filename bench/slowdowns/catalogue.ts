@@ -1,7 +1,7 @@
 /**
  * The slowdowns with which the bench itself is tested. Each is planted in the servers of one side
- * (plant.ts), and costs about 15 % of one headline on two cores. Only "frequent-blocking" costs
- * much more, so that it is found quickly on any machine.
+ * (plant.ts), and costs 15 to 25 % of one headline on two cores. Two cost much more: "stall",
+ * because it shows only in the noisy p99, and "frequent-blocking", which any machine finds soon.
  */
 import type { Group } from "../comparison/figures.ts";
 
