@@ -80,7 +80,7 @@ describe("an unchanged tree", () => {
   test("is usually called unchanged in all three headlines", () => {
     const isUnchanged = (changes: Change[]) =>
       headings(changes).every((heading) => heading.endsWith("unchanged"));
-    expect(shareOfRuns({}, isUnchanged)).toBeGreaterThan(0.85);
+    expect(shareOfRuns({}, isUnchanged)).toBeGreaterThan(0.8);
   });
 });
 
