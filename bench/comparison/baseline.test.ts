@@ -1,6 +1,9 @@
 import { expect, test } from "vitest";
-import type { Change, RecordedCommit } from "../results.ts";
+import { readJsonFile } from "../../src/cli/json-files.ts";
+import { BASELINE } from "../paths.ts";
+import { Baseline, type Change, type RecordedCommit } from "../results.ts";
 import { unexplained, withCommit } from "./baseline.ts";
+import { FIGURES } from "./figures.ts";
 
 /** A throughput that is lower than the reference's, with an interval of 3 points to each side. */
 function slower(change: number): Change {
@@ -36,4 +39,18 @@ test("an older commit takes its place by date, and replaces its earlier measurem
   const recorded = [commit("a", 1, -0.1), commit("b", 2, -0.1)];
   const again = commit("a", 1, -0.2);
   expect(withCommit(recorded, again)).toEqual([again, recorded[1]]);
+});
+
+test("each recorded commit that is worse than the reference is covered by a reason", () => {
+  const { recorded } = readJsonFile(Baseline, BASELINE);
+
+  for (const [at, { revision, changes, reason }] of recorded.entries()) {
+    if (reason !== undefined) continue;
+
+    const complete = changes.map((change) => {
+      const unit = FIGURES.find(({ name }) => name === change.name)?.unit ?? "";
+      return { ...slower(0), ...change, unit };
+    });
+    expect(unexplained(complete, recorded.slice(0, at)), revision).toEqual([]);
+  }
 });

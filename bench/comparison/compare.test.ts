@@ -138,6 +138,19 @@ test("a turn in which the machine has stalled does not count for the p99", () =>
   expect(P99.read({ turns, start: { cpuMs: 1, bytes: 1 } })).toBeCloseTo(3000);
 });
 
+test("a server's stall in only one turn of each pass makes throughput and latency slower", () => {
+  const turn = { seconds: 0.1, requests: 1000, serverCpu: 1, p50: 500, p99: 3000, lateP99: 0 };
+  const observed = (last: typeof turn): Observed => {
+    const turns = [...new Array<typeof turn>(15).fill(turn), last];
+    return { turns: { throughput: turns, latency: turns }, start: { cpuMs: 1, bytes: 1 } };
+  };
+
+  const now = observed({ ...turn, seconds: 0.4, p99: 300_000 });
+  const pass = { now, before: observed(turn), freeShare: 1 };
+  const changes = changesOf([pass, pass], figuresOf(["throughput", "latency"]));
+  expect(headings(changes)).toEqual(["Throughput: SLOWER", "Latency: SLOWER"]);
+});
+
 test("the page has the headlines, all figures, and the history with its reasons", () => {
   const changes = simulate(1, { slowdown: { reads: 2 }, noise: 0.001 });
   const machine = { cpu: "a", cores: 2, kernel: "6", node: "v20" };

@@ -117,7 +117,7 @@ function judge(
   return { verdict, doubt: `${why} ${advice} may decide it.` };
 }
 
-/** Why equal values would not show that the revisions are equal; null if they would. */
+/** Why this run could have missed a change of the figure; null if there is no such reason. */
 function whatHidesChange(figure: Figure, passes: readonly Pass[]): string | null {
   const freeShare = freeShareOf(passes);
   if (figure.group !== "Costs" && isBusy(freeShare)) {

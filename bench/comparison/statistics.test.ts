@@ -32,6 +32,11 @@ test.for([
   expect(verdictOf(estimate, { tolerance: 0.1, unit })).toBe(verdict);
 });
 
+test("passes that contradict each other are undecided, although their mean is no change", () => {
+  const estimate = estimateOf([1.2, 1.2, 1 / 1.2, 1 / 1.2]);
+  expect(verdictOf(estimate, { tolerance: 0.1, unit: "µs" })).toBe("undecided");
+});
+
 test("a one-sided figure must rule out a loss, but not a gain", () => {
   const figure = { tolerance: 0.1, unit: "/s", isOneSided: true } as const;
   expect(verdictOf({ change: 0.05, low: -0.05, high: 0.15 }, figure)).toBe("unchanged");
