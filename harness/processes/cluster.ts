@@ -13,6 +13,7 @@ import { systemRuntime } from "../../src/client/system/system-runtime.ts";
 import { Random } from "../../src/testing/random.ts";
 import { exchange } from "../wire/tcp-client.ts";
 import { CpuAdjustedClock } from "./cpu-adjusted-clock.ts";
+import { Crashes } from "./crashes.ts";
 import { ProcessDisks } from "./disk/process-disks.ts";
 import { Ensemble } from "./ensemble.ts";
 import { Network } from "./network/network.ts";
@@ -87,10 +88,8 @@ export class Cluster extends Ensemble implements Testbed {
   readonly #logs: readonly WriteStream[];
   readonly #options: ClusterOptions;
   readonly #roles: Roles<ServerProcess>;
+  readonly #crashes = new Crashes();
   #closed = false;
-
-  /** Sentences about servers that ended unexpectedly. */
-  readonly crashes: string[] = [];
 
   /** A clock that stops while a server, or this process with its clients, waits for a processor. */
   readonly timeoutClockMs = new CpuAdjustedClock(() => [
@@ -107,7 +106,10 @@ export class Cluster extends Ensemble implements Testbed {
       Random.of(options.seed, "disks"),
     );
     this.#options = options;
-    this.#roles = new Roles(this.servers, options.events.role);
+    this.#roles = new Roles(this.servers, (server, role, epoch) => {
+      if (role !== "looking") this.#crashes.served(server.id);
+      options.events.role(server, role, epoch);
+    });
     this.#logs = this.servers.map((server) => this.#supervise(server));
   }
 
@@ -121,6 +123,16 @@ export class Cluster extends Ensemble implements Testbed {
 
   get voters(): readonly ServerProcess[] {
     return this.servers.filter((server) => !isObserver(server.ports, this.#options));
+  }
+
+  /** Sentences about servers that ended unexpectedly. */
+  get crashes(): string[] {
+    return this.#crashes.sentences;
+  }
+
+  get hasLostQuorumForGood(): boolean {
+    const others = this.voters.filter(({ id }) => !this.#crashes.keepsCrashing(id));
+    return others.length < this.quorum;
   }
 
   get repairsItself(): boolean {
@@ -169,15 +181,20 @@ export class Cluster extends Ensemble implements Testbed {
 
   /**
    * Waits until all started servers serve clients. The time limit counts only while they get CPU
-   * time.
+   * time. Rejects at once if a server keeps ending by itself.
    */
   override async serves(timeoutMs: number): Promise<void> {
     const serves = async (server: ServerProcess) => (await this.#roles.ask(server)) !== "looking";
-    await until(
-      "every server to serve",
-      async () => (await Promise.all(this.servers.map(serves))).every(Boolean),
-      { timeoutMs, everyMs: 100, nowMs: this.timeoutClockMs },
-    );
+    const allServe = async (): Promise<boolean> => {
+      if ((await Promise.all(this.servers.map(serves))).every(Boolean)) return true;
+
+      const crashing = this.ids.find((id) => this.#crashes.keepsCrashing(id));
+      if (crashing !== undefined) throw new Error(`Server ${crashing} keeps ending by itself.`);
+      return false;
+    };
+
+    const options = { timeoutMs, everyMs: 100, nowMs: this.timeoutClockMs };
+    await until("every server to serve", allServe, options);
   }
 
   readonly lastZxid = lastZxidOf;
@@ -203,10 +220,12 @@ export class Cluster extends Ensemble implements Testbed {
     const log = createWriteStream(join(server.directory, "server.log"), { flags: "a" });
     server.on("started", ({ command, args }) => {
       log.write(`--- started: ${command} ${args.join(" ")}\n`);
+      this.#crashes.started(server.id);
       this.#options.events.started(server);
     });
     server.on("line", (line) => {
       log.write(`${line}\n`);
+      this.#crashes.logged(server.id, line);
       this.#line(server, line);
     });
     server.on("ended", (how, expected) => {
@@ -235,8 +254,8 @@ export class Cluster extends Ensemble implements Testbed {
 
     // The run has failed now. A server that refuses to run will do so again, so each further start
     // waits twice as long.
-    void this.#startAgain(server, RESTART_AFTER_MS * 2 ** this.crashes.length);
-    this.crashes.push(`server ${server.id} ended by itself (${how})`);
+    void this.#startAgain(server, RESTART_AFTER_MS * 2 ** this.#crashes.of(server.id).length);
+    this.#crashes.crashed(server.id, how);
   }
 
   async #startAgain(server: ServerProcess, afterMs: number): Promise<void> {

@@ -211,6 +211,9 @@ export interface Testbed {
   /** Waits until all servers serve clients; rejects if they do not. */
   serves(timeoutMs: number): Promise<void>;
 
+  /** true if so many servers keep ending by themselves that waiting for an answer is pointless. */
+  readonly hasLostQuorumForGood?: boolean;
+
   /** The last zxid that a server has applied; null while it does not serve. */
   lastZxid(server: Machine): Promise<number | null>;
 

@@ -95,6 +95,9 @@ export async function runPhases(phases: Phases): Promise<string[]> {
     while (cluster.timeoutClockMs() < untilMs) {
       const outcome = await Promise.race([promise, cluster.time.sleep(POLL_MS).then(() => late)]);
       if (typeof outcome !== "symbol") return outcome;
+
+      // The crashes are findings already, and they explain why no answer comes.
+      if (cluster.hasLostQuorumForGood) return null;
     }
 
     findings.push(`${SETTLED_WITHIN_MS / 1000} s without faults, and still ${what}.`);
