@@ -122,6 +122,12 @@ export class MergedLog {
     return entryAt(this.logs[this.#log[index]!]!, this.#at[index]!);
   }
 
+  /** The txn with a zxid of `orphans`. */
+  orphan(zxid: number): Txn {
+    const log = this.logs.find(({ zxids }) => zxids[lowerBound(zxids, zxid)] === zxid)!;
+    return decodeTxn(entryAt(log, lowerBound(log.zxids, zxid)));
+  }
+
   /** Names of the logs that contain the txn, for reports. */
   holders(zxid: number): string[] {
     return this.logs

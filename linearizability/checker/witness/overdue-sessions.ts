@@ -68,7 +68,7 @@ export function checkOverdueSessions(
     } else if (closed !== null && isOverdue(end)) {
       const text = closed.has(session)
         ? `Its session was closed ${since(end)} later.`
-        : `Its session was never closed, in ${since(end)}.`;
+        : `No committed transaction closed its session, in ${since(end)}.`;
       add(`${intro} ${text}`, [], last.line);
     }
   }

@@ -13,6 +13,7 @@ import { isWrite, Outcome } from "../../history/operations.ts";
 import { describeOp } from "../describe.ts";
 import { FaultFreePeriods } from "../fault-free-periods.ts";
 import type { Findings, Property } from "../violation.ts";
+import type { MergedLog } from "./merged-log.ts";
 import type { Timeline } from "./timeline.ts";
 
 /** Time in µs during which a fault can have consequences (an election, a slow disk). */
@@ -48,18 +49,31 @@ interface Session {
 
   /** Whether the log has a createSession txn. */
   created: boolean;
+
+  /** Its createSession and closeSession, if they are in a log but not in the merged one. */
+  orphanedCreate: Orphan | null;
+  orphanedClose: Orphan | null;
+}
+
+interface Orphan {
+  readonly zxid: number;
+
+  /** The names of the logs that have the txn. */
+  readonly holders: string;
 }
 
 /** Checks all sessions; does nothing without logs. The options are settings of the servers. */
 export function checkSessions(
   history: History,
   timeline: Timeline,
+  log: MergedLog | null,
   { tickTimeMs, localSessions }: { readonly tickTimeMs: number; readonly localSessions: boolean },
   findings: Findings,
 ): void {
-  if (timeline.type === null) return;
+  if (log === null) return;
 
   const sessions = collectSessions(history, timeline);
+  addOrphans(history, log, sessions);
   checkReadsAfterEnd(history, timeline, sessions, findings);
   const quiet = new FaultFreePeriods(history, GRACE_US);
 
@@ -73,8 +87,8 @@ export function checkSessions(
       line: number,
       ops: number[],
       summary: string,
+      zxid = session.closed < 0 ? -1 : timeline.zxids[session.closed]!,
     ): void => {
-      const zxid = session.closed < 0 ? -1 : timeline.zxids[session.closed]!;
       findings.add({ property, rule: "10 sessions", anomaly, summary, ops, line, zxid });
     };
 
@@ -85,20 +99,24 @@ export function checkSessions(
         "session without a transaction",
         line,
         [],
-        `${name} was granted, but no log creates it.`,
+        `${name} was granted, but ${describeMissing("creates", session.orphanedCreate)}.`,
+        session.orphanedCreate?.zxid,
       );
       continue;
     }
 
     if (session.expiredLine >= 0 && session.closed < 0 && timeline.complete) {
       const line = session.expiredLine;
-      const summary = `The client of ${name} was told that it had expired, but no log closes it.`;
+      const summary =
+        `The client of ${name} was told that it had expired, ` +
+        `but ${describeMissing("closes", session.orphanedClose)}.`;
       add(
         "S9 an expired session is closed in the log",
         "expired without a close",
         line,
         [],
         summary,
+        session.orphanedClose?.zxid,
       );
     } else if (session.expiredLine >= 0 && session.closed >= 0 && history.startedAt !== 0) {
       // The client was told that its session had expired, but it had not been closed yet. This can
@@ -130,6 +148,30 @@ export function checkSessions(
         `${name} ${summary}`,
       );
     });
+  }
+}
+
+/** Says that the merged log lacks a session's txn, and which logs have that txn all the same. */
+function describeMissing(verb: "creates" | "closes", orphan: Orphan | null): string {
+  if (orphan === null) return `no log ${verb} it`;
+  return (
+    `only the log of ${orphan.holders} ${verb} it, at ${formatZxid(orphan.zxid as Zxid)}. ` +
+    "The other servers went on without that transaction"
+  );
+}
+
+function addOrphans(
+  { operations }: History,
+  log: MergedLog,
+  sessions: ReadonlyMap<number, Session>,
+): void {
+  for (const [zxid, holders] of log.orphans) {
+    const { sessionId, body } = log.orphan(zxid);
+    const session = sessions.get(operations.sessions.indexOf(sessionId));
+    if (session === undefined) continue;
+
+    if (body.type === OpCode.createSession) session.orphanedCreate ??= { zxid, holders };
+    if (body.type === OpCode.closeSession) session.orphanedClose ??= { zxid, holders };
   }
 }
 
@@ -184,6 +226,8 @@ function collectSessions(history: History, timeline: Timeline): Map<number, Sess
         connectedLine: -1,
         closed: -1,
         created: false,
+        orphanedCreate: null,
+        orphanedClose: null,
       };
       sessions.set(index, session);
     }

@@ -104,7 +104,7 @@ export function checkByWitness(history: History, options: WitnessOptions): Witne
   if (hasReplayedAll) checkWatches(history, timeline, changes, findings);
 
   // Rules 10 and 11: sessions, and the invariants of the specification.
-  checkSessions(history, timeline, { tickTimeMs, localSessions }, findings);
+  checkSessions(history, timeline, log, { tickTimeMs, localSessions }, findings);
   checkOverdueSessions(history, timeline, localSessions, findings);
   checkInvariants(history, timeline, findings);
 
