@@ -15,7 +15,7 @@ import { doubtsOf, type Figures, figuresOf } from "./figures.ts";
 import { checkTracesOf, findingsOf, type TraceCheck } from "./other-evidence.ts";
 import { isDocumented } from "./promises.ts";
 import type { Doubt } from "./violation.ts";
-import { causesFirst } from "./violation.ts";
+import { causesFirst, isRecordBroken } from "./violation.ts";
 import { readServerLogs, type ServerLog } from "./witness/server-log.ts";
 
 /** 0 valid, 1 violation, 2 unknown, vacuous, or an error in the tools. */
@@ -118,11 +118,12 @@ export function checkRecorded(
   const binding = manifest.promises === "zookeeper" ? found.filter(isDocumented) : found;
   const violations = [...new Set([...binding, ...found])];
 
-  // If the record is incomplete, all other doubts would result from the missing part.
+  // If the record is incomplete, all other doubts would result from the missing part. A run that has
+  // failed knows best why its record is incomplete.
   const doubts =
     broken === null
       ? [...ofRun.doubts, ...doubtsOf(history, manifest, figures), ...checked.doubts]
-      : [broken];
+      : [ofRun.doubts.find(isRecordBroken) ?? broken];
   const checkersDisagree =
     doubts.some(({ reason }) => reason === "disagreement") && outsideHistory.length === 0;
 

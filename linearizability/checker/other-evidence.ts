@@ -24,13 +24,16 @@ export interface TraceCheck {
 
 const TRACE_NAME = /^trace[\w.-]*\.jsonl$/;
 
+/** The beginning of the finding about a crash (harness/processes/crashes.ts). */
+const CRASH = /^server (\d+) ended by itself/i;
+
 /** If the files of a stopped server are changed, its next start cannot continue the trace. */
 const DAMAGES_FILES = /^(corrupt|wipe|roll-back|zxid-end)/;
 
 /** Checks that the traces of a run's servers are behaviours that the statecharts allow. */
 export function checkTracesOf(folder: string, manifest: RunManifest, history: History): TraceCheck {
   const started = performance.now();
-  const files = manifest.servers.flatMap((id) => tracesIn(serverPath(folder, id)));
+  const files = traceFilesOf(folder, manifest);
 
   const damage = history.faults.find(
     ({ nemesis, action }) => DAMAGES_FILES.test(nemesis) && action !== "skipped",
@@ -76,20 +79,33 @@ export function checkTracesOf(folder: string, manifest: RunManifest, history: Hi
  */
 export function findingsOf(folder: string): { violations: Violation[]; doubts: Doubt[] } {
   const file = join(folder, SUMMARY_FILE);
-  const { findings = [], mishaps = [] } = existsSync(file) ? readJsonFile(RunSummary, file) : {};
-  const kind = {
+  const summary = existsSync(file) ? readJsonFile(RunSummary, file) : {};
+  const { findings = [], mishaps = [], failure } = summary;
+
+  const doubts = mishaps.map((mishap): Doubt => ({ reason: "tools failed", summary: mishap }));
+  if (failure !== undefined) doubts.unshift({ reason: "run failed", summary: failure });
+
+  // A server that the tools have failed to start is not to blame.
+  return { violations: mishaps.length > 0 ? [] : findings.map(violationOf), doubts };
+}
+
+function violationOf(finding: string): Violation {
+  const crashed = CRASH.exec(finding)?.[1];
+  return {
     property: "C7 servers catch up",
     rule: "the run",
-    anomaly: "no fault explains it",
+    anomaly: crashed === undefined ? "no fault explains it" : "server ended by itself",
+    summary: finding,
     ops: [],
     line: -1,
     zxid: -1,
-  } as const;
-  return {
-    // A server that the tools have failed to start is not to blame.
-    violations: mishaps.length > 0 ? [] : findings.map((summary) => ({ ...kind, summary })),
-    doubts: mishaps.map((summary) => ({ reason: "tools failed", summary })),
+    ...(crashed !== undefined && { crashedServer: Number(crashed) }),
   };
+}
+
+/** The files with the traces of a run's servers. */
+export function traceFilesOf(folder: string, { servers }: RunManifest): string[] {
+  return servers.flatMap((id) => tracesIn(serverPath(folder, id)));
 }
 
 function notJudged(why: string): TraceCheck {

@@ -82,6 +82,9 @@ export interface Violation {
 
   /** The affected znode, if any. */
   readonly path?: string;
+
+  /** The server that has ended by itself, if that is the violation. */
+  readonly crashedServer?: number;
 }
 
 /** Whether the search has found the violation, and not the witness. */
@@ -92,6 +95,7 @@ export function isOfSearch({ rule }: Violation): boolean {
 /** Why a history is not sufficient evidence. */
 export interface Doubt {
   readonly reason:
+    | "run failed"
     | "cut off"
     | "lines missing"
     | "files missing"
@@ -123,7 +127,7 @@ export interface Caveat {
  * whatever else the record shows.
  */
 export function isRecordBroken({ reason }: Doubt): boolean {
-  return reason === "cut off" || reason === "lines missing" || reason === "files missing";
+  return ["run failed", "cut off", "lines missing", "files missing"].includes(reason);
 }
 
 /** Maximum number of violations that are kept per anomaly. */

@@ -6,7 +6,6 @@
 import { randomUUID } from "node:crypto";
 import { join, relative, resolve } from "node:path";
 import { quoted } from "../../harness/processes/shell.ts";
-import type { Testbed } from "../../harness/processes/testbed.ts";
 import { type OptionsOf, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { writeJsonFile } from "../../src/cli/json-files.ts";
 import { compare } from "../availability/compare.ts";
@@ -14,15 +13,16 @@ import { describeFigures, doubtsOf, figuresOf } from "../checker/figures.ts";
 import { RunSummary, SUMMARY_FILE } from "../history/format.ts";
 import { readHistoryFile } from "../history/read-history.ts";
 import { openRun } from "../history/run-folder.ts";
-import type { Recorder } from "../recording/recorder.ts";
 import { command, comparisonOf, folderName, list, plansOf } from "./options.ts";
 import { Progress } from "./progress.ts";
-import { type RunResult, run } from "./run.ts";
+import { type RunOptions, type RunResult, run } from "./run.ts";
+import { NeverServed, RunFailure } from "./run-failure.ts";
 import type { RunPlan } from "./tiers.ts";
 
 /**
- * 0: all runs count and no problem was found. 1: a problem was found. 2: a run does not count, or
- * the tools failed.
+ * A command that has left a record exits with 0 whatever the record shows, so that the checker runs
+ * after `&&` and gives the verdict. Only `--compare`, which leaves no record, judges by itself: 1
+ * means that it has found a problem, and 2 that its measurements do not count.
  */
 const EXIT = { fine: 0, found: 1, invalid: 2, interrupted: 130 } as const;
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
@@ -62,61 +62,97 @@ async function main(options: OptionsOf<typeof command>): Promise<number> {
     });
   }
 
-  let worst: number = EXIT.fine;
+  const out = resolve(options.out);
   for (const [index, plan] of plans.entries()) {
     if (interruption.signal.aborted) break;
     const title = plans.length > 1 ? `run ${index + 1} of ${plans.length}: ` : "";
-    const exitCode = await runAndReport(plan, resolve(options.out), title, interruption.signal);
-    worst = Math.max(worst, exitCode);
+    const failure = await runAndReport(plan, out, title, interruption.signal);
+    if (failure?.cause instanceof NeverServed) break;
   }
-  return interruption.signal.aborted ? EXIT.interrupted : worst;
+  return interruption.signal.aborted ? EXIT.interrupted : EXIT.fine;
 }
 
-/** Makes one run in a new folder below `out`, and prints its summary. Returns its exit code. */
+/**
+ * Makes one run in a new folder below `out`, and prints its summary. Returns why the run has ended
+ * early; null if it was complete, or was interrupted.
+ */
 async function runAndReport(
   plan: RunPlan,
   out: string,
   title: string,
   signal: AbortSignal,
-): Promise<number> {
+): Promise<RunFailure | null> {
   const directory = join(out, folderName(plan.seed));
   const progress = new Progress();
   progress.say(`${title}${plan.command}`);
   progress.say(`folder: ${relative(process.cwd(), directory)}`);
-  const started = (recorder: Recorder, cluster: Testbed): void => progress.watch(recorder, cluster);
 
-  let result: RunResult;
-  try {
-    result = await run({
-      plan,
-      batch: BATCH,
-      directory,
-      signal,
-      say: (text) => progress.say(text),
-      started,
-    });
-  } catch (error) {
-    progress.end();
-    if (signal.aborted) return EXIT.interrupted;
-    if (error instanceof UsageError) throw error;
-    process.stdout.write(`The run failed: ${(error as Error).stack ?? error}\n`);
-    return EXIT.invalid;
-  }
+  const outcome = await tryRun({
+    plan,
+    batch: BATCH,
+    directory,
+    signal,
+    say: (text) => progress.say(text),
+    started: (recorder, cluster) => progress.watch(recorder, cluster),
+  }).finally(() => progress.end());
 
-  progress.end();
-  const { findings, mishaps, skipped, interrupted } = result;
-  if (interrupted) {
+  const hasFailed = outcome instanceof RunFailure;
+  if (hasFailed ? signal.aborted : outcome.interrupted) {
     process.stdout.write("Interrupted: the history has no end, so it cannot get a verdict.\n");
-    return EXIT.interrupted;
+    return null;
   }
 
+  // If the folder cannot be written, this throws, and the checker does not judge an older run.
   writeJsonFile(RunSummary, join(directory, SUMMARY_FILE), {
     command: plan.command,
-    findings,
-    mishaps,
-    skipped,
+    ...(hasFailed
+      ? { findings: outcome.crashes, failure: outcome.message }
+      : { findings: outcome.findings, mishaps: outcome.mishaps, skipped: outcome.skipped }),
   });
 
+  const under = out === resolve("runs") ? "" : ` -- --under ${quoted(out)}`;
+  const lines = [
+    ...(hasFailed ? describeFailure(outcome) : describeResult(outcome, directory)),
+    `Now: npm run check:linearizability${under}`,
+  ];
+  process.stdout.write(`${lines.join("\n")}\n`);
+  return hasFailed ? outcome : null;
+}
+
+/**
+ * Makes a run, and returns the error that ends it instead of throwing it.
+ * @throws UsageError
+ */
+async function tryRun(options: RunOptions): Promise<RunResult | RunFailure> {
+  // An error in a callback would end this process. It stops the run instead, as Ctrl-C does.
+  const uncaught = new AbortController();
+  const stop = (error: unknown): void => uncaught.abort(error);
+  process.on("uncaughtException", stop);
+
+  try {
+    const signal = AbortSignal.any([options.signal, uncaught.signal]);
+    const result = await run({ ...options, signal });
+    return uncaught.signal.aborted
+      ? new RunFailure(uncaught.signal.reason, result.findings)
+      : result;
+  } catch (error) {
+    if (error instanceof UsageError && !options.signal.aborted) throw error;
+    if (uncaught.signal.aborted) return new RunFailure(uncaught.signal.reason);
+    return error instanceof RunFailure ? error : new RunFailure(error);
+  } finally {
+    process.off("uncaughtException", stop);
+  }
+}
+
+function describeFailure({ cause, message, crashes }: RunFailure): string[] {
+  const isBug = cause instanceof Error && !(cause instanceof NeverServed);
+  return [
+    ...crashes.map((crash) => `FOUND: ${crash}`),
+    `The run failed: ${isBug ? cause.stack : message}`,
+  ];
+}
+
+function describeResult({ findings, mishaps }: RunResult, directory: string): string[] {
   const { historyFile, manifest } = openRun(directory);
   const history = readHistoryFile(historyFile);
   const figures = figuresOf(history, manifest);
@@ -125,17 +161,11 @@ async function runAndReport(
     ...doubtsOf(history, manifest, figures).map(({ summary }) => summary),
   ];
 
-  const under = out === resolve("runs") ? "" : ` -- --under ${quoted(out)}`;
-  const lines = [
+  return [
     describeFigures(figures),
     ...findings.map((finding) => `FOUND: ${finding}`),
     ...doubts.map((doubt) => `The run cannot show that all is well: ${doubt}`),
-    `Now: npm run check:linearizability${under}`,
   ];
-  process.stdout.write(`${lines.join("\n")}\n`);
-
-  if (findings.length > 0 && mishaps.length === 0) return EXIT.found;
-  return doubts.length > 0 ? EXIT.invalid : EXIT.fine;
 }
 
 await runTool(command, main);

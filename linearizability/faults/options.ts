@@ -44,7 +44,8 @@ export const command = commandLine(
   "Runs an ensemble of real processes under load, injects faults, " +
     "and records what clients saw in runs/<time>-<seed>.\n" +
     "  Check the record with: npm run check:linearizability. " +
-    "For your own ensemble, see docs/check-your-ensemble.md.",
+    "For your own ensemble, see docs/check-your-ensemble.md.\n\n" +
+    "  Exit code: 0 a run was recorded, whatever it shows; 2 wrong usage; 130 interrupted.",
 )
   .addOption(
     new Option("--tier <name>", "a predefined set of runs; see Tiers below")

@@ -24,6 +24,7 @@ import { Recorder } from "../recording/recorder.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import type { Workload, WorkloadContext } from "../workloads/workload-context.ts";
 import { runPhases, SERVING_WITHIN_MS } from "./phases.ts";
+import { NeverServed, RunFailure } from "./run-failure.ts";
 import { QUIET_MS, type RunPlan } from "./tiers.ts";
 
 /**
@@ -72,7 +73,8 @@ export interface RunResult {
 
 /**
  * Makes one run.
- * @throws UsageError if the servers do not begin to serve, or can run none of the workloads
+ * @throws UsageError if the servers can run none of the workloads
+ * @throws RunFailure if the servers do not begin to serve, or the run cannot go on
  */
 export async function run(options: RunOptions): Promise<RunResult> {
   const { plan, directory, signal, say } = options;
@@ -114,8 +116,10 @@ export async function run(options: RunOptions): Promise<RunResult> {
   };
 
   // Even a run that fails to start must leave a folder, so that the checker does not judge an older
-  // run in its place.
+  // run in its place. The manifest tells the checker that the run belongs to this command.
   mkdirSync(directory, { recursive: true });
+  const manifestFile = join(directory, MANIFEST_FILE);
+  writeJsonFile(RunManifest, manifestFile, manifest(options, null, settings, asked));
   flush();
 
   const random = Random.of(plan.seed, "nemesis");
@@ -131,7 +135,7 @@ export async function run(options: RunOptions): Promise<RunResult> {
     options.started(recorder, cluster);
     await cluster.serves(SERVING_WITHIN_MS).catch(() => {
       const hint = given ? "" : ` Their output is in ${directory}/servers/*/server.log.`;
-      throw new UsageError(`The servers do not begin to serve.${hint}`);
+      throw new NeverServed(`The servers do not begin to serve.${hint}`);
     });
 
     const missingRequests =
@@ -149,11 +153,7 @@ export async function run(options: RunOptions): Promise<RunResult> {
       throw new UsageError("None of these workloads can run on these servers.");
     }
 
-    writeJsonFile(
-      RunManifest,
-      join(directory, MANIFEST_FILE),
-      manifest(options, given, settings, workloads),
-    );
+    writeJsonFile(RunManifest, manifestFile, manifest(options, given, settings, workloads));
 
     findings = await runPhases({
       ...plan,
@@ -174,6 +174,9 @@ export async function run(options: RunOptions): Promise<RunResult> {
       await (cluster instanceof Cluster ? cluster.stopAll() : cluster.copyLogs());
     }
     interrupted = signal.aborted;
+  } catch (error) {
+    if (error instanceof UsageError) throw error;
+    throw new RunFailure(error, cluster instanceof Cluster ? cluster.crashes : []);
   } finally {
     await cluster[Symbol.asyncDispose]();
     clearInterval(flushing);
@@ -185,7 +188,7 @@ export async function run(options: RunOptions): Promise<RunResult> {
     flush();
   }
 
-  if (cluster instanceof Cluster) findings.push(...cluster.crashes);
+  if (cluster instanceof Cluster) findings.unshift(...cluster.crashes);
   return { findings, mishaps: given?.mishaps ?? [], skipped, interrupted };
 }
 
@@ -328,7 +331,7 @@ function manifest(
     seed: plan.seed,
     batch,
     box: system.kind === "given" && system.dataDirs.length === 0 ? "black" : "white",
-    system: system.kind === "given" ? given!.name : system.name,
+    system: system.kind === "given" ? (given?.name ?? "unknown") : system.name,
     promises: system.kind === "zoetrope" ? "zoetrope" : "zookeeper",
     servers: Array.from({ length: plan.servers }, (_, index) => index + 1),
     workloads: workloads.map(({ name }) => name),

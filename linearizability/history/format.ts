@@ -151,6 +151,9 @@ export const RunSummary = S.partial(
 
     /** The parts of the run that could not be carried out. */
     skipped: Strings,
+
+    /** Why the run has ended early, if it has. */
+    failure: S.String,
   }),
 );
 
