@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { type Incarnation, IncarnationReader } from "./incarnations.ts";
 import { incidentsOf } from "./incidents.ts";
-import { historyAt, recordingOf } from "./recording.ts";
+import { historyAt, linkedMoment, recordingOf } from "./recording.ts";
 
 /** A server's trace with steps of its peer chart: `[state, ms]`. */
 function traced(
@@ -73,4 +73,20 @@ test("problems that did not cost an ensemble its leader are listed as incidents"
   ] as const;
   const { incidents } = recordingOf(traced(2, 1000, ["looking", 1100]), [], notes);
   expect(incidents).toEqual([{ text: "The disk of server 2 is full.", fromMs: 3000, toMs: 3000 }]);
+});
+
+test.each([
+  ["#at=150&server=1", { atMs: 150, server: 1 }],
+  ["#at=150", { atMs: 150, server: null }],
+  ["#at=150&server=7", { atMs: 150, server: null }],
+  ["#at=250&server=1", { atMs: 199.99, server: 1 }],
+  ["#at=350&server=1", { atMs: 350, server: 1 }],
+  ["#at=soon", null],
+  ["", null],
+])("the link %j opens a moment at which its server ran", (hash, moment) => {
+  const lives = [
+    { server: 1, beganMs: 100, endedMs: 200, steps: [] },
+    { server: 1, beganMs: 300, endedMs: null, steps: [] },
+  ];
+  expect(linkedMoment({ incidents: [], lives }, hash)).toEqual(moment);
 });

@@ -37,6 +37,9 @@ export interface Recording {
 /** A page with more steps would be slow. The latest are kept. */
 const MAX_STEPS = 20_000;
 
+/** Less than the time between two steps. */
+const JUST_BEFORE_MS = 0.01;
+
 /** These notes are not listed, because the servers' states already show them. */
 const UNLISTED_NOTES: readonly Note["kind"][] = ["leads", "starts", "stops"];
 
@@ -101,6 +104,30 @@ function endOf(
   if (end !== undefined) return Math.max(end.fromMs, lastStepMs);
 
   return stopped ? lastStepMs : (next?.beganMs ?? null);
+}
+
+/** A moment of a recording, and the server to look at. */
+interface LinkedMoment {
+  readonly atMs: number;
+  readonly server: number | null;
+}
+
+/**
+ * Reads the end of an address such as `page.html#at=1767225600000&server=3`; null if it names no
+ * time. If that server had ended by then, the result is the last moment at which it ran.
+ */
+export function linkedMoment({ lives }: Recording, hash: string): LinkedMoment | null {
+  const parameters = new URLSearchParams(hash.slice(1));
+  const atMs = Number.parseFloat(parameters.get("at") ?? "");
+  if (!Number.isFinite(atMs)) return null;
+
+  const life = lives.findLast(
+    ({ server, beganMs }) => `${server}` === parameters.get("server") && beganMs <= atMs,
+  );
+  if (life === undefined) return { atMs, server: null };
+
+  const hasEnded = life.endedMs !== null && life.endedMs <= atMs;
+  return { atMs: hasEnded ? life.endedMs - JUST_BEFORE_MS : atMs, server: life.server };
 }
 
 /**

@@ -6,7 +6,7 @@
 
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
-import { historyAt, type Recording } from "../../common/incidents/recording.ts";
+import { historyAt, linkedMoment, type Recording } from "../../common/incidents/recording.ts";
 import { Lanes } from "../player/lanes.tsx";
 import { ServerHistoryView } from "../player/server-history.tsx";
 import { phasesOf, timeText } from "../player/state-texts.ts";
@@ -43,10 +43,25 @@ export function Recorded({
   const firstMs = times[0] ?? 0;
   const lastMs = times.at(-1) ?? 0;
 
-  const [nowMs, setNow] = useState(incidents[0]?.fromMs ?? firstMs);
-  const [selected, select] = useState(servers[0] ?? 0);
+  // The report of a fault run links to the moment of a violation.
+  const [linked, setLinked] = useState(() => linkedMoment(recording, location.hash));
+  const [nowMs, setNow] = useState(linked?.atMs ?? incidents[0]?.fromMs ?? firstMs);
+  const [selected, select] = useState(linked?.server ?? servers[0] ?? 0);
   const [speed, setSpeed] = useState<number>(0);
   const [windowMs, setWindow] = useState<number>(WINDOWS_MS[0]);
+
+  const followLink = (): void => {
+    const moment = linkedMoment(recording, location.hash);
+    setLinked(moment);
+    if (moment === null) return;
+
+    setNow(moment.atMs);
+    if (moment.server !== null) select(moment.server);
+  };
+  useEffect(() => {
+    addEventListener("hashchange", followLink);
+    return () => removeEventListener("hashchange", followLink);
+  });
 
   // While the replay is not paused, the time advances by itself.
   useEffect(() => {
@@ -71,6 +86,14 @@ export function Recorded({
       <header>
         <h1>Zoetrope</h1>
         <ol class="incidents" aria-label="What happened">
+          {linked !== null && (
+            <li>
+              <button type="button" onClick={followLink}>
+                <time>{timeText(linked.atMs)}</time> The moment that the link points to.
+                {linked.atMs < firstMs && " This page has only later steps."}
+              </button>
+            </li>
+          )}
           {incidents.length === 0 && <li>Nothing happened: the ensemble kept its leader.</li>}
           {incidents.map(({ text, fromMs }) => (
             <li key={`${fromMs}${text}`}>
