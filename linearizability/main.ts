@@ -12,17 +12,19 @@ import { execaSync } from "execa";
 import { commandLine, type OptionsOf, runTool, UsageError } from "../src/cli/command-line.ts";
 import { FileFormatError, messageOf, OperatingError } from "../src/common/errors.ts";
 import type { Result } from "./checker/check-history.ts";
-import { checkRun, EXIT_CODES, type Judgement } from "./checker/check-run.ts";
+import { checkRun, EXIT_CODES } from "./checker/check-run.ts";
 import { checkForeign } from "./checker/foreign/check-foreign.ts";
 import { parseEdn } from "./checker/foreign/edn.ts";
 import { isScalar, type Scalar } from "./checker/foreign/events.ts";
 import { formatOf, type ModelName } from "./checker/foreign/read-events.ts";
-import { labelledLine, linesOf } from "./checker/print.ts";
+import { traceFilesOf } from "./checker/other-evidence.ts";
+import { findingLinesOf, headOf, labelledLine } from "./checker/print.ts";
+import { describeVerdict } from "./checker/results.ts";
 import { measureSpeed } from "./checker/speed.ts";
 import { HistoryError } from "./history/history-error.ts";
 import { newestRuns, openRun, reportPath, runsUnder } from "./history/run-folder.ts";
 import { type ForeignReport, writeForeignReport } from "./report/foreign/index.ts";
-import { NARRATIVE_FILE, writeReport } from "./report/index.ts";
+import { type Report, writeReport } from "./report/index.ts";
 import { checkTraceFiles, printTraceRules } from "./traces/check-files.ts";
 
 /** Progress is printed only after this time, so that small histories are judged without noise. */
@@ -36,8 +38,8 @@ const command = commandLine(
   starts a short one first. To see what a violation looks like, use npm run demo:violation.
 
   Exit code: 0 valid, 1 violation, 2 unknown. Unknown means that the input is not understood or is
-  incomplete, that too little happened in the run, that a part of the history could not be checked,
-  or that the search took too long.`,
+  incomplete, that the run has failed, that too little happened in it, that a part of the history
+  could not be checked, or that the search took too long.`,
 )
   .argument(
     "[runs...]",
@@ -152,13 +154,15 @@ async function judgeRun(path: string, { blackBox, traces, zxids }: Options): Pro
       ...(blackBox || !zxids ? { box: "black" } : {}),
     });
 
-    const lines = linesOf(judgement);
-    print(lines.slice(0, -1).join("\n"));
+    print(headOf(judgement).join("\n"));
 
-    // The verdict is printed last, after the report.
     const reportFolder = run.folder === null ? `${path}.report` : reportPath(run.folder);
-    print(`report: ${await tryWriteReport(judgement, reportFolder)}`);
-    print(lines.at(-1)!);
+    const traceFiles = run.folder === null || !traces ? [] : traceFilesOf(run.folder, run.manifest);
+    const { page, narratives } = await tryWriteReport(judgement, reportFolder, traceFiles);
+    for (const line of findingLinesOf(judgement, narratives)) print(line);
+
+    print(`report: ${page}`);
+    print(`verdict: ${describeVerdict(judgement)}`);
     return judgement.verdict;
   } catch (error) {
     return printUnreadable(error);
@@ -177,18 +181,14 @@ function progressPrinter(): (text: string) => void {
 }
 
 /**
- * Writes the report and returns the path of its page. If that fails, it returns the reason, so that
- * the verdict is still printed.
+ * Writes the report. If that fails, the reason takes the place of the page, so that the violations
+ * and the verdict are still printed.
  */
-async function tryWriteReport(judgement: Judgement, folder: string): Promise<string> {
+async function tryWriteReport(...args: Parameters<typeof writeReport>): Promise<Report> {
   try {
-    const page = await writeReport(judgement, folder);
-    if (judgement.violations.length > 0) {
-      print(`\n${readFileSync(join(folder, NARRATIVE_FILE), "utf8")}`);
-    }
-    return page;
+    return await writeReport(...args);
   } catch (error) {
-    return `none, ${(error as Error).message}`;
+    return { page: `none, ${(error as Error).message}`, narratives: new Map() };
   }
 }
 

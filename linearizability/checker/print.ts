@@ -1,24 +1,22 @@
 /**
  * Formats the judgement of a run for the terminal: one line per check with counts and times, the
- * result for each guarantee, the violations with their operations, and the verdict.
+ * result for each guarantee, and the violations with their operations.
  */
 
 import { formatRow } from "../../src/cli/table.ts";
 import type { Judgement } from "./check-run.ts";
 import { counted, describeOp } from "./describe.ts";
 import { describeFigures } from "./figures.ts";
+import { describeFolds, foldViolations, type ViolationGroup } from "./folding.ts";
 import { describeAlternatives, isDocumented, MODEL, MODEL_IN_WORDS, titleOf } from "./promises.ts";
-import { describeVerdict, guaranteesOf } from "./results.ts";
+import { guaranteesOf } from "./results.ts";
 import { isRecordBroken, type Violation } from "./violation.ts";
 
-const MAX_SHOWN_VIOLATIONS = 10;
+const MAX_SHOWN_GROUPS = 10;
 
-/** Returns the lines to print. The last line is the verdict. */
-export function linesOf(judgement: Judgement): string[] {
+/** The lines above the violations: what was checked, and the result for each guarantee. */
+export function headOf(judgement: Judgement): string[] {
   const { violations, doubts, remarks } = judgement;
-  const isFirstOfItsAnomaly = (violation: Violation): boolean =>
-    violation === violations.find(({ anomaly }) => anomaly === violation.anomaly);
-  const shown = violations.filter(isFirstOfItsAnomaly).slice(0, MAX_SHOWN_VIOLATIONS);
   const broken = doubts.filter(isRecordBroken);
 
   return [
@@ -32,12 +30,36 @@ export function linesOf(judgement: Judgement): string[] {
     ...(broken.length > 0 && violations.length > 0
       ? ["The part that was recorded already shows these violations:"]
       : []),
-    ...shown.flatMap((violation) => describe(judgement, violation)),
-    ...(violations.length > shown.length ? ["The report lists more violations."] : []),
-    ...doubts
+  ];
+}
+
+/**
+ * Each group of violations once, and then the doubts. `narratives` has the lines with which the
+ * report explains a group, by the group's first violation. Other groups are described briefly.
+ */
+export function findingLinesOf(
+  judgement: Judgement,
+  narratives: ReadonlyMap<Violation, readonly string[]>,
+): string[] {
+  const groups = foldViolations(judgement);
+  const shown = groups.slice(0, MAX_SHOWN_GROUPS).flatMap((group) => {
+    const { first } = group;
+    const isAllowed = judgement.manifest.promises === "zookeeper" && !isDocumented(first);
+    const lines = narratives.get(first) ?? describeBriefly(judgement, group);
+    return [
+      "",
+      `${isAllowed ? "ALLOWED BY ZOOKEEPER" : "VIOLATION"} ${titleOf(first)}`,
+      ...lines.map((line) => `  ${line}`),
+    ];
+  });
+
+  return [
+    ...shown,
+    ...(groups.length > MAX_SHOWN_GROUPS ? ["The report lists more violations."] : []),
+    ...(groups.length > 0 ? [""] : []),
+    ...judgement.doubts
       .filter((doubt) => !isRecordBroken(doubt))
       .map(({ reason, summary }) => `In doubt, ${reason}: ${summary}`),
-    `verdict: ${describeVerdict(judgement)}`,
   ];
 }
 
@@ -89,24 +111,32 @@ function checks(judgement: Judgement): Check[] {
   return lines;
 }
 
-function describe({ history, manifest }: Judgement, violation: Violation): string[] {
-  const { summary, ops, expected, actual } = violation;
-  const { operations } = history;
-  const at = (i: number): string => {
-    const lines = [operations.invokeLine[i]!, operations.completeLine[i]!].filter(
-      (line) => line >= 0,
-    );
-    return lines.map((line) => line + 1).join(", ");
-  };
+/** A group of violations in a few lines, without its title. */
+export function describeBriefly(judgement: Judgement, group: ViolationGroup): string[] {
+  const { summary, ops, expected, actual } = group.first;
+  const alternatives = describeAlternatives(group.first);
 
-  const alternatives = describeAlternatives(violation);
-  const isAllowed = manifest.promises === "zookeeper" && !isDocumented(violation);
   return [
-    `${isAllowed ? "ALLOWED BY ZOOKEEPER" : "VIOLATION"} ${titleOf(violation)}`,
-    `  ${summary}`,
-    ...(alternatives === null ? [] : [`  ${alternatives}`]),
-    ...(expected === undefined ? [] : [`  expected ${expected}`]),
-    ...(actual === undefined ? [] : [`  found    ${actual}`]),
-    ...ops.slice(0, 1).map((i) => `  history lines ${at(i)}: ${describeOp(operations, i)}`),
+    summary,
+    ...(alternatives === null ? [] : [alternatives]),
+    ...(expected === undefined ? [] : [`expected ${expected}`]),
+    ...(actual === undefined ? [] : [`found    ${actual}`]),
+    ...ops.slice(0, 1).map((i) => describeOp(judgement.history.operations, i)),
+    ...locateInHistory(judgement, group.first),
+    ...describeFolds(judgement, group),
   ];
+}
+
+/** Says where the history has the impossible operation; nothing if there is no such operation. */
+export function locateInHistory(
+  { history: { operations } }: Judgement,
+  { ops }: Violation,
+): string[] {
+  return ops.slice(0, 1).map((i) => {
+    const lines = [operations.invokeLine[i]!, operations.completeLine[i]!]
+      .filter((line) => line >= 0)
+      .map((line) => line + 1);
+    const place = `${lines.length > 1 ? "lines" : "line"} ${lines.join(" and ")}`;
+    return `The operation is in ${place} of the history.`;
+  });
 }

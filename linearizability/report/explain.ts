@@ -9,6 +9,7 @@ import { formatZxid, type Zxid } from "../../spec/vocabulary.ts";
 import type { Judgement } from "../checker/check-run.ts";
 import { describeAnswer, describeRequest } from "../checker/describe.ts";
 import { faultPeriodsOf } from "../checker/fault-free-periods.ts";
+import { foldViolations, type ViolationGroup } from "../checker/folding.ts";
 import { describeAlternatives, titleOf } from "../checker/promises.ts";
 import { checkBySearch } from "../checker/search/search.ts";
 import { isOfSearch, type Violation } from "../checker/violation.ts";
@@ -55,6 +56,9 @@ interface Placed {
 }
 
 export interface Explanation {
+  readonly group: ViolationGroup;
+
+  /** The group's first violation, or one of the same kind that is easier to show. */
   readonly violation: Violation;
   readonly minimal: Minimal;
 
@@ -68,26 +72,22 @@ export interface Explanation {
   readonly narrative: readonly string[];
 }
 
-/** Returns one explanation for each property that is violated, causes first. */
+/** Explains the first groups of violations, causes first. */
 export function explain(judgement: Judgement): Explanation[] {
-  const { violations } = judgement;
-
   // The search mostly repeats what the replay has said more precisely, so its violation is
   // explained only if it comes first.
-  const isFirst = (violation: Violation, at: number) =>
+  const isWorthExplaining = ({ first }: ViolationGroup, at: number, all: ViolationGroup[]) =>
     at === 0 ||
-    (!isOfSearch(violation) &&
-      !(isOfSearch(violations[0]!) && violation.ops[0] === violations[0]!.ops[0]) &&
-      violation === violations.find(({ property }) => property === violation.property));
+    (!isOfSearch(first) && at === all.findIndex((one) => one.first.property === first.property));
 
-  return violations
-    .filter(isFirst)
+  return foldViolations(judgement)
+    .filter(isWorthExplaining)
     .slice(0, MAX_EXPLAINED)
-    .map((violation) => explanationOf(judgement, violation));
+    .map((group) => explanationOf(judgement, group));
 }
 
-function explanationOf(judgement: Judgement, first: Violation): Explanation {
-  const { violation, minimal } = bestExample(judgement, first);
+function explanationOf(judgement: Judgement, group: ViolationGroup): Explanation {
+  const { violation, minimal } = bestExample(judgement, group);
   const placed = orderOf(judgement, minimal, violation);
 
   // A sync belongs behind all that was answered before it, whatever its zxid says.
@@ -97,6 +97,7 @@ function explanationOf(judgement: Judgement, first: Violation): Explanation {
 
   const events = minimal.proof?.events ?? [];
   const explained = {
+    group,
     violation,
     minimal,
     order,
@@ -107,13 +108,12 @@ function explanationOf(judgement: Judgement, first: Violation): Explanation {
 
 /** Of the first violations of this kind, the one with the shortest proof. */
 function bestExample(
-  { history, witness, manifest, violations }: Judgement,
-  first: Violation,
+  { history, witness, manifest }: Judgement,
+  { first, alike }: ViolationGroup,
 ): Pick<Explanation, "violation" | "minimal"> {
   const options = { ...manifest, only: witness === null ? "search" : undefined } as const;
   const sizeOf = ({ proof }: Minimal) => proof?.ops.length ?? Number.POSITIVE_INFINITY;
-  return violations
-    .filter(({ anomaly }) => anomaly === first.anomaly)
+  return [first, ...alike]
     .slice(0, MAX_TRIED)
     .map((violation) => ({ violation, minimal: minimise(history, violation, options) }))
     .reduce((best, other) => (sizeOf(other.minimal) < sizeOf(best.minimal) ? other : best));
@@ -183,7 +183,7 @@ function narrativeOf(
   judgement: Judgement,
   { violation, minimal, events }: Omit<Explanation, "narrative">,
 ): string[] {
-  const { history, manifest } = judgement;
+  const { history } = judgement;
   const { operations } = history;
 
   const happened: { readonly t: number; readonly text: string }[] = [];
@@ -227,7 +227,6 @@ function narrativeOf(
     ...happened.map(({ text }) => text),
     ...(happened.length === 0 ? [WITHOUT_OPERATIONS] : surroundingsOf(history, end)),
     ...serverOf(judgement, violation),
-    ...(manifest.command === "" ? [] : [`Repeat the schedule: ${manifest.command}`]),
   ];
 }
 

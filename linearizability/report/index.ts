@@ -4,12 +4,17 @@
  */
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
+import { pathToFileURL } from "node:url";
 import type { Judgement } from "../checker/check-run.ts";
 import { describeFigures } from "../checker/figures.ts";
+import { describeFolds, foldViolations } from "../checker/folding.ts";
+import { describeBriefly, locateInHistory } from "../checker/print.ts";
+import { titleOf } from "../checker/promises.ts";
 import { describeVerdict } from "../checker/results.ts";
 import { operationOf, summaryOf } from "../checker/summary.ts";
-import { isRecordBroken } from "../checker/violation.ts";
+import { isRecordBroken, type Violation } from "../checker/violation.ts";
 import { type Explanation, explain } from "./explain.ts";
+import { type ChartsOf, replayLinkOf, writeReplay } from "./replay-page.ts";
 
 export const PAGE_FILE = "index.html";
 export const JSON_FILE = "report.json";
@@ -17,8 +22,23 @@ export const NARRATIVE_FILE = "narrative.txt";
 
 const MAX_DOUBTS_IN_NARRATIVE = 7;
 
-/** Writes the report to `folder`, which is created if necessary. Returns the path of the page. */
-export async function writeReport(judgement: Judgement, folder: string): Promise<string> {
+export interface Report {
+  /** The path of the page. */
+  readonly page: string;
+
+  /** The text below the title of each explained group of violations, by its first violation. */
+  readonly narratives: ReadonlyMap<Violation, readonly string[]>;
+}
+
+/**
+ * Writes the report to `folder`, which is created if necessary. With the files of the servers'
+ * traces, violations link to the servers' charts.
+ */
+export async function writeReport(
+  judgement: Judgement,
+  folder: string,
+  traceFiles: readonly string[] = [],
+): Promise<Report> {
   const explanations = explain(judgement);
   const [explanation = null] = explanations;
   mkdirSync(folder, { recursive: true });
@@ -32,22 +52,51 @@ export async function writeReport(judgement: Judgement, folder: string): Promise
     return writeSmallest(explained, join(folder, `smallest${suffix}.jsonl`));
   });
 
+  const replay = await writeReplay(judgement, traceFiles, folder);
+  const chartsOf: ChartsOf = (violation) =>
+    replay.isWritten ? replayLinkOf(judgement, violation) : null;
+
   const page = join(folder, PAGE_FILE);
   const { pageOf } = await import("./page.tsx");
-  writeFileSync(page, await pageOf(judgement, explanations, alone));
+  writeFileSync(page, await pageOf(judgement, explanations, alone, chartsOf));
   writeFileSync(
     join(folder, JSON_FILE),
-    `${JSON.stringify(dataOf(judgement, explanation), null, 2)}\n`,
+    `${JSON.stringify(dataOf(judgement, explanation, chartsOf), null, 2)}\n`,
   );
 
-  const narrative = [...narrativeOf(judgement, explanation)];
-  for (const [at, command] of alone.entries()) {
-    if (at > 0) narrative.push("", ...explanations[at]!.narrative);
-    if (command !== null) narrative.push(`Judge these operations alone: ${command}`);
-  }
-  writeFileSync(join(folder, NARRATIVE_FILE), `${narrative.join("\n")}\n`);
+  const narratives = new Map(
+    explanations.map((explained, at) => {
+      const link = chartsOf(explained.violation);
+      const charts =
+        link === null
+          ? replay.problem
+          : `The servers' charts at that moment: ${pathToFileURL(folder).href}/${link}`;
+      return [explained.group.first, textOf(judgement, explained, charts, alone[at]!)];
+    }),
+  );
+  writeFileSync(join(folder, NARRATIVE_FILE), `${narrativeOf(judgement, narratives).join("\n")}\n`);
 
-  return page;
+  return { page, narratives };
+}
+
+/** An explanation without its title, followed by what is folded below it and where to look next. */
+function textOf(
+  judgement: Judgement,
+  { narrative, violation, group }: Explanation,
+  charts: string | null,
+  alone: string | null,
+): string[] {
+  const { command } = judgement.manifest;
+  const isFirst = group.first === judgement.violations[0];
+
+  return [
+    ...narrative.slice(1),
+    ...locateInHistory(judgement, violation),
+    ...describeFolds(judgement, group),
+    ...(charts === null ? [] : [charts]),
+    ...(isFirst && command !== "" ? [`Repeat the schedule: ${command}`] : []),
+    ...(alone === null ? [] : [`Judge these operations alone: ${alone}`]),
+  ];
 }
 
 /**
@@ -62,10 +111,11 @@ function writeSmallest(explanation: Explanation, file: string): string | null {
   return `npm run check:linearizability -- --black-box ${relative(process.cwd(), file) || file}`;
 }
 
-function narrativeOf(judgement: Judgement, explanation: Explanation | null): readonly string[] {
-  const { doubts, figures, manifest } = judgement;
+/** The lines of `narrative.txt`. */
+function narrativeOf(judgement: Judgement, narratives: Report["narratives"]): readonly string[] {
+  const { doubts, figures, manifest, violations } = judgement;
   const broken = doubts.find(isRecordBroken);
-  if (explanation !== null) {
+  if (violations.length > 0) {
     const first =
       broken === undefined
         ? []
@@ -73,7 +123,12 @@ function narrativeOf(judgement: Judgement, explanation: Explanation | null): rea
             `No verdict, ${broken.reason}: ${broken.summary} The part that was recorded ` +
               "already shows this violation:",
           ];
-    return [...first, ...explanation.narrative];
+    const sections = foldViolations(judgement).flatMap((group, at) => [
+      ...(at > 0 ? [""] : []),
+      `${titleOf(group.first)}.`,
+      ...(narratives.get(group.first) ?? describeBriefly(judgement, group)),
+    ]);
+    return [...first, ...sections];
   }
 
   return [
@@ -86,12 +141,13 @@ function narrativeOf(judgement: Judgement, explanation: Explanation | null): rea
 }
 
 /** The contents of `report.json`. */
-function dataOf(judgement: Judgement, explanation: Explanation | null): object {
+function dataOf(judgement: Judgement, explanation: Explanation | null, chartsOf: ChartsOf): object {
   const { manifest, figures, took, history } = judgement;
   const name = (i: number) => operationOf(history, i);
 
   return {
     ...summaryOf(judgement),
+    ...(explanation !== null && { groups: groupsOf(judgement, chartsOf) }),
     run: manifest,
     figures,
     tookMs: took,
@@ -104,4 +160,16 @@ function dataOf(judgement: Judgement, explanation: Explanation | null): object {
       order: explanation.order.map(({ op, zxid, fits }) => ({ ...name(op), zxid, fits })),
     },
   };
+}
+
+/** The groups of violations. A violation is named by its index in the list of all violations. */
+function groupsOf(judgement: Judgement, chartsOf: ChartsOf): object[] {
+  const indexOf = (violation: Violation) => judgement.violations.indexOf(violation);
+  return foldViolations(judgement).map(({ first, alike, consequences, probableConsequences }) => ({
+    first: indexOf(first),
+    alike: alike.map(indexOf),
+    consequences: consequences.map(indexOf),
+    probableConsequences: probableConsequences.map(indexOf),
+    charts: chartsOf(first),
+  }));
 }

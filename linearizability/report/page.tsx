@@ -6,13 +6,14 @@
 import { range, rollup, sum } from "d3-array";
 import { Section, Table } from "../../harness/pages/document.tsx";
 import type { Judgement } from "../checker/check-run.ts";
-import { counted, describeAnswer, describeOp, describeRequest } from "../checker/describe.ts";
+import { counted, describeAnswer, describeRequest } from "../checker/describe.ts";
 import { faultPeriodsOf } from "../checker/fault-free-periods.ts";
 import { describeAlternatives, MODEL, MODEL_IN_WORDS, titleOf } from "../checker/promises.ts";
 import { describeLeftOut, guaranteesOf } from "../checker/results.ts";
 import { OPS, Outcome } from "../history/operations.ts";
 import { Charts } from "./charts.tsx";
 import { type Explanation, hex } from "./explain.ts";
+import { ChartsLink, folded, unexplained } from "./folded-violations.tsx";
 import { lanesOf } from "./lanes.ts";
 import { formatCount, formatMoment, formatTime } from "./numbers.ts";
 import {
@@ -27,10 +28,8 @@ import {
   type Tile,
   Tiles,
 } from "./page-parts.tsx";
+import type { ChartsOf } from "./replay-page.ts";
 import { drawingOf } from "./run-diagram.ts";
-
-/** The maximum number of violations that are listed besides the explained ones. */
-const MAX_OTHERS = 40;
 
 /** Of a shorter history, neither throughput nor percentiles mean anything. */
 const MIN_PLOTTED_OPERATIONS = 100;
@@ -44,6 +43,7 @@ export function pageOf(
   judgement: Judgement,
   explanations: readonly Explanation[],
   alone: readonly (string | null)[],
+  chartsOf: ChartsOf = () => null,
 ): Promise<string> {
   const { history, figures, verdict, manifest } = judgement;
   const [explanation = null, ...others] = explanations;
@@ -53,15 +53,18 @@ export function pageOf(
     figures.seconds >= MIN_PLOTTED_SECONDS;
 
   return documentOf(`${verdict}: ${manifest.name}`, [
-    head(judgement, explanation),
+    head(judgement, explanation, chartsOf),
     explanation && picture(judgement, explanation, alone[0]!),
+    explanation && folded(judgement, explanation, chartsOf),
     guarantees(judgement),
     explanation && details(judgement, explanation),
     others.map((other, at) => [
       <Section title={`Another violation: ${titleOf(other.violation)}`}>
         {other.violation.summary}
+        <ChartsLink href={chartsOf(other.violation)} />
       </Section>,
       picture(judgement, other, alone[at + 1]!),
+      folded(judgement, other, chartsOf),
       details(judgement, other),
     ]),
     about(judgement),
@@ -77,17 +80,22 @@ export function pageOf(
       {outcomes(judgement)}
     </Section>,
     history.hasTimes && lanes(judgement, explanations),
-    remarks(judgement, explanation),
+    remarks(judgement, explanations, chartsOf),
   ]);
 }
 
-function head(judgement: Judgement, explanation: Explanation | null) {
+function head(judgement: Judgement, explanation: Explanation | null, chartsOf: ChartsOf) {
   const { verdict, doubts } = judgement;
 
   // If the record is incomplete, that is the result, and violations are listed below it.
   if (verdict === "unknown") {
     const { reason, summary } = doubts[0]!;
-    return <Head verdict={verdict} title={`No verdict: ${reason}`} lead={summary} />;
+    return (
+      <Head verdict={verdict} title={`No verdict: ${reason}`} lead={summary}>
+        {explanation !== null && <p>The record already shows: {explanation.violation.summary}</p>}
+        <ChartsLink href={explanation && chartsOf(explanation.violation)} />
+      </Head>
+    );
   }
 
   if (verdict === "violation") {
@@ -96,6 +104,7 @@ function head(judgement: Judgement, explanation: Explanation | null) {
     return (
       <Head verdict={verdict} title={`Violation of ${titleOf(violation)}`} lead={violation.summary}>
         {alternatives !== null && <p>{alternatives}</p>}
+        <ChartsLink href={chartsOf(violation)} />
       </Head>
     );
   }
@@ -361,29 +370,12 @@ function lanes(judgement: Judgement, explanations: readonly Explanation[]) {
   );
 }
 
-/** Lists doubts, remarks on the evidence, and the violations other than the first. */
-function remarks(
-  { violations, doubts, remarks: evidenceRemarks, history }: Judgement,
-  explanation: Explanation | null,
-) {
-  const others = violations.filter((violation) => violation !== explanation?.violation);
+/** Lists doubts, remarks on the evidence, and the violations that are not shown above. */
+function remarks(judgement: Judgement, explanations: readonly Explanation[], chartsOf: ChartsOf) {
   const items = [
-    ...doubts.map(({ reason, summary }) => [<b>Doubt, {reason}: </b>, summary]),
-    ...evidenceRemarks,
-    ...others.slice(0, MAX_OTHERS).map((other) => (
-      <details>
-        <summary>{titleOf(other)}</summary>
-        {other.summary}
-        <ul>
-          {other.ops.slice(0, 4).map((i) => (
-            <li>{describeOp(history.operations, i)}</li>
-          ))}
-        </ul>
-      </details>
-    )),
-    ...(others.length > MAX_OTHERS
-      ? [`… and ${others.length - MAX_OTHERS} more (report.json)`]
-      : []),
+    ...judgement.doubts.map(({ reason, summary }) => [<b>Doubt, {reason}: </b>, summary]),
+    ...judgement.remarks,
+    ...unexplained(judgement, explanations, chartsOf),
   ];
 
   if (items.length === 0) return null;

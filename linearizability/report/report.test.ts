@@ -72,7 +72,7 @@ async function report(
 
   const folder = mkdtempSync(join(tmpdir(), "report-"));
   try {
-    const page = readFileSync(await writeReport(judgement, folder), "utf8");
+    const page = readFileSync((await writeReport(judgement, folder)).page, "utf8");
     const files = readdirSync(folder).sort();
     const narrative = readFileSync(join(folder, "narrative.txt"), "utf8");
     const smallest = join(folder, "smallest.jsonl");

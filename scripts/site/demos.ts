@@ -115,5 +115,6 @@ async function reportOf(verdict: "valid" | "violation"): Promise<Uint8Array> {
         "docs/testing.md says how to record it again.",
     );
   }
-  return readFileSync(await writeReport(judgement, reportPath(folder)));
+  const { page } = await writeReport(judgement, reportPath(folder));
+  return readFileSync(page);
 }

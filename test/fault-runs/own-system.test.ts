@@ -55,7 +55,8 @@ test("a given ensemble with other data is judged with its logs under a module's 
   expect(exitCode, all).toBe(0);
   expect((await childrenOf(addresses, "/")).toSorted()).toEqual(["theirs", "zookeeper"]);
 
-  const { all: judged } = await check();
+  const { all: judged, exitCode: verdict } = await check();
+  expect(verdict, judged).toBe(0);
   expect(judged).toMatch(/ 1 fault, [1-9] leader change.*atomic broadcast/s);
   expect(judged).toMatch(/atomic broadcast +[\d,]+ transactions +holds.*verdict: valid under/s);
 
@@ -128,6 +129,7 @@ test.skipIf(referenceClassPath === null)(
     );
 
     expect(exitCode, all).toBe(0);
+    expect(all).not.toMatch(/^(FOUND|The run failed|The run cannot show)/m);
     // Apache's answers may be wrong on a busy machine, so the verdict is not required.
     expect((await check("--under=command")).all).toMatch(
       /atomic broadcast +[\d,]+ transactions +(holds|nothing found)/,
@@ -141,6 +143,39 @@ test.skipIf(referenceClassPath === null)(
   },
   240_000,
 );
+
+test("if the servers never serve, the run leaves a record, and its report says why", async () => {
+  const run = await faults("--command=exit 3 # {config}", "--tier=standard", "--out=dead");
+  expect(run.all).toContain("The run failed: The servers do not begin to serve.");
+  expect(run.exitCode).toBe(0);
+  expect(newestRuns(join(folder, "dead"))).toHaveLength(1);
+
+  const { all, exitCode } = await check("--under=dead");
+  expect(all).toContain("NO VERDICT, run failed: The servers do not begin to serve.");
+  expect(all).toContain("Server 1 ended by itself (exit code 3)");
+  expect(all).toMatch(/^report: .*index.html\nverdict: unknown, run failed$/m);
+  expect(exitCode).toBe(2);
+}, 60_000);
+
+test("an error that nobody catches ends the run with a record too", async () => {
+  // The error is thrown in a timer, once the run has said that its load begins.
+  const fail = `
+    const { write } = process.stdout;
+    process.stdout.write = (text) => {
+      if (text.includes("load: ")) setTimeout(() => { throw new Error("a bug in the run"); });
+      return write.call(process.stdout, text);
+    };`;
+  writeFileSync(join(folder, "fail.cjs"), fail);
+
+  const args = ["--nemesis=none", "--workload=register", "--seconds=20", "--out=thrown"];
+  const run = await execaNode(FAULTS, args, { ...OPTIONS, nodeOptions: ["--require=./fail.cjs"] });
+  expect(run.exitCode, run.all).toBe(0);
+
+  const { all, exitCode } = await check("--under=thrown");
+  expect(all).toContain("NO VERDICT, run failed: a bug in the run");
+  expect(all).toMatch(/^report: .*index.html$/m);
+  expect(exitCode).toBe(2);
+}, 60_000);
 
 test.each([
   ["--connect=a:1 --nemesis=pause-one", "it needs --pause and --resume"],
@@ -209,5 +244,11 @@ test("the demo ends in the report of a violation, which the list of all runs lin
   expect(exitCode).toBe(0);
 
   const [, link] = /<a href="(.*?)"/.exec(readFileSync(join(out, "all-runs.html"), "utf8"))!;
-  expect(readFileSync(join(out, link!), "utf8")).toContain("<h1>Violation of linearizable writes");
+  const page = readFileSync(join(out, link!), "utf8");
+  expect(page).toContain("<h1>Violation of linearizable writes");
+  expect(stdout.match(/^VIOLATION linearizable writes: wrong version/gm)).toHaveLength(1);
+
+  // The violation links to the replay of the servers' traces.
+  expect(page).toMatch(/<a href="charts.html#at=\d+&amp;server=\d">/);
+  expect(readFileSync(join(out, link!, "../charts.html"), "utf8")).toContain('id="recording"');
 }, 240_000);

@@ -45,7 +45,7 @@ describe.skipIf(executablePath === "")("the report of a violation (needs chromiu
         .lines.map((line) => `${JSON.stringify(line)}\n`)
         .join(""),
     );
-    const file = await writeReport(checkRun(openRun(history)), folder);
+    const { page: file } = await writeReport(checkRun(openRun(history)), folder);
 
     browser = await chromium.launch({ executablePath });
     page = await browser.newPage();
