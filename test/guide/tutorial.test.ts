@@ -113,6 +113,7 @@ async function loseWrite(directory: string, faults: Step, checker: Step): Promis
     if (attempt < ATTEMPTS && !checker.output.test(all)) continue;
 
     expect(run.all).toMatch(faults.output);
+    expect(run.exitCode, "a crashed server must not keep the checker from running").toBe(0);
     expect(all).toMatch(checker.output);
     expect(exitCode).toBe(1);
     return;
