@@ -118,8 +118,8 @@ export function checkRecorded(
   const binding = manifest.promises === "zookeeper" ? found.filter(isDocumented) : found;
   const violations = [...new Set([...binding, ...found])];
 
-  // If the record is incomplete, all other doubts would result from the missing part. A run that has
-  // failed knows best why its record is incomplete.
+  // If the record is incomplete, all other doubts would result from the missing part.
+  // A run that has failed knows best why its record is incomplete.
   const doubts =
     broken === null
       ? [...ofRun.doubts, ...doubtsOf(history, manifest, figures), ...checked.doubts]

@@ -142,7 +142,7 @@ function isOnlyAboutCrashed(
   { summary }: Violation,
   crash: Violation,
 ): boolean {
-  const silent = NOT_SERVING.exec(summary)?.[1]!.split(", ").map(Number) ?? [];
+  const silent = NOT_SERVING.exec(summary)?.[1]?.split(", ").map(Number) ?? [];
   const hasCrashed = (id: number) => violations.some(({ crashedServer }) => crashedServer === id);
   return silent.includes(crash.crashedServer!) && silent.every(hasCrashed);
 }
