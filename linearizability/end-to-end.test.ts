@@ -17,7 +17,9 @@ import { ZnodeTree } from "../spec/models/znode-tree.ts";
 import type { SessionId, Zxid } from "../spec/vocabulary.ts";
 import { SnapshotParser } from "../src/server/persistence/snapshot/snapshot-reader.ts";
 import { Database } from "../src/server/tree/database.ts";
+import { checkHistory } from "./checker/check-history.ts";
 import { checkRun, type Judgement } from "./checker/check-run.ts";
+import { assertRobustVerdict } from "./checker/self-test/incomplete-records.ts";
 import { logOf } from "./checker/self-test/txns.ts";
 import { requestOf, writeOf } from "./checker/witness/requests.ts";
 import { Fate } from "./checker/witness/timeline.ts";
@@ -227,6 +229,14 @@ describe("a run of real processes, its leader killed", () => {
     expect(stdout).toContain("VIOLATION durability: lost write");
     expect(status).toBe(1);
   });
+
+  test("stays free of violations whichever fields are erased, and wherever it begins", () => {
+    const { manifest, logs } = judge(original);
+    const options = { ...manifest, logs, budgets: [1000], diagnoses: false };
+    assertRobustVerdict(linesIn(original), (history) => checkHistory(history, options), {
+      numRuns: 4,
+    });
+  }, 90_000);
 
   test("is rejected if a read returned a value that was never written", () => {
     for (const box of [undefined, "black"] as const) {

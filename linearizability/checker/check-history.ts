@@ -8,10 +8,14 @@
  *
  * They share no code, so that an error in one is revealed by the other. If the search finds no
  * order, the diagnosis (`diagnosis/`) names the guarantee that is broken.
+ *
+ * Both first assume that the history is the whole story. If that leads to a violation, and the
+ * history shows that it is not the whole story, it is judged again with fewer assumptions.
  */
 import type { History } from "../history/history.ts";
-import { Op, Outcome } from "../history/operations.ts";
+import { isOutOfBand, Op, Outcome } from "../history/operations.ts";
 import { diagnose, undiagnosed } from "./diagnosis/diagnose.ts";
+import { earlierZnodes, mayExplain } from "./earlier-znodes.ts";
 import { leftOutOf } from "./left-out.ts";
 import { guaranteeOf, isDocumented } from "./promises.ts";
 import { repliesOutOfOrder, writesAfterClose } from "./rules-of-one-client.ts";
@@ -27,6 +31,15 @@ export type Result = "valid" | "violation" | "unknown";
 export interface CheckOptions extends WitnessOptions {
   /** Runs only one of the algorithms. If answers have no zxids, that is always the search. */
   readonly only?: "witness" | "search" | undefined;
+
+  /** Whether it is known that the history's znodes did not exist before it. */
+  readonly beginsEmpty?: boolean | undefined;
+
+  /** Whether other clients may have changed the recorded clients' znodes, before and meanwhile. */
+  readonly isShared?: boolean | undefined;
+
+  /** Whether the load is somebody's program. */
+  readonly hasProgram?: boolean | undefined;
 
   /** Maximum number of states per partition in each round of the search. */
   readonly budgets?: readonly number[];
@@ -67,15 +80,88 @@ export interface Verdict {
 
 /** Judges a history. Whether enough happened in it to prove anything is checked in `figures.ts`. */
 export function checkHistory(history: History, options: CheckOptions): Verdict {
+  const { omissions } = history;
+  const beginsLate = history.beginning === "cut off";
+  const withoutLogs = { ...options, logs: null };
+  if (options.isShared && options.only !== "search") return judgePartial(history, withoutLogs);
+
+  // A violation that is not reported needs no diagnosis.
+  const lacksLogFields = [...omissions.fields].some((field) => FIELDS_FOR_LOGS.has(field));
+  const isInDoubt = beginsLate || omissions.guessed !== null;
+  const first = judge(history, isInDoubt ? { ...options, diagnoses: false } : options);
+  const [suspected] = first.violations;
+  if (suspected === undefined) return first;
+
+  if (omissions.guessed !== null) {
+    const unjudged = { ...first, violations: [], witness: null, search: null };
+    const cause = `some lines leave out the field ${omissions.guessed}`;
+    return withDoubt(unjudged, suspected, cause, "Record that field in every line.");
+  }
+
+  if (beginsLate) {
+    const cause = "its beginning is missing";
+    const advice = "Record it from the start, and number its requests from 1.";
+    return withDoubt(judgePartial(history, withoutLogs), suspected, cause, advice);
+  }
+
+  if (options.logs !== null) {
+    if (!lacksLogFields) return first;
+    const cause = "some lines lack the fields that tie their requests to the servers' logs";
+    const advice = `Record ${[...FIELDS_FOR_LOGS].join(", ")} in every line.`;
+    return withDoubt(checkHistory(history, withoutLogs), suspected, cause, advice);
+  }
+
+  const earlier = options.beginsEmpty ? new Set<string>() : earlierZnodes(history);
+  if (!mayExplain(history, earlier, first.violations)) return first;
+  return judge(history, { ...options, isPartial: true }, earlier);
+}
+
+/** Without these fields, a request cannot be told from the others among the txns of a log. */
+const FIELDS_FOR_LOGS = new Set(["session", "xid", "conn"]);
+
+/** Judges a history in which any znode may have changed unrecorded. No search can do that. */
+function judgePartial(history: History, options: CheckOptions): Verdict {
+  const only = options.only === "search" ? "search" : "witness";
+  return judge(history, { ...options, only, isPartial: true }, null);
+}
+
+/** Says that a violation was found only under an assumption, unless another one is certain. */
+function withDoubt(verdict: Verdict, suspected: Violation, cause: string, advice: string): Verdict {
+  if (verdict.violations.length > 0) return verdict;
+
+  const summary =
+    `The history cannot be judged, because ${cause}. ${advice} ` +
+    `If nothing were missing, this would be a violation: ${suspected.summary}`;
+  return {
+    ...verdict,
+    verdict: "unknown",
+    doubts: [{ reason: "not judged", summary }, ...verdict.doubts],
+  };
+}
+
+/**
+ * Runs both algorithms once.
+ * @param earlier the znodes that may have existed before the history began; null: any may have
+ */
+function judge(
+  history: History,
+  options: CheckOptions,
+  earlier: ReadonlySet<string> | null = new Set(),
+): Verdict {
   const { logs, budgets = BUDGETS, progress = () => {} } = options;
+
+  // With logs, the witness decides every case. The search is then only a second opinion, which can
+  // take minutes unless the load was written to suit it.
+  const isDecidedByLogs = options.hasProgram && logs !== null;
+  const asked = options.only ?? (isDecidedByLogs ? "witness" : undefined);
+  const only = hasZxids(history) ? asked : "search";
 
   // Without logs, the witness takes the effects of writes from their answers. Those of Keeper's
   // writes do not say whether anything has changed.
-  const hidesEffects = logs === null && history.operations.countOfKeeper() > 0;
-  const only = hasZxids(history) && !hidesEffects ? options.only : "search";
+  const isPartial = options.isPartial || (logs === null && history.operations.countOfKeeper() > 0);
 
   const startedAt = performance.now();
-  const witness = only === "search" ? null : checkByWitness(history, options);
+  const witness = only === "search" ? null : checkByWitness(history, { ...options, isPartial });
   const witnessDoneAt = performance.now();
   if (witness !== null) {
     progress(`the witness is done after ${((witnessDoneAt - startedAt) / 1000).toFixed(1)} s`);
@@ -89,8 +175,10 @@ export function checkHistory(history: History, options: CheckOptions): Verdict {
     progress,
     merges: witness === null || logs === null,
     triesZxids: witness !== null && logs === null && !isViolated,
+    earlier: earlier ?? new Set<string>(),
   };
-  const search = only === "witness" ? null : checkBySearch(history, searchOptions);
+  const search =
+    only === "witness" || earlier === null ? null : checkBySearch(history, searchOptions);
 
   const describe = options.diagnoses === false ? undiagnosed : diagnose;
   const ofSearch = search?.stuck ? [describe(history, search.stuck)] : [];
@@ -101,7 +189,13 @@ export function checkHistory(history: History, options: CheckOptions): Verdict {
   const violations = mergeViolations(ofAnswers, ofSearch, { hasLogs: logs !== null });
 
   const ignoresZxids = options.only === "search";
-  const leftOut = leftOutOf(history, { witness, search, hasLogs: logs !== null, ignoresZxids });
+  const leftOut = leftOutOf(history, {
+    witness,
+    search,
+    hasLogs: logs !== null,
+    ignoresZxids,
+    earlier,
+  });
   const doubts = [...(witness?.doubts ?? []), ...leftOut.doubts];
   if (search?.result === "valid" && searchOptions.merges && violations.length === 0) {
     doubts.push(...doubtsAboutUnknowns(history, searchOptions));
@@ -176,8 +270,13 @@ function mergeViolations(
 }
 
 /** Whether every successful answer has a zxid. Most client libraries do not expose it. */
-function hasZxids({ operations: { count, outcome, zxid, op } }: History): boolean {
+function hasZxids({ operations: { count, outcome, zxid, op, watch, err } }: History): boolean {
   for (let i = 0; i < count; i++) {
+    if (isOutOfBand(op[i]!)) continue;
+
+    // An exists sets its watch even if it fails.
+    if (watch[i] === 1 && err[i] === "NONODE" && zxid[i]! < 0) return false;
+
     // A read of an empty tree has the zxid 0, and so may the close of a session.
     const minZxid = op[i]! < Op.closeSession ? 1 : 0;
     if (outcome[i] === Outcome.ok && zxid[i]! < minZxid) return false;

@@ -11,8 +11,9 @@ import type { History } from "../history/history.ts";
 import { readHistoryFile } from "../history/read-history.ts";
 import { missingFiles, type RunFolder, serverPath } from "../history/run-folder.ts";
 import { checkHistory, type Result, resultOf, type Verdict } from "./check-history.ts";
+import { type Experience, experienceOf } from "./experience.ts";
 import { doubtsOf, type Figures, figuresOf } from "./figures.ts";
-import { checkTracesOf, findingsOf, type TraceCheck } from "./other-evidence.ts";
+import { checkTracesOf, findingsOf, programOf, type TraceCheck } from "./other-evidence.ts";
 import { isDocumented } from "./promises.ts";
 import type { Doubt } from "./violation.ts";
 import { causesFirst, isRecordBroken } from "./violation.ts";
@@ -32,6 +33,9 @@ export interface Judgement extends Verdict {
 
   /** null if the traces were not checked. */
   readonly traces: TraceCheck | null;
+
+  /** What the recorded program went through; null if the load was not a program. */
+  readonly experience: Experience | null;
 
   /** Durations in ms. */
   readonly took: Verdict["took"] & { readonly read: number };
@@ -95,7 +99,7 @@ export function checkRecorded(
   );
 
   const checked =
-    broken?.reason === "lines missing"
+    broken?.reason === "lines missing" || broken?.reason === "not decoded"
       ? NOT_CHECKED
       : checkHistory(history, {
           ...manifest,
@@ -127,8 +131,12 @@ export function checkRecorded(
   const checkersDisagree =
     doubts.some(({ reason }) => reason === "disagreement") && outsideHistory.length === 0;
 
+  const program = folder === null ? undefined : programOf(folder);
+  const timeline = checked.witness?.timeline ?? null;
+
   return {
     ...checked,
+    experience: program ? experienceOf(history, program, timeline) : null,
     verdict: checkersDisagree ? "unknown" : resultOf(binding, doubts),
     violations,
     doubts,
@@ -142,8 +150,8 @@ export function checkRecorded(
 }
 
 /**
- * If lines are missing in the middle of a history, nothing can be concluded: any answer may belong
- * to a missing request.
+ * If lines or frames are missing in the middle of a history, nothing can be concluded: any answer
+ * may belong to a missing request.
  */
 const NOT_CHECKED: Verdict = {
   verdict: "unknown",
@@ -175,6 +183,13 @@ function findMissingEvidence(
       reason: "lines missing",
       summary: "The number of lines in the history differs from the count in its last line.",
     };
+  }
+
+  const undecoded = history.connections.find(({ state }) => state === "undecodable");
+  if (undecoded !== undefined) {
+    const { line, proc, detail = "" } = undecoded;
+    const summary = `The record of p${proc} lacks a connection from line ${line + 1} on. ${detail}`;
+    return { reason: "not decoded", summary };
   }
 
   const missing = folder === null ? null : missingFiles(folder, manifest);

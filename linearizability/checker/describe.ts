@@ -7,6 +7,7 @@ import { formatZxid, type Zxid } from "../../spec/vocabulary.ts";
 import type { KeeperOperation } from "../history/format.ts";
 import { MODES } from "../history/format.ts";
 import { OPS, Op, type Operations, Outcome } from "../history/operations.ts";
+import { sizeOfValue } from "../history/values.ts";
 
 /** Longer data and longer lists are abbreviated. */
 const MAX_DATA_LENGTH = 24;
@@ -39,6 +40,10 @@ export function describeRequest(operations: Operations, i: number): string {
     case Op.closeSession:
     case Op.setWatches:
       return name;
+    case Op.auth:
+      return `log in with ${operations.extra[i]!.login!.scheme}`;
+    case Op.other:
+      return operations.extra[i]!.name!;
     case Op.addWatch:
     case Op.removeWatches:
       return `${name} ${path} ${operations.extra[i]!.watches ?? ""}`;
@@ -66,6 +71,11 @@ export function describeAnswer(operations: Operations, i: number): string {
       return `→ ${describeNames(operations.extra[i]!.children ?? [])}`;
     case Op.filteredList:
       return `→ ${describeNames(operations.extra[i]!.list!.children ?? [])}`;
+    case Op.getAllChildrenNumber:
+      return `→ ${operations.extra[i]!.count}`;
+    case Op.getEphemerals:
+    case Op.listRecursive:
+      return `→ ${describeNames(operations.extra[i]!.paths ?? [])}`;
     case Op.setData:
     case Op.exists:
       return `→ ok${version}`;
@@ -145,7 +155,7 @@ export function quote(data: string | null): string {
   if (data === null) return "null";
   return data.length <= MAX_DATA_LENGTH
     ? JSON.stringify(data)
-    : `${JSON.stringify(data.slice(0, MAX_DATA_LENGTH))}… (${data.length})`;
+    : `${JSON.stringify(data.slice(0, MAX_DATA_LENGTH))}… (${sizeOfValue(data)})`;
 }
 
 /** `1 write`, `1,234 writes`. */

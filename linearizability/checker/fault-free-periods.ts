@@ -53,12 +53,17 @@ const OUTAGE_US = 1_000_000;
 /** Periods in which no request was answered: there was no leader, or the machine was too busy. */
 export function outagesOf({
   operations,
+  connections,
   endedAt,
 }: History): { readonly from: number; readonly to: number }[] {
   const { count, zxid, completed, invoked } = operations;
   const answers = [...completed.subarray(0, count).filter((_, i) => zxid[i]! > 0), endedAt];
   answers.sort((a, b) => a - b);
-  const asked = invoked.slice(0, count).sort();
+
+  // A client without a connection sends no request, but it asks for its session.
+  const attempts = connections.filter(({ state }) => ["connecting", "resuming"].includes(state));
+  const asked = Float64Array.from([...invoked.subarray(0, count), ...attempts.map(({ t }) => t)]);
+  asked.sort();
 
   const outages: { from: number; to: number }[] = [];
   let next = 0;
@@ -68,8 +73,8 @@ export function outagesOf({
     if (to - from < OUTAGE_US) continue;
 
     // A pause between answers is an outage only if a request was sent in it and had to wait.
-    while (next < count && asked[next]! <= from) next++;
-    if (next < count && asked[next]! < to - OUTAGE_US) outages.push({ from, to });
+    while (next < asked.length && asked[next]! <= from) next++;
+    if (next < asked.length && asked[next]! < to - OUTAGE_US) outages.push({ from, to });
   }
   return outages;
 }

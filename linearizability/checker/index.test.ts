@@ -91,7 +91,7 @@ test("a row holds only if it had something to check, and all of that was checked
   for (const name of ["ephemeral nodes", "atomic multi", "read after sync", "watch delivery"]) {
     expect(rowOf(plain, name), name).toBe("not exercised");
   }
-  expect(plain.sentence).toMatch(/^valid.*Not checked: session lifetime.*\(no logs\)/);
+  expect(plain.sentence).toMatch(/^valid.*Not checked: .*session lifetime.*\(no logs\)/);
   expect(rowOf(check(create(1, "/e", "", "ephemeral")), "ephemeral nodes")).toBe("holds");
 
   const stat = { version: 0, numChildren: 7 };

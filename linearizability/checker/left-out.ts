@@ -2,12 +2,13 @@
  * Lists the parts of a history to which a rule could not be applied. What could hide a violation of
  * the consistency model is a doubt, and makes the verdict "unknown". The rest are caveats.
  */
+import { rollups } from "d3-array";
 import type { History } from "../history/history.ts";
-import { isRead, Op, type Operations, Outcome } from "../history/operations.ts";
+import { isRead, isSubtreeRead, Op, type Operations, Outcome } from "../history/operations.ts";
 import { counted } from "./describe.ts";
 import { STATE_ERRORS } from "./search/constraints.ts";
 import type { SearchVerdict } from "./search/search.ts";
-import type { Caveat, Doubt, Property } from "./violation.ts";
+import type { Caveat, Doubt, LeftOut, Property } from "./violation.ts";
 import type { WitnessVerdict } from "./witness/witness.ts";
 
 /** At most this many groups of znodes are named for each reason. */
@@ -50,9 +51,103 @@ export interface Checks {
 
   /** Whether the user has asked to judge only values. */
   readonly ignoresZxids: boolean;
+
+  /** The znodes that may have existed before the history began; null: any may have. */
+  readonly earlier: ReadonlySet<string> | null;
 }
 
 export function leftOutOf(
+  history: History,
+  checks: Checks,
+): { doubts: Doubt[]; caveats: Caveat[] } {
+  const { doubts, caveats } = leftOutByAlgorithms(history, checks);
+  return {
+    doubts,
+    caveats: [
+      ...caveats,
+      ...leftOutByWitness(checks),
+      ...otherRequests(history),
+      ...omittedFields(history, checks),
+    ],
+  };
+}
+
+/** The words for what the witness has counted, and the properties that it concerns. */
+const WORDS: Readonly<Record<LeftOut, (count: number) => Caveat>> = {
+  refusal: (count) => ({
+    concerns: ["C1 linearizable writes"],
+    leftOut: `${counted(count, "refusal")} by ACLs or quotas (logins or settings are unknown)`,
+  }),
+  watch: (count) => ({
+    concerns: OF_WATCHES,
+    leftOut:
+      `${counted(count, "watch", "watches")} that may rightly get no event, for example ` +
+      "because of an ACL",
+  }),
+  event: (count) => ({
+    concerns: OF_WATCHES,
+    leftOut: `${counted(count, "event")} whose watch may have been set before the first line`,
+  }),
+  "subtree read": (count) => ({
+    concerns: ["C6 reads return only written values"],
+    leftOut: `${counted(count, "read")} of whole subtrees`,
+  }),
+  "write of Keeper": (count) => ({
+    concerns: OF_SEARCH,
+    leftOut: `${counted(count, "write")} whose answers do not say what they changed (no logs)`,
+  }),
+};
+
+function leftOutByWitness({ witness, hasLogs }: Checks): Caveat[] {
+  // Without logs, `believedErrors` has named the refusals.
+  const counts = [...(witness?.leftOut ?? [])].filter(([what]) => hasLogs || what !== "refusal");
+  return counts.map(([what, count]) => WORDS[what](count));
+}
+
+/** The requests that no rule speaks of, counted by their names. */
+function otherRequests({ operations }: History): Caveat[] {
+  const names = operations.extra.flatMap(({ name }) => name ?? []);
+  const counts = rollups(
+    names,
+    ({ length }) => length,
+    (name) => name,
+  );
+  return counts.map(([name, count]) => ({ concerns: [], leftOut: `${count} × ${name}` }));
+}
+
+/** These fields only tie a history to the servers' logs. */
+const ONLY_FOR_LOGS = new Set(["xid", "startedAt"]);
+
+function omittedFields({ omissions }: History, { hasLogs }: Checks): Caveat[] {
+  const fields = [...omissions.fields].filter((field) => hasLogs || !ONLY_FOR_LOGS.has(field));
+  if (fields.length === 0) return [];
+
+  const names = fields.sort().join(", ");
+  return [{ concerns: [], leftOut: `what only the missing fields would show (${names})` }];
+}
+
+/** What follows from a tree that was not empty, or that other clients may have changed. */
+function unknownPast({ witness, earlier }: Checks): { doubts: Doubt[]; caveats: Caveat[] } {
+  if (earlier === null) {
+    const leftOut = "changes that other clients may have made between two recorded answers";
+    return { doubts: [], caveats: [{ concerns: OF_SEARCH, leftOut }] };
+  }
+  if (earlier.size === 0) return { doubts: [], caveats: [] };
+
+  const more = earlier.size > MAX_NAMED ? ` and ${earlier.size - MAX_NAMED} more` : "";
+  const names = `${[...earlier].slice(0, MAX_NAMED).join(", ")}${more}`;
+  if (witness !== null) {
+    const leftOut = `the state of ${names} before the history began`;
+    return { doubts: [], caveats: [{ concerns: OF_SEARCH, leftOut }] };
+  }
+
+  const summary =
+    `Some znodes are left out, because they may be older than the history: ${names}. ` +
+    "Record them from their creation on, or record the zxids.";
+  return { doubts: [{ reason: "not judged", summary, concerns: OF_SEARCH }], caveats: [] };
+}
+
+function leftOutByAlgorithms(
   history: History,
   checks: Checks,
 ): { doubts: Doubt[]; caveats: Caveat[] } {
@@ -63,22 +158,30 @@ export function leftOutOf(
   if (hasLogs && witness !== null) return { doubts, caveats: [] };
 
   const ofKeeper = history.operations.countOfKeeper();
-  if (ofKeeper > 0) {
+  if (ofKeeper > 0 && witness === null) {
     const summary =
-      `Left out: ${counted(ofKeeper, "request")} of ClickHouse Keeper, the znodes that they may ` +
-      "have changed, and all zxids. Only the replay of the servers' logs can judge them.";
+      `Left out: ${counted(ofKeeper, "request")} of ClickHouse Keeper, and the znodes that they ` +
+      "may have changed. They can be judged only if every answer has its zxid.";
     doubts.push({ reason: "not judged", summary });
     return { doubts, caveats: [] };
   }
 
+  const past = unknownPast(checks);
+  doubts.push(...past.doubts);
+
   const skipped = [...new Set(search?.skipped)].slice(0, MAX_NAMED);
-  const caveats = [...statsLeftOut(history.operations, checks), ...believedErrors(history, checks)];
+  const caveats = [
+    ...past.caveats,
+    ...statsLeftOut(history.operations, checks),
+    ...believedErrors(history, checks),
+  ];
 
   if (witness !== null) {
     // The witness has judged the znodes that the search has skipped, but not their lost writes.
     const leftOut = skipped.map((why) => `unanswered writes to some znodes (${why})`);
     caveats.push(...leftOut.map((what) => ({ concerns: OF_SEARCH, leftOut: what })));
-    return { doubts, caveats: [...caveats, ...uncertainWatches(history, witness)] };
+    if (!witness.isPartial) caveats.push(...uncertainWatches(history, witness));
+    return { doubts, caveats };
   }
 
   const { zxid } = history.operations;
@@ -108,8 +211,10 @@ function onlyWithZxids({ operations, events }: History): Caveat[] {
   const { op, watch } = operations;
   const watches = countOf(operations, (i) => watch[i] === 1 || op[i] === Op.addWatch);
   const acls = countOf(operations, (i) => op[i] === Op.getACL || op[i] === Op.setACL);
+  const subtrees = countOf(operations, (i) => isSubtreeRead(op[i]!));
 
   const caveats: Caveat[] = [];
+  if (subtrees > 0) caveats.push(WORDS["subtree read"](subtrees));
   if (watches + events.length > 0) {
     const parts = [counted(watches, "watch", "watches"), counted(events.length, "event")];
     caveats.push({ concerns: OF_WATCHES, leftOut: parts.join(" and ") });
@@ -142,8 +247,9 @@ function statsLeftOut(operations: Operations, { witness }: Checks): Caveat[] {
 function believedErrors({ operations }: History, { witness }: Checks): Caveat[] {
   const { outcome, err, op } = operations;
   const isBelieved = (i: number): boolean => {
-    if (outcome[i] !== Outcome.fail || PASSING_ERRORS.has(err[i]!)) return false;
-    if (witness !== null) return ERRORS_OF_SETTINGS.has(err[i]!);
+    if (outcome[i] !== Outcome.fail || op[i]! >= Op.auth || PASSING_ERRORS.has(err[i]!))
+      return false;
+    if (witness !== null && !witness.isPartial) return ERRORS_OF_SETTINGS.has(err[i]!);
     return op[i] === Op.sync || !STATE_ERRORS.has(err[i]!);
   };
 

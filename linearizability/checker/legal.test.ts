@@ -43,6 +43,14 @@ test("a hundred valid histories with broken connections and expired sessions cau
   }
 });
 
+test("a hundred valid histories cause no violation if other clients may have written too", () => {
+  for (let seed = 1; seed <= 100; seed++) {
+    const { history } = generateRun(optionsOf(seed), 150);
+    const verdict = checkHistory(history, { logs: null, tickTimeMs: TICK_MS, isShared: true });
+    expect(alarms(verdict), `seed ${seed}`).toEqual([]);
+  }
+});
+
 test("two hundred valid histories without logs cause no false alarm", () => {
   for (let seed = 1; seed <= 200; seed++) {
     const { history } = generateRun({ ...optionsOf(seed), writesReturn: true }, 150);

@@ -5,7 +5,7 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join, relative } from "node:path";
 import { readJsonFile, readLines } from "../../src/cli/json-files.ts";
-import type { RunManifest } from "../history/format.ts";
+import type { Program, RunManifest } from "../history/format.ts";
 import { RunSummary, SUMMARY_FILE } from "../history/format.ts";
 import type { History } from "../history/history.ts";
 import { serverPath } from "../history/run-folder.ts";
@@ -106,6 +106,12 @@ function violationOf(finding: string): Violation {
 /** The files with the traces of a run's servers. */
 export function traceFilesOf(folder: string, { servers }: RunManifest): string[] {
   return servers.flatMap((id) => tracesIn(serverPath(folder, id)));
+}
+
+/** The program that was the load of the run; undefined if the workloads were. */
+export function programOf(folder: string): Program | undefined {
+  const file = join(folder, SUMMARY_FILE);
+  return existsSync(file) ? readJsonFile(RunSummary, file).program : undefined;
 }
 
 function notJudged(why: string): TraceCheck {

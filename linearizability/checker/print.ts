@@ -6,6 +6,7 @@
 import { formatRow } from "../../src/cli/table.ts";
 import type { Judgement } from "./check-run.ts";
 import { counted, describeOp } from "./describe.ts";
+import { describeExperience } from "./experience.ts";
 import { describeFigures } from "./figures.ts";
 import { describeFolds, foldViolations, type ViolationGroup } from "./folding.ts";
 import { describeAlternatives, isDocumented, MODEL, MODEL_IN_WORDS, titleOf } from "./promises.ts";
@@ -25,6 +26,7 @@ export function headOf(judgement: Judgement): string[] {
       return labelledLine(name, `${what}${took}`);
     }),
     ...remarks.map((remark) => labelledLine("remark", remark)),
+    ...program(judgement),
     ...guarantees(judgement),
     ...broken.map(({ reason, summary }) => `NO VERDICT, ${reason}: ${summary}`),
     ...(broken.length > 0 && violations.length > 0
@@ -61,6 +63,13 @@ export function findingLinesOf(
       .filter((doubt) => !isRecordBroken(doubt))
       .map(({ reason, summary }) => `In doubt, ${reason}: ${summary}`),
   ];
+}
+
+function program({ experience }: Judgement): string[] {
+  if (experience === null) return [];
+
+  const rows = describeExperience(experience).map((row) => formatRow(row, [20], { indent: 2 }));
+  return ["What the program went through:", ...rows];
 }
 
 function guarantees(judgement: Judgement): string[] {

@@ -3,7 +3,7 @@
  * The witness has rules of its own for them (witness/session-order.ts and witness/sessions.ts).
  */
 import type { History } from "../history/history.ts";
-import { isWrite, Op, Outcome } from "../history/operations.ts";
+import { isOutOfBand, isWrite, Op, Outcome } from "../history/operations.ts";
 import { describeRequest } from "./describe.ts";
 import { clientOf } from "./search/constraints.ts";
 import type { Violation } from "./violation.ts";
@@ -14,8 +14,7 @@ export function repliesOutOfOrder({ operations }: History): Violation[] {
   const lastAnswered = new Map<number, number>();
 
   for (let i = 0; i < operations.count; i++) {
-    // The client library sends setWatches by itself, ahead of the requests that were waiting.
-    if (!operations.isAnswered(i) || op[i] === Op.setWatches) continue;
+    if (!operations.isAnswered(i) || isOutOfBand(op[i]!)) continue;
 
     const earlier = lastAnswered.get(clientOf(operations, i)) ?? i;
     lastAnswered.set(clientOf(operations, i), i);

@@ -6,6 +6,7 @@ import type { History } from "../history/history.ts";
 import type { Result } from "./check-history.ts";
 import type { Judgement } from "./check-run.ts";
 import { describeOp } from "./describe.ts";
+import type { Experience } from "./experience.ts";
 import { alternativesOf, guaranteeOf, MODEL } from "./promises.ts";
 import { describeVerdict, guaranteesOf } from "./results.ts";
 import type { Caveat, Doubt, Violation } from "./violation.ts";
@@ -33,6 +34,9 @@ export interface Summary {
 
   /** Problems with the evidence, such as a log that could not be read to its end. */
   readonly remarks: readonly string[];
+
+  /** What the recorded program went through; null if the load was not a program. */
+  readonly program: Experience | null;
 }
 
 interface NamedViolation extends Omit<Violation, "ops" | "alternatives"> {
@@ -74,6 +78,7 @@ export function summaryOf(judgement: Judgement): Summary {
     doubts,
     caveats,
     remarks,
+    program: judgement.experience,
   };
 }
 

@@ -99,6 +99,7 @@ export interface Doubt {
     | "cut off"
     | "lines missing"
     | "files missing"
+    | "not decoded"
     | "too little happened"
     | "incomplete logs"
     | "search too long"
@@ -127,8 +128,13 @@ export interface Caveat {
  * whatever else the record shows.
  */
 export function isRecordBroken({ reason }: Doubt): boolean {
-  return ["run failed", "cut off", "lines missing", "files missing"].includes(reason);
+  return ["run failed", "cut off", "lines missing", "files missing", "not decoded"].includes(
+    reason,
+  );
 }
+
+/** What the witness may meet and be unable to judge. left-out.ts has the words for each. */
+export type LeftOut = "refusal" | "watch" | "event" | "subtree read" | "write of Keeper";
 
 /** Maximum number of violations that are kept per anomaly. */
 const MAX_PER_ANOMALY = 20;
@@ -138,10 +144,17 @@ export class Findings {
   readonly violations: Violation[] = [];
   readonly counts = new Map<string, number>();
 
+  /** How often each kind of thing was not checked. */
+  readonly leftOut = new Map<LeftOut, number>();
+
   add(violation: Violation): void {
     const count = (this.counts.get(violation.anomaly) ?? 0) + 1;
     this.counts.set(violation.anomaly, count);
     if (count <= MAX_PER_ANOMALY) this.violations.push(violation);
+  }
+
+  leaveOut(what: LeftOut, count = 1): void {
+    if (count > 0) this.leftOut.set(what, (this.leftOut.get(what) ?? 0) + count);
   }
 
   /** Whether further violations of this kind are only counted. */

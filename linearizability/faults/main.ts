@@ -51,8 +51,20 @@ async function main(options: OptionsOf<typeof command>): Promise<number> {
   for (const stream of [process.stdout, process.stderr]) {
     stream.removeAllListeners("error").on("error", () => interruption.abort());
   }
+
+  // A signal from the terminal also ends the servers that a run has started. But in front of a
+  // running ensemble, it is the usual way to end the recording of a program.
+  const finish = new AbortController();
+  const finishesBySignal = plans.every(({ program, system }) => program && system.kind === "given");
+
   for (const name of SIGNALS) {
     process.on(name, () => {
+      if (finishesBySignal) {
+        if (!finish.signal.aborted) process.stdout.write(`\n${name}: the recording ends.\n`);
+        finish.abort();
+        return;
+      }
+
       if (!interruption.signal.aborted) {
         process.stdout.write(
           `\n${name}: faults are healed, and what the run has started or created is removed.\n`,
@@ -66,7 +78,10 @@ async function main(options: OptionsOf<typeof command>): Promise<number> {
   for (const [index, plan] of plans.entries()) {
     if (interruption.signal.aborted) break;
     const title = plans.length > 1 ? `run ${index + 1} of ${plans.length}: ` : "";
-    const failure = await runAndReport(plan, out, title, interruption.signal);
+    const failure = await runAndReport(plan, out, title, {
+      signal: interruption.signal,
+      finish: finish.signal,
+    });
     if (failure?.cause instanceof NeverServed) break;
   }
   return interruption.signal.aborted ? EXIT.interrupted : EXIT.fine;
@@ -80,7 +95,7 @@ async function runAndReport(
   plan: RunPlan,
   out: string,
   title: string,
-  signal: AbortSignal,
+  { signal, finish }: Pick<RunOptions, "signal" | "finish">,
 ): Promise<RunFailure | null> {
   const directory = join(out, folderName(plan.seed));
   const progress = new Progress();
@@ -92,6 +107,7 @@ async function runAndReport(
     batch: BATCH,
     directory,
     signal,
+    finish,
     say: (text) => progress.say(text),
     started: (recorder, cluster) => progress.watch(recorder, cluster),
   }).finally(() => progress.end());
@@ -108,6 +124,7 @@ async function runAndReport(
     ...(hasFailed
       ? { findings: outcome.crashes, failure: outcome.message }
       : { findings: outcome.findings, mishaps: outcome.mishaps, skipped: outcome.skipped }),
+    program: hasFailed ? undefined : outcome.program,
   });
 
   const under = out === resolve("runs") ? "" : ` -- --under ${quoted(out)}`;
@@ -152,7 +169,7 @@ function describeFailure({ cause, message, crashes }: RunFailure): string[] {
   ];
 }
 
-function describeResult({ findings, mishaps }: RunResult, directory: string): string[] {
+function describeResult({ findings, mishaps, program }: RunResult, directory: string): string[] {
   const { historyFile, manifest } = openRun(directory);
   const history = readHistoryFile(historyFile);
   const figures = figuresOf(history, manifest);
@@ -163,6 +180,7 @@ function describeResult({ findings, mishaps }: RunResult, directory: string): st
 
   return [
     describeFigures(figures),
+    ...(program?.ending ? [`The program has ended with ${program.ending}.`] : []),
     ...findings.map((finding) => `FOUND: ${finding}`),
     ...doubts.map((doubt) => `The run cannot show that all is well: ${doubt}`),
   ];

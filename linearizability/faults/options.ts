@@ -4,6 +4,7 @@
  */
 import { resolve } from "node:path";
 import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
+import { HOST } from "../../harness/processes/ports.ts";
 import { SYSTEM_OPTIONS, systemOf } from "../../harness/processes/system.ts";
 import {
   atLeast,
@@ -14,13 +15,16 @@ import {
   UsageError,
 } from "../../src/cli/command-line.ts";
 import { formatTable } from "../../src/cli/table.ts";
+import type { ServerAddress } from "../../src/client/io.ts";
 import type { ComparisonPlan } from "../availability/compare.ts";
 import { SCENARIOS } from "../availability/scenarios.ts";
 import { adapterLacks } from "../given-ensemble/adapter.ts";
 import { givenOf } from "../given-ensemble/options.ts";
 import { EVERYTHING, NEMESES, NONE } from "../nemeses/index.ts";
 import { WORKLOADS } from "../workloads/index.ts";
+import { CONNECT_VARIABLE } from "./program.ts";
 import {
+  ENDLESS_SECONDS,
   FAULT_SECONDS,
   faultsIn,
   planRun,
@@ -36,7 +40,13 @@ interface Described {
 }
 
 /** The options that ask for one run instead of a tier. */
-const SINGLE_RUN = ["workload", "nemesis", "seconds", "faultSeconds", "servers"];
+const SINGLE_RUN = ["workload", "nemesis", "seconds", "faultSeconds", "servers", "run", "listen"];
+
+/**
+ * The logs of a running ensemble do not reach back to an empty tree, so they cannot be replayed.
+ */
+const NOT_WITH_PROGRAMS = ["workload", "load", "dataDirs"];
+
 const TIER_LIST = Object.entries(TIERS).map(([name, { about }]) => ({ name: name as Tier, about }));
 
 export const command = commandLine(
@@ -76,6 +86,8 @@ export const command = commandLine(
         "workload",
         "nemesis",
         "faultSeconds",
+        "run",
+        "listen",
       ]),
   )
   .optionsGroup("One run instead of a tier:")
@@ -93,6 +105,23 @@ export const command = commandLine(
   .option("--seconds <n>", "length of the load phase", atLeast(1), 60)
   .option("--fault-seconds <n>", `how long a fault lasts (default: ${FAULT_SECONDS})`, atLeast(0.1))
   .option("--servers <n>", "number of servers, such as 3 or 5", integer(1), 3)
+  .optionsGroup("Your own program instead of the workloads (docs/check-your-program.md):")
+  .addOption(
+    new Option(
+      "--run <command>",
+      `runs this shell command with a connect string in $${CONNECT_VARIABLE}, and records what ` +
+        "it sends and gets. The run ends with the program, or stops it after --seconds",
+    ).conflicts(NOT_WITH_PROGRAMS),
+  )
+  .addOption(
+    new Option(
+      "--listen <[host:]port>",
+      "records a program that you start yourself. The proxy of the first server listens here, " +
+        "and the others on the next ports. With --connect, it records until Ctrl-C",
+    )
+      .argParser(parseListen)
+      .conflicts(NOT_WITH_PROGRAMS),
+  )
   .optionsGroup("To test other servers, which this command configures and starts:")
   .addOption(SYSTEM_OPTIONS.peer)
   .addOption(SYSTEM_OPTIONS.command)
@@ -135,7 +164,7 @@ export const command = commandLine(
  * @throws UsageError
  */
 export async function plansOf(options: OptionsOf<typeof command>): Promise<readonly RunPlan[]> {
-  const { seed = anySeed(), load, seconds, faultSeconds, workload: workloads } = options;
+  const { seed = anySeed(), load, faultSeconds, run, listen } = options;
   const isDefault = (name: string) => command.getOptionValueSource(name) !== "cli";
   const given = await givenOf(options);
   const subject = { seed, load, system: given ?? systemOf(options) };
@@ -143,12 +172,18 @@ export async function plansOf(options: OptionsOf<typeof command>): Promise<reado
 
   // Somebody's own ensemble gets faults only if they are asked for.
   const nemeses = given !== null && isDefault("nemesis") ? [NONE] : options.nemesis;
+  const hasProgram = run !== undefined || listen !== undefined;
+  const isEndless = hasProgram && run === undefined && given !== null && isDefault("seconds");
+  const seconds = isEndless ? ENDLESS_SECONDS : options.seconds;
+  if (run?.trim() === "") throw new UsageError("--run needs the command that starts your program.");
+
   const plan = planRun({
     ...subject,
     servers: given?.addresses.length ?? options.servers,
     seconds,
     faultSeconds,
-    workloads,
+    workloads: hasProgram ? [] : options.workload,
+    program: hasProgram ? { command: run ?? null, listen } : undefined,
     nemeses,
   });
 
@@ -186,6 +221,15 @@ export function comparisonOf(
 /** The current time and the seed, such as `2025-01-31-12-00-00-42`. */
 export function folderName(seed: number): string {
   return `${new Date().toISOString().slice(0, 19).replaceAll(/[:T]/g, "-")}-${seed}`;
+}
+
+/** Parses `2281`, `0.0.0.0:2281` or `[::1]:2281`. */
+function parseListen(text: string): ServerAddress {
+  const [, host = HOST, port] = /^(?:\[?([^[\]]+?)\]?:)?(\d+)$/.exec(text) ?? [];
+  if (!(Number(port) >= 1 && Number(port) <= 65_535)) {
+    throw new InvalidArgumentError("It must be a port such as 2281, or an address: 0.0.0.0:2281.");
+  }
+  return { host, port: Number(port) };
 }
 
 function anySeed(): number {

@@ -33,6 +33,9 @@ export interface Phases
   readonly recorder: Recorder;
   readonly workloads: readonly Workload[];
 
+  /** Whether the only workload is somebody's program, which should find the tree as it was. */
+  readonly hasProgram?: boolean;
+
   /** Injects faults and heals them; the load runs meanwhile. */
   faults(context: WorkloadContext): Promise<void>;
 
@@ -106,7 +109,8 @@ export async function runPhases(phases: Phases): Promise<string[]> {
 
   await cluster.serves(SERVING_WITHIN_MS);
 
-  const workloads = [...phases.workloads, vanishing];
+  const { hasProgram = false } = phases;
+  const workloads = hasProgram ? phases.workloads : [...phases.workloads, vanishing];
   const context = new WorkloadContext({
     ...phases,
     perSecond: workloads.reduce((sum, { perSecond }) => sum + perSecond, 0),
@@ -115,7 +119,7 @@ export async function runPhases(phases: Phases): Promise<string[]> {
   signal.addEventListener("abort", () => context.stop(), { once: true });
   if (signal.aborted) return findings;
 
-  if (cluster.sandbox !== undefined) await createRoot(cluster.sandbox, context, phases);
+  if (cluster.sandbox && !hasProgram) await createRoot(cluster.sandbox, context, phases);
   const first = context.open(context.random("set up"));
   for (const workload of workloads) await workload.setUp(context, first);
   await context.close(first);
@@ -140,6 +144,9 @@ export async function runPhases(phases: Phases): Promise<string[]> {
   await within(load, "clients wait for their last answers");
   if (failure !== null) throw failure;
   await within(context.closeAll(), "clients wait for their sessions to be closed");
+
+  // The last reads are those below the run's own znode, and a program's run has made none.
+  if (cluster.sandbox && hasProgram) return findings;
 
   recorder.phase("final");
   say("final: synced reads and digests");

@@ -15,7 +15,13 @@ import { writeJsonFile } from "../../src/cli/json-files.ts";
 import { Random } from "../../src/testing/random.ts";
 import { adapterLacks } from "../given-ensemble/adapter.ts";
 import { GivenEnsemble } from "../given-ensemble/given-ensemble.ts";
-import { HISTORY_FILE, HISTORY_VERSION, MANIFEST_FILE, RunManifest } from "../history/format.ts";
+import {
+  HISTORY_FILE,
+  HISTORY_VERSION,
+  MANIFEST_FILE,
+  type Program,
+  RunManifest,
+} from "../history/format.ts";
 import { recordLeftFiles } from "../history/run-folder.ts";
 import { EVERYTHING, NEMESES } from "../nemeses/index.ts";
 import { type Injector, injectInParallel, tryToInject } from "../nemeses/injection.ts";
@@ -24,8 +30,9 @@ import { Recorder } from "../recording/recorder.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import type { Workload, WorkloadContext } from "../workloads/workload-context.ts";
 import { runPhases, SERVING_WITHIN_MS } from "./phases.ts";
+import { PROGRAM_SETTINGS, ProgramLoad } from "./program.ts";
 import { NeverServed, RunFailure } from "./run-failure.ts";
-import { QUIET_MS, type RunPlan } from "./tiers.ts";
+import { quietMsOf, type RunPlan } from "./tiers.ts";
 
 /**
  * Minimum number of operations per second that all workloads request together; more than the
@@ -50,6 +57,9 @@ export interface RunOptions {
   /** Aborted by Ctrl-C. */
   readonly signal: AbortSignal;
 
+  /** Aborted to end the recording of a program early, with a complete record. */
+  readonly finish?: AbortSignal | undefined;
+
   readonly say: (text: string) => void;
 
   /** Called when recording has started. */
@@ -69,6 +79,9 @@ export interface RunResult {
   /** Sentences about nemeses and workloads that could not run here. */
   readonly skipped: readonly string[];
   readonly interrupted: boolean;
+
+  /** The program that was the load; undefined if the workloads were. */
+  readonly program: Program | undefined;
 }
 
 /**
@@ -107,6 +120,7 @@ export async function run(options: RunOptions): Promise<RunResult> {
   );
   const settings: Settings = Object.assign(
     {},
+    plan.program && PROGRAM_SETTINGS,
     ...[...asked, ...nemeses].map((part) => part.settings ?? {}),
   );
 
@@ -126,6 +140,16 @@ export async function run(options: RunOptions): Promise<RunResult> {
   const cluster = await openEnsemble(options, { recorder, random, nemeses }, settings);
   const given = cluster instanceof GivenEnsemble ? cluster : null;
 
+  using program =
+    plan.program &&
+    new ProgramLoad({
+      ...options,
+      plan: plan.program,
+      network: cluster.network,
+      recorder,
+      chroot: given?.sandbox.chroot ?? "",
+    });
+
   let findings: string[];
   let interrupted = true;
   // The copies of its logs show nothing of what a given ensemble does after this time.
@@ -139,7 +163,7 @@ export async function run(options: RunOptions): Promise<RunResult> {
     });
 
     const missingRequests =
-      system.kind === "zoetrope"
+      system.kind === "zoetrope" || program
         ? new Set<OptionalRequest>()
         : await requestsMissingAt(cluster.addresses);
     if (missingRequests.size > 0) {
@@ -149,7 +173,7 @@ export async function run(options: RunOptions): Promise<RunResult> {
     const workloads = asked.filter(({ name, uses }) =>
       isPossible(name, uses && missingRequests.has(uses) ? `it needs ${uses}` : null),
     );
-    if (workloads.length === 0) {
+    if (workloads.length === 0 && !program) {
       throw new UsageError("None of these workloads can run on these servers.");
     }
 
@@ -159,14 +183,18 @@ export async function run(options: RunOptions): Promise<RunResult> {
       ...plan,
       cluster,
       recorder,
-      workloads,
+      workloads: program ? [program] : workloads,
+      hasProgram: program !== undefined,
       missingRequests,
       signal,
       say,
       // A given ensemble gets no further clients when it is slow.
       minPerSecond: given ? 0 : MIN_PER_SECOND * plan.load,
       sessionMs: SESSION_MS,
-      faults: (context) => injectFaults(options, { cluster, recorder, random, nemeses }, context),
+      faults: async (context) => {
+        await program?.begun(context, plan.seconds * 1000);
+        await injectFaults(options, { cluster, recorder, random, nemeses }, context);
+      },
     });
 
     if (given) copiedUs = recorder.now();
@@ -189,7 +217,8 @@ export async function run(options: RunOptions): Promise<RunResult> {
   }
 
   if (cluster instanceof Cluster) findings.unshift(...cluster.crashes);
-  return { findings, mishaps: given?.mishaps ?? [], skipped, interrupted };
+  const mishaps = [...(given?.mishaps ?? []), ...(program?.mishaps ?? [])];
+  return { findings, mishaps, skipped, interrupted, program: program?.summary };
 }
 
 /** Starts the servers of the plan, or attaches to those that run already. */
@@ -262,7 +291,7 @@ async function injectFaults(
     say,
   };
 
-  await injector.rest(QUIET_MS);
+  await injector.rest(quietMsOf(plan));
   const { holdMs, restMs } = plan;
   if (plan.nemeses.includes(EVERYTHING)) {
     await injectInParallel(nemeses, injector, {
@@ -290,9 +319,13 @@ function askedNemeses({ nemeses }: RunPlan): Nemesis[] {
 
 /** Why a nemesis cannot run here; null if it can. */
 function nemesisLacks(
-  { name, needs, lacks }: Nemesis,
-  { system, servers }: RunPlan,
+  { name, needs, lacks, settings }: Nemesis,
+  { system, servers, program }: RunPlan,
 ): string | null {
+  if (program && settings?.["reconfigEnabled"] === "true") {
+    return "it tells clients the servers' own addresses, so the program could bypass the proxies";
+  }
+
   const ofSystem =
     system.kind === "given"
       ? adapterLacks(system.adapter, name)
@@ -338,7 +371,10 @@ function manifest(
     nemeses: plan.nemeses,
     tickTimeMs: TICK_MS,
     // The settings of a given ensemble are not known.
-    ...(given && { root: given.sandbox.root, localSessions: true, tickTimeMs: 2000 }),
+    ...(given && { localSessions: true, tickTimeMs: 2000 }),
+    ...(given && !plan.program && { root: given.sandbox.root }),
+    ...(system.kind === "given" && plan.program ? { isShared: true } : { beginsEmpty: true }),
+    ...(plan.program && { hasProgram: true }),
     ...(juteMaxBuffer === undefined ? {} : { juteMaxBuffer: Number(juteMaxBuffer) }),
     ...(system.kind === "zoetrope" && {
       access: {

@@ -6,9 +6,11 @@
 
 import { argsOf, quoted } from "../../harness/processes/shell.ts";
 import type { System } from "../../harness/processes/system.ts";
+import { formatAddress } from "../../src/client/io.ts";
 import type { Given } from "../given-ensemble/given-ensemble.ts";
 import type { Floors } from "../history/format.ts";
 import { EVERYTHING, NEMESES } from "../nemeses/index.ts";
+import type { ProgramPlan } from "./program.ts";
 
 /** Everything that decides one run. */
 export interface RunPlan {
@@ -18,6 +20,9 @@ export interface RunPlan {
   readonly system: System | Given;
   readonly servers: number;
   readonly workloads: readonly string[];
+
+  /** The program that is the load instead of workloads. */
+  readonly program?: ProgramPlan | undefined;
   readonly nemeses: readonly string[];
 
   /** Duration of the load phase. */
@@ -89,6 +94,7 @@ export type Subject = Pick<RunPlan, "seed" | "load" | "system">;
 /** What the user or a tier asks of one run. */
 interface Asked extends Subject {
   readonly faultSeconds?: number | undefined;
+  readonly program?: ProgramPlan | undefined;
   readonly servers: number;
   readonly seconds: number;
   readonly workloads: readonly string[];
@@ -142,17 +148,28 @@ const holdMsOf = ({ faultSeconds = FAULT_SECONDS }: Asked): number => faultSecon
 const REST_MS = 7500;
 const HEAL_MS = 8000;
 
-/** Duration in ms of the fault-free start, during which the normal throughput is measured. */
-export const QUIET_MS = 5000;
+/**
+ * Duration in ms of the fault-free start, during which the workloads' normal throughput is
+ * measured. A program may end at any time, so it meets its first fault sooner.
+ */
+export function quietMsOf({ program }: Pick<Asked, "program">): number {
+  return program === undefined ? 5000 : 1000;
+}
+
+/** A recording that lasts until the user ends it. No timer can wait much longer than this. */
+export const ENDLESS_SECONDS = 2_000_000;
 
 /** Completes what is asked for with durations, floors, and the command that repeats the run. */
 export function planRun(asked: Asked): RunPlan {
   const { seed, load, system, servers, seconds, workloads: workload, nemeses: nemesis } = asked;
+  const { program } = asked;
   const options = argsOf({
     seed,
     servers: system.kind === "given" ? undefined : servers,
-    seconds,
-    workload,
+    run: program?.command ?? undefined,
+    listen: program?.listen && formatAddress(program.listen),
+    seconds: seconds === ENDLESS_SECONDS ? undefined : seconds,
+    workload: program ? undefined : workload,
     nemesis,
     "fault-seconds": asked.faultSeconds,
     load: load === 1 ? undefined : load,
@@ -170,7 +187,7 @@ export function planRun(asked: Asked): RunPlan {
 
 /** Number of faults, each followed by a pause, that fit into a run. */
 export function faultsIn(asked: Asked): number {
-  return Math.floor((asked.seconds * 1000 - QUIET_MS) / (holdMsOf(asked) + REST_MS));
+  return Math.floor((asked.seconds * 1000 - quietMsOf(asked)) / (holdMsOf(asked) + REST_MS));
 }
 
 /**
@@ -180,6 +197,10 @@ export function faultsIn(asked: Asked): number {
 const UNCERTAIN = ["sessions", "pipeline", "limits"];
 
 function floorsOf(asked: Asked): Floors {
+  // A program decides by itself how much it does, and for how long. Its report says what it has
+  // met.
+  if (asked.program !== undefined) return { completed: 1, leaderChanges: 0 };
+
   const { seconds, workloads, nemeses, load, system } = asked;
   const everything = nemeses.includes(EVERYTHING);
   const leaderNemeses = nemeses.filter((name) =>

@@ -29,8 +29,9 @@
  * (such as an operator's shell) may write anything.
  *
  * Session ids are `formatSessionId` text (`0x100001234560000`), `"0x0"` before there is one. Zxids
- * are numbers (epoch * 2^32 + counter), -1 if there is none. Data is text, sent as UTF-8; null
- * differs from empty. Paths are absolute: a client with a chroot records them including the chroot.
+ * are numbers (epoch * 2^32 + counter), -1 if there is none. Data is text, sent as UTF-8, or a hash
+ * (values.ts); null differs from empty. Paths are as on the wire, so they include a client's
+ * chroot.
  *
  * A file may leave out the fields that its recorder does not know. `omitted-fields.ts` fills them
  * in before these schemas see a line.
@@ -113,6 +114,18 @@ export const RunManifest = S.Struct({
    */
   root: S.optional(S.String),
 
+  /** Whether the recorded clients have worked in a new tree, or below a new znode. */
+  beginsEmpty: S.optional(S.Boolean),
+
+  /**
+   * Whether the recorded clients have worked among znodes that existed before, and that other
+   * clients may have changed meanwhile.
+   */
+  isShared: S.optional(S.Boolean),
+
+  /** Whether the load has come from somebody's program, and not from the workloads. */
+  hasProgram: S.optional(S.Boolean),
+
   /** Whether a session may be known only to its server, until it creates an ephemeral node. */
   localSessions: S.optional(S.Boolean),
   servers: S.Array(Count),
@@ -135,10 +148,20 @@ export const RunManifest = S.Struct({
 });
 export type RunManifest = typeof RunManifest.Type;
 
-/**
- * The contents of `summary.json`. The checker reads only `findings` and `mishaps`; the rest is for
- * people.
- */
+/** The program that was the load of a run. */
+const Program = S.Struct({
+  /** Its shell command; null if it was started elsewhere. */
+  command: S.NullOr(S.String),
+
+  /** How it has ended, as a part of a sentence: "exit code 0". null if that is not known. */
+  ending: S.NullOr(S.String),
+
+  /** The numbers of its clients in the history. */
+  procs: S.Array(Count),
+});
+export type Program = typeof Program.Type;
+
+/** The contents of `summary.json`. `command` and `skipped` are only for people. */
 export const RunSummary = S.partial(
   S.Struct({
     command: S.String,
@@ -154,6 +177,8 @@ export const RunSummary = S.partial(
 
     /** Why the run has ended early, if it has. */
     failure: S.String,
+
+    program: Program,
   }),
 );
 
@@ -246,6 +271,7 @@ export type KeeperOperation = typeof KeeperOperation.Type;
 const FilteredListArgs = S.Struct({
   path,
   kind: S.Literal("all", "persistent", "ephemeral"),
+  watch: optional(S.Boolean),
   withStat: optional(S.Boolean),
   withData: optional(S.Boolean),
 });
@@ -266,6 +292,23 @@ export type FilteredListResult = typeof FilteredListResult.Type;
  */
 const SubResult = S.Struct({ path: optional(path), stat });
 export type SubResult = typeof SubResult.Type;
+
+/** The paths of the watches that a client sets again, by their kind. */
+const WatchLists = S.Struct({
+  data: Strings,
+  exist: Strings,
+  child: Strings,
+  persistent: Strings,
+  persistentRecursive: Strings,
+});
+export type WatchLists = typeof WatchLists.Type;
+
+const WatchType = S.Literal("children", "data", "any", "persistent", "persistentRecursive");
+export type WatchType = typeof WatchType.Type;
+
+/** `id` is the identity that the login gives, if it is known. It never has a password. */
+const LoginArgs = S.Struct({ scheme: S.String, id: optional(S.String) });
+export type LoginArgs = typeof LoginArgs.Type;
 
 /** The field `args` of an operation's `invoke` line, and the field `res` of its `ok` line. */
 const operation = <Args, Res>(args: S.Schema<Args>, res: S.Schema<Res>) => ({
@@ -291,13 +334,26 @@ const OPERATIONS = {
     S.Struct({ path, mode: S.Literal("persistent", "persistentRecursive") }),
     Nothing,
   ),
-  removeWatches: operation(S.Struct({ path, type: S.Literal("children", "data", "any") }), Nothing),
+  removeWatches: operation(S.Struct({ path, type: WatchType }), Nothing),
   /**
    * Sent by the client library after a reconnect (setWatches, setWatches2) to set all its watches
    * again.
    */
-  setWatches: operation(S.Struct({ relativeZxid: optional(S.Number) }), Nothing),
+  setWatches: operation(
+    S.Struct({ relativeZxid: optional(S.Number), watches: optional(WatchLists) }),
+    Nothing,
+  ),
   closeSession: operation(Nothing, Nothing),
+
+  getAllChildrenNumber: operation(S.Struct({ path }), S.Struct({ count: S.Number })),
+  /** `path` is the text with which the paths must begin. */
+  getEphemerals: operation(S.Struct({ path }), S.Struct({ paths: Strings })),
+
+  /** An auth packet, or one step of SASL. */
+  auth: operation(LoginArgs, Nothing),
+
+  /** A request that is not judged, but counted in the verdict. `name` says what it is. */
+  other: operation(S.Struct({ name: S.String }), Nothing),
 
   // The requests of ClickHouse Keeper. A write that was sent alone is recorded as a keeperMulti
   // with one op, which is also what a server makes of it. A check that is sent alone is a read.
@@ -308,6 +364,7 @@ const OPERATIONS = {
   checkNotExists: operation(VersionArgs, Nothing),
   checkStat: operation(CheckStatArgs, Nothing),
   filteredList: operation(FilteredListArgs, FilteredListResult),
+  listRecursive: operation(S.Struct({ path }), S.Struct({ paths: Strings })),
 };
 type Schemas = typeof OPERATIONS;
 export type OpName = keyof Schemas;
@@ -347,6 +404,9 @@ export const Header = S.Struct({
   ...formatAndVersion,
   /** Wall clock in ms since 1970 at t = 0, to compare with the times in txns. */
   startedAt: S.NonNegative,
+
+  /** The recorder writes every argument. So one that is missing is unknown, and has no default. */
+  complete: optional(S.Boolean),
 }).annotations({ identifier: "the header of a history" });
 
 /** The client and its connection. */
@@ -412,13 +472,15 @@ const Fail = line("fail", {
 const Info = line("info", { ...completion, err: S.String });
 export type Completion = typeof Ok.Type | typeof Fail.Type | typeof Info.Type;
 
+export const EVENT_TYPES = ["created", "deleted", "dataChanged", "childrenChanged"] as const;
+
 /**
  * A notification, recorded once per connection, path and type, however many watchers the
  * application has.
  */
 const WatchEvent = line("event", {
   ...where,
-  type: S.Literal("created", "deleted", "dataChanged", "childrenChanged"),
+  type: S.Literal(...EVENT_TYPES),
   path,
   /** From the header: the zxid of the cause, or -1 from servers before 3.9. */
   zxid: S.Number,
@@ -431,9 +493,18 @@ const Connection = line("conn", {
   /**
    * vanished: the client is gone without closing its session, and no server receives anything from
    * it afterwards.
+   *
+   * connecting: the client begins a connection. It must set all its watches again.
+   *
+   * resuming: a proxy has seen a client begin another connection for its session. The client then
+   * has only the watches that its setWatches requests name.
+   *
+   * undecodable: the recorder has not understood a frame, and ignores the rest of the connection.
    */
   state: S.Literal(
     "connecting",
+    "resuming",
+    "undecodable",
     "connected",
     "readOnly",
     "disconnected",
@@ -453,6 +524,9 @@ const Connection = line("conn", {
    * The invalid answer because of which the client closed the connection; only with "disconnected".
    */
   broken: optional(S.String),
+
+  /** A sentence about the frame; only with "undecodable". */
+  detail: optional(S.String),
 });
 export type Connection = typeof Connection.Type;
 

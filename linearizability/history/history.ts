@@ -10,6 +10,15 @@ import type { Operations } from "./operations.ts";
 /** A record together with its line number in the history file, counted from 0. */
 export type WithLine<T> = T & { readonly line: number };
 
+/** What the lines of a history have left out (omitted-fields.ts). */
+export interface Omissions {
+  /** The names of the fields that at least one line leaves out. */
+  readonly fields: ReadonlySet<string>;
+
+  /** One of them whose filled-in value may be wrong; null if all can be relied on. */
+  readonly guessed: string | null;
+}
+
 export interface History {
   /** The clients' requests with their answers, in the order of the requests. */
   readonly operations: Operations;
@@ -34,6 +43,14 @@ export interface History {
 
   /** false if the file has no times. They are then made up from the order of its lines. */
   readonly hasTimes: boolean;
+
+  readonly omissions: Omissions;
+
+  /**
+   * Whether the history has the first requests of its recording. "doubtful": its ids begin above 1,
+   * but nothing else speaks against that.
+   */
+  readonly beginning: "whole" | "doubtful" | "cut off";
 
   /** Time of the last line in µs. */
   readonly endedAt: number;

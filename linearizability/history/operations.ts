@@ -7,16 +7,20 @@
  * columns, which is called `i` throughout the checker: `operations.path[i]`, `operations.zxid[i]`.
  * Indices are in the order of the requests.
  */
+import { Perms } from "../../src/common/protocol/opcodes.ts";
 import type {
   Arguments,
   CreateMode,
   FilteredListArgs,
   FilteredListResult,
   KeeperOperation,
+  LoginArgs,
   Result,
   StatRecord,
   SubOperation,
   SubResult,
+  WatchLists,
+  WatchType,
 } from "./format.ts";
 import { MODES, type OpName } from "./format.ts";
 
@@ -35,11 +39,16 @@ export const OPS = [
   "checkNotExists",
   "checkStat",
   "filteredList",
+  "getAllChildrenNumber",
+  "getEphemerals",
+  "listRecursive",
   "getACL",
   "sync",
   "addWatch",
   "removeWatches",
   "setWatches",
+  "auth",
+  "other",
 ] as const satisfies readonly OpName[];
 
 /** The values of the column `op`. The order matters: writes come first, then reads. */
@@ -57,11 +66,16 @@ export const Op = {
   checkNotExists: 10,
   checkStat: 11,
   filteredList: 12,
-  getACL: 13,
-  sync: 14,
-  addWatch: 15,
-  removeWatches: 16,
-  setWatches: 17,
+  getAllChildrenNumber: 13,
+  getEphemerals: 14,
+  listRecursive: 15,
+  getACL: 16,
+  sync: 17,
+  addWatch: 18,
+  removeWatches: 19,
+  setWatches: 20,
+  auth: 21,
+  other: 22,
 } as const satisfies Record<OpName, number>;
 
 export function isWrite(op: number): boolean {
@@ -70,6 +84,20 @@ export function isWrite(op: number): boolean {
 
 export function isRead(op: number): boolean {
   return op >= Op.getData && op <= Op.getACL;
+}
+
+/** Whether its answer speaks of all znodes below a path. */
+export function isSubtreeRead(op: number): boolean {
+  return op >= Op.getAllChildrenNumber && op <= Op.listRecursive;
+}
+
+/**
+ * Whether it need not keep its place among the requests of its client. A client library sends
+ * setWatches ahead of the requests that were waiting, and a server answers a login or an unknown
+ * request at once.
+ */
+export function isOutOfBand(op: number): boolean {
+  return op >= Op.setWatches;
 }
 
 /** Whether it is a request that only ClickHouse Keeper's extension of the protocol has. */
@@ -95,7 +123,20 @@ export interface Extra {
   }[];
 
   /** For addWatch: its mode. For removeWatches: its type. */
-  readonly watches?: "persistent" | "persistentRecursive" | "children" | "data" | "any";
+  readonly watches?: WatchType;
+
+  /** For setWatches: its arguments, as far as they are recorded. */
+  readonly restored?: { readonly relativeZxid?: number; readonly watches?: WatchLists };
+
+  /** For a read of a subtree: its answer. */
+  readonly count?: number;
+  readonly paths?: readonly string[];
+
+  /** For a login: its arguments. */
+  readonly login?: LoginArgs;
+
+  /** For an `other`: what it is. */
+  readonly name?: string;
 
   readonly ttlMs?: number;
 
@@ -288,13 +329,13 @@ export class Operations {
     this.created.push(null);
     this.data.push(given.data ?? null);
     this.err.push("");
-    this.extra.push(isOfKeeper(op) ? keeperExtraOf(op, args) : extraOf(op, given));
+    this.extra.push(isOfKeeper(op) ? keeperExtraOf(op, args) : extraOf(op, args));
     return i;
   }
 
   /** Stores the result of a successful operation. */
   answer(i: number, res: Result): void {
-    const { path, data, stat, children, acl, results } = res as Partial<AllResults>;
+    const { path, data, stat, children, acl, results, count, paths } = res as Partial<AllResults>;
     if (path !== undefined) this.created[i] = path;
     if (data !== undefined) this.data[i] = data;
 
@@ -311,6 +352,8 @@ export class Operations {
       this.extra[i] = list === undefined ? { children } : { list: { ...list, ...res } };
     }
     if (acl !== undefined) this.extra[i] = { acl };
+    if (count !== undefined) this.extra[i] = { count };
+    if (paths !== undefined) this.extra[i] = { paths };
     if (results !== undefined) this.extra[i] = { ...this.extra[i]!, results };
   }
 
@@ -421,7 +464,8 @@ interface AllArguments {
   readonly watch: boolean;
   readonly ops: readonly SubOperation[];
   readonly acl: NonNullable<Extra["acl"]>;
-  readonly type: "children" | "data" | "any";
+  readonly type: WatchType;
+  readonly name: string;
   readonly ttlMs: number;
 }
 
@@ -432,6 +476,8 @@ interface AllResults {
   readonly children: readonly string[];
   readonly acl: NonNullable<Extra["acl"]>;
   readonly results: readonly SubResult[];
+  readonly count: number;
+  readonly paths: readonly string[];
 }
 
 function isComplete(stat: Partial<StatRecord>): stat is StatRecord {
@@ -444,10 +490,22 @@ function keeperExtraOf(op: number, args: Arguments): Extra {
 }
 
 /** Most operations have no extra data and share one object. */
-function extraOf(op: number, { ops, acl, mode, type, ttlMs }: Partial<AllArguments>): Extra {
+function extraOf(op: number, args: Arguments): Extra {
+  const { ops, acl, mode, type, ttlMs, name } = args as Partial<AllArguments>;
   if (ops !== undefined) return { ops };
   if (op === Op.addWatch) return { watches: mode as "persistent" };
   if (op === Op.removeWatches && type !== undefined) return { watches: type };
-  if (acl !== undefined) return ttlMs === undefined ? { acl } : { acl, ttlMs };
+  if (op === Op.setWatches) return { restored: args as NonNullable<Extra["restored"]> };
+  if (op === Op.auth) return { login: args as LoginArgs };
+  if (name !== undefined) return { name };
+
+  const hasAcl = acl !== undefined && (op === Op.setACL || !isOpen(acl));
+  if (hasAcl) return ttlMs === undefined ? { acl } : { acl, ttlMs };
   return ttlMs === undefined ? NO_EXTRA : { ttlMs };
+}
+
+/** Whether an ACL gives everybody all permissions, as that of a create without an ACL does. */
+function isOpen([entry, ...others]: NonNullable<Extra["acl"]>): boolean {
+  const { perms, scheme, id } = entry ?? {};
+  return others.length === 0 && perms === Perms.ALL && scheme === "world" && id === "anyone";
 }

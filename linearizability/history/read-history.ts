@@ -119,7 +119,12 @@ class HistoryReader {
 
   finish(): History {
     if (this.#problems.length > 0) throw new HistoryError(this.#problems);
-    return { ...this.#builder.finish(), hasTimes: this.#omitted.hasTimes };
+    const history = this.#builder.finish();
+    const { hasTimes, omissions } = this.#omitted;
+
+    // Times that were filled in cannot be compared with those of the servers' clocks.
+    const startedAt = omissions.fields.has("t") ? 0 : history.startedAt;
+    return { ...history, hasTimes, omissions, startedAt };
   }
 
   #read(value: unknown): void {
@@ -234,6 +239,7 @@ class HistoryBuilder {
   #blankLines = 0;
   #startedAt = 0;
   #endedAt = 0;
+  #isComplete = false;
   #ending: History["ending"] = "cut off";
 
   /** `expected`: upper estimate of the number of operations. */
@@ -255,6 +261,7 @@ class HistoryBuilder {
     switch (line.kind) {
       case "header":
         this.#startedAt = line.startedAt;
+        this.#isComplete = line.complete ?? false;
         return;
       case "invoke":
         return this.#addRequest(line, at);
@@ -314,10 +321,30 @@ class HistoryBuilder {
       digests: this.#digests,
       startedAt: this.#startedAt,
       hasTimes: true,
+      omissions: { fields: new Set(), guessed: null },
+      beginning: this.#beginning(),
       endedAt: this.#endedAt,
       lines: this.#lines,
       ending: this.#ending,
     };
+  }
+
+  #beginning(): History["beginning"] {
+    const { count, id, xid, session, sessions } = this.#operations;
+
+    // A complete recorder shows each session connecting.
+    const connected = new Set([0]);
+    for (const line of this.#connections) {
+      const isBeginning = !["disconnected", "closed", "vanished"].includes(line.state);
+      if (isBeginning) connected.add(sessions.index(line.session));
+    }
+    const hasOlderSession = session.subarray(0, count).some((index) => !connected.has(index));
+    if (this.#isComplete && hasOlderSession) return "cut off";
+
+    // Recorders number requests from 0 or 1. In a history written by hand, any ids are usual.
+    if (count === 0 || id.subarray(0, count).some((number) => number <= 1)) return "whole";
+    const isRecorded = this.#isComplete || this.#connections.length > 0 || xid[0]! > 1;
+    return isRecorded ? "cut off" : "doubtful";
   }
 
   #addRequest(line: Invoke, at: number): void {

@@ -1,15 +1,14 @@
 /**
  * Sends the requests of ClickHouse Keeper for a `RecordedClient`. The client library does not offer
  * them, so they are encoded here and put into the queue of its connection. There they keep their
- * order among its other requests. Arguments and results have the form of the history.
+ * order among its other requests. Arguments have the form of the history. The answers are only
+ * recorded, and not returned.
  */
 import { Request } from "../../src/client/connection/request.ts";
-import type { MultiResult, ZooKeeper } from "../../src/client/index.ts";
+import type { ZooKeeper } from "../../src/client/index.ts";
 import { OPEN_ACL, toBytes } from "../../src/client/operations.ts";
-import { withChroot, withoutChroot } from "../../src/client/replies.ts";
+import { withChroot } from "../../src/client/replies.ts";
 import { required } from "../../src/common/assert.ts";
-import type { Field } from "../../src/common/protocol/jute/fields.ts";
-import type { JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
 import type { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
 import {
   type ExpectedStat,
@@ -17,113 +16,60 @@ import {
   KeeperRequests,
   keeperMultiTypes,
   ListKind,
-  ListWithDataResponse,
 } from "../../src/common/protocol/keeper.ts";
-import {
-  type MultiOp,
-  multiResultTypes,
-  readParts,
-  type MultiResult as WireResult,
-  writeOps,
-} from "../../src/common/protocol/multi.ts";
+import { type MultiOp, writeOps } from "../../src/common/protocol/multi.ts";
 import { CreateFlags, KeeperOpCode, OpCode } from "../../src/common/protocol/opcodes.ts";
-import { CreateResponse, GetChildren2Response } from "../../src/common/protocol/records.ts";
 import type {
   FilteredListArgs,
-  FilteredListResult,
   KeeperOperation,
   StatRecord,
   SubOperation,
-  SubResult,
 } from "../history/format.ts";
-import { type Run, statRecord, subResult, text } from "./client-operations.ts";
-
-/** The results of Keeper's ops have the form of a create's or a check's, and are read as those. */
-const RESULT_TYPES = new Map<number, Field<WireResult>>([
-  ...multiResultTypes,
-  [KeeperOpCode.createIfNotExists, multiResultTypes.get(OpCode.create)!],
-  [KeeperOpCode.tryRemove, multiResultTypes.get(OpCode.check)!],
-  [KeeperOpCode.removeRecursive, multiResultTypes.get(OpCode.check)!],
-  [KeeperOpCode.checkNotExists, multiResultTypes.get(OpCode.check)!],
-  [KeeperOpCode.checkStat, multiResultTypes.get(OpCode.check)!],
-]);
 
 export class KeeperRequestSender {
   readonly #zk: ZooKeeper;
-  readonly #run: Run;
 
-  constructor(zk: ZooKeeper, run: Run) {
+  constructor(zk: ZooKeeper) {
     this.#zk = zk;
-    this.#run = run;
   }
 
-  multi(ops: readonly KeeperOperation[]): Promise<unknown> {
+  multi(ops: readonly KeeperOperation[]): Promise<void> {
     const wireOps = ops.map((op) => toWire(op, this.#zk.chroot));
-    const send = () =>
-      this.#send<readonly MultiResult[]>(
-        OpCode.multi,
-        (writer) => writeOps(writer, wireOps, keeperMultiTypes),
-        (reader) => readParts(reader, RESULT_TYPES),
-      );
-
-    return this.#run("keeperMulti", { ops }, send, (results) => ({
-      results: results.map(subResult),
-    }));
+    return this.#send(OpCode.multi, (writer) => writeOps(writer, wireOps, keeperMultiTypes));
   }
 
   /** Sends one of Keeper's ops as a request of its own. */
-  alone(operation: Exclude<KeeperOperation, SubOperation>): Promise<unknown> {
-    const { chroot } = this.#zk;
-    const { op, args } = operation;
-    const wireOp = toWire(operation, chroot);
-
-    const read = (reader: JuteReader): SubResult =>
-      op === "createIfNotExists"
-        ? { path: withoutChroot(CreateResponse.read(reader).path, chroot) }
-        : {};
-    const send = () =>
-      this.#send<SubResult>(
-        wireOp.type,
-        (writer) => required(keeperMultiTypes.get(wireOp.type), op).write(writer, wireOp),
-        read,
-      );
-
-    if (op === "checkNotExists" || op === "checkStat") return this.#run(op, args, send, () => ({}));
-    return this.#run("keeperMulti", { ops: [operation] }, send, (one) => ({ results: [one] }));
+  alone(operation: Exclude<KeeperOperation, SubOperation>): Promise<void> {
+    const wireOp = toWire(operation, this.#zk.chroot);
+    const record = required(keeperMultiTypes.get(wireOp.type), operation.op);
+    return this.#send(wireOp.type, (writer) => record.write(writer, wireOp));
   }
 
   /** Sends a filteredList, or a listWithData if the children's Stats or data are wanted. */
-  list(args: FilteredListArgs): Promise<FilteredListResult> {
+  list(args: FilteredListArgs): Promise<void> {
     const { withStat = false, withData = false } = args;
     const path = withChroot(args.path, this.#zk.chroot);
     const fields = { path, watch: false, kind: ListKind[args.kind] };
 
-    const sendPlain = () => {
-      const type = KeeperOpCode.filteredList;
-      const write = (writer: JuteWriter) =>
-        KeeperRequests.filteredList.write(writer, { type, ...fields });
-      return this.#send<FilteredListResult>(type, write, readPlainList);
-    };
-
-    const sendDetailed = () => {
+    if (withStat || withData) {
       const type = KeeperOpCode.listWithData;
-      const write = (writer: JuteWriter) =>
-        KeeperRequests.listWithData.write(writer, { type, ...fields, withStat, withData });
-      return this.#send<FilteredListResult>(type, write, readDetailedList);
-    };
+      return this.#send(type, (writer) =>
+        KeeperRequests.listWithData.write(writer, { type, ...fields, withStat, withData }),
+      );
+    }
 
-    const send = withStat || withData ? sendDetailed : sendPlain;
-    return this.#run("filteredList", args, send, (result) => result);
+    const type = KeeperOpCode.filteredList;
+    return this.#send(type, (writer) =>
+      KeeperRequests.filteredList.write(writer, { type, ...fields }),
+    );
   }
 
-  #send<T>(
-    op: number,
-    write: (writer: JuteWriter) => void,
-    read: (reader: JuteReader) => unknown,
-  ): Promise<T> {
+  #send(op: number, write: (writer: JuteWriter) => void): Promise<void> {
     const request = new Request(op, null);
-    request.readBody = read;
-    const promise = request.promise<T>();
+
+    // The library looks for errors among the results of a multi. It is given none to look at.
+    request.readBody = () => [];
+    const promise = request.promise<void>();
 
     // Without a writer, the connection has already rejected the promise.
     const writer = this.#zk.core.open(request);
@@ -133,21 +79,6 @@ export class KeeperRequestSender {
     }
     return promise;
   }
-}
-
-function readPlainList(reader: JuteReader): FilteredListResult {
-  const { children, stat } = GetChildren2Response.read(reader);
-  return { children, stat: statRecord(stat) };
-}
-
-function readDetailedList(reader: JuteReader): FilteredListResult {
-  const { children, stat, stats, data } = ListWithDataResponse.read(reader);
-  return {
-    children,
-    stat: statRecord(stat),
-    childStats: stats.map(statRecord),
-    childData: data.map(text),
-  };
 }
 
 function toWire({ op, args }: KeeperOperation, chroot: string): MultiOp | KeeperChange {

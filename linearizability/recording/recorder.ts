@@ -1,7 +1,6 @@
 /**
  * Collects the history of a run: one line for each operation, answer, watch event, fault and change
  * of a server (../history/format.ts). Lines are in the order in which their events were observed.
- * An answer whose result is not available yet reserves its position, and fills it later.
  */
 import type { Time } from "../../harness/processes/testbed.ts";
 import {
@@ -13,11 +12,6 @@ import {
   type ServerLine,
 } from "../history/format.ts";
 import { Tally } from "./tally.ts";
-
-/** A position in the history that is filled later in the same turn of the event loop. */
-interface Slot {
-  line: Line | null;
-}
 
 /** Numbers of the lines written so far. `info` counts operations with an unknown outcome. */
 export interface Counts {
@@ -42,12 +36,9 @@ export class Recorder {
     faults: 0,
   };
 
-  /** Receives each line as soon as it is known. */
-  observed: (line: Line) => void = () => {};
-
   readonly #time: Time;
   readonly #startedMs: number;
-  #slots: Slot[] = [];
+  #untaken: Line[] = [];
   #lines = 0;
   #nextId = 1;
   #nextProc = 1;
@@ -61,6 +52,7 @@ export class Recorder {
       format: HISTORY_FORMAT,
       version: HISTORY_VERSION,
       startedAt: time.wallMs(),
+      complete: true,
     });
   }
 
@@ -69,9 +61,10 @@ export class Recorder {
     return Math.floor((this.#time.nowMs() - this.#startedMs) * 1000);
   }
 
-  /** The id of a new operation. */
-  nextId(): number {
-    return this.#nextId++;
+  /** Takes consecutive ids for this number of new operations, and returns the first. */
+  nextIds(count: number): number {
+    this.#nextId += count;
+    return this.#nextId - count;
   }
 
   /** The number of a new client, which Jepsen calls a process. */
@@ -85,16 +78,7 @@ export class Recorder {
   }
 
   write(line: Line): void {
-    this.#slots.push({ line: this.#counted(line) });
-  }
-
-  /** Reserves the next position. Returns a function that fills it. */
-  reserve(): (line: Line) => void {
-    const slot: Slot = { line: null };
-    this.#slots.push(slot);
-    return (line) => {
-      slot.line = this.#counted(line);
-    };
+    this.#untaken.push(this.#counted(line));
   }
 
   fault(fault: Omit<Fault, "kind" | "t">): void {
@@ -114,11 +98,11 @@ export class Recorder {
     this.write({ kind: "end", t, lines: this.#lines + 1 });
   }
 
-  /** Removes and returns the lines before the first position that is still reserved. */
+  /** Removes and returns the lines that were written since the last call. */
   take(): Line[] {
-    const firstReserved = this.#slots.findIndex(({ line }) => line === null);
-    const count = firstReserved < 0 ? this.#slots.length : firstReserved;
-    return this.#slots.splice(0, count).map(({ line }) => line!);
+    const lines = this.#untaken;
+    this.#untaken = [];
+    return lines;
   }
 
   #counted(line: Line): Line {
@@ -143,7 +127,6 @@ export class Recorder {
 
     this.#lines++;
     this.tally.line(line);
-    this.observed(line);
     return line;
   }
 }

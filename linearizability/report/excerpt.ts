@@ -142,8 +142,13 @@ export class Excerpts {
     const ops = [...kept].sort((a, b) => a - b);
     const procs = new Set(ops.map((i) => operations.proc[i]));
     const placed = [
-      ...ops.flatMap((i) =>
-        linesOf(operations, i, { isWhole: isWhole(i), watches: watches.ops.has(i), isLeftOut }),
+      ...ops.flatMap((i, at) =>
+        linesOf(operations, i, {
+          id: at + 1,
+          isWhole: isWhole(i),
+          watches: watches.ops.has(i),
+          isLeftOut,
+        }),
       ),
       ...watches.events,
       // The timeouts are removed, because when a session should have expired depends on the whole
@@ -297,6 +302,9 @@ function unconditional({ op, args, created = args.path }: Part): SubOperation {
 
 /** How much of an operation the excerpt keeps. */
 interface Detail {
+  /** Its id in the excerpt. The ids begin at 1, or the beginning would seem to be missing. */
+  readonly id: number;
+
   /** Whether its conditions and Stats are kept. */
   readonly isWhole: boolean;
 
@@ -313,15 +321,15 @@ interface Detail {
 function linesOf(
   operations: Operations,
   i: number,
-  { isWhole, watches, isLeftOut }: Detail,
+  { id, isWhole, watches, isLeftOut }: Detail,
 ): { readonly line: number }[] {
-  const { id, proc, session, sessions, conn, server, outcome, err, data, created } = operations;
+  const { proc, session, sessions, conn, server, outcome, err, data, created } = operations;
   const op = operations.op[i]!;
   const path = operations.path[i]!;
   const { results, children, acl } = operations.extra[i]!;
 
   const who = {
-    id: id[i],
+    id,
     xid: operations.xid[i],
     proc: proc[i],
     session: sessions.text(sessions.ids[session[i]!]!),
@@ -375,7 +383,7 @@ function linesOf(
 function requestOf(
   operations: Operations,
   i: number,
-  { isWhole, watches }: Omit<Detail, "isLeftOut">,
+  { isWhole, watches }: Pick<Detail, "isWhole" | "watches">,
 ): { readonly op: string; readonly args: object } {
   const op = OPS[operations.op[i]!]!;
   const path = operations.path[i]!;

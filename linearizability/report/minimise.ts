@@ -9,7 +9,7 @@ import { type CheckOptions, checkHistory } from "../checker/check-history.ts";
 import { createsEphemeral } from "../checker/search/entries.ts";
 import { isOfSearch, type Violation } from "../checker/violation.ts";
 import type { History } from "../history/history.ts";
-import { isWrite, Op, type Operations, Outcome } from "../history/operations.ts";
+import { isSubtreeRead, isWrite, Op, type Operations, Outcome } from "../history/operations.ts";
 import { historyOf } from "../history/read-history.ts";
 import { type Excerpt, Excerpts, pathsOf, type Selection } from "./excerpt.ts";
 import { shrink } from "./shrink.ts";
@@ -54,7 +54,11 @@ export function minimise(
   if (culprit === undefined) return { proof: null, ops: nearby(history, target) };
 
   // An excerpt is judged without logs, and only these show what ClickHouse Keeper's writes did.
-  if (operations.countOfKeeper() > 0) return { proof: null, ops: ascending(named) };
+  // It cannot express logins and reads of subtrees either.
+  const isBeyondExcerpts = (i: number) =>
+    operations.op[i]! >= Op.auth || isSubtreeRead(operations.op[i]!);
+  if (operations.countOfKeeper() > 0 || named.some(isBeyondExcerpts))
+    return { proof: null, ops: ascending(named) };
 
   const excerpts = new Excerpts(history, options.only !== "search");
   const untilMs = performance.now() + MAX_MS;
@@ -72,6 +76,8 @@ export function minimise(
     const { violations } = checkHistory(historyOf(lines), {
       ...options,
       logs: null,
+      // The excerpt must prove the violation without the manifest of its run.
+      beginsEmpty: false,
       budgets: [SEARCH_BUDGET],
       diagnoses: false,
     });
@@ -87,7 +93,7 @@ export function minimise(
 
   // The starting point is the first selection that shows the violation: the operations that it
   // names, or else all related ones; each without and then with their Stats and conditions.
-  const first = [named, relatedOperations(operations, target)]
+  const first = [named, relatedOperations(operations, target).filter((i) => !isBeyondExcerpts(i))]
     .flatMap((ops) => [false, true].map((isExact) => ({ ops, isExact, watcher })))
     .find(shows);
   if (first === undefined) return { proof: null, ops: ascending(named) };

@@ -28,6 +28,7 @@ import {
   type Tile,
   Tiles,
 } from "./page-parts.tsx";
+import { ProgramSection } from "./program-section.tsx";
 import type { ChartsOf } from "./replay-page.ts";
 import { drawingOf } from "./run-diagram.ts";
 
@@ -56,6 +57,7 @@ export function pageOf(
     head(judgement, explanation, chartsOf),
     explanation && picture(judgement, explanation, alone[0]!),
     explanation && folded(judgement, explanation, chartsOf),
+    judgement.experience && <ProgramSection experience={judgement.experience} />,
     guarantees(judgement),
     explanation && details(judgement, explanation),
     others.map((other, at) => [

@@ -65,6 +65,7 @@ async function report(
     manifest: MANIFEST,
     history,
     figures: figuresOf(history, MANIFEST),
+    experience: null,
     logs,
     traces: null,
     took,

@@ -161,6 +161,9 @@ export class ZnodeTree {
   /** The open sessions, with their timeouts in ms. */
   readonly sessions: Map<SessionId, number>;
 
+  /** The size of a node's data in bytes. A caller that has only hashes of the data replaces it. */
+  sizeOf: (data: string) => number;
+
   /** The changes that the last write has made, in order. */
   changes: Change[] = [];
 
@@ -180,6 +183,7 @@ export class ZnodeTree {
   constructor(original?: ZnodeTree) {
     this.nodes = new Map(original?.nodes);
     this.sessions = new Map(original?.sessions);
+    this.sizeOf = original?.sizeOf ?? utf8Length;
     if (original !== undefined) return;
 
     for (const path of PROTECTED) this.#put(path, makeNode("", OPEN, null, 0, 0));
@@ -246,7 +250,7 @@ export class ZnodeTree {
       cversion: node.cversion * 2 - numChildren,
       aversion: node.aversion,
       ephemeralOwner: typeof node.owner === "bigint" ? node.owner : 0n,
-      dataLength: utf8Length(node.data ?? ""),
+      dataLength: this.sizeOf(node.data ?? ""),
       numChildren,
     };
   }
@@ -313,7 +317,7 @@ export class ZnodeTree {
     if (this.nodes.has(path)) return { err: "NODEEXISTS" };
 
     if (typeof parent.owner === "bigint") return { err: "NOCHILDRENFOREPHEMERALS" };
-    if (this.#exceedsQuota(path, 1, utf8Length(write.data ?? ""), stamp)) {
+    if (this.#exceedsQuota(path, 1, this.sizeOf(write.data ?? ""), stamp)) {
       return { err: "QUOTAEXCEEDED" };
     }
 
@@ -349,7 +353,7 @@ export class ZnodeTree {
     if (accessError !== null) return { err: accessError };
 
     const node = this.nodes.get(path)!;
-    const growth = utf8Length(data ?? "") - utf8Length(node.data ?? "");
+    const growth = this.sizeOf(data ?? "") - this.sizeOf(node.data ?? "");
     if (this.#exceedsQuota(path, 0, growth, stamp)) return { err: "QUOTAEXCEEDED" };
 
     const versionError = this.#versionError(path, version);
@@ -425,7 +429,7 @@ export class ZnodeTree {
     const statsPath = `${QUOTAS}${path}/zookeeper_stats`;
     if (limits === undefined || !this.nodes.has(statsPath)) return this.#quotaOf(parentOf(path));
 
-    const sizes = this.subtree(path).map((below) => utf8Length(this.nodes.get(below)!.data ?? ""));
+    const sizes = this.subtree(path).map((below) => this.sizeOf(this.nodes.get(below)!.data ?? ""));
     return {
       limits: limits.data ?? "",
       statsPath,

@@ -5,10 +5,23 @@
  */
 
 import { connect, createServer, type Server, type Socket } from "node:net";
+import { formatAddress } from "../../../src/client/io.ts";
 import { Wire } from "../../../src/testing/host/wire.ts";
 import type { Random } from "../../../src/testing/random.ts";
 import type { LinkKind, Route } from "../testbed.ts";
-import { Pipe } from "./pipe.ts";
+import { Pipe, type PipeOptions } from "./pipe.ts";
+
+/** Sees the bytes of one connection as its client does, that is, on the near side of the faults. */
+export interface Tap {
+  /** The client has sent these bytes. The server has not got them yet. */
+  sent(chunk: Buffer): void;
+
+  /** These bytes are passed on to the client. */
+  received(chunk: Buffer): void;
+
+  /** The client gets nothing more. This may be called several times. */
+  ended(): void;
+}
 
 export interface LinkOptions {
   /** Id of the connecting server; 0 for clients. */
@@ -16,12 +29,18 @@ export interface LinkOptions {
   readonly to: number;
   readonly kind: LinkKind;
   readonly listenPort: number;
+
+  /** Default: the loopback address. */
+  readonly listenHost?: string | undefined;
   readonly targetPort: number;
   readonly targetHost?: string | undefined;
   readonly random: Random;
 
   /** Changes the first bytes of a connection. */
   readonly rewrite?: ((first: Buffer) => Buffer) | undefined;
+
+  /** Makes the tap for a new connection. With `refuse`, the tap can reset that connection. */
+  readonly tap?: ((refuse: () => void) => Tap) | undefined;
 }
 
 const HOST = "127.0.0.1";
@@ -70,13 +89,13 @@ export class Link implements Route {
   }
 
   get address(): string {
-    return `${HOST}:${this.port}`;
+    return formatAddress({ host: this.#options.listenHost ?? HOST, port: this.port });
   }
 
   listen(): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#server.once("error", reject);
-      this.#server.listen({ host: HOST, port: this.port }, resolve);
+      this.#server.listen({ host: this.#options.listenHost ?? HOST, port: this.port }, resolve);
     });
   }
 
@@ -117,7 +136,7 @@ export class Link implements Route {
       return;
     }
 
-    const { targetPort, targetHost, random, rewrite } = this.#options;
+    const { targetPort, targetHost, random, rewrite, tap } = this.#options;
     const { forth, back } = this;
     const ended = (): void => {
       this.#relays.delete(relay);
@@ -130,6 +149,7 @@ export class Link implements Route {
       targetHost,
       random,
       rewrite,
+      tap,
       connectWithinMs: CONNECT_WITHIN_MS[this.kind],
       ended,
     });
@@ -148,6 +168,7 @@ interface RelayOptions {
   readonly targetHost?: string | undefined;
   readonly random: Random;
   readonly rewrite?: ((first: Buffer) => Buffer) | undefined;
+  readonly tap: LinkOptions["tap"];
   readonly connectWithinMs: number;
   readonly ended: () => void;
 }
@@ -158,6 +179,7 @@ class Relay {
   readonly #forth: Pipe;
   #back: Pipe | null = null;
   #far: Socket | null = null;
+  readonly #tap: Tap | undefined;
 
   /** Whether the connection was accepted during a fault that never lets it reach the target. */
   readonly #halfOpen: boolean;
@@ -173,7 +195,15 @@ class Relay {
     const { near, forth, back } = options;
     this.#halfOpen = forth.halfOpen || back.halfOpen;
     this.#giveUpAtMs = performance.now() + options.connectWithinMs;
-    this.#forth = this.#pipe(near, forth, options.rewrite);
+
+    // The tap listens before the pipe does, so it sees each chunk before the server can.
+    const tap = options.tap?.(() => this.reset());
+    if (tap !== undefined) {
+      near.on("data", (chunk: Buffer) => tap.sent(chunk));
+      near.once("end", () => tap.ended()).once("close", () => tap.ended());
+    }
+    this.#tap = tap;
+    this.#forth = this.#pipe(near, forth, { rewrite: options.rewrite });
 
     // The connecting side gave up before the target was reached.
     const gaveUp = (): void => {
@@ -224,7 +254,7 @@ class Relay {
     far.once("close", refused);
     far.once("connect", () => {
       far.off("close", refused);
-      this.#back = this.#pipe(far, back);
+      this.#back = this.#pipe(far, back, { tap: this.#tap });
       this.#forth.connect(far);
       this.#back.connect(near);
     });
@@ -241,10 +271,10 @@ class Relay {
     }
   }
 
-  #pipe(source: Socket, wire: Wire, rewrite?: (first: Buffer) => Buffer): Pipe {
+  #pipe(source: Socket, wire: Wire, options: Pick<PipeOptions, "rewrite" | "tap">): Pipe {
     const { random } = this.#options;
     const finished = (): void => this.#pipeFinished();
-    return new Pipe({ source, wire, random, rewrite, cut: () => this.reset(), finished });
+    return new Pipe({ source, wire, random, ...options, cut: () => this.reset(), finished });
   }
 
   #pipeFinished(): void {
@@ -255,6 +285,8 @@ class Relay {
   #end(): void {
     if (this.#over) return;
     this.#over = true;
+    this.#tap?.ended();
+
     const { forth, back, ended } = this.#options;
     forth.unwatch(this.#proceed);
     back.unwatch(this.#proceed);

@@ -5,6 +5,7 @@
  * server.
  */
 
+import type { ServerAddress } from "../../../src/client/io.ts";
 import { Random } from "../../../src/testing/random.ts";
 import { freePorts, type ServerPorts, serverPorts } from "../ports.ts";
 import {
@@ -14,10 +15,18 @@ import {
   type PeerPort,
   type Routes,
 } from "../testbed.ts";
-import { Link } from "./link.ts";
+import { Link, type LinkOptions, type Tap } from "./link.ts";
 
 /** Stands in place of a server id for the start of a link from clients. */
 const CLIENTS = 0;
+
+interface ClientLinkOptions {
+  /** The address of the first server's link. The others get the next ports. Default: free ports. */
+  readonly listen?: ServerAddress | undefined;
+
+  /** Makes the tap for a new connection to the server with this id. */
+  readonly tap?: (server: number, refuse: () => void) => Tap;
+}
 
 /** The links of one group of clients. */
 class ClientLinks implements ClientRoutes {
@@ -75,10 +84,17 @@ export class Network implements Routes {
     return [...this.#clientLinks].flatMap((group) => group.links);
   }
 
-  async openClientLinks(): Promise<ClientLinks> {
-    const ports = await freePorts(this.servers.length);
+  /** @throws the error of a link that cannot listen */
+  async openClientLinks({ listen, tap }: ClientLinkOptions = {}): Promise<ClientLinks> {
+    const ports =
+      listen === undefined
+        ? await freePorts(this.servers.length)
+        : this.servers.map((_, index) => listen.port + index);
     const links = this.servers.map((server, index) =>
-      this.#newLink(CLIENTS, server, "client", ports[index]!),
+      this.#newLink(CLIENTS, server, "client", ports[index]!, {
+        listenHost: listen?.host,
+        tap: tap && ((refuse) => tap(server.id, refuse)),
+      }),
     );
     await Promise.all(links.map((link) => link.listen()));
     for (const link of links) this.#serverOfPort.set(link.port, link.to);
@@ -112,7 +128,13 @@ export class Network implements Routes {
     }
   }
 
-  #newLink(from: number, to: ServerPorts, kind: LinkKind, listenPort: number): Link {
+  #newLink(
+    from: number,
+    to: ServerPorts,
+    kind: LinkKind,
+    listenPort: number,
+    more: Pick<LinkOptions, "listenHost" | "tap"> = {},
+  ): Link {
     const rewrite =
       kind === "election" ? (first: Buffer) => this.#rewriteAddress(first, from, to.id) : undefined;
     return new Link({
@@ -124,6 +146,7 @@ export class Network implements Routes {
       targetHost: to.host,
       random: this.#random,
       rewrite,
+      ...more,
     });
   }
 

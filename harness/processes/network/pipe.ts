@@ -37,6 +37,9 @@ export interface PipeOptions {
   /** Changes the first bytes of the connection. */
   readonly rewrite?: ((first: Buffer) => Buffer) | undefined;
 
+  /** Is told of the bytes that the target gets, and of their end. */
+  readonly tap?: { received(chunk: Buffer): void; ended(): void } | undefined;
+
   /** Resets both directions. */
   readonly cut: () => void;
 
@@ -173,6 +176,7 @@ export class Pipe {
     }
 
     if (!target.destroyed && target.writable) {
+      this.#options.tap?.received(bytes);
       const hasRoom = target.write(bytes);
       if (!hasRoom) this.#isBlocked = true;
     }
@@ -198,6 +202,7 @@ export class Pipe {
   #finish(): void {
     const target = this.#target as Socket;
     this.close();
+    this.#options.tap?.ended();
     if (this.#end === "ended") {
       target.end();
     } else {

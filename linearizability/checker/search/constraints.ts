@@ -6,7 +6,7 @@
  * A write without an answer is called lost, although it may have taken effect.
  */
 import type { History } from "../../history/history.ts";
-import { isWrite, Op, type Operations, Outcome } from "../../history/operations.ts";
+import { isOutOfBand, isWrite, Op, type Operations, Outcome } from "../../history/operations.ts";
 import { type SessionEnd, sessionEnds } from "./session-ends.ts";
 
 /** The guarantees that an order must keep. A diagnosis switches them off, one at a time. */
@@ -133,8 +133,7 @@ export class Constraints {
     const lastLost = new Map<number, number>();
 
     for (let i = 0; i < operations.count; i++) {
-      // The client library sends setWatches by itself, ahead of the requests that were waiting.
-      if (!this.restrictsOrder(i) || operations.op[i] === Op.setWatches) continue;
+      if (!this.restrictsOrder(i) || isOutOfBand(operations.op[i]!)) continue;
 
       const client = clientOf(operations, i);
       const earlier = lastLost.get(client);

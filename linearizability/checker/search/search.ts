@@ -45,6 +45,9 @@ export interface SearchOptions {
 
   /** Whether the order of the zxids is tried first. That saves time, and changes no result. */
   readonly triesZxids?: boolean;
+
+  /** The znodes that may have existed before the history began. They are left out. */
+  readonly earlier?: ReadonlySet<string>;
 }
 
 export interface SearchVerdict {
@@ -176,7 +179,8 @@ class PartitionedSearch {
     this.#hints = options.triesZxids ? new ZxidHints(history.operations) : null;
 
     // left-out.ts reports these znodes, unless the witness has judged them with the logs.
-    const isUnknown = changedByKeeper(history.operations);
+    const isChangedByKeeper = changedByKeeper(history.operations);
+    const isUnknown = (path: string) => isChangedByKeeper(path) || options.earlier?.has(path);
     const groups = partition(history)
       .filter(({ paths }) => !paths.some(isUnknown))
       .map((part) => this.#groupOf(part, { triesZxids: true }));
@@ -278,7 +282,10 @@ class PartitionedSearch {
     // A partition takes the parents of its znodes for granted, but the whole history cannot.
     const { operations } = this.#constraints;
     const parents = operations.created.flatMap((path) => (path === null ? [] : parentOf(path)));
-    const unknown = parents.find((path) => whole.assumedPaths.has(path) && !isBuiltIn(path));
+    const unknown = parents.find(
+      (path) =>
+        whole.assumedPaths.has(path) && !isBuiltIn(path) && !this.#options.earlier?.has(path),
+    );
     if (unknown !== undefined) this.#skipped.push(`no recorded operation created ${unknown}`);
 
     return new Merger(operations, whole);

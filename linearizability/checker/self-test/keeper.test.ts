@@ -216,11 +216,13 @@ describe("without logs", () => {
       .ordinary({ op: "exists", args: { path: "/a/b" } })
       .ordinary({ op: "getChildren", args: { path: "/a" } });
 
-  test("the verdict is unknown, and says what was left out", () => {
-    const { verdict, violations, doubts } = scenario().judge({ hasLogs: false });
+  test("the writes whose answers do not tell their effect are counted as left out", () => {
+    const { verdict, caveats } = scenario().judge({ hasLogs: false });
 
-    expect({ verdict, violations }).toEqual({ verdict: "unknown", violations: [] });
-    expect(doubts[0]!.summary).toContain("1 request of ClickHouse Keeper");
+    expect(verdict).toBe("valid");
+    expect(caveats.map(({ leftOut }) => leftOut)).toContainEqual(
+      expect.stringContaining("1 write whose answers do not say what they changed"),
+    );
   });
 
   test("the other znodes are still judged", () => {

@@ -19,6 +19,7 @@ import { logOf } from "./txns.ts";
 const HISTORIES = Number(process.env["SMALL_HISTORIES"] ?? 20_000);
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
 const TICK_MS = 1000;
+const BLACK_BOX = { logs: null, tickTimeMs: TICK_MS, beginsEmpty: true };
 
 interface Counted {
   legal: number;
@@ -63,8 +64,7 @@ function unintroduced(line: Line): Line {
 
 /** null if all agree. */
 function compare(small: SmallHistory, history: History, counted: Counted): string | null {
-  const search = checkHistory(history, { logs: null, tickTimeMs: TICK_MS, only: "search" }).search!
-    .result;
+  const search = checkHistory(history, { ...BLACK_BOX, only: "search" }).search!.result;
   // Each partition is searched alone, which is equivalent to searching all at once, except for
   // reads of other znodes.
   const parts = partition(history).every(({ ops }) => hasOrder(history, ops));
@@ -89,7 +89,7 @@ function compare(small: SmallHistory, history: History, counted: Counted): strin
   }
 
   const traced = hasWitness(history, null);
-  const black = checkHistory(history, { logs: null, tickTimeMs: TICK_MS, only: "witness" });
+  const black = checkHistory(history, { ...BLACK_BOX, only: "witness" });
   const both = black.verdict === "valid" && search === "valid";
 
   if (!both && traced) {

@@ -23,6 +23,8 @@ const PAIRS: Readonly<Record<string, readonly Pair[]>> = {
   sessions: SESSIONS,
 };
 
+const OPTIONS = { tickTimeMs: 1000, beginsEmpty: true };
+
 for (const [name, pairs] of Object.entries(PAIRS)) {
   describe(name, () => {
     test.each(pairs.map((pair) => [pair.name, pair] as const))("%s", (_, pair) => judge(pair));
@@ -40,6 +42,9 @@ function judge({ script, property, black = property, search = false }: Pair): vo
   expect(findings(legal.lines, legal.logs), "the legal twin, with logs").toEqual([]);
   expect(findings(legal.lines, null), "the legal twin, without logs").toEqual([]);
 
+  const shared = checkHistory(historyOf(legal.lines), { ...OPTIONS, logs: null, isShared: true });
+  expect(shared.violations, "the legal twin, beside other clients").toEqual([]);
+
   const bad = play(script, "bad");
   expect(findings(bad.lines, bad.logs), "the bad twin, with logs").toContainEqual(
     expect.stringMatching(`^${property} `),
@@ -53,15 +58,14 @@ function judge({ script, property, black = property, search = false }: Pair): vo
 
   if (search) {
     expect(
-      checkHistory(historyOf(bad.lines), { logs: null, tickTimeMs: 1000, only: "search" }).search
-        ?.result,
+      checkHistory(historyOf(bad.lines), { ...OPTIONS, logs: null, only: "search" }).search?.result,
     ).toBe("invalid");
   }
 }
 
 /** Properties with their anomalies, and doubts. */
 function findings(lines: readonly Line[], logs: readonly ServerLog[] | null): string[] {
-  const { violations, doubts } = checkHistory(historyOf(lines), { logs, tickTimeMs: 1000 });
+  const { violations, doubts } = checkHistory(historyOf(lines), { ...OPTIONS, logs });
   return [
     ...violations.map(({ property, anomaly, summary }) => `${property}: ${anomaly}: ${summary}`),
     ...doubts.map(({ reason, summary }) => `doubt: ${reason}: ${summary}`),

@@ -14,16 +14,23 @@ import { describeOp, hex } from "../describe.ts";
 import type { Findings } from "../violation.ts";
 import { type Effect, effectsOf, withoutNumber } from "./effects.ts";
 import { lowerBound } from "./merged-log.ts";
-import { Fate, isOrderedError, type Timeline } from "./timeline.ts";
+import { Fate, isOrderedError, isStateError, type Timeline } from "./timeline.ts";
 import { UncertainState } from "./uncertain-state.ts";
+
+interface BlackBoxOptions {
+  readonly localSessions: boolean;
+
+  /** Whether the history is not the whole story, so that a sighting proves nothing. */
+  readonly isPartial: boolean;
+}
 
 /** Orders the operations of a history by the clients' answers alone. */
 export function resolveWithoutLogs(
   history: History,
   findings: Findings,
-  localSessions: boolean,
+  options: BlackBoxOptions,
 ): Timeline {
-  return new BlackBox(history, findings).run(localSessions);
+  return new BlackBox(history, findings).run(options);
 }
 
 /** A zxid in a Stat that belongs to no answered write. */
@@ -67,10 +74,13 @@ class BlackBox {
     this.#orderedAt = new Float64Array(count).fill(-1);
   }
 
-  run(localSessions: boolean): Timeline {
+  run({ localSessions, isPartial }: BlackBoxOptions): Timeline {
     const { operations } = this.#history;
     const seen = seenBefore(this.#history);
     const owners = new Set<number>();
+
+    // With some settings, a server refuses a request by itself, and answers with its latest zxid.
+    const hasOwnZxid = (err: string) => (isPartial ? isStateError(err) : isOrderedError(err));
 
     for (let i = 0; i < operations.count; i++) {
       const outcome = operations.outcome[i]!;
@@ -91,13 +101,13 @@ class BlackBox {
         if (outcome !== Outcome.info && zxid > 0) this.#setFate(i, Fate.observed, zxid);
       } else if (outcome === Outcome.info) {
         this.#recordUnanswered(i, seen(operations.invoked[i]!));
-      } else if (zxid > 0 && (outcome === Outcome.ok || isOrderedError(operations.err[i]!))) {
+      } else if (zxid > 0 && (outcome === Outcome.ok || hasOwnZxid(operations.err[i]!))) {
         this.#placeAnswered(i, zxid);
       }
     }
 
     this.#markPossibleExpiries();
-    this.#resolveSightings();
+    if (!isPartial) this.#resolveSightings();
     return this.#buildTimeline();
   }
 
@@ -130,6 +140,8 @@ class BlackBox {
     this.#after.set(i, after);
     for (const effect of effectsOf(this.#history.operations, i)) {
       this.#uncertain.add(effect, after);
+      if (effect.kind === "delete") this.#uncertain.addDelete(effect.path, after);
+
       const others = this.#unanswered.get(effect.path);
       if (others === undefined) {
         this.#unanswered.set(effect.path, [effect]);

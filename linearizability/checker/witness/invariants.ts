@@ -4,6 +4,7 @@
  * its states. Here each session's operations and txns are converted to the view that the invariants
  * expect. The rule needs complete logs.
  */
+import { group } from "d3-array";
 import { byName } from "../../../spec/invariants/by-name.ts";
 import { CLIENT_INVARIANTS } from "../../../spec/invariants/client.invariants.ts";
 import {
@@ -14,7 +15,7 @@ import { SESSION_INVARIANTS, type TxnHeader } from "../../../spec/invariants/ses
 import { epochOf, makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { History } from "../../history/history.ts";
-import { isWrite, Op, Outcome } from "../../history/operations.ts";
+import { isOutOfBand, isWrite, Op, Outcome } from "../../history/operations.ts";
 import { describeOp, hex } from "../describe.ts";
 import type { Findings, Property } from "../violation.ts";
 import { isFailedMulti } from "./requests.ts";
@@ -119,8 +120,8 @@ class SessionViews {
   /** By session: its timeout in µs. */
   readonly #timeouts = new Map<number, number>();
 
-  /** By "proc conn": the time at which the client knew that this connection had ended. */
-  readonly #disconnected = new Map<string, number>();
+  /** By client: the lines that end its connections. */
+  readonly #disconnections: ReadonlyMap<number, History["connections"]>;
 
   constructor(history: History, timeline: Timeline) {
     this.#history = history;
@@ -129,8 +130,7 @@ class SessionViews {
     const { operations, connections } = history;
     for (let i = 0; i < operations.count; i++) {
       const session = operations.session[i]!;
-      // The client library sends setWatches on its own, with a special xid.
-      if (session === 0 || operations.op[i] === Op.setWatches || operations.xid[i] === 0) continue;
+      if (session === 0 || isOutOfBand(operations.op[i]!)) continue;
 
       const ofSession = this.operations.get(session);
       if (ofSession === undefined) {
@@ -152,19 +152,18 @@ class SessionViews {
       }
     }
 
-    for (const { state, proc, conn, session, timeoutMs = 0, t } of connections) {
-      const key = `${proc} ${conn}`;
-      if (state === "connected") {
-        this.#timeouts.set(operations.sessions.index(session), timeoutMs * 1000);
-      } else if (state !== "connecting" && !this.#disconnected.has(key)) {
-        this.#disconnected.set(key, t);
-      }
+    for (const { state, session, timeoutMs = 0 } of connections) {
+      if (state !== "connected") continue;
+      this.#timeouts.set(operations.sessions.index(session), timeoutMs * 1000);
     }
+
+    const ends = connections.filter(({ state }) => state !== "connected");
+    this.#disconnections = group(ends, ({ proc }) => proc);
   }
 
   /** Builds the log and the client that the invariants see, from some operations of one session. */
   viewOf(ops: readonly number[]): RecordedView {
-    const { session: sessions, xid, conn, zxid, outcome, op } = this.#history.operations;
+    const { session: sessions, conn, zxid, outcome, op } = this.#history.operations;
     const expiry = this.#expiries.get(sessions[ops[0]!]!);
     const rows = [...ops.map((i) => this.#rows.get(i)), expiry].filter((row) => row !== undefined);
     const isWritten = (i: number) =>
@@ -180,10 +179,15 @@ class SessionViews {
       phase: asOwner.some((i) => this.#believesAt(i, expiry!)) ? "connected" : "disconnected",
       answers: ops
         .filter((i) => zxid[i]! > 0)
-        .map((i) => ({ xid: xid[i]!, connection: conn[i]!, zxid: zxid[i]!, wrote: isWritten(i) })),
+        .map((i) => ({
+          xid: cxidOf(i),
+          connection: conn[i]!,
+          zxid: zxid[i]!,
+          wrote: isWritten(i),
+        })),
       unanswered: ops
-        .filter((i) => outcome[i] === Outcome.info)
-        .map((i) => ({ xid: xid[i]!, connection: conn[i]! })),
+        .filter((i) => outcome[i] === Outcome.info && conn[i]! > 0)
+        .map((i) => ({ xid: cxidOf(i), connection: conn[i]! })),
     };
 
     return {
@@ -253,8 +257,9 @@ class SessionViews {
     const promisedUntil =
       operations.invoked[i]! +
       TRUSTED_TIMEOUT_SHARE * (this.#timeouts.get(operations.session[i]!) ?? 0);
-    const disconnected =
-      this.#disconnected.get(`${operations.proc[i]} ${operations.conn[i]}`) ?? promisedUntil;
+    const ends = this.#disconnections.get(operations.proc[i]!) ?? [];
+    const end = ends.find(({ line }) => line > operations.completeLine[i]!);
+    const disconnected = end?.t ?? promisedUntil;
     return (
       Math.min(promisedUntil, disconnected) >
       txnTimeUs(this.#history, this.#timeline, row) + CLOCK_TOLERANCE_US
@@ -266,7 +271,7 @@ class SessionViews {
     return {
       zxid: zxids[row]!,
       session: "",
-      cxid: this.#history.operations.xid[op[row]!] ?? 0,
+      cxid: cxidOf(op[row]!),
       kind: this.#kindOf(row),
     };
   }
@@ -277,6 +282,14 @@ class SessionViews {
     if (type === OpCode.error) return "error";
     return type === OpCode.multi && isFailedMulti(this.#timeline.txn!(row)) ? "error" : "write";
   }
+}
+
+/**
+ * The invariants expect that a session's cxids count up from 1. The xids of real clients need not,
+ * so the position of a request in the history stands in for its xid. A txn without one gets 0.
+ */
+function cxidOf(op: number): number {
+  return op + 1;
 }
 
 /** Each epoch has committed a prefix of its txns; no reply may name a later one. */

@@ -4,6 +4,7 @@
  * that still contain such a node, or in the logs, if there are any. A server may have noticed an
  * attempt to reconnect, so the time counts from the client's last attempt.
  */
+import { group } from "d3-array";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { Connection } from "../../history/format.ts";
 import type { History, WithLine } from "../../history/history.ts";
@@ -15,6 +16,8 @@ import type { Timeline } from "./timeline.ts";
 
 /** A session is overdue after twice its timeout without a fault, plus this for a busy machine. */
 const SLACK_US = 5_000_000;
+
+const STATES_WITHOUT_SERVER = new Set(["vanished", "disconnected", "connecting", "resuming"]);
 
 /** A client that has lost its connection for good. */
 interface GoneClient {
@@ -30,6 +33,8 @@ export function checkOverdueSessions(
   localSessions: boolean,
   findings: Findings,
 ): void {
+  // A time that was filled in may be far too early.
+  if (history.omissions.fields.has("t")) return;
   const gone = goneClients(history);
 
   // A local session has no txns and no ephemeral nodes, so its end cannot be observed.
@@ -90,19 +95,16 @@ export function checkOverdueSessions(
 /** Finds the clients that lost their connection and never connected again, by session. */
 function goneClients({ connections, operations }: History): Map<number, GoneClient> {
   const gone = new Map<number, GoneClient>();
-  const timeouts = new Map<number, number>();
-  for (const last of connections) {
-    const session = operations.sessions.index(last.session);
-    if (session === 0) continue;
-    if (last.state === "connected") timeouts.set(session, last.timeoutMs ?? 0);
 
-    const timeoutMs = timeouts.get(session) ?? 0;
-    const isGone =
-      last.state === "vanished" || last.state === "disconnected" || last.state === "connecting";
-    if (isGone && timeoutMs > 0) {
-      gone.set(session, { last, timeoutMs });
-    } else {
-      gone.delete(session);
+  for (const [text, lines] of group(connections, ({ session }) => session)) {
+    const session = operations.sessions.index(text);
+    const timeoutMs = lines.findLast(({ state }) => state === "connected")?.timeoutMs ?? 0;
+
+    // Several clients can share a session, and it lives as long as one of them is connected.
+    const lastOfEach = [...group(lines, ({ proc }) => proc).values()].map((own) => own.at(-1)!);
+    const isGone = lastOfEach.every(({ state }) => STATES_WITHOUT_SERVER.has(state));
+    if (session !== 0 && isGone && timeoutMs > 0) {
+      gone.set(session, { last: lines.at(-1)!, timeoutMs });
     }
   }
   return gone;

@@ -19,18 +19,20 @@ import {
   type Write,
   ZnodeTree,
 } from "../../../spec/models/znode-tree.ts";
-import { formatZxid, type SessionId, type Zxid } from "../../../spec/vocabulary.ts";
+import { type Acl, formatZxid, type SessionId, type Zxid } from "../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
-import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import { OpCode, Perms } from "../../../src/common/protocol/opcodes.ts";
 import type { Txn } from "../../../src/common/protocol/txn.ts";
 import type { History } from "../../history/history.ts";
 import {
   Outcome as Ended,
   isOfKeeper,
+  isSubtreeRead,
   Op,
   STAT_WIDTH,
   StatOffset,
 } from "../../history/operations.ts";
+import { recordedValue, sizeOfValue } from "../../history/values.ts";
 import { describeDifference, quote } from "../describe.ts";
 import type { Findings } from "../violation.ts";
 import { BlindReplay } from "./blind-replay.ts";
@@ -42,7 +44,9 @@ import {
   planKeeperMulti,
 } from "./keeper.ts";
 import { listsOwned, sameNames } from "./lists.ts";
-import { isFailedMulti, requestOf, textOf, writeOf } from "./requests.ts";
+import { isForLogins, isUnderstood, isUnderstoodInRequest, type Logins } from "./logins.ts";
+import { isFailedMulti, requestOf, writeOf } from "./requests.ts";
+import { differenceOfSubtreeRead } from "./subtree-reads.ts";
 import { BEYOND_MODEL, Fate, type Timeline } from "./timeline.ts";
 import {
   blameKeeperRead,
@@ -78,18 +82,19 @@ export function replay(
   reads: Int32Array,
   watched: WatchedChanges,
   findings: Findings,
-  settings: Settings,
+  settings: ReplaySettings,
 ): boolean {
   return new Replay(history, timeline, watched, findings, settings).run(reads);
 }
 
 /** The settings of the servers, as far as they affect answers. */
-interface Settings {
+export interface ReplaySettings {
   readonly juteMaxBuffer: number;
   readonly localSessions: boolean;
 
-  /** Who the clients are for permission checks; undefined if permissions are not judged. */
-  readonly caller: Caller | undefined;
+  /** The settings for ACLs and quotas; undefined if permissions are not judged. */
+  readonly access: Omit<Caller, "ids"> | undefined;
+  readonly logins: Logins;
 
   /** The znode below which the run stayed in a shared ensemble. The rest of the tree is unknown. */
   readonly root: string | undefined;
@@ -100,7 +105,7 @@ class Replay {
   readonly #timeline: Timeline;
   readonly #watched: WatchedChanges;
   readonly #findings: Findings;
-  readonly #settings: Settings;
+  readonly #settings: ReplaySettings;
   readonly #tree = new ZnodeTree();
 
   /** Handles the znodes whose state is uncertain; only in black-box mode. */
@@ -128,7 +133,7 @@ class Replay {
     timeline: Timeline,
     watched: WatchedChanges,
     findings: Findings,
-    settings: Settings,
+    settings: ReplaySettings,
   ) {
     this.#history = history;
     this.#timeline = timeline;
@@ -140,6 +145,7 @@ class Replay {
         .map(({ session }) => BigInt.asIntN(64, BigInt(session)))
         .filter((id) => id !== 0n),
     );
+    this.#tree.sizeOf = sizeOfValue;
     this.#blind = timeline.txn === null ? new BlindReplay(history, timeline, this.#tree) : null;
   }
 
@@ -280,23 +286,62 @@ class Replay {
   }
 
   /**
-   * The caller for permission checks. It is undefined if the request's ACLs name identities,
-   * because logins are not recorded.
+   * The caller for permission checks. It is undefined if the recorded logins do not decide the ACLs
+   * in the request, or those of the znodes that it concerns.
    */
   #callerOf(i: number): Caller | undefined {
-    const { acl, keeperOps, ops = keeperOps } = this.#history.operations.extra[i]!;
+    const { access, logins } = this.#settings;
+    const ids = access && logins.idsOf(i);
+    if (ids === undefined) return undefined;
+
+    const { path, extra } = this.#history.operations;
+    const { keeperOps, ops = keeperOps ?? [] } = extra[i]!;
+    const isDecided = (named: string) => isUnderstood(this.#tree.nodes.get(named)?.acl);
+
+    const named = [path[i]!, ...ops.map(({ args }) => args.path)];
     const isKnown =
-      isForAnyone(acl) &&
-      (ops?.every(({ args }) => !("acl" in args) || isForAnyone(args.acl)) ?? true);
-    return isKnown ? this.#settings.caller : undefined;
+      isUnderstoodInRequest(this.#requestedAcl(i)) &&
+      named.every((one) => isDecided(one) && isDecided(parentOf(one))) &&
+      this.#descendantsConcerned(i).every(isDecided);
+    return isKnown ? { ...access!, ids } : undefined;
+  }
+
+  /** The znodes below its path whose ACLs a request of ClickHouse Keeper depends on. */
+  #descendantsConcerned(i: number): string[] {
+    const { path, op, extra } = this.#history.operations;
+    const tree = this.#tree;
+
+    if (op[i] === Op.filteredList) {
+      return tree.children(path[i]!).map((name) => childOf(path[i]!, name));
+    }
+    if (op[i] === Op.listRecursive) return tree.subtree(path[i]!);
+
+    const removals = extra[i]!.keeperOps?.filter((part) => part.op === "removeRecursive") ?? [];
+    return removals.flatMap(({ args }) => tree.subtree(args.path));
   }
 
   /** Whether the operation failed for a reason that the reference tree cannot decide. */
   #isBeyondModel(i: number): boolean {
     const { outcome, err } = this.#history.operations;
-    return (
-      outcome[i] === Ended.fail && BEYOND_MODEL.has(err[i]!) && this.#callerOf(i) === undefined
-    );
+    if (outcome[i] !== Ended.fail || !BEYOND_MODEL.has(err[i]!)) return false;
+
+    const caller = this.#callerOf(i);
+    if (caller === undefined) return true;
+
+    // A server also refuses an ACL that becomes too long when its logins replace the `auth`
+    // entries.
+    const mayGrow = caller.ids.length > 0 && this.#requestedAcl(i).some(isForLogins);
+    return err[i] === "INVALIDACL" && mayGrow;
+  }
+
+  /** The entries of all ACLs in a request. */
+  #requestedAcl(i: number): readonly Acl[] {
+    const { op, extra } = this.#history.operations;
+    const { acl = [], keeperOps, ops = keeperOps ?? [] } = extra[i]!;
+
+    // For a getACL, the column has the answer.
+    if (op[i] === Op.getACL) return [];
+    return [...acl, ...ops.flatMap(({ args }) => ("acl" in args ? args.acl : []))];
   }
 
   /**
@@ -317,7 +362,10 @@ class Replay {
 
   #checkReply(i: number, outcome: Outcome): void {
     const { operations } = this.#history;
-    if (this.#isBeyondModel(i)) return;
+    if (this.#isBeyondModel(i)) {
+      this.#findings.leaveOut("refusal");
+      return;
+    }
     if (operations.op[i] === Op.multi) {
       this.#checkMulti(i, outcome.results ?? []);
       return;
@@ -467,15 +515,15 @@ class Replay {
       if (body.version !== outcome.stat?.version) {
         return [`version ${outcome.stat?.version}`, `version ${body.version}`];
       }
-      if (textOf(body.data) !== operations.data[i]) {
-        return [quote(operations.data[i]!), quote(textOf(body.data))];
+      if (recordedValue(body.data) !== operations.data[i]) {
+        return [quote(operations.data[i]!), quote(recordedValue(body.data))];
       }
     }
 
     if (body.type === OpCode.create || body.type === OpCode.create2) {
       if (body.path !== outcome.path) return [outcome.path ?? "", body.path];
-      if (textOf(body.data) !== operations.data[i]) {
-        return [quote(operations.data[i]!), quote(textOf(body.data))];
+      if (recordedValue(body.data) !== operations.data[i]) {
+        return [quote(operations.data[i]!), quote(recordedValue(body.data))];
       }
     }
     return null;
@@ -587,8 +635,8 @@ class Replay {
   /** Compares the answer to a read with the reference tree, which is at the read's zxid. */
   #checkRead(i: number): void {
     const { operations } = this.#history;
-    if (isOfKeeper(operations.op[i]!)) {
-      this.#checkKeeperRead(i);
+    if (isOfKeeper(operations.op[i]!) || isSubtreeRead(operations.op[i]!)) {
+      this.#checkUncommonRead(i);
       return;
     }
 
@@ -637,19 +685,24 @@ class Replay {
     if (stat !== null) this.#reportWrongRead(i, stat.expected, stat.actual);
   }
 
-  #checkKeeperRead(i: number): void {
+  /** Checks one of Keeper's reads, or a read of a subtree. */
+  #checkUncommonRead(i: number): void {
     const { operations } = this.#history;
     const tree = this.#tree;
-    const path = operations.path[i]!;
+    const op = operations.op[i]!;
+    const caller = this.#callerOf(i);
 
-    // Logins are not recorded, so a refusal is believed if an ACL names identities.
-    const paths = [path, ...tree.children(path).map((name) => childOf(path, name))];
-    const isKnown = paths.every((one) => isForAnyone(tree.nodes.get(one)?.acl));
-    const caller = isKnown ? this.#settings.caller : undefined;
+    // A recursive list leaves out the znodes that its client may not read.
+    const dependsOnCaller = op === Op.listRecursive && caller === undefined;
+    if (isSubtreeRead(op) && (this.#blind !== null || dependsOnCaller)) {
+      this.#findings.leaveOut("subtree read");
+      return;
+    }
 
-    const difference =
-      differenceOfKeeperRead(tree, operations, i, caller) ??
-      this.#statDifference(i, tree.stat(path));
+    const difference = isSubtreeRead(op)
+      ? differenceOfSubtreeRead(tree, operations, i, caller)
+      : (differenceOfKeeperRead(tree, operations, i, caller) ??
+        this.#statDifference(i, tree.stat(operations.path[i]!)));
     if (difference === null || !this.#recordWrongOp(i)) return;
 
     const { expected, actual } = difference;
@@ -660,10 +713,17 @@ class Replay {
    * Checks that a read was refused exactly if the ACL forbids it, and that getACL shows the ACL.
    */
   #checkPermission(i: number, path: string, err: string): void {
-    const { caller } = this.#settings;
     const { op, extra } = this.#history.operations;
     const acl = this.#tree.nodes.get(path)?.acl;
-    if (caller === undefined || !isForAnyone(acl)) return;
+
+    // Most reads are of this kind, and need no look at the logins.
+    if (isOpenToReaders(acl) && err === "" && op[i] !== Op.getACL) return;
+
+    const caller = this.#callerOf(i);
+    if (caller === undefined) {
+      if (err !== "") this.#findings.leaveOut("refusal");
+      return;
+    }
 
     const mayRead =
       acl === undefined ||
@@ -711,8 +771,7 @@ class Replay {
       cversion === stats[at + StatOffset.cversion] &&
       node.aversion === stats[at + StatOffset.aversion] &&
       children === stats[at + StatOffset.numChildren] &&
-      (node.data === null ? 0 : Buffer.byteLength(node.data)) ===
-        stats[at + StatOffset.dataLength] &&
+      (node.data === null ? 0 : sizeOfValue(node.data)) === stats[at + StatOffset.dataLength] &&
       node.ctime === stats[at + StatOffset.ctime] &&
       node.mtime === stats[at + StatOffset.mtime]
     );
@@ -785,8 +844,8 @@ class Replay {
   }
 }
 
-function isForAnyone(acl: readonly { scheme: string }[] = []): boolean {
-  return acl.every(({ scheme }) => scheme === "world");
+function isOpenToReaders(acl: readonly Acl[] | undefined): boolean {
+  return acl?.some(({ scheme, perms }) => scheme === "world" && perms & Perms.READ) ?? false;
 }
 
 function describePermissions(acl: readonly { perms: number }[]): string {

@@ -10,6 +10,7 @@ import type { SubTxn, Txn, TxnBody } from "../../../src/common/protocol/txn.ts";
 import type { CreateMode as ModeName, SubOperation } from "../../history/format.ts";
 import { MODES } from "../../history/format.ts";
 import { Op, type Operations } from "../../history/operations.ts";
+import { recordedValue } from "../../history/values.ts";
 
 /** ZooKeeper's OPEN_ACL_UNSAFE: all permissions for everybody. A request without an ACL has it. */
 export const OPEN: readonly Acl[] = [{ perms: 31, scheme: "world", id: "anyone" }];
@@ -60,8 +61,14 @@ function modeOf(mode: ModeName, ttlMs = 0): CreateMode {
   return mode;
 }
 
+/** Turns the bytes of a znode into the text that the reference tree holds for them. */
+type Decode = (data: Buffer | null) => string | null;
+
+/** The bytes as UTF-8, however many they are. A history has hashes of long values instead. */
+export const textOf: Decode = (data) => (data === null ? null : data.toString("utf8"));
+
 /** The write that a txn has performed, without conditions on versions; null for an error. */
-export function writeOf(txn: Txn): Write | null {
+export function writeOf(txn: Txn, decode: Decode = recordedValue): Write | null {
   const { body } = txn;
   switch (body.type) {
     case OpCode.createSession:
@@ -71,11 +78,13 @@ export function writeOf(txn: Txn): Write | null {
     case OpCode.setACL:
       return { op: "setACL", path: body.path, acl: body.acl, version: -1 };
     case OpCode.multi: {
-      const ops = body.txns.filter((part) => !isPlaceholder(part)).map(subWriteOf);
+      const ops = body.txns
+        .filter((part) => !isPlaceholder(part))
+        .map((part) => subWriteOf(part, decode));
       return ops.every((op) => op !== null) ? { op: "multi", ops } : null;
     }
     default:
-      return subWriteOf(body);
+      return subWriteOf(body, decode);
   }
 }
 
@@ -87,21 +96,21 @@ function isPlaceholder(part: SubTxn): boolean {
   return part.type === OpCode.check && part.version === -1;
 }
 
-function subWriteOf(body: SubTxn | TxnBody): SubWrite | null {
+function subWriteOf(body: SubTxn | TxnBody, decode: Decode): SubWrite | null {
   switch (body.type) {
     case OpCode.create:
     case OpCode.create2:
-      return createOf(body, body.ephemeral ? "ephemeral" : "persistent");
+      return createOf(body, body.ephemeral ? "ephemeral" : "persistent", decode);
     case OpCode.createContainer:
-      return createOf(body, "container");
+      return createOf(body, "container", decode);
     case OpCode.createTTL:
-      return createOf(body, { ttlMs: body.ttl });
+      return createOf(body, { ttlMs: body.ttl }, decode);
     case OpCode.delete:
     case OpCode.deleteContainer:
       return { op: "delete", path: body.path, version: -1 };
     case OpCode.setData:
     case OpCode.reconfig:
-      return { op: "setData", path: body.path, data: textOf(body.data), version: -1 };
+      return { op: "setData", path: body.path, data: decode(body.data), version: -1 };
     case OpCode.check:
       return { op: "check", path: body.path, version: -1 };
     default:
@@ -116,13 +125,28 @@ function createOf(
     acl,
   }: { readonly path: string; readonly data: Buffer | null; readonly acl: readonly Acl[] },
   mode: CreateMode,
+  decode: Decode,
 ): SubWrite {
-  return { op: "create", path, data: textOf(data), acl, mode };
+  return { op: "create", path, data: decode(data), acl, mode };
 }
 
-/** Decodes a znode's data. Histories record data as text. */
-export function textOf(data: Buffer | null): string | null {
-  return data === null ? null : data.toString("utf8");
+/** Whether the request `i` may be the one behind this write of a txn, by its kind and its data. */
+export function mayCause(operations: Operations, i: number, logged: Write): boolean {
+  const requested = requestOf(operations, i);
+  if (requested === null) return logged.op === "multi";
+
+  const fits = (asked: Write, done: Write | undefined): boolean => {
+    if (asked.op !== done?.op) return false;
+    if (asked.op === "multi") {
+      return asked.ops.every((part, at) => fits(part, (done as typeof asked).ops[at]));
+    }
+
+    // The path of a sequential node goes on with its number.
+    const { path = "", data } = asked as Partial<SubWrite & { op: "setData" }>;
+    const { path: donePath = "", data: doneData } = done as Partial<SubWrite & { op: "setData" }>;
+    return donePath.startsWith(path) && data === doneData;
+  };
+  return fits(requested, logged);
 }
 
 /** A multi that failed is logged as a multi txn that contains errors. */

@@ -10,6 +10,7 @@
  * `i` is the index of an operation in the history, and `row` that of a txn in the merged log.
  */
 
+import { group } from "d3-array";
 import { ErrorCode, errorName } from "../../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { MOVE_CXID } from "../../../src/common/protocol/txn.ts";
@@ -18,6 +19,7 @@ import { isWrite, Op, Outcome } from "../../history/operations.ts";
 import { describeOp, hex } from "../describe.ts";
 import type { Findings } from "../violation.ts";
 import { describeTxn, type MergedLog } from "./merged-log.ts";
+import { mayCause, writeOf } from "./requests.ts";
 import { BEYOND_MODEL, Fate, isOrderedError, type Timeline } from "./timeline.ts";
 import { UncertainState } from "./uncertain-state.ts";
 
@@ -84,6 +86,9 @@ class Resolver {
         if (outcome !== Outcome.info && operations.zxid[i]! > 0) {
           this.#setFate(i, Fate.observed, operations.zxid[i]!);
         }
+
+        // A request that is not judged, such as a reconfig, may have become a txn.
+        if (operations.op[i] === Op.other) unmatched.push(i);
       } else if (
         outcome === Outcome.ok ||
         (outcome === Outcome.fail && isOrderedError(operations.err[i]!))
@@ -101,7 +106,8 @@ class Resolver {
 
     // The other writes may be among the remaining txns. What is left then, nobody has requested.
     const unclaimed = this.#unclaimed();
-    for (const i of unmatched) this.#matchByCxid(i, unclaimed);
+    const rows = this.#claimByCxid(unmatched, unclaimed);
+    for (const i of unmatched) this.#matchUnordered(i, rows.get(i));
     this.#reportUnrequested(unclaimed);
 
     return {
@@ -225,10 +231,55 @@ class Resolver {
     return unclaimed;
   }
 
-  /** Looks for the txn of a write that got no answer, or an answer without a place in the order. */
-  #matchByCxid(i: number, unclaimed: Map<number, number[]>): void {
+  /**
+   * Finds the txns of the requests that got no answer, or an answer without a place in the order.
+   * Returns their rows by operation, and removes them from `unclaimed`.
+   */
+  #claimByCxid(requests: readonly number[], unclaimed: Map<number, number[]>): Map<number, number> {
+    const { session, xid } = this.#history.operations;
+    const claimed = new Map<number, number>();
+
+    for (const [key, senders] of group(requests, (i) => keyOf(session[i]!, xid[i]!))) {
+      const rows = unclaimed.get(key) ?? [];
+      while (rows.length > 0 && senders.length > 0) {
+        const row = rows.shift()!;
+        const at = senders.length > 1 ? this.#likeliestSender(row, senders) : 0;
+        claimed.set(senders[at]!, row);
+
+        // A session's requests take effect in their order, so the earlier ones are out.
+        senders.splice(0, at + 1);
+      }
+    }
+    return claimed;
+  }
+
+  /**
+   * Some client libraries count their xids from 1 on each connection, so several requests of a
+   * session can have the cxid of a txn. Returns the position of the one that has caused it.
+   */
+  #likeliestSender(row: number, senders: readonly number[]): number {
     const { operations } = this.#history;
-    const row = unclaimed.get(keyOf(operations.session[i]!, operations.xid[i]!))?.shift();
+    const zxid = this.#log.zxids[row]!;
+    const logged = writeOf(this.#log.txn(row));
+
+    // A write of an old connection cannot follow an answer on a new one. So the sender is the first
+    // request after the newest answer that precedes the txn.
+    let newestAnswer = -1;
+    for (let i = 0; i < senders.at(-1)!; i++) {
+      const isOwn = operations.session[i] === operations.session[senders[0]!];
+      if (isOwn && operations.zxid[i]! > 0 && operations.zxid[i]! < zxid) newestAnswer = i;
+    }
+
+    const inTime = senders.filter((i) => i >= newestAnswer);
+    const fitting = inTime.find((i) => logged === null || mayCause(operations, i, logged));
+    return senders.indexOf(fitting ?? inTime[0]!);
+  }
+
+  /** Gives such a request its fate, by the row of its txn if it has one. */
+  #matchUnordered(i: number, row: number | undefined): void {
+    const { operations } = this.#history;
+    if (operations.op[i] === Op.other) return;
+
     if (row === undefined) {
       if (operations.outcome[i] === Outcome.info && this.#log.gaps.length > 0) {
         this.#fate[i] = Fate.unknown;
@@ -238,16 +289,17 @@ class Resolver {
 
     const zxid = this.#log.zxids[row]!;
     const refusal = this.#loggedError(row);
-    // A late request of a session that has moved gets a zxid, but no position in its client's
-    // order.
-    if (refusal !== null && !isOrderedError(refusal)) return;
 
     // The reference tree cannot reproduce this refusal and would execute the request, so the
     // request is kept out of the replay.
-    if (refusal !== null && BEYOND_MODEL.has(refusal)) {
+    if (refusal !== null && (BEYOND_MODEL.has(refusal) || refusal === "UNIMPLEMENTED")) {
       this.#setFate(i, Fate.refused, -1);
       return;
     }
+
+    // A late request of a session that has moved gets a zxid, but no position in its client's
+    // order.
+    if (refusal !== null && !isOrderedError(refusal)) return;
 
     this.#op[row] = i;
     if (operations.outcome[i] === Outcome.info) {

@@ -9,7 +9,7 @@
  */
 
 import type { History } from "../../history/history.ts";
-import { isWrite, Op, Outcome } from "../../history/operations.ts";
+import { isOutOfBand, isWrite, Outcome } from "../../history/operations.ts";
 import { describeOp, hex } from "../describe.ts";
 import type { Findings, Property } from "../violation.ts";
 import { clientOf } from "./real-time.ts";
@@ -42,9 +42,7 @@ export function checkSessionOrder(
 
   const clients = new Map<number, Client>();
   for (let i = 0; i < operations.count; i++) {
-    // The client library sends setWatches by itself on each new connection, ahead of the
-    // application's waiting requests.
-    if (operations.op[i] === Op.setWatches) continue;
+    if (isOutOfBand(operations.op[i]!)) continue;
 
     const key = clientOf(operations, i);
     let client = clients.get(key);
@@ -185,6 +183,41 @@ export function checkLastZxidSeen({ operations, connections }: History, findings
         `after ${describeOp(operations, i)} at ${hex(zxid[i]!)}.`,
       ops: [i],
       line,
+      zxid: zxid[i]!,
+    });
+  }
+}
+
+/**
+ * Checks that a server has not taken a client that had seen more than the server has. The first
+ * answer on the connection shows that, even if the client's earlier answers are not recorded.
+ */
+export function checkServersBehind({ operations, connections }: History, findings: Findings): void {
+  const { proc, session, sessions, conn, zxid, completeLine } = operations;
+  const told = new Map<string, number>();
+  for (const line of connections) {
+    const { lastZxidSeen = 0 } = line;
+    const key = `${line.proc} ${sessions.index(line.session)} ${line.conn}`;
+    if (line.conn > 0 && lastZxidSeen > 0) told.set(key, lastZxidSeen);
+  }
+
+  for (let i = 0; i < operations.count && told.size > 0; i++) {
+    if (zxid[i]! <= 0) continue;
+
+    const key = `${proc[i]} ${session[i]} ${conn[i]}`;
+    const seen = told.get(key) ?? 0;
+    told.delete(key);
+    if (zxid[i]! >= seen) continue;
+
+    findings.add({
+      property: "C4 single system image",
+      rule: "8 session order",
+      anomaly: "zxid goes back",
+      summary:
+        `${describeOp(operations, i)} was answered at ${hex(zxid[i]!)}, although the client had ` +
+        `told this server that it had seen ${hex(seen)}: the client went back in time.`,
+      ops: [i],
+      line: completeLine[i]!,
       zxid: zxid[i]!,
     });
   }

@@ -71,16 +71,19 @@ export interface Timeline {
   readonly completeUntil: number;
 }
 
+/** The errors that follow from the state of the tree alone. */
+const STATE_ERRORS = ["NONODE", "NODEEXISTS", "BADVERSION", "NOTEMPTY", "NOCHILDRENFOREPHEMERALS"];
+
+export function isStateError(err: string): boolean {
+  return STATE_ERRORS.includes(err);
+}
+
 /**
  * The errors that the leader decides and logs as a txn, so that they have a position in the order.
  * With any other error, a request was refused before it was ordered.
  */
 const ORDERED_ERRORS: ReadonlySet<string> = new Set([
-  "NONODE",
-  "NODEEXISTS",
-  "BADVERSION",
-  "NOTEMPTY",
-  "NOCHILDRENFOREPHEMERALS",
+  ...STATE_ERRORS,
   "BADARGUMENTS",
   "RUNTIMEINCONSISTENCY",
   "NOAUTH",

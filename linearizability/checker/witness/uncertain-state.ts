@@ -21,6 +21,9 @@ export class UncertainState {
   /** Names without numbers that unanswered sequential creates may have used. */
   readonly #prefixes: Limits = new Map();
 
+  /** Limits for the existence of the nodes that unanswered deletes name. */
+  readonly #deletes: Limits = new Map();
+
   get isEmpty(): boolean {
     return this.#nodes.size === 0 && this.#prefixes.size === 0;
   }
@@ -32,6 +35,16 @@ export class UncertainState {
   ): void {
     lower(unnumbered ? this.#prefixes : this.#nodes, path, zxid);
     if (kind === "create" || kind === "delete") lower(this.#lists, parentOf(path), zxid);
+  }
+
+  /** Records that an unanswered request may have deleted this node after `zxid`. */
+  addDelete(path: string, zxid: number): void {
+    lower(this.#deletes, path, zxid);
+  }
+
+  /** Whether an unanswered request may have deleted the node by `zxid`. */
+  mayDelete(path: string, zxid: number): boolean {
+    return (this.#deletes.get(path) ?? Number.POSITIVE_INFINITY) < zxid;
   }
 
   /** Whether the node itself may have changed unnoticed by `zxid`. */

@@ -7,7 +7,7 @@
 import type { ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import { MODES } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
-import { Op, STAT_WIDTH, StatOffset } from "../../history/operations.ts";
+import { isSubtreeRead, Op, STAT_WIDTH, StatOffset } from "../../history/operations.ts";
 import { describeRequest, hex } from "../describe.ts";
 import type { Property, Violation } from "../violation.ts";
 import { type PathEvent, writesTo } from "./path-history.ts";
@@ -71,7 +71,7 @@ export function subjectOfWrite({ operations }: History, i: number, expected = ""
   return (subs[culprit] ?? subs[0])?.args.path ?? "";
 }
 
-/** Describes one of ClickHouse Keeper's reads with a wrong answer. */
+/** Describes a wrong answer to one of ClickHouse Keeper's reads, or to a read of a subtree. */
 export function blameKeeperRead(
   { operations }: History,
   timeline: Timeline,
@@ -83,7 +83,9 @@ export function blameKeeperRead(
   return {
     property: "C6 reads return only written values",
     rule: "5 reads",
-    anomaly: "wrong answer to a filtered list or a check",
+    anomaly: isSubtreeRead(operations.op[i]!)
+      ? "wrong answer about a subtree"
+      : "wrong answer to a filtered list or a check",
     summary:
       `p${operations.proc[i]} sent ${describeRequest(operations, i)} and got ${actual}. ` +
       `The answer has the zxid ${hex(zxid)}, at which ${expected} was expected.`,

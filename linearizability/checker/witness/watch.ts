@@ -23,6 +23,9 @@ export class Watch {
   /** The operation whose reply arrived although the event should have come before it; else -1. */
   overdueBy = -1;
 
+  /** Whether it is being set again on a new connection, and the server has not confirmed that. */
+  isCatchingUp = false;
+
   readonly #changes: readonly WatchedChange[];
 
   /** Index of the next change that it must report. */
@@ -85,10 +88,11 @@ export class Watch {
 
   /**
    * Returns the zxid of the change that the event reports to this watch; Infinity if it is not the
-   * next change that the watch must report. `catchingUp` says that the watch was just set again on
-   * a new connection, so that the event may report the node's current state instead.
+   * next change that the watch must report. While the watch is catching up, the event may report
+   * the node's current state instead.
    */
-  match(event: WatchEvent, catchingUp: boolean): number {
+  match(event: WatchEvent): number {
+    const catchingUp = this.isCatchingUp;
     if (!this.concerns(event)) return NEVER;
     if (catchingUp && event.zxid < 0 && !this.isPersistent) return this.#matchCurrentState(event);
 
@@ -111,16 +115,20 @@ export class Watch {
   /** Called for a new connection of a client that has seen everything up to `relativeZxid`. */
   setAgain(relativeZxid: number): void {
     this.#next = this.#firstAfter(relativeZxid);
+    this.isCatchingUp = true;
   }
 
   /**
-   * Called for the first reply on a new connection, at `zxid`: earlier changes need not be reported
-   * any more.
+   * Called for the reply that confirms the watch on a new connection, at `zxid`. Some earlier
+   * changes need not be reported any more.
    */
-  caughtUp(zxid: number): void {
+  caughtUp(zxid: number, { knowsAllChanges }: { readonly knowsAllChanges: boolean }): void {
+    this.isCatchingUp = false;
+
     // If the node of an `exist` watch was created and deleted again, timing decides whether that is
     // reported.
-    if (this.isPersistent || (this.kind === "exist" && this.#isDeletedBy(zxid))) {
+    const mayBeGone = !knowsAllChanges || this.#isDeletedBy(zxid);
+    if (this.isPersistent || (this.kind === "exist" && mayBeGone)) {
       this.#next = this.#firstAfter(zxid);
     }
   }

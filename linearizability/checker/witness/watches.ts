@@ -10,32 +10,42 @@
  * `i` is the index of an operation in the history.
  */
 
+import { range } from "d3-array";
 import type { Connection, WatchEvent } from "../../history/format.ts";
 import type { History, WithLine } from "../../history/history.ts";
 import { Op, Outcome } from "../../history/operations.ts";
 import { describeOp, hex } from "../describe.ts";
 import type { Findings, Property } from "../violation.ts";
+import type { Logins } from "./logins.ts";
 import { lowerBound } from "./merged-log.ts";
 import type { Timeline } from "./timeline.ts";
 import { Watch, type WatchKind } from "./watch.ts";
-import type { WatchedChanges } from "./watched-changes.ts";
+import type { WatchedChange, WatchedChanges } from "./watched-changes.ts";
 
 /** This many events per client are remembered to recognize duplicates. */
 const MAX_RECENT_EVENTS = 64;
+
+/** Its changes are not recorded, and neither are the reads that watch it. */
+const CONFIG_PATH = "/zookeeper/config";
+
+const NEVER = Number.POSITIVE_INFINITY;
 
 /** Checks the watch events of all clients against the `changes` that the replay has collected. */
 export function checkWatches(
   history: History,
   timeline: Timeline,
   changes: WatchedChanges,
+  logins: Logins,
   findings: Findings,
 ): void {
-  new WatchCheck(history, timeline, changes, findings).run();
+  new WatchCheck(history, timeline, changes, logins, findings).run();
 }
 
 /** One client with its current connection. */
 class Client {
   session = 0;
+
+  /** 0 if it is unknown. */
   conn = 0;
 
   /** By kind and path. */
@@ -44,10 +54,25 @@ class Client {
   /** Roots of recursive watches that cannot be judged: any event below them may belong to them. */
   readonly unjudged = new Set<string>();
 
+  /** Paths on which it may have other watches that cannot be judged. */
+  readonly unjudgedPaths = new Set<string>();
+
+  /** Whether it may have watches on any path that the history does not show. */
+  hasUnknownWatches = false;
+
+  /** Whether a new connection has only the watches that its setWatches requests name. */
+  namesItsWatches = false;
+
+  /** Whether the history says when its connections begin and end. */
+  hasConnectionLines = false;
+
+  /** Events that served several watches while these were set again. Each watch may get its own. */
+  readonly mayRepeat = new Set<string>();
+
   /** Watches whose event has not arrived although it is overdue. */
   readonly overdue: Watch[] = [];
 
-  /** Whether watches were set again on this connection and no reply has arrived yet. */
+  /** Whether all its watches were set again on this connection and no reply has arrived yet. */
   catchingUp = false;
 
   /** The largest zxid in a reply. */
@@ -67,25 +92,32 @@ class WatchCheck {
   readonly #history: History;
   readonly #timeline: Timeline;
   readonly #changes: WatchedChanges;
+  readonly #logins: Logins;
   readonly #findings: Findings;
   readonly #clients = new Map<number, Client>();
 
-  constructor(history: History, timeline: Timeline, changes: WatchedChanges, findings: Findings) {
+  constructor(
+    history: History,
+    timeline: Timeline,
+    changes: WatchedChanges,
+    logins: Logins,
+    findings: Findings,
+  ) {
     this.#history = history;
     this.#timeline = timeline;
     this.#changes = changes;
+    this.#logins = logins;
     this.#findings = findings;
   }
 
   run(): void {
     const { operations, events, connections } = this.#history;
 
-    // By line: the operation that was answered there, or -1.
+    // By line: the operation that has ended there, or the setWatches that has begun there; else -1.
     const ops = new Int32Array(this.#history.lines).fill(-1);
-    for (let i = 0; i < operations.count; i++) {
-      if (operations.completeLine[i]! >= 0 && operations.outcome[i] !== Outcome.info) {
-        ops[operations.completeLine[i]!] = i;
-      }
+    for (const i of range(operations.count)) {
+      if (operations.completeLine[i]! >= 0) ops[operations.completeLine[i]!] = i;
+      if (operations.op[i] === Op.setWatches) ops[operations.invokeLine[i]!] = i;
     }
 
     const clientLines = [...events, ...connections].sort((a, b) => a.line - b.line);
@@ -93,7 +125,7 @@ class WatchCheck {
     for (let line = 0; line < ops.length; line++) {
       const i = ops[line]!;
       if (i >= 0) {
-        this.#onReply(i, line);
+        this.#onOperation(i, line);
       } else if (clientLines[at]?.line === line) {
         const clientLine = clientLines[at++]!;
         if (clientLine.kind === "event") {
@@ -112,6 +144,7 @@ class WatchCheck {
     let client = this.#clients.get(proc);
     if (client === undefined) {
       client = new Client();
+      client.hasUnknownWatches = this.#history.beginning !== "whole";
       this.#clients.set(proc, client);
     }
 
@@ -125,6 +158,8 @@ class WatchCheck {
       client.lastEventZxid = 0;
       client.catchingUp = false;
       client.nextDue = Number.POSITIVE_INFINITY;
+    } else if (client.conn === 0) {
+      client.conn = conn;
     } else if (conn > client.conn) {
       this.#reconnected(client, conn, client.lastZxid);
     }
@@ -138,16 +173,22 @@ class WatchCheck {
     if (state === "connecting" || index === 0) return;
 
     const known = this.#clients.get(proc);
-    if (
-      (state === "connected" || state === "readOnly") &&
-      known?.session === index &&
-      conn > known.conn
-    ) {
+    const isConnected = state === "connected" || state === "readOnly";
+    if (isConnected && known?.session === index && (conn === 0 || conn > known.conn)) {
       this.#reconnected(known, conn, Math.max(known.lastZxid, lastZxidSeen ?? 0));
       return;
     }
 
     const client = this.#client(proc, index, conn);
+    client.hasConnectionLines = true;
+    if (state === "resuming") {
+      this.#connectionOver(client);
+      client.namesItsWatches = true;
+      client.catchingUp = false;
+      client.lastEventZxid = 0;
+      client.watches.clear();
+    }
+
     if (
       state === "disconnected" ||
       state === "expired" ||
@@ -171,13 +212,65 @@ class WatchCheck {
   #reconnected(client: Client, conn: number, relativeZxid: number): void {
     this.#connectionOver(client);
     client.conn = conn;
-    client.catchingUp = client.watches.size > 0;
     client.lastEventZxid = 0;
+    if (client.namesItsWatches) return;
+
+    client.catchingUp = client.watches.size > 0;
     client.nextDue = Number.NEGATIVE_INFINITY;
     for (const watch of client.watches.values()) watch.setAgain(relativeZxid);
   }
 
-  // ---- replies
+  /** A client that names its watches has sent a setWatches. */
+  #restore(client: Client, i: number): void {
+    const { relativeZxid, watches } = this.#history.operations.extra[i]!.restored!;
+    if (relativeZxid === undefined || watches === undefined) {
+      client.hasUnknownWatches = true;
+      return;
+    }
+
+    for (const [kind, paths] of Object.entries(watches) as [WatchKind, readonly string[]][]) {
+      for (const path of paths) {
+        // The server compares such a watch with the tree, and may fire it for an older change.
+        if (client.watches.has(`${kind} ${path}`) || this.#isStale(kind, path, relativeZxid)) {
+          this.#leaveOut(client, kind, path);
+        } else {
+          this.#setWatch(client, i, kind, path, relativeZxid)?.setAgain(relativeZxid);
+        }
+      }
+    }
+  }
+
+  /** Whether a watch of this kind cannot have been waiting at this zxid. */
+  #isStale(kind: WatchKind, path: string, zxid: number): boolean {
+    if (kind.startsWith("persistent") || this.#changes.hidden !== null) return false;
+
+    const isOwn = (change: WatchedChange) =>
+      change.zxid <= zxid && change.kind !== "childrenChanged";
+    const last = this.#changes.of(path).findLast(isOwn);
+    const exists = last === undefined ? path === "/" : last.kind !== "deleted";
+    return exists === (kind === "exist");
+  }
+
+  // ---- requests and replies
+
+  #onOperation(i: number, line: number): void {
+    const { outcome, invokeLine, proc, session, conn, err } = this.#history.operations;
+    const isRequest = line === invokeLine[i];
+    if (!isRequest && outcome[i] !== Outcome.info) {
+      this.#onReply(i, line);
+      return;
+    }
+
+    const client = this.#clients.get(proc[i]!);
+    if (client === undefined || client.session !== session[i]) return;
+    if (isRequest && client.namesItsWatches) this.#restore(client, i);
+
+    // Where nothing else tells of a new connection, a setWatches or a lost connection does.
+    const showsReconnection = isRequest ? !client.catchingUp : err[i] === "CONNECTIONLOSS";
+    if (showsReconnection && conn[i] === 0 && !client.hasConnectionLines) {
+      this.#reconnected(client, 0, client.lastZxid);
+    }
+  }
 
   #onReply(i: number, line: number): void {
     const { operations } = this.#history;
@@ -187,10 +280,10 @@ class WatchCheck {
 
     // An answer on an earlier connection that was recorded late provides no information about this
     // one.
-    if (operations.conn[i]! < client.conn) return;
+    if (isEarlier(operations.conn[i]!, client)) return;
 
     if (zxid < client.lastEventZxid) this.#reportOlderReply(i, client, line);
-    if (client.catchingUp) {
+    if (client.catchingUp || operations.op[i] === Op.setWatches) {
       this.#caughtUp(client, zxid, i);
     } else if (zxid >= client.nextDue) {
       this.#checkDue(client, zxid, i);
@@ -204,21 +297,24 @@ class WatchCheck {
   #register(client: Client, i: number, zxid: number): void {
     const { operations } = this.#history;
     const ok = operations.outcome[i] === Outcome.ok;
+    const setWatch = (kind: WatchKind): void => {
+      if (operations.watch[i] !== 1 && operations.op[i] !== Op.addWatch) return;
+      this.#setWatch(client, i, kind, operations.path[i]!, zxid);
+    };
 
     switch (operations.op[i]!) {
       case Op.getData:
-        if (ok) this.#setWatch(client, i, "data", zxid);
+        if (ok) setWatch("data");
         return;
       case Op.exists:
-        if (ok || operations.err[i] === "NONODE") {
-          this.#setWatch(client, i, ok ? "data" : "exist", zxid);
-        }
+        if (ok || operations.err[i] === "NONODE") setWatch(ok ? "data" : "exist");
         return;
       case Op.getChildren:
-        if (ok) this.#setWatch(client, i, "child", zxid);
+      case Op.filteredList:
+        if (ok) setWatch("child");
         return;
       case Op.addWatch:
-        if (ok) this.#setWatch(client, i, operations.extra[i]!.watches as WatchKind, zxid);
+        if (ok) setWatch(operations.extra[i]!.watches as WatchKind);
         return;
       case Op.removeWatches:
         if (ok) this.#remove(client, i);
@@ -231,33 +327,71 @@ class WatchCheck {
     }
   }
 
-  #setWatch(client: Client, i: number, kind: WatchKind, zxid: number): void {
-    const { operations } = this.#history;
-    if (operations.watch[i] !== 1 && operations.op[i] !== Op.addWatch) return;
-    const path = operations.path[i]!;
+  /** Returns the new watch; undefined if there is one already, or if it cannot be judged. */
+  #setWatch(
+    client: Client,
+    i: number,
+    kind: WatchKind,
+    path: string,
+    zxid: number,
+  ): Watch | undefined {
     const key = `${kind} ${path}`;
+    const isRecursive = kind === "persistentRecursive";
 
-    // A second registration has no effect: there is one event for both.
-    if (client.watches.has(key)) return;
-    if (!this.#changes.isCertain(path, kind === "persistentRecursive")) {
-      if (kind === "persistentRecursive") client.unjudged.add(path === "/" ? "/" : `${path}/`);
-      return;
+    // A second registration has no effect: there is one event for both. But if a setWatches is
+    // still on its way, each may get an event of its own.
+    const known = client.watches.get(key);
+    if (known?.isCatchingUp) this.#leaveOut(client, kind, path);
+    if (known !== undefined) return undefined;
+
+    // left-out.ts counts these.
+    if (!this.#changes.isCertain(path, isRecursive)) {
+      if (isRecursive) client.unjudged.add(belowOf(path));
+      return undefined;
     }
 
-    const changes =
-      kind === "persistentRecursive" ? this.#changes.below(path) : this.#changes.of(path);
+    // A client gets no event about a znode that it may not read.
+    const changes = isRecursive ? this.#changes.below(path) : this.#changes.of(path);
+    const mayReadAll = this.#changes
+      .aclsOf(changes)
+      .every((acl) => (acl === undefined ? !this.#logins.exist : this.#logins.mayRead(i, acl)));
+    if (!mayReadAll || path === CONFIG_PATH) {
+      this.#leaveOut(client, kind, path);
+      return undefined;
+    }
+
     const watch = new Watch(kind, path, i, changes, zxid);
     client.watches.set(key, watch);
     client.nextDue = Math.min(client.nextDue, watch.due);
+    return watch;
+  }
+
+  /** Stops judging a watch: it may get any event, or none. */
+  #leaveOut(client: Client, kind: WatchKind, path: string): void {
+    client.watches.delete(`${kind} ${path}`);
+    this.#findings.leaveOut("watch");
+
+    if (kind === "persistentRecursive") {
+      client.unjudged.add(belowOf(path));
+    } else {
+      client.unjudgedPaths.add(path);
+    }
   }
 
   #remove(client: Client, i: number): void {
     const { operations } = this.#history;
     const type = operations.extra[i]!.watches;
-    for (const [key, watch] of client.watches) {
-      if (watch.path !== operations.path[i]) continue;
-      const table = watch.kind === "child" ? "children" : "data";
-      if (type === "any" || type === table) client.watches.delete(key);
+
+    for (const [key, { path, kind, isPersistent }] of client.watches) {
+      if (path !== operations.path[i]) continue;
+
+      const table = kind === "child" ? "children" : "data";
+      if (type === "any" || type === (isPersistent ? kind : table)) {
+        client.watches.delete(key);
+      } else if (isPersistent && (type === "data" || type === "children")) {
+        // Before 3.9, these types remove a part of a persistent watch too.
+        this.#leaveOut(client, kind, path);
+      }
     }
   }
 
@@ -265,6 +399,8 @@ class WatchCheck {
   #checkDue(client: Client, zxid: number, i: number): void {
     client.nextDue = Number.POSITIVE_INFINITY;
     for (const [key, watch] of client.watches) {
+      if (watch.isCatchingUp) continue;
+
       if (watch.due <= zxid) {
         watch.overdueBy = i;
         client.overdue.push(watch.asOverdue());
@@ -279,12 +415,21 @@ class WatchCheck {
   }
 
   /**
-   * Handles the first reply of a new connection. The watches were set again before it, at a zxid up
-   * to this one.
+   * Handles the reply to a setWatches, or the first reply of a new connection. The watches were set
+   * again before it, at a zxid up to this one.
    */
   #caughtUp(client: Client, zxid: number, i: number): void {
+    const knowsAllChanges = this.#changes.hidden === null;
+    const wasRefused = this.#history.operations.outcome[i] === Outcome.fail;
+
+    for (const watch of client.watches.values()) {
+      if (!watch.isCatchingUp || (client.namesItsWatches && watch.op !== i)) continue;
+
+      watch.caughtUp(zxid, { knowsAllChanges });
+      if (client.namesItsWatches && wasRefused) this.#leaveOut(client, watch.kind, watch.path);
+    }
+
     client.catchingUp = false;
-    for (const watch of client.watches.values()) watch.caughtUp(zxid);
     this.#checkDue(client, zxid, i);
   }
 
@@ -293,42 +438,58 @@ class WatchCheck {
   #onEvent(event: WithLine<WatchEvent>): void {
     const index = this.#history.operations.sessions.index(event.session);
     const client = this.#client(event.proc, index, event.conn);
-    if (event.conn < client.conn) return;
+    if (isEarlier(event.conn, client) || event.path === CONFIG_PATH) return;
 
     if (!this.#changes.isCertain(event.path, false) || this.#matchOverdue(client, event)) return;
 
     // One event can serve several watches. It reports the earliest change that any of them awaits.
-    let matched = Number.POSITIVE_INFINITY;
-    for (const watch of client.watches.values()) {
-      matched = Math.min(matched, watch.match(event, client.catchingUp));
-    }
-    if (matched === Number.POSITIVE_INFINITY) {
-      if ([...client.unjudged].some((below) => `${event.path}/`.startsWith(below))) return;
-      this.#reportUnexpected(client, event);
+    const watches = [...client.watches.values()].filter((watch) => watch.concerns(event));
+    const matched = Math.min(NEVER, ...watches.map((watch) => watch.match(event)));
+
+    // Any watch may be served by an event whose cause is not known.
+    const hasKnownCause = this.#hasKnownCause(client, event);
+    const served = watches.filter(
+      (watch) => !hasKnownCause || (matched < NEVER && watch.match(event) === matched),
+    );
+    if (served.length === 0) {
+      if (hasUnjudgedCause(client, event)) return;
+
+      if (client.hasUnknownWatches) {
+        this.#findings.leaveOut("event");
+      } else {
+        this.#reportUnexpected(client, event);
+      }
       return;
     }
 
-    for (const [key, watch] of client.watches) {
-      if (watch.match(event, client.catchingUp) !== matched) continue;
-      if (watch.isPersistent) {
+    const isCatchingUp = served.some((watch) => watch.isCatchingUp);
+    if (isCatchingUp && served.length > 1) client.mayRepeat.add(`${event.type} ${event.path}`);
+
+    for (const watch of served) {
+      if (!watch.isPersistent) {
+        client.watches.delete(`${watch.kind} ${watch.path}`);
+      } else if (watch.match(event) < NEVER) {
         watch.advance();
-      } else {
-        client.watches.delete(key);
       }
     }
 
-    this.#checkOrder(client, event, matched);
+    if (hasKnownCause) this.#checkOrder(client, event, matched, { isCatchingUp });
     client.recent.push(event);
     if (client.recent.length > MAX_RECENT_EVENTS) client.recent.shift();
+  }
+
+  /** Whether the event must stem from a recorded change, and from a watch that is judged. */
+  #hasKnownCause(client: Client, { zxid, path }: WatchEvent): boolean {
+    const { hidden } = this.#changes;
+    if (zxid >= 0) return !hidden?.has(zxid);
+    return hidden === null && !client.hasUnknownWatches && !client.unjudgedPaths.has(path);
   }
 
   /**
    * Reports an event that arrives after a reply that reflects its change. Returns whether it did.
    */
   #matchOverdue(client: Client, event: WithLine<WatchEvent>): boolean {
-    const at = client.overdue.findIndex(
-      (watch) => watch.match(event, false) !== Number.POSITIVE_INFINITY,
-    );
+    const at = client.overdue.findIndex((watch) => watch.match(event) < NEVER);
     if (at < 0) return false;
 
     const [watch] = client.overdue.splice(at, 1);
@@ -349,8 +510,13 @@ class WatchCheck {
   }
 
   /** Events must come in the order of their changes, and not before the change was requested. */
-  #checkOrder(client: Client, event: WithLine<WatchEvent>, zxid: number): void {
-    if (!client.catchingUp && zxid < client.lastEventZxid) {
+  #checkOrder(
+    client: Client,
+    event: WithLine<WatchEvent>,
+    zxid: number,
+    { isCatchingUp }: { readonly isCatchingUp: boolean },
+  ): void {
+    if (!isCatchingUp && zxid < client.lastEventZxid) {
       this.#report("W2 events in order", "events out of order", event.line, zxid, event.path, {
         ops: this.#causeOf(zxid),
         summary:
@@ -478,6 +644,25 @@ class WatchCheck {
   #describe(i: number): string {
     return describeOp(this.#history.operations, i);
   }
+}
+
+/** Whether a line is about a connection that its client has left. */
+function isEarlier(conn: number, client: Client): boolean {
+  return conn > 0 && conn < client.conn;
+}
+
+/** Whether a watch that is not judged can explain this event. */
+function hasUnjudgedCause(client: Client, { type, path }: WatchEvent): boolean {
+  return (
+    client.unjudgedPaths.has(path) ||
+    [...client.unjudged].some((below) => `${path}/`.startsWith(below)) ||
+    client.mayRepeat.delete(`${type} ${path}`)
+  );
+}
+
+/** The text with which all paths below this one begin. */
+function belowOf(path: string): string {
+  return path === "/" ? "/" : `${path}/`;
 }
 
 function describeEvent({ proc, type, path }: WatchEvent): string {

@@ -11,17 +11,25 @@
 import type { RunManifest } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
 import { isRead } from "../../history/operations.ts";
-import { type Doubt, Findings, type Violation } from "../violation.ts";
+import { type Doubt, Findings, type LeftOut, type Violation } from "../violation.ts";
 import { resolveWithoutLogs } from "./black-box.ts";
 import { checkDigests } from "./digests.ts";
+import { HiddenTxns } from "./hidden-txns.ts";
 import { checkInvariants } from "./invariants.ts";
+import { Logins } from "./logins.ts";
 import { lowerBound, type MergedLog, mergeLogs } from "./merged-log.ts";
 import { checkOverdueSessions } from "./overdue-sessions.ts";
+import { replayPartially } from "./partial-replay.ts";
 import { checkRealTime, checkSync } from "./real-time.ts";
-import { replay } from "./replay.ts";
+import { type ReplaySettings, replay } from "./replay.ts";
 import { resolveByLog } from "./resolve.ts";
 import type { ServerLog } from "./server-log.ts";
-import { checkBrokenConnections, checkLastZxidSeen, checkSessionOrder } from "./session-order.ts";
+import {
+  checkBrokenConnections,
+  checkLastZxidSeen,
+  checkServersBehind,
+  checkSessionOrder,
+} from "./session-order.ts";
 import { checkSessions } from "./sessions.ts";
 import { Fate, type Timeline } from "./timeline.ts";
 import { WatchedChanges } from "./watched-changes.ts";
@@ -45,6 +53,12 @@ export interface WitnessOptions {
 
   /** The znode below which the run has stayed, if the ensemble has other users too. */
   readonly root?: RunManifest["root"];
+
+  /**
+   * Whether the history is not the whole story: znodes may have existed before it, and may have
+   * changed without a recorded request. It is then judged without logs, by partial-replay.ts.
+   */
+  readonly isPartial?: boolean;
 }
 
 const DEFAULT_JUTE_MAX_BUFFER = 0xfffff;
@@ -56,6 +70,12 @@ export interface WitnessVerdict {
   readonly counts: ReadonlyMap<string, number>;
 
   readonly doubts: readonly Doubt[];
+
+  /** How often each kind of thing could not be judged. */
+  readonly leftOut: ReadonlyMap<LeftOut, number>;
+
+  /** Whether only the partial replay has judged the answers. */
+  readonly isPartial: boolean;
 
   /** The order that was found, which the report shows. */
   readonly timeline: Timeline;
@@ -71,12 +91,9 @@ export function checkByWitness(history: History, options: WitnessOptions): Witne
     root,
     tickTimeMs,
     localSessions = false,
+    isPartial = false,
     juteMaxBuffer = DEFAULT_JUTE_MAX_BUFFER,
   } = options;
-
-  // Logins are not recorded, so only ACLs for world:anyone are judged.
-  const caller =
-    logs === null || options.access === undefined ? undefined : { ...options.access, ids: [] };
   const findings = new Findings();
 
   // Rules 1 to 3: the logs agree with each other, and each write finds its place in the order.
@@ -84,37 +101,103 @@ export function checkByWitness(history: History, options: WitnessOptions): Witne
     logs === null ? null : mergeLogs(logs, answeredIn(history), findings, root !== undefined);
   const timeline =
     log === null
-      ? resolveWithoutLogs(history, findings, localSessions)
+      ? resolveWithoutLogs(history, findings, { localSessions, isPartial })
       : resolveByLog(history, log, findings, localSessions);
   const observers = sortedByZxid(history, timeline, (op) => timeline.fate[op] === Fate.observed);
   const reads = observers.filter((i) => isRead(history.operations.op[i]!));
-  const changes = new WatchedChanges(history, timeline);
 
   // Rules 6 to 8: that order respects real time, syncs, and each client's own order.
   checkRealTime(history, timeline, observers, findings);
   checkSync(history, timeline, findings);
   checkSessionOrder(history, timeline, findings);
   checkLastZxidSeen(history, findings);
+  if (!findings.counts.has("zxid goes back")) checkServersBehind(history, findings);
   checkBrokenConnections(history, findings);
 
-  // Rules 4, 5 and 9: answers match the reference tree. Watches can be judged only if the replay
-  // has seen all changes.
-  const settings = { juteMaxBuffer, localSessions, caller, root };
-  const hasReplayedAll = replay(history, timeline, reads, changes, findings, settings);
-  if (hasReplayedAll) checkWatches(history, timeline, changes, findings);
+  // Rules 4, 5 and 9: answers and events match the tree.
+  const logins = new Logins(history.operations);
+  const evidence = { history, timeline, reads, logins, findings };
+  const access = logs === null ? undefined : options.access;
+  const doubts = isPartial
+    ? checkPartialHistory(evidence)
+    : checkWholeHistory(evidence, { juteMaxBuffer, localSessions, access, logins, root });
 
   // Rules 10 and 11: sessions, and the invariants of the specification.
   checkSessions(history, timeline, log, { tickTimeMs, localSessions }, findings);
-  checkOverdueSessions(history, timeline, localSessions, findings);
+  if (isPartial) {
+    doubts.push(...doubtsAboutSessions(history, timeline));
+  } else {
+    checkOverdueSessions(history, timeline, localSessions, findings);
+  }
   checkInvariants(history, timeline, findings);
 
   // The log of a shared ensemble need not start with an empty tree, so its digests are not checked.
   checkDigests(history, root === undefined ? log : null, findings);
 
-  const doubts = (log?.gaps ?? []).map(
-    (summary): Doubt => ({ reason: "incomplete logs", summary }),
-  );
-  return { violations: findings.violations, counts: findings.counts, doubts, timeline, log };
+  for (const summary of log?.gaps ?? []) doubts.push({ reason: "incomplete logs", summary });
+
+  const { violations, counts, leftOut } = findings;
+  return { violations, counts, doubts, leftOut, isPartial, timeline, log };
+}
+
+/** What the rules of answers and events work on. `reads` are sorted by their zxid. */
+interface Evidence {
+  readonly history: History;
+  readonly timeline: Timeline;
+  readonly reads: Int32Array;
+  readonly logins: Logins;
+  readonly findings: Findings;
+}
+
+/** Replays a history that begins with an empty tree, and has all requests to its znodes. */
+function checkWholeHistory(evidence: Evidence, settings: ReplaySettings): Doubt[] {
+  const { history, timeline, reads, logins, findings } = evidence;
+  const changes = new WatchedChanges(history, timeline, null);
+
+  // Watches can be judged only if the replay has seen all changes.
+  const hasReplayedAll = replay(history, timeline, reads, changes, findings, settings);
+  if (hasReplayedAll) checkWatches(history, timeline, changes, logins, findings);
+
+  // Without logs, the replay cannot predict the answers about uncertain znodes. They can still
+  // contradict each other.
+  if (!timeline.uncertain.isEmpty && findings.total === 0) {
+    const hidden = new HiddenTxns(history.operations, timeline);
+    const found = new Findings();
+    replayPartially({ ...evidence, hidden, findings: found, changed: () => {} });
+    for (const violation of found.violations) findings.add(violation);
+  }
+  return [];
+}
+
+function checkPartialHistory(evidence: Evidence): Doubt[] {
+  const { history, timeline, logins, findings } = evidence;
+  const hidden = new HiddenTxns(history.operations, timeline);
+  const changes = new WatchedChanges(history, timeline, hidden);
+
+  const changed = changes.record.bind(changes);
+  const { vanished, writes, reads } = replayPartially({ ...evidence, hidden, changed });
+  checkWatches(history, timeline, changes, logins, findings);
+  findings.leaveOut("write of Keeper", writes);
+  findings.leaveOut("subtree read", reads);
+
+  if (vanished.length === 0) return [];
+  const others = vanished.length > 1 ? ` ${vanished.length - 1} more znodes are gone too.` : "";
+  const summary =
+    `${vanished[0]}${others} Either a client that was not recorded has deleted that, or the ` +
+    "servers have lost a write.";
+  return [{ reason: "not judged", summary, concerns: ["C5 durability"] }];
+}
+
+/** A session that outlives its recorded client may have gone on where it was not recorded. */
+function doubtsAboutSessions(history: History, timeline: Timeline): Doubt[] {
+  const found = new Findings();
+  checkOverdueSessions(history, timeline, false, found);
+
+  return found.violations.slice(0, 1).map(({ summary, property }) => ({
+    reason: "not judged",
+    summary: `${summary} Either the client has reached a server unrecorded, or that is a fault.`,
+    concerns: [property],
+  }));
 }
 
 /**

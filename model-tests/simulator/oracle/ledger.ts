@@ -8,7 +8,7 @@
  */
 
 import { listsOwned } from "../../../linearizability/checker/witness/lists.ts";
-import { writeOf } from "../../../linearizability/checker/witness/requests.ts";
+import { textOf, writeOf } from "../../../linearizability/checker/witness/requests.ts";
 import { type Caller, may, storedAcl } from "../../../spec/models/permissions.ts";
 import { QUOTAS, ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import { counterOf, type Zxid } from "../../../spec/vocabulary.ts";
@@ -297,7 +297,7 @@ export class Ledger {
       verdict.require("TxnHasRequest", false, proposes);
     }
 
-    return applied(tree, writeOf(txn)!, { session: sessionId, zxid, time });
+    return applied(tree, writeOf(txn, textOf)!, { session: sessionId, zxid, time });
   }
 
   /**
@@ -498,7 +498,7 @@ export class Ledger {
     }
     const hasAskedVoters = votersIn(String(body.data)).sort().join() === voters.sort().join();
     return {
-      ...applied(tree, writeOf(txn)!, { session, zxid, time }, { data: body.data }),
+      ...applied(tree, writeOf(txn, textOf)!, { session, zxid, time }, { data: body.data }),
       body: hasAskedVoters ? {} : { voters },
     };
   }

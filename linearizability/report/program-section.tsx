@@ -1,0 +1,40 @@
+/** The section of a report's page that tells a program's author what the program went through. */
+
+import { Section, Table } from "../../harness/pages/document.tsx";
+import { describeExperience, type Experience } from "../checker/experience.ts";
+import { formatCount, formatTime } from "./numbers.ts";
+
+/** The page lists at most this many incidents, and at most this much of a request. */
+const MAX_INCIDENTS = 100;
+const MAX_DETAIL_LENGTH = 120;
+
+export function ProgramSection({ experience }: { experience: Experience }) {
+  const { incidents } = experience;
+  const rows = incidents
+    .slice(0, MAX_INCIDENTS)
+    .map(({ t, kind, session, detail, fate, faults }) => {
+      const short =
+        detail.length > MAX_DETAIL_LENGTH ? `${detail.slice(0, MAX_DETAIL_LENGTH)}…` : detail;
+      const what = fate === undefined ? short : `${short}: it ${fate}`;
+      return { cells: [formatTime(t), kind, session, what, faults.join(", ") || "–"] };
+    });
+
+  return (
+    <Section
+      title="What the program went through"
+      note={
+        "None of this is a violation: a correct ensemble can put each of these cases to a " +
+        "client. The verdict judges the servers' answers. Only the program's own checks can tell " +
+        "whether it has dealt with them rightly."
+      }
+    >
+      <Table head={["", ""]} rows={describeExperience(experience).map((cells) => ({ cells }))} />
+      {rows.length > 0 && (
+        <Table head={["at", "incident", "session", "details", "during the fault"]} rows={rows} />
+      )}
+      {incidents.length > rows.length && (
+        <p>… and {formatCount(incidents.length - rows.length)} more (report.json).</p>
+      )}
+    </Section>
+  );
+}
