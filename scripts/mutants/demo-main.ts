@@ -6,6 +6,7 @@ import { mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { execaNode } from "execa";
 import { inCheckout } from "../../harness/checkout.ts";
+import { argsOf, quoted } from "../../harness/processes/shell.ts";
 import { MANIFEST_FILE, RunManifest } from "../../linearizability/history/format.ts";
 import { openRun, runsUnder } from "../../linearizability/history/run-folder.ts";
 import { commandLine, runTool, UsageError } from "../../src/cli/command-line.ts";
@@ -33,12 +34,13 @@ const command = commandLine(
 )
   .argument("[bug]", "the bug to plant; see the list below", "ignored-version")
   .option("--out <dir>", "directory for the run and its report", "runs/demo")
+  .option("--run <command>", "your own program as the load, as in npm run faults")
   .addHelpText("after", () => {
     const rows = BUGS.map(({ name, how = "" }) => [name, how]);
     return `\nBugs:\n${formatTable(rows, { indent: 2 }).join("\n")}`;
   });
 
-await runTool(command, async (name, { out }) => {
+await runTool(command, async (name, { out, run: program }) => {
   const bug = BUGS.find((mutant) => mutant.name === name);
   if (bug === undefined) throw new UsageError(`There is no bug "${name}"; --help lists them.`);
 
@@ -46,7 +48,7 @@ await runTool(command, async (name, { out }) => {
   process.once("SIGINT", () => process.exit(INTERRUPTED));
 
   console.log(`The planted bug, in a copy of ${bug.file}: ${bug.how}\n`);
-  const run = await record(bug, out);
+  const run = await record(bug, out, program);
 
   console.log("\nThe checker knows nothing of the bug. It now judges what the clients saw.\n");
   const options = { stdio: "inherit", reject: false } as const;
@@ -58,14 +60,22 @@ await runTool(command, async (name, { out }) => {
 });
 
 /** Records a run of servers with the bug, and returns its folder. */
-async function record(bug: SourceMutant, out: string): Promise<string> {
+async function record(
+  bug: SourceMutant,
+  out: string,
+  program: string | undefined,
+): Promise<string> {
   mkdirSync(out, { recursive: true });
   const staging = mkdtempSync(join(out, "recording-"));
   process.once("exit", () => rmSync(staging, { recursive: true, force: true }));
 
   // The run's own exit code does not say what the history shows.
   const copy = new CheckoutCopy();
-  const args = [...faultRunOf(bug), `--out=${staging}`];
+  const withProgram = [
+    ...faultRunOf(bug).filter((arg) => !/^--(workload|load)=/.test(arg)),
+    `--run=${program}`,
+  ];
+  const args = [...(program === undefined ? faultRunOf(bug) : withProgram), `--out=${staging}`];
   await copy.with(bug, async () => {
     const options = { stderr: "inherit", reject: false } as const;
     for await (const line of execaNode(join(copy.directory, FAULTS), args, options)) {
@@ -85,7 +95,7 @@ async function record(bug: SourceMutant, out: string): Promise<string> {
   writeJsonFile(RunManifest, join(recorded, MANIFEST_FILE), {
     ...openRun(recorded).manifest,
     system: `Zoetrope with the planted bug ${bug.name}`,
-    command: `npm run demo:violation -- ${bug.name}`,
+    command: `npm run demo:violation -- ${quoted(bug.name, ...argsOf({ run: program }))}`,
   });
   renameSync(recorded, folder);
   return folder;

@@ -1,0 +1,137 @@
+/** Unchanged programs as the load of a fault run, as docs/check-your-program.md describes it. */
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { execaNode } from "execa";
+import { afterAll, describe, expect, test } from "vitest";
+import { inCheckout } from "../../harness/checkout.ts";
+import { startEnsemble } from "../../harness/processes/ensemble.ts";
+import {
+  clickHouseHome,
+  curatorClassPath,
+  javaCompiler,
+  kazooPython,
+  unless,
+} from "../../harness/processes/installed.ts";
+import { freePorts } from "../../harness/processes/ports.ts";
+import { quoted } from "../../harness/processes/shell.ts";
+import { inSession } from "../../harness/processes/survey.ts";
+import { checkHistory } from "../../linearizability/checker/check-history.ts";
+import { checkRun } from "../../linearizability/checker/check-run.ts";
+import { assertRobustVerdict } from "../../linearizability/checker/self-test/incomplete-records.ts";
+import { OPS } from "../../linearizability/history/operations.ts";
+import { newestRuns, openRun } from "../../linearizability/history/run-folder.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "zoetrope-programs-"));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+const OPTIONS = { cwd: folder, env: { INIT_CWD: folder }, all: true, reject: false } as const;
+const tool = (main: string, ...args: string[]) =>
+  execaNode(inCheckout(`build/${main}`), args, OPTIONS);
+const faults = (out: string, ...args: string[]) =>
+  tool("linearizability/faults/main.js", `--out=${out}`, ...args);
+const check = (out: string) => tool("linearizability/main.js", `--under=${out}`);
+
+const runIn = (out: string) => openRun(newestRuns(join(folder, out))[0]!);
+const source = (name: string) => quoted(join(import.meta.dirname, "programs", name));
+
+/** All three programs at once, since each run takes half a minute. */
+const programs = (home: string) =>
+  [
+    `${kazooPython} ${source("kazoo_recipes.py")}`,
+    `java -XX:TieredStopAtLevel=1 -cp '${curatorClassPath}' ${source("CuratorRecipes.java")}`,
+    `PYTHONPATH=${quoted(`${clickHouseHome}`)} python3 ${source("clickhouse_tables.py")} ${home}`,
+    "wait",
+  ].join(" & ");
+
+const isInstalled =
+  kazooPython !== null && curatorClassPath !== null && javaCompiler && clickHouseHome !== null;
+
+describe.skipIf(!isInstalled)(
+  `kazoo, Curator and ClickHouse${unless(isInstalled, "one of them")}`,
+  { timeout: 300_000 },
+  () => {
+    test("get only legal answers under faults, with the servers' logs and without", async () => {
+      const schedule = ["--nemesis=kill-leader,partition-clients", "--fault-seconds=3"];
+      const { all } = await faults("sound", `--run=${programs("a")}`, "--seconds=23", ...schedule);
+      for (const name of ["kazoo", "Curator", "ClickHouse"]) {
+        expect(all).toContain(`program: ${name} is at work`);
+      }
+
+      const run = runIn("sound");
+      const { verdict, violations, doubts, history, experience } = checkRun(run, { traces: false });
+      expect({ verdict, violations, doubts }).toEqual({
+        verdict: "valid",
+        violations: [],
+        doubts: [],
+      });
+      expect(experience!.incidents.map(({ kind }) => kind)).toContain("disconnection");
+
+      const { count, op } = history.operations;
+      const sent = new Set([...op.subarray(0, count)].map((code) => OPS[code]));
+      const wanted = ["multi", "keeperMulti", "addWatch", "auth", "getAllChildrenNumber"];
+      expect([...sent]).toEqual(expect.arrayContaining(wanted));
+      expect(readFileSync(run.historyFile, "utf8")).not.toContain("correct-horse-battery");
+
+      const shared = checkHistory(history, { ...run.manifest, logs: null, isShared: true });
+      expect([...shared.violations, ...shared.doubts]).toEqual([]);
+    });
+
+    test("show a planted bug, which no missing field can hide unmentioned", async () => {
+      const args = ["swapped-replies", "--out=planted", `--run=${programs("b")}`];
+      const { stdout } = await tool("scripts/mutants/demo-main.js", ...args);
+      expect(stdout).toContain("verdict: violation of");
+
+      const run = runIn("planted");
+      const lines = readFileSync(run.historyFile, "utf8").trimEnd().split("\n");
+      const options = { ...run.manifest, logs: null, budgets: [100], diagnoses: false };
+      assertRobustVerdict(
+        lines.map((line) => JSON.parse(line) as object),
+        (history) => checkHistory(history, options),
+        { numRuns: 3 },
+      );
+    });
+  },
+);
+
+test("a proxy by itself records in a tree that is not empty, until Ctrl-C", async () => {
+  await using ensemble = await startEnsemble({ servers: 1 });
+  await inSession(ensemble.addresses, async (zk) => {
+    await zk.create("/app");
+    await zk.create("/app/config", "old");
+  });
+
+  const [port] = await freePorts(1);
+  const proxy = faults("alone", `--connect=${ensemble.addresses}/app`, `--listen=${port}`);
+  for await (const line of proxy) {
+    const address = /connect string: (.*)/.exec(line)?.[1];
+    if (address === undefined) continue;
+
+    await inSession(address, async (zk) => {
+      await zk.setData("/config", "new", 0);
+      await inSession(ensemble.addresses, (other) => other.setData("/app/config", "unrecorded"));
+      expect(String((await zk.getData("/config")).data)).toBe("unrecorded");
+    });
+    proxy.kill("SIGINT");
+  }
+
+  expect((await proxy).exitCode).toBe(0);
+  expect((await check("alone")).all).toMatch(/verdict: valid.*changes that other clients may have/);
+}, 60_000);
+
+test("the program's exit code is shown, and is no part of the verdict", async () => {
+  const cli = `${quoted(inCheckout("bin/zoetrope"))} cli -server $ZOOKEEPER_CONNECT create /a`;
+  expect((await faults("exit", `--run=${cli}; exit 7`, "--servers=1")).exitCode).toBe(0);
+
+  const { all, exitCode } = await check("exit");
+  expect(all).toMatch(/ended with +exit code 7/);
+  expect(exitCode).toBe(0);
+}, 60_000);
+
+test("a program that never connects gets the verdict unknown, and advice", async () => {
+  await faults("idle", "--run=true", "--servers=1");
+
+  const { all, exitCode } = await check("idle");
+  expect(all).toContain("It must take its connect string from $ZOOKEEPER_CONNECT");
+  expect(exitCode).toBe(2);
+}, 60_000);
