@@ -14,7 +14,7 @@ import { isFailedMulti } from "./witness/requests.ts";
 import { txnTimeUs } from "./witness/sessions.ts";
 import { Fate, type Timeline } from "./witness/timeline.ts";
 
-export interface Incident {
+interface Incident {
   readonly kind: "disconnection" | "expired session" | "write with an unknown outcome";
 
   /** In µs since the start of the run. */

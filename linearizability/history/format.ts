@@ -241,7 +241,6 @@ const SetDataArgs = S.Struct({ path, data, version });
 
 /** `watch`: a watch is set if the reply is a success, or NONODE for `exists`. */
 const ReadArgs = S.Struct({ path, watch: optional(S.Boolean) });
-export type ReadArgs = typeof ReadArgs.Type;
 
 const Nothing: S.Schema<Readonly<Record<string, never>>> = S.Struct({});
 

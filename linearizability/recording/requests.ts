@@ -449,7 +449,7 @@ function nameOfError(code: number): string {
 }
 
 /** The name under which a table of constants has this number. */
-export function nameIn<Name extends string>(
+function nameIn<Name extends string>(
   table: Readonly<Record<Name, number>>,
   code: number,
 ): Name | undefined {

@@ -78,7 +78,8 @@ describe.skipIf(!isInstalled)(
     });
 
     test("show a planted bug, which no missing field can hide unmentioned", async () => {
-      const args = ["swapped-replies", "--out=planted", `--run=${programs("b")}`];
+      const briefly = `timeout 12 sh -c ${quoted(programs("b"))}`;
+      const args = ["swapped-replies", "--out=planted", `--run=${briefly}`];
       const { stdout } = await tool("scripts/mutants/demo-main.js", ...args);
       expect(stdout).toContain("verdict: violation of");
 

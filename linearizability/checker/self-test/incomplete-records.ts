@@ -14,9 +14,29 @@ type Fields = Record<string, unknown>;
 
 /** The fields, at any depth, without which the reader still accepts at least some lines. */
 const ERASABLE = [
-  ...["t", "proc", "session", "conn", "server", "xid", "zxid", "startedAt", "complete"],
-  ...["timeoutMs", "lastZxidSeen", "res", "stat", "results", "czxid", "version", "ephemeralOwner"],
-  ...["watch", "mode", "acl", "watches", "relativeZxid", "childStats"],
+  "t",
+  "proc",
+  "session",
+  "conn",
+  "server",
+  "xid",
+  "zxid",
+  "startedAt",
+  "complete",
+  "timeoutMs",
+  "lastZxidSeen",
+  "res",
+  "stat",
+  "results",
+  "czxid",
+  "version",
+  "ephemeralOwner",
+  "watch",
+  "mode",
+  "acl",
+  "watches",
+  "relativeZxid",
+  "childStats",
 ];
 
 const KINDS = ["header", "invoke", "ok", "fail", "info", "event", "conn", "fault", "server"];
