@@ -12,6 +12,7 @@
  * Both first assume that the history is the whole story. If that leads to a violation, and the
  * history shows that it is not the whole story, it is judged again with fewer assumptions.
  */
+import { parentOf } from "../../spec/models/znode-tree.ts";
 import type { History } from "../history/history.ts";
 import { isOutOfBand, Op, Outcome } from "../history/operations.ts";
 import { diagnose, undiagnosed } from "./diagnosis/diagnose.ts";
@@ -37,9 +38,6 @@ export interface CheckOptions extends WitnessOptions {
 
   /** Whether other clients may have changed the recorded clients' znodes, before and meanwhile. */
   readonly isShared?: boolean | undefined;
-
-  /** Whether the load is somebody's program. */
-  readonly hasProgram?: boolean | undefined;
 
   /** Maximum number of states per partition in each round of the search. */
   readonly budgets?: readonly number[];
@@ -80,49 +78,73 @@ export interface Verdict {
 
 /** Judges a history. Whether enough happened in it to prove anything is checked in `figures.ts`. */
 export function checkHistory(history: History, options: CheckOptions): Verdict {
-  const { omissions } = history;
-  const beginsLate = history.beginning === "cut off";
+  const { fields, guessedField, guessedArguments } = history.omissions;
   const withoutLogs = { ...options, logs: null };
-  if (options.isShared && options.only !== "search") return judgePartial(history, withoutLogs);
+  if (options.isShared && options.only !== "search")
+    return judgeAmongStrangers(history, withoutLogs);
 
-  // A violation that is not reported needs no diagnosis.
-  const lacksLogFields = [...omissions.fields].some((field) => FIELDS_FOR_LOGS.has(field));
-  const isInDoubt = beginsLate || omissions.guessed !== null;
-  const first = judge(history, isInDoubt ? { ...options, diagnoses: false } : options);
+  // Such a history gets a second round, so a violation of the first one needs no diagnosis.
+  const isIncomplete =
+    guessedField !== null || guessedArguments.size > 0 || history.beginning === "cut off";
+  const first = judge(history, isIncomplete ? { ...options, diagnoses: false } : options);
   const [suspected] = first.violations;
   if (suspected === undefined) return first;
 
-  if (omissions.guessed !== null) {
+  // If it is not even certain who has sent what, no second round can help.
+  if (guessedField !== null) {
     const unjudged = { ...first, violations: [], witness: null, search: null };
-    const cause = `some lines leave out the field ${omissions.guessed}`;
-    return withDoubt(unjudged, suspected, cause, "Record that field in every line.");
+    return withDoubt(unjudged, suspected, ...aboutField(guessedField));
   }
 
-  if (beginsLate) {
+  if (guessedArguments.size > 0) {
+    const second = judgeAllBut(new Set(guessedArguments.keys()), history, withoutLogs);
+    return withDoubt(second, suspected, ...aboutField([...guessedArguments.values()][0]!));
+  }
+
+  if (history.beginning === "cut off") {
     const cause = "its beginning is missing";
     const advice = "Record it from the start, and number its requests from 1.";
-    return withDoubt(judgePartial(history, withoutLogs), suspected, cause, advice);
+    return withDoubt(judgeAmongStrangers(history, withoutLogs), suspected, cause, advice);
   }
 
   if (options.logs !== null) {
-    if (!lacksLogFields) return first;
-    const cause = "some lines lack the fields that tie their requests to the servers' logs";
-    const advice = `Record ${[...FIELDS_FOR_LOGS].join(", ")} in every line.`;
-    return withDoubt(checkHistory(history, withoutLogs), suspected, cause, advice);
+    const lacking = FIELDS_FOR_LOGS.find((field) => fields.has(field));
+    if (lacking === undefined) return first;
+    return withDoubt(checkHistory(history, withoutLogs), suspected, ...aboutField(lacking));
   }
 
   const earlier = options.beginsEmpty ? new Set<string>() : earlierZnodes(history);
   if (!mayExplain(history, earlier, first.violations)) return first;
-  return judge(history, { ...options, isPartial: true }, earlier);
+  return judge(history, { ...options, lacks: "its past" }, earlier);
+}
+
+function aboutField(field: string): [cause: string, advice: string] {
+  return [`some lines leave out the field ${field}`, "Record that field in every line."];
+}
+
+/** Judges a history without the answers about some znodes and their parents. */
+function judgeAllBut(paths: ReadonlySet<string>, history: History, options: CheckOptions): Verdict {
+  const verdict =
+    history.beginning === "cut off"
+      ? judgeAmongStrangers(history, options)
+      : judge(
+          history,
+          { ...options, lacks: "writes" },
+          new Set([...paths, ...earlierZnodes(history)]),
+        );
+
+  const concerned = new Set([...paths].flatMap((path) => [path, parentOf(path)]));
+  const violations = verdict.violations.filter(({ path = "" }) => !concerned.has(path));
+  return { ...verdict, violations };
 }
 
 /** Without these fields, a request cannot be told from the others among the txns of a log. */
-const FIELDS_FOR_LOGS = new Set(["session", "xid", "conn"]);
+const FIELDS_FOR_LOGS = ["session", "xid", "conn"];
 
 /** Judges a history in which any znode may have changed unrecorded. No search can do that. */
-function judgePartial(history: History, options: CheckOptions): Verdict {
+function judgeAmongStrangers(history: History, options: CheckOptions): Verdict {
   const only = options.only === "search" ? "search" : "witness";
-  return judge(history, { ...options, only, isPartial: true }, null);
+  return judge(history, { ...options, only, lacks: "writes" }, null);
 }
 
 /** Says that a violation was found only under an assumption, unless another one is certain. */
@@ -150,18 +172,17 @@ function judge(
 ): Verdict {
   const { logs, budgets = BUDGETS, progress = () => {} } = options;
 
-  // With logs, the witness decides every case. The search is then only a second opinion, which can
-  // take minutes unless the load was written to suit it.
-  const isDecidedByLogs = options.hasProgram && logs !== null;
-  const asked = options.only ?? (isDecidedByLogs ? "witness" : undefined);
+  // The search can take hours, unless the load was written to suit it.
+  const asked = options.only ?? (options.hasProgram ? "witness" : undefined);
   const only = hasZxids(history) ? asked : "search";
 
   // Without logs, the witness takes the effects of writes from their answers. Those of Keeper's
   // writes do not say whether anything has changed.
-  const isPartial = options.isPartial || (logs === null && history.operations.countOfKeeper() > 0);
+  const hidesEffects = logs === null && history.operations.countOfKeeper() > 0;
+  const lacks = hidesEffects ? "writes" : options.lacks;
 
   const startedAt = performance.now();
-  const witness = only === "search" ? null : checkByWitness(history, { ...options, isPartial });
+  const witness = only === "search" ? null : checkByWitness(history, { ...options, lacks });
   const witnessDoneAt = performance.now();
   if (witness !== null) {
     progress(`the witness is done after ${((witnessDoneAt - startedAt) / 1000).toFixed(1)} s`);

@@ -72,7 +72,9 @@ export function checkRecorded(
   startedMs = performance.now(),
 ): Judgement {
   const { box = manifest.box, traces: withTraces = true, progress = () => {} } = options;
+  const program = folder === null ? undefined : programOf(folder);
   let broken = findMissingEvidence(history, box === "white" ? folder : null, manifest);
+  if (program?.problem) broken ??= { reason: "not recorded", summary: program.problem };
 
   // If the record is incomplete, the rest is judged only by the clients' view, which the missing
   // part could not refute.
@@ -131,7 +133,6 @@ export function checkRecorded(
   const checkersDisagree =
     doubts.some(({ reason }) => reason === "disagreement") && outsideHistory.length === 0;
 
-  const program = folder === null ? undefined : programOf(folder);
   const timeline = checked.witness?.timeline ?? null;
 
   return {
@@ -188,7 +189,7 @@ function findMissingEvidence(
   const undecoded = history.connections.find(({ state }) => state === "undecodable");
   if (undecoded !== undefined) {
     const { line, proc, detail = "" } = undecoded;
-    const summary = `The record of p${proc} lacks a connection from line ${line + 1} on. ${detail}`;
+    const summary = `After line ${line + 1}, what p${proc} sent and got is not recorded. ${detail}`;
     return { reason: "not decoded", summary };
   }
 

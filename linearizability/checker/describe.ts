@@ -155,7 +155,7 @@ export function quote(data: string | null): string {
   if (data === null) return "null";
   return data.length <= MAX_DATA_LENGTH
     ? JSON.stringify(data)
-    : `${JSON.stringify(data.slice(0, MAX_DATA_LENGTH))}… (${sizeOfValue(data)})`;
+    : `${JSON.stringify(data.slice(0, MAX_DATA_LENGTH))}… (${sizeOfValue(data)} bytes)`;
 }
 
 /** `1 write`, `1,234 writes`. */

@@ -47,7 +47,12 @@ export function earlierZnodes({ operations }: History): Set<string> {
     if (PROTECTED.has(path)) return false;
 
     const { czxid, createdAt, deleteSentAt } = all.get(path) ?? new Evidence();
-    if (czxid !== undefined && firstZxid < NEVER) return czxid >= firstZxid;
+    if (czxid !== undefined && firstZxid < NEVER) {
+      if (czxid < firstZxid) return false;
+
+      // After a delete, the Stat may be that of a second znode with this path.
+      if (deleteSentAt === NEVER) return true;
+    }
     return createdAt < deleteSentAt || isNew(parentOf(path));
   };
 

@@ -15,7 +15,7 @@ import { txnTimeUs } from "./witness/sessions.ts";
 import { Fate, type Timeline } from "./witness/timeline.ts";
 
 interface Incident {
-  readonly kind: "disconnection" | "expired session" | "write with an unknown outcome";
+  readonly kind: "disconnection" | "expired session" | "unanswered write";
 
   /** In µs since the start of the run. */
   readonly t: number;
@@ -31,7 +31,7 @@ interface Incident {
   readonly fate?: "took effect" | "took no effect" | "may have taken effect";
 }
 
-export interface Experience extends Omit<Program, "procs"> {
+export interface Experience extends Pick<Program, "command" | "ending"> {
   readonly sessions: number;
   readonly operations: number;
 
@@ -48,7 +48,7 @@ const AFTERMATH_US = 2_000_000;
 /** @param timeline the order that the witness has found; null if it has not run */
 export function experienceOf(
   history: History,
-  { procs, ...program }: Program,
+  { procs, command, ending }: Program,
   timeline: Timeline | null,
 ): Experience {
   const own = new Set(procs);
@@ -68,7 +68,8 @@ export function experienceOf(
   const granted = lines.filter(({ state }) => state === "connected" || state === "readOnly");
 
   return {
-    ...program,
+    command,
+    ending,
     sessions: new Set(granted.map(({ session }) => session)).size,
     operations: ops.length,
     faults: periods.filter(({ from }) => from < lastUs).length,
@@ -106,7 +107,8 @@ function expiries(
   untilUs: number,
 ): Found[] {
   const { sessions } = history.operations;
-  const own = new Set(lines.map(({ session }) => session));
+  const granted = lines.filter(({ state }) => state === "connected");
+  const own = new Set(granted.map(({ session }) => session));
   const found = new Map<string, Found>();
   const add = (session: string, t: number, detail: string): void => {
     found.set(session, { kind: "expired session", t, session, detail });
@@ -122,7 +124,8 @@ function expiries(
   }
 
   for (const { state, session, t, server } of lines) {
-    if (state === "expired") add(session, t, `server ${server} has told the program`);
+    if (state === "expired" && own.has(session))
+      add(session, t, `server ${server} has told the program`);
   }
   return [...found.values()];
 }
@@ -147,7 +150,7 @@ function unknownWrites(
   return ops
     .filter((i) => isWrite(op[i]!) && op[i] !== Op.closeSession && outcome[i] === Outcome.info)
     .map((i) => ({
-      kind: "write with an unknown outcome",
+      kind: "unanswered write",
       t: ended[i] || endedAt,
       session: sessions.text(sessions.ids[session[i]!]!),
       detail: describeRequest(operations, i),
@@ -160,7 +163,7 @@ export function describeExperience(experience: Experience): [label: string, text
   const { command, ending, sessions, operations, faults, incidents } = experience;
   const ofKind = (kind: Incident["kind"]) => incidents.filter((one) => one.kind === kind);
 
-  const writes = ofKind("write with an unknown outcome");
+  const writes = ofKind("unanswered write");
   const byFate = rollup(
     writes,
     ({ length }) => length,
@@ -175,7 +178,7 @@ export function describeExperience(experience: Experience): [label: string, text
     ["faults", faults > 0 ? String(faults) : "none began while the program was at work"],
     ["disconnections", String(ofKind("disconnection").length)],
     ["expired sessions", String(ofKind("expired session").length)],
-    ["unanswered writes", writes.length > 0 ? `${writes.length}: ${fates}` : "0"],
+    ["unanswered writes", fates || "0"],
   ];
   return rows.flatMap(([label, text]) => (text === null ? [] : [[label, text]]));
 }

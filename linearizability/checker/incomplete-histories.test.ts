@@ -81,6 +81,11 @@ describe("znodes that are older than the history", () => {
       call(1, "delete", { path: "/old" }, { zxid: at(7) }),
       call(1, "create", { path: "/old", data: "" }, { zxid: at(8) }),
     ],
+    "a delete, and the Stat of its successor": (at) => [
+      call(1, "delete", { path: "/old" }, { zxid: at(7) }),
+      call(1, "create", { path: "/old", data: "" }, { zxid: at(8) }),
+      call(1, "exists", { path: "/old" }, { zxid: at(8), res: { stat: { czxid: 8 } } }),
+    ],
     "a list with one": (at) => [
       call(1, "getChildren", { path: "/" }, { zxid: at(6), res: { children: ["zookeeper", "x"] } }),
     ],
@@ -119,7 +124,7 @@ describe("znodes that are older than the history", () => {
   test("their answers must still agree with each other", () => {
     const { violations } = judge(
       call(1, "setData", { path: "/old", data: "1", version: 6 }, { zxid: 7 }),
-      call(2, "setData", { path: "/old", data: "2", version: 6 }, { zxid: 8 }),
+      call(2, "setData", { path: "/old", data: "2", version: 6 }, { zxid: 20 }),
     );
     expect(violations.map(({ guarantee }) => guarantee)).toEqual(["linearizable writes"]);
   });
@@ -140,9 +145,49 @@ test("an event whose watch was cut off is no violation, and the verdict names it
     { kind: "event", proc: 2, type: "created", path: "/a" },
   ];
   expect(checkLinearizability(historyOf(steps)).verdict).toBe("violation");
-  expect(checkLinearizability(historyOf(steps, 40)).sentence).toMatch(
-    /^valid.*1 event whose watch/,
+  expect(checkLinearizability(historyOf(steps, 40)).sentence).toMatch(/^unknown.*1 event/);
+});
+
+test.each([
+  [undefined, "unknown"],
+  [false, "violation"],
+])("an event after a read with watch %s: %s", (watch, verdict) => {
+  const result = judge(
+    call(1, "create", { path: "/a", data: "" }, { zxid: 1 }),
+    call(2, "exists", { path: "/a", watch }, { zxid: 1 }),
+    call(1, "delete", { path: "/a" }, { zxid: 2 }),
+    { kind: "event", proc: 2, type: "deleted", path: "/a" },
   );
+  expect(result.verdict).toBe(verdict);
+});
+
+test.each([
+  [undefined, "unknown"],
+  ["persistent", "violation"],
+])("a node with the mode %s that ends with its session: %s", (mode, verdict) => {
+  const result = judge(
+    call(1, "create", { path: "/a", data: "", mode }),
+    call(1, "closeSession", {}),
+    call(2, "sync", {}),
+    call(2, "exists", { path: "/a" }, refused("NONODE")),
+  );
+  expect(result.verdict).toBe(verdict);
+});
+
+test("a guess about one znode hides no violation on another", () => {
+  const { verdict } = judge(
+    call(1, "create", { path: "/a", data: "" }),
+    call(1, "setData", { path: "/a", data: "1" }, refused("BADVERSION")),
+    call(1, "create", { path: "/b", data: "1" }),
+    call(1, "getData", { path: "/b" }, { res: { data: "2" } }),
+  );
+  expect(verdict).toBe("violation");
+});
+
+test("answers whose requests were cut off are skipped", () => {
+  const rest = historyOf([call(1, "create", { path: "/a", data: "" }, { zxid: 9 })], 8);
+  const lines = [{ kind: "ok", id: 6, zxid: 7 }, rest[0]!, { kind: "ok", id: 7 }, rest[1]!];
+  expect(checkLinearizability(lines).verdict).toBe("valid");
 });
 
 test("an answer that contradicts the default of an argument makes the verdict unknown", () => {

@@ -62,7 +62,7 @@ export function leftOutOf(
 ): { doubts: Doubt[]; caveats: Caveat[] } {
   const { doubts, caveats } = leftOutByAlgorithms(history, checks);
   return {
-    doubts,
+    doubts: [...doubts, ...eventsWithoutWatch(checks)],
     caveats: [
       ...caveats,
       ...leftOutByWitness(checks),
@@ -73,20 +73,16 @@ export function leftOutOf(
 }
 
 /** The words for what the witness has counted, and the properties that it concerns. */
-const WORDS: Readonly<Record<LeftOut, (count: number) => Caveat>> = {
+const WORDS: Readonly<Record<Exclude<LeftOut, "event">, (count: number) => Caveat>> = {
   refusal: (count) => ({
     concerns: ["C1 linearizable writes"],
-    leftOut: `${counted(count, "refusal")} by ACLs or quotas (logins or settings are unknown)`,
+    leftOut: `${counted(count, "refusal")} by ACLs, quotas or limits (logins or settings are unknown)`,
   }),
   watch: (count) => ({
     concerns: OF_WATCHES,
     leftOut:
       `${counted(count, "watch", "watches")} that may rightly get no event, for example ` +
       "because of an ACL",
-  }),
-  event: (count) => ({
-    concerns: OF_WATCHES,
-    leftOut: `${counted(count, "event")} whose watch may have been set before the first line`,
   }),
   "subtree read": (count) => ({
     concerns: ["C6 reads return only written values"],
@@ -99,9 +95,22 @@ const WORDS: Readonly<Record<LeftOut, (count: number) => Caveat>> = {
 };
 
 function leftOutByWitness({ witness, hasLogs }: Checks): Caveat[] {
-  // Without logs, `believedErrors` has named the refusals.
-  const counts = [...(witness?.leftOut ?? [])].filter(([what]) => hasLogs || what !== "refusal");
-  return counts.map(([what, count]) => WORDS[what](count));
+  return [...(witness?.leftOut ?? [])].flatMap(([what, count]) => {
+    // Without logs, `believedErrors` has named the refusals.
+    const isNamedElsewhere = what === "event" || (what === "refusal" && !hasLogs);
+    return isNamedElsewhere ? [] : WORDS[what](count);
+  });
+}
+
+/** An event without a recorded watch is a violation, unless the record has missed the watch. */
+function eventsWithoutWatch({ witness }: Checks): Doubt[] {
+  const count = witness?.leftOut.get("event") ?? 0;
+  if (count === 0) return [];
+
+  const summary =
+    `No recorded watch explains ${counted(count, "event")}, but the history may lack that watch. ` +
+    "Record watch as true or false in each read, and number the requests from 1.";
+  return [{ reason: "not judged", summary, concerns: OF_WATCHES }];
 }
 
 /** The requests that no rule speaks of, counted by their names. */
@@ -129,7 +138,7 @@ function omittedFields({ omissions }: History, { hasLogs }: Checks): Caveat[] {
 /** What follows from a tree that was not empty, or that other clients may have changed. */
 function unknownPast({ witness, earlier }: Checks): { doubts: Doubt[]; caveats: Caveat[] } {
   if (earlier === null) {
-    const leftOut = "changes that other clients may have made between two recorded answers";
+    const leftOut = "what other clients may have changed";
     return { doubts: [], caveats: [{ concerns: OF_SEARCH, leftOut }] };
   }
   if (earlier.size === 0) return { doubts: [], caveats: [] };

@@ -100,6 +100,7 @@ export interface Doubt {
     | "lines missing"
     | "files missing"
     | "not decoded"
+    | "not recorded"
     | "too little happened"
     | "incomplete logs"
     | "search too long"
@@ -128,9 +129,14 @@ export interface Caveat {
  * whatever else the record shows.
  */
 export function isRecordBroken({ reason }: Doubt): boolean {
-  return ["run failed", "cut off", "lines missing", "files missing", "not decoded"].includes(
-    reason,
-  );
+  return [
+    "run failed",
+    "cut off",
+    "lines missing",
+    "files missing",
+    "not decoded",
+    "not recorded",
+  ].includes(reason);
 }
 
 /** What the witness may meet and be unable to judge. left-out.ts has the words for each. */

@@ -182,7 +182,9 @@ function describeResult({ findings, mishaps, program }: RunResult, directory: st
     describeFigures(figures),
     ...(program?.ending ? [`The program has ended with ${program.ending}.`] : []),
     ...findings.map((finding) => `FOUND: ${finding}`),
-    ...doubts.map((doubt) => `The run cannot show that all is well: ${doubt}`),
+    ...(program?.problem ? [program.problem] : doubts).map(
+      (doubt) => `The run cannot show that all is well: ${doubt}`,
+    ),
   ];
 }
 

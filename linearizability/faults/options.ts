@@ -133,8 +133,8 @@ export const command = commandLine(
   .addOption(
     new Option(
       "--connect <string>",
-      "the ensemble's connect string. The run writes only below one new znode, and removes " +
-        "that znode at the end. It injects faults only if you give --nemesis",
+      "the ensemble's connect string. The workloads write only below one new znode, which is " +
+        "removed at the end. The run injects faults only if you give --nemesis",
     ).conflicts([...Object.keys(SYSTEM_OPTIONS), "tier", "servers"]),
   )
   .option("--stop <command>", "shell command that stops a server, preferably with SIGKILL")

@@ -87,13 +87,12 @@ export class ProgramLoad implements Workload, Disposable {
   /** For the summary of the run. */
   get summary(): Program {
     const { command } = this.#options.plan;
-    return { command, ending: this.#ending, procs: this.#recorder.procs };
+    return { command, ending: this.#ending, problem: this.#problem(), procs: this.#recorder.procs };
   }
 
-  /** Sentences about why the record cannot show what the program does. */
-  get mishaps(): string[] {
-    if (this.#recorder.hasRefusedTls) return [TLS_REFUSAL];
-    if (this.#recorder.sessions > 0) return [];
+  #problem(): string | null {
+    if (this.#recorder.hasRefusedTls) return TLS_REFUSAL;
+    if (this.#recorder.sessions > 0) return null;
 
     const { command } = this.#options.plan;
     const advice =
@@ -101,7 +100,7 @@ export class ProgramLoad implements Workload, Disposable {
         ? `Give it the connect string ${this.#connectString}.`
         : `It must take its connect string from $${CONNECT_VARIABLE}. ` +
           `Its output is in ${OUTPUT_FILE}.`;
-    return [`The program has not opened a session through the proxies. ${advice}`];
+    return `The program has not opened a session through the proxies. ${advice}`;
   }
 
   get #connectString(): string {

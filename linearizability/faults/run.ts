@@ -217,7 +217,7 @@ export async function run(options: RunOptions): Promise<RunResult> {
   }
 
   if (cluster instanceof Cluster) findings.unshift(...cluster.crashes);
-  const mishaps = [...(given?.mishaps ?? []), ...(program?.mishaps ?? [])];
+  const mishaps = given?.mishaps ?? [];
   return { findings, mishaps, skipped, interrupted, program: program?.summary };
 }
 

@@ -156,6 +156,9 @@ const Program = S.Struct({
   /** How it has ended, as a part of a sentence: "exit code 0". null if that is not known. */
   ending: S.NullOr(S.String),
 
+  /** A sentence about why it could not be recorded; null if it could. */
+  problem: S.NullOr(S.String),
+
   /** The numbers of its clients in the history. */
   procs: S.Array(Count),
 });

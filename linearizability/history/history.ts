@@ -15,8 +15,11 @@ export interface Omissions {
   /** The names of the fields that at least one line leaves out. */
   readonly fields: ReadonlySet<string>;
 
-  /** One of them whose filled-in value may be wrong; null if all can be relied on. */
-  readonly guessed: string | null;
+  /** The name of a field whose filled-in value may be wrong anywhere; null if there is none. */
+  readonly guessedField: string | null;
+
+  /** By path: an argument whose default an answer about that znode has contradicted. */
+  readonly guessedArguments: ReadonlyMap<string, string>;
 }
 
 export interface History {

@@ -6,6 +6,7 @@
  * A value that is only a guess must never cause a violation. So this file also notes what was left
  * out, and whether anything speaks against its guesses.
  */
+import { parentOf } from "../../spec/models/znode-tree.ts";
 import type { Omissions } from "./history.ts";
 
 /** A line, or a part of one, that has not been validated yet. */
@@ -52,6 +53,10 @@ export class OmittedFields {
 
   readonly #fields = new Set<string>();
   #guessed: string | null = null;
+  readonly #guessedArguments = new Map<string, string>();
+
+  /** By parent and path: the session of the last create that has left out its mode. */
+  readonly #mayBeEphemeral = new Map<string, Map<string, CurrentSession | undefined>>();
 
   /** Whether the header says that the recorder writes every argument. */
   #isComplete = false;
@@ -101,7 +106,11 @@ export class OmittedFields {
     // A made-up number may stand for a client that other lines call by its real number.
     const mayBeAnother = this.#madeUpProcs > 0 ? this.#hasNamedProc : this.#hasSharedSession;
     const isProcGuessed = this.#fields.has("proc") && mayBeAnother;
-    return { fields: this.#fields, guessed: this.#guessed ?? (isProcGuessed ? "proc" : null) };
+    return {
+      fields: this.#fields,
+      guessedField: this.#guessed ?? (isProcGuessed ? "proc" : null),
+      guessedArguments: this.#guessedArguments,
+    };
   }
 
   /** Gives a field that is left out this value, and notes that. */
@@ -232,6 +241,9 @@ export class OmittedFields {
       this.#guessed ??= defaults[0] ?? null;
     }
 
+    if (WATCHING_READS.has(line["op"]) && isObject(line["args"]))
+      this.#expect(line["args"], "watch");
+
     this.#requests.set(line["id"], { line, defaults });
     if (line["op"] === "closeSession") this.#endSession(line);
   }
@@ -261,8 +273,39 @@ export class OmittedFields {
       this.#fillResult(line["res"], request);
     }
 
-    this.#guessed ??= defaults.find((name) => contradictsDefault(name, request, line)) ?? null;
+    const contradicted = defaults.find((name) => contradictsDefault(name, request, line));
+    for (const path of contradicted === undefined ? [] : pathsOf(request)) {
+      this.#guessedArguments.set(path, contradicted!);
+    }
+    this.#followUnknownModes(request, defaults, line);
+
     if (line["err"] === "SESSIONEXPIRED") this.#endSession(line);
+  }
+
+  /** A znode that is gone when its creator's session has ended may have been ephemeral. */
+  #followUnknownModes(request: Fields, defaults: readonly string[], end: Fields): void {
+    const { kind, err, res, proc } = end;
+    const named = pathsOf(request);
+    const isCreate = request["op"] === "create" || defaults.includes("mode");
+
+    const suspect = (path: string): void => {
+      const creator = this.#mayBeEphemeral.get(parentOf(path))?.get(path);
+      if (creator?.hasEnded) this.#guessedArguments.set(path, "mode");
+    };
+    if (err === "NONODE" || (isCreate && kind === "ok")) named.forEach(suspect);
+
+    if (isObject(res) && Array.isArray(res["children"])) {
+      const listed = new Set(res["children"]);
+      for (const path of this.#mayBeEphemeral.get(named[0]!)?.keys() ?? []) {
+        if (!listed.has(path.slice(path.lastIndexOf("/") + 1))) suspect(path);
+      }
+    }
+
+    if (!defaults.includes("mode") || kind === "fail") return;
+    for (const path of named) {
+      const siblings = this.#mayBeEphemeral.get(parentOf(path)) ?? new Map();
+      this.#mayBeEphemeral.set(parentOf(path), siblings.set(path, this.#sessions.get(proc)));
+    }
   }
 
   #fillResult(res: unknown, { op, args }: Fields): void {
@@ -296,6 +339,8 @@ const NO_REQUEST: OpenRequest = {
 
 /** The operations whose answers always have a Stat on the wire. */
 const OPS_WITH_STAT = new Set<unknown>(["getData", "exists", "setData", "getACL", "setACL"]);
+
+const WATCHING_READS = new Set<unknown>(["getData", "exists", "getChildren"]);
 
 const ARGUMENTS = new Set(["path", "data", "mode", "version", "acl", "ttlMs", "ops", "watch"]);
 
@@ -359,6 +404,14 @@ function contradictsDefault(name: string, { op, args }: Fields, { err, res }: Fi
   if (name !== "mode" || op !== "create" || !isObject(res)) return name === "ttlMs";
   const owner = isObject(res["stat"]) ? res["stat"]["ephemeralOwner"] : undefined;
   return res["path"] !== args["path"] || (owner ?? NO_SESSION) !== NO_SESSION;
+}
+
+/** The path of a request, or those of its ops. */
+function pathsOf({ args }: Fields): string[] {
+  if (!isObject(args)) return [];
+  return Array.isArray(args["ops"])
+    ? args["ops"].filter(isObject).flatMap(pathsOf)
+    : [String(args["path"])];
 }
 
 /** The name of a field that a result must have for its request; null if it has all. */

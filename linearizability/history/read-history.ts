@@ -92,6 +92,11 @@ class HistoryReader {
   /** After a line that is no JSON, a request or a completion may be missing. */
   #hasLostLine = false;
 
+  /** The id of the first request, and the lines before it that end requests. */
+  #firstId: unknown;
+  readonly #earlyCompletions: { readonly id: unknown; readonly problem: string }[] = [];
+  #hasLostBeginning = false;
+
   #lineNumber = 0;
   #latestUs = 0;
 
@@ -118,16 +123,46 @@ class HistoryReader {
   }
 
   finish(): History {
-    if (this.#problems.length > 0) throw new HistoryError(this.#problems);
+    const orphans = this.#earlyCompletions.filter(({ id }) => !this.#isBeforeFirst(id));
+    const problems = [...orphans.map(({ problem }) => problem), ...this.#problems];
+    if (problems.length > 0) throw new HistoryError(problems);
+
     const history = this.#builder.finish();
     const { hasTimes, omissions } = this.#omitted;
 
     // Times that were filled in cannot be compared with those of the servers' clocks.
     const startedAt = omissions.fields.has("t") ? 0 : history.startedAt;
-    return { ...history, hasTimes, omissions, startedAt };
+    const beginning = this.#hasLostBeginning ? "cut off" : history.beginning;
+    return { ...history, hasTimes, omissions, startedAt, beginning };
+  }
+
+  /** Whether a request with this id may have been cut off with the beginning of the file. */
+  #isBeforeFirst(id: unknown): boolean {
+    return typeof id === "number" && typeof this.#firstId === "number" && id < this.#firstId;
+  }
+
+  /** Whether the line ends a request that was cut off. Before the first request, it may do so. */
+  #endsMissingRequest(value: unknown): boolean {
+    const { kind, id } = (value ?? {}) as Record<string, unknown>;
+    if (kind === "invoke") this.#firstId ??= id;
+
+    const isCompletion = kind === "ok" || kind === "fail" || kind === "info";
+    if (!isCompletion || id === undefined || this.#open.has(id) || this.#hasLostLine) return false;
+    if (this.#firstId !== undefined) return this.#isBeforeFirst(id);
+
+    const problem = `no operation in progress has the id ${id}`;
+    const { message } = new FileFormatError(this.#file, this.#lineNumber, "id", problem);
+    this.#earlyCompletions.push({ id, problem: message });
+    return true;
   }
 
   #read(value: unknown): void {
+    if (this.#endsMissingRequest(value)) {
+      this.#hasLostBeginning = true;
+      this.#builder.skipBlankLine();
+      return;
+    }
+
     this.#omitted.fillIn(value);
     const line =
       this.#lineNumber === 1 && this.#needsHeader
@@ -321,7 +356,7 @@ class HistoryBuilder {
       digests: this.#digests,
       startedAt: this.#startedAt,
       hasTimes: true,
-      omissions: { fields: new Set(), guessed: null },
+      omissions: { fields: new Set(), guessedField: null, guessedArguments: new Map() },
       beginning: this.#beginning(),
       endedAt: this.#endedAt,
       lines: this.#lines,

@@ -34,9 +34,11 @@ export class TappedClient {
   /** The password of its session. It is only compared, and never written down. */
   password: Buffer | null = null;
 
-  /** How many connections it has begun, and how many of them have its session now. */
+  /** How many connections it has begun. */
   connections = 0;
-  established = 0;
+
+  /** How many of them are open, and have been granted its session. */
+  liveConnections = 0;
 
   /** The largest zxid in the answers that were recorded for it. */
   lastZxid = 0;
@@ -132,7 +134,7 @@ export class ConnectionTap implements Tap {
     });
   }
 
-  /** @param broken the invalid answer because of which the client has ended the connection */
+  /** @param broken describes an answer that breaks the protocol, and so ends the connection */
   ended(broken?: string): void {
     if (!this.#hasEnded) {
       this.#hasEnded = true;
@@ -143,7 +145,7 @@ export class ConnectionTap implements Tap {
       const state = this.#isSessionClosed ? "closed" : "disconnected";
       this.#recordState(state, broken === undefined ? {} : { broken });
     }
-    if (this.#hasSession) this.#client!.established--;
+    if (this.#hasSession) this.#client!.liveConnections--;
     this.#hasSession = false;
   }
 
@@ -163,7 +165,6 @@ export class ConnectionTap implements Tap {
       if (!(error instanceof JuteError)) throw error;
       this.#isIgnored = true;
 
-      // Without a handshake, the server gives no session, so nothing escapes the record.
       const detail = `A frame from the ${sender} cannot be decoded: ${error.message}.`;
       this.#recordState("undecodable", { detail });
     }
@@ -193,7 +194,7 @@ export class ConnectionTap implements Tap {
     }
 
     this.#hasSession = true;
-    client.established++;
+    client.liveConnections++;
     client.session = formatSessionId(reply.sessionId);
     client.password = reply.passwd && Buffer.from(reply.passwd);
     this.#options.granted?.(client);
@@ -259,7 +260,7 @@ export class ConnectionTap implements Tap {
   }
 
   #onEvent({ type: code, path }: RecordOf<typeof WatcherEvent>, zxid: number): void {
-    // ClickHouse Keeper also tells of the end of a session in this way.
+    // Only events about znodes are recorded. Keeper also sends some about the session.
     const type = EVENT_TYPES.find((name) => EventType[name] === code);
     if (type === undefined) return;
 
@@ -281,6 +282,7 @@ export class ConnectionTap implements Tap {
   }
 
   #recordState(state: Connection["state"], details: Partial<Connection> = {}): void {
+    // Without a valid handshake, the server gives no session, so there is nothing to record.
     if (this.#client === null) return;
 
     const { recorder } = this.#options;

@@ -69,7 +69,7 @@ export class ProgramRecorder {
   #resumingClient({ sessionId, lastZxidSeen }: Handshake): TappedClient {
     const session = formatSessionId(sessionId);
     const known = this.#clients.get(session);
-    if (known?.established === 0 && known.lastZxid <= lastZxidSeen) return known;
+    if (known?.liveConnections === 0 && known.lastZxid <= lastZxidSeen) return known;
 
     const client = this.#newClient();
     client.session = session;

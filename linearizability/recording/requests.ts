@@ -79,7 +79,12 @@ function decodeSingle(type: number, reader: JuteReader): Decoded {
 
   const decoded = decodeOther(type, reader);
   const { args } = decoded[0];
-  return "path" in args && !args.path?.startsWith("/") ? leftOut(INVALID) : decoded;
+  if (!("path" in args)) return decoded;
+
+  if (type === OpCode.getACL && NODES_OF_SERVERS.has(args.path)) {
+    return leftOut(`read of ${args.path}`);
+  }
+  return args.path.startsWith("/") ? decoded : leftOut(INVALID);
 }
 
 /** The name for a request that a history cannot express, such as one with a relative path. */
@@ -113,6 +118,7 @@ function decodeRead(read: KeeperRead): Decoded {
     },
   ];
   if (NODES_OF_SERVERS.has(read.path)) return skip(`read of ${read.path}`);
+  if (read.path === "/zookeeper" && "withData" in read) return skip("read of /zookeeper/config");
 
   const hasUnknownKind = "kind" in read && read.kind > ListKind.ephemeral;
   return hasUnknownKind || !read.path.startsWith("/") ? skip(INVALID) : [operation, readResult];
@@ -187,7 +193,11 @@ function decodeMultiRead(reader: JuteReader): Request {
 
 /** One of the ops that a multi can have, sent as a request of its own. */
 function decodeChange(change: MultiOp | KeeperChange): Decoded {
-  const part = partOf(change);
+  // Outside a multi, only the opcode makes a container. aiozk sets the flag for ordinary nodes.
+  const isOnlyFlagged =
+    (change.type === OpCode.create || change.type === OpCode.create2) &&
+    change.flags === CreateFlags.container;
+  const part = partOf(isOnlyFlagged ? { ...change, flags: CreateFlags.persistent } : change);
   const readResult = (reader: JuteReader) => readPartResult(change.type, reader);
 
   switch (part?.op) {
@@ -250,6 +260,9 @@ function readMultiAnswer(reader: JuteReader): Answer {
   return { kind: "fail", err: nameOfError(err), res: { results: errors.map(nameOfError) } };
 }
 
+/** A TTL must fit into 40 bits (EphemeralType.TTL). */
+const MAX_TTL_MS = 2 ** 40 - 1;
+
 /** The op as a history has it; undefined if a history cannot express it. */
 function partOf(change: MultiOp | KeeperChange): KeeperOperation | undefined {
   const { path } = change;
@@ -262,14 +275,18 @@ function partOf(change: MultiOp | KeeperChange): KeeperOperation | undefined {
     case OpCode.createTTL:
     case KeeperOpCode.createIfNotExists: {
       const mode = nameIn(CreateFlags, change.flags);
-      const ttlMs = "ttl" in change ? change.ttl : undefined;
-      if (mode === undefined || mode.endsWith("TTL") !== (ttlMs !== undefined && ttlMs > 0)) {
-        return undefined;
-      }
+      const ttl = "ttl" in change ? { ttlMs: change.ttl } : null;
+
+      // Servers differ in what they do if the opcode and the flags do not agree.
+      const fitsOpcode =
+        mode?.endsWith("TTL") === (ttl !== null) &&
+        (change.type !== OpCode.createContainer || mode === "container");
+      if (mode === undefined || !fitsOpcode) return undefined;
+      if (ttl !== null && !(ttl.ttlMs > 0 && ttl.ttlMs <= MAX_TTL_MS)) return undefined;
 
       const op = change.type === KeeperOpCode.createIfNotExists ? "createIfNotExists" : "create";
-      const args = { path, data: recordedValue(change.data), mode, acl: recordedAcl(change.acl) };
-      return { op, args: mode.endsWith("TTL") ? { ...args, ttlMs: ttlMs! } : args };
+      const data = recordedValue(change.data);
+      return { op, args: { path, data, mode, acl: recordedAcl(change.acl), ...ttl } };
     }
 
     case OpCode.setData:

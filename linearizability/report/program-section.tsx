@@ -5,7 +5,7 @@ import { describeExperience, type Experience } from "../checker/experience.ts";
 import { formatCount, formatTime } from "./numbers.ts";
 
 /** The page lists at most this many incidents, and at most this much of a request. */
-const MAX_INCIDENTS = 100;
+const MAX_INCIDENTS = 200;
 const MAX_DETAIL_LENGTH = 120;
 
 export function ProgramSection({ experience }: { experience: Experience }) {
@@ -15,22 +15,33 @@ export function ProgramSection({ experience }: { experience: Experience }) {
     .map(({ t, kind, session, detail, fate, faults }) => {
       const short =
         detail.length > MAX_DETAIL_LENGTH ? `${detail.slice(0, MAX_DETAIL_LENGTH)}…` : detail;
-      const what = fate === undefined ? short : `${short}: it ${fate}`;
-      return { cells: [formatTime(t), kind, session, what, faults.join(", ") || "–"] };
+      const what = fate === undefined ? short : `${short}. The checker has found that it ${fate}.`;
+      return {
+        cells: [
+          formatTime(t).replace(" ", "\u00a0"),
+          kind,
+          session,
+          what,
+          faults.join(", ") || "–",
+        ],
+      };
     });
 
   return (
     <Section
       title="What the program went through"
       note={
-        "None of this is a violation: a correct ensemble can put each of these cases to a " +
-        "client. The verdict judges the servers' answers. Only the program's own checks can tell " +
-        "whether it has dealt with them rightly."
+        "None of this is a violation: a correct ensemble can do all of it to a client. The " +
+        "verdict judges the servers' answers. Only the program's own checks can tell whether it " +
+        "has coped."
       }
     >
       <Table head={["", ""]} rows={describeExperience(experience).map((cells) => ({ cells }))} />
       {rows.length > 0 && (
-        <Table head={["at", "incident", "session", "details", "during the fault"]} rows={rows} />
+        <details>
+          <summary>Each incident, with its time and its fault</summary>
+          <Table head={["at", "incident", "session", "details", "during the fault"]} rows={rows} />
+        </details>
       )}
       {incidents.length > rows.length && (
         <p>… and {formatCount(incidents.length - rows.length)} more (report.json).</p>

@@ -117,7 +117,7 @@ test("a proxy by itself records in a tree that is not empty, until Ctrl-C", asyn
   }
 
   expect((await proxy).exitCode).toBe(0);
-  expect((await check("alone")).all).toMatch(/verdict: valid.*changes that other clients may have/);
+  expect((await check("alone")).all).toMatch(/verdict: valid.*what other clients may have changed/);
 }, 60_000);
 
 test("the program's exit code is shown, and is no part of the verdict", async () => {

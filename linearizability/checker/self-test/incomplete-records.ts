@@ -98,10 +98,7 @@ function damaged(lines: readonly Fields[], { seed, fields, kinds, share, cut }: 
   const random = new Random(seed);
   const [header, ...rest] = lines.filter(({ kind }) => kind !== "end");
   const late = rest.slice(Math.floor(rest.length * cut));
-
-  // The reader would refuse an answer whose request was cut off.
-  const requested = new Set(late.filter(({ kind }) => kind === "invoke").map(({ id }) => id));
-  const kept = [header!, ...late.filter(({ id }) => id === undefined || requested.has(id))];
+  const kept = [header!, ...late];
 
   // Without this mark, a missing argument has its documented default, and so is another request.
   const hasArgument = fields.some((field) => ["version", "watch", "mode", "acl"].includes(field));

@@ -52,20 +52,23 @@ export class Aspect {
   changedAt = 0;
   changeShown = NEVER_SEEN;
 
-  constructor(stamp: Aspect["stamp"]) {
+  readonly node: KnownZnode;
+
+  constructor(node: KnownZnode, stamp: Aspect["stamp"]) {
+    this.node = node;
     this.stamp = stamp;
   }
 }
 
 export class KnownZnode {
   /** exists, czxid, ctime and ephemeralOwner. */
-  readonly life = new Aspect("czxid");
+  readonly life: Aspect = new Aspect(this, "czxid");
 
   /** mzxid, mtime, version, data and dataLength. */
-  readonly value = new Aspect("mzxid");
+  readonly value: Aspect = new Aspect(this, "mzxid");
 
   /** pzxid, cversion, numChildren, and `created`: the number of the next sequential child. */
-  readonly children = new Aspect("pzxid");
+  readonly children: Aspect = new Aspect(this, "pzxid");
 
   /** Lower limits of the versions, for as long as the znode has this czxid. */
   least = { czxid: -1, version: 0, cversion: 0, shown: NEVER_SEEN };
@@ -79,7 +82,7 @@ export class KnownZnode {
   /** The ACL that a recorded write has given it. */
   acl: readonly Acl[] | undefined;
 
-  /** The recorded create that has made it, unless something else may delete it. */
+  /** The recorded create that has made it; -1 if there is none, or if a server may remove it. */
   createdBy = -1;
 
   readonly path: string;
@@ -89,14 +92,21 @@ export class KnownZnode {
   }
 }
 
+export interface KnownZnodesOptions {
+  readonly hidden: HiddenTxns;
+
+  /** Those facts of an aspect that no hidden txn up to this moment can have changed. */
+  lastingFacts(aspect: Aspect, now: Moment): Facts;
+
+  contradicted(contradiction: Contradiction): void;
+}
+
 export class KnownZnodes {
   readonly #nodes = new Map<string, KnownZnode>();
-  readonly #hidden: HiddenTxns;
-  readonly #contradicted: (contradiction: Contradiction) => void;
+  readonly #options: KnownZnodesOptions;
 
-  constructor(hidden: HiddenTxns, contradicted: (contradiction: Contradiction) => void) {
-    this.#hidden = hidden;
-    this.#contradicted = contradicted;
+  constructor(options: KnownZnodesOptions) {
+    this.#options = options;
   }
 
   at(path: string): KnownZnode {
@@ -116,18 +126,21 @@ export class KnownZnodes {
   }
 
   /** The facts of an aspect that certainly hold at this moment. */
-  certain(aspect: Aspect, { zxid }: Moment): Facts {
-    return this.#hidden.between(aspect.confirmed.zxid, zxid) ? {} : aspect.facts;
+  certain(aspect: Aspect, now: Moment): Facts {
+    const { hidden, lastingFacts } = this.#options;
+    const hasGap = hidden.between(aspect.confirmed.zxid, now.zxid);
+    return hasGap ? lastingFacts(aspect, now) : aspect.facts;
   }
 
   /** Compares what an answer shows of an aspect with what is known, and then adopts it. */
-  observe({ path }: KnownZnode, aspect: Aspect, seen: Facts, now: Moment): void {
+  observe(aspect: Aspect, seen: Facts, now: Moment): void {
+    const { path } = aspect.node;
     const stamp = seen[aspect.stamp] as number | undefined;
     const hasSameStamp = stamp !== undefined && stamp === aspect.facts[aspect.stamp];
     const before = hasSameStamp ? aspect.facts : this.certain(aspect, now);
 
     const contradiction = this.#ofStamp(aspect, stamp, now) ?? ofFacts(aspect, before, seen);
-    if (contradiction !== null) this.#contradicted({ path, ...contradiction });
+    if (contradiction !== null) this.#options.contradicted({ path, ...contradiction });
 
     const facts = contradiction === null ? { ...before } : {};
     for (const fact in seen) if (seen[fact] !== undefined) facts[fact] = seen[fact];
@@ -151,7 +164,7 @@ export class KnownZnodes {
     const fact = (["version", "cversion"] as const).find((name) => seen[name] < least[name]);
     if (fact !== undefined && czxid === least.czxid) {
       const values = { actual: seen[fact], expected: least[fact] };
-      this.#contradicted({ path, fact, kind: "older", ...values, earlier: least.shown });
+      this.#options.contradicted({ path, fact, kind: "older", ...values, earlier: least.shown });
     }
     node.least = { czxid, ...seen, shown: now };
   }
@@ -183,7 +196,7 @@ export class KnownZnodes {
     // The znode has changed, and no recorded write has done that. It takes a hidden txn, which must
     // come after the last answer that still showed the old stamp.
     const wasMissed = aspect.facts[aspect.stamp] !== undefined && stamp <= confirmed.zxid;
-    const isPossible = stamp <= now.zxid && this.#hidden.has(stamp) && !wasMissed;
+    const isPossible = stamp <= now.zxid && this.#options.hidden.has(stamp) && !wasMissed;
     return isPossible ? null : { ...about, kind: "impossible", earlier: confirmed };
   }
 }

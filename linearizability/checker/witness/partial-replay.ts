@@ -8,7 +8,7 @@
  *
  * `i` is the index of an operation in the history.
  */
-import { type Change, parentOf, QUOTAS } from "../../../spec/models/znode-tree.ts";
+import { type Change, parentOf } from "../../../spec/models/znode-tree.ts";
 import type { KeeperOperation, StatRecord, SubResult } from "../../history/format.ts";
 import { MODES } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
@@ -19,6 +19,7 @@ import type { Findings, Property } from "../violation.ts";
 import { type HiddenTxns, tellsEffect } from "./hidden-txns.ts";
 import { childOf } from "./keeper.ts";
 import {
+  type Aspect,
   type Contradiction,
   type Facts,
   type KnownZnode,
@@ -33,6 +34,12 @@ export interface PartialReplayOptions {
   readonly timeline: Timeline;
   readonly hidden: HiddenTxns;
   readonly findings: Findings;
+
+  /**
+   * Whether a hidden txn may be any write. Otherwise, after the history has begun, it can only be
+   * an unanswered write, the end of a session, or the removal of a container or a node with a TTL.
+   */
+  readonly hasOtherWriters: boolean;
 
   /** The answered reads, sorted by their zxid. */
   readonly reads: Int32Array;
@@ -86,7 +93,11 @@ class PartialReplay {
     const { operations } = options.history;
     this.#options = options;
     this.#operations = operations;
-    this.#known = new KnownZnodes(options.hidden, (found) => this.#report(found));
+    this.#known = new KnownZnodes({
+      hidden: options.hidden,
+      lastingFacts: (aspect, now) => this.#lastingFacts(aspect, now),
+      contradicted: (contradiction) => this.#report(contradiction),
+    });
 
     const { op, outcome, session, zxid, extra } = operations;
     for (let i = 0; i < operations.count; i++) {
@@ -118,6 +129,25 @@ class PartialReplay {
       this.#options.changed(zxid, this.#changes);
     }
     return this.#unjudged;
+  }
+
+  #lastingFacts({ node, stamp, facts, confirmed }: Aspect, { zxid }: Moment): Facts {
+    const { hasOtherWriters, timeline } = this.#options;
+    const { uncertain, zxids } = timeline;
+
+    // A server that lags may have answered from a time before the history began.
+    const isOfPast = confirmed.zxid < (zxids[0] ?? Number.POSITIVE_INFINITY) - 1;
+    if (hasOtherWriters || isOfPast || uncertain.affectsNode(node.path, zxid + 1)) return {};
+
+    // An older znode, or an older child, may be ephemeral and vanish. Nothing else can happen.
+    if (stamp === "mzxid") return facts;
+    if (stamp === "czxid") return facts["exists"] && !this.#isPersistent(node) ? {} : facts;
+    return uncertain.affectsChildren(node.path, zxid + 1) ? {} : { created: facts["created"] };
+  }
+
+  /** Whether the znode was made by a recorded create, and goes only if somebody deletes it. */
+  #isPersistent({ createdBy }: KnownZnode): boolean {
+    return createdBy >= 0 && !createsEphemeral(this.#operations, createdBy);
   }
 
   // ---- reads
@@ -161,16 +191,16 @@ class PartialReplay {
     const ephemeralOwner = isMark ? "0x0" : stat.ephemeralOwner;
     const node = this.#observeLife(path, { exists: true, czxid, ctime, ephemeralOwner });
 
-    // The servers rewrite the usage of a quota without a txn.
-    if (path.startsWith(QUOTAS)) return node;
+    // The servers rewrite the usage of a quota and their configuration without a txn.
+    if (path.startsWith("/zookeeper/")) return node;
 
-    known.observe(node, node.value, { mzxid, mtime, version, data, dataLength }, now);
-    if (data !== undefined) known.observe(node, node.value, { dataLength: sizeOf(data) }, now);
+    known.observe(node.value, { mzxid, mtime, version, data, dataLength }, now);
+    if (data !== undefined) known.observe(node.value, { dataLength: sizeOf(data) }, now);
 
-    // A client's cversion counts the deleted children twice: once created, and once deleted.
+    // The cversion is the number of creates plus deletes, and numChildren is their difference.
     const hasCounters = cversion !== undefined && numChildren !== undefined;
     const created = hasCounters ? (cversion + numChildren) / 2 : undefined;
-    known.observe(node, node.children, { pzxid, cversion, numChildren, created }, now);
+    known.observe(node.children, { pzxid, cversion, numChildren, created }, now);
     known.observeVersions(node, stat, now);
 
     const close = this.#closes.get(ephemeralOwner ?? "");
@@ -182,7 +212,7 @@ class PartialReplay {
     const node = this.#known.at(path);
     const { createdBy, life } = node;
     const czxid = life.changedAt;
-    this.#known.observe(node, life, seen, this.#now);
+    this.#known.observe(life, seen, this.#now);
     this.#updatePresent(node);
 
     const isGone = seen["exists"] === false || (seen["czxid"] ?? czxid) !== czxid;
@@ -200,8 +230,10 @@ class PartialReplay {
     for (const child of new Set([...listed, ...node.present])) {
       this.#observeLife(child, { exists: listed.has(child) });
     }
-    this.#known.observe(node, node.children, { numChildren: listed.size }, this.#now);
-    this.#known.observe(node, node.children, { numChildren: names.length }, this.#now);
+    this.#known.observe(node.children, { numChildren: listed.size }, this.#now);
+
+    // This number differs if the list has a name twice.
+    this.#known.observe(node.children, { numChildren: names.length }, this.#now);
     node.listed = this.#now;
   }
 
@@ -247,7 +279,7 @@ class PartialReplay {
       this.#observeNode(path, this.#statOf(i)).acl = acl;
     } else if (!tellsEffect(operations, i)) {
       this.#unjudged.writes++;
-    } else if (path === "") {
+    } else if (op[i] === Op.multi || op[i] === Op.keeperMulti) {
       for (const [at, part] of parts.entries()) this.#apply(part, (results[at] ?? {}) as SubResult);
     } else {
       const created = operations.created[i] ?? path;
@@ -278,7 +310,7 @@ class PartialReplay {
     const { version } = this.#known.certain(node.value, this.#now);
     const facts = { data: args.data, dataLength: sizeOf(args.data), version: plus(version, 1) };
     this.#known.change(node.value, facts, this.#now);
-    this.#known.observe(node, node.value, { version: result.stat?.version }, this.#now);
+    this.#known.observe(node.value, { version: result.stat?.version }, this.#now);
     node.least = { ...node.least, version: node.least.version + 1, shown: this.#now };
     this.#recordChange("dataChanged", node);
   }
@@ -292,7 +324,7 @@ class PartialReplay {
     const parent = this.#observeLife(parentOf(path), { exists: true, ephemeralOwner: "0x0" });
     if (mode.includes("Sequential")) {
       const created = Number(path.slice(-SEQUENCE_DIGITS));
-      known.observe(parent, parent.children, { created }, now);
+      known.observe(parent.children, { created }, now);
     }
 
     const node = this.#observeLife(path, { exists: false });
@@ -361,9 +393,7 @@ class PartialReplay {
     const { op, zxid } = this.#now;
     if (this.#blamed.has(path) || this.#options.timeline.uncertain.mayDelete(path, zxid)) return;
 
-    const isEphemeral = partsOf(operations, createdBy).some(
-      ({ args }) => "mode" in args && args.mode.startsWith("ephemeral"),
-    );
+    const isEphemeral = createsEphemeral(operations, createdBy);
     if (isEphemeral && zxid > this.#aliveUntil.get(operations.session[createdBy]!)!) return;
 
     for (let above = path; above !== "/"; above = parentOf(above)) {
@@ -435,6 +465,12 @@ class PartialReplay {
   #describe({ op, zxid }: Moment): string {
     return `${describeOp(this.#operations, op)} (at ${hex(zxid)})`;
   }
+}
+
+function createsEphemeral(operations: Operations, i: number): boolean {
+  return partsOf(operations, i).some(
+    ({ args }) => "mode" in args && args.mode.startsWith("ephemeral"),
+  );
 }
 
 /** The ops of a multi, or a single write as such an op. */

@@ -96,6 +96,9 @@ export interface ReplaySettings {
   readonly access: Omit<Caller, "ids"> | undefined;
   readonly logins: Logins;
 
+  /** Errors of writes that are believed, whoever the caller is. */
+  readonly believed: ReadonlySet<string>;
+
   /** The znode below which the run stayed in a shared ensemble. The rest of the tree is unknown. */
   readonly root: string | undefined;
 }
@@ -323,7 +326,9 @@ class Replay {
   /** Whether the operation failed for a reason that the reference tree cannot decide. */
   #isBeyondModel(i: number): boolean {
     const { outcome, err } = this.#history.operations;
-    if (outcome[i] !== Ended.fail || !BEYOND_MODEL.has(err[i]!)) return false;
+    if (outcome[i] !== Ended.fail) return false;
+    if (this.#settings.believed.has(err[i]!)) return true;
+    if (!BEYOND_MODEL.has(err[i]!)) return false;
 
     const caller = this.#callerOf(i);
     if (caller === undefined) return true;

@@ -31,14 +31,21 @@ interface Headers {
   readonly type: Int32Array;
 }
 
+interface ResolveOptions {
+  readonly localSessions: boolean;
+
+  /** Errors that the reference tree cannot predict, besides those of BEYOND_MODEL. */
+  readonly believed: ReadonlySet<string>;
+}
+
 /** Orders the operations of a history by the log, and reports mismatches to `findings`. */
 export function resolveByLog(
   history: History,
   log: MergedLog,
   findings: Findings,
-  localSessions = false,
+  options: ResolveOptions,
 ): Timeline {
-  return new Resolver(history, log, findings).run(localSessions);
+  return new Resolver(history, log, findings).run(options);
 }
 
 class Resolver {
@@ -64,7 +71,7 @@ class Resolver {
     this.#orderedAt = new Float64Array(count).fill(-1);
   }
 
-  run(localSessions: boolean): Timeline {
+  run({ localSessions, believed }: ResolveOptions): Timeline {
     const { operations } = this.#history;
     const { session, type } = this.#headers;
 
@@ -107,7 +114,7 @@ class Resolver {
     // The other writes may be among the remaining txns. What is left then, nobody has requested.
     const unclaimed = this.#unclaimed();
     const rows = this.#claimByCxid(unmatched, unclaimed);
-    for (const i of unmatched) this.#matchUnordered(i, rows.get(i));
+    for (const i of unmatched) this.#matchUnordered(i, rows.get(i), believed);
     this.#reportUnrequested(unclaimed);
 
     return {
@@ -276,7 +283,7 @@ class Resolver {
   }
 
   /** Gives such a request its fate, by the row of its txn if it has one. */
-  #matchUnordered(i: number, row: number | undefined): void {
+  #matchUnordered(i: number, row: number | undefined, believed: ReadonlySet<string>): void {
     const { operations } = this.#history;
     if (operations.op[i] === Op.other) return;
 
@@ -292,7 +299,7 @@ class Resolver {
 
     // The reference tree cannot reproduce this refusal and would execute the request, so the
     // request is kept out of the replay.
-    if (refusal !== null && (BEYOND_MODEL.has(refusal) || refusal === "UNIMPLEMENTED")) {
+    if (refusal !== null && (BEYOND_MODEL.has(refusal) || believed.has(refusal))) {
       this.#setFate(i, Fate.refused, -1);
       return;
     }

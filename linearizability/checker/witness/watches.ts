@@ -57,6 +57,9 @@ class Client {
   /** Paths on which it may have other watches that cannot be judged. */
   readonly unjudgedPaths = new Set<string>();
 
+  /** By kind and path: the watches that it may have set, by reads that leave out `watch`. */
+  readonly possible = new Map<string, Watch>();
+
   /** Whether it may have watches on any path that the history does not show. */
   hasUnknownWatches = false;
 
@@ -96,6 +99,9 @@ class WatchCheck {
   readonly #findings: Findings;
   readonly #clients = new Map<number, Client>();
 
+  /** The clients that no proxy has recorded, but a recorder inside them. */
+  readonly #recordedWithin: ReadonlySet<number>;
+
   constructor(
     history: History,
     timeline: Timeline,
@@ -108,6 +114,9 @@ class WatchCheck {
     this.#changes = changes;
     this.#logins = logins;
     this.#findings = findings;
+
+    const attempts = history.connections.filter(({ state }) => state === "connecting");
+    this.#recordedWithin = new Set(attempts.map(({ proc }) => proc));
   }
 
   run(): void {
@@ -261,9 +270,14 @@ class WatchCheck {
       return;
     }
 
-    const client = this.#clients.get(proc[i]!);
+    // A client that is recorded from within must set all its watches again, and no others.
+    const hasLists = this.#history.operations.extra[i]!.restored?.watches !== undefined;
+    const client =
+      isRequest && hasLists ? this.#client(proc[i]!, session[i]!, 0) : this.#clients.get(proc[i]!);
     if (client === undefined || client.session !== session[i]) return;
-    if (isRequest && client.namesItsWatches) this.#restore(client, i);
+
+    const isTrusted = client.namesItsWatches || (hasLists && !this.#recordedWithin.has(proc[i]!));
+    if (isRequest && isTrusted) this.#restore(client, i);
 
     // Where nothing else tells of a new connection, a setWatches or a lost connection does.
     const showsReconnection = isRequest ? !client.catchingUp : err[i] === "CONNECTIONLOSS";
@@ -298,8 +312,15 @@ class WatchCheck {
     const { operations } = this.#history;
     const ok = operations.outcome[i] === Outcome.ok;
     const setWatch = (kind: WatchKind): void => {
-      if (operations.watch[i] !== 1 && operations.op[i] !== Op.addWatch) return;
-      this.#setWatch(client, i, kind, operations.path[i]!, zxid);
+      const path = operations.path[i]!;
+      if (operations.watch[i] === 1 || operations.op[i] === Op.addWatch) {
+        this.#setWatch(client, i, kind, path, zxid);
+      } else if (this.#history.omissions.fields.has("watch")) {
+        client.possible.set(
+          `${kind} ${path}`,
+          new Watch(kind, path, i, this.#changes.of(path), zxid),
+        );
+      }
     };
 
     switch (operations.op[i]!) {
@@ -420,13 +441,15 @@ class WatchCheck {
    */
   #caughtUp(client: Client, zxid: number, i: number): void {
     const knowsAllChanges = this.#changes.hidden === null;
-    const wasRefused = this.#history.operations.outcome[i] === Outcome.fail;
+    const { op, outcome } = this.#history.operations;
+    const wasRefused = outcome[i] === Outcome.fail;
 
     for (const watch of client.watches.values()) {
-      if (!watch.isCatchingUp || (client.namesItsWatches && watch.op !== i)) continue;
+      const isNamed = op[watch.op] === Op.setWatches;
+      if (!watch.isCatchingUp || (isNamed && watch.op !== i)) continue;
 
       watch.caughtUp(zxid, { knowsAllChanges });
-      if (client.namesItsWatches && wasRefused) this.#leaveOut(client, watch.kind, watch.path);
+      if (isNamed && wasRefused) this.#leaveOut(client, watch.kind, watch.path);
     }
 
     client.catchingUp = false;
@@ -454,7 +477,10 @@ class WatchCheck {
     if (served.length === 0) {
       if (hasUnjudgedCause(client, event)) return;
 
-      if (client.hasUnknownWatches) {
+      const isPossible = [...client.possible].some(
+        ([key, watch]) => watch.match(event) < NEVER && client.possible.delete(key),
+      );
+      if (client.hasUnknownWatches || isPossible) {
         this.#findings.leaveOut("event");
       } else {
         this.#reportUnexpected(client, event);
@@ -465,6 +491,9 @@ class WatchCheck {
     const isCatchingUp = served.some((watch) => watch.isCatchingUp);
     if (isCatchingUp && served.length > 1) client.mayRepeat.add(`${event.type} ${event.path}`);
 
+    for (const [key, watch] of client.possible) {
+      if (watch.concerns(event)) client.possible.delete(key);
+    }
     for (const watch of served) {
       if (!watch.isPersistent) {
         client.watches.delete(`${watch.kind} ${watch.path}`);

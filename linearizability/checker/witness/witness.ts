@@ -55,10 +55,14 @@ export interface WitnessOptions {
   readonly root?: RunManifest["root"];
 
   /**
-   * Whether the history is not the whole story: znodes may have existed before it, and may have
-   * changed without a recorded request. It is then judged without logs, by partial-replay.ts.
+   * What the history may lack. It is then judged without logs, by partial-replay.ts.
+   * - "its past": znodes may be older than its first line, but all later requests are there.
+   * - "writes": any znode may have changed at any time without a recorded request.
    */
-  readonly isPartial?: boolean;
+  readonly lacks?: "its past" | "writes" | undefined;
+
+  /** Whether the load is somebody's program, which may run into any limit of the servers. */
+  readonly hasProgram?: boolean | undefined;
 }
 
 const DEFAULT_JUTE_MAX_BUFFER = 0xfffff;
@@ -91,10 +95,15 @@ export function checkByWitness(history: History, options: WitnessOptions): Witne
     root,
     tickTimeMs,
     localSessions = false,
-    isPartial = false,
+    lacks,
+    hasProgram = false,
     juteMaxBuffer = DEFAULT_JUTE_MAX_BUFFER,
   } = options;
+  const isPartial = lacks !== undefined;
   const findings = new Findings();
+
+  // The reference tree does not know the limits of the servers, for which they say BADARGUMENTS.
+  const believed = new Set(hasProgram ? ["UNIMPLEMENTED", "BADARGUMENTS"] : ["UNIMPLEMENTED"]);
 
   // Rules 1 to 3: the logs agree with each other, and each write finds its place in the order.
   const log =
@@ -102,7 +111,7 @@ export function checkByWitness(history: History, options: WitnessOptions): Witne
   const timeline =
     log === null
       ? resolveWithoutLogs(history, findings, { localSessions, isPartial })
-      : resolveByLog(history, log, findings, localSessions);
+      : resolveByLog(history, log, findings, { localSessions, believed });
   const observers = sortedByZxid(history, timeline, (op) => timeline.fate[op] === Fate.observed);
   const reads = observers.filter((i) => isRead(history.operations.op[i]!));
 
@@ -119,8 +128,8 @@ export function checkByWitness(history: History, options: WitnessOptions): Witne
   const evidence = { history, timeline, reads, logins, findings };
   const access = logs === null ? undefined : options.access;
   const doubts = isPartial
-    ? checkPartialHistory(evidence)
-    : checkWholeHistory(evidence, { juteMaxBuffer, localSessions, access, logins, root });
+    ? checkPartialHistory(evidence, { hasOtherWriters: lacks === "writes" })
+    : checkWholeHistory(evidence, { juteMaxBuffer, localSessions, access, logins, root, believed });
 
   // Rules 10 and 11: sessions, and the invariants of the specification.
   checkSessions(history, timeline, log, { tickTimeMs, localSessions }, findings);
@@ -163,19 +172,28 @@ function checkWholeHistory(evidence: Evidence, settings: ReplaySettings): Doubt[
   if (!timeline.uncertain.isEmpty && findings.total === 0) {
     const hidden = new HiddenTxns(history.operations, timeline);
     const found = new Findings();
-    replayPartially({ ...evidence, hidden, findings: found, changed: () => {} });
+    replayPartially({
+      ...evidence,
+      hidden,
+      hasOtherWriters: true,
+      findings: found,
+      changed: () => {},
+    });
     for (const violation of found.violations) findings.add(violation);
   }
   return [];
 }
 
-function checkPartialHistory(evidence: Evidence): Doubt[] {
+function checkPartialHistory(
+  evidence: Evidence,
+  options: { readonly hasOtherWriters: boolean },
+): Doubt[] {
   const { history, timeline, logins, findings } = evidence;
   const hidden = new HiddenTxns(history.operations, timeline);
   const changes = new WatchedChanges(history, timeline, hidden);
 
   const changed = changes.record.bind(changes);
-  const { vanished, writes, reads } = replayPartially({ ...evidence, hidden, changed });
+  const { vanished, writes, reads } = replayPartially({ ...evidence, ...options, hidden, changed });
   checkWatches(history, timeline, changes, logins, findings);
   findings.leaveOut("write of Keeper", writes);
   findings.leaveOut("subtree read", reads);
