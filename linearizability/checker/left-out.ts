@@ -76,7 +76,7 @@ export function leftOutOf(
 const WORDS: Readonly<Record<Exclude<LeftOut, "event">, (count: number) => Caveat>> = {
   refusal: (count) => ({
     concerns: ["C1 linearizable writes"],
-    leftOut: `${counted(count, "refusal")} by ACLs, quotas or limits (logins or settings are unknown)`,
+    leftOut: `${counted(count, "refusal")} by ACLs, quotas or limits that are not known here`,
   }),
   watch: (count) => ({
     concerns: OF_WATCHES,
