@@ -71,7 +71,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} answers in {{ $value }} ms on average" }
-      - alert: MemoryFull
+      - alert: HeapFull
         expr: jvm_memory_bytes_used / jvm_memory_bytes_max{area="heap"} > 0.8 and on (job, instance) znode_count
         for: 1m
         labels: { severity: warning }
@@ -97,6 +97,21 @@ groups:
         labels: { severity: warning }
         annotations:
           { summary: "{{ $labels.instance }} makes every client wait for {{ $value }} s" }
+      - alert: MemoryFull
+        expr: process_memory_bytes / process_memory_limit_bytes > 0.8 and on (job, instance) znode_count
+        labels: { severity: warning }
+        annotations:
+          { summary: "{{ $labels.instance }} uses {{ $value }} of its memory, and is killed at 1" }
+      - alert: TreeNearlyFull
+        expr: (tree_memory_bytes / tree_memory_limit_bytes > 0.8) < 1
+        labels: { severity: warning }
+        annotations:
+          { summary: "The tree of {{ $labels.instance }} has {{ $value }} of its greatest size" }
+      - alert: TreeFull
+        expr: tree_memory_bytes >= tree_memory_limit_bytes
+        labels: { severity: critical }
+        annotations:
+          { summary: "The tree of {{ $labels.instance }} is full: writes that add to it are refused" }
       - alert: DiskFull
         expr: zoetrope_disk_full == 1
         labels: { severity: critical }

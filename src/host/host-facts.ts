@@ -31,7 +31,13 @@ export function hostFacts(config: {
     logDirSize: () => directorySize(join(config.dataLogDir, "version-2")),
     openFileDescriptors: () => entryCount("/proc/self/fd"),
     maxFileDescriptors,
+    memory: () => ({ usedBytes: process.memoryUsage.rss(), limitBytes: memoryLimitBytes() }),
   };
+}
+
+/** The memory of the machine, or the limit of the process's cgroup if that is lower. */
+export function memoryLimitBytes(): number {
+  return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
 }
 
 /** Processor names as used by Java. */
@@ -63,7 +69,7 @@ function environment(): [string, string][] {
     ["user.home", homedir()],
     ["user.dir", process.cwd()],
     ["os.memory.free", mebibytes(freemem())],
-    ["os.memory.max", mebibytes(totalmem())],
+    ["os.memory.max", mebibytes(memoryLimitBytes())],
     ["os.memory.total", mebibytes(process.memoryUsage().rss)],
   ];
 }

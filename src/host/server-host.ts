@@ -32,6 +32,7 @@ import { replaceTree } from "./disk/replace-tree.ts";
 import { hostFacts, maxFileDescriptors } from "./host-facts.ts";
 import { openHttpServices } from "./http/http-services.ts";
 import { type AuditLog, openAuditLog } from "./logging/audit-log.ts";
+import { warnOfLowMemory } from "./logging/low-memory.ts";
 import { warnWhileNotServing } from "./logging/not-serving.ts";
 import { stateReport } from "./logging/state-report.ts";
 import { setLongTimeout } from "./long-timeout.ts";
@@ -362,7 +363,11 @@ class ServerHost {
       },
     });
 
-    this.#closers = [closeHttpServices, warnWhileNotServing(this.#server.view, this.#logger)];
+    this.#closers = [
+      closeHttpServices,
+      warnWhileNotServing(this.#server.view, this.#logger),
+      warnOfLowMemory(this.#server.view, this.#logger),
+    ];
     this.#closers.push(onProgress(this.#lateHeartbeats.announce));
     if (config.kerberos !== null) {
       this.#closers.push(watchKeytab(config.kerberos.keytab, this.#logger));

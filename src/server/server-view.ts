@@ -126,6 +126,7 @@ function viewOf(
     ttlNodes: () => database.edits.ttlNodes,
     ephemeralCount: () => database.ephemeralCount,
     approximateDataSize: () => database.approximateDataSize,
+    treeMemory: () => ({ usedBytes: database.memoryBytes, limitBytes: config.treeMemoryBytes }),
     digestHistory: () => database.digestHistory(),
     ephemerals: function* () {
       for (const owner of database.ephemeralOwners()) {

@@ -47,6 +47,12 @@ tests:
           series: 'jvm_memory_bytes_max{job="pods", instance="busy", area="heap"}',
           values: 10+0x200,
         }
+      - { series: 'process_memory_bytes{job="pods", instance="busy"}', values: 9+0x200 }
+      - { series: 'process_memory_limit_bytes{job="pods", instance="busy"}', values: 10+0x200 }
+      - { series: 'tree_memory_bytes{job="pods", instance="busy"}', values: 9+0x200 }
+      - { series: 'tree_memory_limit_bytes{job="pods", instance="busy"}', values: 10+0x200 }
+      - { series: 'tree_memory_bytes{job="pods", instance="full"}', values: 10+0x200 }
+      - { series: 'tree_memory_limit_bytes{job="pods", instance="full"}', values: 10+0x200 }
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 3h
@@ -54,4 +60,7 @@ tests:
           - { labels: '{alertname="ServerDown", instance="died"}', value: 1 }
           - { labels: '{alertname="ServerDown", instance="never started"}', value: 1 }
           - { labels: '{alertname="EventLoopBlocked", instance="busy"}', value: 1 }
+          - { labels: '{alertname="HeapFull", instance="busy"}', value: 1 }
           - { labels: '{alertname="MemoryFull", instance="busy"}', value: 1 }
+          - { labels: '{alertname="TreeNearlyFull", instance="busy"}', value: 1 }
+          - { labels: '{alertname="TreeFull", instance="full"}', value: 1 }

@@ -105,6 +105,10 @@ async function compare(zoetrope: ServerProcess, apache: ServerProcess): Promise<
       "client_memory_bytes",
       "client_memory_largest_bytes",
       "client_memory_limit_bytes",
+      "tree_memory_bytes",
+      "tree_memory_limit_bytes",
+      "process_memory_bytes",
+      "process_memory_limit_bytes",
       "snapshot_error_count",
       "chart_steps",
     ]);

@@ -10,7 +10,7 @@ import { startEnsemble } from "../../harness/processes/ensemble.ts";
 import { apacheClassPath, unless } from "../../harness/processes/installed.ts";
 import { zoetrope } from "../../harness/processes/launch.ts";
 import { freePorts } from "../../harness/processes/ports.ts";
-import { connect } from "../../src/client/index.ts";
+import { BadArguments, connect } from "../../src/client/index.ts";
 
 async function status(...args: readonly string[]) {
   const { exitCode, output } = await zoetrope("status", "--json", "--timeout=30000", ...args);
@@ -88,4 +88,33 @@ test("servers that do not answer are listed with the reason", async () => {
     problems: [expect.stringContaining("ECONNREFUSED"), expect.stringContaining("does not answer")],
     servers: [{ role: "unreachable" }, { address: `[::1]:${port}`, role: "unreachable" }],
   });
+});
+
+test("a full tree raises an alarm on all servers, outlasts a restart, and can be cleaned up", async () => {
+  await using ensemble = await startEnsemble({
+    servers: 3,
+    settings: [`zoetrope.treeMemory=${2 ** 20}`],
+    ownSettings: ({ admin }) => ["admin.enableServer=true", `admin.serverPort=${admin}`],
+  });
+  const admins = ensemble.servers.map(({ ports }) => `127.0.0.1:${ports.admin}`);
+  const isFull = { alarms: ["TreeFull"], tree: { limitBytes: 2 ** 20 } };
+
+  const zk = connect(ensemble.addresses, { sessionTimeoutMs: 30_000 });
+  onTestFinished(() => zk.close());
+  const data = Buffer.alloc(600_000);
+  await zk.create("/first", data);
+  await zk.create("/second", data);
+  await expect(zk.create("/third")).rejects.toThrow(BadArguments);
+
+  await ensemble.stopAll();
+  expect(ensemble.logs).toMatch(/A request is refused: the tree has reached .*zoetrope.treeMemory/);
+  ensemble.startAll();
+  await ensemble.serves();
+  expect(await status(ensemble.addresses, `--admin=${admins}`)).toMatchObject({
+    exitCode: 1,
+    servers: [isFull, isFull, isFull],
+  });
+
+  await zk.delete("/first");
+  await zk.create("/third");
 });

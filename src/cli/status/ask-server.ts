@@ -9,7 +9,13 @@ import { text } from "node:stream/consumers";
 import type { ConnectionOptions } from "node:tls";
 import type { ServerAddress } from "../../client/io.ts";
 import { askFourLetterWord } from "../four-letter-query.ts";
-import { alarmsIn, parseSrvr, type ServerState, withoutService } from "./server-state.ts";
+import {
+  parseSrvr,
+  type ServerState,
+  type Vitals,
+  vitalsIn,
+  withoutService,
+} from "./server-state.ts";
 
 export interface Access {
   /** Undefined for a plain connection to the client port. */
@@ -31,17 +37,17 @@ export async function askState(server: ServerAddress, access: Access): Promise<S
 }
 
 /** Apache ZooKeeper's alarms, from `mntr`; null if they cannot be read. */
-export function askAlarmsOfApache(server: ServerAddress, access: Access): Promise<string[] | null> {
-  return askWord(server, "mntr", access).then(alarmsIn, () => null);
+export function askVitalsOfApache(server: ServerAddress, access: Access): Promise<Vitals | null> {
+  return askWord(server, "mntr", access).then(vitalsIn, () => null);
 }
 
 /**
- * Zoetrope's alarms, from the metrics of its AdminServer.
+ * Zoetrope's alarms and memory, from the metrics of its AdminServer.
  *
  * @param admin `host:port`, or a URL
  * @throws an error whose message says why they cannot be read
  */
-export async function askAlarms(admin: string, { tls, timeoutMs }: Access): Promise<string[]> {
+export async function askVitals(admin: string, { tls, timeoutMs }: Access): Promise<Vitals> {
   const url = new URL("/metrics", /^https?:\/\//.test(admin) ? admin : `http://${admin}`);
 
   // Unlike `fetch`, these take the client's certificates, and any port.
@@ -51,9 +57,9 @@ export async function askAlarms(admin: string, { tls, timeoutMs }: Access): Prom
     get(url, options, resolve).on("error", reject);
   });
 
-  const alarms = alarmsIn(await text(response));
-  if (alarms === null) throw new Error(`its answer (HTTP ${response.statusCode}) has no metrics`);
-  return alarms;
+  const vitals = vitalsIn(await text(response));
+  if (vitals === null) throw new Error(`its answer (HTTP ${response.statusCode}) has no metrics`);
+  return vitals;
 }
 
 /** If a name has several addresses, there is an error for each. */

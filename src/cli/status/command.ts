@@ -12,7 +12,7 @@ import {
   runnable,
   UsageError,
 } from "../command-line.ts";
-import { type Access, askAlarms, askAlarmsOfApache, askState, reasonOf } from "./ask-server.ts";
+import { type Access, askState, askVitals, askVitalsOfApache, reasonOf } from "./ask-server.ts";
 import { type Finding, formatReport, reportOn } from "./report.ts";
 
 const EXIT_CODES = { healthy: 0, degraded: 1, unavailable: 3 };
@@ -25,8 +25,9 @@ const MAX_TIMEOUT_MS = 3_600_000;
 
 const command = commandLine(
   "zoetrope status",
-  `Shows each server's role, epoch, last zxid, lag behind the leader (in transactions), clients
-  and alarms. A dash means that a value is not known. Works with Apache ZooKeeper's servers too.
+  `Shows each server's role, epoch, last zxid, lag behind the leader (in transactions), clients,
+  memory and alarms. MEMORY is that of the process, and TREE that of the znodes, each with its
+  limit. A dash means that a value is not known. Works with Apache ZooKeeper's servers too.
 
   Exit code: 0 if all servers serve and no alarm is seen; 1 if there is a problem, but some server
   has a leader; 3 if none has; 2 for wrong usage.`,
@@ -34,9 +35,9 @@ const command = commandLine(
   .argument("[hosts...]", "the servers' client ports: host:port,host:port", ["localhost:2181"])
   .option(
     "--admin <host:port,…>",
-    "the addresses of the AdminServers, in the same order as the hosts; Zoetrope's alarms are " +
-      "read from them (default: port 8080 of each server whose client port is 2181 or 2281). " +
-      "With https:// in front of an address, TLS is used",
+    "the addresses of the AdminServers, in the same order as the hosts; Zoetrope's memory and " +
+      "alarms are read from them (default: port 8080 of each server whose client port is 2181 " +
+      "or 2281). With https:// in front of an address, TLS is used",
     commaList,
   )
   .option(
@@ -88,14 +89,14 @@ async function examine(
   const state = await askState(server, access);
   const finding = { ...state, address: formatAddress(server), alarms: null };
   if (state.software === "ZooKeeper") {
-    return { ...finding, alarms: await askAlarmsOfApache(server, access) };
+    return { ...finding, ...(await askVitalsOfApache(server, access)) };
   }
 
   const admin = namedAdmin ?? usualAdminOf(server);
   if (state.role === "unreachable" || admin === undefined) return finding;
 
   try {
-    return { ...finding, alarms: await askAlarms(admin, access) };
+    return { ...finding, ...(await askVitals(admin, access)) };
   } catch (error) {
     // Whoever names an AdminServer relies on its alarms. The usual one is only a guess.
     if (namedAdmin === undefined) return finding;

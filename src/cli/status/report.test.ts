@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { formatReport, reportOn } from "./report.ts";
-import { alarmsIn, parseSrvr } from "./server-state.ts";
+import { parseSrvr, vitalsIn } from "./server-state.ts";
 
 const srvr = (mode: string, zxid: string) =>
   "Zookeeper version: 3.9.4-7246445ec281f3dbf53dc54e970c914f39713903, built on 2025-08-19\n" +
@@ -12,15 +12,16 @@ const finding = (answer: string, at: number) => ({
   address: `zk${at + 1}:2181`,
   alarms: null,
 });
+const alarmsIn = (metrics: string) => vitalsIn(metrics)?.alarms ?? null;
 const report = (...answers: string[]) => reportOn(answers.map(finding));
 
 test("the table has a row for each server, and the problems below", () => {
   const answers = [srvr("leader", "0x20000000a"), srvr("follower", "0x200000007"), NOT_SERVING];
   expect(formatReport(report(...answers)).split("\n")).toEqual([
-    "SERVER    ROLE         EPOCH  ZXID         LAG  CLIENTS  ALARMS  VERSION",
-    "zk1:2181  leader           2  0x20000000a    0        2  -       ZooKeeper 3.9.4",
-    "zk2:2181  follower         2  0x200000007    3        2  -       ZooKeeper 3.9.4",
-    "zk3:2181  not serving      -  -              -        -  -       -",
+    "SERVER    ROLE         EPOCH  ZXID         LAG  CLIENTS  MEMORY  TREE  ALARMS  VERSION",
+    "zk1:2181  leader           2  0x20000000a    0        2       -     -  -       ZooKeeper 3.9.4",
+    "zk2:2181  follower         2  0x200000007    3        2       -     -  -       ZooKeeper 3.9.4",
+    "zk3:2181  not serving      -  -              -        -       -     -  -       -",
     "",
     "zk3:2181 has no leader, or has not got the leader's data yet.",
   ]);
@@ -66,4 +67,25 @@ test("alarms are read from mntr too, and are unknown if that is refused", () => 
 
 test("a server cannot send commands to the terminal", () => {
   expect(formatReport(report(srvr("\x1b[2J", "0x1")))).toContain("\\u001b[2J");
+});
+
+test.each([
+  [400, 100, []],
+  [410, 100, ["MemoryFull"]],
+  [400, 103, ["TreeNearlyFull"]],
+  [400, 128, ["TreeFull"]],
+])("%d of 512 MiB with a tree of %d of 128 MiB raises %j", (process, tree, alarms) => {
+  const gauges = {
+    znode_count: 5,
+    process_memory_bytes: process * 2 ** 20,
+    process_memory_limit_bytes: 512 * 2 ** 20,
+    tree_memory_bytes: tree * 2 ** 20,
+    tree_memory_limit_bytes: 128 * 2 ** 20,
+  };
+  const lines = Object.entries(gauges).map(([name, value]) => `${name} ${value}`);
+  const vitals = vitalsIn(lines.join("\n"))!;
+  expect(vitals.alarms).toEqual(alarms);
+
+  const table = formatReport(reportOn([{ ...finding(srvr("leader", "0x1"), 0), ...vitals }]));
+  expect(table).toContain(`${process}/512 MiB  ${tree}/128 MiB`);
 });

@@ -1,10 +1,11 @@
 /** For `zoetrope status`: compares the states of the servers, and judges the ensemble. */
+import type { MemoryUse } from "../../common/memory-use.ts";
 import { escapeControls } from "../../common/untrusted-text.ts";
 import { formatTable } from "../table.ts";
-import type { ServerState } from "./server-state.ts";
+import type { ServerState, Vitals } from "./server-state.ts";
 
 /** All that was learned about the server at one address. */
-export interface Finding extends ServerState {
+export interface Finding extends ServerState, Partial<Omit<Vitals, "alarms">> {
   readonly address: string;
   /** Null if they could not be read. */
   readonly alarms: readonly string[] | null;
@@ -31,16 +32,18 @@ export function reportOn(findings: readonly Finding[]): Report {
   const leaders = findings.filter(({ role }) => role === "leader" || role === "standalone");
   const leaderZxid = leaders.length === 1 ? leaders[0]!.zxid : null;
 
-  const servers = findings.map(({ address, role, zxid, clients, alarms, software, version }) => ({
+  const servers = findings.map(({ address, role, zxid, clients, alarms, ...more }) => ({
     address,
     role,
     epoch: zxid === null ? null : epochOf(zxid),
     zxid: zxid === null ? null : `0x${zxid.toString(16)}`,
     lag: lagOf(zxid, leaderZxid),
     clients,
+    memory: more.memory ?? null,
+    tree: more.tree ?? null,
     alarms,
-    software,
-    version,
+    software: more.software,
+    version: more.version,
   }));
 
   const problems = findings.flatMap(problemsOf);
@@ -104,13 +107,32 @@ export function formatReport({ servers, problems }: Report): string {
       server.zxid,
       server.lag,
       server.clients,
+      formatUse(server.memory),
+      formatUse(server.tree),
       server.alarms === null ? null : server.alarms.join(",") || "none",
       server.software === null ? null : `${server.software} ${server.version}`,
     ].map((cell) => String(cell ?? "-")),
   );
 
-  const heading = ["SERVER", "ROLE", "EPOCH", "ZXID", "LAG", "CLIENTS", "ALARMS", "VERSION"];
-  const table = formatTable([heading, ...rows], { right: [2, 4, 5] });
+  const heading = [
+    "SERVER",
+    "ROLE",
+    "EPOCH",
+    "ZXID",
+    "LAG",
+    "CLIENTS",
+    "MEMORY",
+    "TREE",
+    "ALARMS",
+    "VERSION",
+  ];
+  const table = formatTable([heading, ...rows], { right: [2, 4, 5, 6, 7] });
   const lines = problems.length === 0 ? table : [...table, "", ...problems];
   return lines.map(escapeControls).join("\n");
+}
+
+/** `212/512 MiB`. */
+function formatUse(use: MemoryUse | null | undefined): string | null {
+  const mebibytes = (bytes: number) => Math.round(bytes / 2 ** 20);
+  return use ? `${mebibytes(use.usedBytes)}/${mebibytes(use.limitBytes)} MiB` : null;
 }

@@ -1,5 +1,7 @@
 /** For `zoetrope status`: reads the state of one server from its answers. */
 
+import { isScarce, type MemoryUse } from "../../common/memory-use.ts";
+
 export interface ServerState {
   /**
    * The server's own word: leader, follower, observer, standalone or read-only. Otherwise
@@ -49,17 +51,36 @@ export function parseSrvr(answer: string): ServerState {
   };
 }
 
-/**
- * The alarms that are raised, from the text of `/metrics` or of `mntr`; null for any other text.
- * They have the names of the alerts in deploy/prometheus/alerts.yml.
- */
-export function alarmsIn(metrics: string): string[] | null {
+/** What the metrics of a server say about its health. */
+export interface Vitals {
+  /** Those that are raised. They have the names of the alerts in deploy/prometheus/alerts.yml. */
+  readonly alarms: readonly string[];
+
+  /** The memory of the process and of the tree; null if the server does not tell. */
+  readonly memory: MemoryUse | null;
+  readonly tree: MemoryUse | null;
+}
+
+/** Reads the text of `/metrics` or of `mntr`; null for any other text. */
+export function vitalsIn(metrics: string): Vitals | null {
   const lines = metrics.matchAll(/^(?:zk_)?(\w+)\s(\S+)$/gm);
   const values = new Map([...lines].map(([, name, value]) => [name, Number(value)]));
   if (!values.has("znode_count") && !values.has("zoetrope_damaged")) return null;
 
+  const useOf = (name: string): MemoryUse | null => {
+    const usedBytes = values.get(`${name}_memory_bytes`);
+    const limitBytes = values.get(`${name}_memory_limit_bytes`);
+    return usedBytes === undefined || !limitBytes ? null : { usedBytes, limitBytes };
+  };
+  const memory = useOf("process");
+  const tree = useOf("tree");
+  const isTreeFull = tree !== null && tree.usedBytes >= tree.limitBytes;
+
   const has = (name: string): boolean => (values.get(name) ?? 0) > 0;
   const alarms = {
+    MemoryFull: memory !== null && isScarce(memory),
+    TreeNearlyFull: tree !== null && isScarce(tree) && !isTreeFull,
+    TreeFull: isTreeFull,
     ReplicaDiverged: has("digest_mismatches_count"),
     DiskFull: has("zoetrope_disk_full"),
     DiskHangs: has("zoetrope_disk_stalled") && !has("zoetrope_disk_full"),
@@ -68,5 +89,6 @@ export function alarmsIn(metrics: string): string[] | null {
     WaitsForRepair: has("zoetrope_damaged"),
     FilesWereDamaged: has("zoetrope_repairs") || has("zoetrope_scrub_findings"),
   };
-  return Object.entries(alarms).flatMap(([name, isRaised]) => (isRaised ? [name] : []));
+  const raised = Object.entries(alarms).flatMap(([name, isRaised]) => (isRaised ? [name] : []));
+  return { alarms: raised, memory, tree };
 }

@@ -5,7 +5,6 @@
  */
 import { accessSync, constants, existsSync, mkdirSync, readFileSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
-import { totalmem } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { getHeapStatistics } from "node:v8";
 import { parseServerId } from "../../../spec/vocabulary.ts";
@@ -22,6 +21,7 @@ import type { Memory } from "../../server/config/keys/limit-keys.ts";
 import type { TlsSettings } from "../../server/config/settings.ts";
 import { SERVER_MODES } from "../disk/disk.ts";
 import { readIfThere, replaceFile } from "../disk/files.ts";
+import { memoryLimitBytes } from "../host-facts.ts";
 import { codeOf, reason, StartError } from "../start-error.ts";
 
 export { StartError } from "../start-error.ts";
@@ -133,13 +133,8 @@ export function withAbsolutePaths(config: ServerConfig): ServerConfig {
   };
 }
 
-/** The memory of the machine, or the limit of the process's cgroup if that is lower. */
 function availableMemory(): Memory {
-  const processBytes = Math.min(
-    totalmem(),
-    process.constrainedMemory() || Number.POSITIVE_INFINITY,
-  );
-  return { processBytes, heapBytes: getHeapStatistics().heap_size_limit };
+  return { processBytes: memoryLimitBytes(), heapBytes: getHeapStatistics().heap_size_limit };
 }
 
 /**

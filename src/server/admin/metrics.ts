@@ -81,6 +81,8 @@ export function gauge(name: string, value: number, labels?: Labels): NumberMetri
 function serverGauges(view: ServerView): NumberMetric[] {
   const { counters, host } = view;
   const clientMemory = view.clientMemory.now();
+  const treeMemory = view.treeMemory();
+  const processMemory = host.memory();
 
   return [
     gauge("ephemerals_count", view.ephemeralCount()),
@@ -107,6 +109,10 @@ function serverGauges(view: ServerView): NumberMetric[] {
     gauge("client_memory_bytes", clientMemory.totalBytes),
     gauge("client_memory_largest_bytes", clientMemory.largestBytes),
     gauge("client_memory_limit_bytes", view.clientMemory.limitBytes),
+    gauge("tree_memory_bytes", treeMemory.usedBytes),
+    gauge("tree_memory_limit_bytes", treeMemory.limitBytes),
+    gauge("process_memory_bytes", processMemory.usedBytes),
+    gauge("process_memory_limit_bytes", processMemory.limitBytes),
   ];
 }
 

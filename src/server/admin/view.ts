@@ -12,6 +12,7 @@ import type { TransferContext } from "../../../spec/ensemble/leadership-transfer
 import type { ServerId, SessionId, Zxid } from "../../../spec/vocabulary.ts";
 import type { ChartContent, ChartWatcher, TracedStep } from "../../common/charts/chart-trace.ts";
 import type { RemoteAddress } from "../../common/io/inputs-and-effects.ts";
+import type { MemoryUse } from "../../common/memory-use.ts";
 import type {
   ConnectionCounters,
   ReadonlyCounters,
@@ -137,6 +138,9 @@ export interface ServerView {
 
   /** Total size of paths and data in bytes. */
   approximateDataSize(): number;
+
+  /** The memory that the tree takes, and the setting zoetrope.treeMemory. */
+  treeMemory(): MemoryUse;
 
   /** Digests of the tree at every 128th zxid, oldest first, as two 32-bit halves. */
   digestHistory(): Iterable<{ readonly zxid: Zxid; readonly hi: number; readonly lo: number }>;
@@ -315,4 +319,7 @@ export interface HostFacts {
   /** Numbers of file descriptors; -1 if the platform does not provide them. */
   openFileDescriptors(): number;
   maxFileDescriptors(): number;
+
+  /** The resident memory of the process, and what the machine or the container allows it. */
+  memory(): MemoryUse;
 }

@@ -301,6 +301,10 @@ export interface BudgetSettings {
    * synchronize again.
    */
   readonly learnerMemoryBytes: number;
+  /** The znodes with their ACLs. At the limit, a leader refuses writes that would add to them. */
+  readonly treeMemoryBytes: number;
+  /** The different ACLs among them. This follows from the size of the heap, and has no key. */
+  readonly aclMemoryBytes: number;
 }
 
 /** Limits on connections and requests. 0 means no limit, unless stated otherwise. */

@@ -272,6 +272,11 @@ export class Database {
     return this.store.bytes + 1;
   }
 
+  /** About how much memory the znodes and their ACLs take, in bytes. */
+  get memoryBytes(): number {
+    return this.store.memoryBytes + this.acls.memoryBytes;
+  }
+
   /** The current digest of the tree; null if digests are disabled. */
   get digest(): TxnDigest | null {
     const digest = this.#digest;

@@ -72,6 +72,7 @@ const NO_FACTS: HostFacts = {
   logDirSize: () => 0,
   openFileDescriptors: () => -1,
   maxFileDescriptors: () => -1,
+  memory: () => ({ usedBytes: 0, limitBytes: 0 }),
 };
 
 /** One run of a server's process, from its start to its death. */

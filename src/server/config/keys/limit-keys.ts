@@ -6,7 +6,7 @@
 
 import type { BudgetSettings, ConnectionThrottleSettings, LimitSettings } from "../settings.ts";
 import { fileKey, type KeyRule, systemProperty } from "./key-rule.ts";
-import { flag, integer, integerFrom, ratio } from "./value-kinds.ts";
+import { flag, integer, integerFrom, long, ratio } from "./value-kinds.ts";
 
 const THROTTLE_DEFAULTS: ConnectionThrottleSettings = {
   throttleTokens: 0,
@@ -95,6 +95,15 @@ const MAX_CLIENT_BYTES = 2000 * MIB;
 /** The part of the heap's limit that the young generation and the server itself need. */
 const OTHER_HEAP_BYTES = 80 * MIB;
 
+/**
+ * What a busy server needs besides its tree and its clients: Node.js, the txns that it keeps for
+ * its learners, and buffers that wait for the garbage collector.
+ */
+const OTHER_PROCESS_BYTES = 256 * MIB;
+
+/** With the gaps that deletes leave, such a tree still fits into the 64 GiB of its arena. */
+const MAX_TREE_BYTES = 40 * 1024 * MIB;
+
 /** The budgets of a server whose memory is unknown, such as a simulated one. */
 export const BUDGET_DEFAULTS: BudgetSettings = {
   clientMemoryBytes: 512 * MIB,
@@ -103,6 +112,8 @@ export const BUDGET_DEFAULTS: BudgetSettings = {
   maxListBytes: 128 * MIB,
   maxEphemeralBytes: 32 * MIB,
   learnerMemoryBytes: 512 * MIB,
+  treeMemoryBytes: MAX_TREE_BYTES,
+  aclMemoryBytes: 2000 * MIB,
 };
 
 /** The memory that a server can use. */
@@ -117,15 +128,17 @@ export interface Memory {
 export function budgetsFor({ processBytes, heapBytes }: Memory): Partial<BudgetSettings> {
   const wholeMiB = (bytes: number): number => Math.floor(bytes / MIB) * MIB;
 
-  // Half of the process's memory is left for the tree. The heap limits clients too, because the
-  // paths of their watches are stored there.
+  // The heap limits clients too, because the paths of their watches are stored there.
   const freeHeapBytes = Math.max(16 * MIB, heapBytes - OTHER_HEAP_BYTES);
   const clientMemoryBytes = wholeMiB(
     Math.min(processBytes / 2, freeHeapBytes * 0.75, MAX_CLIENT_BYTES),
   );
 
   const learnerBytes = Math.max(64 * MIB, wholeMiB(processBytes / 4));
+  const treeBytes = Math.max(processBytes / 8, (processBytes - OTHER_PROCESS_BYTES) / 2);
   return {
+    treeMemoryBytes: wholeMiB(Math.min(treeBytes, MAX_TREE_BYTES)),
+    aclMemoryBytes: wholeMiB(freeHeapBytes / 2),
     clientMemoryBytes,
     watchMemoryBytes: wholeMiB(clientMemoryBytes * 0.75),
     learnerMemoryBytes: Math.min(learnerBytes, BUDGET_DEFAULTS.learnerMemoryBytes),
@@ -139,4 +152,5 @@ export const BUDGET_KEYS = {
   "zoetrope.maxListBytes": fileKey("maxListBytes", integerFrom(MIB, "bytes")),
   "zoetrope.maxEphemeralBytes": fileKey("maxEphemeralBytes", integerFrom(1024, "bytes")),
   "zoetrope.learnerMemory": fileKey("learnerMemoryBytes", integerFrom(16 * MIB, "bytes")),
+  "zoetrope.treeMemory": fileKey("treeMemoryBytes", long(MIB, "bytes", MAX_TREE_BYTES)),
 } satisfies Record<string, KeyRule>;

@@ -56,11 +56,12 @@ export function integer(min: number, unit: string, max = INT_MAX): ValueKind<num
 }
 
 /** Like `integer`, for a setting that Apache reads as a Java long. */
-export function long(min: number, unit: string): ValueKind<number> {
+export function long(min: number, unit: string, max?: number): ValueKind<number> {
   const isWhole = (text: string) => /^[+-]?\d{1,19}$/.test(text);
+  const isInRange = (value: number) => value >= min && value <= (max ?? value);
   return {
-    expected: describeRange(min, unit, INT_MAX),
-    parse: (text) => (isWhole(text) && Number(text) >= min ? Number(text) : undefined),
+    expected: describeRange(min, unit, max ?? INT_MAX),
+    parse: (text) => (isWhole(text) && isInRange(Number(text)) ? Number(text) : undefined),
     substitute: (text) => (isWhole(text) ? null : undefined),
   };
 }

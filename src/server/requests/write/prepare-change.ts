@@ -17,7 +17,7 @@ import { CreateFlags, OpCode, Perms } from "../../../common/protocol/opcodes.ts"
 import { isSystemPath, parentOf, validatePath } from "../../../common/protocol/path.ts";
 import type { SubTxn, TxnBody } from "../../../common/protocol/txn.ts";
 import { type AclGrowth, checkAcl, fixupAcl } from "../../tree/acl/acl.ts";
-import { OPEN_ACL } from "../../tree/acl/acl-cache.ts";
+import { memoryOfAcl, OPEN_ACL } from "../../tree/acl/acl-cache.ts";
 import type { Database } from "../../tree/database.ts";
 import {
   CONTAINER_OWNER,
@@ -28,10 +28,11 @@ import {
   ttlOwner,
 } from "../../tree/ephemeral-owner.ts";
 import { isValidLimitsText, QUOTA_PATH, STATS_NAME } from "../../tree/quota.ts";
-import { NO_NODE } from "../../tree/store/znode-records.ts";
+import { NO_NODE, RECORD_BYTES } from "../../tree/store/znode-records.ts";
 import { type Check, resultOfCheck } from "../keeper/checks.ts";
 import type { ServingConfig } from "../serving-options.ts";
 import type { ChangeRecord, ChangeRecords, OwnedNodes } from "./change-records.ts";
+import type { TreeBudget } from "./tree-budget.ts";
 
 /** The opcodes that create a node. */
 export type CreateType =
@@ -89,6 +90,7 @@ export class PrepareChange {
   readonly #database: Database;
   readonly #records: ChangeRecords;
   readonly #config: ServingConfig;
+  readonly #budget: TreeBudget;
 
   /**
    * By how many more bytes the txn may exceed its request. They are used up when `auth` entries of
@@ -108,14 +110,28 @@ export class PrepareChange {
   /** For the log: the limit of this server that made the current request fail; otherwise null. */
   exceededLimit: string | null = null;
 
-  constructor(database: Database, records: ChangeRecords, config: ServingConfig) {
+  /** About how many bytes of memory the current request adds to the tree; negative if it frees. */
+  growthBytes = 0;
+
+  /** In a multi, only the growth by all ops together counts, which `Prepare` checks at its end. */
+  #isInMulti = false;
+
+  constructor(
+    database: Database,
+    records: ChangeRecords,
+    budget: TreeBudget,
+    config: ServingConfig,
+  ) {
+    this.#budget = budget;
     this.#database = database;
     this.#records = records;
     this.#config = config;
   }
 
   /** To be called before each request. Its txn may be `spareBytes` longer than the request. */
-  begin(spareBytes: number): void {
+  begin(spareBytes: number, op: number): void {
+    this.#isInMulti = op === OpCode.multi;
+    this.growthBytes = 0;
     this.#spareBytes.left = spareBytes;
     this.#hasSetQuota = false;
     this.#countedNodes = 0;
@@ -172,7 +188,10 @@ export class PrepareChange {
     // it ends the connection thread of kazoo 2.8.
     const ephemeral =
       op.flags === CreateFlags.ephemeral || op.flags === CreateFlags.ephemeralSequential;
-    this.exceededLimit = this.#limitAgainst(path, ephemeral ? sessionId : null);
+    this.exceededLimit =
+      this.#limitAgainst(path, ephemeral ? sessionId : null) ??
+      this.#budget.limitAgainstAcl(acl) ??
+      this.#grow(memoryOfNode(path, size, acl));
     if (this.exceededLimit !== null) return ErrorCode.BADARGUMENTS;
 
     // All checks have passed, so the changes of the parent and of the node are recorded.
@@ -277,6 +296,9 @@ export class PrepareChange {
 
     if (version !== ANY_VERSION && version !== node.version) return ErrorCode.BADVERSION;
 
+    this.exceededLimit = this.#grow(size - node.dataLength);
+    if (this.exceededLimit !== null) return ErrorCode.BADARGUMENTS;
+
     if (enforceQuota) this.#addQuotaUsage(path, size - node.dataLength, 0, zxid);
     const next = this.#records.forUpdate(node, zxid);
     next.version = nextVersion(node.version);
@@ -304,6 +326,11 @@ export class PrepareChange {
     if (node === undefined) return ErrorCode.NONODE;
     if (!this.#allows(node.acl, Perms.ADMIN, ids)) return ErrorCode.NOAUTH;
     if (version !== ANY_VERSION && version !== node.aversion) return ErrorCode.BADVERSION;
+
+    // Other nodes may keep the old list in memory, so a new list counts in full.
+    const addedBytes = this.#database.acls.has(acl) ? 0 : memoryOfAcl(acl);
+    this.exceededLimit = this.#budget.limitAgainstAcl(acl) ?? this.#grow(addedBytes);
+    if (this.exceededLimit !== null) return ErrorCode.BADARGUMENTS;
 
     const next = this.#records.forUpdate(node, zxid);
     next.acl = acl;
@@ -505,6 +532,14 @@ export class PrepareChange {
   }
 
   /**
+   * Counts the bytes that a change adds to the tree. Describes the limit that forbids it, if any.
+   */
+  #grow(bytes: number): string | null {
+    this.growthBytes += bytes;
+    return bytes > 0 && !this.#isInMulti ? this.#budget.limitAgainstGrowth() : null;
+  }
+
+  /**
    * An upper bound for the number of nodes that will be below this path. The count stops where it
    * exceeds MAX_COUNTED_NODES.
    */
@@ -536,6 +571,8 @@ export class PrepareChange {
   /** Records the deletion of a node, and its effect on the parent and on the quota. */
   #remove(parent: ChangeRecord, node: ChangeRecord, zxid: number): void {
     if (this.#config.enforceQuota) this.#addQuotaUsage(node.path, -node.dataLength, -1, zxid);
+
+    this.growthBytes -= memoryOfNode(node.path, node.dataLength, node.acl);
 
     const newParent = this.#records.forUpdate(parent, zxid);
     newParent.childCount--;
@@ -585,6 +622,12 @@ export class PrepareChange {
   #allows(acl: readonly Acl[], perms: number, ids: readonly Id[]): boolean {
     return this.#config.skipAcl || acl === OPEN_ACL || checkAcl(acl, perms, ids);
   }
+}
+
+/** About how much memory a node takes, if no other one has the same ACL. */
+function memoryOfNode(path: string, dataLength: number, acl: readonly Acl[]): number {
+  const nameLength = path.length - path.lastIndexOf("/");
+  return RECORD_BYTES + nameLength + dataLength + memoryOfAcl(acl);
 }
 
 /** Size of a node's delete in the txn of a multi: its type, two lengths and the path. */

@@ -47,6 +47,7 @@ import type { WriteRequest } from "../upstream.ts";
 import { ChangeRecords, type OwnedNodes } from "./change-records.ts";
 import { isEphemeral } from "./local-sessions.ts";
 import { PrepareChange } from "./prepare-change.ts";
+import { TreeBudget } from "./tree-budget.ts";
 import { maxTxnBytes } from "./txn-size.ts";
 
 /**
@@ -105,6 +106,7 @@ export class Prepare {
   /** Whether a multi may have the ops of ClickHouse Keeper (`zoetrope.keeperExtensions`). */
   readonly takesKeeperOps: boolean;
 
+  readonly #budget: TreeBudget;
   readonly #change: PrepareChange;
   readonly #maxTxnBytes: number;
   /** Limit for the list of paths in a closeSession txn. */
@@ -138,7 +140,8 @@ export class Prepare {
     this.takesKeeperOps = config.keeperExtensions;
 
     this.records = new ChangeRecords(database, config.digestEnabled);
-    this.#change = new PrepareChange(database, this.records, config);
+    this.#budget = new TreeBudget(database, config);
+    this.#change = new PrepareChange(database, this.records, this.#budget, config);
     this.#maxTxnBytes = maxTxnBytes(config);
 
     // This limit does not use `jute.maxbuffer.extrasize`, because a server with a smaller setting
@@ -176,6 +179,9 @@ export class Prepare {
       this.records.keep();
     }
 
+    const { growthBytes } = this.#change;
+    if (growthBytes > 0 && txn.body.type !== OpCode.error) this.#budget.prepared(zxid, growthBytes);
+
     const entry = this.#entries.keep(zxid, writer.bytes());
 
     // A buffer that grew for a large entry is not kept for small ones.
@@ -193,6 +199,7 @@ export class Prepare {
   /** Discards pending changes, because the leadership ended or the database was replaced. */
   reset(): void {
     this.records.reset();
+    this.#budget.reset();
   }
 
   /** Like `#prepareBody`, but a request that is too long or malformed results in an error. */
@@ -203,7 +210,7 @@ export class Prepare {
     this.#reader.reset(bytes, 0, bytes.length);
 
     const spareBytes = this.#maxTxnBytes - MAX_ADDED_BYTES - bytes.length;
-    this.#change.begin(spareBytes);
+    this.#change.begin(spareBytes, request.op);
     this.records.lastContentCrc = 0;
 
     // This server would not accept such a long request from a client. It came through a server with
@@ -417,14 +424,14 @@ export class Prepare {
     if (ops.some(isRead)) return ErrorCode.MARSHALLINGERROR;
 
     const txns: SubTxn[] = [];
+    const change = this.#change;
+    let firstGrowing = -1;
     this.records.begin();
 
     for (let index = 0; index < ops.length; index++) {
       const outcome = this.#opOfMulti(request, ops[index] as ChangeOp, zxid, timeMs);
-      if (typeof outcome === "number") {
-        this.records.rollBack();
-        return { type: OpCode.multi, txns: failedMulti(ops.length, index, outcome) };
-      }
+      if (typeof outcome === "number") return this.#failMulti(ops.length, index, outcome);
+      if (firstGrowing < 0 && change.growthBytes > 0) firstGrowing = index;
 
       if (Array.isArray(outcome)) {
         for (const txn of outcome) txns.push(txn);
@@ -433,7 +440,18 @@ export class Prepare {
       }
     }
 
+    if (change.growthBytes > 0) change.exceededLimit = this.#budget.limitAgainstGrowth();
+    if (change.exceededLimit !== null) {
+      return this.#failMulti(ops.length, firstGrowing, ErrorCode.BADARGUMENTS);
+    }
     return { type: OpCode.multi, txns };
+  }
+
+  /** Undoes the ops of a multi with `length` ops, of which the one at `index` has failed. */
+  #failMulti(length: number, index: number, code: ErrorCode): TxnBody {
+    this.records.rollBack();
+    this.#change.growthBytes = 0;
+    return { type: OpCode.multi, txns: failedMulti(length, index, code) };
   }
 
   #closeSession({ sessionId, owner }: WriteRequest, zxid: Zxid): TxnBody | ErrorCode {

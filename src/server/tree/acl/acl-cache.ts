@@ -35,6 +35,7 @@ export class AclCache {
   readonly #byText = new TextMap<CachedAcl>();
   readonly #byKey = new Map<number, CachedAcl>();
   #lastKey = 0;
+  #memoryBytes = 0;
 
   /**
    * Lists that are no longer used, but still in `#byText`. V8's Map gets slower each time that the
@@ -45,6 +46,16 @@ export class AclCache {
   /** Number of different lists in use. */
   get size(): number {
     return this.#byKey.size;
+  }
+
+  /** About how much of the heap these lists take, in bytes. */
+  get memoryBytes(): number {
+    return this.#memoryBytes;
+  }
+
+  /** Whether a node with this list needs no further memory for it. */
+  has(acl: readonly Acl[]): boolean {
+    return isOpen(acl) || (this.#byText.get(textOf(acl))?.uses ?? 0) > 0;
   }
 
   /** The list with this key, which must be in use. */
@@ -76,6 +87,7 @@ export class AclCache {
       cached = { key: this.#lastKey, acl: copy, text, uses: 0 };
       this.#byText.set(text, cached);
       this.#byKey.set(cached.key, cached);
+      this.#memoryBytes += memoryOfAcl(copy);
     }
 
     cached.uses++;
@@ -98,6 +110,7 @@ export class AclCache {
 
     this.#byKey.delete(key);
     this.#unused.push(cached);
+    this.#memoryBytes -= memoryOfAcl(cached.acl);
   }
 
   /** Frees the memory of the lists that `release` has removed. To be called after each txn. */
@@ -112,11 +125,25 @@ export class AclCache {
     this.#byKey.clear();
     this.#byText.clear();
     this.#unused.length = 0;
+    this.#memoryBytes = 0;
   }
 
   forEach(visit: (key: number, acl: readonly Acl[]) => void): void {
     for (const cached of this.#byKey.values()) visit(cached.key, cached.acl);
   }
+}
+
+/** What V8 needs for a stored list and for each of its entries, besides their texts. */
+const LIST_BYTES = 320;
+const ENTRY_BYTES = 128;
+
+/** About how much of the heap a stored list takes. Its texts are there twice. */
+export function memoryOfAcl(acl: readonly Acl[]): number {
+  if (isOpen(acl)) return 0;
+
+  let bytes = LIST_BYTES;
+  for (const { scheme, id } of acl) bytes += ENTRY_BYTES + 2 * Buffer.byteLength(scheme + id);
+  return bytes;
 }
 
 function isOpen(acl: readonly Acl[]): boolean {

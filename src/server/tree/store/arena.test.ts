@@ -18,7 +18,8 @@ test("cells never overlap, in whatever order they are allocated and freed", () =
   const size = fc.oneof(
     fc.nat({ max: 300 }),
     fc.nat({ max: 9000 }),
-    fc.constantFrom(0, 8192, 8193, 20_000),
+    fc.nat({ max: 70_000 }),
+    fc.constantFrom(0, 8192, 8193, 20_000, 61_440, 61_441, SLAB_BYTES, SLAB_BYTES + 1),
   );
   const step = fc.oneof(fc.record({ allocate: size }), fc.record({ free: fc.nat() }));
 
@@ -45,6 +46,13 @@ test("cells never overlap, in whatever order they are allocated and freed", () =
       for (const { ref, size: bytes, letter } of cells) {
         expect(holds(arena, ref, bytes, letter)).toBe(true);
       }
+
+      const requested = cells.reduce((sum, cell) => sum + cell.size, 0);
+      expect(arena.usedBytes).toBeGreaterThanOrEqual(requested);
+      expect(arena.usedBytes).toBeLessThanOrEqual(arena.reservedBytes);
+
+      for (const { ref } of cells) arena.free(ref);
+      expect(arena.usedBytes).toBe(0);
     }),
   );
 });
@@ -82,7 +90,18 @@ test("creating and deleting one node repeatedly keeps its slab", () => {
   arena.free(ref);
 });
 
-test("data above 8 KiB has its own memory, which is released with it", () => {
+// There are 2^20 slab numbers, so this is what makes room for 64 GiB.
+test("no size of cells leads to a slab of less than 64 KiB", () => {
+  const arena = new Arena();
+  for (let size = 0; size < 2 * SLAB_BYTES; size += 16) {
+    const ref = arena.allocate(size);
+    if (arena.slab(ref).length < SLAB_BYTES)
+      expect.fail(`a cell of ${size} bytes has a short slab`);
+    arena.free(ref);
+  }
+});
+
+test("data above 60 KiB has its own memory, which is released with it", () => {
   const arena = new Arena();
   const ref = arena.allocate(100_000);
   expect(arena.slab(ref).length).toBeGreaterThanOrEqual(100_000);

@@ -5,8 +5,10 @@
  *
  * This is a slab allocator. A slab of 64 KiB is divided into cells of one size, its size class. A
  * freed cell fits the next cell of that class exactly, so nothing needs compaction. At most an
- * eighth of a cell is wasted, plus rounding to a unit of 16 bytes. Each cell above 8 KiB has a slab
- * of its own.
+ * eighth of a cell is wasted, plus rounding to a unit of 16 bytes. Above 8 KiB, sizes are rounded
+ * to 4 KiB instead, and the slab is just long enough for all cells that begin in its first 64 KiB.
+ * Each cell of 64 KiB or more has a slab of its own. So no slab is shorter than 64 KiB, and the
+ * 2^20 slab numbers suffice for at least 64 GiB.
  *
  *     slab:  | used | free | used | free | used |   never allocated    |
  *                     ^  |          ^           ^
@@ -17,7 +19,6 @@
  *
  *     ref:   | slab number (20 bits) | offset in the slab, in units (12 bits) |
  */
-import { assert } from "../../../common/assert.ts";
 
 const SLAB_BYTES = 65536;
 
@@ -32,9 +33,11 @@ const UNIT_BITS = 12;
 const UNIT_MASK = (1 << UNIT_BITS) - 1;
 const MAX_SLABS = 2 ** (32 - UNIT_BITS);
 
-/** A larger cell gets a slab of its own, whose size is a multiple of LARGE_ROUNDING_BYTES. */
-const MAX_SMALL_BYTES = 8192;
+/** The sizes of cells above 8 KiB are multiples of this. */
 const LARGE_ROUNDING_BYTES = 4096;
+
+/** A larger cell gets a slab of its own. */
+const MAX_SMALL_BYTES = SLAB_BYTES - LARGE_ROUNDING_BYTES;
 
 /** The cell size in bytes of each size class, in ascending order. */
 const SIZES = ((): number[] => {
@@ -50,6 +53,7 @@ const SIZES = ((): number[] => {
     if (size > sizes.at(-1)!) sizes.push(size);
   }
 
+  while (sizes.at(-1)! < MAX_SMALL_BYTES) sizes.push(sizes.at(-1)! + LARGE_ROUNDING_BYTES);
   return sizes;
 })();
 
@@ -88,6 +92,10 @@ class Slab {
   partialIndex = -1;
 }
 
+const TREE_TOO_LARGE =
+  "The tree needs more than 64 GiB of memory, which is all that Zoetrope can address. " +
+  "Nothing is lost. Delete znodes with Apache ZooKeeper, and then start this server again.";
+
 const NO_BYTES = Buffer.alloc(0);
 
 /** Allocates and frees cells. */
@@ -108,6 +116,12 @@ export class Arena {
   readonly #unused: number[] = [];
 
   #reserved = 0;
+  #used = 0;
+
+  /** The sizes of all cells that are in use, in bytes. */
+  get usedBytes(): number {
+    return this.#used;
+  }
 
   /** Bytes allocated from the operating system. */
   get reservedBytes(): number {
@@ -143,9 +157,10 @@ export class Arena {
       slab.firstFreshUnit += cellUnits;
     }
     slab.usedCells++;
+    this.#used += cellUnits << UNIT_SHIFT;
 
-    const isFull =
-      slab.firstFreeUnit < 0 && slab.firstFreshUnit + cellUnits > SLAB_BYTES / UNIT_BYTES;
+    const slabUnits = this.#bytes[slabNumber]!.length >>> UNIT_SHIFT;
+    const isFull = slab.firstFreeUnit < 0 && slab.firstFreshUnit + cellUnits > slabUnits;
     if (isFull) {
       partial.pop();
       slab.partialIndex = -1;
@@ -159,6 +174,7 @@ export class Arena {
     const slabNumber = ref >>> UNIT_BITS;
     const slab = this.#slabs[slabNumber]!;
     if (slab.sizeClass === LARGE) {
+      this.#used -= this.#bytes[slabNumber]!.length;
       this.#releaseSlab(slabNumber, slab);
       return;
     }
@@ -168,6 +184,7 @@ export class Arena {
     this.#bytes[slabNumber]!.writeUInt16LE(slab.firstFreeUnit + 1, unit * UNIT_BYTES);
     slab.firstFreeUnit = unit;
     slab.usedCells--;
+    this.#used -= SIZES[slab.sizeClass]!;
 
     // A slab that was full has room again.
     const partial = this.#partial[slab.sizeClass]!;
@@ -203,13 +220,15 @@ export class Arena {
     const slab = this.#slabs[slabNumber]!;
     slab.sizeClass = LARGE;
     this.#reserved += length;
+    this.#used += length;
 
     return (slabNumber << UNIT_BITS) >>> 0;
   }
 
   /** Adds an empty slab to a class that has no partial slab, and returns the slab's number. */
   #addSlab(sizeClass: number): number {
-    const slabNumber = this.#registerSlab(Buffer.allocUnsafeSlow(SLAB_BYTES));
+    const length = slabBytesFor(SIZES[sizeClass]!);
+    const slabNumber = this.#registerSlab(Buffer.allocUnsafeSlow(length));
     const slab = this.#slabs[slabNumber]!;
     slab.sizeClass = sizeClass;
     slab.usedCells = 0;
@@ -218,7 +237,7 @@ export class Arena {
     slab.partialIndex = 0;
 
     this.#partial[sizeClass]!.push(slabNumber);
-    this.#reserved += SLAB_BYTES;
+    this.#reserved += length;
     return slabNumber;
   }
 
@@ -230,7 +249,10 @@ export class Arena {
       return reused;
     }
 
-    assert(this.#slabs.length < MAX_SLABS, "The tree's memory has room for 64 GiB of cells.");
+    // A leader refuses writes long before this. But a tree can also come from Apache ZooKeeper.
+    // This is no OperatingError, because the snapshot that is being read is not damaged.
+    if (this.#slabs.length === MAX_SLABS) throw new RangeError(TREE_TOO_LARGE);
+
     this.#slabs.push(new Slab());
     this.#bytes.push(bytes);
     return this.#slabs.length - 1;
@@ -253,6 +275,11 @@ export class Arena {
     slab.sizeClass = UNUSED;
     this.#unused.push(slabNumber);
   }
+}
+
+/** The length of a slab with cells of this size. */
+function slabBytesFor(size: number): number {
+  return size % LARGE_ROUNDING_BYTES === 0 ? Math.ceil(SLAB_BYTES / size) * size : SLAB_BYTES;
 }
 
 function roundLarge(size: number): number {

@@ -90,6 +90,8 @@ const PAGE_BITS = 10;
 const PAGE_RECORDS = 1 << PAGE_BITS;
 const TWO_32 = 2 ** 32;
 
+export const RECORD_BYTES = 4 << RECORD_BITS;
+
 export const NO_NODE = 0 as Znode;
 export const ROOT = 1 as Znode;
 
@@ -102,6 +104,11 @@ export class ZnodeRecords {
 
   /** Head of the list of free records, which are linked through NEXT_SIBLING; 0 if it is empty. */
   #freeRecord = 0;
+
+  /** The memory of all pages in bytes. A page stays when its records are freed. */
+  get pageBytes(): number {
+    return this.#pages.length * PAGE_RECORDS * RECORD_BYTES;
+  }
 
   /** The record of a node starts at word `at(node)` of `page(node)`. */
   page(node: Znode): Int32Array {

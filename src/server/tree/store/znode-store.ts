@@ -38,6 +38,7 @@ import {
   PATH_BYTES,
   PATH_CRC,
   PREVIOUS_SIBLING,
+  RECORD_BYTES,
   ROOT,
   STAT_WORDS,
   type Znode,
@@ -129,6 +130,17 @@ export class ZnodeStore extends ZnodeRecords {
   /** Total size of all paths and data, in bytes. */
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /**
+   * The memory that the nodes take, in bytes. What deleted nodes have left is reused by new ones,
+   * so it does not count, unless it is more than a quarter of all: new nodes may need cells of
+   * other sizes.
+   */
+  get memoryBytes(): number {
+    const used = this.arena.usedBytes + this.#count * RECORD_BYTES;
+    const reserved = this.arena.reservedBytes + this.pageBytes;
+    return Math.max(used, reserved - reserved / 4);
   }
 
   parent(node: Znode): Znode {

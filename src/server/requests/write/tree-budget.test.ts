@@ -1,0 +1,134 @@
+import { expect, test } from "vitest";
+import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
+import type { RawClient } from "../../../../harness/wire/raw-client.ts";
+import * as op from "../../../../harness/wire/raw-requests.ts";
+import type { Acl } from "../../../../spec/vocabulary.ts";
+import { ErrorCode } from "../../../common/protocol/error-codes.ts";
+import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
+import { readMultiResponse } from "../../../common/protocol/multi.ts";
+import { Perms } from "../../../common/protocol/opcodes.ts";
+
+const LIMIT_BYTES = 2 ** 20;
+const VALUE = "v".repeat(1000);
+
+/** An ACL that lets everybody in, and differs from that of each other number. */
+const aclNumber = (number: number): Acl[] => [
+  { perms: Perms.ALL, scheme: "world", id: "anyone" },
+  { perms: Perms.ALL, scheme: "digest", id: `user${number}:secret` },
+];
+
+/** Sends requests until one is refused, and returns how many have succeeded. */
+function fill(client: RawClient, request: (number: number) => op.RawRequest): number {
+  for (let number = 0; number < 100_000; number++) {
+    const { err } = client.one(...request(number));
+    if (err === ErrorCode.OK) continue;
+
+    expect(err).toBe(ErrorCode.BADARGUMENTS);
+    return number;
+  }
+  return expect.fail("no request was refused");
+}
+
+/** A server whose tree is full of the nodes /n0, /n1 and so on. */
+function fullServer(): { server: StandaloneServer; client: RawClient } {
+  const server = new StandaloneServer({ treeMemoryBytes: LIMIT_BYTES });
+  const client = server.connect();
+  fill(client, (number) => op.create(`/n${number}`, { data: VALUE }));
+  return { server, client };
+}
+
+function resultsOfMulti(client: RawClient, ops: readonly op.RawRequest[]) {
+  return readMultiResponse(new JuteReader(client.one(...op.multi(ops)).body));
+}
+
+test.each<[string, (number: number) => op.RawRequest]>([
+  ["empty nodes", (number) => op.create(`/n${number}`)],
+  ["long names", (number) => op.create(`/${VALUE}${number}`)],
+  ["large values", (number) => op.create(`/n${number}`, { data: VALUE.repeat(9) })],
+  ["ephemeral nodes", (number) => op.create(`/n${number}`, { flags: 1 })],
+  ["different ACLs", (number) => op.create(`/n${number}`, { acl: aclNumber(number) })],
+])("a tree of %s grows up to its limit", (_, request) => {
+  const server = new StandaloneServer({ treeMemoryBytes: LIMIT_BYTES });
+  fill(server.connect(), request);
+
+  expect(server.database.memoryBytes).toBeGreaterThanOrEqual(LIMIT_BYTES);
+  expect(server.database.memoryBytes).toBeLessThan(1.1 * LIMIT_BYTES);
+});
+
+test.each<[string, op.RawRequest, ErrorCode]>([
+  ["a new node", op.create("/new"), ErrorCode.BADARGUMENTS],
+  ["a longer value", op.setData("/n0", `${VALUE}!`), ErrorCode.BADARGUMENTS],
+  ["a new ACL", op.setAcl("/n0", aclNumber(1)), ErrorCode.BADARGUMENTS],
+  ["a node that exists", op.create("/n0"), ErrorCode.NODEEXISTS],
+  ["a value of the same length", op.setData("/n0", VALUE), ErrorCode.OK],
+  ["a shorter value", op.setData("/n0", ""), ErrorCode.OK],
+  ["a delete", op.remove("/n0"), ErrorCode.OK],
+  ["a read", op.getData("/n0"), ErrorCode.OK],
+])("what a full tree answers to %s", (_, request, code) => {
+  const { server } = fullServer();
+  expect(server.connect().one(...request).err).toBe(code);
+});
+
+test("after deletes, the tree may grow again", () => {
+  const { client } = fullServer();
+  for (let number = 0; number < 10; number++) client.one(...op.remove(`/n${number}`));
+
+  expect(fill(client, (number) => op.create(`/m${number}`, { data: VALUE }))).toBe(10);
+});
+
+test("a full tree refuses a multi only if all its ops together add to the tree", () => {
+  const { server, client } = fullServer();
+  const { nodeCount } = server.database;
+
+  const growing = [op.remove("/n0"), op.create("/m0", { data: VALUE }), op.create("/m1")];
+  expect(resultsOfMulti(client, growing)).toMatchObject([
+    { err: ErrorCode.OK },
+    { err: ErrorCode.OK },
+    { err: ErrorCode.BADARGUMENTS },
+  ]);
+  expect(server.database.nodeCount).toBe(nodeCount);
+
+  const move = [op.create("/m0", { data: VALUE }), op.remove("/n0")];
+  expect(resultsOfMulti(client, move)).toMatchObject([{ path: "/m0" }, {}]);
+});
+
+test("writes that are not applied yet count too", () => {
+  const server = new StandaloneServer({ treeMemoryBytes: LIMIT_BYTES });
+  const client = server.connect();
+
+  server.immediate = false;
+  const data = VALUE.repeat(100);
+  for (let number = 0; number < 30; number++) client.ask(...op.create(`/n${number}`, { data }));
+  server.commit();
+
+  expect(server.database.memoryBytes).toBeGreaterThan(0.85 * LIMIT_BYTES);
+  expect(server.database.memoryBytes).toBeLessThan(1.15 * LIMIT_BYTES);
+});
+
+test("a stream of writes that come and go never fills the tree", () => {
+  const server = new StandaloneServer({ treeMemoryBytes: LIMIT_BYTES });
+  const client = server.connect();
+
+  // Some writes are under way at each moment.
+  server.immediate = false;
+  client.ask(...op.create("/first"));
+  for (let number = 0; number < 3000; number++) {
+    client.ask(...op.create("/n", { data: VALUE }));
+    client.ask(...op.remove("/n"));
+    server.commit(2);
+  }
+  server.commit();
+
+  expect(client.replies().filter(({ err }) => err !== ErrorCode.OK)).toEqual([]);
+});
+
+test("different ACLs have a limit of their own, and those that are in use can be used again", () => {
+  const client = new StandaloneServer({ aclMemoryBytes: 100_000 }).connect();
+  const count = fill(client, (number) => op.create(`/n${number}`, { acl: aclNumber(number) }));
+
+  expect(client.one(...op.setAcl("/n0", aclNumber(count))).err).toBe(ErrorCode.BADARGUMENTS);
+  expect(client.one(...op.create("/same", { acl: aclNumber(0) })).err).toBe(ErrorCode.OK);
+
+  client.one(...op.remove("/n1"));
+  expect(client.one(...op.setAcl("/n0", aclNumber(count))).err).toBe(ErrorCode.OK);
+});

@@ -1,0 +1,80 @@
+/**
+ * Decides whether the tree may still grow (`zoetrope.treeMemory`). All members hold the same tree,
+ * so one that outgrows their memory would end them all at once, and again after each start.
+ * etcd's quota and ClickHouse Keeper's soft limit serve the same purpose.
+ */
+import type { Acl } from "../../../../spec/vocabulary.ts";
+import type { BudgetSettings } from "../../config/settings.ts";
+import type { Database } from "../../tree/database.ts";
+
+export class TreeBudget {
+  readonly #database: Database;
+  readonly #config: BudgetSettings;
+
+  /** The growth of all txns that were prepared, in bytes, and the zxid of the last of them. */
+  #preparedBytes = 0;
+  #lastZxid = 0;
+
+  /** The part of that growth which the tree certainly shows already. */
+  #appliedBytes = 0;
+
+  /**
+   * `#preparedBytes` as it was at an earlier txn. When that txn is applied, it becomes the new
+   * `#appliedBytes`. One such mark is cheaper than a queue of all txns, and at worst counts the
+   * writes that are under way twice.
+   */
+  #markedBytes = 0;
+  #markedZxid = 0;
+
+  constructor(database: Database, config: BudgetSettings) {
+    this.#database = database;
+    this.#config = config;
+  }
+
+  /** Describes the limit that forbids the tree to grow now; null if it may grow. */
+  limitAgainstGrowth(): string | null {
+    const { treeMemoryBytes } = this.#config;
+    if (this.#database.memoryBytes + this.#pendingBytes() < treeMemoryBytes) return null;
+
+    return (
+      `the tree has reached its limit of ${treeMemoryBytes} bytes (zoetrope.treeMemory). ` +
+      "Delete znodes, or give all servers more memory"
+    );
+  }
+
+  /** The same for a write that stores this ACL. Unlike znodes, ACLs are kept on Node's heap. */
+  limitAgainstAcl(acl: readonly Acl[]): string | null {
+    const { acls } = this.#database;
+    const { aclMemoryBytes } = this.#config;
+    if (acls.memoryBytes < aclMemoryBytes || acls.has(acl)) return null;
+
+    return (
+      `the tree's different ACLs have reached ${aclMemoryBytes} bytes, which is half of the ` +
+      "free heap. Delete znodes, or give all servers a larger heap"
+    );
+  }
+
+  /** The txn with this zxid was prepared, and will add about this many bytes. */
+  prepared(zxid: number, bytes: number): void {
+    this.#preparedBytes += bytes;
+    this.#lastZxid = zxid;
+  }
+
+  /** Forgets the txns that were prepared, because they will not be applied. */
+  reset(): void {
+    this.#lastZxid = 0;
+  }
+
+  /** At least the growth by the txns that are prepared, but not applied yet. */
+  #pendingBytes(): number {
+    const { lastProcessedZxid } = this.#database;
+
+    if (lastProcessedZxid >= Math.min(this.#markedZxid, this.#lastZxid)) {
+      const hasAppliedAll = lastProcessedZxid >= this.#lastZxid;
+      this.#appliedBytes = hasAppliedAll ? this.#preparedBytes : this.#markedBytes;
+      this.#markedBytes = this.#preparedBytes;
+      this.#markedZxid = this.#lastZxid;
+    }
+    return this.#preparedBytes - this.#appliedBytes;
+  }
+}
