@@ -58,6 +58,8 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
+          # The check `ensembles` builds an earlier commit, and runs it beside this one.
+          fetch-depth: ${{ matrix.part == 'ensembles' && '0' || '1' }}
           persist-credentials: false
       # In a container, the checkout belongs to another user. The commit chooses the share.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"

@@ -65,6 +65,11 @@ export function buildRevision(revision: string, say: (line: string) => void): Bu
   return { directory, commit, committed, title };
 }
 
+/** Whether this checkout has all earlier commits. A shallow clone or an archive does not. */
+export function hasWholeHistory(): boolean {
+  return git("rev-parse", "--is-shallow-repository") === "false";
+}
+
 /** Full hash of a revision; null if it does not exist here. */
 function commitOf(revision: string): string | null {
   return git("rev-parse", "--verify", "--quiet", "--end-of-options", `${revision}^{commit}`);
