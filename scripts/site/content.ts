@@ -7,6 +7,7 @@ import { apiPages } from "./api-reference.ts";
 import { DEMO_MENU, DEMO_PAGES, demoFiles } from "./demos.ts";
 import { GENERATOR } from "./generator.ts";
 import { homePage } from "./home-page.ts";
+import { metricsPage } from "./metrics-page.ts";
 import { type Page, pagesIn, titleOf } from "./page.ts";
 import { NAMED_PAGES, PARTS } from "./parts.ts";
 import type { Content } from "./render.ts";
@@ -36,6 +37,7 @@ export async function collectContent(say: (step: string) => void): Promise<Conte
     ...folderLists(written),
     ...DEMO_PAGES,
     settingsPage(await readSettingFields()),
+    await metricsPage(),
     ...(await apiPages()),
   ];
   return { pages, parts: PARTS, menus: [DEMO_MENU], files, repository: paths };

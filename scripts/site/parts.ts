@@ -38,6 +38,7 @@ export const PARTS: Parts = {
   Reference: {
     Reference: [
       "docs/zoo-cfg.md",
+      "docs/metrics.md",
       "docs/deviations.md",
       "docs/glossary.md",
       "docs/history-format.md",

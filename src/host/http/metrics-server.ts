@@ -55,7 +55,7 @@ function lagSeconds(intervalNanos: number): number {
  * @returns a function that reads the metrics; those of the event loop cover the time since its
  * previous call
  */
-function startProcessMetrics(): () => Metric[] {
+export function startProcessMetrics(): () => Metric[] {
   const delay = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
   delay.enable();
 
