@@ -3,6 +3,7 @@
  * through its `ServerView`, and this one has constant values, so that their output can be compared
  * with fixed texts.
  */
+
 import { makeZxid, type ServerId, type SessionId, type Zxid } from "../../spec/vocabulary.ts";
 import { ConnectionCounters, ServerCounters } from "../../src/common/telemetry/counters.ts";
 import type {
@@ -13,6 +14,8 @@ import type {
 } from "../../src/server/admin/view.ts";
 import { parseConfig, type ServerConfig, withMyId } from "../../src/server/config/config.ts";
 import type { SyncedLearnerView } from "../../src/server/replication/leader/leader-view.ts";
+import { Database } from "../../src/server/tree/database.ts";
+import { largestSubtrees } from "../../src/server/tree/subtree-sizes.ts";
 
 /** The ids of the two sessions. */
 const A = 0x1000012dbfc0000n as SessionId;
@@ -161,6 +164,8 @@ export function exampleServer(
     lastProcessedZxid: zxid,
     shownZxid: zxid,
     nodeCount: () => 9,
+    isVisibleToAll: (path) => path === "/",
+    largestSubtrees: (path, maxDepth) => largestSubtrees(new Database(), path, maxDepth),
     ttlNodes: () => ({ created: 3, deleted: 1 }),
     ephemeralCount: () => 2,
     approximateDataSize: () => 60,

@@ -27,6 +27,7 @@ import type { PeerChart } from "./replication/peer-chart.ts";
 import type { ClientService } from "./requests/client-service.ts";
 import type { ClientConnection } from "./requests/connection/client-connection.ts";
 import type { Database } from "./tree/database.ts";
+import { isVisibleToAll, largestSubtrees } from "./tree/subtree-sizes.ts";
 
 /** The parts of a server that operators can look into. */
 interface Server extends Pick<ServerView, "config"> {
@@ -123,6 +124,8 @@ function viewOf(
       return Math.max(database.lastProcessedZxid, makeZxid(epoch, 0)) as Zxid;
     },
     nodeCount: () => database.nodeCount,
+    isVisibleToAll: (path) => isVisibleToAll(database.tree, path),
+    largestSubtrees: (path, maxDepth) => largestSubtrees(database, path, maxDepth),
     ttlNodes: () => database.edits.ttlNodes,
     ephemeralCount: () => database.ephemeralCount,
     approximateDataSize: () => database.approximateDataSize,

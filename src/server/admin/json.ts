@@ -26,6 +26,15 @@ export class Members {
   }
 }
 
+/** A value that takes long to compute. Its generator yields wherever the server may pause. */
+export class Computed {
+  readonly steps: Generator<void, Json>;
+
+  constructor(steps: Generator<void, Json>) {
+    this.steps = steps;
+  }
+}
+
 /** A plain object, whose members are printed in the order of Object.entries. */
 export interface JsonObject {
   readonly [key: string]: Json;
@@ -43,6 +52,7 @@ export type Json =
   | null
   | Double
   | Members
+  | Computed
   | Iterable<Json>
   | JsonObject;
 
@@ -60,10 +70,24 @@ export function* printJson(value: Json, indent = "\n"): Generator<string> {
     yield `${value}`;
   } else if (value instanceof Double) {
     yield javaDouble(value.value);
+  } else if (value instanceof Computed) {
+    yield* printComputed(value, indent);
   } else if (isArray(value)) {
     yield* printArray(value, indent);
   } else {
     yield* printObject(value instanceof Members ? value.entries : Object.entries(value), indent);
+  }
+}
+
+/** Yields an empty string for each pause. */
+function* printComputed({ steps }: Computed, indent: string): Generator<string> {
+  try {
+    let step = steps.next();
+    for (; !step.done; step = steps.next()) yield "";
+    yield* printJson(step.value, indent);
+  } finally {
+    // The reader may have gone before the end.
+    steps.return(null);
   }
 }
 

@@ -22,6 +22,7 @@ import type { Authentication } from "../auth/authentication.ts";
 import type { ServerConfig } from "../config/config.ts";
 import type { ClientAddress, ServerSpec } from "../config/ensemble/server-address.ts";
 import type { LeaderView, SyncedLearnerView } from "../replication/leader/leader-view.ts";
+import type { SubtreeSearch } from "../tree/subtree-sizes.ts";
 
 /** The values of srvr's `Mode:` line. */
 export type ServingMode = "standalone" | "leader" | "follower" | "observer" | "read-only";
@@ -128,6 +129,12 @@ export interface ServerView {
 
   /** Number of nodes as counted by Apache: the root counts twice, so a new tree has 5. */
   nodeCount(): number;
+
+  /** Whether the node exists, and the ACLs of its ancestors let anybody find it. */
+  isVisibleToAll(path: string): boolean;
+
+  /** Searches the largest subtrees that begin at most `maxDepth` levels below `path`. */
+  largestSubtrees(path: string, maxDepth: number): SubtreeSearch;
 
   /** How many TTL nodes were created and deleted since the start, also by a replay of the log. */
   ttlNodes(): { readonly created: number; readonly deleted: number };

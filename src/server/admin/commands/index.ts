@@ -12,6 +12,7 @@ import { MACHINE_COMMANDS } from "./machine.ts";
 import { MONITOR_COMMANDS } from "./monitor.ts";
 import { SESSION_COMMANDS } from "./sessions.ts";
 import { STATISTICS_COMMANDS } from "./statistics.ts";
+import { SUBTREE_COMMANDS } from "./subtrees.ts";
 import { WATCH_COMMANDS } from "./watches.ts";
 
 /** Every command, whether it has a four-letter word, a JSON form, or both. */
@@ -21,6 +22,7 @@ export const COMMANDS: readonly Command[] = [
   ...MONITOR_COMMANDS,
   ...MACHINE_COMMANDS,
   ...SESSION_COMMANDS,
+  ...SUBTREE_COMMANDS,
   ...WATCH_COMMANDS,
   ...INSPECTION_COMMANDS,
 ];
