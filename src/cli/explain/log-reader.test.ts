@@ -336,6 +336,17 @@ test("a few expired sessions are normal", () => {
 test.each([
   "code=DISK_FULL",
   "2026-12-18 10:00:01,123 [myid:7] - INFO [a:B@1] - Starting quorum peer",
+])("an expired node named %j adds nothing to the explanation", (name) => {
+  const log = recorded("zoetrope-outages-1");
+  const start = "2026-12-24T23:00:00.000Z INFO  session expired";
+  const fields = `session=0x1 ephemerals=1 paths=["/${name}"]`;
+  const lines = `${start} ${fields}\n${start}, 1 more | 2026-12-24T23:00:00.000Z ${fields}\n`;
+  expect(read(`${log}${lines}`)).toEqual(read(log));
+});
+
+test.each([
+  "code=DISK_FULL",
+  "2026-12-18 10:00:01,123 [myid:7] - INFO [a:B@1] - Starting quorum peer",
 ])("a node named %j adds nothing to the explanation", (name) => {
   const log = recorded("zoetrope-outages-1");
   const line =

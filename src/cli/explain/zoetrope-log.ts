@@ -16,7 +16,8 @@ const NAMES_SERVER = /^(?:Zoetrope \S+ starts|serving|leading) server=(\d+)/;
 const STARTS = /^Zoetrope \S+ starts /;
 
 /** Messages with text that a client has chosen, which must not be taken for the server's words. */
-const QUOTES_CLIENT = /^audit |^A client's login is refused|its client expects the ensemble/;
+const QUOTES_CLIENT =
+  /^audit |^session expired|^A client's login is refused|its client expects the ensemble/;
 
 /** The reasons for suspecting a leader, from the log's words back to those of the statechart. */
 const SUSPICION_REASONS: Readonly<Record<string, string>> = {

@@ -31,6 +31,12 @@ export interface LogMessage {
    * so that operators can search for it.
    */
   readonly data?: Readonly<Record<string, unknown>>;
+
+  /**
+   * Whether the data should be kept even if the message is repeated very often. Other messages are
+   * then only counted. The text of such a message must be one of a fixed few.
+   */
+  readonly isKept?: boolean;
 }
 
 /** Receives the messages for the operator. It is called synchronously, and must not throw. */

@@ -88,3 +88,48 @@ test("long messages and values are shortened", () => {
   expect(line.length).toBeLessThan(33_000);
   expect(line).toContain('x... (1000000 characters)" last=1\n');
 });
+
+/** Logs that each of `count` sessions has lost a lock, all in the same millisecond. */
+function logExpiries(count: number, pathOf = (id: number) => `/locks/${id}`) {
+  const lines: string[] = [];
+  const timers: (() => void)[] = [];
+  const clock = { nowMs: AT };
+  const logger = createLogger({
+    level: "info",
+    write: (line) => lines.push(line),
+    nowMs: () => clock.nowMs,
+    later: (callback) => timers.push(callback),
+  });
+  const expire = (id: number) =>
+    logger({ level: "info", message: "expired", isKept: true, data: { id, path: pathOf(id) } });
+
+  for (let id = 0; id < count; id++) expire(id);
+  for (const fire of timers) fire();
+  return { lines, clock, expire };
+}
+
+test("thousands of messages that must be kept share a few lines, and none is lost", () => {
+  const { lines } = logExpiries(5000);
+
+  expect(lines.length).toBeLessThan(70);
+  expect(new Set(lines.join("").match(/path=\S+/g)).size).toBe(5000);
+});
+
+test("data from a client cannot create an entry of a shared line", () => {
+  const { lines } = logExpiries(21, () => "/a | b\n");
+
+  expect(lines.at(-1)).toBe(
+    "2026-11-22T19:52:29.123Z INFO  expired, 1 more" +
+      ' | 2026-11-22T19:52:29.123Z id=20 path="/a \\u007c b\\n"\n',
+  );
+});
+
+test("messages that must be kept have a budget too, and the rest is counted", () => {
+  const { lines, clock, expire } = logExpiries(5000, () => "x".repeat(1000));
+  const kept = lines.join("").match(/ id=/g)!.length;
+  expect(lines.join("").length).toBeLessThan(2.2e6);
+
+  clock.nowMs += 10_000;
+  expire(0);
+  expect(lines.at(-2)).toContain(`expired suppressed=${5000 - kept}\n`);
+});

@@ -9,6 +9,7 @@
 
 import type { Logger, LogMessage } from "../../common/io/environment.ts";
 import { escapeControls } from "../../common/untrusted-text.ts";
+import { PackedLines, type PackedLinesOptions } from "./packed-lines.ts";
 
 const LEVELS = { debug: 0, info: 1, warn: 2, error: 3 } as const;
 
@@ -47,34 +48,74 @@ export interface LoggerOptions {
   readonly write: (line: string) => void;
   /** Returns the current time in ms since 1970. */
   readonly nowMs: () => number;
+  /** Calls a function after a delay. Default: a timer, or the end of the process if it is sooner. */
+  readonly later?: PackedLinesOptions["later"];
 }
 
 /**
  * A logger that writes lines. If a message occurs more than 20 times in 10 s, or its first three
  * words more than 200 times, further ones are only counted. The count is logged when the message
- * next occurs after these 10 s.
+ * next occurs after these 10 s. Repetitions of a message with `isKept` share lines instead.
  */
 export function createLogger(options: LoggerOptions): Logger {
   const admitsSame = repeatLimit(MAX_REPEATS, options.write);
   const admitsSimilar = repeatLimit(MAX_SIMILAR, options.write);
+  const pack = packer(options);
   return (logMessage) => {
     const { level } = logMessage;
     if (LEVELS[level] < LEVELS[options.level]) return;
 
     const nowMs = options.nowMs();
     const message = shortened(logMessage.message);
-    if (admitsSame(level, message, nowMs) && admitsSimilar(level, beginningOf(message), nowMs)) {
+    const keep = () => logMessage.isKept === true && pack(logMessage, nowMs);
+    if (
+      admitsSame(level, message, nowMs, keep) &&
+      admitsSimilar(level, beginningOf(message), nowMs, keep)
+    ) {
       options.write(formatLogMessage(logMessage, nowMs));
     }
   };
 }
 
-/** Returns a function that counts a message and tells whether it may be written. */
+/** Returns a function that adds a message to a shared line, and tells whether there was room. */
+function packer({ write, nowMs, later = laterOrAtExit }: LoggerOptions) {
+  const options = { write, nowMs, later, formatLine: formatLogMessage, formatData };
+  const byMessage = new Map<string, PackedLines>();
+  return (logMessage: LogMessage, atMs: number): boolean => {
+    const lines = byMessage.get(logMessage.message) ?? new PackedLines(logMessage, options);
+    byMessage.set(logMessage.message, lines);
+    return lines.add(logMessage.data, atMs);
+  };
+}
+
+/** The callbacks of `laterOrAtExit` that have not been called yet. */
+const waiting = new Set<() => void>();
+
+function laterOrAtExit(callback: () => void, delayMs: number): void {
+  if (waiting.size === 0) {
+    setTimeout(callWaiting, delayMs).unref();
+    process.once("exit", callWaiting);
+  }
+  waiting.add(callback);
+}
+
+function callWaiting(): void {
+  process.off("exit", callWaiting);
+  for (const callback of waiting) callback();
+  waiting.clear();
+}
+
+/**
+ * Returns a function that counts a message and tells whether it may have a line. If not, the message
+ * counts as suppressed, unless `keep` finds another place for it.
+ */
 function repeatLimit(maxRepeats: number, write: LoggerOptions["write"]) {
   const repeats = new Map<string, Repeats>();
-  return (level: LogMessage["level"], message: string, nowMs: number): boolean => {
+  return (level: LogMessage["level"], message: string, nowMs: number, keep: () => boolean) => {
     const seen = repeats.get(message);
     if (seen !== undefined && nowMs - seen.windowStartMs < WINDOW_MS) {
+      if (seen.count >= maxRepeats && keep()) return false;
+
       seen.count++;
       return seen.count <= maxRepeats;
     }
@@ -106,9 +147,14 @@ function shortened(text: string): string {
 /** One line of the log, with its newline. `wallMs` is the time in ms since 1970. */
 export function formatLogMessage({ level, message, data }: LogMessage, wallMs: number): string {
   const time = new Date(wallMs).toISOString();
-  let line = `${time} ${level.toUpperCase().padEnd(5)} ${oneLine(shortened(message))}`;
-  for (const [key, value] of Object.entries(data ?? {})) line += ` ${key}=${formatValue(value)}`;
-  return `${line}\n`;
+  const text = oneLine(shortened(message));
+  return `${time} ${level.toUpperCase().padEnd(5)} ${text}${formatData(data)}\n`;
+}
+
+function formatData(data: LogMessage["data"]): string {
+  let text = "";
+  for (const [key, value] of Object.entries(data ?? {})) text += ` ${key}=${formatValue(value)}`;
+  return text;
 }
 
 /** A bigint, such as a session id, is hexadecimal. Text is quoted unless it is a single word. */

@@ -793,7 +793,7 @@ function peerHandlers(roles: Roles): HandlersOf<PeerHot, PeerFunctions> {
     "leader.ack": (learner, zxid) => leaderOf(roles).ack(learner, zxid),
     "leader.caughtUp": (learner) => leaderOf(roles).ack(learner, learner.highestAck),
     "leader.request": (learner, packet) => leaderOf(roles).request(learner, packet),
-    "leader.ping": (_, packet) => leaderOf(roles).pingReceived(packet),
+    "leader.ping": (handler, packet) => leaderOf(roles).pingReceived(handler, packet),
     "leader.revalidate": (learner, packet) => leaderOf(roles).revalidate(learner, packet),
 
     // A learner that is being synchronized.

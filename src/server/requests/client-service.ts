@@ -302,7 +302,9 @@ export class ClientService {
     const connection = this.#connections.all.get(socket);
     if (connection === undefined) return;
 
-    if (!isClosed[connection.state]) this.#connections.step(connection, "LOST");
+    // Many clients do not wait for the answer to their closeSession.
+    const reason = connection.queue.head?.op === OpCode.closeSession ? "closed" : "lost";
+    if (!isClosed[connection.state]) this.#connections.step(connection, "LOST", reason);
     connection.discard();
     this.#connections.remove(connection);
     this.#connections.takeEffects(effects);
@@ -426,7 +428,7 @@ export class ClientService {
           if (!isLatest) return;
 
           const connection = bySession.get(sessionId);
-          if (connection !== undefined) this.#connections.end(connection);
+          if (connection !== undefined) this.#connections.end(connection, "noLeader");
         },
       }),
     );
@@ -513,7 +515,8 @@ export class ClientService {
 
     if (txn.type === OpCode.closeSession) {
       this.#openings.sessionClosed(txn.sessionId);
-      if (connection !== undefined) this.#sessionClosed(connection);
+      const reason = txn.cxid === 0 ? "expired" : "closed";
+      if (connection !== undefined) this.#sessionClosed(connection, reason);
     } else if (connection?.isOpening) {
       this.#openings.writeApplied(connection);
     }
@@ -569,7 +572,7 @@ export class ClientService {
 
     // The choice is spread over old and new connections, which often belong to different programs.
     for (let i = 0; i < count; i++) {
-      this.#connections.end(served[Math.floor((i * served.length) / count)]!);
+      this.#connections.end(served[Math.floor((i * served.length) / count)]!, "shed");
     }
 
     this.#options.counters.connectionsShed += count;
@@ -628,7 +631,7 @@ export class ClientService {
         const isAnswered = this.#requests.answerHere(connection, op, ErrorCode.OK);
         if (!isAnswered) return false;
 
-        this.#connections.end(connection);
+        this.#connections.end(connection, "closed");
         return true;
       },
       expired: (id) => {
@@ -684,6 +687,11 @@ export class ClientService {
     const upstream = this.#localSessions?.serve(role) ?? role;
     this.#upstream = upstream;
 
+    // Clients that have stayed connected are new to this role.
+    for (const { sessionId, remote } of this.#connections.bySession.values()) {
+      role.connectedFrom?.(sessionId, remote);
+    }
+
     this.leases.serve(upstream);
     this.#requests.open(upstream, newEpoch);
 
@@ -727,6 +735,7 @@ export class ClientService {
   #establishSession(connection: ClientConnection): void {
     this.#openings.confirm(connection);
     this.#logins.established(connection);
+    this.#role?.connectedFrom?.(connection.sessionId, connection.remote);
 
     // The client could not ping while it waited, so its first lease may have run out. Counting the
     // client as active has the lease renewed.
@@ -741,11 +750,11 @@ export class ClientService {
   }
 
   /** The session was closed by its client, whose answer has been written, or has expired. */
-  #sessionClosed(connection: ClientConnection): void {
+  #sessionClosed(connection: ClientConnection, reason: "closed" | "expired" = "expired"): void {
     if (awaitsSession[connection.state]) {
       this.#openings.refuse(connection);
     } else if (isServed[connection.state]) {
-      this.#connections.end(connection);
+      this.#connections.end(connection, reason);
     }
   }
 

@@ -259,13 +259,13 @@ export class Requests implements Executor {
         );
         if (head.refusal !== ErrorCode.CONNECTIONLOSS) continue;
 
-        this.#connections.end(connection);
+        this.#connections.end(connection, "doubtful");
         return;
       }
 
       if (kindOf(head.op) === RequestKind.unknown) {
         this.#answerWithCode(connection, head, ErrorCode.UNIMPLEMENTED, NO_ZXID);
-        this.#connections.end(connection);
+        this.#connections.end(connection, "unsupported");
         return;
       }
 
@@ -330,7 +330,7 @@ export class Requests implements Executor {
     // An orphaned write has the same xid as this request. A follower that passes an observer's
     // requests on may have dropped the orphan, so nobody knows whose txn this is.
     if (isOrphan) {
-      this.#connections.end(connection);
+      this.#connections.end(connection, "unknownOutcome");
       return;
     }
 
@@ -343,7 +343,7 @@ export class Requests implements Executor {
 
     // The client is connected to another server now, so it gets no answer here.
     if (saysSessionMoved(txn)) {
-      this.#connections.end(connection);
+      this.#connections.end(connection, "moved");
       return;
     }
 
@@ -379,7 +379,7 @@ export class Requests implements Executor {
         "the writes of ClickHouse Keeper. Set zoetrope.keeperExtensions=true on all servers",
     );
     this.#answerWithCode(connection, request, ErrorCode.UNIMPLEMENTED, zxid);
-    this.#connections.end(connection);
+    this.#connections.end(connection, "unsupported");
   }
 
   /**
@@ -569,7 +569,7 @@ export class Requests implements Executor {
   #write(connection: ClientConnection, request: PendingRequest): void {
     // The session has moved on to another connection.
     if (connection.writeAccess === "superseded") {
-      this.#connections.end(connection);
+      this.#connections.end(connection, "moved");
       return;
     }
 
@@ -751,7 +751,7 @@ export class Requests implements Executor {
       case "request.submit":
         return this.#forward(connection, request);
       case "connection.end":
-        return this.#connections.end(connection);
+        return this.#connections.end(connection, "unknownOutcome");
       case "orphan.remember":
         return this.orphans.add(connection.sessionId, request.xid);
       default:

@@ -6,6 +6,7 @@
  */
 import type { ServingMode } from "../../../spec/serving/serving.machine.ts";
 import type { Id, ServerId, SessionId } from "../../../spec/vocabulary.ts";
+import type { RemoteAddress } from "../../common/io/inputs-and-effects.ts";
 
 /** A request that becomes a txn (or a sync), as forwarded by the session's server. */
 export interface WriteRequest {
@@ -89,6 +90,9 @@ export interface Upstream {
 
   /** The client was active. Called at most once per chunk of received bytes. */
   touch(sessionId: SessionId, timeoutMs: number): void;
+
+  /** Tells a role that expires sessions where a client is, so that it can log the address. */
+  connectedFrom?(sessionId: SessionId, remote: RemoteAddress): void;
 
   /**
    * Reports the sessions that were active since the last call, so that this server may go on

@@ -19,10 +19,12 @@ import type { ServerId, SessionId, Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import { compileTable, UNEXPECTED } from "../../common/charts/compiled-table.ts";
 import type { HandlersOf } from "../../common/charts/hot-handlers.ts";
+import type { RemoteAddress } from "../../common/io/inputs-and-effects.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import type { Txn } from "../../common/protocol/txn.ts";
 import { type Expiring, ExpiryQueue, NO_BUCKET } from "./expiry-queue.ts";
+import type { LastContact } from "./expiry-report.ts";
 
 const table = compileTable(sessionMachine);
 const { events } = table;
@@ -49,11 +51,28 @@ class TrackedSession implements Expiring {
   bucketMs = NO_BUCKET;
   slot = -1;
 
-  constructor(id: SessionId, state: number, timeoutMs: number, owner: number) {
+  // The remaining fields are only for the log.
+
+  /** When the client was last heard, and by which server: a ServerId, or NO_OWNER. */
+  heardAtMs: number;
+  heardBy: number;
+
+  /** The timeout that the client was given last. A change of leader can prolong `timeoutMs`. */
+  grantedTimeoutMs: number;
+
+  /** The client's address, if its last connection was to this server. */
+  remote: RemoteAddress | null = null;
+
+  hasExpired = false;
+
+  constructor(id: SessionId, state: number, timeoutMs: number, owner: number, nowMs: number) {
     this.id = id;
     this.state = state;
     this.timeoutMs = timeoutMs;
     this.owner = owner;
+    this.heardAtMs = nowMs;
+    this.heardBy = owner;
+    this.grantedTimeoutMs = timeoutMs;
   }
 }
 
@@ -211,14 +230,38 @@ export class SessionTracker {
   /**
    * Called for each sign of life of the client. Returns false if the session does not exist or is
    * closing. O(1).
+   * @param heardBy the server that reports the sign of life, for the log
    */
-  touch(id: SessionId, timeoutMs: number, nowMs: number): boolean {
+  touch(id: SessionId, timeoutMs: number, nowMs: number, heardBy: number = NO_OWNER): boolean {
     const session = this.#sessions.get(id);
     const touch = session && onTouched[session.state];
     if (session === undefined || touch === undefined) return false;
 
     touch(session, this.#queue, timeoutMs, nowMs);
+
+    // After a silent leader, servers prolong all sessions by reporting them with a longer timeout.
+    // Nobody has heard the client then.
+    if (timeoutMs <= session.grantedTimeoutMs) {
+      session.heardAtMs = nowMs;
+      session.heardBy = heardBy;
+    }
     return true;
+  }
+
+  /** The session's client is connected to this server, from this address. */
+  connectedFrom(id: SessionId, remote: RemoteAddress): void {
+    const session = this.#sessions.get(id);
+    if (session !== undefined) session.remote = remote;
+  }
+
+  /** The last sign of life of a session that has expired; null for any other session. */
+  lastContactOfExpired(id: SessionId): LastContact | null {
+    const session = this.#sessions.get(id);
+    if (!session?.hasExpired) return null;
+
+    const { heardAtMs, heardBy, remote, grantedTimeoutMs } = session;
+    const server = heardBy === NO_OWNER ? null : (heardBy as ServerId);
+    return { atMs: heardAtMs, server, remote, timeoutMs: grantedTimeoutMs };
   }
 
   /** Whether `owner` may write for this session: OK, SESSIONEXPIRED or SESSIONMOVED. */
@@ -245,6 +288,11 @@ export class SessionTracker {
     const keepsOwner = session.owner === owner || session.owner === NO_OWNER;
     this.#step(session, keepsOwner ? "REATTACHED" : "MOVED");
     session.owner = owner;
+
+    session.heardAtMs = nowMs;
+    session.heardBy = owner;
+    session.grantedTimeoutMs = timeoutMs;
+    session.remote = null;
     return true;
   }
 
@@ -326,7 +374,7 @@ export class SessionTracker {
     this.#step(session, "DEADLINE_PASSED");
 
   #track(id: SessionId, state: number, timeoutMs: number, owner: number, nowMs: number): void {
-    const session = new TrackedSession(id, state, timeoutMs, owner);
+    const session = new TrackedSession(id, state, timeoutMs, owner, nowMs);
     this.#sessions.set(id, session);
     this.#queue.touch(session, withMargin(timeoutMs), nowMs);
   }
@@ -346,6 +394,7 @@ export class SessionTracker {
   #perform(session: TrackedSession, effect: SessionEffect): void {
     switch (effect.type) {
       case "session.requestClose":
+        session.hasExpired = true;
         this.#due.push(session.id);
         return;
 

@@ -397,7 +397,7 @@ export class LeaderRole extends LearnerMaster {
   }
 
   /** A learner has answered a ping, or reports the sessions whose clients were active. */
-  pingReceived({ data: sessions }: QuorumPacket): void {
+  pingReceived(handler: LearnerHandler, { data: sessions }: QuorumPacket): void {
     const primary = this.serving;
 
     // The answer may complete the round of pings that a sync waits for.
@@ -409,7 +409,7 @@ export class LeaderRole extends LearnerMaster {
     while (reader.remaining >= SESSION_BYTES) {
       const sessionId = reader.int64() as SessionId;
       const timeoutMs = reader.int();
-      primary.touch(sessionId, timeoutMs);
+      primary.touch(sessionId, timeoutMs, handler.sid);
     }
   }
 
@@ -429,7 +429,7 @@ export class LeaderRole extends LearnerMaster {
 
     if (isSessionCheck) {
       // Does the session live? Nothing changes, so the answer waits for no disk.
-      primary.checkSession({ sessionId, timeoutMs }, answer);
+      primary.checkSession({ sessionId, timeoutMs }, answer, handler.sid);
     } else if (isRenewal && timeoutMs === ANY_ORDER_TIMEOUT) {
       // Does a leader with a quorum have the learner's reports of active sessions? Any answer means
       // yes, and renews the leases of these sessions.

@@ -18,14 +18,16 @@ import {
 } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../common/assert.ts";
 import type { Environment, Logger } from "../../../common/io/environment.ts";
+import type { RemoteAddress } from "../../../common/io/inputs-and-effects.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
-import { MOVE_CXID } from "../../../common/protocol/txn.ts";
+import { MOVE_CXID, type Txn } from "../../../common/protocol/txn.ts";
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
 import type { TimeSlice } from "../../../common/time-slice.ts";
 import type { ClientService } from "../../requests/client-service.ts";
 import type { ActiveSession, Upstream, WriteRequest } from "../../requests/upstream.ts";
 import type { Prepare } from "../../requests/write/prepare.ts";
+import { reportExpiry } from "../../sessions/expiry-report.ts";
 import { SessionTracker } from "../../sessions/session-tracker.ts";
 import { mayBeUnreadTtl } from "../../tree/ephemeral-owner.ts";
 import type { Replica } from "../replica.ts";
@@ -388,9 +390,13 @@ export class Primary implements Upstream {
   }
 
   /** Tells whether a session lives, once a quorum has confirmed the leadership. Needs no disk. */
-  checkSession({ sessionId, timeoutMs }: ActiveSession, answer: (isAlive: boolean) => void): void {
+  checkSession(
+    { sessionId, timeoutMs }: ActiveSession,
+    answer: (isAlive: boolean) => void,
+    heardBy = this.serverId,
+  ): void {
     const nowMs = this.#options.environment.monotonicMs();
-    const isAlive = this.tracker.touch(sessionId, timeoutMs, nowMs);
+    const isAlive = this.tracker.touch(sessionId, timeoutMs, nowMs, heardBy);
     this.readIndex.confirm(this.broadcast.lastCommitted, () => answer(isAlive));
   }
 
@@ -408,8 +414,13 @@ export class Primary implements Upstream {
   }
 
   /** The session's client was active, so its timeout starts again. */
-  touch(sessionId: SessionId, timeoutMs: number): void {
-    this.tracker.touch(sessionId, timeoutMs, this.#options.environment.monotonicMs());
+  touch(sessionId: SessionId, timeoutMs: number, heardBy = this.serverId): void {
+    this.tracker.touch(sessionId, timeoutMs, this.#options.environment.monotonicMs(), heardBy);
+  }
+
+  /** Remembers the address of one of this server's own clients, for the log. */
+  connectedFrom(sessionId: SessionId, remote: RemoteAddress): void {
+    this.tracker.connectedFrom(sessionId, remote);
   }
 
   /** Proposes the end of a session, which deletes its ephemeral nodes. */
@@ -499,6 +510,7 @@ export class Primary implements Upstream {
     // A client may send its next write as soon as it has the answer, so the tracker must know of
     // its session before the txn is applied.
     if (txn.type === OpCode.createSession || txn.type === OpCode.closeSession) {
+      this.#reportIfExpired(txn);
       this.tracker.applied(txn);
     }
 
@@ -510,6 +522,22 @@ export class Primary implements Upstream {
 
     // A sync is answered once everything before it is committed and applied.
     if (this.#waitingSyncs > 0) this.readIndex.advance(this.broadcast.lastCommitted);
+  }
+
+  /**
+   * An expiry is described when it is committed: only then is it certain, and so is the list of its
+   * nodes. Commits also come in slices, so that thousands of reports do not block the event loop.
+   */
+  #reportIfExpired({ sessionId, body }: Txn): void {
+    if (body.type !== OpCode.closeSession) return;
+
+    const contact = this.tracker.lastContactOfExpired(sessionId);
+    if (contact === null) return;
+
+    const paths = body.paths ?? this.#options.replica.database.ephemeralsOf(sessionId);
+    const wasHeardElsewhere = contact.server !== null && contact.server !== this.serverId;
+    const remote = wasHeardElsewhere ? null : contact.remote;
+    reportExpiry(this.#options, sessionId, { ...contact, remote }, paths);
   }
 
   #countCommit({ proposedAtMs }: Proposal): void {

@@ -16,6 +16,7 @@ import {
   isDraining,
   isServed,
 } from "./connection-table.ts";
+import { END_REASONS, type EndReason, REASONS_OF_EVENTS } from "./end-reasons.ts";
 import { Outbox } from "./outbox.ts";
 import { Pauses } from "./pauses.ts";
 
@@ -117,8 +118,9 @@ export class Connections {
 
   /**
    * Sends an event to the connection's chart. An event that its state does not handle is logged.
+   * @param reason for the log, if the event ends the connection and has several possible causes
    */
-  step(connection: ClientConnection, type: ConnectionEventType): void {
+  step(connection: ClientConnection, type: ConnectionEventType, reason?: EndReason): void {
     const from = connection.state;
     const next = connectionTable.next(from, connectionEvents[type]);
     if (next === UNEXPECTED) {
@@ -139,7 +141,33 @@ export class Connections {
       this.#perform(connection, effect);
     }
 
-    if (representsSession(from) && !representsSession(next)) this.#leaveSession(connection);
+    if (representsSession(from) && !representsSession(next)) {
+      this.#reportEnd(connection, reason ?? REASONS_OF_EVENTS[type]);
+      this.#leaveSession(connection);
+    }
+  }
+
+  /** Logs that a client has got its session, so that the session can be traced to an address. */
+  reportStart({ sessionId, remote, timeoutMs, handshake }: ClientConnection): void {
+    this.#logger({
+      level: "info",
+      message: handshake.createsSession ? "session opened" : "session resumed",
+      isKept: true,
+      data: { session: formatSessionId(sessionId), remote, timeoutMs },
+    });
+  }
+
+  /** `reason` is undefined if a warning has given it already. */
+  #reportEnd({ sessionId, remote }: ClientConnection, reason: EndReason | undefined): void {
+    if (reason === undefined) return;
+
+    // The reason is part of the message, so that a crowd with one reason does not hide another.
+    this.#logger({
+      level: "info",
+      message: `session disconnected: ${END_REASONS[reason]}`,
+      isKept: reason !== "closed",
+      data: { session: formatSessionId(sessionId), remote },
+    });
   }
 
   /** Starts or stops receiving on the socket of a paused connection, which stays paused. */
@@ -149,11 +177,12 @@ export class Connections {
 
   /** Closes the connection without sending anything, and logs the reason. */
   drop(connection: ClientConnection, reason: string, level: LogMessage["level"] = "warn"): void {
-    const { remote, socket } = connection;
+    const { remote, socket, sessionId } = connection;
+    const session = sessionId !== NO_SESSION && { session: formatSessionId(sessionId) };
     this.#logger({
       level,
       message: `A client's connection is dropped: ${reason}`,
-      data: { remote, socket },
+      data: { remote, socket, ...session },
     });
     this.step(connection, "BAD_BYTES");
   }
@@ -162,13 +191,13 @@ export class Connections {
    * Closes the connection as soon as its output has been passed to the socket. Output that waits
    * for a lease is discarded instead: it could tell the client of a lock that has expired.
    */
-  end(connection: ClientConnection): void {
+  end(connection: ClientConnection, reason: EndReason): void {
     if (isServed[connection.state] && connection.lease.withholdsOutput) {
-      this.step(connection, "LEASE_ENDED");
+      this.step(connection, "LEASE_ENDED", reason);
       return;
     }
 
-    this.step(connection, "ENDED");
+    this.step(connection, "ENDED", reason);
 
     // `flush` visits only the connections that have a writer, so this one gets a writer too.
     connection.output();
@@ -291,7 +320,7 @@ export class Connections {
       if (awaitsFirstFrame[state]) {
         this.step(connection, "ROLE_ENDED");
       } else if (isServed[state] && this.#pauses.isPausing(connection, nowMs)) {
-        this.end(connection);
+        this.end(connection, "stopping");
       }
     }
   }
@@ -306,9 +335,9 @@ export class Connections {
       if (isClosed[state] || isDraining[state]) continue;
 
       if (!isServed[state]) {
-        this.step(connection, "ROLE_ENDED");
+        this.step(connection, "ROLE_ENDED", "stopping");
       } else if (queue.length === 0 && account.deferred === null) {
-        this.end(connection);
+        this.end(connection, "stopping");
       } else {
         this.#effects.push({ type: "socket.pause", socket });
       }

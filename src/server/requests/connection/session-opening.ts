@@ -12,7 +12,7 @@
  * docs/decisions/0009-clients-stay-when-a-leader-goes.md gives the reasons for moves and leases.
  */
 
-import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
+import { formatSessionId, type SessionId, type Zxid } from "../../../../spec/vocabulary.ts";
 import { required } from "../../../common/assert.ts";
 import type { Charts } from "../../../common/charts/chart-runners.ts";
 import { type Cryptography, isSameSecret } from "../../../common/io/cryptography.ts";
@@ -250,7 +250,7 @@ export class SessionOpening {
     if (!isOpening) connection.writeAccess = "superseded";
     const isBusyAndSuperseded = !isOpening && (queue.length > 0 || account.deferred !== null);
 
-    if (isAmbiguous || isBusyAndSuperseded) this.#connections.end(connection);
+    if (isAmbiguous || isBusyAndSuperseded) this.#connections.end(connection, "moved");
   }
 
   /** The session's closeSession was applied. */
@@ -282,6 +282,7 @@ export class SessionOpening {
     this.#countSent(connection);
 
     this.#connections.step(connection, "SESSION_CONFIRMED");
+    this.#connections.reportStart(connection);
   }
 
   /** The session does not exist, or belongs to another client. The client takes it as expired. */
@@ -359,6 +360,11 @@ export class SessionOpening {
     }
 
     if (expected === null || passwd === null || !isSameSecret(expected, passwd)) {
+      this.#options.logger({
+        level: "info",
+        message: "session not resumed: the password is wrong",
+        data: { session: formatSessionId(sessionId), remote: connection.remote },
+      });
       this.refuse(connection);
       return false;
     }
@@ -399,7 +405,7 @@ export class SessionOpening {
       this.#submitCreateSession(connection, upstream);
     } else {
       // The leader is the same, and may or may not still have the createSession.
-      this.#connections.end(connection);
+      this.#connections.end(connection, "unknownOutcome");
     }
   }
 
@@ -418,7 +424,7 @@ export class SessionOpening {
 
     // A session has only one connection on a server: the latest one to ask for it.
     const previous = this.#connections.bySession.get(sessionId);
-    if (previous !== undefined) this.#connections.end(previous);
+    if (previous !== undefined) this.#connections.end(previous, "moved");
 
     connection.writeAccess = this.#writeAccessOf(connection, sessionId, lastZxidSeen);
     this.#attach(connection, sessionId);

@@ -1,0 +1,28 @@
+/** Why the connection of a session has ended, in the words of the log. */
+import type { ConnectionEventType } from "./connection-table.ts";
+
+export const END_REASONS = {
+  closed: "the client has closed its session",
+  lost: "the client or the network has closed the connection",
+  silent: "the client has been silent for longer than its timeout",
+  expired: "the session has expired",
+  gone: "the client asks for a session that has ended",
+  moved: "the session has a newer connection",
+  doubtful: "a write has come on a connection that the client may have abandoned",
+  noLeader: "this server has lost its leader or its quorum",
+  unconfirmed: "no leader has confirmed the session in time",
+  unknownOutcome: "this server cannot tell whether a request has taken effect",
+  unsupported: "the client has sent a request that is not supported",
+  stopping: "this server stops",
+  shed: "an operator has shed connections",
+} as const;
+
+export type EndReason = keyof typeof END_REASONS;
+
+/** The events that have one cause. Those of a faulty client are missing: they log a warning. */
+export const REASONS_OF_EVENTS: Partial<Record<ConnectionEventType, EndReason>> = {
+  SILENT: "silent",
+  SESSION_REFUSED: "gone",
+  ROLE_ENDED: "noLeader",
+  LEASE_ENDED: "unconfirmed",
+};
