@@ -11,17 +11,18 @@ import { type Page, SiteError } from "./page.ts";
 
 const INTRODUCTION = `# Metrics
 
-Use this page to look up a metric of \`/metrics\`. The names, types and labels are taken from running
-servers. [Operate](guide/operate.md#alerts-and-dashboards) has alerts and dashboards.
+Use this page to look up a metric of \`/metrics\`. The names, types and labels are taken from
+running servers.
+[Operate](guide/operate.md#alerts-and-dashboards) has alerts and dashboards.
 
 - A **gauge** is a present value. The gauges of the tree, of clients and of a role are missing while
   the server does not serve clients.
-- A **counter** grows from the start of the process on. \`/commands/stat_reset\` resets most counters.
+- A **counter** only grows, until a restart or \`/commands/stat_reset\`.
 - A **summary** has \`NAME_count\`, \`NAME_sum\`, and quantiles of the last five to ten minutes.
 - A **histogram** has \`NAME_count\`, \`NAME_sum\` and \`NAME_bucket\`.
 
-The four-letter word \`mntr\` shows the same metrics with the prefix \`zk_\`, except for \`zoetrope_*\`
-and those of the process. If you miss a metric of Apache ZooKeeper, see
+The four-letter word \`mntr\` shows the same metrics with the prefix \`zk_\`, except for
+\`zoetrope_*\` and those of the process. If you miss a metric of Apache ZooKeeper, see
 [the differences](deviations.md#prometheus-metrics).`;
 
 /** @throws SiteError if a metric has no meaning, or a meaning has no metric */

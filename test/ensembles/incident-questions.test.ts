@@ -1,6 +1,6 @@
 /**
- * Provokes incidents on real processes, and looks for each answer where the table "After an incident"
- * of docs/guide/troubleshoot.md says that it is. The log has its default level.
+ * Provokes incidents on real processes, and looks for each answer where the table "After an
+ * incident" of docs/guide/troubleshoot.md says that it is. The log has its default level.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

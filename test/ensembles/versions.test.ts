@@ -57,7 +57,7 @@ test.runIf(canRun)(
       const leader = await ensemble.leader();
       const [first, second] = await ensemble.followers();
 
-      // One follower starts on the files of the other version, and one gets its leader's whole tree.
+      // One follower starts on the files of the other version, and one gets the whole tree.
       await restart(first!);
       await restart(second!, { isWiped: true });
       expect(await ensemble.leader()).toBe(leader);

@@ -48,7 +48,7 @@ export interface LoggerOptions {
   readonly write: (line: string) => void;
   /** Returns the current time in ms since 1970. */
   readonly nowMs: () => number;
-  /** Calls a function after a delay. Default: a timer, or the end of the process if it is sooner. */
+  /** Calls a function after a delay. The default also calls it if the process ends first. */
   readonly later?: PackedLinesOptions["later"];
 }
 
@@ -106,8 +106,8 @@ function callWaiting(): void {
 }
 
 /**
- * Returns a function that counts a message and tells whether it may have a line. If not, the message
- * counts as suppressed, unless `keep` finds another place for it.
+ * Returns a function that counts a message and tells whether it may have a line. If not, the
+ * message counts as suppressed, unless `keep` finds another place for it.
  */
 function repeatLimit(maxRepeats: number, write: LoggerOptions["write"]) {
   const repeats = new Map<string, Repeats>();

@@ -285,14 +285,14 @@ export class SessionTracker {
     const session = this.#sessions.get(id);
     assert(session !== undefined, "What was touched is there.");
 
-    const keepsOwner = session.owner === owner || session.owner === NO_OWNER;
-    this.#step(session, keepsOwner ? "REATTACHED" : "MOVED");
-    session.owner = owner;
-
     session.heardAtMs = nowMs;
     session.heardBy = owner;
     session.grantedTimeoutMs = timeoutMs;
     session.remote = null;
+
+    const keepsOwner = session.owner === owner || session.owner === NO_OWNER;
+    this.#step(session, keepsOwner ? "REATTACHED" : "MOVED");
+    session.owner = owner;
     return true;
   }
 

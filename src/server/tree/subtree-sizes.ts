@@ -22,7 +22,7 @@ export interface SubtreeSize {
   readonly bytes: number;
 }
 
-export interface LargestSubtrees {
+interface LargestSubtrees {
   /** The subtree that was searched. */
   readonly total: SubtreeSize;
 
@@ -31,7 +31,7 @@ export interface LargestSubtrees {
   readonly byNodes: readonly SubtreeSize[];
 }
 
-/** Yields wherever it may pause. Returns null if the top node is missing, or the tree is replaced. */
+/** Yields wherever it may pause. Returns null if the top node or the whole tree is gone. */
 export type SubtreeSearch = Generator<void, LargestSubtrees | null>;
 
 const LIST_LENGTH = 20;

@@ -1,6 +1,6 @@
 /**
  * The AdminServer's command `subtrees`, which shows what fills the tree. Apache ZooKeeper does not
- * have it. `?path=/app` searches only that subtree, and `?depth=N` lists nodes up to N levels below.
+ * have it. `?path=/app` searches only that subtree, and `?depth=N` lists N levels below it.
  */
 import { shorten } from "../../../common/untrusted-text.ts";
 import type { SubtreeSearch, SubtreeSize } from "../../tree/subtree-sizes.ts";

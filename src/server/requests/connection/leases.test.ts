@@ -94,7 +94,10 @@ test("without a confirmation, an owner is sent away after half of its timeout, a
 
   wait(1);
   expect(client.closed).toBe(true);
-  expect(server.logMessages).toMatchObject([{ level: "warn", data: { count: 1 } }]);
+  expect(server.logMessages.filter(({ message }) => message !== "session opened")).toMatchObject([
+    { message: "session disconnected: no leader has confirmed the session in time" },
+    { level: "warn", data: { count: 1 } },
+  ]);
 
   const again = server.accept();
   expect(again.connect({ sessionId: client.sessionId })).toBeNull();

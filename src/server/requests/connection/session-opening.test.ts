@@ -292,7 +292,10 @@ test.each([
   const client = server.accept().send(bytes);
   expect(client.received).toEqual([]);
   expect(client.closed).toBe(true);
-  expect(server.logMessages).toMatchObject([{ data: { remote: { host: "127.0.0.1" } } }]);
+  expect(server.logMessages).toMatchObject([
+    { message: "session opened" },
+    { data: { remote: { host: "127.0.0.1" } } },
+  ]);
   expect(other.one(...ping).err).toBe(ErrorCode.OK);
 });
 
