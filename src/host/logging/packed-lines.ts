@@ -15,7 +15,7 @@ const LINE_CHARACTERS = 7000;
 /** A line that is not full is written after this time. */
 const MAX_DELAY_MS = 250;
 
-/** The budget of a message after a quiet time. It is enough for about 10,000 expired sessions. */
+/** The budget of a message after a quiet time. It is enough for about 9,000 expired sessions. */
 const BURST_CHARACTERS = 2 << 20;
 
 /** How fast the budget returns: about 86 MB per day. */
