@@ -37,6 +37,15 @@ export const MEANINGS: Meanings = {
     client_memory_limit_bytes: "The value of `zoetrope.clientMemory`.",
   },
 
+  Memory: {
+    tree_memory_bytes: "The memory that the znodes and their ACLs take.",
+    tree_memory_limit_bytes:
+      "The value of `zoetrope.treeMemory`. At this size, a leader refuses to let the tree grow.",
+    process_memory_bytes: "The resident memory of the process.",
+    process_memory_limit_bytes:
+      "The memory of the machine, or the limit of the container if that is lower.",
+  },
+
   Requests: {
     outstanding_requests: "Requests that have arrived and are not answered yet.",
     avg_latency:
