@@ -110,8 +110,7 @@ groups:
       - alert: TreeFull
         expr: tree_memory_bytes >= tree_memory_limit_bytes
         labels: { severity: critical }
-        annotations:
-          { summary: "The tree of {{ $labels.instance }} is full: writes that add to it are refused" }
+        annotations: { summary: "The tree of {{ $labels.instance }} is full, and may not grow" }
       - alert: DiskFull
         expr: zoetrope_disk_full == 1
         labels: { severity: critical }

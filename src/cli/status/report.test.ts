@@ -17,14 +17,13 @@ const report = (...answers: string[]) => reportOn(answers.map(finding));
 
 test("the table has a row for each server, and the problems below", () => {
   const answers = [srvr("leader", "0x20000000a"), srvr("follower", "0x200000007"), NOT_SERVING];
-  expect(formatReport(report(...answers)).split("\n")).toEqual([
-    "SERVER    ROLE         EPOCH  ZXID         LAG  CLIENTS  MEMORY  TREE  ALARMS  VERSION",
-    "zk1:2181  leader           2  0x20000000a    0        2       -     -  -       ZooKeeper 3.9.4",
-    "zk2:2181  follower         2  0x200000007    3        2       -     -  -       ZooKeeper 3.9.4",
-    "zk3:2181  not serving      -  -              -        -       -     -  -       -",
-    "",
-    "zk3:2181 has no leader, or has not got the leader's data yet.",
-  ]);
+  expect(formatReport(report(...answers))).toBe(`\
+SERVER    ROLE         EPOCH  ZXID         LAG  CLIENTS  MEMORY  TREE  ALARMS  VERSION
+zk1:2181  leader           2  0x20000000a    0        2       -     -  -       ZooKeeper 3.9.4
+zk2:2181  follower         2  0x200000007    3        2       -     -  -       ZooKeeper 3.9.4
+zk3:2181  not serving      -  -              -        -       -     -  -       -
+
+zk3:2181 has no leader, or has not got the leader's data yet.`);
 });
 
 test.each([
