@@ -67,7 +67,8 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 30
+      # A pod that is deleted runs on for as long as the quorum needs it.
+      terminationGracePeriodSeconds: 2.592e+06
       securityContext:
         fsGroup: 1000
         runAsGroup: 1000
@@ -101,28 +102,22 @@ spec:
             requests:
               cpu: 500m
               memory: 1Gi
-          # The number of the pod, counted from 1, is the server's id.
-          command:
-            - bash
-            - -c
-            - >-
-              export ZOO_MY_ID=$(( ${HOSTNAME##*-} + 1 ));
-              exec /docker-entrypoint.sh zkServer.sh start-foreground
+          command: [/usr/local/lib/zoetrope-image/pod.sh, run]
           env:
             # The log must be on the persistent volume too; the image would put it into /datalog.
             - name: ZOO_DATA_LOG_DIR
               value: /data
-            - name: ZOO_SERVERS
-              value: >-
-                server.1=zoetrope-0.zoetrope-servers:2888:3888;2181
-                server.2=zoetrope-1.zoetrope-servers:2888:3888;2181
-                server.3=zoetrope-2.zoetrope-servers:2888:3888;2181
+            # The number of voters. Further pods are observers.
+            - name: ZOETROPE_SERVERS
+              value: "3"
             - name: ZOO_CFG_EXTRA
               value: >-
                 quorumListenOnAllIPs=true
                 autopurge.purgeInterval=1
                 4lw.commands.whitelist=srvr,mntr,ruok
                 zoetrope.sessionSecretFile=/secret/session-secret
+                clientPort=2181
+                reconfigEnabled=true
                 metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider
           ports:
             - { name: client, containerPort: 2181 }
@@ -131,20 +126,22 @@ spec:
             - { name: admin, containerPort: 8080 }
             - { name: metrics, containerPort: 7000 }
           readinessProbe:
-            httpGet: { path: /readyz, port: admin }
+            exec: { command: [/usr/local/lib/zoetrope-image/pod.sh, ready] }
             periodSeconds: 5
+            timeoutSeconds: 15
           livenessProbe:
             httpGet: { path: /livez, port: admin }
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 30
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: secret, mountPath: /secret, readOnly: true }
   volumeClaimTemplates:
     - metadata:
         name: data
-        # Kubernetes refuses to change this, and so refuses another size, which could lose writes.
+        # Kubernetes refuses to change this, and so refuses to go from or to a standalone server.
         annotations: { zoetrope/servers: "3" }
       spec:
         accessModes: [ReadWriteOnce]

@@ -104,6 +104,8 @@ describe.skipIf(!installed)("Kubernetes (needs conda-forge)", { timeout: 180_000
       storage: { className: "ssd" },
       tls: { secret: "certificate", keepPlainPort: true },
       logins: { secret: "users" },
+      superUser: { secret: "super" },
+      observers: 1,
       separateNodes: "preferred",
       nodeSelector: { disk: "fast" },
       tolerations: [{ key: "dedicated", operator: "Exists" }],
@@ -112,7 +114,7 @@ describe.skipIf(!installed)("Kubernetes (needs conda-forge)", { timeout: 180_000
     await succeeds(tryToApply(manifest));
   });
 
-  test("an upgrade keeps the secret of the sessions, and cannot change the size", async () => {
+  test("an upgrade keeps the secret of the sessions, and cannot go to one server", async () => {
     const secret = () => succeeds(kubectl("get secret a-zoetrope-sessions -o jsonpath={.data}"));
     expect(await succeeds(install("a", {}))).toContain("a-zoetrope.default.svc:2181");
     const before = await secret();
@@ -120,26 +122,35 @@ describe.skipIf(!installed)("Kubernetes (needs conda-forge)", { timeout: 180_000
     await succeeds(install("a", { settings: { maxClientCnxns: 200 } }));
     expect(await secret()).toBe(before);
 
-    expect((await install("a", { servers: 5 })).all).toContain("Keep servers=3");
+    await succeeds(install("a", { servers: 5 }));
+    expect((await install("a", { servers: 1 })).all).toContain("Keep servers=3");
 
     // `helm template` cannot look into the cluster, so Kubernetes has to refuse.
-    const larger = await succeeds(run("helm", ["template", "a", CHART, "--set=servers=5"]));
-    expect((await tryToApply(larger)).all).toContain("updates to statefulset spec");
+    const single = await succeeds(run("helm", ["template", "a", CHART, "--set=servers=1"]));
+    expect((await tryToApply(single)).all).toContain("updates to statefulset spec");
   });
 
-  test("the volumes of a removed release are not used for another size", async () => {
-    // No controller runs here, so the test makes the claim from the StatefulSet's template.
+  /** No controller runs here, so this makes a claim from the StatefulSet's template. */
+  async function leaveClaim(name: string): Promise<void> {
     const { metadata, spec } = parseAllDocuments(await render({}))
       .map((document) => document.toJS())
       .find(({ kind }) => kind === "StatefulSet").spec.volumeClaimTemplates[0];
     const claim = {
       apiVersion: "v1",
       kind: "PersistentVolumeClaim",
-      metadata: { ...metadata, name: "data-b-zoetrope-0" },
+      metadata: { ...metadata, name },
       spec,
     };
     await succeeds(kubectl("create -f -", JSON.stringify(claim)));
+  }
 
+  test("the volumes of a removed ensemble are not used for a standalone server", async () => {
+    await leaveClaim("data-b-zoetrope-0");
     expect((await install("b", { servers: 1 })).all).toContain("Keep servers=3");
+  });
+
+  test("a new ensemble does not begin beside the added servers of an earlier one", async () => {
+    await leaveClaim("data-c-zoetrope-3");
+    expect((await install("c", {})).all).toContain("second one: data-c-zoetrope-3. Delete them");
   });
 });

@@ -79,7 +79,10 @@ describe.skipIf(!hasHelm)("the Helm chart (needs conda-forge)", () => {
       ],
     });
 
-    expect(manifest).toContain("server.5=zoetrope-4.zoetrope-servers:2888:3888;2181\n");
+    expect(spec.template.spec.containers[0].env).toContainEqual({
+      name: "ZOETROPE_SERVERS",
+      value: "5",
+    });
     expect(manifest).toContain("snapCount=10000000\n");
   });
 
@@ -96,7 +99,7 @@ describe.skipIf(!hasHelm)("the Helm chart (needs conda-forge)", () => {
     });
 
     for (const text of [
-      "server.1=zk-0.zk-servers:",
+      "serviceName: zk-servers",
       'image: "example.com/zoetrope:20240101"',
       'storageClassName: ""',
       "team: data",
@@ -106,6 +109,35 @@ describe.skipIf(!hasHelm)("the Helm chart (needs conda-forge)", () => {
     ]) {
       expect(manifest).toContain(text);
     }
+  });
+
+  test("observers are further pods, and extra variables and volumes reach the container", async () => {
+    const variable = { name: "NODE", valueFrom: { fieldRef: { fieldPath: "spec.nodeName" } } };
+    const volume = { name: "audit", emptyDir: {} };
+    const mount = { name: "audit", mountPath: "/database-audit" };
+    const manifest = await render({
+      observers: 2,
+      extraEnv: [variable],
+      extraVolumes: [volume],
+      extraVolumeMounts: [mount],
+    });
+
+    const { spec } = objectsIn(manifest).find(({ kind }) => kind === "StatefulSet");
+    const { containers, volumes } = spec.template.spec;
+    expect(spec.replicas).toBe(5);
+    expect(containers[0].env).toContainEqual({ name: "ZOETROPE_SERVERS", value: "3" });
+    expect(containers[0].env).toContainEqual(variable);
+    expect(containers[0].volumeMounts).toContainEqual(mount);
+    expect(volumes).toContainEqual(volume);
+  });
+
+  test("the network policy opens only the ports for clients and metrics to other pods", async () => {
+    const objects = objectsIn(await render({ networkPolicy: true }));
+
+    expect(objects.find(({ kind }) => kind === "NetworkPolicy").spec.ingress).toEqual([
+      { from: [{ podSelector: { matchLabels: { app: "zoetrope" } } }] },
+      { ports: [{ port: "client" }, { port: "client-tls" }, { port: "metrics" }] },
+    ]);
   });
 
   test("the ServiceMonitor selects one port, which is that of the metrics", async () => {
@@ -141,6 +173,11 @@ describe.skipIf(!hasHelm)("the Helm chart (needs conda-forge)", () => {
     [{ settings: { dataDir: "/tmp" } }, "Remove dataDir from settings"],
     [{ settings: { clientPortAddress: "127.0.0.1" } }, "Remove clientPortAddress"],
     [{ settings: { "metricsProvider.httpsPort": 7001 } }, "Remove metricsProvider.httpsPort"],
+    [{ servers: 1, observers: 1 }, "cannot have observers"],
+    [{ settings: { "DigestAuthenticationProvider.enabled": false } }, "set superUser.secret"],
+    [{ extraEnv: [{ name: "ZOO_SERVERS", value: "" }] }, "Remove ZOO_SERVERS from extraEnv"],
+    [{ extraVolumes: [{ name: "data", emptyDir: {} }] }, "another name"],
+    [{ extraVolumeMounts: [{ name: "a", mountPath: "/data/version-2" }] }, "another path"],
     [{ podLabels: { app: "other" } }, "Remove app from podLabels"],
     [{ settings: { "server.4": "a:1:2" } }, "Remove server.4 from settings"],
     [{ monitoring: { metrics: false, serviceMonitor: { enabled: true } } }, "needs monitoring"],

@@ -44,7 +44,10 @@ const TARGETS = ["official", "bitnami", "confluent", "stackable"] as const;
 export type Target = (typeof TARGETS)[number];
 
 /** Gives the engine `zoetrope:TARGET`, and `zoetrope` for the default target. */
-export async function buildImages({ directory, env }: Engine): Promise<void> {
+export async function buildImages(
+  { directory, env }: Engine,
+  targets: readonly Target[] = TARGETS,
+): Promise<void> {
   const build = (...args: string[]) =>
     execa(
       "unshare",
@@ -72,7 +75,7 @@ export async function buildImages({ directory, env }: Engine): Promise<void> {
 
   for (const options of [
     ["--tag=zoetrope"],
-    ...TARGETS.map((target) => [`--target=${target}`, `--tag=zoetrope:${target}`]),
+    ...targets.map((target) => [`--target=${target}`, `--tag=zoetrope:${target}`]),
   ]) {
     await build(
       ...options,

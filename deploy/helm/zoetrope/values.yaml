@@ -1,5 +1,8 @@
-# The number of servers: 1, 3, 5 or 7. It cannot be changed after the installation.
+# The number of servers that vote: 1, 3, 5 or 7. An upgrade can change it between 3, 5 and 7.
 servers: 3
+
+# Further servers, which serve clients but do not vote. They need `servers` to be 3 or more.
+observers: 0
 
 # The name of the StatefulSet and of the clients' Service. If empty, it is that of the release.
 fullnameOverride: ""
@@ -38,6 +41,11 @@ logins:
   # Whether clients that do not log in are refused. This applies only if there is a Secret.
   required: true
 
+superUser:
+  # The name of a Secret with the key `password`. A client that sends `addauth digest super:PASSWORD`
+  # then bypasses all ACLs.
+  secret: ""
+
 sessions:
   # The name of a Secret with the key `session-secret`, from which the passwords of sessions are
   # derived. If empty, the chart creates one. Name your own if you use `helm template` or Argo CD:
@@ -60,15 +68,22 @@ disruptionBudget: true
 # Two servers on one node would fail together. Choose `preferred` for a trial on fewer nodes.
 separateNodes: required
 
-# A server that is stopped hands over its leadership and its clients, which takes a few seconds.
-terminationGracePeriodSeconds: 30
+# A pod that is deleted usually ends within seconds. But while the quorum needs it, because another
+# pod is not ready, it runs on. After this time, Kubernetes kills it all the same. This is 30 days.
+terminationGracePeriodSeconds: 2592000
 
 # More lines of zoo.cfg, such as `maxClientCnxns: 200`. They replace the chart's own. A value
 # cannot contain blanks, except after the commas of a list.
 settings: {}
 
-# Lets only the servers reach each other's ports 2888 and 3888. All other ports stay open.
+# Lets other pods reach only the ports for clients and metrics. This closes the ports between the
+# servers, and the admin port 8080.
 networkPolicy: false
+
+# As in a pod's specification, such as `[{ name: ZOETROPE_LOG_LEVEL, value: debug }]`.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
 
 serviceAnnotations: {}
 nodeSelector: {}

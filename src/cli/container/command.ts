@@ -16,6 +16,7 @@ import { loadConfig, startFailure } from "../../host/config/load-config.ts";
 import { commandLine, runnable, UsageError } from "../command-line.ts";
 import { bitnami } from "./bitnami.ts";
 import { confluent } from "./confluent.ts";
+import { printExports } from "./exports.ts";
 import { Variables } from "./image.ts";
 import { official } from "./official.ts";
 import { prepare, UNPROTECTED_MARKER } from "./prepare.ts";
@@ -92,17 +93,11 @@ function setUp(name: string, { onlyOfficial }: { readonly onlyOfficial: boolean 
   // With --only-official the container runs a command of the user's, which may name its own
   // configuration. If it does not, zkEnv.sh finds this one.
   const ZOOCFG = onlyOfficial ? undefined : configFile;
-  const exported = {
+  printExports({
     ...environment,
     ZOOCFG,
     ZOETROPE_RUN_AS: user === null ? "" : `${user.uid}:${user.gid}`,
-  };
-
-  for (const [key, value] of Object.entries(exported)) {
-    if (value !== undefined) {
-      process.stdout.write(`export ${key}='${value.replaceAll("'", "'\\''")}'\n`);
-    }
-  }
+  });
 }
 
 /**

@@ -21,9 +21,14 @@
 {{/* The names under which the servers reach each other, separated by blanks. */}}
 {{- define "zoetrope.hosts" -}}
 {{- $name := include "zoetrope.name" . }}
-{{- range $pod := until (int .Values.servers) }}
+{{- range $pod := until (add .Values.servers .Values.observers | int) }}
 {{- if $pod }} {{ end }}{{ $name }}-{{ $pod }}.{{ $name }}-servers
 {{- end }}
+{{- end }}
+
+{{/* The number of servers that found the ensemble. All others join it by a reconfig. */}}
+{{- define "zoetrope.founders" -}}
+{{- min .Values.servers 3 }}
 {{- end }}
 
 {{/* Not empty if clients can connect without TLS. */}}
@@ -37,6 +42,14 @@ quorumListenOnAllIPs=true
 autopurge.purgeInterval=1
 4lw.commands.whitelist=srvr,mntr,ruok
 zoetrope.sessionSecretFile=/secret/session-secret
+
+{{- if include "zoetrope.hasPlainPort" . }}
+clientPort=2181
+{{- end }}
+
+{{- if gt (int .Values.servers) 1 }}
+reconfigEnabled=true
+{{- end }}
 
 {{- if .Values.monitoring.metrics }}
 metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider

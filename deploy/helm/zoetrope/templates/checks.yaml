@@ -7,24 +7,45 @@
 {{- end }}
 
 {{- /*
-During a rolling update to another size, the old and the new pods could each have a quorum. The
-volumes are asked too, because they outlive a release.
+A standalone server cannot reconfigure, and two new servers would have a quorum without its data.
+The volumes are asked too, because they outlive a release.
 */}}
 {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $claim := lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name) }}
 {{- range append (dig "spec" "volumeClaimTemplates" list $set) $claim }}
 {{- $before := dig "metadata" "annotations" "zoetrope/servers" "" . }}
-{{- if and $before (ne $before (toString $.Values.servers)) }}
+{{- if and $before (ne $before (include "zoetrope.founders" $)) }}
+{{- $kept := eq $before "3" | ternary "servers=3, 5 or 7," (printf "servers=%s," $before) }}
 {{- fail (cat
-  "The volumes of" $name "belong to an ensemble of" $before "servers, and another number could"
-  "lose writes. Keep" (printf "servers=%s," $before) "or copy the data to a new release:"
+  "The volumes of" $name "cannot be used with" (printf "servers=%v:" $.Values.servers)
+  "that could lose writes. Keep" $kept "or copy the data to a new release:"
   "see \"Change the size\" in deploy/README.md.") }}
 {{- end }}
 {{- end }}
 
+{{- /* Added servers could go on with their old data, beside three founders that begin empty. */}}
+{{- $founders := list }}
+{{- $added := list }}
+{{- range $pod := until 7 }}
+{{- $volume := printf "data-%s-%d" $name $pod }}
+{{- if lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $volume }}
+{{- if lt $pod 3 }}{{ $founders = append $founders $volume }}
+{{- else }}{{ $added = append $added $volume }}{{ end }}
+{{- end }}
+{{- end }}
+{{- if and $added (not $founders) }}
+{{- fail (cat
+  "These PersistentVolumeClaims are left over from an earlier ensemble, and could become a second"
+  "one:" (printf "%s." (join ", " $added)) "Delete them, or choose another name for the release.") }}
+{{- end }}
+
+{{- if and .Values.observers (eq (int .Values.servers) 1) }}
+{{- fail "A standalone server cannot have observers. Set servers to 3 or more." }}
+{{- end }}
+
 {{- $members := "(server|group|weight)\\..*|peerType|reconfigEnabled|dynamicConfigFile" }}
 {{- $places := "data(Log)?Dir|(secureC|c)lientPort(Address)?|metricsProvider\\.https?(Port|Host)" }}
-{{- $probes := "admin\\.(enableServer|serverPort|serverAddress|forceHttps)" }}
+{{- $probes := "admin\\.(enableServer|serverPort|serverAddress|forceHttps|commandURL)" }}
 {{- range $key, $value := .Values.settings }}
 {{- if not (regexMatch "^\\S+$" (include "zoetrope.value" $value)) }}
 {{- fail (cat "The value of" $key "in settings must not be empty or contain blanks.") }}
@@ -32,6 +53,29 @@ volumes are asked too, because they outlive a release.
 {{- if regexMatch (printf "^(zookeeper\\.)?(%s|%s|%s)$" $members $places $probes) $key }}
 {{- fail (cat
   "Remove" $key "from settings: the chart decides the members, the directories and the ports.") }}
+{{- end }}
+{{- if regexMatch "^(zookeeper\\.)?DigestAuthenticationProvider\\." $key }}
+{{- fail (cat
+  "Remove" $key "from settings: the pods log in with a digest to change the members."
+  "For a super user, set superUser.secret.") }}
+{{- end }}
+{{- end }}
+
+{{- range .Values.extraEnv }}
+{{- if regexMatch "^(ZOO_.*|ZOOCFG(DIR)?|ZOETROPE_(SERVERS|IMAGE|CONFIG_LINK)|HOSTNAME)$" .name }}
+{{- fail (cat "Remove" .name "from extraEnv: the chart writes zoo.cfg. Use settings instead.") }}
+{{- end }}
+{{- end }}
+
+{{- range .Values.extraVolumes }}
+{{- if has .name (list "data" "secret" "tls" "logins" "super-user") }}
+{{- fail (cat "Give the volume" .name "in extraVolumes another name: the chart uses this one.") }}
+{{- end }}
+{{- end }}
+
+{{- range .Values.extraVolumeMounts }}
+{{- if regexMatch "^/(data|conf|secret|tls|logins|super-user|dev/shm)(/|$)" (clean .mountPath) }}
+{{- fail (cat "Choose another path than" .mountPath "in extraVolumeMounts: the chart uses it.") }}
 {{- end }}
 {{- end }}
 

@@ -14,5 +14,5 @@ spec:
         - podSelector:
             matchLabels: { app: {{ $name }} }
     # A name that the pods do not declare opens no port.
-    - ports: [{ port: client }, { port: client-tls }, { port: admin }, { port: metrics }]
+    - ports: [{ port: client }, { port: client-tls }, { port: metrics }]
 {{- end }}

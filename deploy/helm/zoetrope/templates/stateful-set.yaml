@@ -7,7 +7,7 @@ metadata:
   labels: { app: {{ $name }} }
 spec:
   serviceName: {{ $name }}-servers
-  replicas: {{ .Values.servers }}
+  replicas: {{ add .Values.servers .Values.observers }}
   # The first pod cannot become ready alone. An update still replaces one pod at a time.
   podManagementPolicy: Parallel
   selector:
@@ -25,6 +25,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
+      # A pod that is deleted runs on for as long as the quorum needs it.
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
       {{- with .Values.podSecurityContext }}
       securityContext: {{- toYaml . | nindent 8 }}
@@ -84,6 +85,16 @@ spec:
             secretName: {{ quote . }}
             defaultMode: 0440
         {{- end }}
+        {{- with .Values.superUser.secret }}
+        - name: super-user
+          secret:
+            secretName: {{ quote . }}
+            items: [{ key: password, path: password }]
+            defaultMode: 0440
+        {{- end }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
+        {{- end }}
       containers:
         - name: zoetrope
           image: {{ include "zoetrope.image" . | quote }}
@@ -95,25 +106,20 @@ spec:
           {{- with .Values.resources }}
           resources: {{- toYaml . | nindent 12 }}
           {{- end }}
-          # The number of the pod, counted from 1, is the server's id.
-          command:
-            - bash
-            - -c
-            - >-
-              export ZOO_MY_ID=$(( ${HOSTNAME##*-} + 1 ));
-              exec /docker-entrypoint.sh zkServer.sh start-foreground
+          command: [/usr/local/lib/zoetrope-image/pod.sh, run]
           env:
             # The log must be on the persistent volume too; the image would put it into /datalog.
             - name: ZOO_DATA_LOG_DIR
               value: /data
-            - name: ZOO_SERVERS
-              value: >-
-                {{- range $pod, $host := include "zoetrope.hosts" . | splitList " " }}
-                server.{{ add1 $pod }}={{ $host }}:2888:3888{{ if $hasPlainPort }};2181{{ end }}
-                {{- end }}
+            # The number of voters. Further pods are observers.
+            - name: ZOETROPE_SERVERS
+              value: {{ quote .Values.servers }}
             - name: ZOO_CFG_EXTRA
               value: >-
                 {{- include "zoetrope.settings" . | nindent 16 }}
+            {{- range .Values.extraEnv }}
+            - {{ toJson . }}
+            {{- end }}
           ports:
             {{- if $hasPlainPort }}
             - { name: client, containerPort: 2181 }
@@ -128,13 +134,15 @@ spec:
             - { name: metrics, containerPort: 7000 }
             {{- end }}
           readinessProbe:
-            httpGet: { path: /readyz, port: admin }
+            exec: { command: [/usr/local/lib/zoetrope-image/pod.sh, ready] }
             periodSeconds: 5
+            timeoutSeconds: 15
           livenessProbe:
             httpGet: { path: /livez, port: admin }
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 30
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: secret, mountPath: /secret, readOnly: true }
@@ -144,11 +152,17 @@ spec:
             {{- if .Values.logins.secret }}
             - { name: logins, mountPath: /logins, readOnly: true }
             {{- end }}
+            {{- if .Values.superUser.secret }}
+            - { name: super-user, mountPath: /super-user, readOnly: true }
+            {{- end }}
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data
-        # Kubernetes refuses to change this, and so refuses another size, which could lose writes.
-        annotations: { zoetrope/servers: {{ quote .Values.servers }} }
+        # Kubernetes refuses to change this, and so refuses to go from or to a standalone server.
+        annotations: { zoetrope/servers: {{ include "zoetrope.founders" . | quote }} }
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.storage.className }}
