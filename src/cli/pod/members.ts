@@ -1,10 +1,8 @@
 /** Changes the members of the ensemble, as a client of the pod's own server. */
 import { readFileSync } from "node:fs";
 import { connect } from "../../client/index.ts";
-import { required } from "../../common/assert.ts";
 import { jvmFlagsFor } from "../../host/config/jvm-flags.ts";
 import { loadConfig } from "../../host/config/load-config.ts";
-import { parseMembership } from "../../server/config/ensemble/membership.ts";
 import { isServing, stateOf } from "./peers.ts";
 import { isFounder, PASSWORD_FILE, POD_USER, type Pod } from "./pod.ts";
 
@@ -59,7 +57,7 @@ async function reconfigure(decide: (members: Members) => Promise<Members | null>
     await zk.addAuth("digest", `${POD_USER}:${readFileSync(PASSWORD_FILE, "utf8")}`);
     await zk.sync("/");
     const text = String((await zk.getConfig()).data);
-    const { version } = required(parseMembership(text), "A server that serves has members.");
+    const version = Number.parseInt(/^version=(\w+)$/m.exec(text)![1]!, 16);
     const lines = [...text.matchAll(/^server\.(\d+)=.*$/gm)];
 
     // The request lists all members, because `joining` takes only lines with a client port.

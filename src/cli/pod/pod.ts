@@ -13,7 +13,7 @@ export const FOUNDERS: readonly number[] = [1, 2, 3];
 
 export const isFounder = (id: number): boolean => FOUNDERS.includes(id);
 
-/** A file that lasts as long as the pod, with the password for reconfigs at the pod's own server. */
+/** A file in the pod's memory, with the password for reconfigs at the pod's own server. */
 export const PASSWORD_FILE = "/dev/shm/zoetrope-pod-password";
 export const POD_USER = "zoetrope-pod";
 
