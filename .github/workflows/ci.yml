@@ -28,7 +28,11 @@ jobs:
       - id: plan
         shell: bash
         run: |
-          names=$(npm run --silent check -- --list --stage deep | awk '{ printf ", \"%s\"", $1 }')
+          checks=$(npm run --silent check -- --list --stage deep)
+          if [ "$GITHUB_EVENT_NAME" != schedule ]; then
+            checks=$(grep -v 'only with --nightly' <<< "$checks")
+          fi
+          names=$(awk '{ printf ", \"%s\"", $1 }' <<< "$checks")
           echo "parts=[\"test\"$names]" >> "$GITHUB_OUTPUT"
 
           # At night: all mutants and seeds, a new first seed, and the longest searches.
@@ -53,8 +57,9 @@ jobs:
     continue-on-error: ${{ github.event_name == 'schedule' && matrix.part == 'crowds' }}
     container:
       image: node:${{ matrix.node }}-bookworm
-      # Tests kill processes, and something has to reap their orphans.
-      options: --init
+      # Tests kill processes, and something has to reap their orphans. A kubelet needs
+      # privileges, and its images cannot be unpacked on the container's overlay file system.
+      options: --init ${{ matrix.part == 'kubernetes' && '--privileged --volume /tmp' || '' }}
     steps:
       - uses: actions/checkout@v5
         with:

@@ -29,6 +29,9 @@ interface Described {
 
   /** Whether it measures times, so that no other check may run beside it. */
   readonly runsAlone?: true;
+
+  /** Whether it has no short form, so that it runs only with `--nightly` or by its name. */
+  readonly isOnlyNightly?: true;
 }
 
 /** A check with a command line of its own, in the `main.ts` of its folder. */
@@ -318,6 +321,14 @@ const SYSTEMS: readonly Check[] = [
     shows: "the images, the compose files and the Helm chart work and keep their data",
     seconds: 220,
     tests: { folder: "test/deployments" },
+  },
+  {
+    name: "kubernetes",
+    shows: "on a real kubelet, helm and kubectl lose no write, no session and no quorum",
+    seconds: 1200,
+    program: "test/kubernetes",
+    runsAlone: true,
+    isOnlyNightly: true,
   },
   {
     name: "alerts",

@@ -80,7 +80,11 @@ function stagesOf({ stage }: Options): (readonly Check[])[] {
 function list(options: Options): number {
   const rows = stagesOf(options)
     .flat()
-    .map(({ name, seconds, shows }) => [name, `${seconds} s`, shows]);
+    .map(({ name, seconds, shows, isOnlyNightly }) => [
+      name,
+      `${seconds} s`,
+      isOnlyNightly ? `${shows} (only with --nightly)` : shows,
+    ]);
   console.log(formatTable(rows, { right: [1] }).join("\n"));
 
   console.error("\nnpm run check -- NAME runs one. The times are for one core, without --nightly.");
@@ -96,7 +100,8 @@ async function runAll(options: Options): Promise<number> {
     // running.
     if (checks === STAGES.deep) ensureBuilt("bundle", "pages");
 
-    if (!(await runStage(checks, extent, options))) return 1;
+    const due = checks.filter(({ isOnlyNightly }) => extent.isNightly || !isOnlyNightly);
+    if (!(await runStage(due, extent, options))) return 1;
   }
 
   const which = options.stage === undefined ? "All checks" : `The ${options.stage} checks`;

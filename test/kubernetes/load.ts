@@ -1,0 +1,103 @@
+/** Clients that write without a pause, and afterwards tell whether anything was lost. */
+import assert from "node:assert/strict";
+import { sleep, until } from "../../harness/processes/until.ts";
+import {
+  type ClientOptions,
+  ConnectionLoss,
+  connect,
+  type ZooKeeper,
+} from "../../src/client/index.ts";
+
+const CLIENTS = 4;
+
+/** Longer than an election and a reconnect on a busy machine, and shorter than a lost quorum. */
+const LONGEST_PAUSE_MS = 10_000;
+
+export class Load implements AsyncDisposable {
+  readonly #clients: readonly ZooKeeper[];
+  readonly #root = `/load-${Date.now()}`;
+  readonly #acknowledged: string[] = [];
+  readonly #unexpected: unknown[] = [];
+
+  #writers: Promise<void>[] = [];
+  #isRunning = true;
+  #interrupted = 0;
+  #lastWriteMs = performance.now();
+  #longestPauseMs = 0;
+
+  constructor(address: string, options: ClientOptions = {}) {
+    this.#clients = Array.from({ length: CLIENTS }, () =>
+      connect(address, { ...options, renewSession: false }),
+    );
+  }
+
+  async start(): Promise<void> {
+    // kube-proxy learns of a ready pod a moment after the API does.
+    for (const zk of this.#clients) await untilAnswered(() => zk.exists("/"));
+
+    await this.#clients[0]!.create(this.#root);
+    for (const [at, zk] of this.#clients.entries()) {
+      await zk.create(`${this.#root}/session-${at}`, null, { ephemeral: true });
+    }
+
+    this.#lastWriteMs = performance.now();
+    this.#writers = this.#clients.map((zk) => this.#write(zk));
+  }
+
+  async #write(zk: ZooKeeper): Promise<void> {
+    while (this.#isRunning) {
+      try {
+        this.#acknowledged.push(await zk.create(`${this.#root}/w`, null, { sequential: true }));
+        this.#notePause();
+      } catch (error) {
+        if (error instanceof ConnectionLoss) this.#interrupted++;
+        else this.#unexpected.push(error);
+      }
+      await sleep(100);
+    }
+  }
+
+  #notePause(): void {
+    const nowMs = performance.now();
+    this.#longestPauseMs = Math.max(this.#longestPauseMs, nowMs - this.#lastWriteMs);
+    this.#lastWriteMs = nowMs;
+  }
+
+  /** Stops the writes. Rejects if a write, a session or the quorum was lost, as any client sees. */
+  async verify(): Promise<string> {
+    this.#isRunning = false;
+    await Promise.all(this.#writers);
+    this.#notePause();
+
+    const pauseMs = Math.round(this.#longestPauseMs);
+    assert.ifError(this.#unexpected[0]);
+    assert(pauseMs < LONGEST_PAUSE_MS, `No write succeeded for ${pauseMs} ms.`);
+
+    const sessions = this.#clients.map((_, at) => `${this.#root}/session-${at}`);
+    for (const zk of this.#clients) {
+      const names = await untilAnswered(() => zk.sync("/").then(() => zk.getChildren(this.#root)));
+      const present = new Set(names.map((name) => `${this.#root}/${name}`));
+      const lost = [...sessions, ...this.#acknowledged].filter((path) => !present.has(path));
+      assert.deepEqual(lost, [], "These nodes are lost.");
+    }
+
+    return (
+      `${this.#acknowledged.length} writes kept, ${this.#interrupted} ended with ConnectionLoss, ` +
+      `longest pause ${pauseMs} ms`
+    );
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isRunning = false;
+    await Promise.all(this.#clients.map((zk) => zk.close()));
+  }
+}
+
+async function untilAnswered<T>(ask: () => Promise<T>): Promise<T> {
+  const attempt = () =>
+    ask().then(
+      (answer) => ({ answer }),
+      (error) => (error instanceof ConnectionLoss ? null : Promise.reject(error)),
+    );
+  return (await until("an answer from the Service", attempt)).answer;
+}
