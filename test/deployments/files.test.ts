@@ -130,6 +130,14 @@ describe.skipIf(!installed)("Kubernetes (needs conda-forge)", { timeout: 180_000
     expect((await tryToApply(single)).all).toContain("updates to statefulset spec");
   });
 
+  test("an ensemble does not shrink while its first two pods are down", async () => {
+    await succeeds(install("d", { servers: 5 }));
+    const status = JSON.stringify({ status: { replicas: 5, readyReplicas: 3 } });
+    await succeeds(kubectl(`patch statefulset d-zoetrope --subresource=status -p ${status}`));
+
+    expect((await install("d", { servers: 3 })).all).toContain("Repair them first");
+  });
+
   /** No controller runs here, so this makes a claim from the StatefulSet's template. */
   async function leaveClaim(name: string): Promise<void> {
     const { metadata, spec } = parseAllDocuments(await render({}))

@@ -39,6 +39,26 @@ The volumes are asked too, because they outlive a release.
   "one:" (printf "%s." (join ", " $added)) "Delete them, or choose another name for the release.") }}
 {{- end }}
 
+{{- /*
+Shrinking can stop all pods but the first two at once. If those two are down, the others would take
+that for the end of the release, and would not wait.
+*/}}
+{{- $isShrinking := lt (add .Values.servers .Values.observers) (dig "spec" "replicas" 0 $set | int) }}
+{{- if and $isShrinking (gt (int .Values.servers) 1) (dig "status" "readyReplicas" 0 $set) }}
+{{- $hasReadyPod := false }}
+{{- range $number := until 2 }}
+{{- $pod := lookup "v1" "Pod" $.Release.Namespace (printf "%s-%d" $name $number) }}
+{{- range dig "status" "containerStatuses" list $pod }}
+{{- if .ready }}{{ $hasReadyPod = true }}{{ end }}
+{{- end }}
+{{- end }}
+{{- if not $hasReadyPod }}
+{{- fail (printf
+  "The pods %s-0 and %s-1 are not ready, so fewer pods could lose the quorum. Repair them first."
+  $name $name) }}
+{{- end }}
+{{- end }}
+
 {{- if and .Values.observers (eq (int .Values.servers) 1) }}
 {{- fail "A standalone server cannot have observers. Set servers to 3 or more." }}
 {{- end }}
