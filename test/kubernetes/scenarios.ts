@@ -141,6 +141,16 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     });
     assert.equal(await release.exec(0, "cat /data/first-voters"), "1 2 3 4 5");
 
+    console.log("  two founders with new volumes start before the other servers");
+    await release.scale(0);
+    await release.untilPods(0);
+    await kubectl(`delete pvc data-${release.name}-0 data-${release.name}-1`);
+    await release.scale(2);
+    await release.untilLogged([0], "this server does not serve clients");
+    await release.scale(5);
+    await release.untilSettled(5);
+    await release.exec(0, "zoetrope cli get /kept");
+
     await release.uninstall();
     await release.upgrade({ servers: 3 });
     await release.untilSettled(3);

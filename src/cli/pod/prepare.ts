@@ -12,6 +12,7 @@ const FIRST_VOTERS_FILE = "/data/first-voters";
 /** From the Secret that the chart's value `superUser.secret` names. */
 const SUPER_PASSWORD_FILE = "/super-user/password";
 
+const FIVE_VOTERS = [1, 2, 3, 4, 5];
 const POSSIBLE_VOTERS = [1, 2, 3, 4, 5, 6, 7];
 
 /** @throws StartError if this pod must not run a server */
@@ -51,7 +52,9 @@ async function serverLines(pod: Pod): Promise<string[]> {
 
 /**
  * Two founders that have lost their volumes are a minority of five servers, but a majority of the
- * founders. So a founder without data asks for the voters, lest the two begin a second ensemble.
+ * founders, so they could begin a second ensemble. That is why a founder without data asks for the
+ * voters. If nobody answers, it cannot tell a new release from an outage. In a release of five or
+ * seven servers it then assumes five voters, of which only all three founders are a quorum.
  */
 async function firstVoters(pod: Pod): Promise<readonly number[]> {
   if (!existsSync("/data/version-2/currentEpoch")) {
@@ -60,8 +63,9 @@ async function firstVoters(pod: Pod): Promise<readonly number[]> {
       hosts.map(async (host) => ((await isServing(host)) ? votersAt(host) : null)),
     );
 
-    const voters = answers.find((answer) => answer !== null);
-    if (voters !== undefined) await replaceFile(FIRST_VOTERS_FILE, voters.join(" "));
+    const isLarge = pod.servers > FOUNDERS.length;
+    const voters = answers.find((answer) => answer !== null) ?? (isLarge ? FIVE_VOTERS : null);
+    if (voters !== null) await replaceFile(FIRST_VOTERS_FILE, voters.join(" "));
   }
 
   return readIfThere(FIRST_VOTERS_FILE)?.split(" ").map(Number) ?? FOUNDERS;
