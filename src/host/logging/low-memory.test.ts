@@ -24,7 +24,7 @@ test("scarce memory is logged at the next check, and then once per minute", () =
   tree.usedBytes = 81 * MIB;
   vi.advanceTimersByTime(60_000);
   expect(logMessages.splice(0)).toMatchObject([
-    { message: expect.stringMatching(/^the tree is near/), data: { usedMiB: 81, limitMiB: 100 } },
+    { message: expect.stringMatching(/^the tree has used/), data: { usedMiB: 81, limitMiB: 100 } },
   ]);
 
   tree.usedBytes = 0;

@@ -40,8 +40,8 @@ export function warnOfLowMemory(view: ServerView, logger: Logger): () => void {
       () => view.host.memory(),
     ),
     watch(
-      "the tree is near zoetrope.treeMemory, or has reached it. At that limit, writes that make " +
-        "the tree larger are refused. Delete znodes, or give all servers more memory. " +
+      "the tree has used most of zoetrope.treeMemory. When usedMiB reaches limitMiB, writes that " +
+        "make it larger are refused. Delete znodes, or give all servers more memory. " +
         "The AdminServer's /commands/subtrees shows what fills the tree",
       () => view.treeMemory(),
     ),

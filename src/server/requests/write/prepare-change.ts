@@ -191,7 +191,7 @@ export class PrepareChange {
     this.exceededLimit =
       this.#limitAgainst(path, ephemeral ? sessionId : null) ??
       this.#budget.limitAgainstAcl(acl) ??
-      this.#grow(memoryOfNode(path, size, acl));
+      this.#grow(memoryOfNode(path, size) + this.#memoryOfNewAcl(acl));
     if (this.exceededLimit !== null) return ErrorCode.BADARGUMENTS;
 
     // All checks have passed, so the changes of the parent and of the node are recorded.
@@ -327,9 +327,7 @@ export class PrepareChange {
     if (!this.#allows(node.acl, Perms.ADMIN, ids)) return ErrorCode.NOAUTH;
     if (version !== ANY_VERSION && version !== node.aversion) return ErrorCode.BADVERSION;
 
-    // Other nodes may keep the old list in memory, so a new list counts in full.
-    const addedBytes = this.#database.acls.has(acl) ? 0 : memoryOfAcl(acl);
-    this.exceededLimit = this.#budget.limitAgainstAcl(acl) ?? this.#grow(addedBytes);
+    this.exceededLimit = this.#budget.limitAgainstAcl(acl) ?? this.#grow(this.#memoryOfNewAcl(acl));
     if (this.exceededLimit !== null) return ErrorCode.BADARGUMENTS;
 
     const next = this.#records.forUpdate(node, zxid);
@@ -539,6 +537,11 @@ export class PrepareChange {
     return bytes > 0 && !this.#isInMulti ? this.#budget.limitAgainstGrowth() : null;
   }
 
+  /** A list counts when it is added, but not when it is dropped: other nodes may still have it. */
+  #memoryOfNewAcl(acl: readonly Acl[]): number {
+    return this.#database.acls.has(acl) ? 0 : memoryOfAcl(acl);
+  }
+
   /**
    * An upper bound for the number of nodes that will be below this path. The count stops where it
    * exceeds MAX_COUNTED_NODES.
@@ -572,7 +575,7 @@ export class PrepareChange {
   #remove(parent: ChangeRecord, node: ChangeRecord, zxid: number): void {
     if (this.#config.enforceQuota) this.#addQuotaUsage(node.path, -node.dataLength, -1, zxid);
 
-    this.growthBytes -= memoryOfNode(node.path, node.dataLength, node.acl);
+    this.growthBytes -= memoryOfNode(node.path, node.dataLength);
 
     const newParent = this.#records.forUpdate(parent, zxid);
     newParent.childCount--;
@@ -624,10 +627,10 @@ export class PrepareChange {
   }
 }
 
-/** About how much memory a node takes, if no other one has the same ACL. */
-function memoryOfNode(path: string, dataLength: number, acl: readonly Acl[]): number {
-  const nameLength = path.length - path.lastIndexOf("/");
-  return RECORD_BYTES + nameLength + dataLength + memoryOfAcl(acl);
+/** About how much memory a node takes, without its ACL. */
+function memoryOfNode(path: string, dataLength: number): number {
+  const nameLength = Buffer.byteLength(path.slice(path.lastIndexOf("/")));
+  return RECORD_BYTES + nameLength + dataLength;
 }
 
 /** Size of a node's delete in the txn of a multi: its type, two lengths and the path. */

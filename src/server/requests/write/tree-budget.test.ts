@@ -92,6 +92,49 @@ test("a full tree refuses a multi only if all its ops together add to the tree",
   expect(resultsOfMulti(client, move)).toMatchObject([{ path: "/m0" }, {}]);
 });
 
+test.each<[string, op.RawRequest]>([
+  ["an ACL that other nodes keep", op.create("/new", { data: "x".repeat(200) })],
+  ["a name that has as many characters, but fewer bytes", op.create(`/${"€".repeat(100)}`)],
+])("a multi cannot pay for its growth with %s", (_, create) => {
+  const acl = aclNumber(0);
+  const server = new StandaloneServer({ treeMemoryBytes: LIMIT_BYTES });
+  const client = server.connect();
+  client.one(...op.create("/keeper", { acl }));
+  client.one(...op.create(`/${"y".repeat(100)}`, { acl }));
+  fill(client, (number) => op.create(`/n${number}`, { data: VALUE }));
+
+  const swap = [op.remove(`/${"y".repeat(100)}`), create];
+  expect(resultsOfMulti(client, swap)[1]).toMatchObject({ err: ErrorCode.BADARGUMENTS });
+});
+
+test("an empty tree has room, whatever the sizes of the nodes that it has had", () => {
+  const client = new StandaloneServer({ treeMemoryBytes: LIMIT_BYTES }).connect();
+
+  for (let size = 0; size < 70_000; size += 16 + (size >> 4)) {
+    expect(client.one(...op.create("/n", { data: "x".repeat(size) })).err).toBe(ErrorCode.OK);
+    client.one(...op.remove("/n"));
+  }
+});
+
+test("gaps that new nodes cannot use count once they are half of the limit", () => {
+  const treeMemoryBytes = 16 * 2 ** 20;
+  const server = new StandaloneServer({ treeMemoryBytes });
+  const client = server.connect();
+
+  // In each round, every fourth node stays, so that no slab becomes empty.
+  for (const size of [4000, 5000, 6000, 7000, 8000]) {
+    const data = "x".repeat(size);
+    const count = fill(client, (number) => op.create(`/${size}-${number}`, { data }));
+    for (let number = 0; number < count; number++) {
+      if (number % 4 !== 0) client.one(...op.remove(`/${size}-${number}`));
+    }
+  }
+
+  const { memoryBytes, gapBytes } = server.database.store;
+  expect(gapBytes).toBeGreaterThan(treeMemoryBytes / 2);
+  expect(memoryBytes + gapBytes).toBeLessThan(1.55 * treeMemoryBytes);
+});
+
 test("writes that are not applied yet count too", () => {
   const server = new StandaloneServer({ treeMemoryBytes: LIMIT_BYTES });
   const client = server.connect();

@@ -4,8 +4,26 @@
  * etcd's quota and ClickHouse Keeper's soft limit serve the same purpose.
  */
 import type { Acl } from "../../../../spec/vocabulary.ts";
+import type { MemoryUse } from "../../../common/memory-use.ts";
 import type { BudgetSettings } from "../../config/settings.ts";
 import type { Database } from "../../tree/database.ts";
+
+/** More than an empty tree can keep: a slab for each size of cells, and a few spare ones. */
+const MIN_FREE_GAP_BYTES = 8 * 2 ** 20;
+
+/** What counts towards `zoetrope.treeMemory`, and that limit. */
+export function treeMemoryUse(database: Database, limitBytes: number): MemoryUse {
+  return { usedBytes: database.memoryBytes + countedGapBytes(database, limitBytes), limitBytes };
+}
+
+/**
+ * New nodes fill the gaps that deleted ones have left, so a delete should make room. But a gap
+ * takes only a node of a similar size. So gaps are free up to half of the limit, and no further.
+ */
+function countedGapBytes({ store }: Database, limitBytes: number): number {
+  const freeBytes = Math.max(MIN_FREE_GAP_BYTES, Math.floor(limitBytes / 2));
+  return Math.max(0, store.gapBytes - freeBytes);
+}
 
 export class TreeBudget {
   readonly #database: Database;
@@ -34,12 +52,17 @@ export class TreeBudget {
   /** Describes the limit that forbids the tree to grow now; null if it may grow. */
   limitAgainstGrowth(): string | null {
     const { treeMemoryBytes } = this.#config;
-    if (this.#database.memoryBytes + this.#pendingBytes() < treeMemoryBytes) return null;
+    const gapBytes = countedGapBytes(this.#database, treeMemoryBytes);
+    const usedBytes = this.#database.memoryBytes + gapBytes + this.#pendingBytes();
+    if (usedBytes < treeMemoryBytes) return null;
 
-    return (
-      `the tree has reached its limit of ${treeMemoryBytes} bytes (zoetrope.treeMemory). ` +
-      "Delete znodes, or give all servers more memory"
-    );
+    const advice =
+      gapBytes > 0
+        ? 'That includes gaps that deleted znodes have left: see "Memory" in ' +
+          "docs/guide/troubleshoot.md"
+        : "Delete znodes, or give all servers more memory";
+    const limit = `${treeMemoryBytes} bytes (zoetrope.treeMemory)`;
+    return `the tree has reached its limit of ${limit}. ${advice}`;
   }
 
   /** The same for a write that stores this ACL. Unlike znodes, ACLs are kept on Node's heap. */

@@ -132,15 +132,14 @@ export class ZnodeStore extends ZnodeRecords {
     return this.#bytes;
   }
 
-  /**
-   * The memory that the nodes take, in bytes. What deleted nodes have left is reused by new ones,
-   * so it does not count, unless it is more than a quarter of all: new nodes may need cells of
-   * other sizes.
-   */
+  /** The memory that the nodes take, in bytes. */
   get memoryBytes(): number {
-    const used = this.arena.usedBytes + this.#count * RECORD_BYTES;
-    const reserved = this.arena.reservedBytes + this.pageBytes;
-    return Math.max(used, reserved - reserved / 4);
+    return this.arena.usedBytes + this.#count * RECORD_BYTES;
+  }
+
+  /** The memory that is allocated, but holds no node, in bytes. Deletes leave such gaps. */
+  get gapBytes(): number {
+    return this.arena.reservedBytes + this.pageBytes - this.memoryBytes;
   }
 
   parent(node: Znode): Znode {
