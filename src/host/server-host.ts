@@ -34,6 +34,7 @@ import { openHttpServices } from "./http/http-services.ts";
 import { type AuditLog, openAuditLog } from "./logging/audit-log.ts";
 import { warnOfLowMemory } from "./logging/low-memory.ts";
 import { warnWhileNotServing } from "./logging/not-serving.ts";
+import { logPauses } from "./logging/pauses.ts";
 import { stateReport } from "./logging/state-report.ts";
 import { setLongTimeout } from "./long-timeout.ts";
 import { LateHeartbeats } from "./net/late-heartbeats.ts";
@@ -367,6 +368,7 @@ class ServerHost {
       closeHttpServices,
       warnWhileNotServing(this.#server.view, this.#logger),
       warnOfLowMemory(this.#server.view, this.#logger),
+      logPauses(this.#logger),
     ];
     this.#closers.push(onProgress(this.#lateHeartbeats.announce));
     if (config.kerberos !== null) {

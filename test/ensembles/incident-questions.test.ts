@@ -152,6 +152,7 @@ test("why was there an election, and what became of the old leader's clients?", 
   await logged(leader, "session expired", session, "timeoutMs=2000 notHeardSince=", '"/orphan"');
 
   oldLeader.resume();
+  await logged(oldLeader, "this server has stood still", "atLeastMs=");
   await logged(oldLeader, "serving server=");
   await sleep(100);
   const files = ensemble.servers.map(({ directory, log }) => {

@@ -105,7 +105,7 @@ function logExpiries(count: number, pathOf = (id: number) => `/locks/${id}`) {
 
   for (let id = 0; id < count; id++) expire(id);
   for (const fire of timers) fire();
-  return { lines, clock, expire };
+  return { lines };
 }
 
 test("thousands of messages that must be kept share a few lines, and none is lost", () => {
@@ -117,19 +117,20 @@ test("thousands of messages that must be kept share a few lines, and none is los
 
 test("data from a client cannot create an entry of a shared line", () => {
   const { lines } = logExpiries(21, () => "/a | b\n");
+  expect(lines[0]).not.toContain("|");
 
   expect(lines.at(-1)).toBe(
     "2026-11-22T19:52:29.123Z INFO  expired, 1 more" +
-      ' | 2026-11-22T19:52:29.123Z id=20 path="/a \\u007c b\\n"\n',
+      ' | 2026-11-22T19:52:29.123Z expired id=20 path="/a \\u007c b\\n"\n',
   );
 });
 
 test("messages that must be kept have a budget too, and the rest is counted", () => {
-  const { lines, clock, expire } = logExpiries(5000, () => "x".repeat(1000));
+  const { lines } = logExpiries(5000, () => "|".repeat(2000));
   const kept = lines.join("").match(/ id=/g)!.length;
-  expect(lines.join("").length).toBeLessThan(2.2e6);
+  expect(lines.join("").length).toBeLessThan(2.4e6);
+  expect(Math.max(...lines.map((line) => line.length))).toBeLessThan(16_384);
 
-  clock.nowMs += 10_000;
-  expire(0);
-  expect(lines.at(-2)).toContain(`expired suppressed=${5000 - kept}\n`);
+  // The count does not wait for the message to occur again.
+  expect(lines.join("")).toContain(`expired suppressed=${5000 - kept}\n`);
 });

@@ -54,12 +54,12 @@ export interface LoggerOptions {
 
 /**
  * A logger that writes lines. If a message occurs more than 20 times in 10 s, or its first three
- * words more than 200 times, further ones are only counted. The count is logged when the message
- * next occurs after these 10 s. Repetitions of a message with `isKept` share lines instead.
+ * words more than 200 times, further ones are only counted. The count is logged at the end of
+ * these 10 s. Repetitions of a message with `isKept` share lines instead.
  */
 export function createLogger(options: LoggerOptions): Logger {
-  const admitsSame = repeatLimit(MAX_REPEATS, options.write);
-  const admitsSimilar = repeatLimit(MAX_SIMILAR, options.write);
+  const admitsSame = repeatLimit(MAX_REPEATS, options);
+  const admitsSimilar = repeatLimit(MAX_SIMILAR, options);
   const pack = packer(options);
   return (logMessage) => {
     const { level } = logMessage;
@@ -79,12 +79,12 @@ export function createLogger(options: LoggerOptions): Logger {
 
 /** Returns a function that adds a message to a shared line, and tells whether there was room. */
 function packer({ write, nowMs, later = laterOrAtExit }: LoggerOptions) {
-  const options = { write, nowMs, later, formatLine: formatLogMessage, formatData };
+  const options = { write, nowMs, later, formatLine: formatLogMessage, formatText };
   const byMessage = new Map<string, PackedLines>();
   return (logMessage: LogMessage, atMs: number): boolean => {
     const lines = byMessage.get(logMessage.message) ?? new PackedLines(logMessage, options);
     byMessage.set(logMessage.message, lines);
-    return lines.add(logMessage.data, atMs);
+    return lines.add(logMessage, atMs);
   };
 }
 
@@ -92,39 +92,55 @@ function packer({ write, nowMs, later = laterOrAtExit }: LoggerOptions) {
 const waiting = new Set<() => void>();
 
 function laterOrAtExit(callback: () => void, delayMs: number): void {
-  if (waiting.size === 0) {
-    setTimeout(callWaiting, delayMs).unref();
-    process.once("exit", callWaiting);
-  }
-  waiting.add(callback);
+  const callOnce = (): void => {
+    if (!waiting.delete(callOnce)) return;
+
+    if (waiting.size === 0) process.off("exit", callWaiting);
+    callback();
+  };
+
+  if (waiting.size === 0) process.on("exit", callWaiting);
+  waiting.add(callOnce);
+  setTimeout(callOnce, delayMs).unref();
 }
 
 function callWaiting(): void {
-  process.off("exit", callWaiting);
   for (const callback of waiting) callback();
-  waiting.clear();
 }
 
 /**
  * Returns a function that counts a message and tells whether it may have a line. If not, the
  * message counts as suppressed, unless `keep` finds another place for it.
  */
-function repeatLimit(maxRepeats: number, write: LoggerOptions["write"]) {
+function repeatLimit(maxRepeats: number, options: LoggerOptions) {
+  const { write, later = laterOrAtExit } = options;
   const repeats = new Map<string, Repeats>();
+
+  /** Tells how many lines a window has left out, unless that has been told. */
+  function reportSuppressed(level: LogMessage["level"], message: string, seen: Repeats): void {
+    if (seen.count <= maxRepeats) return;
+
+    const data = { suppressed: seen.count - maxRepeats };
+    const atMs = Math.min(options.nowMs(), seen.windowStartMs + WINDOW_MS);
+    write(formatLogMessage({ level, message, data }, atMs));
+    seen.count = maxRepeats;
+  }
+
   return (level: LogMessage["level"], message: string, nowMs: number, keep: () => boolean) => {
     const seen = repeats.get(message);
     if (seen !== undefined && nowMs - seen.windowStartMs < WINDOW_MS) {
       if (seen.count >= maxRepeats && keep()) return false;
 
+      if (seen.count === maxRepeats) {
+        const remainingMs = Math.min(WINDOW_MS, seen.windowStartMs + WINDOW_MS - nowMs);
+        later(() => reportSuppressed(level, message, seen), remainingMs);
+      }
       seen.count++;
       return seen.count <= maxRepeats;
     }
 
-    // A new window begins. Tell how many lines the last one has left out.
-    if (seen !== undefined && seen.count > maxRepeats) {
-      const data = { suppressed: seen.count - maxRepeats };
-      write(formatLogMessage({ level, message, data }, seen.windowStartMs + WINDOW_MS));
-    }
+    // A new window begins, and the count of the last one belongs before its first line.
+    if (seen !== undefined) reportSuppressed(level, message, seen);
 
     if (repeats.size >= MAX_MESSAGES) repeats.clear();
     repeats.set(message, { windowStartMs: nowMs, count: 1 });
@@ -145,16 +161,18 @@ function shortened(text: string): string {
 }
 
 /** One line of the log, with its newline. `wallMs` is the time in ms since 1970. */
-export function formatLogMessage({ level, message, data }: LogMessage, wallMs: number): string {
+export function formatLogMessage(logMessage: LogMessage, wallMs: number): string {
   const time = new Date(wallMs).toISOString();
-  const text = oneLine(shortened(message));
-  return `${time} ${level.toUpperCase().padEnd(5)} ${text}${formatData(data)}\n`;
+  return `${time} ${logMessage.level.toUpperCase().padEnd(5)} ${formatText(logMessage)}\n`;
 }
 
-function formatData(data: LogMessage["data"]): string {
-  let text = "";
+/** The message with its data. */
+function formatText({ message, data }: LogMessage): string {
+  let text = oneLine(shortened(message));
   for (const [key, value] of Object.entries(data ?? {})) text += ` ${key}=${formatValue(value)}`;
-  return text;
+
+  // A bar separates the entries of a shared line, so a client must not be able to write one.
+  return text.replaceAll("|", "\\u007c");
 }
 
 /** A bigint, such as a session id, is hexadecimal. Text is quoted unless it is a single word. */

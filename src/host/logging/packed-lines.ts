@@ -3,19 +3,26 @@
  * 5,000 sessions expire at once, the operator must still find the one that held a certain lock.
  * Such messages share lines:
  *
- *     TIME INFO  session expired, 2 more | TIME session=0x1 … | TIME session=0x2 …
+ *     TIME INFO  session expired, 2 more | TIME session expired session=0x1 … | TIME session …
  *
  * Each message has a budget of characters, so that clients cannot fill the disk this way either.
  */
 import type { LogMessage } from "../../common/io/environment.ts";
+import { shorten } from "../../common/untrusted-text.ts";
 
 /** A line is written once it is this long. Container runtimes split lines of more than 16 KiB. */
 const LINE_CHARACTERS = 7000;
 
+/** A longer entry is cut. With this, no line is longer than twice LINE_CHARACTERS. */
+const ENTRY_CHARACTERS = LINE_CHARACTERS;
+
 /** A line that is not full is written after this time. */
 const MAX_DELAY_MS = 250;
 
-/** The budget of a message after a quiet time. It is enough for about 9,000 expired sessions. */
+/**
+ * The budget of a message after a quiet time. It is enough for about 8,000 sessions with a lock
+ * each.
+ */
 const BURST_CHARACTERS = 2 << 20;
 
 /** How fast the budget returns: about 86 MB per day. */
@@ -31,8 +38,8 @@ export interface PackedLinesOptions {
   /** Formats a whole line, with its newline. */
   readonly formatLine: (message: LogMessage, wallMs: number) => string;
 
-  /** Formats the data of a message, with a blank before each key. */
-  readonly formatData: (data: LogMessage["data"]) => string;
+  /** Formats a message with its data. The result contains no bar. */
+  readonly formatText: (message: LogMessage) => string;
 }
 
 /** Collects the repetitions of one message. */
@@ -55,15 +62,15 @@ export class PackedLines {
   }
 
   /** Adds a repetition. Returns false if the budget is used up, so that it is not kept. */
-  add(data: LogMessage["data"], nowMs: number): boolean {
+  add(logMessage: LogMessage, nowMs: number): boolean {
     const earned = Math.max(0, nowMs - this.#budgetAtMs) * CHARACTERS_PER_MS;
     this.#budget = Math.min(BURST_CHARACTERS, this.#budget + earned);
     this.#budgetAtMs = nowMs;
     if (this.#budget <= 0) return false;
 
-    // A bar in the name of a znode must not look like the beginning of another entry.
-    const fields = this.#options.formatData(data).replaceAll("|", "\\u007c");
-    const entry = ` | ${new Date(nowMs).toISOString()}${fields}`;
+    // Each entry names its message, so that it can be read after a search has cut it out.
+    const text = shorten(this.#options.formatText(logMessage), ENTRY_CHARACTERS);
+    const entry = ` | ${new Date(nowMs).toISOString()} ${text}`;
     this.#budget -= entry.length;
 
     if (this.#entries.length === 0) this.#options.later(this.flush, MAX_DELAY_MS);

@@ -4,7 +4,7 @@ import type { ConnectionEventType } from "./connection-table.ts";
 export const END_REASONS = {
   closed: "the client has closed its session",
   lost: "the client or the network has closed the connection",
-  silent: "the client has been silent for longer than its timeout",
+  silent: "this server has not heard from the client for its whole timeout",
   expired: "the session has expired",
   gone: "the client asks for a session that has ended",
   moved: "the session has a newer connection",
