@@ -92,7 +92,7 @@ test("an observer runs beside the voters, and the printed command shows its stat
 
   await expect.poll(status).toEqual({
     exitCode: 0,
-    output: expect.stringMatching(/ leader .* 0 {2}none .*\n.* observer .* 0 {2}none +Zoetrope /),
+    output: expect.stringMatching(/ leader .* MiB +none .*\n.* observer .* MiB +none +Zoetrope /),
   });
 
   process.kill(Number(pid), "SIGTERM");
