@@ -7,17 +7,23 @@ import time
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 from kazoo.recipe.cache import TreeCache
+from kazoo.retry import KazooRetry
 from kazoo.security import make_digest_acl
 
 HOSTS = os.environ["ZOOKEEPER_CONNECT"]
 PASSWORD = "correct-horse-battery"
 
 
+def insist(step):
+    """Repeats a step of the start until it succeeds. The first fault can come before that."""
+    KazooRetry(max_tries=-1, max_delay=0.5)(step)
+
+
 def connect(**options):
     # The short timeout lets sessions expire during a fault.
     zk = KazooClient(f"{HOSTS}/kazoo", timeout=2, connection_retry={"max_tries": -1}, **options)
     zk.start(timeout=60)
-    zk.ensure_path("/")
+    insist(lambda: zk.ensure_path("/"))
     return zk
 
 
@@ -68,7 +74,7 @@ def repeat(step, zk):
 
 
 observer = connect()
-TreeCache(observer, "/queue").start()
+insist(lambda: TreeCache(observer, "/queue").start())
 observer.DataWatch("/counter", lambda data, stat: None)
 
 steps = [count_under_lock, count_without_lock, use_queue, take_part] * 2 + [read_secret]
