@@ -90,9 +90,10 @@ test("an observer runs beside the voters, and the printed command shows its stat
   const [, options] = await start.waitFor(/bin\/zoetrope status (.*)\n/);
   const status = () => zoetrope("status", "--timeout=30000", ...options!.split(" "));
 
+  const idle = ".* 0 +\\S+ MiB +\\S+ MiB +none";
   await expect.poll(status).toEqual({
     exitCode: 0,
-    output: expect.stringMatching(/ leader .* MiB +none .*\n.* observer .* MiB +none +Zoetrope /),
+    output: expect.stringMatching(RegExp(` leader ${idle} .*\\n.* observer ${idle} +Zoetrope `)),
   });
 
   process.kill(Number(pid), "SIGTERM");
