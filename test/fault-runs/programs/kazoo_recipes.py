@@ -22,7 +22,7 @@ def insist(step):
 def connect(**options):
     # The short timeout lets sessions expire during a fault.
     zk = KazooClient(f"{HOSTS}/kazoo", timeout=2, connection_retry={"max_tries": -1}, **options)
-    zk.start(timeout=60)
+    insist(lambda: zk.start(timeout=60))
     insist(lambda: zk.ensure_path("/"))
     return zk
 
