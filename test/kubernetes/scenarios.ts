@@ -157,6 +157,41 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     await release.exec(0, "zoetrope cli get /kept");
   },
 
+  async "empty-majority"(release) {
+    await release.upgrade({});
+    await release.untilSettled(3);
+    await release.exec(0, "zoetrope cli create /kept");
+
+    // A founder and two further servers without data run, and the two servers with data do not.
+    const repairs = [await release.break(1), await release.break(2)];
+    await release.uninstall();
+    await kubectl(`delete pvc data-${release.name}-0`);
+    await release.upgrade({ servers: 5 });
+    for (const number of [0, 3, 4]) await release.untilLogged([number], "does not serve clients");
+
+    for (const repair of repairs) await repair();
+    await release.untilSettled(5);
+    for (const number of [0, 3]) await release.exec(number, "zoetrope cli get /kept");
+  },
+
+  async "read-only"(release) {
+    const settings = { "readonlymode.enabled": true };
+    await release.upgrade({ settings });
+    await release.untilSettled(3);
+
+    await underLoad(release, "an upgrade that leaves a pod in read-only mode", async () => {
+      // This server cannot reach the others, because it alone expects TLS of them.
+      const { values } = await createSecrets(release);
+      await release.upgrade({ settings, tls: { ...values.tls, keepPlainPort: true } });
+      await release.untilLogged([1], IS_HELD);
+      await sleep(HOLD_MS);
+
+      await release.rollBack();
+      await kubectl(`delete pod ${release.name}-2`);
+      await release.untilSettled(3);
+    });
+  },
+
   async standalone(release) {
     await release.upgrade({ servers: 1 });
     await release.untilSettled(1);

@@ -27,11 +27,16 @@ export async function stateOf(host: string): Promise<PeerState> {
   return intention !== "down" && (await isServing(host)) ? intention : "down";
 }
 
-export function isServing(host: string): Promise<boolean> {
-  return get(host, ADMIN_PORT, "readyz").then(
-    ({ ok }) => ok,
-    () => false,
-  );
+/** Whether the server is part of a quorum. One in read-only mode is ready, but has none. */
+export async function isServing(host: string): Promise<boolean> {
+  try {
+    if (!(await get(host, ADMIN_PORT, "readyz")).ok) return false;
+
+    const response = await get(host, ADMIN_PORT, "commands/is_read_only");
+    return ((await response.json()) as { read_only?: boolean }).read_only === false;
+  } catch {
+    return false;
+  }
 }
 
 /** The ids of the voters as this server knows them; null if it does not tell. */

@@ -12,7 +12,13 @@ const FIRST_VOTERS_FILE = "/data/first-voters";
 /** From the Secret that the chart's value `superUser.secret` names. */
 const SUPER_PASSWORD_FILE = "/super-user/password";
 
-const FIVE_VOTERS = [1, 2, 3, 4, 5];
+/** The users from the Secret `logins.secret`, and the copy that the chart's zoo.cfg names. */
+const USERS_FILE = "/logins/users";
+const USERS_COPY = "/dev/shm/zoetrope-users";
+
+/** No pod has the last two ids, so only all three founders are a quorum. `tidy` removes the two. */
+const VOTERS_THAT_NEED_ALL_FOUNDERS = [...FOUNDERS, 253, 254];
+
 const POSSIBLE_VOTERS = [1, 2, 3, 4, 5, 6, 7];
 
 /** @throws StartError if this pod must not run a server */
@@ -24,6 +30,11 @@ export async function variablesFor(pod: Pod): Promise<Record<string, string>> {
         'servers, see "Change the size" in deploy/README.md.',
     );
   }
+
+  // The Secret can change at any time, but the server reads it once. The pod logs in to its server
+  // as one of these users, so it must go on seeing the same passwords.
+  const users = readIfThere(USERS_FILE);
+  if (users !== null) writeFileSync(USERS_COPY, users, { mode: 0o600 });
 
   const settings = [process.env["ZOO_CFG_EXTRA"] ?? ""];
   const digests = superDigests(pod);
@@ -54,7 +65,7 @@ async function serverLines(pod: Pod): Promise<string[]> {
  * Two founders that have lost their volumes are a minority of five servers, but a majority of the
  * founders, so they could begin a second ensemble. That is why a founder without data asks for the
  * voters. If nobody answers, it cannot tell a new release from an outage. In a release of five or
- * seven servers it then assumes five voters, of which only all three founders are a quorum.
+ * seven servers, which must survive two lost volumes, it then waits for both other founders.
  */
 async function firstVoters(pod: Pod): Promise<readonly number[]> {
   if (!existsSync("/data/version-2/currentEpoch")) {
@@ -63,8 +74,8 @@ async function firstVoters(pod: Pod): Promise<readonly number[]> {
       hosts.map(async (host) => ((await isServing(host)) ? votersAt(host) : null)),
     );
 
-    const isLarge = pod.servers > FOUNDERS.length;
-    const voters = answers.find((answer) => answer !== null) ?? (isLarge ? FIVE_VOTERS : null);
+    const assumed = pod.servers > FOUNDERS.length ? VOTERS_THAT_NEED_ALL_FOUNDERS : null;
+    const voters = answers.find((answer) => answer !== null) ?? assumed;
     if (voters !== null) await replaceFile(FIRST_VOTERS_FILE, voters.join(" "));
   }
 

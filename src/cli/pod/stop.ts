@@ -93,7 +93,14 @@ async function awaitTurn(pod: Pod, pid: number, announcement: Announcement): Pro
     const isUseful = (await stateOf("127.0.0.1")) !== "down";
     const isDeserted = ![...others.values()].includes("staying");
     if (isUseful && !isDeserted) lastCompanyMs = performance.now();
-    if (performance.now() - lastCompanyMs > DESERTED_MS) return;
+    if (performance.now() - lastCompanyMs > DESERTED_MS) {
+      say(
+        isUseful
+          ? "This pod stops now, because all other pods are down or were told to stop too."
+          : "This pod stops now, because its server is in no quorum anyway.",
+      );
+      return;
+    }
 
     const sentence = whyWaiting(pod, others);
     if (isUseful && !mayGoAfterLeaving && sentence !== lastSentence) {
@@ -137,8 +144,8 @@ function whyWaiting(pod: Pod, others: ReadonlyMap<number, PeerState>): string {
   const names = missing.map(([id]) => pod.nameOf(id)).join(", ");
 
   return (
-    `This pod was told to stop, but the quorum needs it. It runs on until more of these pods ` +
-    `are ready: ${names}. Repair or delete them, or scale the StatefulSet up again.`
+    `This pod was told to stop, but the quorum needs it. It waits for these pods, which ` +
+    `are down or stopping too: ${names}. Repair them, or scale the StatefulSet up again.`
   );
 }
 

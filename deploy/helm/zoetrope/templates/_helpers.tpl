@@ -66,7 +66,7 @@ ssl.quorum.trustStore.location=/tls/ca.crt
 {{- end }}
 
 {{- if .Values.logins.secret }}
-zoetrope.sasl.users=/logins/users
+zoetrope.sasl.users=/dev/shm/zoetrope-users
 {{- if .Values.logins.required }}
 enforce.auth.enabled=true
 enforce.auth.schemes=sasl
