@@ -8,13 +8,6 @@ import type { Setting } from "./setting.ts";
 /** A chart takes only seconds of CPU time, but the machine may be busy. */
 const PATIENCE = { timeout: 400_000 };
 
-/**
- * Whether the chart's paths take too long for `npm test`. `npm run check -- model-based` runs them.
- */
-export function isSlow({ machine }: ChartUnderTest): boolean {
-  return ["peer", "election", "leadership-transfer", "recovery"].includes(machine.id);
-}
-
 /** Declares a test for each setting of the chart, and one that no transition was left out. */
 export function testChart({ machine, settings }: ChartUnderTest): void {
   // The last test needs the results of all settings, also if it is the only one that is run.

@@ -1,7 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { charts } from "../../spec/charts.ts";
-import { isSlow, testChart } from "./chart-tests.ts";
+import { testChart } from "./chart-tests.ts";
 import { CHARTS_UNDER_TEST } from "./charts-under-test.ts";
+import { SLOW_CHARTS } from "./slow-charts.ts";
 import { UNTAKEN } from "./untaken.ts";
 
 test("every chart is under test, and untaken.ts names no others", () => {
@@ -11,4 +12,5 @@ test("every chart is under test, and untaken.ts names no others", () => {
   expect(ids).toEqual(expect.arrayContaining(Object.keys(UNTAKEN)));
 });
 
-describe.for(CHARTS_UNDER_TEST.filter((chart) => !isSlow(chart)))("$machine.id", testChart);
+const quickCharts = CHARTS_UNDER_TEST.filter(({ machine }) => !SLOW_CHARTS.includes(machine.id));
+describe.for(quickCharts)("$machine.id", testChart);

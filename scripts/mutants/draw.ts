@@ -1,7 +1,7 @@
 /**
  * Draws mechanical mutants for `npm run check -- mutants --draw`. Stryker's instrumenter lists all
- * small mechanical changes of the protocol's code. This file takes a random sample of those that
- * compile.
+ * small mechanical changes of `spec` and `src/server`. This file takes a random sample of those
+ * that compile.
  */
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -11,11 +11,8 @@ import { inCheckout } from "../../harness/checkout.ts";
 import { Random } from "../../src/testing/random.ts";
 import { mutatedSources, type SourceMutant } from "./catalog.ts";
 
-const MUTATED =
-  /^(spec|src\/server\/(replication|requests|sessions|persistence))\/.*(?<!\.test)\.ts$/;
-
-/** These parts of `spec` belong to the checks, and no server runs them. */
-const OF_THE_CHECKS = /^spec\/(invariants\/|models\/|proof\/|charts\.ts|event-sources\.ts)/;
+/** All sources of the server and of its specification, with the invariants and the proof. */
+const MUTATED = /^(spec|src\/server)\/(?!.*fixtures\/).*(?<!\.test)\.ts$/;
 
 /** A mutant as Stryker describes it. Its lines and columns count from 0. */
 type StrykerMutant = Awaited<ReturnType<typeof instrument>>["mutants"][number];
@@ -27,7 +24,7 @@ type StrykerMutant = Awaited<ReturnType<typeof instrument>>["mutants"][number];
 export async function drawMutants(seed: number, size: number, copy: string) {
   const tracked = (await execa("git", ["ls-files"], { cwd: inCheckout("."), lines: true })).stdout;
   const sources = tracked
-    .filter((name) => MUTATED.test(name) && !OF_THE_CHECKS.test(name))
+    .filter((name) => MUTATED.test(name))
     .map((name) => ({
       name,
       content: readFileSync(inCheckout(name), "utf8"),

@@ -3,9 +3,9 @@
  * in a copy of the checkout, and prints whether the check that should notice the bug kills it, and
  * at what cost.
  */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { Option } from "@commander-js/extra-typings";
 import { ensureBuilt } from "../../harness/checkout.ts";
 import { EVERYTHING, parseShare, shareOf } from "../../harness/share.ts";
@@ -20,6 +20,8 @@ import {
 import { GROUPS, mutantsOf, type SourceMutant } from "./catalog.ts";
 import { CheckoutCopy, plantedFiles } from "./checkout-copy.ts";
 import { killedBy } from "./checks.ts";
+import { Scoring } from "./score.ts";
+import { shortSuites } from "./suites.ts";
 import { cpuSecondsSoFar, measurements, record, TABLE_PAGE } from "./table.ts";
 
 const command = commandLine(
@@ -60,14 +62,21 @@ const command = commandLine(
   )
   .option("--jobs <n>", "number of mutants at the same time", integer(1), availableParallelism())
   .option("--share <n/of>", "only this share of the mutants, such as 2/4", parseShare)
-  .optionsGroup("To make mutants of your own:")
+  .optionsGroup("To measure the mutation score:")
   .option(
     "--draw <file>",
-    "run nothing, but write a random sample of Stryker's mutants of the protocol's code into " +
+    "run nothing, but write a random sample of Stryker's mutants of spec and src/server into " +
       "this file, such as sample.jsonl",
   )
   .option("--draw-seed <n>", "seed of that sample", integer(0), 1)
-  .option("--draw-size <n>", "number of mutants in it", integer(1), 100);
+  .option("--draw-size <n>", "number of mutants in it", integer(1), 100)
+  .addOption(
+    new Option(
+      "--score <file>",
+      "run all short checks instead of each mutant's own, and write the mutants into this file, " +
+        "each with the check that has killed it; 100 mutants take about a CPU hour",
+    ).conflicts(["check", "record", "table", "from", "diagrams", "draw"]),
+  );
 type Options = OptionsOf<typeof command>;
 
 /** The conventional exit code after SIGINT. */
@@ -93,6 +102,8 @@ async function main(sources: readonly string[], options: Options): Promise<numbe
 
   // A normal exit lets each copy remove its directory.
   process.once("SIGINT", () => process.exit(INTERRUPTED));
+
+  if (options.score !== undefined) return measureScore(mutants, options.score, options.jobs);
 
   // Each worker has its own copy, and takes the next mutant from the shared iterator.
   const queue = mutants.values();
@@ -124,11 +135,42 @@ async function writeSample(file: string, { drawSeed, drawSize }: Options): Promi
   console.error("Listing all mutants.");
   const { drawMutants } = await import("./draw.ts");
   const { sample, population } = await drawMutants(drawSeed, drawSize, copy);
-  writeFileSync(file, sample.map((mutant) => `${JSON.stringify(mutant)}\n`).join(""));
+  writeLines(file, sample);
 
   console.log(`${sample.length} of ${population} mutants are drawn. To run them:`);
-  console.log(`npm run check -- mutants ${file}`);
+  console.log(`npm run check -- mutants ${file} --score results.jsonl`);
   return 0;
+}
+
+async function measureScore(
+  mutants: readonly SourceMutant[],
+  file: string,
+  jobs: number,
+): Promise<number> {
+  // A wrong path must not cost the results of an hour.
+  writeLines(file, []);
+
+  const copies = Array.from({ length: jobs }, () => new CheckoutCopy());
+  const scoring = new Scoring(mutants, copies, console.log);
+  await scoring.tryNearbyTests();
+  await scoring.trySuites(await shortSuites());
+
+  const { kills, survivors, brokenSuites } = scoring;
+  writeLines(
+    file,
+    mutants.map((mutant) => ({ ...mutant, ...(kills.get(mutant) ?? { killedBy: null }) })),
+  );
+
+  for (const { name } of survivors) console.log(`SURVIVED\t${name}`);
+  for (const name of brokenSuites)
+    console.log(`Not counted, since it fails without a mutant: ${name}`);
+  console.log(`${kills.size} of ${mutants.length} mutants are killed. The results are in ${file}.`);
+  return survivors.length === 0 ? 0 : 1;
+}
+
+function writeLines(file: string, values: readonly object[]): void {
+  if (!existsSync(dirname(file))) throw new UsageError(`There is no directory ${dirname(file)}.`);
+  writeFileSync(file, values.map((value) => `${JSON.stringify(value)}\n`).join(""));
 }
 
 /** The checks to run on this mutant. */
