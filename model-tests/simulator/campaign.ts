@@ -17,7 +17,7 @@ const MAX_RUN_MS = 60_000;
 /** The module that a worker thread runs, and its `workerData`. */
 export interface WorkerScript {
   readonly url: URL;
-  readonly data?: unknown;
+  readonly data?: object;
 }
 
 /** What a run has executed, as counted by reach/counting-worker.ts. */
@@ -29,14 +29,24 @@ export interface Reach {
   readonly costMs: number;
 }
 
-/** Follows what the runs of a search execute, and may direct the search by it (reach/). */
+export interface CountedOutcome extends Outcome {
+  readonly reach: Reach;
+}
+
+/** Follows what the runs of a search execute, and may direct the search by it. */
 export interface Steering {
   readonly worker: WorkerScript;
 
   /** The ingredients that the run with this seed should have. */
   focusOf?(seed: number): readonly string[];
 
-  ended(schedule: Schedule, reach: Reach): void;
+  ended(schedule: Schedule, outcome: CountedOutcome): void;
+
+  /** Called for each run that violates a rule, also if it has broken off before it was counted. */
+  failed?(outcome: Outcome): void;
+
+  /** Whether it has found a reason of its own for which the search fails, and so may stop. */
+  readonly hasFailed?: boolean;
 
   /** Prints what the search has reached. Returns false if the search must fail for it. */
   report(): boolean;
@@ -93,11 +103,14 @@ export class Campaign {
           void worker!.terminate();
           worker = null;
           return [brokenOff(error)];
-        })) as [Outcome & { reach?: Reach }];
+        })) as [Outcome | CountedOutcome];
 
         this.#add(outcome);
-        if (outcome.reach !== undefined) steering?.ended(schedule, outcome.reach);
-        if (outcome.failures.length > 0) failed(schedule, outcome);
+        if ("reach" in outcome) steering?.ended(schedule, outcome);
+        if (outcome.failures.length === 0) continue;
+
+        steering?.failed?.(outcome);
+        failed(schedule, outcome);
       }
 
       await worker?.terminate();

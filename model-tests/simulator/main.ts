@@ -39,11 +39,11 @@ const MAX_LISTED = 12;
 const MAX_SEED = 2 ** 31 - 1;
 
 /** The options that make no sense for a single run. */
-const SEARCH_OPTIONS = ["seconds", "runs", "from", "keepGoing", "changed", "reach"];
+const SEARCH_OPTIONS = ["seconds", "runs", "from", "keepGoing", "reach"];
 
 /** The CPU seconds of a search, of one with --changed, and the runs of one with --reach. */
 const DEFAULT_SECONDS = 240;
-const CHANGED_SECONDS = 60;
+const CHANGED_SECONDS = 90;
 const REACH_RUNS = 2400;
 
 /** Adds the value of a `--focus` to the earlier ones. */
@@ -59,7 +59,7 @@ const command = commandLine(
   A reference model checks every answer and every transaction. The first failure is shrunk to a
   few steps, and saved as text (timeline.txt) and as a page that replays it (replay.html).
 
-  Exit code: 0 nothing failed, 1 a run or the check of --reach failed, 2 wrong usage.`,
+  Exit code: 0 nothing failed, 1 a run, a test, --refactoring or --reach failed, 2 wrong usage.`,
 )
   .option(
     "--seconds <n>",
@@ -78,12 +78,6 @@ const command = commandLine(
     "number of runs at the same time",
     integer(1),
     Math.min(4, availableParallelism()),
-  )
-  .addOption(
-    new Option(
-      "--changed [commit]",
-      "aims at the code of spec and src/server that differs from this commit (default: HEAD)",
-    ).conflicts(["focus", "like", "reach"]),
   )
   .option(
     "--focus <name>",
@@ -114,9 +108,24 @@ const command = commandLine(
     "--counts",
     "shows how often each rule, tolerated error, operation and result has occurred",
   )
+  .optionsGroup("After a change:")
+  .addOption(
+    new Option(
+      "--changed [commit]",
+      "runs the tests next to the files that differ from this commit, aims the search at the " +
+        "changed code, and shows where the servers behave differently than in that commit " +
+        "(default: HEAD, or HEAD~1 if no source file differs from HEAD)",
+    ).conflicts(["like", "reach", "schedule", "verbose"]),
+  )
+  .addOption(
+    new Option("--refactoring", "like --changed, but any difference is a failure").implies({
+      changed: true,
+    }),
+  )
+  .option("--no-tests", "leaves out the tests next to the changed files")
   .optionsGroup("One run:")
   .addOption(
-    new Option("--seed <n>", "repeats the run with this seed")
+    new Option("--seed <n>", "repeats the run with this seed; with --changed, compares it")
       .argParser(integer(0, MAX_SEED))
       .conflicts(SEARCH_OPTIONS),
   )
@@ -137,9 +146,12 @@ type Options = OptionsOf<typeof command>;
 /** Returns the exit code. */
 async function main(options: Options): Promise<number> {
   const { seed, schedule: file, like, focus, verbose } = options;
+  if (options.changed) return checkChanges(options);
+  if (!options.tests) throw new UsageError("Only --changed runs tests, so --no-tests needs it.");
+
   if (seed === undefined && file === undefined) {
     if (verbose) throw new UsageError("--verbose shows one run, so it needs --seed or --schedule.");
-    return search(options);
+    return search(options, options.reach ? await surveyOf(options) : null);
   }
 
   const schedule = file === undefined ? generatorOf(like)(seed!, focus) : readSchedule(file);
@@ -169,13 +181,12 @@ function generatorOf(like?: string): (seed: number, focus?: readonly string[]) =
 }
 
 /** Runs one seed after the other until the budget is used up or a run fails. */
-async function search(options: Options): Promise<number> {
+async function search(options: Options, steering: Steering | null): Promise<number> {
   const { from = randomInt(1e9), threads, like, keepGoing = false, changed, reach } = options;
   const seconds = options.seconds ?? (changed ? CHANGED_SECONDS : DEFAULT_SECONDS);
   const runs = options.runs ?? (reach && options.seconds === undefined ? REACH_RUNS : undefined);
 
   // The aims may change during the search, so the focus of each run is kept for its replay.
-  const steering = await steeringOf(options);
   const focuses = new Map<number, readonly string[]>();
   const generate = generatorOf(like);
 
@@ -198,7 +209,7 @@ async function search(options: Options): Promise<number> {
       return generate(seed, focuses.get(seed));
     },
     shouldContinue: (begun) =>
-      (keepGoing || failing.length === 0) &&
+      (keepGoing || (failing.length === 0 && !steering?.hasFailed)) &&
       (runs === undefined ? cpuSeconds() < seconds : begun < runs),
     failed: (schedule, outcome) => {
       failing.push([schedule, outcome]);
@@ -213,7 +224,7 @@ async function search(options: Options): Promise<number> {
   if (options.counts) printCounts(campaign.counts);
   const isComplete = failing.length === 0 || keepGoing;
   if (isComplete && !changed) printMissing(campaign, options);
-  const isReachWrong = isComplete && steering?.report() === false;
+  const hasSteeringFailed = isComplete && steering?.report() === false;
   console.log(`${totals()}; ${failing.length} failed`);
 
   const [first] = failing;
@@ -221,19 +232,44 @@ async function search(options: Options): Promise<number> {
   if (first && !keepGoing && options.explain && first[1].failures[0]!.name !== BROKEN_OFF) {
     await explain(...first, options);
   }
-  return failing.length > 0 || isReachWrong ? 1 : 0;
+  return failing.length > 0 || hasSteeringFailed ? 1 : 0;
 }
 
-/** The modules are loaded only if they are needed, because other searches may be very short. */
-async function steeringOf({ changed, reach, record }: Options): Promise<Steering | null> {
-  if (changed) {
-    const { ChangedCode } = await import("./reach/changed.ts");
-    return new ChangedCode(changed === true ? "HEAD" : changed);
-  }
-  if (!reach) return null;
-
+/** The modules of the surveys and of `--changed` load only on demand, to keep a search quick. */
+async function surveyOf({ record }: Options): Promise<Steering> {
   const { Survey } = await import("./reach/survey.ts");
   return new Survey({ records: record === true });
+}
+
+/** `--changed`. Its last lines say what the tests, the oracle and the comparison have found. */
+async function checkChanges(options: Options): Promise<number> {
+  const { changed, seed, focus, refactoring = false } = options;
+  if (focus !== undefined && seed === undefined) {
+    throw new UsageError("--changed chooses the focus of each run, so --focus needs --seed here.");
+  }
+
+  const { Changes } = await import("./changes/changes.ts");
+  const { ChangeCheck, runNearbyTests, simulatedFilesOf } = await import(
+    "./changes/change-check.ts"
+  );
+  const changes = typeof changed === "string" ? new Changes(changed) : Changes.latest();
+  const simulated = simulatedFilesOf(changes);
+  const focusOfOnlyRun = seed === undefined ? undefined : (focus ?? []);
+  const check =
+    simulated.length === 0
+      ? null
+      : new ChangeCheck(changes, simulated, { isRefactoring: refactoring, focusOfOnlyRun });
+
+  const runsTests = options.tests && seed === undefined;
+  const tests = runsTests ? await runNearbyTests(changes, options.threads) : null;
+
+  const oneRun = seed === undefined ? {} : { from: seed, runs: 1 };
+  const exitCode = check === null ? 0 : await search({ ...options, ...oneRun }, check);
+
+  console.log("");
+  if (tests !== null) console.log(tests.verdict);
+  console.log(check?.verdict ?? `Nothing that the simulator runs differs from ${changes.commit}.`);
+  return tests?.hasFailed ? 1 : exitCode;
 }
 
 /** Prints the rules, operations, states and so on that no run of the search has reached. */

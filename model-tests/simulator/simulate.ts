@@ -28,6 +28,7 @@ import {
 import { makeZxid } from "../../spec/vocabulary.ts";
 import { ZooKeeperError } from "../../src/client/index.ts";
 import { THRESHOLDS } from "../../src/common/threshold.ts";
+import type { Server } from "../../src/server/server.ts";
 import { Random } from "../../src/testing/random.ts";
 import { Coverage } from "./coverage.ts";
 import { Disaster } from "./disaster.ts";
@@ -84,6 +85,9 @@ export interface SimulateOptions {
 
   /** Records the servers' traces. */
   readonly traces?: TraceRecorder;
+
+  /** Called for each new process, before its first step. */
+  readonly started?: (id: number, server: Server, cluster: SimulatedCluster) => void;
 
   /** Makes a workload that runs in addition to the schedule's. Its `settings` are not applied. */
   readonly workloadOf?: (cluster: SimulatedCluster) => Workload;
@@ -184,7 +188,10 @@ class Simulation {
       prefersSnapshots: features.includes(PREFERS_SNAPSHOTS),
       reusesEntries: features.includes(REUSED_ENTRIES),
       sliceBytes: features.includes(FUZZY_SNAPSHOTS) ? SMALL_SLICE_BYTES : null,
-      started: (id, server) => this.#coverage.watch(id, server),
+      started: (id, server) => {
+        this.#coverage.watch(id, server);
+        options.started?.(id, server, this.#cluster);
+      },
       logged: options.addToTimeline && this.#addToTimeline,
       traced: options.traces?.traced,
     });

@@ -2,14 +2,13 @@
  * Records the events in a simulated ensemble for a transcript (play.ts), one per line: steps of the
  * peer and transfer charts, packets between servers, and disk writes.
  */
+import { QuorumStream } from "../../harness/wire/quorum-stream.ts";
 import { formatZxid } from "../../spec/vocabulary.ts";
 import type { Effect, Input } from "../../src/common/io/inputs-and-effects.ts";
 import {
   isHeartbeat,
   PacketType,
   packetName,
-  QuorumPacketDecoder,
-  SNAP_SIGNATURE,
 } from "../../src/common/protocol/quorum/quorum-packet.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 
@@ -29,17 +28,10 @@ const WITH_ZXID: ReadonlySet<number> = new Set([
   PacketType.ACKEPOCH,
 ]);
 
-/** What one server writes to one quorum connection. */
-interface OutgoingStream {
-  readonly decoder: QuorumPacketDecoder;
-  /** Bytes after SNAP, up to the snapshot's signature. */
-  snapshot: Buffer | null;
-}
-
 export class Recorder {
   readonly #lines: string[] = [];
   /** By server id and socket. */
-  readonly #streams = new Map<string, OutgoingStream>();
+  readonly #streams = new Map<string, QuorumStream>();
   /** The server processes whose chart steps are recorded already. */
   readonly #traced = new WeakSet<object>();
 
@@ -99,10 +91,7 @@ export class Recorder {
   }
 
   #open(sim: SimServer, socket: number): void {
-    this.#streams.set(`${sim.id} ${socket}`, {
-      decoder: new QuorumPacketDecoder(),
-      snapshot: null,
-    });
+    this.#streams.set(`${sim.id} ${socket}`, new QuorumStream());
   }
 
   /** Records the packets in these bytes, except for heartbeats. */
@@ -111,26 +100,11 @@ export class Recorder {
     if (stream === undefined) return;
     const to = (sim.peers.get(socket) ?? "?").replace("s", "");
 
-    // The tree that follows SNAP does not consist of packets, so the decoder must not see it.
-    if (stream.snapshot !== null) {
-      const rest = afterSnapshot(stream, bytes);
-      if (rest === null) return;
-      stream.decoder.push(rest);
-    } else {
-      stream.decoder.push(bytes);
-    }
+    for (const packet of stream.read(bytes)) {
+      if (Buffer.isBuffer(packet) || isHeartbeat(packet)) continue;
 
-    for (let packet = stream.decoder.next(); packet !== null; packet = stream.decoder.next()) {
-      if (!isHeartbeat(packet)) {
-        const zxid = WITH_ZXID.has(packet.type) ? ` ${formatZxid(packet.zxid)}` : "";
-        this.line(`${sim.id}→${to} ${packetName(packet.type)}${zxid}`);
-      }
-      if (packet.type !== PacketType.SNAP) continue;
-
-      stream.snapshot = Buffer.alloc(0);
-      const rest = afterSnapshot(stream, stream.decoder.takeRest());
-      if (rest === null) return;
-      stream.decoder.push(rest);
+      const zxid = WITH_ZXID.has(packet.type) ? ` ${formatZxid(packet.zxid)}` : "";
+      this.line(`${sim.id}→${to} ${packetName(packet.type)}${zxid}`);
     }
   }
 }
@@ -151,11 +125,3 @@ function cause(event: string): string {
 
 /** The quorum port of every simulated server. */
 const QUORUM_PORT = 2888;
-
-/** Skips the bytes of a tree. @returns the bytes after its end, or null if it has not ended yet */
-function afterSnapshot(stream: OutgoingStream, bytes: Buffer): Buffer | null {
-  const all = Buffer.concat([stream.snapshot ?? Buffer.alloc(0), bytes]);
-  const at = all.indexOf(SNAP_SIGNATURE);
-  stream.snapshot = at < 0 ? all : null;
-  return at < 0 ? null : all.subarray(at + SNAP_SIGNATURE.length);
-}

@@ -1,24 +1,20 @@
 /**
- * `npm run simulate -- --changed`: aims a search at the code that differs from a commit.
+ * Aims the search of `npm run simulate -- --changed` at the code that differs from a commit.
  *
  * The first aims come from the record. But the record knows no new code, and may be old. So the
  * search also counts what it executes of the changed code, learns further aims from that, and says
  * in the end what it has not reached.
  */
-import { existsSync } from "node:fs";
 import { dirname } from "node:path";
-import { execaSync } from "execa";
-import { inCheckout } from "../../../harness/checkout.ts";
-import { UsageError } from "../../../src/cli/command-line.ts";
-import type { Reach, Steering } from "../campaign.ts";
+import type { Reach, WorkerScript } from "../campaign.ts";
 import type { Schedule } from "../schedule.ts";
 import { aimAt, type CountedRun, countedRun } from "./aim.ts";
-import { countingBuild, sourceOf } from "./counting-build.ts";
-import { changedPieces, changedTransitions, type Side, sidesOf } from "./diff.ts";
+import { countingBuild } from "./counting-build.ts";
+import { changedPieces, changedTransitions, isWithinFunctions, type Side } from "./diff.ts";
 import type { Place } from "./pieces.ts";
 import { reasonFor } from "./reasons.ts";
 import { readRecord } from "./record.ts";
-import { describePlace, isSource, RECORD_COMMAND, SURVEYED } from "./survey.ts";
+import { describePlace, RECORD_COMMAND, SURVEYED } from "./survey.ts";
 import { TRANSITIONS, type Transition } from "./transitions.ts";
 
 /** One of this many runs has no aim, because a change can also break something far away. */
@@ -30,8 +26,14 @@ const LEARN_EVERY = 25;
 /** Longer lists are cut. */
 const MAX_LISTED = 12;
 
-export class ChangedCode implements Steering {
-  readonly worker: Steering["worker"];
+/** The files of spec that have a chart, or a part of one. */
+const OF_A_CHART = /^spec\/.*(\.machine|\.states|setup)\.ts$/;
+
+export class ChangedCode {
+  readonly worker: WorkerScript;
+
+  /** Whether a run that executes none of the changed places is sure to be unchanged. */
+  readonly isWithinFunctions: boolean;
 
   /** The changed places of the working tree. The runs have their counts in this order. */
   readonly #places: readonly Place[];
@@ -44,24 +46,32 @@ export class ChangedCode implements Steering {
   #aims: readonly (readonly string[])[];
 
   /**
-   * Compares the working tree with a commit, and prints what the search will aim at.
-   * @throws UsageError if git cannot compare them
+   * Makes the build that counts, and prints what the search will aim at.
+   * @param changes both versions of each changed file
+   * @param script the source file of the worker thread
    */
-  constructor(commit: string) {
-    const changes = changesSince(commit);
+  constructor(changes: readonly [before: Side, after: Side][], script: string) {
     const transitions = [...new Set(changes.flat().flatMap(transitionsOn))];
     const oldPlaces = [...changes.flatMap(([before]) => changedPieces(before)), ...transitions];
     this.#places = [...changes.flatMap(([, after]) => changedPieces(after)), ...transitions];
 
-    const files = changes.filter(([, { source }]) => source !== "").map(([{ file }]) => file);
-    const { places, worker } = countingBuild(files, { withTransitions: transitions.length > 0 });
+    // The transitions of a chart are found by their names, which is only a guess.
+    this.isWithinFunctions =
+      this.#places.length > 0 &&
+      changes.flat().every((side) => !OF_A_CHART.test(side.file) && isWithinFunctions(side));
+
+    const files = changes.map(([{ file }]) => file);
+    const withTransitions = transitions.length > 0;
+    const { places, worker } = countingBuild(files, { withTransitions, worker: script });
     this.worker = worker;
     this.#indexes = this.#places.map(({ file, key }) =>
       places.findIndex((place) => place.file === file && place.key === key),
     );
 
     const record = readRecord();
-    const entries = oldPlaces.map(({ file, key }) => record.get(file)?.get(key));
+    const entries = oldPlaces
+      .filter(({ file }) => [...SURVEYED, "chart"].some((folder) => file.startsWith(folder)))
+      .map(({ file, key }) => record.get(file)?.get(key));
     this.#recordedAims = distinct(entries.map((entry) => entry?.aim ?? []));
     this.#aims = this.#recordedAims;
 
@@ -74,15 +84,12 @@ export class ChangedCode implements Steering {
     );
 
     if (this.#places.length === 0) {
-      console.log(
-        `No function or transition of ${SURVEYED.join(" or ")} differs from ${commit}, ` +
-          "so the search has no aim.",
-      );
+      console.log("No function or transition of the server has changed, so the search has no aim.");
       return;
     }
 
     printList(
-      `Code and transitions at the lines that differ from ${commit}:`,
+      "The code and the transitions at the changed lines:",
       this.#places.map(describePlace),
     );
     printList(
@@ -102,7 +109,20 @@ export class ChangedCode implements Steering {
     }
   }
 
-  /** The aims take turns. */
+  /** The changed places, with their indexes among all that the worker counts. */
+  get countedPlaces(): { index: number; description: string }[] {
+    return this.#places.map((place, at) => ({
+      index: this.#indexes[at]!,
+      description: describePlace(place),
+    }));
+  }
+
+  /** The number of changed places that no run has executed. */
+  get unreached(): number {
+    return this.#places.filter((_, index) => this.#runsAt(index) === 0).length;
+  }
+
+  /** The ingredients that the run with this seed should have. The aims take turns. */
   focusOf(seed: number): readonly string[] {
     if (this.#aims.length === 0 || seed % UNAIMED_EVERY === 0) return [];
     return this.#aims[(seed - Math.ceil(seed / UNAIMED_EVERY)) % this.#aims.length]!;
@@ -118,7 +138,8 @@ export class ChangedCode implements Steering {
     this.#aims = distinct([...this.#recordedAims, ...learned]);
   }
 
-  report(): boolean {
+  /** Prints how many runs have executed each change. */
+  report(): void {
     const reached = this.#places.flatMap((place, index) => {
       const runs = this.#runsAt(index);
       return runs > 0 ? [`${runs} runs: ${describePlace(place)}`] : [];
@@ -137,7 +158,6 @@ export class ChangedCode implements Steering {
       const reason = reasonFor(file);
       if (reason !== undefined) console.log(`Known gaps in ${file}: ${reason}`);
     }
-    return true;
   }
 
   #runsAt(place: number): number {
@@ -145,35 +165,10 @@ export class ChangedCode implements Steering {
   }
 }
 
-/** Both sides of each source file that is changed, new or removed. */
-function changesSince(commit: string): [before: Side, after: Side][] {
-  const git = (...args: string[]) =>
-    execaSync("git", args, { cwd: inCheckout("."), reject: false, stripFinalNewline: false });
-  const diff = (...args: string[]) =>
-    git("diff", "--no-ext-diff", "--no-color", "--no-renames", "--relative", ...args);
-
-  const changed = diff("--name-only", commit, "--", ...SURVEYED);
-  if (changed.failed) {
-    const [reason] = `${changed.stderr || changed.message}`.split("\n");
-    throw new UsageError(`git cannot compare the working tree with ${commit}: ${reason}`);
-  }
-  const added = git("ls-files", "--others", "--exclude-standard", "--", ...SURVEYED);
-
-  return `${changed.stdout}${added.stdout}`
-    .split("\n")
-    .filter(isSource)
-    .map((file) => {
-      const before = git("show", `${commit}:./${file}`).stdout;
-      const after = existsSync(inCheckout(file)) ? sourceOf(file) : "";
-      const versions = before === "" ? ["--no-index", "/dev/null"] : [commit, "--"];
-      return sidesOf(file, diff("--unified=0", ...versions, file).stdout, before, after);
-    });
-}
-
 /** The changed transitions of the chart to which this file belongs, if it belongs to one. */
 function transitionsOn(side: Side): Transition[] {
   const { file, source } = side;
-  if (!/^spec\/.*(\.machine|\.states|setup)\.ts$/.test(file)) return [];
+  if (!OF_A_CHART.test(file)) return [];
 
   // A part of a chart is named after the chart, or lies in a folder that is.
   const names = [/^ {2}id: "(.*)"/m.exec(source)?.[1], /(\w+)-setup/.exec(file)?.[1]];
@@ -197,7 +192,7 @@ function distinct(allAims: readonly (readonly string[])[]): (readonly string[])[
 }
 
 /** Prints nothing if there are no lines. */
-function printList(title: string, lines: readonly string[]): void {
+export function printList(title: string, lines: readonly string[]): void {
   if (lines.length === 0) return;
 
   console.log(title);

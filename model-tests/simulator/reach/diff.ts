@@ -69,6 +69,14 @@ export function changedPieces(side: Side): Piece[] {
     .filter(({ start, end }) => !source.slice(start, end).includes(".createStateConfig("));
 }
 
+/** Whether each changed line is in a function, so that it acts only when that function runs. */
+export function isWithinFunctions(side: Side): boolean {
+  const pieces = piecesOf(side.file, side.source);
+  const holds = (from: number, to: number) => (piece: Piece) =>
+    piece.start <= from && to <= piece.end;
+  return rangesOf(side).every(([from, to]) => pieces.some(holds(from, to)));
+}
+
 /**
  * The transitions that the changed lines probably concern. Charts are put together from constants
  * and functions, so this goes by names: of the event, the guard, and the state around a line.

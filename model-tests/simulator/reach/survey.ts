@@ -4,7 +4,7 @@
  */
 import { readdirSync, writeFileSync } from "node:fs";
 import { inCheckout } from "../../../harness/checkout.ts";
-import type { Reach, Steering } from "../campaign.ts";
+import type { CountedOutcome, Steering } from "../campaign.ts";
 import type { Schedule } from "../schedule.ts";
 import { type CountedRun, countedRun } from "./aim.ts";
 import { countingBuild } from "./counting-build.ts";
@@ -24,7 +24,7 @@ const MAX_UNKNOWN_SHARE = 0.1;
 /** After fewer runs, a record would list much as unreached that the simulator does reach. */
 const MIN_RECORDED_RUNS = 1000;
 
-export const isSource = (file: string): boolean => /(?<!\.test)\.ts$/.test(file);
+const isSource = (file: string): boolean => /(?<!\.test)\.ts$/.test(file);
 
 export class Survey implements Steering {
   readonly #build = countingBuild(surveyedFiles(), { withTransitions: true });
@@ -37,7 +37,7 @@ export class Survey implements Steering {
     this.#records = records;
   }
 
-  ended(schedule: Schedule, reach: Reach): void {
+  ended(schedule: Schedule, { reach }: CountedOutcome): void {
     this.#runs.push(countedRun(schedule, reach));
   }
 

@@ -1,0 +1,195 @@
+/**
+ * `npm run simulate -- --changed`: shows what a change does. It runs the tests next to the changed
+ * files, aims a search at the changed code (../reach/changed.ts), and compares the runs with the
+ * same runs in the commit before the change.
+ *
+ * The oracle objects only to what somebody has forbidden. The comparison needs no rule, but it
+ * cannot tell a bug from an intended change. So it leaves that to the reader, unless the change is
+ * declared to be a refactoring.
+ */
+import { execaNode } from "execa";
+import { inCheckout } from "../../../harness/checkout.ts";
+import { quoted } from "../../../harness/processes/shell.ts";
+import { UsageError } from "../../../src/cli/command-line.ts";
+import { BuildCopy, filesLoadedBy, SIMULATOR_LAYERS } from "../build-copy.ts";
+import type { Steering } from "../campaign.ts";
+import { ChangedCode, printList } from "../reach/changed.ts";
+import type { Schedule } from "../schedule.ts";
+import type { Outcome } from "../simulate.ts";
+import type { Changes } from "./changes.ts";
+import type { ComparedOutcome, ComparingOptions } from "./comparing-worker.ts";
+import { DifferenceReport } from "./difference-report.ts";
+import { testsNextTo } from "./nearby-tests.ts";
+
+const RECORDER = "model-tests/simulator/changes/recording.ts";
+const WORKER = "model-tests/simulator/changes/comparing-worker.ts";
+
+/** The server and its client. All else that the simulator loads is a part of the simulator. */
+const PRODUCT = /^(spec\/(?!invariants|models|proof)|src\/(?!testing))/;
+
+export interface ChangeCheckOptions {
+  /** Whether any difference is a failure. */
+  readonly isRefactoring: boolean;
+
+  /** Set if only one run is made: its `--focus`. All of its differences are then shown in full. */
+  readonly focusOfOnlyRun?: readonly string[] | undefined;
+}
+
+export class ChangeCheck implements Steering {
+  readonly worker: Steering["worker"];
+
+  readonly #changes: Changes;
+  readonly #options: ChangeCheckOptions;
+  readonly #code: ChangedCode;
+  readonly #report: DifferenceReport;
+
+  /** The aims change during a search, so the focus of each run is kept for its replay. */
+  readonly #focuses = new Map<number, readonly string[]>();
+
+  /** The rules that runs have violated. */
+  readonly #violated = new Set<string>();
+  #isReported = false;
+
+  /**
+   * Builds both sides, and prints what the search will aim at.
+   * @param simulated the result of `simulatedFilesOf`
+   * @throws UsageError if the commit is too old to be compared
+   */
+  constructor(changes: Changes, simulated: readonly string[], options: ChangeCheckOptions) {
+    const { isRefactoring, focusOfOnlyRun } = options;
+    const isOneRun = focusOfOnlyRun !== undefined;
+    this.#changes = changes;
+    this.#options = options;
+    this.#report = new DifferenceReport(changes.commit, console.log, { showsAll: isOneRun });
+
+    const earlier = earlierBuild(changes);
+    const ofProduct = simulated.filter((file) => PRODUCT.test(file));
+    const ofSimulator = simulated.filter((file) => !PRODUCT.test(file));
+    printList(
+      "The simulator itself has changed, so a difference may be due to these:",
+      ofSimulator,
+    );
+    this.#code = new ChangedCode(
+      ofProduct.map((file) => changes.sidesOf(file)),
+      WORKER,
+    );
+
+    // Leaving out the runs that cannot differ leaves twice the time for finding one that can.
+    const mayDifferAnywhere = !this.#code.isWithinFunctions || ofSimulator.length > 0;
+    const comparing: ComparingOptions = {
+      earlierRecorder: earlier.urlOf(RECORDER).href,
+      places: this.#code.countedPlaces,
+      skipsUnreached: !(mayDifferAnywhere || isRefactoring || isOneRun),
+    };
+    const { url, data } = this.#code.worker;
+    this.worker = { url, data: { ...data, ...comparing } };
+  }
+
+  get hasFailed(): boolean {
+    return this.#options.isRefactoring && this.#report.hasDifferences;
+  }
+
+  /** What the oracle, the counters and the comparison have found, in a line each. */
+  get verdict(): string {
+    const { unreached } = this.#code;
+    const places = unreached === 1 ? "1 changed place" : `${unreached} changed places`;
+    const blame = this.hasFailed ? " So the change is not a pure refactoring." : "";
+
+    const oracle =
+      this.#violated.size === 0
+        ? "The oracle has no objection."
+        : `The oracle OBJECTS: ${[...this.#violated].join(", ")}.`;
+    const gap = unreached === 0 ? [] : [`No run has executed ${places}, listed above.`];
+    return [oracle, `${this.#report.verdict}${blame}`, ...(this.#isReported ? gap : [])].join("\n");
+  }
+
+  focusOf(seed: number): readonly string[] {
+    this.#focuses.set(seed, this.#options.focusOfOnlyRun ?? this.#code.focusOf(seed));
+    return this.#focuses.get(seed)!;
+  }
+
+  ended(schedule: Schedule, outcome: ComparedOutcome): void {
+    const { seed } = schedule;
+    const { commit } = this.#changes;
+    const { compared, failures } = outcome;
+    this.#code.ended(schedule, outcome.reach);
+    if (compared === undefined) return;
+
+    const focus = this.#focuses.get(seed)!.flatMap((name) => ["--focus", name]);
+    const replay = `npm run simulate -- ${quoted("--changed", commit, "--seed", `${seed}`, ...focus)}`;
+    this.#report.add({ seed, replay }, compared);
+
+    const [failure] = failures;
+    if (failure !== undefined && failure.name === compared.earlierFailure) {
+      console.log(`\nThe run with the seed ${seed} violates ${failure.name} in ${commit} too.`);
+    }
+  }
+
+  failed({ failures }: Outcome): void {
+    this.#violated.add(failures[0]!.name);
+  }
+
+  report(): boolean {
+    this.#isReported = true;
+    this.#code.report();
+    this.#report.printKinds();
+    return !this.hasFailed;
+  }
+}
+
+/** The changed files that the simulator loads. Prints the other changed files of the product. */
+export function simulatedFilesOf(changes: Changes): string[] {
+  const loaded = filesLoadedBy(RECORDER);
+  const isRemoved = (file: string) => changes.sidesOf(file)[1].source === "";
+
+  const sources = changes.files.filter((file) => !file.endsWith(".test.ts"));
+  printList(
+    "The simulator does not run these changed files, so it says nothing about them:",
+    sources.filter((file) => PRODUCT.test(file) && !loaded.has(file) && !isRemoved(file)),
+  );
+  return sources.filter((file) => loaded.has(file));
+}
+
+/** The build of the checkout, with the commit's version of each file that differs. */
+function earlierBuild(changes: Changes): BuildCopy {
+  if (changes.sourceBefore(RECORDER) === null) {
+    throw new UsageError(
+      `The simulator of ${changes.commit} cannot record its runs, so nothing can be compared with ` +
+        `it. Name a commit that has ${RECORDER}.`,
+    );
+  }
+
+  const copy = new BuildCopy();
+  for (const file of changes.files) {
+    const isBuilt = SIMULATOR_LAYERS.includes(file.split("/")[0]!) && /(?<!\.test)\.ts$/.test(file);
+    const source = isBuilt ? changes.sourceBefore(file) : null;
+    if (source !== null) copy.replace(file, source);
+  }
+  return copy;
+}
+
+export interface TestResult {
+  readonly hasFailed: boolean;
+
+  /** One sentence. */
+  readonly verdict: string;
+}
+
+/** Runs the tests next to the changed files. Prints their output only if one fails. */
+export async function runNearbyTests({ files }: Changes, threads: number): Promise<TestResult> {
+  // The tests in `test/` start processes for minutes, and are checks of their own.
+  const tests = [...new Set(files.flatMap(testsNextTo))].filter((it) => !it.startsWith("test/"));
+  if (tests.length === 0) return { hasFailed: false, verdict: "No test is next to the change." };
+
+  console.log(`Running the test files next to the change (${tests.length}).`);
+  const { failed, all } = await execaNode(
+    inCheckout("node_modules/vitest/vitest.mjs"),
+    ["run", "--bail=1", "--reporter=dot", `--maxWorkers=${threads}`, ...tests],
+    { cwd: inCheckout("."), all: true, reject: false, env: { NO_COLOR: "1" } },
+  );
+  if (!failed) return { hasFailed: false, verdict: "The tests next to the change pass." };
+
+  console.log(all);
+  const file = /^ FAIL .*?(\S+\.test\.ts)/m.exec(all)?.[1] ?? tests.join(" ");
+  return { hasFailed: true, verdict: `A test next to the change FAILS: npx vitest run ${file}` };
+}
