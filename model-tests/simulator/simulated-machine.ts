@@ -80,6 +80,9 @@ export class SimulatedMachine implements Machine {
   /** Whether the server has reported damage, and no further damage was done since. */
   #isRepairing = false;
 
+  /** Whether a write may be torn, and whether the running process was started after that. */
+  #tornWrite: "none" | "unseen" | "recovering" = "none";
+
   /** The server that this one is told to elect. */
   #favourite: ServerId | null = null;
 
@@ -212,6 +215,7 @@ export class SimulatedMachine implements Machine {
 
     this.#isPaused = false;
     this.#isEnding = false;
+    if (this.#tornWrite === "unseen") this.#tornWrite = "recovering";
     this.process.resume();
     this.process.start();
   }
@@ -354,6 +358,7 @@ export class SimulatedMachine implements Machine {
     const { oracle } = this.#options;
     if (input.type === "DISK_FAILED" && (input.code === "EIO" || input.code === "ENOSPC")) {
       oracle.tolerance.record(this.id, input.code);
+      this.#mayTearWrite();
     }
 
     oracle.stepped(this.id);
@@ -374,9 +379,21 @@ export class SimulatedMachine implements Machine {
       oracle.tolerance.record(this.id, "damage");
     }
 
+    if (this.#tornWrite === "recovering" && server.member.peer.hasTag("established")) {
+      this.#tornWrite = "none";
+      oracle.tolerance.record(this.id, "torn write");
+    }
+
     for (const effect of effects) {
+      if (effect.type === "disk.rename") oracle.renames(this.id, effect.from, effect.to);
       if (effect.type === "process.exit") this.#exits(effect.reason);
     }
+  }
+
+  /** A torn write explains a warning of every recovery, until a new process has served. */
+  #mayTearWrite(): void {
+    this.#tornWrite = "unseen";
+    this.#options.oracle.tolerance.record(this.id, "torn write", Number.POSITIVE_INFINITY);
   }
 
   /**
@@ -424,7 +441,11 @@ export class SimulatedMachine implements Machine {
   #crash({ losesPower }: { losesPower: boolean }): void {
     if (!this.running) return;
 
-    if (!losesPower) this.process.disk.interrupt();
+    if (losesPower) {
+      this.#mayTearWrite();
+    } else {
+      this.process.disk.interrupt();
+    }
     this.process.crash({ losesPower });
     this.#options.ended(this, "SIGKILL", true);
   }

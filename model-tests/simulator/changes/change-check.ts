@@ -116,8 +116,8 @@ export class ChangeCheck implements Steering {
     if (compared === undefined) return;
 
     const focus = this.#focuses.get(seed)!.flatMap((name) => ["--focus", name]);
-    const replay = `npm run simulate -- ${quoted("--changed", commit, "--seed", `${seed}`, ...focus)}`;
-    this.#report.add({ seed, replay }, compared);
+    const args = quoted("--changed", commit, "--seed", `${seed}`, ...focus);
+    this.#report.add({ seed, replay: `npm run simulate -- ${args}` }, compared);
 
     const [failure] = failures;
     if (failure !== undefined && failure.name === compared.earlierFailure) {
@@ -154,8 +154,8 @@ export function simulatedFilesOf(changes: Changes): string[] {
 function earlierBuild(changes: Changes): BuildCopy {
   if (changes.sourceBefore(RECORDER) === null) {
     throw new UsageError(
-      `The simulator of ${changes.commit} cannot record its runs, so nothing can be compared with ` +
-        `it. Name a commit that has ${RECORDER}.`,
+      `The simulator of ${changes.commit} cannot record its runs, so nothing can be compared ` +
+        `with it. Name a commit that has ${RECORDER}.`,
     );
   }
 

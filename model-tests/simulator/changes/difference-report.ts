@@ -91,7 +91,7 @@ export class DifferenceReport {
 
     if (this.#parted > 0) {
       this.#print(
-        `${this.#parted} runs have got out of step at a difference, so their rest was not compared.`,
+        `${this.#parted} of the runs got out of step at a difference. Their rest was not compared.`,
       );
     }
   }

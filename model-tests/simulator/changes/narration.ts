@@ -207,6 +207,7 @@ function deedOnDisk({ type, fields, bytes }: Action): Deed {
     kind: `${VERBS[type]} ${name.replace(/\.[0-9a-f]+\b/, ".*")}`,
     what: `${VERBS[type]} ${name}`,
     content: { ...details, txns, bytes },
+    isRoutine: type === "disk.read" || type === "disk.list",
   };
 }
 

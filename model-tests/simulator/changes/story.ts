@@ -2,7 +2,7 @@
  * Says what has led to a difference between two runs: the states of the server's charts, the
  * changed code that it has executed, and the last things that have happened to it.
  */
-import { type Deed, describeDeed, type Narration } from "./narration.ts";
+import { describeDeed, type Narration } from "./narration.ts";
 import type { Recording, Turn } from "./recording.ts";
 
 const SHOWN_DEEDS = 8;
@@ -71,14 +71,17 @@ function executedCode(turns: readonly Turn[]): string[] {
   return latestLast.slice(-SHOWN_PLACES).map(([place, atMs]) => timed(atMs, place));
 }
 
-/** Routine, such as heartbeats, is left out, unless it is the immediate cause. */
+/** Routine, such as heartbeats, is left out, unless it is what has begun the differing moment. */
 function lastDeeds(turns: readonly Turn[], point: Point, narration: Narration): string[] {
-  const deeds = turns.flatMap(({ atMs, causes, actions }) => {
-    const isAtPoint = atMs === point.atMs;
-    return [...causes, ...(isAtPoint ? [] : actions)]
-      .flatMap((it) => narration.get(it)!)
-      .filter(({ isRoutine }) => isAtPoint || !isRoutine)
-      .map((deed): [number, Deed] => [atMs, deed]);
-  });
-  return deeds.slice(-SHOWN_DEEDS).map(([atMs, deed]) => timed(atMs, describeDeed(deed)));
+  const trigger = turns.find(({ atMs }) => atMs === point.atMs)?.causes[0];
+
+  const deeds = turns.flatMap(({ atMs, causes, actions }) =>
+    [...causes, ...(atMs === point.atMs ? [] : actions)].flatMap((happening) =>
+      narration
+        .get(happening)!
+        .filter(({ isRoutine }) => !isRoutine || happening === trigger)
+        .map((deed) => ({ atMs, deed })),
+    ),
+  );
+  return deeds.slice(-SHOWN_DEEDS).map(({ atMs, deed }) => timed(atMs, describeDeed(deed)));
 }

@@ -6,11 +6,16 @@
  */
 
 import { StorageHarness } from "../../../harness/in-memory/storage-harness.ts";
-import { entryAt, logOfFiles } from "../../../linearizability/checker/witness/server-log.ts";
+import {
+  entryAt,
+  logOfFiles,
+  type ServerLog,
+} from "../../../linearizability/checker/witness/server-log.ts";
 import { epochOf, type Zxid } from "../../../spec/vocabulary.ts";
 import { decodeTxn } from "../../../src/common/protocol/txn.ts";
 import { storageConfig } from "../../../src/server/config/storage-config.ts";
 import { COMMIT_MARK_FILE, parseCommitMark } from "../../../src/server/persistence/commit-mark.ts";
+import { ACCEPTED_COPY } from "../../../src/server/persistence/epoch-files.ts";
 import type { Server } from "../../../src/server/server.ts";
 import { Database } from "../../../src/server/tree/database.ts";
 import { type FakeDisk, LOSES_UNSYNCED } from "../../../src/testing/host/fake-disk.ts";
@@ -20,6 +25,7 @@ import { type Facts, hex } from "./facts.ts";
 import type { Ledger } from "./ledger.ts";
 import { difference } from "./messages.ts";
 import { treeDifference } from "./replicas.ts";
+import { snapshotDifference } from "./snapshot-contents.ts";
 
 /** The file `lastCommitted` lags behind by this time at most, including the time to write it. */
 const MARK_AGE_MS = 300;
@@ -86,6 +92,26 @@ export class Files {
         );
       }
     });
+  }
+
+  /** Judges a snapshot that is complete, and is about to get its name. */
+  renames(from: string, name: string): void {
+    const version = this.#ledger.at(zxidIn(name));
+    const bytes = this.#disk.durable("snap", from)?.whole();
+    if (!name.startsWith("snapshot.") || version === undefined || bytes === undefined) return;
+
+    const wrong = snapshotDifference(name, bytes, version);
+    this.#facts.verdict.require(
+      "SnapshotStandsAlone",
+      wrong === null || this.#isDamaged,
+      () => `in ${name} of s${this.#id}, ${wrong}`,
+    );
+  }
+
+  /** Whether the logs surely have these txns of one epoch, and all between them. */
+  hasAllTxns(first: number, last: number): boolean {
+    const logged = this.#log().zxids.filter((zxid) => first <= zxid && zxid <= last);
+    return logged.length === last - first + 1 && first >= this.#receivedZxid && !this.#isDamaged;
   }
 
   /** Judges a purge that is about to remove the files `doomed`. */
@@ -171,7 +197,9 @@ export class Files {
       epochOf(this.#ledger.committed.zxid as Zxid),
     );
 
-    for (const name of config.standalone ? [] : ["acceptedEpoch", "currentEpoch"]) {
+    // Either copy of acceptedEpoch would hide that the other one is wrong.
+    const epochFiles = ["acceptedEpoch", ACCEPTED_COPY, "currentEpoch"];
+    for (const name of config.standalone ? [] : epochFiles) {
       const text = String(this.#disk.durable("snap", name)?.whole()).split("\n")[0];
       verdict.require(
         "MarksAreTrue",
@@ -189,18 +217,19 @@ export class Files {
 
   /** The logs must be readable and in order, and hold each txn as it was proposed. */
   #checkLogs(): void {
-    const files = [...this.#disk.files("log")].map(([name, bytes]) => ({
-      name,
-      size: bytes.length,
-      read: () => bytes,
-    }));
-    const log = logOfFiles(this.#id, "", files);
+    const log = this.#log();
 
     let wrong =
       log.damage[0] ?? (log.backwards[0] ? `${hex(log.backwards[0].zxid)} is out of order` : null);
     for (const [index, zxid] of log.zxids.entries()) {
       const differs = difference(decodeTxn(entryAt(log, index)), this.#ledger.at(zxid)?.txn);
       wrong ??= differs && `in ${hex(zxid)}, ${differs}`;
+    }
+
+    // A replay would not mind a wrong name, but a purge and Apache ZooKeeper go by the names.
+    for (const { name, zxid } of this.#listed("log")) {
+      const [first = zxid] = this.#log([name]).zxids;
+      if (first !== zxid) wrong ??= `${name} begins with ${hex(first)}`;
     }
 
     this.#facts.verdict.require(
@@ -258,6 +287,14 @@ export class Files {
     );
   }
 
+  /** Reads the named logs, or all. */
+  #log(names?: readonly string[]): ServerLog {
+    const files = [...this.#disk.files("log")]
+      .filter(([name]) => names?.includes(name) ?? true)
+      .map(([name, bytes]) => ({ name, size: bytes.length, read: () => bytes }));
+    return logOfFiles(this.#id, "", files);
+  }
+
   get #isDamaged(): boolean {
     return this.#facts.tolerance.allows(this.#id, "unreadable files");
   }
@@ -265,14 +302,14 @@ export class Files {
   /** The logs or the snapshots, oldest first, each with the zxid in its name. */
   #listed(area: "log" | "snap"): { name: string; zxid: number }[] {
     return [...this.#disk.files(area).keys()]
-      .map((name) => ({
-        name,
-        zxid: Number.parseInt(
-          /^(?:log|snapshot)\.([0-9a-f]+)(\.gz|\.snappy)?$/.exec(name)?.[1] ?? "",
-          16,
-        ),
-      }))
+      .map((name) => ({ name, zxid: zxidIn(name) }))
       .filter(({ zxid }) => zxid >= 0)
       .sort((a, b) => a.zxid - b.zxid);
   }
+}
+
+/** The zxid in the name of a log or a snapshot; NaN for other files. */
+function zxidIn(name: string): number {
+  const [, digits = ""] = /^(?:log|snapshot)\.([0-9a-f]+)(\.gz|\.snappy)?$/.exec(name) ?? [];
+  return Number.parseInt(digits, 16);
 }

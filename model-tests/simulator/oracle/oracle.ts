@@ -4,8 +4,8 @@
  *
  * This class intercepts what the servers do, and hands it to the parts that judge it: txns to the
  * `Ledger`, which keeps a reference tree for each zxid; the bytes of each client connection to a
- * `Conversation`; and the disk of each server to `Files`. It judges trees, leaders and log messages
- * itself.
+ * `Conversation`; the disk of each server to `Files`; and its links and synchronizations to
+ * `Fallbacks`. It judges trees, leaders and log messages itself.
  *
  * An ensemble is "quiet" while it has no fault and all servers serve. It is "calm" when it has been
  * quiet for so long that no server can still be reacting to a fault.
@@ -36,6 +36,7 @@ import type { Tap } from "../simulated-routes.ts";
 import { Conversation } from "./conversation.ts";
 import { Deadlines } from "./deadlines.ts";
 import { type Call, describeCall, describeVersion, type Facts, hex, Session } from "./facts.ts";
+import { Fallbacks } from "./fallbacks.ts";
 import { Files } from "./files.ts";
 import { Ledger } from "./ledger.ts";
 import { unlessMalformed } from "./messages.ts";
@@ -63,6 +64,17 @@ const CODE_IN_MESSAGE = /(?<=^the server stops: )\w+|digest mismatch$/;
 /** Warnings that a client's request can cause, even without a fault. */
 const ABOUT_A_REQUEST = /^a (client's|request is refused|reconfig is refused)/i;
 
+/** The codes of the warnings with which a recovery mends a file, or does without it. */
+const MENDED_FILES = [
+  "TORN_RECORD",
+  "SNAPSHOT_SKIPPED",
+  "SNAPSHOT_AHEAD_OF_LOG",
+  "TRUNC_BEYOND_LOG",
+  "EPOCH_RESTORED",
+  "LOG_NOT_WRITABLE",
+  "SET_ASIDE",
+];
+
 export interface OracleOptions extends Pick<Facts, "config" | "clock" | "addToTimeline"> {
   /** The ids of the first voters. */
   readonly voters: readonly number[];
@@ -76,6 +88,7 @@ export interface OracleOptions extends Pick<Facts, "config" | "clock" | "addToTi
 interface Watched {
   readonly server: Server;
   readonly conversations: Set<Conversation>;
+  readonly fallbacks: Fallbacks;
 
   /** As `srvr` reports it, such as "leader" or "read-only"; null while it does not serve. */
   mode: string | null;
@@ -231,9 +244,11 @@ export class Oracle implements Facts {
     if (!this.config.standalone) this.refinement.watch(server, disk);
     if (!this.hasReferenceTree) return;
 
+    const files = this.files.get(id) ?? new Files(this, this.ledger, id, disk);
     const watched: Watched = {
       server,
       conversations: new Set(),
+      fallbacks: new Fallbacks(this, this.ledger, files, id, server),
       mode: null,
       epoch: 0,
       lostLeaderMs: null,
@@ -241,7 +256,6 @@ export class Oracle implements Facts {
       largeRequestsRejected: 0,
       preVotes: false,
     };
-    const files = this.files.get(id) ?? new Files(this, this.ledger, id, disk);
     this.#watched.set(id, watched);
     this.files.set(id, files);
     files.watch(server);
@@ -346,6 +360,12 @@ export class Oracle implements Facts {
     );
   }
 
+  /** To be called when a server gives a file its final name. */
+  renames(id: number, from: string, to: string): void {
+    // The reference tree does not show what a wrong tree makes of later txns and digests.
+    if (this.#watched.has(id) && !this.#hadWrongTree) this.files.get(id)!.renames(from, to);
+  }
+
   /** Judges a message that a server has logged. */
   logged(id: number, { level, message, data }: LogMessage): void {
     const isUnreadable = UNREADABLE.test(`${message} ${data?.["reason"]}`);
@@ -355,6 +375,13 @@ export class Oracle implements Facts {
 
     if (code === "PURGE" && !this.#isStopped) {
       this.files.get(id)!.purges(data!["files"] as string[]);
+    }
+
+    if (data?.["plan"] === "SNAP") {
+      const [learner, learnerZxid, upTo] = ["sid", "learnerZxid", "upTo"].map((it) =>
+        Number(data[it]),
+      );
+      this.#watched.get(id)?.fallbacks.sendsTree(learner!, learnerZxid!, upTo!);
     }
 
     if (code.startsWith("SCRUB_")) {
@@ -370,6 +397,7 @@ export class Oracle implements Facts {
       level === "error" ||
       isUnreadable ||
       isNeedless ||
+      (MENDED_FILES.includes(code) && !this.#isStopped) ||
       message.startsWith("an event that its chart");
 
     if (this.quietSinceMs > this.clock.nowMs) this.tolerance.record(id, "fault in the ensemble");

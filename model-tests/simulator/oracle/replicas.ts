@@ -140,7 +140,7 @@ export function monitoringDifference(
 }
 
 /** The `ephemeralOwner` that a server stores: a session, or a code for containers and TTLs. */
-function storedOwner({ owner }: ModelNode): bigint {
+export function storedOwner({ owner }: ModelNode): bigint {
   if (owner === null || typeof owner === "bigint") return owner ?? 0n;
   return owner === "container" ? CONTAINER_OWNER : ttlOwner(owner.ttlMs);
 }

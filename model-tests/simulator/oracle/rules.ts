@@ -66,13 +66,20 @@ export const RULES = {
     "A voter that knows that it has no leader keeps its clients for a second at most.",
   Progress: "A quorum that works takes writes, and after the faults all servers serve.",
   NothingLeaks: "When all clients are gone, a server comes to hold nothing for them.",
-  LogsAreWhole: "The logs can be read, and have the txns as they were proposed.",
+  LogsAreWhole:
+    "The logs can be read, begin as their names say, and have the txns as they were proposed.",
+  SnapshotStandsAlone:
+    "A snapshot file is right by itself, before any log is replayed: it has the sessions of its " +
+    "zxid, the ACLs of its nodes, and each node as it was while the file was written.",
   SnapshotsRestore: "Each snapshot on a disk gives the reference tree, together with the logs.",
   SnapshotsAreTaken: "Without faults, a snapshot begins at least every snapCount txns.",
   PurgeKeepsEnough: "A purge keeps the newest snapshots with their logs, and nothing older.",
   DamageIsMended: "The scrubber replaces a damaged file, and then finds all files whole.",
   WrongTreeIsReplaced:
     "Without other faults, a server whose tree differs from a quorum's gets a right one.",
+  TreeIsSentOnlyIfNeeded:
+    "A learner gets a whole tree only if its master cannot send the txns that it lacks.",
+  NoPacketIsRejected: "No server drops a link because of a packet from a server of its ensemble.",
   HungDiskIsReported: "A server logs an error if a txn has waited for its disk for seconds.",
   MarksAreTrue:
     "The epoch files name the epoch of a serving voter, and lastCommitted names a committed txn.",
@@ -80,7 +87,7 @@ export const RULES = {
     "A backup restores the committed tree, and old clients are told that their sessions are gone.",
   NoComplaint:
     "No server reports an error or an unreadable message, warns without a fault, " +
-    "ends by itself or fails an assertion.",
+    "mends a file that no fault has harmed, ends by itself or fails an assertion.",
 } as const;
 export type Rule = keyof typeof RULES;
 

@@ -12,6 +12,7 @@ export type Cause =
   | "EIO"
   | "ENOSPC"
   | "slow disk"
+  | "torn write"
   | "damage"
   | "stranger"
   | "wrong address"
@@ -47,9 +48,18 @@ export const TOLERATED_ERRORS: readonly ToleratedError[] = [
   { code: "ENOENT", cause: "damage", afterMs: 0 },
   { code: "unreadable files", cause: "damage", afterMs: 0 },
 
+  // A recovery mends what a power failure or a failed write has left, and works around damage.
+  { code: "TORN_RECORD", cause: "torn write", afterMs: 0 },
+  { code: "TORN_RECORD", cause: "damage", afterMs: 0 },
+  { code: "SNAPSHOT_SKIPPED", cause: "damage", afterMs: 0 },
+  { code: "EPOCH_RESTORED", cause: "damage", afterMs: 0 },
+  { code: "SET_ASIDE", cause: "damage", afterMs: 0 },
+  { code: "needless snapshot", cause: "damage", afterMs: 0 },
+
   // A frozen server reads what a stranger has sent to its ports when it wakes.
   { code: "unreadable message", cause: "stranger", afterMs: 10_000 },
   { code: "FOREIGN_SERVER", cause: "wrong address", afterMs: 0 },
+  { code: "rejected packet", cause: "wrong address", afterMs: 0 },
 
   // Digests do not tell who is wrong, so any server may report them. The logs keep the digests of a
   // leader whose tree was wrong, and may be sent or replayed at any later time.

@@ -10,7 +10,13 @@ import type { Reach, WorkerScript } from "../campaign.ts";
 import type { Schedule } from "../schedule.ts";
 import { aimAt, type CountedRun, countedRun } from "./aim.ts";
 import { countingBuild } from "./counting-build.ts";
-import { changedPieces, changedTransitions, isWithinFunctions, type Side } from "./diff.ts";
+import {
+  changedPieces,
+  changedTransitions,
+  isWithinFunctions,
+  piecesAtChangedLines,
+  type Side,
+} from "./diff.ts";
 import type { Place } from "./pieces.ts";
 import { reasonFor } from "./reasons.ts";
 import { readRecord } from "./record.ts";
@@ -53,7 +59,7 @@ export class ChangedCode {
   constructor(changes: readonly [before: Side, after: Side][], script: string) {
     const transitions = [...new Set(changes.flat().flatMap(transitionsOn))];
     const oldPlaces = [...changes.flatMap(([before]) => changedPieces(before)), ...transitions];
-    this.#places = [...changes.flatMap(([, after]) => changedPieces(after)), ...transitions];
+    this.#places = [...changes.flatMap(([, after]) => piecesAtChangedLines(after)), ...transitions];
 
     // The transitions of a chart are found by their names, which is only a guess.
     this.isWithinFunctions =

@@ -52,15 +52,14 @@ export function changedPieces(side: Side): Piece[] {
   const { file, source } = side;
   const pieces = piecesOf(file, source);
   const program = syntaxOf(file, source);
-  const innermostAt = (at: number) => pieces.findLast(({ start, end }) => start <= at && at < end);
 
   const found = rangesOf(side).flatMap(([from, to]) => {
     const led = pieces.filter(({ headStart, start }) => headStart < to && start >= from);
-    const around = innermostAt(from);
+    const around = innermostAt(pieces, from);
     if (around !== undefined || led.length > 0) return [around, ...led];
 
     const [name] = namesAt(program, source, to - 2);
-    return usesOf(name, source).map(innermostAt);
+    return usesOf(name, source).map((at) => innermostAt(pieces, at));
   });
 
   // A function that builds states runs only once, when its chart is loaded.
@@ -68,6 +67,21 @@ export function changedPieces(side: Side): Piece[] {
     .filter((piece) => piece !== undefined)
     .filter(({ start, end }) => !source.slice(start, end).includes(".createStateConfig("));
 }
+
+/** Like `changedPieces`, but a piece that has a changed line of its own is named by that line. */
+export function piecesAtChangedLines(side: Side): Piece[] {
+  const { file, source, lines } = side;
+  const pieces = piecesOf(file, source);
+  const ranges = rangesOf(side);
+
+  return changedPieces(side).map((piece) => {
+    const at = ranges.findIndex(([from]) => innermostAt(pieces, from)?.key === piece.key);
+    return at < 0 ? piece : { ...piece, line: lines[at]!, name: source.slice(...ranges[at]!) };
+  });
+}
+
+const innermostAt = (pieces: readonly Piece[], at: number): Piece | undefined =>
+  pieces.findLast(({ start, end }) => start <= at && at < end);
 
 /** Whether each changed line is in a function, so that it acts only when that function runs. */
 export function isWithinFunctions(side: Side): boolean {
