@@ -48,5 +48,7 @@ await runTool(command, (given) => {
 
 /** An uncaught error would exit with 1, which means that something has become slower. */
 function asNoResult(error: Error): never {
-  throw error instanceof UsageError ? error : new UsageError(`No result. ${error.message}`);
+  throw error instanceof UsageError
+    ? error
+    : new UsageError(`The bench has no result. ${error.message}`);
 }

@@ -25,7 +25,7 @@ export async function measure(options: MeasureOptions): Promise<number> {
     ({ kind }) => kind === "load" || !options.tls,
   );
   if (scenarios.length === 0) {
-    throw new UsageError(`No scenario is named like ${options.only.join(" or ")}.`);
+    throw new UsageError(`No scenario of this set has ${options.only.join(" or ")} in its name.`);
   }
 
   const date = new Date().toISOString();

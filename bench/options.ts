@@ -220,7 +220,7 @@ export function benchOptions(given: OptionsOf<typeof command>): BenchOptions {
     refuseOthers("clients", "rounds", "peer");
     const { rounds = CLIENT_ROUNDS, peer } = given;
     if (peer !== undefined && peer !== "zookeeper") {
-      throw new UsageError("With --clients, the only peer is zookeeper.");
+      throw new UsageError("With --clients, --peer can only be zookeeper.");
     }
     return { kind: "clients", rounds, onApache: peer !== undefined };
   }

@@ -219,8 +219,8 @@ class LoadGroup {
     if (outcome.errors > 0) {
       const { errors, firstError } = outcome;
       throw new Error(
-        `${scenario.title}: ${system.name} answered ${errors} requests ` +
-          `with an error (${firstError})`,
+        `${scenario.title}: ${system.name} answered ${errors} requests with an error, the ` +
+          `first with the ZooKeeper error code ${firstError}`,
       );
     }
 
@@ -327,7 +327,8 @@ export function generatorNote(measurements: readonly Measurement[], ours: string
     `The load generator used at most ${share} (${busiest.scenario}, ` +
     `${perOperation.toFixed(2)} µs per request)`;
   return busiest.generatorCpuShare > 0.95
-    ? `${figures}: there it may be what limits the throughput; compare CPU/op.`
+    ? `${figures}. In that scenario the generator may limit the throughput, so compare ` +
+        "the column CPU/op instead."
     : `${figures}, so it did not limit the throughput.`;
 }
 

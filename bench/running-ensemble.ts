@@ -36,14 +36,14 @@ export async function measureRunning(
     if (error instanceof UsageError) throw error;
 
     const reason = error instanceof NoNode ? "its chroot does not exist" : messageOf(error);
-    throw new UsageError(`Cannot load "${connectString}": ${reason}`);
+    throw new UsageError(`Cannot run the load against "${connectString}": ${reason}`);
   });
 
   const { scenarios } = tree;
   const runs = scenarios.flatMap((scenario) => Array.from({ length: rounds }, () => scenario));
   const progress = new Progress(runs.length);
   const extent = only.length === 0 ? ", up to the servers' limit" : "";
-  progress.say(`Loading ${connectString} below ${root}${extent}.`);
+  progress.say(`Running the load against ${connectString}, below the znode ${root}${extent}.`);
 
   const measurements: LoadMeasurement[] = [];
   for (const scenario of runs) {
@@ -86,7 +86,10 @@ async function createTree({ connectString, only }: ConnectOptions, root: string)
     ({ name }) => only.length === 0 || only.some((part) => name.includes(part)),
   );
   if (scenarios.length === 0) {
-    throw new UsageError(`--only can choose among ${all.map(({ name }) => name).join(", ")}.`);
+    throw new UsageError(
+      "With --connect, --only must name some of these scenarios: " +
+        `${all.map(({ name }) => name).join(", ")}.`,
+    );
   }
 
   const { nodes, valueBytes } = scenarios[0]!.work;
@@ -109,7 +112,8 @@ async function createTree({ connectString, only }: ConnectOptions, root: string)
   const remove = async (): Promise<void> => {
     await retrying.deleteAll(root).catch((error: unknown) => {
       process.stderr.write(
-        `${root} is left to the servers, which remove it after its session: ${messageOf(error)}\n`,
+        `${root} could not be removed: ${messageOf(error)}. The servers remove it when the ` +
+          "bench's session has ended.\n",
       );
     });
     await zk.close();
@@ -140,7 +144,8 @@ async function measureOnce(
 
   if (outcome.errors > 0) {
     throw new Error(
-      `${outcome.errors} requests were answered with an error (${outcome.firstError})`,
+      `${outcome.errors} requests were answered with an error, the first with the ZooKeeper ` +
+        `error code ${outcome.firstError}`,
     );
   }
 

@@ -11,7 +11,10 @@ function findRoot(): URL {
   let directory = new URL("./", import.meta.url);
   while (!existsSync(new URL("bin/build.js", directory))) {
     if (directory.pathname === "/") {
-      throw new Error(`${fileURLToPath(import.meta.url)} is not in a checkout.`);
+      throw new Error(
+        `${fileURLToPath(import.meta.url)} is not inside a checkout of Zoetrope: no folder ` +
+          "above it contains bin/build.js.",
+      );
     }
     directory = new URL("../", directory);
   }

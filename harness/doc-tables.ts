@@ -22,6 +22,9 @@ export function markdownTable(rows: readonly (readonly string[])[]): string {
  */
 export function withGenerated(page: string, text: string): string {
   const part = /(?<=<!-- generated[^>]*-->\n).*?(?=<!-- end -->)/s;
-  if (!part.test(page)) throw new Error("The page has no generated part.");
+  if (!part.test(page))
+    throw new Error(
+      "The page has no part between <!-- generated … --> and <!-- end --> for the generated text.",
+    );
   return page.replace(part, () => `\n${text}\n`);
 }

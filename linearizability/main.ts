@@ -95,7 +95,8 @@ async function main(paths: readonly string[], options: Options): Promise<number>
 
   const { model, format, under } = options;
   if (model === undefined && format !== undefined) throw new UsageError("--format needs --model.");
-  if (model !== undefined && paths.length === 0) throw new UsageError("No file is given.");
+  if (model !== undefined && paths.length === 0)
+    throw new UsageError("No file is given. With --model, name at least one file with a history.");
 
   if (options.speed) return measureSpeed(print);
   if (model !== "register" && options.initial !== undefined) {
@@ -188,7 +189,7 @@ async function tryWriteReport(...args: Parameters<typeof writeReport>): Promise<
   try {
     return await writeReport(...args);
   } catch (error) {
-    return { page: `none, ${(error as Error).message}`, narratives: new Map() };
+    return { page: `not written: ${(error as Error).message}`, narratives: new Map() };
   }
 }
 
@@ -236,7 +237,7 @@ async function tryWriteForeignReport(
   try {
     return await writeForeignReport(file, kind, verdict);
   } catch (error) {
-    return { page: `none, ${(error as Error).message}`, narrative: verdict.why };
+    return { page: `not written: ${(error as Error).message}`, narrative: verdict.why };
   }
 }
 
@@ -246,7 +247,8 @@ function smokeRun(under: string): void {
     stdio: "inherit",
     reject: false,
   });
-  if (runsUnder(under).length === 0) throw new UsageError("That command has not recorded a run.");
+  if (runsUnder(under).length === 0)
+    throw new UsageError("npm run faults has not recorded a run, so there is nothing to check.");
 }
 
 /** Prints why an input cannot be read. Rethrows all other errors, which are bugs of the checker. */

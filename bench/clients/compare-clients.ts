@@ -38,7 +38,10 @@ const RUN_LIMIT_MS = 30_000;
 /** Prints a table for each kind of request. Clients that cannot be installed are left out. */
 export async function measureClients({ rounds, onApache }: ClientsOptions): Promise<number> {
   if (onApache && apacheClassPath === null) {
-    throw new UsageError("Apache ZooKeeper is not installed.");
+    throw new UsageError(
+      "Apache ZooKeeper is not installed. Install Debian's package " +
+        "zookeeper, or set ZOOKEEPER_HOME.",
+    );
   }
 
   const clients = await installedClients();

@@ -120,7 +120,9 @@ describe("an undecided figure says why", () => {
 
   test("a p99 that is the machine's own queue is not unchanged", () => {
     const conclusion = conclusionOf(simulate(1, { lateP99: 20_000, noise: 0.001 }));
-    expect(conclusion[1]).toMatch(/^UNDECIDED: latency, p99\. This p99 is mostly the machine's/);
+    expect(conclusion[1]).toMatch(
+      /^UNDECIDED: latency, p99\. This p99 mostly measures the machine/,
+    );
   });
 
   test("exactly the undecided figures have a reason", () => {

@@ -137,8 +137,9 @@ function whatHidesChange(figure: Figure, passes: readonly Pass[]): string | null
   if (stalledShare < 1 / 2) return null;
 
   return (
-    "This p99 is mostly the machine's own queue: the load generator had to wait for a core in " +
-    `${Math.round(100 * stalledShare)} % of the turns. Repeat this on a quieter or faster machine.`
+    "This p99 mostly measures the machine, not the servers: the load generator had to wait " +
+    `for a core in ${Math.round(100 * stalledShare)} % of the measured periods. Repeat this ` +
+    "on a quieter or faster machine."
   );
 }
 
@@ -146,7 +147,7 @@ function whyTooWide({ low, high }: Estimate, { tolerance }: Figure, passes: numb
   const limit = `${tolerance * 100} %`;
   const hasMoved = low > 0 || high < 0;
   return hasMoved
-    ? `It has probably changed, but the interval has room for changes below ${tolerance * 50} % ` +
-        `and above ${limit}.`
+    ? "It has probably changed, but the measurement is too imprecise: the change may be " +
+        `below ${tolerance * 50} % or above ${limit}.`
     : `The ${passes} passes differ too much to rule out a change of ${limit}.`;
 }

@@ -106,7 +106,9 @@ test("errors are counted, and a reply out of order ends the run", async () => {
 
   session.start();
 
-  expect((await failure).message).toBe("The reply to request 3 where that to 9 is next");
+  expect((await failure).message).toBe(
+    "The server replied to request 3, but the reply to request 9 was due first",
+  );
   expect(tally.errors).toBe(1);
   expect(tally.firstError).toBe(-101);
 

@@ -186,7 +186,9 @@ export class LoadSession {
       this.#fail = reject;
       this.#onIdle = resolve;
       this.#socket.on("error", (error) => this.#fail(error));
-      this.#socket.on("close", () => this.#fail(new Error("The server closed the connection")));
+      this.#socket.on("close", () =>
+        this.#fail(new Error("The server closed a connection of the load generator")),
+      );
       this.#socket.write(connectFrame({ timeOut: SESSION_TIMEOUT_MS }));
     });
   }
@@ -235,11 +237,16 @@ export class LoadSession {
   /** The answer to the ConnectRequest arrives alone and in one piece on all known systems. */
   #receiveConnectResponse(bytes: number): void {
     if (bytes < MIN_CONNECT_RESPONSE_BYTES || received.readInt32BE(0) + LENGTH_BYTES !== bytes) {
-      this.#fail(new Error(`An answer of ${bytes} bytes to the ConnectRequest`));
+      this.#fail(
+        new Error(
+          `The server's answer to a request for a session has ${bytes} bytes, and is not ` +
+            "one complete ConnectResponse",
+        ),
+      );
       return;
     }
     if (received.readInt32BE(TIMEOUT_OFFSET) <= 0) {
-      this.#fail(new Error("The server refused the session"));
+      this.#fail(new Error("The server refused to open a session for the load generator"));
       return;
     }
 
@@ -255,7 +262,12 @@ export class LoadSession {
     // The xid of a request is its index in the ring, and replies must arrive in order.
     const expected = (this.#first + this.#answered) % this.#ring.length;
     if (xid !== expected) {
-      this.#fail(new Error(`The reply to request ${xid} where that to ${expected} is next`));
+      this.#fail(
+        new Error(
+          `The server replied to request ${xid}, but the reply to request ` +
+            `${expected} was due first`,
+        ),
+      );
       return;
     }
 

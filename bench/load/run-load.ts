@@ -48,8 +48,8 @@ export async function runLoad<M extends Job>(
   const { timedOut, exitCode, signal } = await child;
   throw new Error(
     timedOut
-      ? "The load does not come to its end"
-      : `The load generator ended with ${signal ?? `code ${exitCode}`}`,
+      ? "The load generator did not finish within its time limit"
+      : `The load generator ended without a result, with ${signal ?? `exit code ${exitCode}`}`,
   );
 }
 

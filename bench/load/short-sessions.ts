@@ -71,7 +71,11 @@ export class ShortSessions {
     socket.on("error", () => {});
     socket.on("close", () => {
       if (answers < this.#frames.length) {
-        this.#fail(new Error(`A connection ended after ${answers} answers`));
+        this.#fail(
+          new Error(
+            `A connection was closed after only ${answers} of ${this.#frames.length} answers`,
+          ),
+        );
         return;
       }
 

@@ -60,7 +60,11 @@ async function ask<T extends ProbeAnswer>(
   child.send(request);
   const [answer] = await once(child, "message", { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(
     (cause: unknown) => {
-      throw new Error("The probe in a server does not answer", { cause });
+      throw new Error(
+        "A server process did not answer the bench's request for its measurements " +
+          `within ${TIMEOUT_MS / 1000} s`,
+        { cause },
+      );
     },
   );
   return answer as T;

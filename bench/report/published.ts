@@ -17,7 +17,7 @@ const HEADLINES = /pipelined, 3 servers|memory, 1 million|kill -9/;
 export function shippedNodeVersion(): string {
   const containerfile = readFileSync(inCheckout("deploy/Containerfile"), "utf8");
   const version = /^ARG BASE=\S*node:(\d+)/m.exec(containerfile)?.[1];
-  return required(version, "The image is based on one of Node.");
+  return required(version, "deploy/Containerfile names a Node image as its base.");
 }
 
 /**
@@ -30,7 +30,10 @@ export function publishedTables(
   goals: readonly JudgedGoal[],
 ) {
   const missing = goals.find(({ met }) => met === null);
-  if (missing !== undefined) throw new UsageError(`This run has not measured: ${missing.what}.`);
+  if (missing !== undefined)
+    throw new UsageError(
+      `This run cannot be published, because it has not measured the goal "${missing.what}".`,
+    );
 
   const shipped = shippedNodeVersion();
   if (!machine.node.startsWith(`v${shipped}.`)) {

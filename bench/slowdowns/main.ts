@@ -44,7 +44,10 @@ await runTool(command, async (names, { unchanged, loads = HEADLINE_LOADS }) => {
   for (const name of slowdowns) {
     const { headline } = SLOWDOWNS[name];
     if (!figuresOf(loads).some(({ group }) => group === headline)) {
-      throw new UsageError(`${name} shows in "${headline}", which these --loads do not measure.`);
+      throw new UsageError(
+        `The slowdown ${name} affects the figure "${headline}", which ` +
+          "these --loads do not measure.",
+      );
     }
   }
 

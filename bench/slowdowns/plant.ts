@@ -54,7 +54,10 @@ const PLANTS: Readonly<Record<SlowdownName, () => void>> = {
   },
 
   "small-batches": () => {
-    required(THRESHOLDS.get("largest group"), "The log writes groups of txns.").value = 170_000;
+    required(
+      THRESHOLDS.get("largest group"),
+      'The log writer has a threshold named "largest group".',
+    ).value = 170_000;
   },
 
   snapshots: () =>

@@ -112,7 +112,8 @@ export function zoetrope(checkout: string, options: ZoetropeOptions = {}): Syste
   // injected, so a slowed server is started from its compiled entry point.
   const usesLauncher = !options.build && !isSlowedDown;
   const main = usesLauncher ? join(directory, "bin", "zoetrope") : entryOf(build);
-  if (!existsSync(main)) throw new Error(`${main} does not exist: there is no Zoetrope`);
+  if (!existsSync(main))
+    throw new Error(`Zoetrope's servers cannot be started, because ${main} does not exist`);
 
   const nodeOptions = [process.env["NODE_OPTIONS"] ?? ""];
   if (probe) nodeOptions.push("--import", PROBE);

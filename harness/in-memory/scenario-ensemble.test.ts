@@ -75,7 +75,7 @@ test("a wait that times out throws, and says what was awaited and for how long",
   const hasLeader = () => ensemble.leader() !== undefined;
 
   await expect(ensemble.until(hasLeader, 500)).rejects.toThrow(
-    /^Waited 500 simulated ms in vain \(seed 7\) for: .*ensemble\.leader\(\)/,
+    / true within 500 ms of simulated time \(seed 7\): .*ensemble\.leader\(\)/,
   );
   expect(await ensemble.untilOrTimeout(hasLeader, 500)).toBe(false);
 });

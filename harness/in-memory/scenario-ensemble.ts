@@ -129,7 +129,9 @@ export class ScenarioEnsemble extends SimEnsemble {
     if (await this.untilOrTimeout(condition, withinMs)) return;
 
     const run = `seed ${this.#options.seed}${detail === undefined ? "" : `, ${detail}`}`;
-    const summary = `Waited ${withinMs} simulated ms in vain (${run}) for: ${String(condition)}`;
+    const summary =
+      `This condition did not become true within ${withinMs} ms of simulated time ` +
+      `(${run}): ${String(condition)}`;
     throw new Error([summary, ...this.complaints()].join("\n"));
   }
 
@@ -163,7 +165,10 @@ export class ScenarioEnsemble extends SimEnsemble {
     );
 
     await this.untilOrTimeout(() => outcome !== undefined, withinMs);
-    if (outcome === undefined) throw new Error(`No answer within ${withinMs} simulated ms.`);
+    if (outcome === undefined)
+      throw new Error(
+        `The promise was neither resolved nor rejected within ${withinMs} ms of simulated time.`,
+      );
     if ("error" in outcome) throw outcome.error;
     return outcome.value;
   }

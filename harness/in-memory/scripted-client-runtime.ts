@@ -212,7 +212,7 @@ export class ScriptedClientRuntime {
 
   /** Answers a request that `sent` has returned. */
   reply(to: Pick<SentRequest, "xid"> | undefined, reply: ScriptedReply = {}): void {
-    assert(to !== undefined, "The request was sent.");
+    assert(to !== undefined, "The client has sent the request that the test is looking for.");
     this.receive(replyFrame(to.xid, reply));
   }
 
@@ -286,7 +286,7 @@ export class ScriptedClientRuntime {
 
       case "socket.write": {
         const socket = this.#find(effect.socket);
-        assert(socket.state === "open", "Only an open socket is written to.");
+        assert(socket.state === "open", "The client writes only to a socket that is open.");
         socket.received.push(effect.bytes);
         socket.writes++;
         break;
@@ -311,7 +311,7 @@ export class ScriptedClientRuntime {
 
   #find(id: ClientSocketId): ScriptedSocket {
     const socket = this.sockets.find((candidate) => candidate.id === id);
-    assert(socket !== undefined, "The socket was opened before.");
+    assert(socket !== undefined, "The client uses only a socket that it has opened before.");
     return socket;
   }
 }

@@ -83,7 +83,10 @@ export const chartsWithoutTimers = (): Charts =>
     timers: new Timers(() => {}),
     stepped: () => {},
     unexpected: (chart, state, event) =>
-      assert(false, `${chart} does not expect ${event} in ${state}.`),
+      assert(
+        false,
+        `The statechart ${chart} gets no event ${event} while it is in the state ${state}.`,
+      ),
   });
 
 /** A submitted request that waits for `commit`. */
@@ -227,7 +230,8 @@ export class StandaloneServer implements Upstream {
     const result = this.database.apply(txn);
     assert(
       this.database.agreesWith(txn.digest),
-      `The digest that zxid ${txn.zxid} was prepared with is the tree's.`,
+      `After transaction ${txn.zxid}, the tree has the digest that was computed when the ` +
+        "transaction was prepared.",
     );
 
     this.prepare.records.applied(txn.zxid);

@@ -163,7 +163,10 @@ export class Cluster extends Ensemble implements Testbed {
   }
 
   drift(): never {
-    throw new Error("The clock of a process cannot be changed");
+    throw new Error(
+      "The clock rate of a real server process cannot be changed. Only " +
+        "the simulator can do that.",
+    );
   }
 
   setMembers(server: ServerProcess, ids = this.ids): void {
@@ -189,7 +192,11 @@ export class Cluster extends Ensemble implements Testbed {
       if ((await Promise.all(this.servers.map(serves))).every(Boolean)) return true;
 
       const crashing = this.ids.find((id) => this.#crashes.keepsCrashing(id));
-      if (crashing !== undefined) throw new Error(`Server ${crashing} keeps ending by itself.`);
+      if (crashing !== undefined)
+        throw new Error(
+          `Server ${crashing} exits again and again, although no fault ` +
+            "has stopped it. See its log.",
+        );
       return false;
     };
 

@@ -91,7 +91,7 @@ export class Ensemble implements AsyncDisposable {
 
   server(id: number): ServerProcess {
     const server = this.servers.find((candidate) => candidate.id === id);
-    if (server === undefined) throw new Error(`There is no server ${id}`);
+    if (server === undefined) throw new Error(`This ensemble has no server with the id ${id}`);
     return server;
   }
 

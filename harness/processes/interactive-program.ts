@@ -73,7 +73,10 @@ export class InteractiveProgram implements AsyncDisposable {
         this.#output.slice(this.#read),
       );
       if (match === null && this.#exitCode !== undefined) {
-        throw new Error(`It ended with ${this.#exitCode}`);
+        throw new Error(
+          `The program exited with the code ${this.#exitCode} before it ` +
+            "printed the expected text",
+        );
       }
       return match;
     };
@@ -86,9 +89,12 @@ export class InteractiveProgram implements AsyncDisposable {
       this.#read += match.index + match[0].length;
       return match;
     } catch (error) {
-      throw new Error(`${(error as Error).message}\n--- the talk so far:\n${this.#output}`, {
-        cause: error,
-      });
+      throw new Error(
+        `${(error as Error).message}\n--- the program's output so far:\n${this.#output}`,
+        {
+          cause: error,
+        },
+      );
     }
   }
 

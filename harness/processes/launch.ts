@@ -78,7 +78,11 @@ export function apacheLauncher(
   classPath = apacheTlsClassPath ?? apacheClassPath,
 ): Launcher {
   return (configFile) => {
-    if (classPath === null) throw new Error("Apache ZooKeeper is not installed");
+    if (classPath === null)
+      throw new Error(
+        "Apache ZooKeeper is not installed. Install Debian's package " +
+          "zookeeper, or set ZOOKEEPER_HOME.",
+      );
 
     // Apache ZooKeeper reads this setting only from a system property.
     const readOnly = /^readonlymode\.enabled=true$/m.test(readFileSync(configFile, "utf8"));

@@ -123,7 +123,8 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
 
   /** @throws Error if the server does not run */
   get child(): Child {
-    if (this.#child?.pid === undefined) throw this.#failure(`Server ${this.id} does not run`);
+    if (this.#child?.pid === undefined)
+      throw this.#failure(`Server ${this.id} has no process, because it is not running`);
     return this.#child;
   }
 
@@ -147,7 +148,8 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
 
   /** Starts the process without waiting until it serves. */
   start(): void {
-    if (this.running) throw new Error(`Server ${this.id} runs already`);
+    if (this.running)
+      throw new Error(`Server ${this.id} cannot be started, because it is running already`);
 
     const launcher =
       this.#options.launcher ?? (this.kind === "apache" ? apacheLauncher() : zoetropeLauncher());
@@ -203,7 +205,8 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
 
   /** Sends SIGSTOP: the process exists, but does not respond. */
   pause(): void {
-    if (!this.running) throw this.#failure(`Server ${this.id} does not run`);
+    if (!this.running)
+      throw this.#failure(`Server ${this.id} cannot be paused, because it is not running`);
     this.#signal("SIGSTOP");
     this.paused = true;
   }
@@ -215,7 +218,10 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
 
   /** Deletes all data of the stopped server. */
   wipe(): void {
-    if (this.running) throw new Error(`Server ${this.id} still runs`);
+    if (this.running)
+      throw new Error(
+        `The data of server ${this.id} cannot be deleted, because the server is still running`,
+      );
     rmSync(this.filesDir, { recursive: true, force: true });
   }
 
@@ -232,7 +238,11 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
   /** Waits until it serves clients and returns its mode. */
   serves(timeoutMs = 30_000): Promise<string> {
     const mode = () =>
-      this.running ? this.mode() : Promise.reject(new Error(`Server ${this.id} has ended`));
+      this.running
+        ? this.mode()
+        : Promise.reject(
+            new Error(`Server ${this.id} has exited before it began to serve clients`),
+          );
     return until(`server ${this.id} to serve`, mode, { timeoutMs }).catch((error: Error) => {
       throw this.#failure(error.message);
     });

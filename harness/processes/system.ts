@@ -205,6 +205,7 @@ function inContainer(image: string, line: string): Launcher {
 function buildIn(directory: string): string {
   if (isBuild(directory)) return resolve(directory);
   throw new InvalidArgumentError(
-    "There is no build of a server: make one with tsc -p tsconfig.build.json --outDir.",
+    "That directory has no build of a server. Make one with: tsc -p " +
+      "tsconfig.build.json --outDir DIRECTORY",
   );
 }

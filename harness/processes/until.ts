@@ -26,7 +26,8 @@ export async function until<T>(
   for (;;) {
     const answer = await ask();
     if (answer !== null && answer !== undefined && answer !== false) return answer;
-    if (nowMs() > deadline) throw new Error(`Waited ${timeoutMs} ms in vain: ${what}`);
+    if (nowMs() > deadline)
+      throw new Error(`Gave up after ${timeoutMs} ms of waiting for: ${what}`);
     await sleep(everyMs);
   }
 }
@@ -39,7 +40,7 @@ export function sleep(ms: number): Promise<void> {
 export function within<T>(timeoutMs: number, what: string, promise: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(
-      () => reject(new Error(`Waited ${timeoutMs} ms in vain: ${what}`)),
+      () => reject(new Error(`Gave up after ${timeoutMs} ms of waiting for: ${what}`)),
       timeoutMs,
     );
     promise.then(resolve, reject).finally(() => clearTimeout(timer));

@@ -86,7 +86,10 @@ export class RawClient {
   /** Like `ask`, for a request that is answered by exactly one frame. */
   one(type: number, write?: RawRequest[1], xid = this.nextXid++): Reply {
     const replies = this.ask(type, write, xid);
-    assert(replies.length === 1, `One reply to ${type}, not ${replies.length}.`);
+    assert(
+      replies.length === 1,
+      `A request of the type ${type} gets exactly one reply, but it got ${replies.length}.`,
+    );
     return replies[0] as Reply;
   }
 

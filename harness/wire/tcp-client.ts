@@ -89,7 +89,7 @@ export class TcpClient extends RawClient {
     const client = new TcpClient(port, { localAddress, tls });
     if (await client.openSession(fields, timeoutMs)) return client;
     client.drop();
-    throw new Error(`No session at port ${port}`);
+    throw new Error(`The server at port ${port} did not open a session for the test client`);
   }
 
   /** Returns whether the server has granted the session. */

@@ -231,8 +231,8 @@ function judge(
     search?.result === "invalid";
   if (checkersDisagree) {
     const summary =
-      "The search finds no legal order, but the replay in zxid order is valid: one of " +
-      "the two checkers is wrong.";
+      "The two checkers disagree: the search finds no legal order, but the replay in zxid " +
+      "order is valid. This is a bug in the checker; please report it.";
     doubts.push({ reason: "disagreement", summary });
   }
 

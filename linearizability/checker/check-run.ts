@@ -88,8 +88,8 @@ export function checkRecorded(
     logs?.every(({ zxids }) => !zxids.includes(history.operations.zxid[0]!))
   ) {
     const summary =
-      "No log from --data-dirs has the beginning of this run. " +
-      "Name the folders with dataLogDir, or judge with --black-box.";
+      "No transaction log in --data-dirs has the beginning of this run. Give the folders " +
+      "that contain each server's dataLogDir, or check without logs by using --black-box.";
     broken = { reason: "files missing", summary };
     logs = null;
   }
@@ -189,7 +189,9 @@ function findMissingEvidence(
   const undecoded = history.connections.find(({ state }) => state === "undecodable");
   if (undecoded !== undefined) {
     const { line, proc, detail = "" } = undecoded;
-    const summary = `After line ${line + 1}, what p${proc} sent and got is not recorded. ${detail}`;
+    const summary =
+      `The requests and answers of client p${proc} after line ${line + 1} ` +
+      `are not recorded. ${detail}`;
     return { reason: "not decoded", summary };
   }
 

@@ -173,7 +173,10 @@ export function doubtsOf(history: History, manifest: RunManifest, figures: Figur
   if (figures.determinateShare < determinateShare) {
     const share = percent(figures.determinateShare);
     const floor = percent(determinateShare);
-    addDoubt(`${share} of the operations outside faults have a known result; ${floor} are needed.`);
+    addDoubt(
+      `Outside the faults, only ${share} of the operations have a known result; a ` +
+        `verdict needs at least ${floor}.`,
+    );
   }
 
   const judgedRecoveries = recoveredShare > 0 ? figures.recoveriesMs : [];

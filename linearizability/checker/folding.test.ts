@@ -99,7 +99,7 @@ test.each([
   ["1, 2 do not", 3],
 ])("servers that do not serve are folded only if all of them have crashed: %s", (who, count) => {
   const { crashedServer: _, ...ofRun } = crashOf(1);
-  const summary = `Not every server serves after the last fault: ${who}.`;
+  const summary = `Not every server serves clients after the last fault: ${who}.`;
   const silence = { ...ofRun, anomaly: "no fault explains it", summary };
 
   expect(judge("1 create /a 0", [crashOf(1), silence]).groups).toHaveLength(count);

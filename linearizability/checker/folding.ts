@@ -39,7 +39,7 @@ const OF_A_MISSING_TXN: readonly string[] = [
 ];
 
 /** The finding about servers that have not come back (faults/phases.ts). */
-const NOT_SERVING = /^Not every server serves after the last fault: (\d+(?:, \d+)*) /;
+const NOT_SERVING = /^Not every server serves clients after the last fault: (\d+(?:, \d+)*) /;
 
 /** Puts each violation into exactly one group. Groups are in the order of the violations. */
 export function foldViolations(evidence: Evidence): ViolationGroup[] {

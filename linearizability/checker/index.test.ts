@@ -175,7 +175,8 @@ test("all mistakes of a history are named at once", () => {
     expect.stringMatching(/^history:1: field args.path: expected a string starting with "\/"/),
     "history:1: field args.data: is missing",
     expect.stringMatching(/^history:2: field err: expected the name of an error/),
-    "history:3: field id: no operation in progress has the id 7",
+    "history:3: field id: this line ends the operation with the id 7, " +
+      "but no such operation is in progress",
   ];
 
   expect(() => checkLinearizability(lines)).toThrow(HistoryError);

@@ -57,7 +57,7 @@ export function checkTracesOf(folder: string, manifest: RunManifest, history: Hi
     property: "T1 traces follow the charts",
     rule: "traces",
     anomaly: `trace refused: ${rule}`,
-    summary: `${relative(folder, file)}, line ${line}: against "${RULES[rule]}".`,
+    summary: `${relative(folder, file)}, line ${line} breaks this rule: ${RULES[rule]}.`,
     expected,
     actual: found,
     ops: [],

@@ -43,7 +43,8 @@ export function doubtsAboutUnknowns(history: History, options: SearchOptions): D
   if (owned !== null) {
     const summary =
       `An ephemeral node among ${owned} is still there after its client was told that its ` +
-      "session had expired. Without the servers' logs, the checker cannot tell whether it had.";
+      "session had expired. Without the servers' logs, the checker cannot tell whether the " +
+      "session had really expired.";
     const concerns = ["S4 a close deletes exactly the session's ephemerals"] as const;
     doubts.push({ reason: "not judged", summary, concerns });
   }

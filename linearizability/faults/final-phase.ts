@@ -57,7 +57,8 @@ async function onlyOn(
   member: Machine,
 ): Promise<RecordedClient> {
   const link = cluster.network.clientLinks.find(({ to }) => to === member.id);
-  if (link === undefined) throw new Error(`No link to server ${member.id}`);
+  if (link === undefined)
+    throw new Error(`The test network has no link from the clients to server ${member.id}`);
   const client = workloadContext.open(workloadContext.random(`final ${member.id}`), {
     timeoutMs: 10_000,
     addresses: link.address,
@@ -104,7 +105,9 @@ async function sameZxid(cluster: Testbed): Promise<string[]> {
     const states = last.map(
       (zxid, index) => `server ${index + 1}: ${zxid === null ? "none" : `0x${zxid.toString(16)}`}`,
     );
-    return [`The servers do not come to one zxid: ${states.join(", ")}.`];
+    return [
+      `After the last fault, the servers did not all reach the same zxid: ${states.join(", ")}.`,
+    ];
   }
   return [];
 }
@@ -122,8 +125,8 @@ async function sameDigests(cluster: Testbed, recorder: Recorder): Promise<string
         known.set(zxid, { digest, server: member.id });
       } else if (other.digest !== digest) {
         findings.push(
-          `Servers ${other.server} and ${member.id} differ in their tree at ` +
-            `0x${zxid.toString(16)}.`,
+          `Servers ${other.server} and ${member.id} have different znodes at the same ` +
+            `zxid, 0x${zxid.toString(16)}.`,
         );
       }
     }

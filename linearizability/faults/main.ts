@@ -67,7 +67,8 @@ async function main(options: OptionsOf<typeof command>): Promise<number> {
 
       if (!interruption.signal.aborted) {
         process.stdout.write(
-          `\n${name}: faults are healed, and what the run has started or created is removed.\n`,
+          `\n${name}: the run stops. It undoes its faults, and removes what it ` +
+            "has started or created.\n",
         );
       }
       interruption.abort();
@@ -130,7 +131,7 @@ async function runAndReport(
   const under = out === resolve("runs") ? "" : ` -- --under ${quoted(out)}`;
   const lines = [
     ...(hasFailed ? describeFailure(outcome) : describeResult(outcome, directory)),
-    `Now: npm run check:linearizability${under}`,
+    `To check the recorded run, type: npm run check:linearizability${under}`,
   ];
   process.stdout.write(`${lines.join("\n")}\n`);
   return hasFailed ? outcome : null;
@@ -183,7 +184,7 @@ function describeResult({ findings, mishaps, program }: RunResult, directory: st
     ...(program?.ending ? [`The program has ended with ${program.ending}.`] : []),
     ...findings.map((finding) => `FOUND: ${finding}`),
     ...(program?.problem ? [program.problem] : doubts).map(
-      (doubt) => `The run cannot show that all is well: ${doubt}`,
+      (doubt) => `This run is not conclusive: ${doubt}`,
     ),
   ];
 }

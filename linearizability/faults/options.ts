@@ -192,7 +192,8 @@ export async function plansOf(options: OptionsOf<typeof command>): Promise<reado
     if (reason !== null) throw new UsageError(`The nemesis ${name} cannot run: ${reason}.`);
     if (faultsIn({ ...plan, seconds: seconds - 0.5 }) < 1) {
       throw new UsageError(
-        `No fault fits into ${seconds} seconds. Ask for more --seconds, or for --nemesis none.`,
+        `The run of ${seconds} seconds is too short for any fault. Give more ` +
+          "--seconds, or use --nemesis none.",
       );
     }
   }

@@ -76,11 +76,11 @@ async function createRoot(
       throw new UsageError(`Server ${to} seems not to be in the ensemble of server 1: ${problem}`);
     }
     throw new UsageError(
-      `${chroot}${root} cannot be created: ${problem}. ` +
-        "End the connect string with a znode below which anybody may create.",
+      `The run cannot create its znode ${chroot}${root}: ${problem}. End the connect string ` +
+        "with a znode below which anybody may create.",
     );
   }
-  say(`all work is below ${chroot}${root}`);
+  say(`the run reads and writes only below ${chroot}${root}`);
 }
 
 /** Runs all phases. Returns a sentence for each problem that no fault explains. */
@@ -103,7 +103,7 @@ export async function runPhases(phases: Phases): Promise<string[]> {
       if (cluster.hasLostQuorumForGood) return null;
     }
 
-    findings.push(`${SETTLED_WITHIN_MS / 1000} s without faults, and still ${what}.`);
+    findings.push(`${SETTLED_WITHIN_MS / 1000} s after the last fault, ${what}.`);
     return null;
   }
 
@@ -141,15 +141,15 @@ export async function runPhases(phases: Phases): Promise<string[]> {
   context.stop();
 
   if (signal.aborted) return findings;
-  await within(load, "clients wait for their last answers");
+  await within(load, "clients still wait for their last answers");
   if (failure !== null) throw failure;
-  await within(context.closeAll(), "clients wait for their sessions to be closed");
+  await within(context.closeAll(), "clients still wait for their sessions to be closed");
 
   // The last reads are those below the run's own znode, and a program's run has made none.
   if (cluster.sandbox && hasProgram) return findings;
 
   recorder.phase("final");
-  say("final: synced reads and digests");
+  say("final: reading from each server after a sync, and comparing the servers' digests");
   try {
     await cluster.serves(SERVING_WITHIN_MS);
   } catch {
@@ -159,14 +159,14 @@ export async function runPhases(phases: Phases): Promise<string[]> {
     const verb = silent.length > 1 ? "do" : "does";
     return [
       ...findings,
-      `Not every server serves after the last fault: ${silent.join(", ")} ${verb} not.`,
+      `Not every server serves clients after the last fault: ${silent.join(", ")} ${verb} not.`,
     ];
   }
 
   for (const workload of workloads) await workload.finish?.();
   const found = await within(
     finalPhase(cluster, context, recorder, phases.leaderServes ?? true),
-    "the last reads wait for their answers",
+    "the final reads still wait for their answers",
   );
   return [...findings, ...(found ?? [])];
 }

@@ -159,7 +159,9 @@ export async function run(options: RunOptions): Promise<RunResult> {
     options.started(recorder, cluster);
     await cluster.serves(SERVING_WITHIN_MS).catch(() => {
       const hint = given ? "" : ` Their output is in ${directory}/servers/*/server.log.`;
-      throw new NeverServed(`The servers do not begin to serve.${hint}`);
+      throw new NeverServed(
+        `The servers did not begin to serve clients within ${SERVING_WITHIN_MS / 1000} s.${hint}`,
+      );
     });
 
     const missingRequests =
@@ -167,7 +169,7 @@ export async function run(options: RunOptions): Promise<RunResult> {
         ? new Set<OptionalRequest>()
         : await requestsMissingAt(cluster.addresses);
     if (missingRequests.size > 0) {
-      say(`the servers do not have these requests: ${[...missingRequests].join(", ")}`);
+      say(`the servers do not support these requests: ${[...missingRequests].join(", ")}`);
     }
 
     const workloads = asked.filter(({ name, uses }) =>

@@ -65,7 +65,10 @@ export function adapterLacks(adapter: Adapter, nemesis: string): string | null {
   if (action === null || adapter[action]) return null;
 
   const pair = PAIRS.find(([fault]) => fault === action)!;
-  return `it needs --${pair.join(" and --")}, or an adapter with these`;
+  return (
+    `it needs --${pair.join(" and --")}, or an --adapter that exports ` +
+    "functions with these names"
+  );
 }
 
 /**
@@ -111,7 +114,10 @@ async function inShell(line: string, server: Address): Promise<void> {
 
   const errors = readFileSync(file, "utf8").trim();
   rmSync(dirname(file), { recursive: true });
-  if (failed) throw new Error(`exit code ${exitCode} of ${filled}${errors && `: ${errors}`}`);
+  if (failed)
+    throw new Error(
+      `the command ${filled} ended with exit code ${exitCode}${errors && `: ${errors}`}`,
+    );
 }
 
 function ofContainers(names: readonly string[]): Adapter {

@@ -120,7 +120,9 @@ class GivenServer implements Askable {
 }
 
 function unavailable(): never {
-  throw new Error("This needs servers that the run has started itself");
+  throw new Error(
+    "This fault works only on servers that the run has started itself, not with --connect",
+  );
 }
 
 export class GivenEnsemble implements Testbed, AsyncDisposable {
@@ -295,7 +297,10 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
         CLEAN_WITHIN_MS,
       ).catch(() => false);
 
-    await until("the removal", isGone, { timeoutMs: CLEAN_WITHIN_MS, everyMs: 1000 }).catch(() =>
+    await until("the run's znode to be removed", isGone, {
+      timeoutMs: CLEAN_WITHIN_MS,
+      everyMs: 1000,
+    }).catch(() =>
       this.#failed(
         "The run's znode could not be removed. " +
           `In a ZooKeeper shell, type: deleteall ${chroot}${root}`,
@@ -330,7 +335,11 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
   async #attempt(action: Action, at: Address): Promise<void> {
     const server = this.servers[at.id - 1]!;
     const call = async () =>
-      within(ACTION_WITHIN_MS, "its end", Promise.resolve(this.#given.adapter[action]!(at)));
+      within(
+        ACTION_WITHIN_MS,
+        "the action to finish",
+        Promise.resolve(this.#given.adapter[action]!(at)),
+      );
     const isSilent = async () => (await server.ask("srvr").catch(() => "")) === "";
 
     try {
@@ -338,7 +347,7 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
       // twice.
       await (faultEndedBy(action) ? call().catch(call) : call());
       if (action === "stop" || action === "pause") {
-        await until("the server to fall silent", isSilent, { timeoutMs: SILENT_WITHIN_MS });
+        await until("the server to stop answering", isSilent, { timeoutMs: SILENT_WITHIN_MS });
       }
 
       if (action === "start") this.#options.events.started(server);

@@ -148,12 +148,15 @@ test("escapes, fractions of a µs, other orders of fields and unknown fields are
 test("an invalid or incomplete history is reported with the line number", () => {
   expect(() => read('{"kind":"invoke","t":1}\n')).toThrow(':1: field kind: expected "header"');
   const header = '{"kind":"header","format":"zoetrope-history","version":1,"startedAt":0}\n';
-  expect(() => read(`${header}{"kind":"ok","t":\n`)).toThrow(":2: field t: invalid JSON");
+  expect(() => read(`${header}{"kind":"ok","t":\n`)).toThrow(
+    ":2: field t: the text is not valid JSON",
+  );
   const ok =
     '{"kind":"ok","t":2,"id":9,"xid":1,"zxid":7,' +
     '"proc":1,"session":"0x1","conn":1,"server":2,"res":{}}\n';
   expect(() => read(`${header}${ok}`)).toThrow(
-    ":2: field id: no operation in progress has the id 9",
+    ":2: field id: this line ends the operation with the id 9, " +
+      "but no such operation is in progress",
   );
   expect(read(header + ok.slice(0, 30)).ending).toBe("cut off");
   expect(read(`${header}\n{"kind":"end","lines":2}`).ending).toBe("whole");

@@ -150,7 +150,7 @@ class HistoryReader {
     if (!isCompletion || id === undefined || this.#open.has(id) || this.#hasLostLine) return false;
     if (this.#firstId !== undefined) return this.#isBeforeFirst(id);
 
-    const problem = `no operation in progress has the id ${id}`;
+    const problem = noOperationWith(id);
     const { message } = new FileFormatError(this.#file, this.#lineNumber, "id", problem);
     this.#earlyCompletions.push({ id, problem: message });
     return true;
@@ -194,7 +194,11 @@ class HistoryReader {
   /** @returns the validated field `args` */
   #readRequest(line: unknown, id: unknown, op: OpName | undefined): object {
     if (this.#open.has(id) && id !== undefined && !this.#hasLostLine) {
-      this.#refuse("id", `another operation in progress has the id ${id}`);
+      this.#refuse(
+        "id",
+        `this line begins an operation with the id ${id}, but another ` +
+          "operation in progress has that id",
+      );
     }
     this.#open.set(id, op);
 
@@ -205,7 +209,7 @@ class HistoryReader {
   #readCompletion(line: unknown, id: unknown, { hasResult }: { hasResult: boolean }): object {
     const op = this.#open.get(id);
     if (!this.#open.delete(id) && id !== undefined && !this.#hasLostLine) {
-      this.#refuse("id", `no operation in progress has the id ${id}`);
+      this.#refuse("id", noOperationWith(id));
     }
 
     return (hasResult && op && this.#decode(resultSchema(op), line)) || {};
@@ -220,7 +224,8 @@ class HistoryReader {
     if (isAnswer && t < this.#latestUs) {
       this.#refuse(
         "t",
-        `expected ${this.#latestUs} or later, because lines are in the order of time`,
+        `expected a time of ${this.#latestUs} or later, because the lines ` +
+          "must be in the order of time",
       );
 
       // If the earlier line was the wrong one, all later lines must not be blamed for it too.
@@ -395,7 +400,10 @@ class HistoryBuilder {
 
   /** Records a completion, and returns the index of its operation. */
   #complete(line: Completion, outcome: number, at: number): number {
-    const i = required(this.#open.get(line.id), "A completion follows its request.");
+    const i = required(
+      this.#open.get(line.id),
+      "In a history, the line that ends an operation comes after the line that begins it.",
+    );
     const operations = this.#operations;
 
     this.#open.delete(line.id);
@@ -422,4 +430,8 @@ class HistoryBuilder {
 
 function withLine<T extends object>(line: T, at: number): WithLine<T> {
   return { ...line, line: at };
+}
+
+function noOperationWith(id: unknown): string {
+  return `this line ends the operation with the id ${id}, but no such operation is in progress`;
 }

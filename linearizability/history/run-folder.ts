@@ -51,7 +51,7 @@ export const bareManifest = (name: string): RunManifest => ({
 export function openRun(path: string): RunFolder {
   if (!existsSync(path)) {
     throw new UsageError(
-      `There is no ${path}. Expected was the folder of a run, or a file with a history.`,
+      `${path} does not exist. Give the folder of a run, or a file with a history.`,
     );
   }
 
@@ -70,8 +70,7 @@ export function openRun(path: string): RunFolder {
   const historyFile = join(path, HISTORY_FILE);
   if (!existsSync(historyFile)) {
     throw new UsageError(
-      `${path} has no ${HISTORY_FILE}. ` +
-        "Expected was the folder of a run, or a folder of such folders.",
+      `${path} has no ${HISTORY_FILE}. Give the folder of a run, or a folder of such folders.`,
     );
   }
 
@@ -144,7 +143,8 @@ export function missingFiles(folder: string, { servers }: RunManifest): string |
     const without = servers.filter((id) => filesBelow(folder, serverPath(folder, id)).length === 0);
     return without.length === 0
       ? null
-      : `There is neither log nor snapshot of server ${without.join(", ")}.`;
+      : "The run's folder has no transaction log and no snapshot of " +
+          `server ${without.join(", ")}.`;
   }
 
   const sizes = readJsonFile(FileSizes, file);

@@ -21,7 +21,8 @@ const SYNCED_WITHIN_MS = 30_000;
 /** `Machine.mayExitBecause` of a server whose damage may be of a kind that it cannot notice. */
 export const MAY_NOT_NOTICE = "its files are damaged";
 
-const NEEDS_OTHERS = "the other servers must be a quorum";
+const NEEDS_OTHERS =
+  "it needs enough servers that the others form a quorum without the affected one";
 
 /** Changes the files of a server. Returns a description, or null if there is nothing to damage. */
 type Damage = (files: DataFiles, random: Random) => string | null;

@@ -34,7 +34,10 @@ export async function tryToInject(
   try {
     await nemesis.injectFault(injector.context(nemesis.name), holdMs);
   } catch (error) {
-    injector.say(`${nemesis.name} did not come about: ${(error as Error).message.split("\n")[0]}`);
+    injector.say(
+      `the fault ${nemesis.name} could not be injected: ` +
+        `${(error as Error).message.split("\n")[0]}`,
+    );
   }
 }
 

@@ -186,7 +186,10 @@ const forgottenLinks: Nemesis = {
   about: "a firewall forgets the election connections, and then the leader is killed",
   kind: "network",
   changesLeader: true,
-  lacks: ({ servers }) => (servers < 3 ? "the other servers must be a quorum" : null),
+  lacks: ({ servers }) =>
+    servers < 3
+      ? "it needs enough servers that the others form a quorum without the affected one"
+      : null,
   injectFault: async (context, holdMs) => {
     const leader = await context.leader();
     const links = context.cluster.network.peerLinks.filter(({ kind }) => kind === "election");

@@ -38,7 +38,8 @@ const resize: Nemesis = {
   kind: "process",
   changesLeader: true,
   exclusive: true,
-  lacks: ({ servers }) => (servers < 3 ? "fewer than three servers cannot become fewer" : null),
+  lacks: ({ servers }) =>
+    servers < 3 ? "an ensemble needs at least three servers to shrink" : null,
   injectFault: async (context, holdMs) => {
     const { cluster, random } = context;
     const shuffled = random.shuffled(cluster.servers);

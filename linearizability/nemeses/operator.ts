@@ -55,7 +55,8 @@ const reconfig: Nemesis = {
     "not with partitions",
   kind: "process",
   settings: { reconfigEnabled: "true", skipACL: "yes" },
-  lacks: ({ servers }) => (servers < 3 ? "fewer than three servers cannot become fewer" : null),
+  lacks: ({ servers }) =>
+    servers < 3 ? "an ensemble needs at least three servers to shrink" : null,
   injectFault: async (context, holdMs) => {
     const member = await context.victim();
     const { id } = member;

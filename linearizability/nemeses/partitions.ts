@@ -113,7 +113,8 @@ const halves: Nemesis = {
   name: "partition-halves",
   about: "a minority and a majority cannot reach each other",
   kind: "network",
-  lacks: ({ servers }) => (servers < 3 ? "fewer than three servers have no minority" : null),
+  lacks: ({ servers }) =>
+    servers < 3 ? "it needs at least three servers, so that there is a minority" : null,
   injectFault: (context, holdMs) => {
     const minority = context.minority();
     const broken = bothWays(minority, without(context, minority));
@@ -189,7 +190,10 @@ const deposedLeader: Nemesis = {
     "and the others restart and replace it long before it can notice",
   kind: "network",
   changesLeader: true,
-  lacks: ({ servers }) => (servers < 3 ? "the other servers must be a quorum" : null),
+  lacks: ({ servers }) =>
+    servers < 3
+      ? "it needs enough servers that the others form a quorum without the affected one"
+      : null,
   injectFault: async (context, holdMs) => {
     const { cluster, random, workloadContext } = context;
     const leader = await context.leader();
@@ -276,7 +280,7 @@ const ring: Nemesis = {
   name: "partition-ring",
   about: "each server can reach a majority, but each a different one",
   kind: "network",
-  lacks: ({ servers }) => (servers < 5 ? "a ring of majorities takes five servers" : null),
+  lacks: ({ servers }) => (servers < 5 ? "it needs at least five servers" : null),
   injectFault: (context, holdMs) => {
     const order = context.random.shuffled(context.cluster.servers);
     const count = order.length;

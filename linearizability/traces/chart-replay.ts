@@ -92,7 +92,8 @@ export class ChartReplay<M extends AnyStateMachine = AnyStateMachine> {
 
   constructor(id: string, input: unknown, coverage: ReplayCoverage) {
     const machine = machines.get(id);
-    if (machine === undefined) throw new Error(`There is no chart ${id}.`);
+    if (machine === undefined)
+      throw new Error(`The trace names the statechart ${id}, which does not exist.`);
     this.machine = machine;
     this.#coverage = coverage;
 

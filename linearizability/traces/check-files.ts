@@ -19,7 +19,8 @@ export function printTraceRules(): void {
  * accepted, and 1 if not.
  */
 export function checkTraceFiles(files: readonly string[]): number {
-  if (files.length === 0) throw new UsageError("No file is given.");
+  if (files.length === 0)
+    throw new UsageError("No file is given. Name the trace files of the servers.");
   const missing = files.find((file) => !existsSync(file));
   if (missing !== undefined) throw new UsageError(`There is no file ${missing}.`);
 
@@ -43,7 +44,7 @@ export function checkTraceFiles(files: readonly string[]): number {
 
   const perSecond = Math.round((lines / tookMs) * 1000);
   process.stdout.write(
-    `accepted: ${lines} lines of ${servers} servers (${lives} lives) in ` +
+    `accepted: ${lines} lines of ${servers} servers (${lives} starts) in ` +
       `${(tookMs / 1000).toFixed(1)} s, ${perSecond} lines/s\n`,
   );
   return 0;

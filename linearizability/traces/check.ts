@@ -67,13 +67,27 @@ function checkServer(
 
     // A "server" line begins a life.
     if (line[1] === "server") {
-      if (line[0] !== 1) refuse("numbered", file, at, `line ${line[0]} begins a life`, "line 1");
+      if (line[0] !== 1)
+        refuse(
+          "numbered",
+          file,
+          at,
+          `the first line after a start of the server has the number ${line[0]}`,
+          "the number 1",
+        );
       counts.lives++;
       life = new Life(line[2], file, at, coverage, crossServer);
       continue;
     }
 
-    if (life === null) refuse("numbered", file, at, text.slice(0, 80), 'a "server" line first');
+    if (life === null)
+      refuse(
+        "numbered",
+        file,
+        at,
+        text.slice(0, 80),
+        'a line of the kind "server" before all others',
+      );
     try {
       life.take(line, at);
     } catch (error) {
@@ -84,7 +98,7 @@ function checkServer(
         file,
         at,
         `${text.slice(0, 200)} (${(error as Error).message})`,
-        "values that its kind can have",
+        "valid values for this kind of line",
       );
     }
   }
@@ -108,7 +122,7 @@ function parsed(text: string, file: string, at: number): TraceLine {
       file,
       at,
       `${text.slice(0, 200)} (${error.detail})`,
-      "values that its kind can have",
+      "valid values for this kind of line",
     );
   }
 }

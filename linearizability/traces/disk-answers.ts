@@ -45,7 +45,11 @@ export class DiskAnswers {
     // Nothing relies on a file that is set aside.
     if (operation !== "disk.rename" || file.includes("/damaged-")) return;
     if (this.#synced.delete(temporaryOf(file))) return;
-    this.#refuse("disk-answered", `a file is renamed to ${file}`, "its fsync first");
+    this.#refuse(
+      "disk-answered",
+      `a file is renamed to ${file}`,
+      "an fsync of the file before it is renamed",
+    );
   }
 
   /** The disk has completed an operation. */
@@ -68,7 +72,9 @@ export class DiskAnswers {
   /** Checks LOG_APPENDED. */
   logged(upTo: Zxid): void {
     if (upTo <= this.#logged) return;
-    const reached = `an fsync of the log, which reached ${formatZxid(this.#logged)}`;
+    const reached =
+      "an fsync of the log up to that zxid first; the last one reached " +
+      `${formatZxid(this.#logged)}`;
     this.#refuse("disk-answered", `LOG_APPENDED up to ${formatZxid(upTo)}`, reached);
   }
 
@@ -76,7 +82,11 @@ export class DiskAnswers {
   named(file: string): void {
     if (!this.#logsTxns && file !== ACCEPTED_EPOCH) return;
     if (!this.#names.delete(file)) {
-      this.#refuse("disk-answered", `${file} is said to be written`, "its rename, answered");
+      this.#refuse(
+        "disk-answered",
+        `${file} is reported as written`,
+        "that the disk has first completed the rename of its temporary file",
+      );
     }
   }
 

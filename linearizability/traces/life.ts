@@ -95,7 +95,11 @@ export class Life implements LinkOwner {
   get peer(): ChartReplay<typeof peerMachine> {
     return (
       this.#charts.get("peer") ??
-      this.refuse("chart-from", "no peer chart has started", "its start")
+      this.refuse(
+        "chart-from",
+        "no peer chart has started",
+        "a line that starts the peer chart, before this one",
+      )
     );
   }
 
@@ -135,8 +139,8 @@ export class Life implements LinkOwner {
       case "unexpected":
         return this.refuse(
           "expected",
-          `${line[4]} in ${line[2]}: ${line[3]}`,
-          "an event that the state lists",
+          `the chart ${line[2]} got the event ${line[4]} in the state ${line[3]}`,
+          "an event that this state handles",
         );
       case "server":
       case "end":
@@ -157,7 +161,11 @@ export class Life implements LinkOwner {
     if (line[1] !== "step" || line[4].type !== event) return;
     const [name, value] = carriedField(event, zxid);
     if (line[4][name] !== value) {
-      this.refuse("acted-on", JSON.stringify(line[4]), `${name} ${value}, as it came in`);
+      this.refuse(
+        "acted-on",
+        JSON.stringify(line[4]),
+        `${name} ${value}, as in the packet that was received`,
+      );
     }
   }
 
@@ -203,7 +211,7 @@ export class Life implements LinkOwner {
         this.refuse(
           "caused",
           `${name} starts with another server's input`,
-          `that of server ${this.self}`,
+          `the input of server ${this.self}`,
         );
       }
     }
@@ -230,19 +238,40 @@ export class Life implements LinkOwner {
   /** Sends the event to its chart, if the chart can have got it now. */
   #sendEvent(name: string, from: string, event: TracedEvent): ChartReplay {
     const chart = this.#charts.get(name);
-    if (chart === undefined) this.refuse("chart-from", `${name} at ${from}`, "its start");
+    if (chart === undefined)
+      this.refuse(
+        "chart-from",
+        `${name} takes a step from the state ${from}`,
+        "a line that starts this chart, before its first step",
+      );
     if (chart.state !== from) {
-      this.refuse("chart-from", `${name} at ${from} (${event.type})`, `${name} at ${chart.state}`);
+      this.refuse(
+        "chart-from",
+        `${name} takes ${event.type} in the state ${from}`,
+        `a step from the state ${chart.state}, in which the previous step has left ${name}`,
+      );
     }
     if (event.type.startsWith("xstate.after.") && !chart.timerRuns(event.type)) {
-      this.refuse("caused", `the timer ${event.type} fired`, "a timer that runs");
+      this.refuse(
+        "caused",
+        `the timer ${event.type} fired`,
+        "that this timer was set, and not cancelled",
+      );
     }
 
     if (!chart.lists(event.type)) {
-      this.refuse("chart-step", `${name} takes ${event.type} in ${from}`, "an event it lists");
+      this.refuse(
+        "chart-step",
+        `${name} takes ${event.type} in ${from}`,
+        "an event that this state handles",
+      );
     }
     if (chart.hot(event.type)) {
-      this.refuse("chart-step", `${name} steps on ${event.type}`, "a hot event, which is no step");
+      this.refuse(
+        "chart-step",
+        `${name} takes a step for ${event.type}`,
+        "no step, because this event goes directly to its handler (it is hot)",
+      );
     }
 
     this.#checkCause(name, chart, event);
@@ -255,11 +284,15 @@ export class Life implements LinkOwner {
   #checkCause(name: string, chart: ChartReplay, event: TracedEvent): void {
     const fact = causeNeededBy(event);
     if (fact !== null && !this.#causes.take(fact)) {
-      this.refuse("caused", `${name} hears ${fact}`, "its cause before it");
+      this.refuse(
+        "caused",
+        `${name} gets the event ${fact}`,
+        "an earlier line that causes this event",
+      );
     }
 
     const missing = (expected: string): never =>
-      this.refuse("caused", `${name} hears ${event.type}`, expected);
+      this.refuse("caused", `${name} gets the event ${event.type}`, expected);
     switch (event.type) {
       case "HISTORY_LOGGED":
       case "SETTLED":
@@ -299,7 +332,8 @@ export class Life implements LinkOwner {
       case "FOLLOWERINFO":
       case "OBSERVERINFO": {
         const [field, value] = carriedField(event.type, this.#introduced.get(name) ?? -1);
-        if (event[field] !== value) missing(`${field} ${value}, as it came in`);
+        if (event[field] !== value)
+          missing(`${field} ${value}, as in the packet that was received`);
         return;
       }
 
@@ -307,10 +341,10 @@ export class Life implements LinkOwner {
         if (event["epoch"] !== this.#epochAnnounced) missing(`epoch ${this.#epochAnnounced}`);
         return;
       case "SYNCHRONIZE":
-        if (!this.#synchronizing) missing("the leader in synchronization");
+        if (!this.#synchronizing) missing("that the leader is in the synchronization phase");
         return;
       case "SERVING":
-        if (!this.#serving) missing("the leader in broadcast");
+        if (!this.#serving) missing("that the leader is in the broadcast phase");
         return;
 
       case "MASTER_CONNECTED":
@@ -319,14 +353,16 @@ export class Life implements LinkOwner {
         }
         return;
       case "OBSERVING":
-        if (!this.peer.matches("observing.broadcast")) missing("the observer in broadcast");
+        if (!this.peer.matches("observing.broadcast"))
+          missing("that the observer is in the broadcast phase");
         return;
 
       case "PROPOSED":
-        if (!this.peer.matches("leading.broadcast")) missing("the leader in broadcast");
+        if (!this.peer.matches("leading.broadcast"))
+          missing("that the leader is in the broadcast phase");
         return;
       case "ESTABLISHED":
-        if (!this.peer.hasTag("established")) missing("the broadcast phase");
+        if (!this.peer.hasTag("established")) missing("that the server is in the broadcast phase");
         return;
 
       case "HISTORY_SENT":
@@ -354,7 +390,11 @@ export class Life implements LinkOwner {
   #checkAllSent(name: string): void {
     const missing = this.#firstUnsent(name);
     if (missing !== undefined) {
-      this.refuse("asked-for", `the next step of ${name}`, `first ${missing}, which it asked for`);
+      this.refuse(
+        "asked-for",
+        `the next step of ${name}`,
+        `that ${missing} is sent first, because the chart has requested it`,
+      );
     }
   }
 
@@ -437,13 +477,17 @@ export class Life implements LinkOwner {
         return;
       case "leader.tellUpToDate":
         if (!this.peer.hot("LEARNER_CAUGHT_UP") && !this.#servesObservers) {
-          this.refuse("admitted", "LEARNER_CAUGHT_UP", "the leader in broadcast");
+          this.refuse("admitted", "LEARNER_CAUGHT_UP", "that the leader is in the broadcast phase");
         }
         return;
       case "leader.tellLinkClosed":
         this.#learners.delete(name);
         if (!chart.matches("closed")) {
-          this.refuse("chart-step", `${name} has left`, "a closed chart");
+          this.refuse(
+            "chart-step",
+            `the connection of ${name} is reported as closed`,
+            "that its chart is in the state closed",
+          );
         }
         return;
     }
@@ -462,7 +506,10 @@ export class Life implements LinkOwner {
     if (link instanceof LeaderLink && name.startsWith("master.")) {
       link.leader = Number(name.slice("master.".length)) as ServerId;
     }
-    return link ?? this.refuse("admitted", `a packet of ${name}`, "a link that is open");
+    return (
+      link ??
+      this.refuse("admitted", `a packet of ${name}`, "packets only on a connection that is open")
+    );
   }
 
   /** A packet from the leader is either hot, or the peer chart's next event. */
@@ -492,7 +539,11 @@ export class Life implements LinkOwner {
 
     const event = packet === "PING" || packet === "REVALIDATE" ? `LEARNER_${packet}` : packet;
     if (!this.peer.hot(event) && !this.#servesObservers) {
-      this.refuse("admitted", `${event} while ${this.peer.state}`, "a state that admits it");
+      this.refuse(
+        "admitted",
+        `${event} while ${this.peer.state}`,
+        "a state that accepts this packet",
+      );
     }
   }
 
@@ -505,14 +556,14 @@ export class Life implements LinkOwner {
         this.refuse(
           "caused",
           `${formatZxid(zxid)} logged`,
-          `a proposal; the last was ${formatZxid(proposed)}`,
+          `only a zxid that was proposed; the last proposal was ${formatZxid(proposed)}`,
         );
       }
     } else if (!peer.matches("leading.broadcast") && !peer.matches("standalone")) {
       this.refuse(
         "admitted",
         `${formatZxid(zxid)} logged while ${peer.state}`,
-        "a state that logs",
+        "a state in which transactions are logged",
       );
     }
 
@@ -527,13 +578,18 @@ export class Life implements LinkOwner {
 
     // A standalone server is outside the proved protocol, so no refinement check judges this.
     if (peer.matches("standalone")) {
-      if (zxid > this.disk.durable) this.refuse("caused", what, "its LOG_APPENDED first");
+      if (zxid > this.disk.durable)
+        this.refuse("caused", what, "LOG_APPENDED for this transaction first");
       return;
     }
 
     const isLearner = peer.matches("following") || peer.matches("observing");
     if (!isLearner && !peer.matches("leading.broadcast")) {
-      this.refuse("admitted", `${what} while ${peer.state}`, "a state that applies");
+      this.refuse(
+        "admitted",
+        `${what} while ${peer.state}`,
+        "a state in which transactions are applied",
+      );
     }
   }
 
@@ -578,7 +634,8 @@ export class Life implements LinkOwner {
   }
 
   #checkAsked(fact: string): void {
-    if (!this.#causes.take(fact)) this.refuse("caused", fact, "a chart that asked for it");
+    if (!this.#causes.take(fact))
+      this.refuse("caused", fact, "that a chart has requested this disk operation");
   }
 
   /** A notification that leaves must be the next one that the election chart has asked for. */
@@ -587,7 +644,11 @@ export class Life implements LinkOwner {
     const sentVote = [leader, zxid, electionEpoch, peerEpoch].join(" ");
     const found = `the notification ${sentVote} to ${to}, ${state}`;
     if (asked === undefined) {
-      this.refuse("asked-for", found, "none: the election chart asks for none");
+      this.refuse(
+        "asked-for",
+        found,
+        "no notification, because the election chart has requested none",
+      );
     }
 
     const { vote } = asked;

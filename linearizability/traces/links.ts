@@ -66,8 +66,8 @@ abstract class Link {
     }
     this.server.refuse(
       "asked-for",
-      `${packet} ${formatZxid(zxid)} leaves`,
-      this.missing ?? "nothing: no chart asks for it",
+      `${packet} ${formatZxid(zxid)} is sent`,
+      this.missing ?? "no packet, because no chart has requested one",
     );
   }
 }
@@ -107,7 +107,11 @@ export class LeaderLink extends Link {
       default:
         // Requests, syncs, revalidations and pings are only allowed in the broadcast phase.
         if (!peer.matches("following.broadcast") && !peer.matches("observing.broadcast")) {
-          refuse("admitted", `${packet} leaves while ${peer.state}`, "the broadcast phase");
+          refuse(
+            "admitted",
+            `${packet} is sent while ${peer.state}`,
+            "that the server is in the broadcast phase",
+          );
         }
     }
   }
@@ -115,12 +119,16 @@ export class LeaderLink extends Link {
   /** A follower acknowledges only proposals, and only in the broadcast phase. */
   #ack(zxid: Zxid): void {
     const { peer, refuse } = this.server;
-    const what = `ACK ${formatZxid(zxid)} leaves`;
+    const what = `ACK ${formatZxid(zxid)} is sent`;
     if (!peer.matches("following.broadcast")) {
       refuse("admitted", `${what} while ${peer.state}`, "following.broadcast");
     }
     if (zxid > this.proposed) {
-      refuse("caused", what, `a proposal; the last was ${formatZxid(this.proposed)}`);
+      refuse(
+        "caused",
+        what,
+        `only a zxid that was proposed; the last proposal was ${formatZxid(this.proposed)}`,
+      );
     }
   }
 }
@@ -154,7 +162,7 @@ export class LearnerLink extends Link {
     const { crossServer, self, refuse } = this.server;
     const { sid } = this;
     if (sid !== null) crossServer.sent(self, sid, packet, zxid);
-    const what = `${packet} ${formatZxid(zxid)} leaves`;
+    const what = `${packet} ${formatZxid(zxid)} is sent`;
 
     switch (packet) {
       case "LEADERINFO":
@@ -165,7 +173,11 @@ export class LearnerLink extends Link {
       default:
         if (!HISTORY.has(packet)) return;
         if (!this.#chart.matches("sendingHistory") || this.historySent) {
-          refuse("admitted", `${what} while ${this.#chart.state}`, "sendingHistory, once");
+          refuse(
+            "admitted",
+            `${what} while ${this.#chart.state}`,
+            "only one such packet, in the state sendingHistory",
+          );
         }
         this.historySent = true;
     }

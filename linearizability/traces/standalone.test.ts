@@ -18,6 +18,6 @@ test("the trace of a standalone server is accepted, unless it applies a txn befo
   trace.move(trace.find(txn("apply", 1)), trace.find(disk("LOG_APPENDED", 1)));
   expect(checkTraces([trace.source()]).violation).toMatchObject({
     rule: "caused",
-    expected: "its LOG_APPENDED first",
+    expected: "LOG_APPENDED for this transaction first",
   });
 });

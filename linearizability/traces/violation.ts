@@ -6,17 +6,18 @@
  * model-tests/refinement.
  */
 export const RULES = {
-  readable: "each line is a line of the format",
-  numbered: "a life's lines are numbered from 1 without gaps",
-  "chart-from": "a step starts where its chart stands",
-  "chart-step": "a step goes where the chart goes with that event in that state and context",
-  expected: "no chart meets an event that it does not list",
-  admitted: "a hot event happens only in a state that admits it",
-  "acted-on": "what came in and is not hot is the chart's next event",
-  caused: "a fact is told only after what it tells of has happened",
-  "asked-for": "packets that end a phase leave when a chart asks for them, and all of them leave",
-  "disk-answered": "storage tells of nothing that the disk has not answered for",
-  sent: "what one server received from another was sent by it",
+  readable: "each line must have the format of a trace",
+  numbered: "after each start of a server, its lines must be numbered from 1 without gaps",
+  "chart-from": "a step must begin in the state that its chart is in",
+  "chart-step": "a step must end in the state that the chart prescribes for this event",
+  expected: "a chart must get only events that its current state handles",
+  admitted: "a packet or transaction must be handled only in a state that allows it",
+  "acted-on": "a received packet that changes the phase must be the next event of its chart",
+  caused: "an event must come after its cause",
+  "asked-for":
+    "the packets that end a phase must be sent when a chart requests them, and only then",
+  "disk-answered": "a write must be reported as durable only after the disk has completed it",
+  sent: "a packet that one server has received must have been sent by the other",
 } as const;
 
 export type Rule = keyof typeof RULES;

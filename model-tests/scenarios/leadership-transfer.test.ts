@@ -425,7 +425,7 @@ test("a request that cannot be executed is refused with a reason, and nothing ch
     `server ${leader.id} already leads`,
     "server 4 is not a voting member of this ensemble",
     "server 9 is not a voting member of this ensemble",
-    "this server does not lead",
+    "this server is not the leader",
     `server ${follower.id} is unreachable`,
   ]);
   expect(ensemble.leader()).toBe(leader);

@@ -136,7 +136,7 @@ test("invalid changes, and changes without an up-to-date quorum, are refused wit
     "too few servers of the new configuration follow this leader and are caught up",
     "only one voter would be left, which needs standaloneEnabled=false on all servers",
     "server.6=s6:2888:3888 has no client port: it must end with ;PORT",
-    expect.stringMatching(/^the present version is 1[0-9a-f]{8}$/),
+    expect.stringMatching(/; the current version is 1[0-9a-f]{8}$/),
   ]);
 });
 
@@ -150,8 +150,8 @@ test("a configuration with which a server would not start is refused", async () 
     ["server.4=s4:2888:3888;3888", "another port than server.4"],
     ["server.4=s\\t4:2888:3888;2181", "backslash"],
     [member(257), "multiple of 256"],
-    ["group.1=1:2", "every participant in a group"],
-    ["group.1=1:2:3,group.2=3", "each server in one group"],
+    ["group.1=1:2", "every participant must be in one"],
+    ["group.1=1:2:3,group.2=3", "each server to be in only one group"],
     ["group.1=1:2:3:4", "there is no server.4"],
   ] as const) {
     const asked = zk.reconfig({ members: [member(1), member(2), member(3), lines] });

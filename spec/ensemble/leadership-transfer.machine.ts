@@ -197,7 +197,9 @@ const transfer = transferSetup.createStateConfig({
               on: {
                 ALL_COMMITTED: "awaitingAck",
                 COUNTER_EXHAUSTED: refuse(
-                  () => "the epoch ends by itself: its transaction numbers are used up",
+                  () =>
+                    "the epoch has used up its transaction numbers, so a " +
+                    "new election begins anyway",
                 ),
               },
             },

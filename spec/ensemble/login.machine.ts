@@ -195,7 +195,7 @@ const rootState = loginSetup.createStateConfig({
         // The child states take these two packets when they are due and valid.
         CHALLENGE: unproved,
         SUCCESS: unproved,
-        REFUSAL: abandon("refused this one's login"),
+        REFUSAL: abandon("refused this server's login"),
         ENDED: abandon("closed the connection during the login"),
         CLOSED: "closed",
       },

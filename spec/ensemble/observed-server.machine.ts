@@ -115,7 +115,7 @@ const storeFollower = observedSetup.assign({
 });
 
 const avoidFollower = (answer: string) => ({ type: "follower.avoid", params: { answer } }) as const;
-const avoidSilentFollower = avoidFollower(`nothing for ${ANSWER_WITHIN_MS} ms`);
+const avoidSilentFollower = avoidFollower(`no answer within ${ANSWER_WITHIN_MS} ms`);
 
 /** The transitions for LEADERLESS: the election starts after its delay, or at once. */
 const lookOrDelay = [

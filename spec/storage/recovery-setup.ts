@@ -282,7 +282,7 @@ function failure(code: string, file: string, message: string): StorageFailure {
 /** There are snapshots, but none can be loaded; or a TRUNC finds none that is old enough. */
 export function noSnapshot({ truncateTo, skipped }: RecoveryContext): StorageFailure {
   const upTo = truncateTo === null ? "" : ` up to ${formatZxid(truncateTo)}`;
-  const message = `No snapshot${upTo} can be loaded (${skipped} tried).`;
+  const message = `No snapshot${upTo} can be loaded. Snapshot files that were tried: ${skipped}.`;
   return failure("NO_VALID_SNAPSHOT", "snap", message);
 }
 
@@ -310,31 +310,34 @@ export function logTooShort({
 /** A TRUNC would remove a snapshot, and with it txns that must be kept. */
 export function snapshotNotCut({ truncateTo }: RecoveryContext): StorageFailure {
   const message =
-    `The leader wants the history cut after ${formatZxid(truncateTo ?? NO_ZXID)}, ` +
-    "but the transactions up to there are only in a later snapshot.";
+    "The leader has asked this server to discard all transactions after " +
+    `${formatZxid(truncateTo ?? NO_ZXID)}. That is not possible, because the earlier ones ` +
+    "exist only in a snapshot that contains later ones too.";
   return failure("TRUNC_INTO_SNAPSHOT", "snap", message);
 }
 
 /** The files have valid checksums, but the tree that they give has proved wrong. */
 export function treeDiffers(zxid: Zxid): StorageFailure {
   const message =
-    `After transaction ${formatZxid(zxid)}, ` +
-    "the digest of this server's tree differs from that of a quorum.";
+    `After transaction ${formatZxid(zxid)}, this server's znodes differ from those of a ` +
+    "quorum of the servers (their digests do not match).";
   return failure("TREE_DIFFERS", "snap", message);
 }
 
 export const UNFINISHED_REPAIR = failure(
   "UNFINISHED_REPAIR",
   "snap/currentEpoch",
-  "This server waits for its leader's history, after `zoetrope rejoin` or an interrupted repair.",
+  "This server waits for a copy of its leader's data, because `zoetrope rejoin` was run or " +
+    "a repair was interrupted.",
 );
 
 /** The log is ahead of currentEpoch, and no crash explains that. */
 export function epochBehind(context: RecoveryContext): StorageFailure {
   const last = formatZxid(context.lastZxid);
   const message =
-    `currentEpoch ${context.currentEpoch} is older than the log, which ends at ${last}, ` +
-    `and acceptedEpoch ${context.acceptedEpoch} does not explain it.`;
+    `The epoch files do not match the log. The log ends at ${last}, which is in a later ` +
+    `epoch than currentEpoch ${context.currentEpoch}. With acceptedEpoch ` +
+    `${context.acceptedEpoch}, a crash cannot have caused that.`;
   return failure("EPOCH_BEHIND_LOG", "snap/currentEpoch", message);
 }
 
@@ -344,8 +347,9 @@ export function epochBehind(context: RecoveryContext): StorageFailure {
 export function acceptedBehind(context: RecoveryContext): StorageFailure {
   const currentEpoch = requiredCurrentEpoch(context);
   const message =
-    `acceptedEpoch ${context.acceptedEpoch} is older than currentEpoch ${currentEpoch}: ` +
-    "a promise to a leader is lost.";
+    `The file acceptedEpoch is out of date: it contains ${context.acceptedEpoch}, but ` +
+    `currentEpoch is ${currentEpoch}. So this server no longer knows which epoch it has ` +
+    "promised to follow.";
   return failure("ACCEPTED_EPOCH_BEHIND", "snap/acceptedEpoch", message);
 }
 
@@ -354,8 +358,8 @@ export function acceptedBehind(context: RecoveryContext): StorageFailure {
  */
 export function currentAhead(context: RecoveryContext): StorageFailure {
   const message =
-    `currentEpoch ${context.currentEpoch} is later than the epoch ${storedPromise(context)} in ` +
-    "acceptedEpoch and its copy.";
+    `The file currentEpoch seems to be damaged: it contains ${context.currentEpoch}, which ` +
+    `is later than the epoch ${storedPromise(context)} in acceptedEpoch and its copy.`;
   return failure("BAD_EPOCH_FILE", "snap/currentEpoch", message);
 }
 

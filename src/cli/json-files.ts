@@ -68,7 +68,12 @@ export function parseJson(text: string, file: string, line: number): unknown {
     parseTree(text, errors, { disallowComments: true });
     const offset = errors[0]?.offset ?? 0;
     const field = fieldName(getLocation(text, offset).path);
-    throw new FileFormatError(file, line + linesBefore(text, offset), field, "invalid JSON");
+    throw new FileFormatError(
+      file,
+      line + linesBefore(text, offset),
+      field,
+      "the text is not valid JSON",
+    );
   }
 }
 

@@ -49,7 +49,7 @@ async function lead(
   { admin, auth }: OptionsOf<typeof command>,
 ): Promise<number> {
   if (parseServerId(successor) === null) {
-    throw new UsageError(`The server is given by its number, such as 2, not "${successor}".`);
+    throw new UsageError(`Give the new leader by its server id, such as 2, not as "${successor}".`);
   }
 
   // This is not left to commander, whose error message would repeat the password.
@@ -97,7 +97,7 @@ async function requestTransfer(address: string, successor: string, auth: string)
   } catch (error) {
     const { message, cause } = error as Error;
     const reason = cause instanceof Error ? cause.message : message;
-    return { status: NO_ANSWER, error: `no answer: ${reason}` };
+    return { status: NO_ANSWER, error: `it does not answer: ${reason}` };
   }
 }
 
@@ -105,7 +105,7 @@ function parseAnswer(status: number, body: string): Answer {
   // Only an AdminServer that has accepted the request answers with JSON.
   if (!body.startsWith("{")) {
     const reason = status === 403 ? `: ${body.replace(/\.\n$/, "")}` : "";
-    return { status: NO_ANSWER, error: `HTTP status ${status}${reason}` };
+    return { status: NO_ANSWER, error: `it answers with the HTTP status ${status}${reason}` };
   }
 
   const { error } = JSON.parse(body) as Answer;

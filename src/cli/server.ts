@@ -72,7 +72,9 @@ async function serve(file: string, flags: readonly string[]): Promise<number> {
     // With an IPC channel, the parent process is `zoetrope start`. If the parent ends, even by kill
     // -9, this server must end too.
     if (process.connected === true) {
-      process.once("disconnect", () => stop("zoetrope start has ended"));
+      process.once("disconnect", () =>
+        stop("the command zoetrope start, which started this server, has ended"),
+      );
     }
 
     return await server.ended;

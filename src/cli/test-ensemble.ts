@@ -79,7 +79,7 @@ async function serve({
 }: OptionsOf<typeof declaration>): Promise<number> {
   const maxPort = 65_535 - servers;
   if (port !== undefined && port > maxPort) {
-    throw new UsageError(`--port is a port from 1 to ${maxPort}, not ${port}.`);
+    throw new UsageError(`--port must be a port from 1 to ${maxPort}, not ${port}.`);
   }
 
   // `true` lets the ensemble choose free ports.
@@ -91,7 +91,8 @@ async function serve({
   } catch (error) {
     if ((error as NodeJS.ErrnoException).syscall !== "listen") throw error;
     process.stderr.write(
-      `Cannot listen: ${(error as Error).message}. Without --port free ports are taken.\n`,
+      `Cannot listen: ${(error as Error).message}. Leave out --port to let the ` +
+        "command choose free ports.\n",
     );
     return 1;
   }
@@ -146,7 +147,10 @@ function commandsOf(ensemble: TestEnsemble): Readonly<Record<string, Command>> {
       if (snapshot === undefined) return ensemble.reset();
 
       const taken = snapshots[snapshot - 1];
-      if (taken === undefined) throw new RangeError(`There is no snapshot ${snapshot}.`);
+      if (taken === undefined)
+        throw new RangeError(
+          `There is no snapshot ${snapshot}. Use a number that /snapshot has returned.`,
+        );
       return ensemble.reset(taken);
     },
     ready: () => ensemble.ready(),
@@ -160,7 +164,8 @@ function commandsOf(ensemble: TestEnsemble): Readonly<Record<string, Command>> {
 
 /** Returns the argument with this name, or throws if the request lacks it. */
 function needed<T>(name: string, value: T | undefined): T {
-  if (value === undefined) throw new RangeError(`"${name}" is missing.`);
+  if (value === undefined)
+    throw new RangeError(`The JSON body of this command needs the field "${name}".`);
   return value;
 }
 
@@ -168,7 +173,9 @@ function needed<T>(name: string, value: T | undefined): T {
 function sessionId(text: string | undefined): SessionId {
   const given = needed("session", text);
   if (!/^(0x[0-9a-f]+|-?\d+)$/i.test(given)) {
-    throw new RangeError(`A session is like "0x10000f2a3b50000", not "${given}".`);
+    throw new RangeError(
+      `"${given}" is not a session id. A session id looks like "0x10000f2a3b50000".`,
+    );
   }
   return BigInt.asIntN(64, BigInt(given)) as SessionId;
 }
@@ -186,14 +193,17 @@ async function answer(commands: Readonly<Record<string, Command>>, request: Inco
     };
   }
   if (request.method !== "POST") {
-    return { status: 405, body: { error: "Commands are POST requests." } };
+    return { status: 405, body: { error: "Send commands as POST requests." } };
   }
 
   const name = (request.url ?? "").slice(1);
   const command = Object.hasOwn(commands, name) ? commands[name] : undefined;
   if (command === undefined) {
     const names = Object.keys(commands).join(", ");
-    return { status: 404, body: { error: `There is no command "${name}"; there are ${names}.` } };
+    return {
+      status: 404,
+      body: { error: `There is no command "${name}". The commands are: ${names}.` },
+    };
   }
 
   try {

@@ -114,7 +114,8 @@ function multi(
         guard.loss() ??
         new LeaseLost(
           parentOf(error.path!),
-          `the check of the holder's node failed with ${error.name}`,
+          "a write through lease.zk could not confirm that this client's node " +
+            `still exists (${error.name})`,
         )
       );
     },

@@ -1,5 +1,4 @@
 /** A builder for a multi, ZooKeeper's request for several writes at once. */
-import { assert } from "../common/assert.ts";
 import { ANY_VERSION, type CreateOptions, type Data, type TransactionOp } from "./operations.ts";
 import type { MultiResult } from "./replies.ts";
 
@@ -45,7 +44,10 @@ export class Transaction {
    * @returns the result of each op, in order
    */
   commit(): Promise<readonly MultiResult[]> {
-    assert(!this.#committed, "A transaction can be committed only once. Begin a new one.");
+    if (this.#committed) {
+      throw new Error("A transaction can be committed only once. Begin a new one.");
+    }
+
     this.#committed = true;
     return this.#commit(this.#ops);
   }

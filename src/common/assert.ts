@@ -2,7 +2,9 @@
  * Assertions, which stay on in production. They are for mistakes in our own code; failures of the
  * environment are in errors.ts.
  *
- * By convention a message states what should be true ("The log only grows."), not what went wrong.
+ * The text of an assertion is a whole sentence that states what should be true ("A tree has one
+ * root."), not what went wrong. It ends up in an operator's log, so it must be understood without
+ * the code beside it. A mistake of the caller, such as a wrong argument, is not an assertion.
  */
 
 /**
@@ -11,6 +13,10 @@
  */
 export class AssertionFailure extends Error {
   override readonly name = "AssertionFailure";
+
+  constructor(expectation: string) {
+    super(`This is a bug in Zoetrope; please report it. The code expected this: ${expectation}`);
+  }
 }
 
 /** Throws AssertionFailure unless the condition holds. */
@@ -26,5 +32,5 @@ export function required<T>(value: T | null | undefined, message: string): T {
 
 /** For the `default` of an exhaustive `switch`: the call does not compile if a case is missing. */
 export function unreachable(value: never, message: string): never {
-  throw new AssertionFailure(`${message}: ${JSON.stringify(value)}`);
+  throw new AssertionFailure(`${message} But it got ${JSON.stringify(value)}.`);
 }

@@ -1,11 +1,12 @@
 import { expect, test } from "vitest";
 import { messageOf, OperatingError } from "./errors.ts";
 
-class LogError extends OperatingError<"TORN_RECORD" | "LOG_MISSING"> {}
+class LogError extends OperatingError<"TORN_RECORD"> {}
 
-test("an operating error has its code, data and cause, and a message of one line", () => {
+test("an operating error has its message, code, data and cause", () => {
   const cause = new Error("EIO");
   const error = new LogError(
+    "the last record is incomplete",
     { code: "TORN_RECORD", file: "log.100000001", offset: 4096 },
     { cause },
   );
@@ -14,11 +15,9 @@ test("an operating error has its code, data and cause, and a message of one line
     name: "LogError",
     code: "TORN_RECORD",
     data: { file: "log.100000001", offset: 4096 },
-    message: "TORN_RECORD: file log.100000001, offset 4096",
+    message: "the last record is incomplete",
     cause,
   });
-
-  expect(new LogError({ code: "LOG_MISSING" }).message).toBe("LOG_MISSING");
 });
 
 test("every thrown value has a message, even if it is not an Error", () => {

@@ -8,7 +8,7 @@ import { escapeControls } from "./untrusted-text.ts";
  *
  * ```ts
  * class LogError extends OperatingError<"TORN_RECORD" | "BAD_CHECKSUM"> {}
- * throw new LogError({ code: "TORN_RECORD", file, offset }, { cause });
+ * throw new LogError("the last record is incomplete", { code: "TORN_RECORD", offset }, { cause });
  * ```
  */
 export class OperatingError<TCode extends string = string> extends Error {
@@ -17,22 +17,17 @@ export class OperatingError<TCode extends string = string> extends Error {
   readonly data: Readonly<Record<string, unknown>>;
 
   constructor(
+    message: string,
     failure: { readonly code: TCode } & Readonly<Record<string, unknown>>,
     options?: ErrorOptions,
   ) {
     const { code, ...data } = failure;
-    super(describe(code, data), options);
+    super(message, options);
 
     this.name = new.target.name;
     this.code = code;
     this.data = data;
   }
-}
-
-/** "TORN_RECORD: file log.1, offset 16" */
-function describe(code: string, data: Readonly<Record<string, unknown>>): string {
-  const facts = Object.entries(data).map(([key, value]) => `${key} ${String(value)}`);
-  return facts.length === 0 ? code : `${code}: ${facts.join(", ")}`;
 }
 
 /**

@@ -226,7 +226,10 @@ class Supervisor {
     this.#host.input({ type: "STOP" });
     try {
       const code = await this.#host.ended;
-      if (code !== 0) throw new Error(`the server ended with ${code}`);
+      if (code !== 0)
+        throw new Error(
+          `the server could not be stopped cleanly for the restore (exit code ${code})`,
+        );
 
       await replaceTree(this.#options.config, database, zxid, environment);
       this.#restoredZxid = zxid;

@@ -66,7 +66,7 @@ test.each<[string, object]>([
 
 test.each<[string, ServerOptions]>([
   ["serverId is missing", { settings: ensemble }],
-  ["expected the N of a server.N: 1, 2, 3", { settings: ensemble, serverId: 4 }],
+  ["one of the server.N settings: 1, 2, 3", { settings: ensemble, serverId: 4 }],
   ["because this server is standalone", { settings: standalone, serverId: 1 }],
   [
     "expected the client address of server.1",

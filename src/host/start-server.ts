@@ -61,7 +61,9 @@ function guarded(logger: Logger | undefined): Logger {
     try {
       logger?.(message);
     } catch (error) {
-      process.emitWarning(`The logger of startServer has thrown: ${messageOf(error)}`);
+      process.emitWarning(
+        `The logger that was given to startServer has thrown an error: ${messageOf(error)}`,
+      );
     }
   };
 }

@@ -39,7 +39,10 @@ export function transportsFor(
   let clientContext: LiveContext | undefined;
   const forClients = (accepts: "tls" | "both", portName: string): Transport => {
     if (clientTls.keyStoreLocation === null) {
-      throw new StartError("BAD_CERTIFICATES", "There is no ssl.keyStore.location.");
+      throw new StartError(
+        "BAD_CERTIFICATES",
+        "Clients cannot connect over TLS, because ssl.keyStore.location is not set.",
+      );
     }
 
     clientContext ??= openContext(clientTls, "ssl.", logger);

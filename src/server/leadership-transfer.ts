@@ -183,7 +183,10 @@ export class LeadershipTransfer {
     SUCCESSOR_ACKED: () => {
       const { member } = this.#options;
       const { leader, follower, last } = this.#pause;
-      const { zxid } = required(last, "The successor has been sent the last txn.");
+      const { zxid } = required(
+        last,
+        "During a leadership transfer, the last transaction has been sent to the successor.",
+      );
       if (follower.highestAck < zxid) return false;
 
       return {
@@ -229,7 +232,10 @@ export class LeadershipTransfer {
   };
 
   get #pause(): Pause {
-    return required(this.#paused, "Requests are paused while the chart says so.");
+    return required(
+      this.#paused,
+      "Requests are paused during this phase of a leadership transfer.",
+    );
   }
 
   get #broadcast(): LeaderBroadcast {
@@ -263,14 +269,20 @@ export class LeadershipTransfer {
       case "server.stop":
         return this.#options.stop();
       default:
-        unreachable(effect, "The chart asks for something unknown");
+        unreachable(effect, "Every effect of the statechart has a handler.");
     }
   }
 
   /** While new txns are proposed, the successor could not get ahead of the other followers. */
   #pauseRequests(successor: ServerId): void {
-    const leader = required(this.#options.member.leaderRole, "Only a leader begins a transfer.");
-    const follower = required(leader.follower(successor), "The successor follows.");
+    const leader = required(
+      this.#options.member.leaderRole,
+      "Only a leader begins a leadership transfer.",
+    );
+    const follower = required(
+      leader.follower(successor),
+      "The successor in a leadership transfer is a follower of this leader.",
+    );
     this.#paused = { leader, follower };
     leader.serving.pause();
   }
@@ -290,7 +302,7 @@ export class LeadershipTransfer {
   #disconnectSuccessor(successor: ServerId): void {
     // If the successor got an old answer that this server leads, it would try to follow it again.
     this.#options.member.forgetAnswerTo(successor);
-    this.#pause.follower.closed("it is to become the leader");
+    this.#pause.follower.closed("it is disconnected so that it can be elected as the next leader");
   }
 
   #stepDown(successor: ServerId): void {
@@ -342,9 +354,9 @@ export class LeadershipTransfer {
     const { member, config } = this.#options;
     const { leaderRole: leader, quorum } = member;
 
-    if (leader?.primary == null) return "this server does not lead";
+    if (leader?.primary == null) return "this server is not the leader";
     if (!leader.primary.mayPropose) {
-      return "a reconfig takes this server's vote, so it steps down by itself";
+      return "a reconfig is removing this server from the voters, so it will step down anyway";
     }
 
     if (successor === config.serverId) return `server ${successor} already leads`;

@@ -287,7 +287,9 @@ export class Server implements OperatedServer {
     this.#tracer?.unexpected(chart, state, event);
     this.#log({
       level: "warn",
-      message: "an event that its chart does not expect is ignored; this is an internal error",
+      message:
+        "an event that its chart does not expect is ignored. This is a bug in " +
+        "Zoetrope; please report it",
       data: { chart, state, event },
     });
   };

@@ -272,6 +272,8 @@ test.for([1, 2, 3])(
 
 test("wrong arguments are reported in one sentence", async (t) => {
   const ensemble = await TestEnsemble.for(t);
-  expect(() => ensemble.kill(2)).toThrow("There is no server 2; they are 1 to 1.");
-  await expect(ensemble.advance("soon" as never)).rejects.toThrow('not "soon"');
+  expect(() => ensemble.kill(2)).toThrow(
+    "There is no server 2. The servers of this ensemble are numbered 1 to 1.",
+  );
+  await expect(ensemble.advance("soon" as never)).rejects.toThrow('"soon" is not a duration');
 });

@@ -43,7 +43,8 @@ function milliseconds(duration: Duration): number {
   const unit = match?.[2] === "" ? 1 : UNITS[match?.[2] ?? ""];
   if (match === null || unit === undefined) {
     throw new RangeError(
-      `A duration is milliseconds, or like "250 ms", "30 s", "5 min", "1 h"; not "${duration}".`,
+      `"${duration}" is not a duration. Give a number of milliseconds, or a text such as ` +
+        '"250 ms", "30 s", "5 min" or "1 h".',
     );
   }
   return Number(match[1]) * unit;
@@ -231,7 +232,10 @@ export class TestEnsemble implements AsyncDisposable {
 
     for (const server of this.#sim.servers) server.start();
     if (!clock.untilOrTimeoutSync(() => this.#allServe(), READY_WITHIN_MS)) {
-      throw new Error(`No leader. ${this.#lastLogLines()}`);
+      throw new Error(
+        "No leader was elected when the test ensemble started. The servers' logs end " +
+          `with:\n${this.#lastLogLines()}`,
+      );
     }
 
     if (options.clock === "running") this.#stopClock = followRealTime((ms) => this.advance(ms));
@@ -324,8 +328,8 @@ export class TestEnsemble implements AsyncDisposable {
     if (await this.#clock.untilOrTimeout(() => this.#isReady(), READY_WITHIN_MS)) return;
 
     throw new Error(
-      `No leader within ${READY_WITHIN_MS / 1000} s of the ensemble's time. ` +
-        this.#lastLogLines(),
+      `No leader was ready within ${READY_WITHIN_MS / 1000} s of simulated time. The ` +
+        `servers' logs end with:\n${this.#lastLogLines()}`,
     );
   }
 
@@ -549,7 +553,7 @@ export class TestEnsemble implements AsyncDisposable {
     }
 
     throw new Error(
-      `No server has a connection of session 0x${BigInt.asUintN(64, id).toString(16)}.`,
+      `The session 0x${BigInt.asUintN(64, id).toString(16)} is not connected to any server.`,
     );
   }
 

@@ -53,7 +53,8 @@ export class Random {
 
   /** One of the items. @throws Error if there are none */
   pick<T>(items: readonly T[]): T {
-    if (items.length === 0) throw new Error("Nothing to pick from");
+    if (items.length === 0)
+      throw new Error("A random element cannot be picked from an empty list.");
     return items[this.below(items.length)] as T;
   }
 

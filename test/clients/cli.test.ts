@@ -281,7 +281,7 @@ test("wrong options are named", async () => {
 
   expect(await cli(["-timeout", "soon", "ls"])).toMatchObject({
     code: 1,
-    errors: "-timeout takes milliseconds\n",
+    errors: "-timeout must be a number of milliseconds\n",
   });
 
   expect((await cli(["-server", "localhost:99999", "ls"])).errors).toBe(

@@ -170,7 +170,7 @@ test("a test ensemble keeps running when its output is no longer read, and obeys
   const unknown = await fetch(`${control}/nope`, { method: "POST" });
   expect(await unknown.json()).toEqual({
     error: expect.stringMatching(
-      /^There is no command "nope"; there are advance, expire, .*, state\.$/,
+      /^There is no command "nope"\. The commands are: advance, expire, .*, state\.$/,
     ),
   });
 });

@@ -58,7 +58,7 @@ test.for<[string, Files]>([
     { "run.json": indented({ ...format, name: 7 }) },
   ],
   [
-    "summary.json:3: field findings[0]: invalid JSON",
+    "summary.json:3: field findings[0]: the text is not valid JSON",
     { "summary.json": '{\n"findings": [\nnone\n]}' },
   ],
 ])("the history checker reports %s", async ([message, files]) => {

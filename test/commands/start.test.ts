@@ -120,7 +120,10 @@ test("a killed server is reported and restarted, and the others continue", {
 
   process.kill(Number(pid), "SIGKILL");
   await start.waitFor(
-    new RegExp(`Server ${id} was killed \\(SIGKILL\\), 2 of 3 run. It is restarted in 5 s.\n`),
+    new RegExp(
+      `Server ${id} was killed \\(SIGKILL\\); 2 of 3 servers are running. ` +
+        "It is restarted in 5 s.\n",
+    ),
   );
   await start.waitFor(/Zoetrope is running: 2 of 3 servers/);
   const [again] = await start.waitFor(READY);
@@ -148,9 +151,9 @@ test("a server that is stopped by itself does not blame the command", {
   const [, pid] = / follows .*\(pid (\d+)\)/.exec(summary)!;
 
   process.kill(Number(pid), "SIGTERM");
-  const [log] = await start.waitFor(/[\s\S]*has ended \(exit code 0\), 2 of 3 run/);
+  const [log] = await start.waitFor(/[\s\S]*has ended \(exit code 0\); 2 of 3 servers are running/);
   expect(log).toContain("the server stops reason=SIGTERM");
-  expect(log).not.toContain("zoetrope start has ended");
+  expect(log).not.toContain("which started this server, has ended");
 });
 
 test("the servers end with the command, even after kill -9", { timeout: 60_000 }, async () => {
@@ -247,7 +250,7 @@ test("--help is accepted", async () => {
 test("wrong options are reported in one sentence", async () => {
   expect(await zoetrope("start", "--servers", "4")).toEqual({
     exitCode: 2,
-    output: "--servers is 1, 3 or 5, not 4.",
+    output: "--servers must be 1, 3 or 5, not 4.",
   });
 });
 

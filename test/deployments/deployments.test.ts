@@ -415,7 +415,7 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
       }),
     ],
     [
-      "does not do what ZOO_SERVERS asks",
+      "The variable ZOO_SERVERS is set, but",
       single("official", { ZOO_SERVERS: "server.1=a:2:3 server.2=b:2:3" }, MOUNTED),
     ],
     [

@@ -17,7 +17,7 @@ test("a frozen leader is replaced long before syncLimit, a follower's client sta
 
   process.kill(leader.pid, "SIGSTOP");
   await zk.setData("/app", "after").finally(() => process.kill(leader.pid, "SIGCONT"));
-  expect(follower!.log).toContain("and a quorum misses it too");
+  expect(follower!.log).toContain("and a quorum of the servers does not hear it either");
   await expect.poll(() => leader.mode()).toBe("follower");
 
   await zk.close();

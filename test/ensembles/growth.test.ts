@@ -91,8 +91,10 @@ test(
 
     expect(await leader.mode()).toBe("leader");
     expect(await follower.mode()).toBe("follower");
-    await until("the refusals", () => leader.log.includes("no election can have reached round"));
-    expect(leader.log).toMatch(/a learner was refused .*127\.0\.0\.1:\d+.*names epoch 2097150/);
+    await until("the refusals", () => leader.log.includes("its vote is for election round"));
+    expect(leader.log).toMatch(
+      /a learner was refused .*127\.0\.0\.1:\d+.*reports the epoch 2097150/,
+    );
 
     await leader.kill();
     const next = await ensemble.leader();

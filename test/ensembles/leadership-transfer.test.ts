@@ -80,8 +80,9 @@ test("each server becomes the leader in turn; no request fails, and no client lo
   expect(await lead("3", "--admin", `${nobody},${second}`)).toEqual({
     exitCode: 1,
     output:
-      `${nobody}: no answer: connect ECONNREFUSED ${nobody}.\n${second}: ` +
-      "Only the leader can do this: server 1.\nName the leader's AdminServer with --admin.",
+      `${nobody}: it does not answer: connect ECONNREFUSED ${nobody}.\n${second}: ` +
+      "Only the leader can do this: send the request to server 1.\n" +
+      "Name the leader's AdminServer with --admin.",
   });
   expect(await lead("4", "--admin", `${third},${admin}`)).toEqual({
     exitCode: 1,

@@ -129,7 +129,7 @@ test.skipIf(referenceClassPath === null)(
     );
 
     expect(exitCode, all).toBe(0);
-    expect(all).not.toMatch(/^(FOUND|The run failed|The run cannot show)/m);
+    expect(all).not.toMatch(/^(FOUND|The run failed|This run is not conclusive)/m);
     // Apache's answers may be wrong on a busy machine, so the verdict is not required.
     expect((await check("--under=command")).all).toMatch(
       /atomic broadcast +[\d,]+ transactions +(holds|nothing found)/,
@@ -146,12 +146,12 @@ test.skipIf(referenceClassPath === null)(
 
 test("if the servers never serve, the run leaves a record, and its report says why", async () => {
   const run = await faults("--command=exit 3 # {config}", "--tier=standard", "--out=dead");
-  expect(run.all).toContain("The run failed: The servers do not begin to serve.");
+  expect(run.all).toContain("The run failed: The servers did not begin to serve clients");
   expect(run.exitCode).toBe(0);
   expect(newestRuns(join(folder, "dead"))).toHaveLength(1);
 
   const { all, exitCode } = await check("--under=dead");
-  expect(all).toContain("NO VERDICT, run failed: The servers do not begin to serve.");
+  expect(all).toContain("NO VERDICT, run failed: The servers did not begin to serve clients");
   expect(all).toContain("Server 1 ended by itself (exit code 3)");
   expect(all).toMatch(/^report: .*index.html\nverdict: unknown, run failed$/m);
   expect(exitCode).toBe(2);
@@ -211,7 +211,7 @@ test.each([
     "a clock that goes back",
     EXAMPLE.replace('"t":40', '"t":25'),
     2,
-    ":5: field t: expected 30 or later",
+    ":5: field t: expected a time of 30 or later",
   ],
   ["a history of Jepsen", "0 :invoke :read nil\n", 2, "add --model register"],
   ["an empty file", "", 2, "expected a history"],

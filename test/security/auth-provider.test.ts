@@ -48,11 +48,8 @@ test("its identities are those of ACLs, also for writes through a follower", asy
 });
 
 test.each([
-  [
-    "export default { scheme: 'super', authenticate: () => [] }",
-    "a word that names no other scheme",
-  ],
-  ["export default { scheme: 'a', async authenticate() {} }", "must not be async"],
+  ["export default { scheme: 'super', authenticate: () => [] }", "that no other scheme has"],
+  ["export default { scheme: 'a', async authenticate() {} }", "that is not async"],
   ["throw new Error('no such thing')", "Cannot load the authProvider"],
 ])("the start stops with the module: %s", (source, sentence) => {
   const directory = written({ "provider.mjs": source });

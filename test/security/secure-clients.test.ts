@@ -138,16 +138,16 @@ username="bob" password="secret"; };`,
 
   test.for<[string, () => ConnectionOptions, string]>([
     ["no certificate", () => ({}), "it showed no certificate (clientAuth=need)"],
-    ["a foreign certificate", () => client("foreign"), 'its certificate of "foreign" is refused'],
+    ["a foreign certificate", () => client("foreign"), 'its certificate for "foreign" is refused'],
     [
       "an expired certificate",
       () => client("expired"),
-      'its certificate of "expired" is refused: CERT_HAS_EXPIRED',
+      'its certificate for "expired" is refused: CERT_HAS_EXPIRED',
     ],
     [
       "a revoked certificate",
       () => client("revoked"),
-      'its certificate of "revoked" is refused: CERT_REVOKED',
+      'its certificate for "revoked" is refused: CERT_REVOKED',
     ],
     [
       "an old protocol",
@@ -188,7 +188,7 @@ username="bob" password="secret"; };`,
       connectPlain({ host: "127.0.0.1", port: securePort }),
     );
     for (const socket of silent) socket.on("error", () => {}).write(hello);
-    await logged("the oldest unfinished one, and 1000 newer connections are waiting");
+    await logged("1000 newer connections are waiting for their TLS handshake");
     expect((await ask(securePort, client("ann"))).answer).toBe("imok");
     for (const socket of silent) socket.destroy();
   });

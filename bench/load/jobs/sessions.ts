@@ -110,7 +110,8 @@ export async function manySessions(
   const seconds = (performance.now() - startedMs) / 1000;
 
   for (const session of sessions) {
-    session.onLost = () => fail(new Error("The server closed an idle connection"));
+    session.onLost = () =>
+      fail(new Error("The server closed the connection of an idle session during the measurement"));
   }
   await moment("opens");
   await sleep(holdMs);

@@ -58,7 +58,10 @@ export async function prepare(
     await session.close();
 
     if (tally.firstError !== 0 && tally.firstError !== NODEEXISTS) {
-      throw new Error(`A znode for the load could not be made (${tally.firstError})`);
+      throw new Error(
+        "The load cannot begin, because creating one of its znodes failed with the ZooKeeper " +
+          `error code ${tally.firstError}`,
+      );
     }
     requests += ring.length;
   }

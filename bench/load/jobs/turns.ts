@@ -96,7 +96,10 @@ async function takeTurn({ load, target, sessions, tally }: Side, turnMs: number)
   signal(target, "SIGSTOP");
 
   if (tally.errors > 0) {
-    throw new Error(`${tally.errors} requests were answered with an error (${tally.firstError})`);
+    throw new Error(
+      `${tally.errors} requests of the load were answered with an error, the first with the ` +
+        `ZooKeeper error code ${tally.firstError}`,
+    );
   }
 
   const latency = latenciesOf(tally.reads, tally.writes);

@@ -182,7 +182,8 @@ class Requests {
   constructor(session: TcpClient, fail: (error: Error) => void) {
     this.session = session;
     this.#fail = fail;
-    session.onLost = () => fail(new Error("The server closed a connection"));
+    session.onLost = () =>
+      fail(new Error("The server closed a client's connection while watches were being measured"));
   }
 
   /** Resolves when all requests are answered. */
@@ -203,7 +204,11 @@ class Requests {
       // Replies arrive in the order of their requests.
       this.session.onReply = ({ err }) => {
         if (err !== 0 && !ignoreErrors) {
-          this.#fail(new Error(`A request was answered with error ${err}`));
+          this.#fail(
+            new Error(
+              `A request of the watch load was answered with the ZooKeeper error code ${err}`,
+            ),
+          );
         }
         if (latency !== undefined) {
           recordLatency(latency, (performance.now() - (sentMs[answered] as number)) * 1000);
@@ -242,7 +247,10 @@ function countdown(
   let finish: () => void = () => {};
   const done = new Promise<void>((resolve, reject) => {
     const timer = setTimeout(
-      () => reject(new Error(`${left} watch events are missing`)),
+      () =>
+        reject(
+          new Error(`${left} watch events have not arrived within ${EVENTS_TIMEOUT_MS / 1000} s`),
+        ),
       EVENTS_TIMEOUT_MS,
     );
     finish = () => {

@@ -21,14 +21,16 @@ const SMALL_DISK = "64m";
 export function processesLack(facility: Facility, { kind, isWrapped }: System): string | null {
   switch (facility) {
     case "failing syncs":
-      return isWrapped ? "the server's own process is not known" : straceLacks();
+      return isWrapped ? "the id of the server's own process is not known" : straceLacks();
     case "power failures":
       return kind === "zoetrope"
         ? straceLacks()
-        : "only positional writes to the log can be followed";
+        : "lost writes can be simulated only for a server that writes its log " +
+            "with pwrite, as Zoetrope does";
     case "a small disk":
-      if (process.platform !== "linux") return "a small file system is mounted with Linux's tmpfs";
-      return process.getuid?.() === 0 ? null : "mounting a small file system takes root";
+      if (process.platform !== "linux")
+        return "a small file system needs tmpfs, which only Linux has";
+      return process.getuid?.() === 0 ? null : "only root can mount a small file system";
     case "clocks":
       return "only the simulator can change the rate of a clock";
   }

@@ -116,7 +116,7 @@ export async function killTraced(member: ServerProcess): Promise<void> {
   const tracer = member.running ? tracerOf(member.pid) : 0;
   await member.kill();
   if (tracer > 0) {
-    await until("the tracer to end", () => !existsSync(`/proc/${tracer}`), {
+    await until("strace to exit", () => !existsSync(`/proc/${tracer}`), {
       timeoutMs: 5000,
       everyMs: 10,
     });

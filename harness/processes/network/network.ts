@@ -72,7 +72,10 @@ export class Network implements Routes {
   /** The link from a server to a port of another server. */
   link(from: number, to: number, kind: PeerPort): Link {
     const link = this.#peerLinks.get(`${from} ${to} ${kind}`);
-    if (link === undefined) throw new Error(`No link from ${from} to ${to}`);
+    if (link === undefined)
+      throw new Error(
+        `The test network has no link from server ${from} to the ${kind} port of server ${to}`,
+      );
     return link;
   }
 

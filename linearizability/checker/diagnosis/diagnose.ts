@@ -52,8 +52,8 @@ export function undiagnosed({ operations }: History, { partition, op, order }: S
     rule: "search",
     anomaly: "no legal order",
     summary:
-      `No order of the operations on ${partition.name} explains all answers: ${what} fits ` +
-      "nowhere. The checker cannot tell which guarantee is broken.",
+      `No order of the operations on ${partition.name} explains all answers: ${what} is ` +
+      "impossible at every position. The checker cannot tell which guarantee is broken.",
     alternatives: ["C1 linearizable writes", "C2 FIFO client order", "C5 durability", "C8 sync"],
     ops: [...(op < 0 ? [] : [op]), ...order.filter((i) => i >= 0).slice(-2)],
     line: op < 0 ? -1 : operations.completeLine[op]!,

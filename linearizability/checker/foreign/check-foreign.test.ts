@@ -26,7 +26,7 @@ describe("a key-value store", () => {
     expect(judge(...append, ...get("yx")).verdict).toBe("valid");
     const { verdict, why } = judge(...append, ...get("yx"), ...get("xy"));
     expect(verdict).toBe("violation");
-    expect(why.join("\n")).toContain('process 2: get → "xy" (line 7) cannot be placed');
+    expect(why.join("\n")).toContain('process 2: get → "xy" (line 7) cannot follow them');
   });
 
   test("checks each key separately", () => {
@@ -130,7 +130,7 @@ test("an invalid history causes an error with the line number", () => {
   expect(() => checkForeign("1 :ok :read nil", "register", "jepsen")).toThrow("has not invoked");
   expect(() =>
     checkForeign("1 :invoke :read nil\n1 :invoke :read nil", "register", "jepsen"),
-  ).toThrow("invokes again");
+  ).toThrow("begins another operation");
   expect(() => checkForeign("1 :invoke :jump 3\n1 :ok :jump 3", "register", "jepsen")).toThrow(
     "not :jump",
   );

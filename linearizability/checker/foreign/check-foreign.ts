@@ -99,7 +99,8 @@ export function checkForeign(
   }
 
   const why = open.map(
-    ({ key, search }) => `${nameOf(key)}: no answer after ${search.size} states.`,
+    ({ key, search }) =>
+      `${nameOf(key)}: the search gave up without a result after ${search.size} states.`,
   );
   return { verdict: open.length > 0 ? "unknown" : "valid", ...counts, why };
 }
@@ -153,8 +154,8 @@ function explain({
   if (stuck === undefined) return lines;
 
   lines.push(
-    `The longest legal order has ${order.length}; ` +
-      `then ${describeForeign(stuck)} cannot be placed. It ends with`,
+    `The longest legal order has ${order.length} operations; ${describeForeign(stuck)} ` +
+      "cannot follow them. That order ends with:",
   );
   return [
     ...lines,

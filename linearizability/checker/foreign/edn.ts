@@ -41,7 +41,8 @@ const PIECES = /([[\]()])|[^[\]()}\n]*[}\n]?/g;
 export function parseEdn(text: string): Value[] {
   const parser = new ExactParser();
   const values = parser.next(`(${text}\n)`);
-  if (!parser.isDone()) throw new SyntaxError("a value is incomplete");
+  if (!parser.isDone())
+    throw new SyntaxError("a value is incomplete: a bracket or a quote is not closed");
   return values.map(plain);
 }
 
@@ -68,7 +69,8 @@ export function parseEdnHistory(text: string, mistakes: Mistakes): ForeignEvent[
     }
 
     parser.next(")");
-    if (!parser.isDone()) throw new SyntaxError("a value is incomplete");
+    if (!parser.isDone())
+      throw new SyntaxError("a value is incomplete: a bracket or a quote is not closed");
   } catch (error) {
     // The parser cannot find the beginning of the next event.
     mistakes.skip(startLine, `expected EDN, but ${messageOf(error)}. The rest is not read.`);

@@ -112,7 +112,8 @@ export function operationsOf(
       if (begun !== undefined) {
         mistakes.add(
           line,
-          `process ${process} invokes again before its operation of line ${begun.line} has ended.`,
+          `process ${process} begins another operation before its operation in ` +
+            `line ${begun.line} has ended.`,
         );
       }
       const unanswered = {

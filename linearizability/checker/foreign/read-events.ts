@@ -53,7 +53,7 @@ export function readEvents(
   const shapes = SHAPES[model];
   const known = `the model ${model} knows :${[...shapes.keys()].join(", :")}`;
   const parsed = all.flatMap((event) =>
-    shapes.has(event.f) ? [event] : mistakes.skip(event.line, `${known}, and not :${event.f}.`),
+    shapes.has(event.f) ? [event] : mistakes.skip(event.line, `${known}, but not :${event.f}.`),
   );
 
   // The first event shows whether the keys are inside the values, as `[key value]`.
@@ -126,7 +126,7 @@ function parseLog(text: string, mistakes: Mistakes): ForeignEvent[] {
         },
       ];
     } catch {
-      return mistakes.skip(line, `expected a value in EDN, and not ${rest}`);
+      return mistakes.skip(line, `expected a value in EDN, but found ${rest}`);
     }
   });
 }

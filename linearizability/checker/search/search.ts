@@ -147,7 +147,8 @@ export function searchInTurns<T extends Resumable>(
     open = next;
     if (open.length > 0) {
       progress(
-        `${open.length} of ${candidates.length} searches have no answer after ${budget} states`,
+        `${open.length} of ${candidates.length} searches have no result ` +
+          `yet after ${budget} states`,
       );
     }
   }
@@ -346,7 +347,7 @@ function overlapping<T>(sets: readonly (readonly T[])[]): T[][] {
 function whyOpen({ partition: { name, paths }, search }: Group & Resumable): string {
   const others = paths.length > 1 ? ` and ${paths.length - 1} related znodes` : "";
   const states = search.size.toLocaleString("en");
-  return `For ${name}${others}, the search has no result after ${states} states.`;
+  return `For ${name}${others}, the search gave up without a result after ${states} states.`;
 }
 
 /** Describes where a failed search got furthest, in indices of operations instead of entries. */

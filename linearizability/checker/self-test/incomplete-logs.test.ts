@@ -197,7 +197,7 @@ describe("a gap between two epochs", () => {
       tickTimeMs: 1000,
     });
     expect(remarks.join()).toMatch(
-      /^No log shows what lies between .* nothing there changed the tree\.$/,
+      /^No log has the transactions between .* they did not change the tree\.$/,
     );
   });
 

@@ -72,13 +72,19 @@ export function assertRobustVerdict(
 
     const { verdict, violations, caveats } = judge(history);
     if (whole.violations.length === 0 && violations.length > 0) {
-      throw new Error(`A false violation: ${violations[0]!.anomaly}: ${violations[0]!.summary}`);
+      throw new Error(
+        `The checker reports a violation in a legal history: ${violations[0]!.anomaly}: ` +
+          `${violations[0]!.summary}`,
+      );
     }
 
     // What was cut off is no part of the history any more, so it need not be named.
     const namesMore = damage.cut > 0 || caveats.some(({ leftOut }) => !named.has(leftOut));
     if (whole.verdict === "violation" && verdict === "valid" && !namesMore) {
-      throw new Error(`A violation has vanished unmentioned: ${whole.violations[0]!.summary}`);
+      throw new Error(
+        "The checker no longer reports this violation, and does not say that it left " +
+          `something out: ${whole.violations[0]!.summary}`,
+      );
     }
   });
   fc.assert(property, parameters);

@@ -111,7 +111,9 @@ class Player {
         writer.fault(name, [1]);
         break;
       default:
-        throw new Error(`what is "${words.join(" ")}"?`);
+        throw new Error(
+          `The test history contains "${words.join(" ")}", which its notation does not know.`,
+        );
     }
   }
 
@@ -190,7 +192,8 @@ class Player {
 
   #requestNamed(name: string): PendingRequest {
     const pending = this.#named.get(name);
-    if (pending === undefined) throw new Error(`nothing is called "${name}"`);
+    if (pending === undefined)
+      throw new Error(`The test history refers to "${name}", but does not define that name.`);
     return pending;
   }
 
@@ -368,7 +371,7 @@ function parseSubOperation([verb, path = "", ...rest]: readonly string[]): SubOp
     case "check":
       return { op: "check", args: { path, version: versionOf(rest) } };
     default:
-      throw new Error(`what is "${verb}"?`);
+      throw new Error(`The test history contains the unknown operation "${verb}".`);
   }
 }
 

@@ -120,7 +120,7 @@ function tampered(
     case "digest":
       return withDigests(txns, isTarget);
     default:
-      throw new Error(`what is "log … ${verb}"?`);
+      throw new Error(`The test history contains the unknown log operation "${verb}".`);
   }
 }
 

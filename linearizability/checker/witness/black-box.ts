@@ -243,7 +243,7 @@ class BlackBox {
       anomaly: "phantom write",
       summary:
         `${describeOp(operations, seenBy)} shows that ${path} was ${what} at ${hex(zxid)}, ` +
-        "which no request can have done.",
+        "but no recorded request can have done that.",
       ops: [seenBy],
       line: operations.completeLine[seenBy]!,
       zxid,

@@ -207,8 +207,8 @@ function checkBreaks({ log, holes }: Coverage, findings: Findings): void {
       rule: RULE,
       anomaly: "gap in a log",
       summary:
-        `${log.name} goes on with ${hex(next)} after ${hex(before)}, ` +
-        "and no snapshot holds what lies between.",
+        `${log.name} has a gap: ${hex(before)} is followed by ${hex(next)}, and no snapshot ` +
+        "contains the transactions between them.",
       ops: [],
       line: -1,
       zxid: next,
@@ -418,7 +418,10 @@ function gapsOf(
 
 function describeGap({ before, certain, next }: LogGap): string {
   if (before < 0) {
-    return `No log reaches back to the beginning: the first transaction of any is ${hex(next)}.`;
+    return (
+      "No log reaches back to the beginning of the run: the earliest transaction " +
+      `in any log is ${hex(next)}.`
+    );
   }
   const unsure =
     certain < before ? `, nor whether what follows ${hex(certain)} was ever committed` : "";
@@ -427,8 +430,8 @@ function describeGap({ before, certain, next }: LogGap): string {
 
 function describeBridge({ before, next }: LogGap): string {
   return (
-    `No log shows what lies between ${hex(before)} and ${hex(next)}; ` +
-    "the digest behind it says that nothing there changed the tree."
+    `No log has the transactions between ${hex(before)} and ${hex(next)}. The next digest ` +
+    "shows that they did not change the tree."
   );
 }
 

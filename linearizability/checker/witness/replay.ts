@@ -584,8 +584,8 @@ class Replay {
   ): void {
     const session = this.#history.operations.sessions.text(owner);
     const what = property.startsWith("S1")
-      ? "is created though it exists"
-      : "has no session any more, and still writes";
+      ? "is created although it exists already"
+      : "writes although it has already ended";
 
     this.#findings.add({
       property,

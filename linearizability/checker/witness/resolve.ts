@@ -200,7 +200,7 @@ class Resolver {
     const where =
       holders === undefined
         ? "No log has it"
-        : `Only ${holders} has it, and was left behind by the others`;
+        : `Only ${holders} has it, and the other servers went on without it`;
 
     this.#findings.add({
       property: "C5 durability",
@@ -383,7 +383,8 @@ class Resolver {
           anomaly: original === undefined ? "invented transaction" : "applied twice",
           summary:
             original === undefined
-              ? `Transaction ${hex(zxid)} is of a request that its client never made: ${txn}.`
+              ? `Transaction ${hex(zxid)} belongs to a request that its ` +
+                `client never sent: ${txn}.`
               : `${this.#describe(original)} is in the log ` +
                 `as ${hex(this.#orderedAt[original]!)} and again as ${hex(zxid)}.`,
           actual: txn,

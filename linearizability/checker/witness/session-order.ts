@@ -179,8 +179,9 @@ export function checkLastZxidSeen({ operations, connections }: History, findings
       rule: "8 session order",
       anomaly: "client forgets what it has seen",
       summary:
-        `p${proc} told its new server that it had seen ${hex(lastZxidSeen)}, ` +
-        `after ${describeOp(operations, i)} at ${hex(zxid[i]!)}.`,
+        `p${proc} told its new server that the last zxid it had seen was ` +
+        `${hex(lastZxidSeen)}, but ${describeOp(operations, i)} had already been answered at ` +
+        `${hex(zxid[i]!)}.`,
       ops: [i],
       line,
       zxid: zxid[i]!,

@@ -606,8 +606,8 @@ class WatchCheck {
       this.#report("W5 events have the correct type", "event of the wrong kind", line, zxid, path, {
         ops: [...ops, ...this.#causeOf(due)],
         summary:
-          `${describeEvent(event)} came, but what happened first ` +
-          `after the watch was set is ${expected}.`,
+          `${describeEvent(event)} arrived, but the first change after the ` +
+          `watch was set is ${expected}.`,
       });
     } else if (client.recent.some(same)) {
       this.#report("W3 one event per change", "event told twice", line, zxid, path, {

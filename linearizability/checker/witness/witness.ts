@@ -201,7 +201,7 @@ function checkPartialHistory(
   if (vanished.length === 0) return [];
   const others = vanished.length > 1 ? ` ${vanished.length - 1} more znodes are gone too.` : "";
   const summary =
-    `${vanished[0]}${others} Either a client that was not recorded has deleted that, or the ` +
+    `${vanished[0]}${others} Either a client that was not recorded has deleted it, or the ` +
     "servers have lost a write.";
   return [{ reason: "not judged", summary, concerns: ["C5 durability"] }];
 }
@@ -213,7 +213,9 @@ function doubtsAboutSessions(history: History, timeline: Timeline): Doubt[] {
 
   return found.violations.slice(0, 1).map(({ summary, property }) => ({
     reason: "not judged",
-    summary: `${summary} Either the client has reached a server unrecorded, or that is a fault.`,
+    summary:
+      `${summary} Either the client has used a connection that was not ` +
+      "recorded, or this is a violation.",
     concerns: [property],
   }));
 }

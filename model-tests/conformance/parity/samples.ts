@@ -250,7 +250,7 @@ const transfer = samples(
   {
     TRANSFER_ORDERED: record({
       successor: server,
-      objection: pick(null, null, null, "this server does not lead"),
+      objection: pick(null, null, null, "this server is not the leader"),
     }),
     SUCCESSOR_ACKED: record({ dispensable: fc.boolean(), connected: fc.boolean() }),
     LEADER_FOUND: record({ leader: server }),

@@ -60,7 +60,13 @@ export function handlerAlphabet(snapshot: AnyMachineSnapshot): readonly EventObj
           (zxid) => ({ type, zxid }) as EventObject,
         );
       case "BAD_PACKET":
-        return [{ type, reason: "a learner sent DIFF" } as EventObject];
+        return [
+          {
+            type,
+            reason:
+              "it sent a packet of the type DIFF, " + "which a follower or observer must not send",
+          } as EventObject,
+        ];
       case "EPOCH_ANNOUNCED":
         return [{ type, epoch: EPOCH } as EventObject];
       case "LINK_CLOSED":

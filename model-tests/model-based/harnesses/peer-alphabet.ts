@@ -31,7 +31,7 @@ export interface PeerVariant {
 }
 
 /** The reason of LEADER_LOST if the election shows that the leader will not be established. */
-export const OUTVOTED = "a quorum votes for another leader";
+export const OUTVOTED = "a quorum of the servers votes for another leader";
 
 /** Maximum number of new epochs, since further elections only repeat earlier ones. */
 const NEW_EPOCHS = 2;

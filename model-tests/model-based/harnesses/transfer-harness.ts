@@ -314,7 +314,7 @@ export class TransferHarness extends RecordingHarness {
       if (message === "the leadership was not transferred") {
         this.outputs.push(`refusal ${data?.["reason"]}`);
       }
-      if (data?.["reason"] === "it is to become the leader") {
+      if (data?.["reason"] === "it is disconnected so that it can be elected as the next leader") {
         this.outputs.push(`disconnected ${data["sid"]}`);
       }
     }

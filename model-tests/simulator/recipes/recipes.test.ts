@@ -14,7 +14,10 @@ const RUNS = Number(process.env["RECIPE_RUNS"] ?? 25);
 const ENOUGH_RUNS = 20;
 const SHRINK_WITHIN_MS = 30_000;
 
-const HOLDING = ["a grant", "lost: the ensemble has not confirmed the session in time"];
+const HOLDING = [
+  "a grant",
+  "lost: the ensemble has not confirmed in time that the session is alive",
+];
 const MODELS = [
   ["locks", lockModel, HOLDING],
   ["read and write locks", readWriteLockModel, HOLDING],

@@ -141,13 +141,13 @@ describe("a backup", () => {
     }
     other.storage.log.flush();
     other.settle();
-    await expect(backupOf(other, disk).pass()).rejects.toThrow("they differ at 0x1.");
+    await expect(backupOf(other, disk).pass()).rejects.toThrow("transactions differ at 0x1.");
 
     // This one has only snapshot.0 in common with the copy, as every ensemble has.
     const later = StorageHarness.fresh();
     later.logDurably(makeZxid(1, 1), makeZxid(1, 3));
     const mistaken = backupOf(later, disk);
-    await expect(mistaken.pass()).rejects.toThrow("they differ at 0x100000001.");
+    await expect(mistaken.pass()).rejects.toThrow("transactions differ at 0x100000001.");
     expect(await mistaken.stateAt(null)).toBe(one.treeState);
   });
 });
@@ -209,6 +209,6 @@ describe("a restored server", () => {
     server.logDurably(1, 4);
     const { database } = await restored(server.disk, 3, "/n2");
     expect(database.tree.childNames(database.tree.root).sort()).toEqual(["n2", "zookeeper"]);
-    await expect(restored(server.disk, 3, "/n4")).rejects.toThrow("There was no node /n4");
+    await expect(restored(server.disk, 3, "/n4")).rejects.toThrow("The node /n4 did not exist");
   });
 });

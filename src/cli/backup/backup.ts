@@ -380,7 +380,9 @@ export class Backup {
 
       this.#logger({
         level: "warn",
-        message: "Transactions are missing in the source: the copy continues from a snapshot.",
+        message:
+          "The logs of the source lack the transactions that come next, so the backup " +
+          "continues from a snapshot.",
         data: { code: "COPY_GAP", after, upTo: formatZxid(file.zxid) },
       });
       this.#lastCopied = file.zxid;
@@ -391,7 +393,9 @@ export class Backup {
 
     this.#logger({
       level: "warn",
-      message: "Transactions are missing in the source: the copy waits for its next snapshot.",
+      message:
+        "The logs of the source lack the transactions that come next, so the backup waits for " +
+        "the source's next snapshot.",
       data: { code: "COPY_WAITS", after, next: formatZxid(zxid) },
     });
     return false;
@@ -461,8 +465,8 @@ function encodeRecords(
 
 function differentHistoryAt(zxid: Zxid): Refusal {
   return new Refusal(
-    `The source's history is not the one that was copied: they differ at ${formatZxid(zxid)}. ` +
-      "Is it another ensemble? Choose an empty directory for its copy.",
+    "The source is not the one that this backup was made from: their transactions differ at " +
+      `${formatZxid(zxid)}. If it is another ensemble, back it up into an empty directory.`,
   );
 }
 

@@ -188,7 +188,7 @@ export class DataDirectory {
         firstMs === Number.POSITIVE_INFINITY
           ? "there is no transaction in the logs"
           : `the logs begin at ${new Date(firstMs).toISOString()}`;
-      throw new Refusal(`The tree at ${moment} is unknown: ${begins}.`);
+      throw new Refusal(`The tree cannot be rebuilt as it was at ${moment}, because ${begins}.`);
     }
 
     // Read on to the first txn that is later.
@@ -245,7 +245,8 @@ export class DataDirectory {
     const limit = zxid ?? last;
     if (limit > last) {
       throw new Refusal(
-        `The history here ends at ${formatZxid(last)}, before ${formatZxid(limit)}.`,
+        `The tree at ${formatZxid(limit)} cannot be rebuilt, because these files end ` +
+          `earlier, at ${formatZxid(last)}.`,
       );
     }
 
@@ -268,7 +269,7 @@ export class DataDirectory {
       // no use, because they cannot be undone.
       const showsUpTo = verdict.digest?.zxid ?? newestChange(database.tree);
       if (showsUpTo > limit) {
-        ignore(`it shows transactions up to ${formatZxid(showsUpTo)}`);
+        ignore(`it already contains later transactions, up to ${formatZxid(showsUpTo)}`);
         continue;
       }
 
@@ -289,7 +290,7 @@ export class DataDirectory {
       const laterTxn =
         verdict.digest === null ? await this.#laterTxnIn(database.tree, limit) : null;
       if (laterTxn !== null) {
-        ignore(`it shows transaction ${formatZxid(laterTxn)}`);
+        ignore(`it already contains the later transaction ${formatZxid(laterTxn)}`);
         continue;
       }
 
@@ -422,9 +423,9 @@ export class DataDirectory {
     if (logReachesLaterEpoch || !isOfLaterLeader) return [];
 
     const message =
-      `The log breaks off at ${formatZxid(last)}, and ${received.name} of a later leader ` +
-      "follows. The last transactions up to there may never have been committed. The log of " +
-      "another server may show whether they were.";
+      `The log ends at ${formatZxid(last)}, and the next file is the snapshot ` +
+      `${received.name} from a later leader. So the last transactions of the log may never ` +
+      "have been committed. The log of another server may show whether they were.";
     return [{ level: "warn", message, data: { code: "MAYBE_UNCOMMITTED" } }];
   }
 

@@ -73,7 +73,8 @@ export async function compareWithLive(
   zk: ZooKeeper,
 ): Promise<Changes> {
   const start = tree.get(top);
-  if (start === undefined) throw new Refusal(`There was no node ${top} at that moment.`);
+  if (start === undefined)
+    throw new Refusal(`The node ${top} did not exist at the moment that is to be restored.`);
 
   const created: Znode[] = [];
   const dataSet: Znode[] = [];
@@ -114,8 +115,8 @@ export async function compareWithLive(
 
       if (live.isEphemeral) {
         throw new Refusal(
-          `${path} is an ephemeral node of a running session, ` +
-            "but was not ephemeral at that moment.",
+          `${path} cannot be restored: it is now an ephemeral node of a running session, but ` +
+            "it was not ephemeral in the backup.",
         );
       }
 

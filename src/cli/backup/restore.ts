@@ -53,7 +53,7 @@ export async function writeNewDirectory({
 function keepOnly({ tree, edits }: Database, subtree: string): void {
   if (subtree === "/") return;
   if (tree.get(subtree) === undefined) {
-    throw new Refusal(`There was no node ${subtree} at that moment.`);
+    throw new Refusal(`The node ${subtree} did not exist at the moment that is to be restored.`);
   }
 
   // In reverse order, children are deleted before their parents.

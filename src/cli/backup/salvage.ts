@@ -95,7 +95,9 @@ export async function planSalvage(copies: readonly Copy[], chosen?: Copy): Promi
   if (best === undefined || best.end.lastZxid <= 0) {
     const hasOthers = copies.some((copy) => isBeingRepaired(copy) && copy.end.lastZxid > 0);
     throw new Refusal(
-      hasOthers ? CHOOSE_YOURSELF : "There is no history to continue from. Restore a backup.",
+      hasOthers
+        ? CHOOSE_YOURSELF
+        : "None of these directories has usable data to continue from. Restore a backup.",
     );
   }
   const { database } = await best.directory.treeAt(best.end.lastZxid);

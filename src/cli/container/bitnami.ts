@@ -27,7 +27,10 @@ export const bitnami: Image = {
     const hasQuorumTls = isOn("ZOO_TLS_QUORUM_ENABLE");
     const allowsAnonymous = isOn("ALLOW_ANONYMOUS_LOGIN");
     if (!hasLogins && !allowsAnonymous) {
-      throw refusal("Set ZOO_ENABLE_AUTH=yes, or ALLOW_ANONYMOUS_LOGIN=yes to let everybody in.");
+      throw refusal(
+        "Set ZOO_ENABLE_AUTH=yes, or set ALLOW_ANONYMOUS_LOGIN=yes to let " +
+          "clients connect without a login.",
+      );
     }
 
     const port = get("ZOO_PORT_NUMBER") ?? "2181";
@@ -139,7 +142,9 @@ function serverSettings(entries: readonly string[], clientPort: string): Setting
     const [, address, id = at + 1] =
       /^(\S+:\d+:\d+(?::observer|:participant)?)(?:::(\d+))?$/.exec(entry) ?? [];
     if (address === undefined) {
-      throw refusal(`ZOO_SERVERS has "${entry}"; expected host:2888:3888[:observer][::id].`);
+      throw refusal(
+        `The entry "${entry}" in ZOO_SERVERS is wrong; expected host:2888:3888[:observer][::id].`,
+      );
     }
     return [`server.${id}`, `${address};${clientPort}`];
   });

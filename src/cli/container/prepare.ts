@@ -89,8 +89,8 @@ export function prepare(
   const configFile = isMounted ? image.configFile : writeWithFallback(image.configFile, text);
   if (configFile !== image.configFile && existsSync(image.configFile)) {
     throw refusal(
-      `${image.configFile} is read-only, but this image writes it from the variables. ` +
-        "Use those instead.",
+      `${image.configFile} is read-only, but this image must write it from the environment ` +
+        "variables. Do not mount that file, and set the variables instead.",
     );
   }
   const jaasFile =
@@ -139,8 +139,8 @@ function writeDataFiles(
     }
   } catch (error) {
     throw refusal(
-      `User ${process.getuid?.()} cannot write to ${dataDir}: ${reason(error)}. ` +
-        "Give it the volume, or start as root.",
+      `User ${process.getuid?.()} cannot write to ${dataDir}: ${reason(error)}. Make that ` +
+        "user the owner of the volume, or start the container as root.",
     );
   }
 }
@@ -154,8 +154,8 @@ function checkDemands(configFile: string, demands: Setup["demands"]): void {
   for (const [name, isMet] of Object.entries(demands)) {
     if (!isMet(config)) {
       throw refusal(
-        `${configFile} does not do what ${name} asks for. ` +
-          "Change that file, or remove one of the two.",
+        `The variable ${name} is set, but ${configFile} does not have the matching settings. ` +
+          "Add them to that file, or remove either the file or the variable.",
       );
     }
   }
@@ -326,7 +326,9 @@ function writeWithFallback(file: string, text: string): string {
     }
   }
 
-  throw refusal(`Cannot write ${file}, nor ${fallback}: ${reason(failure)}.`);
+  throw refusal(
+    `Cannot write ${file}, and cannot write ${fallback} in its place either: ${reason(failure)}.`,
+  );
 }
 
 /** Leaves a link at a fixed place, by which `zkServer.sh status` finds the file (see zkEnv.sh). */

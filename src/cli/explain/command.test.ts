@@ -52,7 +52,7 @@ test.for([
 test("a file with an invalid line is named with its line number", async () => {
   const wrong = file("wrong", `${HEADER}[2,"step",]\n`);
   expect(await explainCommand([wrong])).toBe(2);
-  expect(error).toBe(`${wrong}:2: field [2]: invalid JSON\n`);
+  expect(error).toBe(`${wrong}:2: field [2]: the text is not valid JSON\n`);
   expect(await explainCommand([file("empty", "")])).toBe(2);
 });
 
@@ -146,7 +146,7 @@ test("damage and its repair are told", async () => {
     "INFO  Zoetrope 0.1.0 starts server=1 voters=[1,2,3]",
     "ERROR log/log.1 is damaged at offset 16. " +
       "code=DAMAGED cause=CORRUPT_RECORD file=log/log.1 offset=16",
-    "WARN  The damaged history is set aside. code=SET_ASIDE files=2",
+    "WARN  The damaged snapshots and logs have been renamed. code=SET_ASIDE files=2",
     "ERROR The checksum of snap/snapshot.0 does not match. " +
       "code=SCRUB_FOUND_DAMAGE cause=BAD_SNAPSHOT",
     "ERROR After txn 0x5, the digest differs. code=DAMAGED cause=TREE_DIFFERS file=snap offset=0",
@@ -158,7 +158,7 @@ test("damage and its repair are told", async () => {
 
   for (const words of [
     "files of server 1 are damaged",
-    "has set its files aside",
+    "has renamed its damaged files",
     "from memory",
     "differs from that",
   ]) {

@@ -90,7 +90,10 @@ async function explain(
 /** Writes a copy of the server's live page, with the recording embedded for the page to replay. */
 function writePage(file: string, recording: Recording): void {
   const page = builtFile("live.html");
-  if (page === null) throw new UsageError("The page is not built: npm run build builds it.");
+  if (page === null)
+    throw new UsageError(
+      "--page needs the live page, which is not built yet. Run npm run build first.",
+    );
 
   // "<" is escaped so that a text from a log cannot end the script element.
   const data = JSON.stringify(recording).replaceAll("<", "\\u003c");

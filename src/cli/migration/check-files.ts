@@ -121,7 +121,8 @@ function describe(config: ServerConfig): string[] {
   const sentences = [
     config.standalone
       ? "It is a standalone server."
-      : `It is server ${serverId} of ${servers.map(({ id }) => id).join(", ")}.`,
+      : `It is server ${serverId} in the ensemble of the servers ` +
+        `${servers.map(({ id }) => id).join(", ")}.`,
   ];
 
   const ports: string[] = [];
@@ -163,8 +164,8 @@ function readStores(config: ServerConfig, prefix: TlsPrefix, found: FilesCheck):
   const certificate = new X509Certificate(cert as string | Buffer);
   const subject = certificate.subject.replaceAll("\n", ",");
   found.works.push(
-    `The stores of ${prefix}* have a key for ${subject}; ` +
-      `trusted certificates: ${(ca as string[]).length}.`,
+    `The key store of ${prefix}* has a key for ${subject}. Certificates in the trust store: ` +
+      `${(ca as string[]).length}.`,
   );
 
   const peersVerifyHostName =
@@ -213,7 +214,8 @@ async function readData(config: ServerConfig, found: FilesCheck): Promise<void> 
     existsSync(directory) && readdirSync(directory).some((name) => name.startsWith(prefix));
   if (dirs.snap !== dirs.log && (has(dirs.snap, "log.") || has(dirs.log, "snapshot."))) {
     throw new Refusal(
-      `With a dataLogDir, logs belong only into ${dirs.log}, and snapshots only into ${dirs.snap}.`,
+      `dataLogDir is set, so all transaction logs must be in ${dirs.log}, and all snapshots ` +
+        `in ${dirs.snap}. Move the files that are in the wrong one.`,
     );
   }
 

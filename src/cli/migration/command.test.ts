@@ -121,7 +121,10 @@ test("the zoo.cfg and the data of the next server are checked", async () => {
   expect(await checkFiles(file)).toEqual({
     id: 2,
     isEmpty: true,
-    works: containing("server 2 of 1, 2, 3", "port 2181 and port 2281 with TLS"),
+    works: containing(
+      "server 2 in the ensemble of the servers 1, 2, 3",
+      "port 2181 and port 2281 with TLS",
+    ),
     differs: containing("-Xmx1g", "snapCuont", "would start empty"),
     stops: containing("com.example.Provider", "ssl.ocsp", "/missing.jks"),
   });

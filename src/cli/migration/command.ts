@@ -113,7 +113,8 @@ async function checkEnsemble(
     const state = isKnown ? `runs ${to} already` : "is not among these addresses";
     fileProblems.push(`${file} belongs to server ${id}, which ${state}.`);
   }
-  if (files?.isEmpty) fileProblems.push(`The server of ${file} has no files.`);
+  if (files?.isEmpty)
+    fileProblems.push(`The data directory that ${file} names has no snapshots or logs.`);
 
   // On the way back, differences do not matter: Apache's servers accept all settings that ours do,
   // and ignore the rest.

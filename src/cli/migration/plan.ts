@@ -80,7 +80,7 @@ function problemOfEnsemble({ members, listed }: Survey): string | null {
   }
 
   const leaders = members.filter(({ mode }) => mode === "leader" || mode === "standalone");
-  if (leaders.length === 0) return "No server leads.";
+  if (leaders.length === 0) return "None of these servers is the leader.";
   if (leaders.length > 1) return "These servers belong to different ensembles.";
   return null;
 }

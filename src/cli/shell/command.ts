@@ -228,7 +228,7 @@ function parseOptions(argv: readonly string[]): CliOptions {
       case "-timeout":
         timeoutMs = Number(argumentOf(option, rest.shift()));
         if (!Number.isInteger(timeoutMs) || timeoutMs <= 0) {
-          throw new CliError("-timeout takes milliseconds");
+          throw new CliError("-timeout must be a number of milliseconds");
         }
         break;
       case "-r":

@@ -139,19 +139,19 @@ class Ensemble {
   /** Tells the user that a server has ended, and schedules its restart if it was killed. */
   #handleUnplannedEnd(member: RunningMember, end: ProcessEnd, runningCount: number): void {
     const { id, directory } = member.plan;
-    const running = `${runningCount} of ${this.#members.length} run`;
+    const running = `${runningCount} of ${this.#members.length} servers are running`;
 
     if (end.signal !== null) {
       say(
-        `Server ${id} was killed (${end.signal}), ${running}. ` +
-          `It is restarted in ${RESTART_AFTER_MS / 1000} s.`,
+        `Server ${id} was killed (${end.signal}); ${running}. It is restarted in ` +
+          `${RESTART_AFTER_MS / 1000} s.`,
       );
       this.#restartLater(member);
     } else {
       const configFile = relative(process.cwd(), join(directory, "zoo.cfg"));
       say(
-        `Server ${id} has ended (exit code ${end.code}), ${running}. ` +
-          `Start it again with: bin/zoetrope server ${configFile}`,
+        `Server ${id} has ended (exit code ${end.code}); ${running}. Start it again with: ` +
+          `bin/zoetrope server ${configFile}`,
       );
     }
   }
@@ -189,7 +189,10 @@ class Ensemble {
 
       if (!hasWarned && performance.now() > warnAtMs) {
         hasWarned = true;
-        say("No leader yet. An ensemble serves while more than half of its voters run.");
+        say(
+          "No leader has been elected yet. That needs more than half of the " +
+            "voting servers to be running.",
+        );
       }
       await new Promise((wake) => setTimeout(wake, POLL_MS));
     }
@@ -226,7 +229,10 @@ class Ensemble {
     for (const { child } of this.#runningMembers()) child.kill("SIGTERM");
     setTimeout(() => {
       for (const { plan, child } of this.#runningMembers()) {
-        say(`Server ${plan.id} does not end; killing it. Its log keeps every acknowledged write.`);
+        say(
+          `Server ${plan.id} has not stopped in time, so it is killed. No ` +
+            "acknowledged write is lost.",
+        );
         child.kill("SIGKILL");
       }
     }, STOP_TIMEOUT_MS).unref();

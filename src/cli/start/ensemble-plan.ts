@@ -67,12 +67,13 @@ export function planEnsemble({
   clientPort: first,
   data,
 }: OptionsOf<typeof startCommandLine>): EnsemblePlan {
-  if (![1, 3, 5].includes(servers)) throw new UsageError(`--servers is 1, 3 or 5, not ${servers}.`);
+  if (![1, 3, 5].includes(servers))
+    throw new UsageError(`--servers must be 1, 3 or 5, not ${servers}.`);
 
   const count = servers + observers;
   const maxPort = 65_536 - count;
   if (first > maxPort) {
-    throw new UsageError(`--client-port is a port from 1 to ${maxPort}, not ${first}.`);
+    throw new UsageError(`--client-port must be a port from 1 to ${maxPort}, not ${first}.`);
   }
 
   const dataDir = resolve(data);

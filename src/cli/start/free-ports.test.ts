@@ -26,7 +26,7 @@ test("ports between servers are the usual ones, or others with a message if thos
   expect(new Set(ports).size).toBe(9);
   expect(plan.members[1]!.quorumPort).not.toBe(customary.members[1]!.quorumPort);
   expect(notes.at(-1)).toMatch(
-    /^The usual ports between servers may be taken; they use \d+ and \d+ \(server 1\), /,
+    /^The usual quorum and election ports .* use these: \d+ and \d+ \(server 1\), /,
   );
 });
 

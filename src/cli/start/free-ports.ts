@@ -69,7 +69,10 @@ export async function choosePorts(
     const ports = members.map(
       ({ id, quorumPort, electionPort }) => `${quorumPort} and ${electionPort} (server ${id})`,
     );
-    notes.push(`The usual ports between servers may be taken; they use ${ports.join(", ")}.`);
+    notes.push(
+      "The usual quorum and election ports may be in use, so the servers use " +
+        `these: ${ports.join(", ")}.`,
+    );
   }
 
   return { plan: { ...plan, members }, notes };

@@ -52,7 +52,7 @@ test("an alarm is a problem", () => {
   const alarms = alarmsIn("znode_count 5\nzoetrope_disk_full 1\nzoetrope_disk_stalled 1\n");
   expect(reportOn([{ ...finding(srvr("leader", "0x1"), 0), alarms }])).toMatchObject({
     health: "degraded",
-    problems: [expect.stringContaining("zk1:2181 raises DiskFull:")],
+    problems: [expect.stringContaining("zk1:2181 reports the alarms DiskFull.")],
   });
 });
 

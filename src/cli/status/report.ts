@@ -49,8 +49,9 @@ export function reportOn(findings: readonly Finding[]): Report {
   const problems = findings.flatMap(problemsOf);
   if (leaders.length > 1) {
     problems.push(
-      `More than one server leads: ${leaders.map(({ address }) => address).join(", ")}. ` +
-        "Or these are several names of one server.",
+      "More than one server says that it is the leader: " +
+        `${leaders.map(({ address }) => address).join(", ")}. Check whether these are only ` +
+        "different names of the same server.",
     );
   }
 
@@ -74,7 +75,9 @@ function problemsOf({ address, problem, alarms, unreadAlarms }: Finding): string
   const problems = problem === null ? [] : [`${address} ${problem}.`];
   if (unreadAlarms !== undefined) problems.push(`The alarms of ${address} ${unreadAlarms}.`);
   if (alarms !== null && alarms.length > 0) {
-    problems.push(`${address} raises ${alarms.join(", ")}: see docs/guide/troubleshoot.md.`);
+    problems.push(
+      `${address} reports the alarms ${alarms.join(", ")}. See docs/guide/troubleshoot.md.`,
+    );
   }
   return problems;
 }

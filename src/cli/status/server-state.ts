@@ -28,7 +28,10 @@ export function parseSrvr(answer: string): ServerState {
     return withoutService("not serving", "has no leader, or has not got the leader's data yet");
   }
   if (answer.includes("not in the whitelist")) {
-    return withoutService("unknown", "refuses srvr: add it to 4lw.commands.whitelist");
+    return withoutService(
+      "unknown",
+      "refuses the four-letter word srvr; add it to 4lw.commands.whitelist",
+    );
   }
 
   const version = /^Zookeeper version: ([^\s,]+)/m.exec(answer)?.[1];

@@ -31,6 +31,8 @@ const command = commandLine(
 export const toolkitCommand = withErrorMessages(
   runnable(command, (name, args) => {
     if (Object.hasOwn(TOOLKITS, name)) return TOOLKITS[name]!(args);
-    throw new UsageError(`There is no toolkit ${JSON.stringify(name)}. There are ${NAMES}.`);
+    throw new UsageError(
+      `There is no toolkit ${JSON.stringify(name)}. The toolkits are: ${NAMES}.`,
+    );
   }),
 );

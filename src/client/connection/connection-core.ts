@@ -201,7 +201,9 @@ export class ConnectionCore {
       unexpected: (state, event) =>
         options.logger({
           level: "error",
-          message: `Event ${event} is not expected in state ${state}`,
+          message:
+            `The client got the event ${event}, which is not expected in its state ${state}. ` +
+            "This is a bug in Zoetrope; please report it",
         }),
     });
 
@@ -449,7 +451,11 @@ export class ConnectionCore {
       if (!(error instanceof JuteError || error instanceof StreamError)) throw error;
 
       const data = { server: this.#connection.server, reason: this.#explainViolation(error) };
-      this.#options.logger({ level: "error", message: "The server broke the protocol", data });
+      this.#options.logger({
+        level: "error",
+        message: "The client cannot use what the server has sent, and closes the connection",
+        data,
+      });
 
       // The cause keeps its class, by which recipes know that another attempt would not help.
       error.message = this.#recordFailure(data.reason).message;
@@ -566,7 +572,8 @@ export class ConnectionCore {
     if (!isTooLarge) return error.message;
 
     // The first four bytes of another protocol, such as "HTTP", look like a huge length.
-    if (!this.isServing) return "the answer is not ZooKeeper's; check that this is a client port";
+    if (!this.isServing)
+      return "the server does not speak ZooKeeper's protocol; check that this is its client port";
 
     return (
       `a reply has ${error.value} bytes, but this client accepts at most ${maxFrameBytes}. ` +
@@ -646,7 +653,7 @@ export class ConnectionCore {
         this.#announceState();
         break;
       default:
-        unreachable(effect, "The chart asks for something unknown");
+        unreachable(effect, "Every effect of the statechart has a handler.");
     }
   }
 

@@ -229,7 +229,10 @@ export class RequestStream {
   /** Completes the frame that `open` has started, and queues the request for its reply. */
   seal(request: Request, limit: Limit | null = null): void {
     const start = this.#frameStart;
-    assert(start >= 0, "A frame is sealed once, after it was opened.");
+    assert(
+      start >= 0,
+      "The client finishes encoding a request only once, and only after it has begun it.",
+    );
     this.#frameStart = -1;
     request.bytes = this.#writer.offset - start - LENGTH_BYTES;
     this.#writer.patchInt(start, request.bytes);
@@ -392,10 +395,14 @@ export class RequestStream {
     if (xid === Xid.auth) return this.#authReply(err);
 
     const request = this.#queue.first();
-    if (request === undefined) throw new StreamError(`A reply with xid ${xid} to no request`);
+    if (request === undefined)
+      throw new StreamError(
+        `The server sent a reply with the xid ${xid}, but no request is waiting for a reply`,
+      );
     if (request.xid !== xid) {
       throw new StreamError(
-        `A reply with xid ${xid}, expected ${request.xid} (${opName(request.op)})`,
+        `The server sent a reply with the xid ${xid}, but the next reply must be that to the ` +
+          `request ${request.xid} (${opName(request.op)})`,
       );
     }
 
@@ -478,7 +485,7 @@ export class RequestStream {
   #authReply(err: number): ReplyFact {
     const credentials = this.#unansweredCredentials.shift();
     if (credentials === undefined) {
-      throw new StreamError("An answer to credentials that were not sent");
+      throw new StreamError("The server answered a login (addAuth) that this client has not sent");
     }
 
     const { request } = credentials;
@@ -499,7 +506,8 @@ export class RequestStream {
     const serverPath = reader.ustring() ?? "";
 
     const name = watchedEventType(type);
-    if (name === undefined) throw new StreamError(`A watch event of type ${type}`);
+    if (name === undefined)
+      throw new StreamError(`The server sent a watch event of the unknown type ${type}`);
     const path = withoutChroot(serverPath, this.chroot);
     const event: WatchedEvent = { type: name, state: "SyncConnected", path };
     this.#observer?.notified?.(event, zxid, this.#connectionInfo());
@@ -648,6 +656,7 @@ function describeOversized(request: Request): string {
 function tooLargeError(request: Request): BadArguments {
   return new BadArguments(
     pathOf(request),
-    `Large requests have lost their connection again and again: ${describeOversized(request)}`,
+    "The connection was closed again and again while large requests were being sent: " +
+      `${describeOversized(request)}`,
   );
 }

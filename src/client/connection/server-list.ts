@@ -56,7 +56,7 @@ export class ServerList {
 
   /** Replaces the list, and begins again with its first server. */
   replace(servers: readonly ServerAddress[]): void {
-    assert(servers.length > 0, "A client knows at least one server.");
+    assert(servers.length > 0, "A client has the address of at least one server.");
     this.#servers = this.#random === null ? servers : shuffled(servers, this.#random);
     this.#next = 0;
   }

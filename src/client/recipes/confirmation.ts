@@ -128,7 +128,9 @@ export function leaveSilentServers(zk: ZooKeeper): () => void {
     lastProgress = core.progress;
 
     if (silentSteps >= SILENT_STEPS && core.environment.monotonicMs() >= overdueMs) {
-      core.leaveServer("no answer in time to renew a lease");
+      core.leaveServer(
+        "the server did not confirm in time that the session of a lock or leadership is alive",
+      );
     }
   };
 

@@ -52,10 +52,10 @@ const MAX_CREATE_PAUSE_MS = 1000;
 
 /** The text of the LeaseLost error for each reason. */
 const LOSS_TEXTS: Readonly<Record<LossReason, string>> = {
-  lease: "the ensemble has not confirmed the session in time",
+  lease: "the ensemble has not confirmed in time that the session is alive",
   node: "its node was deleted",
   session: "the session has expired",
-  refusal: "a server has refused to confirm it",
+  refusal: "a server has refused the request that confirms that the session is alive",
   client: "the client has ended",
 };
 
@@ -134,7 +134,10 @@ class Contender {
       perform: (effect) => this.#perform(effect),
       timer: (id, delayMs) => this.#setChartTimer(id, delayMs),
       unexpected: (state, event) =>
-        assert(state === "released", `A contender expects no ${event} in ${state}.`),
+        assert(
+          state === "released",
+          `A lock recipe gets no event ${event} while it is in the state ${state}.`,
+        ),
     });
 
     this.#unsubscribe = [
@@ -232,7 +235,7 @@ class Contender {
         break;
 
       default:
-        unreachable(effect, "The chart asks for something unknown");
+        unreachable(effect, "Every effect of the statechart has a handler.");
     }
   }
 

@@ -79,7 +79,8 @@ export class Counter {
 
     if (data.length !== this.#bytes) {
       throw new RangeError(
-        `${this.#path} holds ${data.length} bytes, not a counter of ${this.#bytes}.`,
+        `${this.#path} is not a counter: it holds ${data.length} bytes, but this counter ` +
+          `needs exactly ${this.#bytes}.`,
       );
     }
 

@@ -48,7 +48,11 @@ export async function registerService(
   service: ServiceDescription,
   options: RecipeOptions = {},
 ): Promise<KeptNode & { readonly instance: ServiceInstance }> {
-  if (typeof service.name !== "string") throw new BadArguments(basePath, "A service needs a name");
+  if (typeof service.name !== "string")
+    throw new BadArguments(
+      basePath,
+      "A service needs a name: give it as a string in the field name",
+    );
 
   const instance: ServiceInstance = {
     port: null,

@@ -171,7 +171,12 @@ class Keeper {
     };
 
     const setData = async (data: Data): Promise<void> => {
-      if (limit.hasEnded) throw new NoNode(ErrorCode.NONODE, path, `${path} was released`);
+      if (limit.hasEnded)
+        throw new NoNode(
+          ErrorCode.NONODE,
+          path,
+          `The data of ${path} cannot be set, because the node was released`,
+        );
       lost.signal.throwIfAborted();
 
       // The loop above does the writing, so that it never races with another write of this client.

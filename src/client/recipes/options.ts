@@ -42,7 +42,8 @@ export function copyRecipeData(path: string, data: Data): Buffer | null {
 
   throw new BadArguments(
     path,
-    `The data for ${path} has ${bytes.length} bytes; a recipe takes at most ${MAX_BYTES}`,
+    `The data for ${path} has ${bytes.length} bytes, but a recipe accepts ` +
+      `at most ${MAX_BYTES} bytes`,
   );
 }
 

@@ -267,7 +267,7 @@ test("concurrent increments of a counter are all counted", async (t) => {
   );
   expect(await new Counter(clients[0] as ZooKeeper, "/c/n").get()).toBe(44);
   await expect(new Counter(clients[0] as ZooKeeper, "/c/n", { bytes: 4 }).get()).rejects.toThrow(
-    "not a counter of 4",
+    "this counter needs exactly 4",
   );
 });
 

@@ -117,7 +117,12 @@ async function runTerm(
   const removeListeners = sources.map((source) => onAbort(source, update));
   try {
     await work({ zk, fence, signal });
-    ending.abort(new DOMException("The leader's work has returned.", "AbortError"));
+    ending.abort(
+      new DOMException(
+        "The leadership has ended, because the leader's function has returned.",
+        "AbortError",
+      ),
+    );
   } catch (error) {
     const isExpected = causesOf(error).some((cause) => isFault(cause) || isAbortBy(signal, cause));
 

@@ -42,7 +42,11 @@ export function digestLogin(credentials: SaslCredentials): ClientLogin {
 
       const cnonce = randomBytes(CNONCE_BYTES).toString("base64");
       const answer = answerChallenge(token, credentials, CLIENT_LOGIN, cnonce, md5);
-      if (answer === null) throw new Error("the server requires something other than DIGEST-MD5");
+      if (answer === null)
+        throw new Error(
+          "the server asks for a SASL mechanism or option that this client does not support; " +
+            "it supports only plain DIGEST-MD5",
+        );
 
       confirmation = answer.confirmation;
       return answer.token;

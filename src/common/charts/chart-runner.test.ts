@@ -173,7 +173,9 @@ describe("ChartRunner", () => {
     runner.start();
     runner.hot.KNOCK?.("twice");
     expect(seen()).toEqual(["knocked twice"]);
-    expect(() => runner.send({ type: "KNOCK" })).toThrow("door.knock is a core's work");
+    expect(() => runner.send({ type: "KNOCK" })).toThrow(
+      "door.knock is not sent to the statechart",
+    );
     runner.send({ type: "OPEN" });
     expect(runner.hot.KNOCK).toBeUndefined();
   });

@@ -132,7 +132,7 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
 
   /** Enters the initial state and performs its entry actions. */
   start(): void {
-    assert(this.#snapshot === undefined, `Chart ${this.name} starts once.`);
+    assert(this.#snapshot === undefined, `The statechart ${this.name} is started only once.`);
 
     this.#isStepping = true;
     try {
@@ -169,7 +169,7 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
    * of other charts, are ignored.
    */
   fire(timerId: string): void {
-    assert(!this.#isStepping, "Timers go off between steps.");
+    assert(!this.#isStepping, "No timer of a statechart fires while the chart is taking a step.");
 
     const event = this.#timerEvents.get(timerId);
     if (event === undefined) return;
@@ -179,12 +179,18 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
   }
 
   get snapshot(): SnapshotFrom<M> {
-    assert(this.#snapshot !== undefined, `Chart ${this.name} has started.`);
+    assert(
+      this.#snapshot !== undefined,
+      `The statechart ${this.name} is started before it is used.`,
+    );
     return this.#snapshot as SnapshotFrom<M>;
   }
 
   get context(): ContextFrom<M> {
-    assert(this.#snapshot !== undefined, `Chart ${this.name} has started.`);
+    assert(
+      this.#snapshot !== undefined,
+      `The statechart ${this.name} is started before it is used.`,
+    );
     return this.#snapshot.context;
   }
 
@@ -246,7 +252,7 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
 
   #step(event: EventFromLogic<M>): void {
     const snapshot = this.#snapshot;
-    assert(snapshot !== undefined, `Chart ${this.name} has started.`);
+    assert(snapshot !== undefined, `The statechart ${this.name} is started before it is used.`);
 
     const { type } = event as EventObject;
     if (snapshot.status !== "active" || !this.#configuration.hasTransitionFor(type)) {
@@ -298,8 +304,8 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
         const { handler } = action.params as HotParams;
         assert(
           false,
-          `${handler} is a core's work: ` +
-            "look the event up in `hot` before sending it to the chart.",
+          `An event for the handler ${handler} is not sent to the statechart: the caller ` +
+            "looks it up in `hot` and calls the handler itself.",
         );
         return;
       }
@@ -307,7 +313,7 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
       default:
         assert(
           isEffect(action.type),
-          "Of xstate's own actions, charts use only assign and timers.",
+          "A statechart uses no built-in actions of xstate other than assign and timers.",
         );
         this.#options.perform(effectOf(action));
     }

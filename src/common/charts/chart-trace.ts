@@ -78,7 +78,7 @@ export class ChartTrace {
 
   /** `capacity` is the number of steps that the ring keeps. */
   constructor(capacity: number, monotonicMs: () => number) {
-    assert(capacity > 0, "A trace remembers at least one step.");
+    assert(capacity > 0, "A trace has room for at least one step.");
     this.#capacity = capacity;
     this.#monotonicMs = monotonicMs;
   }

@@ -76,7 +76,7 @@ describe("compileTable", () => {
     const refuse = (machine: Parameters<typeof compileTable>[0]) =>
       expect(() => compileTable(machine));
 
-    refuse(lamp.createMachine({ id: "m", context: { n: 1 } })).toThrow("has a context");
+    refuse(lamp.createMachine({ id: "m", context: { n: 1 } })).toThrow("has no context");
 
     const plain = setup({});
     refuse(plain.createMachine({ initial: "a", states: { a: { after: { 10: "a" } } } })).toThrow(

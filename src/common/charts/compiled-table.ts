@@ -85,7 +85,7 @@ export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
       const timers = _nodes.flatMap(({ after }) => after);
       assert(
         timers.length <= maxTimers,
-        `Chart ${chart.id} has more timers at a time than its caller runs.`,
+        `No state of the statechart ${chart.id} runs more than ${maxTimers} timers at once.`,
       );
       return timers[0];
     });
@@ -118,7 +118,7 @@ export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
   /** Index of the state with this dotted path. */
   state(path: StateOf<M>): number {
     const state = this.states.indexOf(path);
-    assert(state >= 0, `The chart has a leaf state ${path}.`);
+    assert(state >= 0, `The statechart has an innermost state named ${path}.`);
     return state;
   }
 
@@ -203,21 +203,28 @@ function checkCompilable(machine: AnyStateMachine): void {
   const { context } = machine.config as { context?: object };
   const hasNoContext =
     context === undefined || (typeof context === "object" && Object.keys(context).length === 0);
-  assert(hasNoContext, `Chart ${machine.id} has a context, so its state is more than an integer.`);
+  assert(
+    hasNoContext,
+    `The statechart ${machine.id} has no context, so that it can be compiled to a table.`,
+  );
 
   visit(machine.root, (node) => {
     const where = `Chart ${machine.id}, state ${pathOf(node) || "(root)"}`;
     assert(
       node.type !== "parallel" && node.type !== "history",
-      `${where}: ${node.type} states are not compiled.`,
+      `${where}: a chart that is compiled to a table has no ${node.type} states.`,
     );
 
     const transitions = [...node.transitions.values(), node.always ?? []].flat();
     for (const transition of transitions) {
-      assert(!transition.eventType.includes("*"), `${where}: wildcards are not compiled.`);
+      assert(
+        !transition.eventType.includes("*"),
+        `${where}: a chart that is compiled to a table has no wildcard events.`,
+      );
       assert(
         transition.guard === undefined,
-        `${where}, event ${transition.eventType}: guards are not compiled.`,
+        `${where}, event ${transition.eventType}: a chart that is compiled ` +
+          "to a table has no guards.",
       );
     }
 
@@ -231,9 +238,12 @@ function checkCompilable(machine: AnyStateMachine): void {
 
       assert(
         typeof params !== "function",
-        `${where}: only effects that are plain data are compiled.`,
+        `${where}: in a chart that is compiled to a table, effects are plain data.`,
       );
-      assert(typeof action !== "function", `${where}: ${actionType(action)} is not compiled.`);
+      assert(
+        typeof action !== "function",
+        `${where}: a chart that is compiled to a table has no action ${actionType(action)}.`,
+      );
     }
   });
 }

@@ -49,7 +49,7 @@ export function functionsIn<Functions>(
     const perform = handlers[name as string];
     assert(
       perform !== undefined,
-      `There is a handler for ${name}, which state ${path} names for ${event}.`,
+      `The handler ${name} exists, because the state ${path} names it for the event ${event}.`,
     );
     functions[event] = perform;
   }

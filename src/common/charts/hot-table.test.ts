@@ -108,7 +108,7 @@ describe("charts that are rejected", () => {
   test("a hot action on entry, on exit, in an eventless transition, or under a wildcard", () => {
     refuse({ a: { entry: hot("x").actions } }).toThrow("not an entry or exit action");
     refuse({ a: { exit: hot("x").actions } }).toThrow("not an entry or exit action");
-    refuse({ a: { always: hot("x") } }).toThrow("eventless");
+    refuse({ a: { always: hot("x") } }).toThrow("without an event");
     refuse({ a: { on: { "X.*": hot("x") } } }).toThrow("names its event");
   });
 
@@ -117,7 +117,8 @@ describe("charts that are rejected", () => {
       { a: { on: { X: { guard: () => true, target: "a" } } } },
       { on: { X: hot("x") } },
     ).toThrow(
-      "Event X in chart m: a hot transition shares its event with another one (in a, in the root).",
+      "Event X in chart m: no other transition shares its event with a hot one " +
+        "(in a, in the root).",
     );
   });
 

@@ -59,7 +59,8 @@ export class HotTable {
     for (const leaves of leafSets(machine.root)) {
       assert(
         configurations.length < MAX_CONFIGURATIONS,
-        `Chart ${machine.id} has too many parallel combinations.`,
+        `The parallel states of the statechart ${machine.id} have at most ` +
+          `${MAX_CONFIGURATIONS} combinations.`,
       );
 
       const configuration = describeConfiguration(machine, leaves);
@@ -86,13 +87,19 @@ export class HotTable {
     }
 
     const configuration = leaf && this.#byLeaf.get(leaf);
-    assert(configuration !== undefined, "The snapshot belongs to the table's chart.");
+    assert(
+      configuration !== undefined,
+      "A state is looked up only in the table of its own statechart.",
+    );
     return configuration;
   }
 
   #ofParallelStates(snapshot: AnyMachineSnapshot): StateConfiguration {
     const configuration = this.#byLeaves.get(keyOf(snapshot._nodes.filter(isLeaf)));
-    assert(configuration !== undefined, "The snapshot belongs to the table's chart.");
+    assert(
+      configuration !== undefined,
+      "A state is looked up only in the table of its own statechart.",
+    );
     return configuration;
   }
 }
@@ -213,7 +220,7 @@ function hotHandlerFor(
   const where = `Event ${eventType} in chart ${root.machine.id}`;
   assert(
     chosen.length === 1,
-    `${where}: a hot transition shares its event with another one (${describe(chosen)}).`,
+    `${where}: no other transition shares its event with a hot one (${describe(chosen)}).`,
   );
   return handlerOf(hot);
 }
@@ -315,7 +322,7 @@ function checkHotTransitions(node: AnyStateNode): void {
     assert(actionType(action) !== "hot", `${where}: "hot" is not an entry or exit action.`);
   }
   for (const transition of node.always ?? []) {
-    assert(!isHot(transition), `${where}: an eventless transition cannot be hot.`);
+    assert(!isHot(transition), `${where}: a transition without an event is not hot.`);
   }
 
   for (const [eventType, transitions] of node.transitions) {

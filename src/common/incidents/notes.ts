@@ -154,7 +154,7 @@ export function noteSentence({ kind, server, fromMs, toMs, count, value, after }
 
     case "appointed":
       return (
-        `Votes did not decide the election of ${name}, so it used heartbeats to ` +
+        `Votes did not decide the election, so ${name} used the servers' heartbeats to ` +
         `choose server ${value} as its leader.`
       );
 
@@ -177,7 +177,10 @@ export function noteSentence({ kind, server, fromMs, toMs, count, value, after }
       );
 
     case "set aside":
-      return `${capitalize(name)} has set its files aside, and gets its leader's history.`;
+      return (
+        `${capitalize(name)} has renamed its damaged files, and copies ` +
+        "the data from its leader."
+      );
 
     case "scrubbed":
       return (

@@ -218,7 +218,11 @@ function skipAcl(reader: JuteReader): void {
 }
 
 function unknownType(type: number): JuteError {
-  return new JuteError("UNKNOWN_TYPE", `A part of type ${type} in a multi`, type);
+  return new JuteError(
+    "UNKNOWN_TYPE",
+    `A multi contains an operation of type ${type}, which is not allowed there`,
+    type,
+  );
 }
 
 function recordTypeOf<T>(types: ReadonlyMap<number, Field<T>>, type: number): Field<T> {

@@ -291,7 +291,12 @@ const subTxn: Field<SubTxn> = {
   read(reader) {
     const type = reader.int();
     const length = reader.skip();
-    if (length < 0) throw new JuteError("BAD_LENGTH", "A part of a multi has no record", length);
+    if (length < 0)
+      throw new JuteError(
+        "BAD_LENGTH",
+        "A multi transaction contains an operation without any content",
+        length,
+      );
 
     return subType(type).read(reader.slice(reader.offset - length, reader.offset));
   },
@@ -380,7 +385,7 @@ function readCloseSession(reader: JuteReader): TxnBody {
 
 /** Without a list of paths, the record is empty. */
 function writeCloseSession(writer: JuteWriter, body: TxnBody): void {
-  assert(body.type === OpCode.closeSession, "A txn is written as what it is.");
+  assert(body.type === OpCode.closeSession, "Only a closeSession transaction is encoded as one.");
   if (body.paths !== null) CloseSessionTxn.write(writer, body);
 }
 

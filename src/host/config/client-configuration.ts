@@ -72,7 +72,12 @@ export function readClientConfiguration(
     for (const { key, value, line } of parseProperties(read(file))) {
       const isKnown = applySetting({ file, line }, key, value);
       if (!isKnown) {
-        throw new ConfigError({ file, line }, key, "…", "a setting of a client");
+        throw new ConfigError(
+          { file, line },
+          key,
+          "…",
+          "the name of a client setting, such as zookeeper.client.secure",
+        );
       }
     }
   }
@@ -87,7 +92,8 @@ export function readClientConfiguration(
   if (sasl === null && file !== null) {
     throw new StartError(
       "NO_LOGIN",
-      `${settings.jaasFile} has no section ${section} with username and password.`,
+      `The client cannot log in, because the JAAS file ${settings.jaasFile} has no section ` +
+        `${section} with a username and a password.`,
     );
   }
 

@@ -66,7 +66,9 @@ export function identify(parsed: ParsedConfig, serverId?: number): ParsedConfig 
 
   if (serverId === undefined) {
     if (!standalone && myid === null && file === null) {
-      const expected = "that option of startServer, to tell which server.N this server is";
+      const expected =
+        "the option serverId of startServer, which says which server.N " +
+        "line describes this server";
       throw new ConfigError(place, "serverId", null, expected);
     }
     return withMyId(parsed, myid);

@@ -107,7 +107,7 @@ test("a file that cannot be written is a warning", async () => {
   files.store("server.1=b:2888:3888:participant\nversion=100000000");
   await files.settled();
   expect(reports).toEqual([
-    expect.stringMatching(/is in force, and could not be written beside .*ENOENT/),
+    expect.stringMatching(/is in force, but it could not be saved beside .*ENOENT/),
   ]);
 });
 

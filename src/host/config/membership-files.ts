@@ -158,8 +158,8 @@ export class MembershipFiles {
   #enqueue(where: string, write: () => Promise<void>): void {
     this.#written = this.#written.then(write).catch((error: Error) => {
       const message =
-        "The ensemble's new configuration is in force, " +
-        `and could not be written ${where}: ${error.message}.`;
+        "The ensemble's new configuration is in force, but it could not be saved " +
+        `${where}: ${error.message}.`;
       this.#logger({ level: "warn", message });
     });
   }
@@ -189,7 +189,7 @@ export class MembershipFiles {
   #rewritten(text: string, dynamicFile: string, ownLine: string): string {
     const config = this.#config;
     const own = parseServerSpec(config.serverId, ownLine.slice(ownLine.indexOf("=") + 1));
-    assert(own !== null, "A configuration that is in force has valid lines.");
+    assert(own !== null, "The server lines of the current configuration are valid.");
     const addresses = this.#clientPorts.follow(own);
 
     // The setting of a port goes if the line has that port, or if a reconfig has closed it.

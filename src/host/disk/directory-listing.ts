@@ -37,7 +37,7 @@ async function refuseUnlessRemoved(path: string, { exists }: { exists: boolean }
   if (!exists && target === null) return;
 
   const message = exists
-    ? `${path} is not a regular file. Put the file there`
+    ? `${path} is not a regular file. Replace it with the data file of that name`
     : `${path} is a link to ${target}, which does not exist. Mount its volume, or put it back`;
   throw Object.assign(new Error(message), { code: "EINVAL" });
 }

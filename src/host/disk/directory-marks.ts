@@ -70,17 +70,18 @@ export function checkDirectories(dirs: DiskDirs, { member }: ServerRole): "log l
   if (existsSync(backupMark)) {
     const restored = shellWord(join(dirs.data, "restored"));
     const message =
-      `${dirs.data} is a backup (${backupMark}): ` +
-      "a server would continue its sessions and use zxids again. " +
-      `Make a data directory from it, and then set dataDir to ${restored}. For that, run: ` +
-      `zoetrope restore ${shellWord(dirs.data)} --to ${restored}`;
+      `${dirs.data} is a backup (${backupMark}). A server must not start on it, because it ` +
+      "would revive old sessions and give out the same zxids again. Make a data directory " +
+      `from it, and then set dataDir to ${restored}. For that, run: zoetrope restore ` +
+      `${shellWord(dirs.data)} --to ${restored}`;
     throw new StartError("BACKUP", message);
   }
 
   if (member !== null && hasLostLog(dirs)) return "log lost";
 
   const advice =
-    "Correct dataLogDir or mount its volume; a restored or emptied dataDir needs an empty one.";
+    "Correct dataLogDir, or mount its volume. If you have restored or emptied dataDir, " +
+    "dataLogDir must be empty.";
   checkLogDirectory(dirs, advice, { member });
   return "usable";
 }
@@ -145,7 +146,7 @@ export async function forgetPairing(dirs: DiskDirs): Promise<void> {
 
 function lostLog(dirs: DiskDirs, logger: Logger): LostLog {
   const question = "Is it on a persistent volume, and is that mounted?";
-  const message = `${dirs.log} has lost its log. ${question}`;
+  const message = `${dirs.log} has lost its log: the transaction logs are missing. ${question}`;
 
   return {
     damage: { code: "LOG_LOST", message, file: "log", offset: 0 },
@@ -212,7 +213,9 @@ export async function writeMarks(dirs: DiskDirs, logger: Logger): Promise<void> 
     // The start goes on, because a server with a full disk can still serve reads.
     logger({
       level: "warn",
-      message: `Cannot record that ${dirs.log} holds the log: ${messageOf(error)}.`,
+      message:
+        `Cannot write the marker files that tie the log directory ${dirs.log} to dataDir: ` +
+        `${messageOf(error)}. The server starts without them.`,
     });
   }
 }

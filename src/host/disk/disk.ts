@@ -514,11 +514,20 @@ function sizeOf(bytes: readonly Buffer[]): number {
   return size;
 }
 
-const NOTHING_WRITTEN = Object.assign(new Error("nothing was written"), { code: "EIO" });
-const REMOVED = Object.assign(new Error("the file was removed meanwhile"), { code: "ENOENT" });
-const NOT_OUR_FILE = Object.assign(new Error("the file was removed, or has a second name"), {
-  code: "ESTALE",
-});
+const NOTHING_WRITTEN = Object.assign(
+  new Error("the operating system has written none of the bytes"),
+  { code: "EIO" },
+);
+const REMOVED = Object.assign(
+  new Error("another program has removed the file while the server was using it"),
+  { code: "ENOENT" },
+);
+const NOT_OUR_FILE = Object.assign(
+  new Error("the file was removed, or it has a second name (a hard link)"),
+  {
+    code: "ESTALE",
+  },
+);
 
 function failed(id: number, { code, message }: NodeJS.ErrnoException): DiskInput {
   return { type: "DISK_FAILED", id, code: code ?? "EIO", message };

@@ -51,7 +51,7 @@ test("a file that cannot be opened is reported once, and the server continues", 
   file.flush();
   file.close();
   expect(logMessages).toMatchObject([
-    { level: "error", message: expect.stringContaining("no trace is written: ENOENT") },
+    { level: "error", message: expect.stringContaining("so its entries are lost: ENOENT") },
   ]);
 });
 

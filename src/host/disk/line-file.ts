@@ -116,7 +116,9 @@ export class LineFile {
     try {
       return operation();
     } catch (error) {
-      const message = `no ${this.#description} is written: ${(error as Error).message}`;
+      const message =
+        `the ${this.#description} cannot be written, so its entries are lost: ` +
+        `${(error as Error).message}`;
       this.#logger({ level: "error", message, data: { file: this.#path } });
       this.#fd = null;
       return null;

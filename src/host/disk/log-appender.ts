@@ -258,7 +258,10 @@ class DirectAppender implements LogAppender {
   }
 }
 
-const NOTHING_WRITTEN = Object.assign(new Error("nothing was written"), { code: "EIO" });
+const NOTHING_WRITTEN = Object.assign(
+  new Error("the operating system has written none of the bytes"),
+  { code: "EIO" },
+);
 
 /**
  * Writes `bytes[from, to)` at `offset`, with several calls if necessary. A full disk first writes

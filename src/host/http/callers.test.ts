@@ -37,6 +37,6 @@ test.each([
 test("where all clients need a certificate, TLS alone is not enough", () => {
   const config = { ...DEFAULTS, clientPort: null };
   const tls = (authorized: boolean) => ({ encrypted: true, authorized }) as unknown as Socket;
-  expect(missingTlsRefusal(tls(false), config)).toMatch(/need a certificate/);
+  expect(missingTlsRefusal(tls(false), config)).toMatch(/only clients with a certificate/);
   expect(missingTlsRefusal(tls(true), config)).toBeNull();
 });

@@ -112,11 +112,17 @@ export function missingTlsRefusal(
 
   const { encrypted, authorized } = socket as Partial<TLSSocket>;
   if (encrypted !== true) {
-    return "Clients need TLS here, because there is no clientPort: see admin.forceHttps";
+    return (
+      "This server accepts clients only over TLS, because it has no clientPort. To connect " +
+      "here, use HTTPS (admin.forceHttps)"
+    );
   }
 
   if (config.clientTls.clientAuth !== "need" || authorized === true) return null;
-  return "Clients need a certificate here (ssl.clientAuth): see admin.needClientAuth";
+  return (
+    "This server accepts only clients with a certificate (ssl.clientAuth). To connect here, " +
+    "the AdminServer must ask for one too (admin.needClientAuth)"
+  );
 }
 
 /** The name or address in a Host header; empty if there is none. */

@@ -241,8 +241,8 @@ function open(
     (error: NodeJS.ErrnoException) => {
       const reason = error.code === "EADDRINUSE" ? "the port is in use" : error.message;
       const message =
-        `The server continues without its ${name} port ${port}: ${reason}. ` +
-        `${portKey} chooses another.`;
+        `The server continues without its ${name} port ${port}: ${reason}. To use ` +
+        `another port, set ${portKey}.`;
       logger({ level: "warn", message });
     },
   );

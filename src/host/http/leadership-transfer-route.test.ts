@@ -51,20 +51,20 @@ test.each<[string, Asked, number, string]>([
     "a request without a server",
     { query: "" },
     400,
-    "The number of a server is missing: ?server=N",
+    "Name the server that should become the leader: add ?server=N to the URL",
   ],
   ["the leader's own number", { query: "?server=1" }, 409, "Server 1 already leads"],
   [
     "a standalone server",
     { view: { mode: () => "standalone" } },
     409,
-    "This server belongs to no ensemble",
+    "This server is standalone, so there is no leadership to transfer",
   ],
   [
     "a follower",
     { view: { mode: () => "follower", leaderId: () => id(3) } },
     421,
-    "Only the leader can do this: server 3",
+    "Only the leader can do this: send the request to server 3",
   ],
   [
     "a leader that is doing it already",

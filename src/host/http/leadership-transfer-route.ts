@@ -27,11 +27,16 @@ export function leadershipTransferRoute({
     if (request.method !== "POST") return methodNotAllowed("POST");
 
     const successor = parseServerId(url.searchParams.get("server") ?? "");
-    if (successor === null) return failure(400, "The number of a server is missing: ?server=N");
+    if (successor === null)
+      return failure(
+        400,
+        "Name the server that should become the leader: add ?server=N to the URL",
+      );
 
     const mode = view.mode();
     if (mode === null) return failure(500, NOT_SERVING);
-    if (mode === "standalone") return failure(409, "This server belongs to no ensemble");
+    if (mode === "standalone")
+      return failure(409, "This server is standalone, so there is no leadership to transfer");
 
     const leader = view.leaderId();
     if (leader === successor) return failure(409, `Server ${successor} already leads`);
@@ -55,7 +60,8 @@ export function leadershipTransferRoute({
 
 /** Names the leader, so that a caller that knows its address (`zoetrope lead`) can ask there. */
 function referToLeader(leader: ServerId | null): HttpAnswer {
-  const who = leader === null ? "there is none" : `server ${leader}`;
+  const who =
+    leader === null ? "there is no leader at the moment" : `send the request to server ${leader}`;
   const error = `Only the leader can do this: ${who}`;
   const body = JSON.stringify({ command: "lead", leader, error }, null, 2);
   return { status: 421, headers: { "content-type": "application/json" }, body };

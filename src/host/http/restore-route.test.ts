@@ -51,7 +51,7 @@ test("a tree that arrives while another one is being restored is refused", async
   expect(first.body).toContain('"last_zxid" : 5');
   expect(second).toMatchObject({
     status: 409,
-    body: expect.stringContaining("another tree is being restored"),
+    body: expect.stringContaining("another restore is in progress"),
   });
 
   expect((await restore()).body).toContain('"last_zxid" : 5');

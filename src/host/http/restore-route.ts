@@ -45,19 +45,24 @@ export function restoreRoutes({
 }: RestoreRouteOptions): HttpRoute[] {
   const handle = async (request: IncomingMessage, url: URL): Promise<HttpAnswer> => {
     if (request.method !== "POST") return methodNotAllowed("POST");
-    if (!config.adminRestoreEnabled) return failure(503, "admin.restore.enabled=false");
+    if (!config.adminRestoreEnabled)
+      return failure(503, "Restoring is turned off on this server (admin.restore.enabled=false)");
     if (!config.standalone) {
       return failure(
         409,
-        "This server belongs to an ensemble and would receive the others' tree again: " +
-          "use zoetrope restore",
+        "Only a standalone server can be restored here: a member of an ensemble would get " +
+          "the old data back from the other servers. Use the command zoetrope restore instead",
       );
     }
     if (view.mode() === null) return failure(500, NOT_SERVING);
 
     const nowMs = view.monotonicMs();
     if (nowMs - lastRestoreMs < config.restoreIntervalMs) {
-      return failure(429, "Rate limited: see admin.rateLimiterIntervalInMS");
+      return failure(
+        429,
+        `Rate limited: the last restore was less than ${config.restoreIntervalMs} ms ago ` +
+          "(admin.rateLimiterIntervalInMS). Try again later",
+      );
     }
     lastRestoreMs = nowMs;
 
@@ -66,7 +71,8 @@ export function restoreRoutes({
       const database = await readTree(request, config);
 
       // Two restores at the same time would start two servers in the same directories.
-      if (isReplacing) return failure(409, "Nothing was restored: another tree is being restored");
+      if (isReplacing)
+        return failure(409, "Nothing was restored, because another restore is in progress");
       isReplacing = true;
       const zxid = await replaceTree(database, url.searchParams.get("epoch")).finally(() => {
         isReplacing = false;
@@ -78,7 +84,8 @@ export function restoreRoutes({
       if (!(error instanceof Error)) throw error;
 
       const isBadRequest = error instanceof OperatingError || error instanceof EpochError;
-      return failure(isBadRequest ? 400 : 500, `Nothing was restored: ${error.message}`);
+      const cause = error instanceof OperatingError ? "the snapshot is not usable: " : "";
+      return failure(isBadRequest ? 400 : 500, `Nothing was restored: ${cause}${error.message}`);
     }
   };
 

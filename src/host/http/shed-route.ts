@@ -70,6 +70,7 @@ async function bodyOf(request: IncomingMessage): Promise<string> {
     if (text.length <= MAX_BODY_CHARACTERS) text += String(chunk);
   }
 
-  if (text.length > MAX_BODY_CHARACTERS) throw new Error("it is too long");
+  if (text.length > MAX_BODY_CHARACTERS)
+    throw new Error(`the body has more than ${MAX_BODY_CHARACTERS} characters`);
   return text;
 }

@@ -39,7 +39,11 @@ export function snapshotRoute({
     if (!view.config.syncEnabled) {
       return failure(500, "This observer writes no snapshots (syncEnabled=false)");
     }
-    if (isUnderWay) return failure(429, "Rate limited: a snapshot is being taken");
+    if (isUnderWay)
+      return failure(
+        429,
+        "Rate limited: a snapshot is being taken already. Try again when it is complete",
+      );
 
     isUnderWay = true;
     try {
@@ -70,8 +74,10 @@ async function takeSnapshot(view: ServerView, order: () => void): Promise<string
 
   const deadlineMs = view.monotonicMs() + SNAPSHOT_TIMEOUT_MS;
   while (view.counters.snapshotMs.count === completedBefore) {
-    if (view.monotonicMs() > deadlineMs) return "No snapshot was taken in time";
-    if (view.counters.snapshotsFailed !== failedBefore) return "The snapshot failed: see the log";
+    if (view.monotonicMs() > deadlineMs)
+      return `The snapshot was not complete after ${SNAPSHOT_TIMEOUT_MS / 1000} s`;
+    if (view.counters.snapshotsFailed !== failedBefore)
+      return "The snapshot could not be written. The server's log says why";
     await sleep(POLL_INTERVAL_MS);
   }
 

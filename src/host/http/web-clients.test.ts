@@ -76,8 +76,8 @@ test.each([
     { host: hostname(), origin: `http://${hostname()}` },
     null,
   ],
-  ["a page where clients need TLS", { ...LOCAL, clientPort: null }, "127.0.0.1", SAME, /need TLS/],
-  ["the same from anywhere", { ...OPEN, clientPort: null }, "127.0.0.1", SAME, /need TLS/],
+  ["a page where clients need TLS", { ...LOCAL, clientPort: null }, "127.0.0.1", SAME, /over TLS/],
+  ["the same from anywhere", { ...OPEN, clientPort: null }, "127.0.0.1", SAME, /over TLS/],
   ["nobody", { ...LOCAL, adminClients: "none" }, "127.0.0.1", SAME, /adminClients=none/],
 ] as const)("%s", (_, config, remoteAddress, headers, expected) => {
   for (const url of ["/client", "/inspection"]) {

@@ -67,7 +67,7 @@ export function refusalOf(
   site: Site,
 ): string | null {
   if (url !== CLIENT_PATH && url !== INSPECTION_PATH) {
-    return `Only ${CLIENT_PATH} and ${INSPECTION_PATH} are WebSockets`;
+    return `WebSocket connections are accepted only at ${CLIENT_PATH} and ${INSPECTION_PATH}`;
   }
   if (config.adminClients === "none") {
     return "This port accepts no clients, because zoetrope.adminClients=none is set";
@@ -83,8 +83,8 @@ export function refusalOf(
   const isLocal = isLoopback(carrier.remoteAddress ?? "") && isLoopback(nameIn(headers.host));
   if (isLocal && !isProxied) return null;
   return (
-    "Only browsers on the server's own machine may be clients, " +
-    "at localhost (zoetrope.adminClients=local)"
+    "Only a browser on the server's own machine may connect as a client, and it must use the " +
+    "address localhost (zoetrope.adminClients=local)"
   );
 }
 

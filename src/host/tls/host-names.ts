@@ -45,7 +45,7 @@ export function fitsNameOf(
   const confirm = async (name: string): Promise<true> => {
     const addresses = hostMismatch(certificate, [name]) === undefined ? await resolve(name) : [];
     if (addresses.some((found) => withoutMapping(found.address) === plain)) return true;
-    throw new Error(`${name} is not a name of both the certificate and ${plain}.`);
+    throw new Error(`The name ${name} is not in the certificate, or does not resolve to ${plain}.`);
   };
 
   // The first match decides, because the lookup of a server that is down may take long.

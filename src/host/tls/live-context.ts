@@ -92,8 +92,8 @@ export class LiveContext {
       this.options = this.#read();
     } catch (error) {
       const message =
-        `The changed files of ${this.#prefix}* cannot be used; ` +
-        "the previous certificates stay in use";
+        `The key store or trust store of the settings ${this.#prefix}* has changed and ` +
+        "cannot be used; the previous certificates stay in use";
       this.#logger({ level: "warn", message, data: { error: (error as Error).message } });
       return;
     }
@@ -115,7 +115,7 @@ export class LiveContext {
     for (const server of this.#servers) this.#configure(server);
 
     const message =
-      `An authority in the trust store of ${this.#prefix}* expires. ` +
+      `A CA certificate in the trust store of ${this.#prefix}* has expired or expires soon. ` +
       "This server goes on trusting it, but other programs may not: replace it.";
     this.#logger({ level: "warn", message });
   }
@@ -143,9 +143,13 @@ export class LiveContext {
         (context as { getCertificate?(): Buffer | null }).getCertificate?.() ?? null,
       );
     } catch (error) {
-      throw new StartError("BAD_CERTIFICATES", `${this.#prefix}*: ${explained(error as Error)}.`, {
-        cause: error,
-      });
+      throw new StartError(
+        "BAD_CERTIFICATES",
+        `The TLS settings ${this.#prefix}* are not usable: ${explained(error as Error)}.`,
+        {
+          cause: error,
+        },
+      );
     }
 
     this.#watch(files);
@@ -208,8 +212,8 @@ function protocolsAndCiphers(settings: TlsSettings, prefix: TlsPrefix): SecureCo
 
   throw new StartError(
     "NO_CIPHER",
-    `${prefix}ciphersuites contains no cipher suite of this Node.js for ` +
-      `${enabled.join(" or ")}: ${cipherSuites.join(", ")}.`,
+    `${prefix}ciphersuites names no cipher suite that this Node.js supports for ` +
+      `${enabled.join(" or ")}. It names: ${cipherSuites.join(", ")}.`,
   );
 }
 

@@ -79,7 +79,7 @@ test.skipIf(!openssl)(
     expect(await answerTo(new Authority(other, "home").issue("unknown", "/CN=home"))).toBe("");
 
     const refusals = told.flatMap(
-      (message) => message.split('its certificate of "home" is refused: ')[1] ?? [],
+      (message) => message.split('its certificate for "home" is refused: ')[1] ?? [],
     );
     // The code for an unknown issuer depends on the version of OpenSSL.
     expect(refusals).toEqual(["CERT_HAS_EXPIRED", expect.stringMatching(/^[A-Z_]+$/)]);

@@ -142,7 +142,7 @@ function openSafe(safe: DerValue, password: string): Buffer {
 
   if (type === Oid.data) return contentOf(safe);
   if (type !== Oid.encryptedData) {
-    throw new DerError(`Contents of type ${type} are not understood.`);
+    throw new DerError(`The PKCS#12 file has a part of the unsupported type ${type}.`);
   }
 
   const encrypted = derChild(derChild(derChild(safe, 1, DerTag.context0), 0), 1);
@@ -198,7 +198,10 @@ function decryptRc2(content: Buffer, { key, iv }: { key: Buffer; iv: Buffer }): 
   const cipher = rc2.createDecryptionCipher(key.toString("latin1", 0, 5), 40);
   cipher.start(iv.toString("latin1"));
   cipher.update(util.createBuffer(content.toString("latin1")));
-  if (!cipher.finish()) throw new Error("The padding is wrong.");
+  if (!cipher.finish())
+    throw new Error(
+      "The PKCS#12 file cannot be decrypted: the password is wrong, or the file is damaged.",
+    );
   return Buffer.from(cipher.output.getBytes(), "latin1");
 }
 

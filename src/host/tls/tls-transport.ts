@@ -296,15 +296,17 @@ class Handshakes {
       if (oldest !== undefined) {
         this.#refuse(
           oldest,
-          `its handshake is the oldest unfinished one, and ${maxCount} newer connections are ` +
-            "waiting. No more fit into zoetrope.clientMemory",
+          `${maxCount} newer connections are waiting for their TLS handshake, and no more ` +
+            "fit into zoetrope.clientMemory, so this oldest one is closed",
         );
       }
     }
 
     const tooLong = (): void => {
       const what =
-        (socket as NewSocket).isUndecided === true ? "it sent nothing" : "no complete handshake";
+        (socket as NewSocket).isUndecided === true
+          ? "it sent nothing"
+          : "it did not complete the TLS handshake";
       this.#refuse(socket, `${what} within ${limitMs} ms`);
     };
     clearTimeout(this.#pending.get(socket));
@@ -421,7 +423,7 @@ class Handshakes {
 }
 
 function subjectOf({ subject }: PeerCertificate): string {
-  return `its certificate of ${JSON.stringify(subject?.CN ?? subject)}`;
+  return `its certificate for ${JSON.stringify(subject?.CN ?? subject)}`;
 }
 
 /** The underlying TCP socket. */

@@ -45,13 +45,13 @@ export function readDer(bytes: Buffer, at = 0): DerValue {
   let length = bytes[at + 1];
   let start = at + 2;
   if (tag === undefined || length === undefined) {
-    throw new DerError("The bytes end before a value does.");
+    throw new DerError("The DER data ends in the middle of a value.");
   }
 
   if (length >= LONG_FORM) {
     const size = length - LONG_FORM;
     if (size < 1 || size > MAX_LENGTH_BYTES || start + size > bytes.length) {
-      throw new DerError("A length that cannot be.");
+      throw new DerError("A value in the DER data has an invalid length.");
     }
 
     length = bytes.readUIntBE(start, size);
@@ -59,7 +59,7 @@ export function readDer(bytes: Buffer, at = 0): DerValue {
   }
 
   const end = start + length;
-  if (end > bytes.length) throw new DerError("The bytes end before a value does.");
+  if (end > bytes.length) throw new DerError("The DER data ends in the middle of a value.");
 
   return { tag, content: bytes.subarray(start, end), encoded: bytes.subarray(at, end) };
 }
@@ -76,7 +76,10 @@ export function derChildren(
 
   let at = 0;
   while (at < content.length) {
-    if (children.length === maxCount) throw new DerError(`More than ${maxCount} values.`);
+    if (children.length === maxCount)
+      throw new DerError(
+        `A sequence in the DER data has more than the ${maxCount} values that are allowed.`,
+      );
 
     const child = readDer(content, at);
     children.push(child);
@@ -93,7 +96,7 @@ export function derChildren(
 export function derChild(parent: DerValue, index: number, tag?: number): DerValue {
   const child = derChildren(parent)[index];
   if (child === undefined || (tag !== undefined && child.tag !== tag)) {
-    throw new DerError(`There is no such value at place ${index}.`);
+    throw new DerError(`A sequence in the DER data lacks the expected value at position ${index}.`);
   }
 
   return child;

@@ -18,7 +18,10 @@ const NONCE_BYTES = 30;
 const FIRST_NONCE_COUNT = "00000001";
 
 /** Result of every token that arrives after the login was decided. */
-const ALREADY_DECIDED: AuthStep = { state: "refused", reason: "a SASL token after the login" };
+const ALREADY_DECIDED: AuthStep = {
+  state: "refused",
+  reason: "it sent another SASL token after its login had ended",
+};
 
 /**
  * The server's side of one SASL login with DIGEST-MD5 (RFC 2831; in Apache ZooKeeper,
@@ -77,12 +80,12 @@ export class DigestMd5Login implements AuthExchange {
   #verifyResponse(directives: ReadonlyMap<string, string> | null, nonce: string): AuthStep {
     const fields = fieldsOf(directives);
     const { username } = fields;
-    if (username === "") return refused("a SASL token that is not a DIGEST-MD5 response");
+    if (username === "") return refused("it sent a SASL token that is not a DIGEST-MD5 response");
 
     // A response that was recorded from another login, or made for another service, is worthless.
     const who = `SASL user ${JSON.stringify(username)}`;
     if (fields.nonce !== nonce || fields.nc !== FIRST_NONCE_COUNT) {
-      return refused(`${who} answered a different challenge`);
+      return refused(`${who} answered a different challenge than the one that this server sent`);
     }
 
     const { realm, uri } = this.#target;

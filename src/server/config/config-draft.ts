@@ -223,7 +223,7 @@ function unknownKeyWarning(place: Place, key: string, value: string): string {
   }
 
   // Such a key is not shown: it may be a password that has slipped onto a line of its own.
-  if (value === "") return `${where}: an unknown key without a value is ignored.`;
+  if (value === "") return `${where}: a line with an unknown key and no value is ignored.`;
 
   return `${where}: unknown key ${key} is ignored.`;
 }

@@ -62,7 +62,10 @@ describe("a standard zoo.cfg", () => {
     const one = "dataDir=/d\nclientPort=2181\ninitLimit=5\nsyncLimit=2\nserver.1=a:1:2\n";
     expect(parseConfig(one, "zoo.cfg")).toMatchObject({
       config: { standalone: true },
-      warnings: ["zoo.cfg: only one server line, so this server is standalone."],
+      warnings: [
+        "zoo.cfg: there is only one server line, so this server runs standalone, " +
+          "without an ensemble.",
+      ],
     });
     expect(parseConfig(`${one}standaloneEnabled=false`, "zoo.cfg").config.standalone).toBe(false);
   });
@@ -185,7 +188,7 @@ describe("a wrong value prevents the start and is reported with key, line and ex
     ["clientPort=70000", "clientPort", "a port from 1 to 65535, or 0 for none"],
     ["peerType=leader", "peerType", "participant or observer"],
     ["standaloneEnabled=1", "standaloneEnabled", "true or false"],
-    ["electionAlg=1", "electionAlg", "3, fast leader election, the only one there is"],
+    ["electionAlg=1", "electionAlg", "3 (fast leader election), which is the only algorithm"],
     ["dynamicConfigFile=", "dynamicConfigFile", "a file with the server.N lines"],
     [
       "server.4=zoo4:2888",
@@ -198,11 +201,11 @@ describe("a wrong value prevents the start and is reported with key, line and ex
     [
       "server.257=zoo4:2888:3888",
       "server.257",
-      "numbers that differ by no multiple of 256, " +
-        "because 1 and 257 would give out the same session ids",
+      "server ids that do not differ by a multiple of 256, " +
+        "because servers 1 and 257 would give out the same session ids",
     ],
     ["weight.9=2", "weight.9", "the id of a server.N line"],
-    ["group.1=1:9", "group.1", "ids of server.N lines; there is no server.9"],
+    ["group.1=1:9", "group.1", "only ids that have a server.N line, but there is no server.9"],
   ])("%s", (line, key, expected) => {
     expect(failure(`${ensemble}${line}`)).toMatchObject({ key, line: 10, expected });
   });
@@ -359,7 +362,8 @@ describe("warnings are given for", () => {
 
   test("a peerType that differs from its server.N line", () => {
     expect(warnings("peerType=observer")).toEqual([
-      "zoo.cfg: peerType=observer differs from server.1, which is used: participant.",
+      "zoo.cfg: peerType=observer is ignored, because the line server.1 gives this server " +
+        "the role participant.",
     ]);
   });
 
@@ -367,7 +371,9 @@ describe("warnings are given for", () => {
     const parsed = parseConfig(`${ensemble}autopurge.snapRetainCount=1`, "zoo.cfg");
     expect(parsed).toMatchObject({
       config: { snapRetainCount: 3 },
-      warnings: ["zoo.cfg line 10: autopurge.snapRetainCount is raised to 3."],
+      warnings: [
+        "zoo.cfg line 10: autopurge.snapRetainCount=1 is below the minimum, so it is raised to 3.",
+      ],
     });
   });
 });
@@ -629,7 +635,7 @@ describe("a separate file with the dynamic configuration", () => {
     for (const text of ["", "version=100000003\n"]) {
       expect(() => parseConfig(`${main("dyn")}\nclientPort=2181`, "zoo.cfg", () => text)).toThrow(
         "zoo.cfg line 5: dynamicConfigFile=dyn is wrong; " +
-          "expected a file with the server.N lines, and there are none in it.",
+          "expected a file with server.N lines, but this file has none.",
       );
     }
   });
@@ -641,7 +647,7 @@ describe("a separate file with the dynamic configuration", () => {
         "expected nothing but server.N, group.N, weight.N and version=<hex>.",
     );
     expect(() => parseConfig(`${main("dyn")}\n${servers}`, "zoo.cfg", () => servers)).toThrow(
-      "zoo.cfg line 6: server.1=… is wrong; expected it in dyn.",
+      "zoo.cfg line 6: server.1=… is wrong; expected the server.N lines only in dyn, ",
     );
   });
 });
@@ -707,7 +713,7 @@ describe("a server line with a port for TLS", () => {
   test.each([
     [";2181;2281", "", "ssl.keyStore.location is missing"],
     [";2181;2281", `${KEY_STORE}secureClientPort=2282`, "the client address of server.1"],
-    [";2181;2181", KEY_STORE, "two different ports for clients"],
+    [";2181;2181", KEY_STORE, "different ports for plain and TLS clients"],
     [";;2888", KEY_STORE, "another port than server.1 uses for the quorum"],
   ])("%s is refused if it cannot work (%#)", (ports, more, message) => {
     expect(() => start(ports, more)).toThrow(message);

@@ -140,7 +140,7 @@ const DEFAULT_SYNC_LIMIT_TICKS = 5;
 
 /** The default for callers whose settings name no other files. */
 const noFiles = (file: string): never => {
-  throw new Error(`Nobody reads ${file}.`);
+  throw new Error(`The settings name the file ${file}, but files cannot be read here.`);
 };
 
 /**
@@ -201,7 +201,12 @@ function readDynamicFile(draft: ConfigDraft, readFile: ReadFile): void {
   const [serverInZooCfg] = draft.serverLines.servers;
   if (serverInZooCfg !== undefined) {
     const key = `server.${serverInZooCfg.id}`;
-    throw new ConfigError(draft.placeOf(key), key, "…", `it in ${file}`);
+    throw new ConfigError(
+      draft.placeOf(key),
+      key,
+      "…",
+      `the server.N lines only in ${file}, because dynamicConfigFile is set`,
+    );
   }
 
   draft.readDynamicConfiguration(file, readFile(file, "dynamic configuration"));
@@ -210,7 +215,7 @@ function readDynamicFile(draft: ConfigDraft, readFile: ReadFile): void {
   // then be three separate servers that all accept writes.
   if (draft.serverLines.servers.length === 0) {
     const key = "dynamicConfigFile";
-    const expected = "a file with the server.N lines, and there are none in it";
+    const expected = "a file with server.N lines, but this file has none";
     throw new ConfigError(draft.placeOf(key), key, file, expected);
   }
 }
@@ -300,7 +305,7 @@ function complete(draft: ConfigDraft, readFile: ReadFile, loadModule: LoadModule
   if (!standalone) {
     checkEnsemble(draft);
   } else if (servers.length === 1) {
-    warn("only one server line, so this server is standalone.");
+    warn("there is only one server line, so this server runs standalone, without an ensemble.");
   }
 
   if (standalone) dropProtectionBetweenServers(draft);
@@ -422,7 +427,10 @@ function snapRetainCountOf(draft: ConfigDraft): number {
     throw new ConfigError(place, key, String(count), `at least ${MIN_SNAP_RETAIN_COUNT}`);
   }
 
-  draft.warnings.push(`${placeText(place)}: ${key} is raised to ${MIN_SNAP_RETAIN_COUNT}.`);
+  draft.warnings.push(
+    `${placeText(place)}: ${key}=${count} is below the minimum, so it is raised to ` +
+      `${MIN_SNAP_RETAIN_COUNT}.`,
+  );
   return MIN_SNAP_RETAIN_COUNT;
 }
 
@@ -467,7 +475,8 @@ function isStandalone(draft: ConfigDraft): boolean {
   const { standaloneEnabled } = draft.settings;
   if (servers.length === 0 && !standaloneEnabled) {
     const key = "standaloneEnabled";
-    const expected = "at least one server.N line, because a server without one is a standalone one";
+    const expected =
+      "at least one server.N line, because a server without such lines runs standalone";
     throw new ConfigError(draft.placeOf(key), key, "false", expected);
   }
 
@@ -495,10 +504,17 @@ function countVoters(servers: readonly ServerSpec[]): number {
 /** Requires the settings that only an ensemble needs, and warns of an even number of voters. */
 function checkEnsemble(draft: ConfigDraft): void {
   if (!draft.has("initLimit")) {
-    throw draft.missing("initLimit", "ticks a follower may take to connect and synchronize");
+    throw draft.missing(
+      "initLimit",
+      "the number of ticks that a follower may take to connect and synchronize, such as 10",
+    );
   }
   if (!draft.has("syncLimit")) {
-    throw draft.missing("syncLimit", "ticks a follower may lag behind its leader");
+    throw draft.missing(
+      "syncLimit",
+      "the number of ticks for which a follower may be silent or lag " +
+        "behind its leader, such as 5",
+    );
   }
 
   // With groups, the number of voters does not tell how many may fail.
@@ -506,7 +522,9 @@ function checkEnsemble(draft: ConfigDraft): void {
 
   const voters = countVoters(draft.serverLines.servers);
   if (voters === 2) {
-    draft.warn("with two voters no server may fail; use three.");
+    draft.warn(
+      "an ensemble of two voters stops as soon as either of them fails. Use three voters.",
+    );
   } else if (voters % 2 === 0) {
     draft.warn(`${voters} voters tolerate no more failed servers than ${voters - 1} voters do.`);
   }
@@ -548,9 +566,10 @@ export function withServerId(parsed: ParsedConfig, serverId: number): ParsedConf
   const own = config.servers.find((server) => server.id === serverId);
   if (config.standalone || own === undefined) {
     const expected = config.standalone
-      ? "none, because this server is standalone: an ensemble needs two or more server.N, " +
-        "or one and standaloneEnabled=false"
-      : `the N of a server.N: ${config.servers.map((server) => server.id).join(", ")}`;
+      ? "no serverId, because this server is standalone. An ensemble needs two or more " +
+        "server.N settings, or one and standaloneEnabled=false"
+      : "the number N of one of the server.N settings: " +
+        `${config.servers.map((server) => server.id).join(", ")}`;
     const place = { file: config.source, line: null };
     throw new ConfigError(place, "serverId", String(serverId), expected);
   }
@@ -562,8 +581,8 @@ export function withServerId(parsed: ParsedConfig, serverId: number): ParsedConf
 
   if (config.configuredPeerType !== null && config.configuredPeerType !== own.kind) {
     warnings.push(
-      `${config.source}: peerType=${config.configuredPeerType} differs from server.${serverId}, ` +
-        `which is used: ${own.kind}.`,
+      `${config.source}: peerType=${config.configuredPeerType} is ignored, because the line ` +
+        `server.${serverId} gives this server the role ${own.kind}.`,
     );
   }
 
@@ -626,7 +645,8 @@ function checkAgainstLine(
   }
   if (hostDiffers) {
     warnings.push(
-      `${source}: ${key}Address=${setHost} is not written as in ${line}, which is used: ${host}.`,
+      `${source}: ${key}Address=${setHost} is ignored, because ${line} ` +
+        `gives the address ${host}.`,
     );
   }
 }

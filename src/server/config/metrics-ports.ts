@@ -49,7 +49,9 @@ export function checkMetricsPorts(draft: ConfigDraft): void {
   if (!metricsNeedClientAuth) return;
 
   if (metricsTls.trustStoreLocation === null) {
-    const expected = `the certificates that scrapers are signed by, or ${NEED_KEY}=false`;
+    const expected =
+      "a file with the CA certificates that sign the scrapers' " +
+      `certificates, or ${NEED_KEY}=false`;
     throw draft.missing("metricsProvider.ssl.trustStore.location", expected);
   }
   if (http !== null) {

@@ -84,7 +84,10 @@ export class ServerLines {
       client.port === secureClient?.port &&
       client.host === secureClient.host
     ) {
-      throw fail("two different ports for clients; for both on one, see client.portUnification");
+      throw fail(
+        "different ports for plain and TLS clients. To serve both on one port, " +
+          "set client.portUnification",
+      );
     }
 
     this.#specs.set(id, spec);
@@ -116,15 +119,16 @@ export class ServerLines {
       const fail = (expected: string) => this.#wrong(`server.${id}`, "…", expected);
       if (extendedTypes && byte === 0xff) {
         throw fail(
-          "with extendedTypesEnabled no number whose lowest byte is 255, because TTL znodes use it",
+          "a server id whose lowest byte is not 255, because extendedTypesEnabled reserves " +
+            "that value for TTL znodes",
         );
       }
 
       const other = serverWithByte.get(byte);
       if (other !== undefined) {
         throw fail(
-          "numbers that differ by no multiple of 256, " +
-            `because ${other} and ${id} would give out the same session ids`,
+          `server ids that do not differ by a multiple of 256, because servers ${other} and ` +
+            `${id} would give out the same session ids`,
         );
       }
 
@@ -141,10 +145,14 @@ export class ServerLines {
       for (const id of members) {
         const fail = (expected: string) =>
           this.#wrong(`group.${group}`, members.join(":"), expected);
-        if (!known.has(id)) throw fail(`ids of server.N lines; there is no server.${id}`);
+        if (!known.has(id))
+          throw fail(`only ids that have a server.N line, but there is no server.${id}`);
 
         if (groupOf.has(id)) {
-          throw fail(`each server in one group; server ${id} is in group.${groupOf.get(id)} too`);
+          throw fail(
+            `each server to be in only one group, but server ${id} is in ` +
+              `group.${groupOf.get(id)} too`,
+          );
         }
 
         groupOf.set(id, group);
@@ -163,7 +171,8 @@ export class ServerLines {
         throw this.#wrong(
           `server.${server.id}`,
           "…",
-          "every participant in a group when there are groups",
+          "this server to be in a group: once there are group.N lines, every " +
+            "participant must be in one",
         );
       }
     }

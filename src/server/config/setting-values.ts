@@ -14,7 +14,10 @@ export const SETTINGS_PLACE: Place = { file: "settings", line: null };
 
 /** Keys that are of use only in a file, and what to do instead. */
 const FILE_ONLY_KEYS: ReadonlyMap<string, string> = new Map([
-  ["dynamicConfigFile", "give the members as server.N; a reconfig is stored in dataDir"],
+  [
+    "dynamicConfigFile",
+    "list the members as server.N settings; the result of a reconfig is stored in dataDir",
+  ],
   ["peerType", "end the server.N setting of an observer with :observer"],
 ]);
 

@@ -112,7 +112,10 @@ export class DiskClient {
     done: (failure: StorageFailure | null, bytes: Buffer) => void,
     { gunzip = false, spare }: ReadOptions = {},
   ): void {
-    assert(offset >= 0 && length > 0, "A read names bytes.");
+    assert(
+      offset >= 0 && length > 0,
+      "A read from the disk has an offset of at least 0 and a length of at least 1.",
+    );
 
     const id = this.#register("read", area, file, offset, (failure, { bytes = EMPTY }) =>
       done(failure, bytes),

@@ -316,8 +316,9 @@ function badContent(name: string, bytes: Buffer): StorageFailure {
   const quoted = JSON.stringify(bytes.toString("latin1", 0, MAX_QUOTED_BYTES));
   const message =
     number > MAX_EPOCH
-      ? `${file} names epoch ${number}, which no ensemble can have reached.`
-      : `${file} does not hold a number: ${quoted}.`;
+      ? `${file} contains the epoch ${number}, which is higher than any ` +
+        "that an ensemble can reach."
+      : `${file} should contain the number of an epoch, but it contains ${quoted}.`;
 
   return { code: "BAD_EPOCH_FILE", message, file, offset: 0 };
 }

@@ -23,7 +23,7 @@ export function* purge(disk: DiskClient, retainCount: number, logger: Logger): J
 
   logger({
     level: "warn",
-    message: `Purge stopped: ${failure.message}`,
+    message: `Removing old snapshots and logs has failed: ${failure.message}`,
     data: { code: failure.code },
   });
 }

@@ -376,8 +376,8 @@ describe("the start is refused without changing the disk if", () => {
     server.disk.put("snap", "acceptedEpoch", Buffer.from(text));
     server.disk.remove("snap", "acceptedEpoch.copy");
     const { message } = server.restarted().last("STORAGE_FAILED")!;
-    if (isAdvised) expect(message).toContain("no ensemble can have reached");
-    else expect(message).not.toContain("no ensemble can have reached");
+    if (isAdvised) expect(message).toContain("higher than any that an ensemble can reach");
+    else expect(message).not.toContain("higher than any that an ensemble can reach");
   });
 
   test("acceptedEpoch is older than currentEpoch", () => {

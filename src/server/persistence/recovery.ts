@@ -213,8 +213,9 @@ export class Recovery {
       name: "recovery",
       input: { ...task, epochFiles, autoCreate, trustEmptySnapshot },
       perform: (effect) => this.#perform(effect),
-      timer: () => assert(false, "The recovery chart sets no timers."),
-      unexpected: (state, event) => assert(false, `Recovery does not expect ${event} in ${state}.`),
+      timer: () => assert(false, "The statechart of recovery sets no timers."),
+      unexpected: (state, event) =>
+        assert(false, `Recovery gets no event ${event} while it is in the state ${state}.`),
     });
 
     const { stepped } = options;
@@ -355,7 +356,10 @@ export class Recovery {
 
   #snapshotNamed(name: string): SnapshotFile {
     const file = this.#snapshots.find((snapshot) => snapshot.name === name);
-    assert(file !== undefined, "The chart names snapshots from the listing.");
+    assert(
+      file !== undefined,
+      "Recovery loads only snapshots that it has found in the data directory.",
+    );
     return file;
   }
 
@@ -456,7 +460,10 @@ export class Recovery {
     }
 
     const isWhole = (unapplied.at(-1)?.zxid ?? database.lastProcessedZxid) === lastZxid;
-    assert(isWhole, "The database stands where the log ends, but for what is kept apart.");
+    assert(
+      isWhole,
+      "After recovery, each transaction in the log is either applied or waiting to be applied.",
+    );
 
     // The chart treats a log that ends before the mark as damaged. That would be wrong without
     // fsync, where a power failure shortens the logs of all servers, and for a TRUNC below the
@@ -651,8 +658,8 @@ export class Recovery {
     logger({
       level: "info",
       message:
-        "This server has run alone and never had a node, so it joins its ensemble as a new one. " +
-        `Its former snapshots and logs are kept as ${prefix}*.`,
+        "This server has run standalone and never had a znode, so it joins its ensemble as a " +
+        `new member. Its former snapshots and logs are kept as ${prefix}*.`,
       data: { code: "HISTORY_REPLACED", files: this.#historyFiles.length },
     });
     return { type: "FILES_SET_ASIDE" };
@@ -690,8 +697,8 @@ export class Recovery {
     logger({
       level: "warn",
       message:
-        "The damaged history is set aside. This server gets the data of its " +
-        "leader, and then votes again.",
+        "The damaged snapshots and logs have been renamed. This server copies the data from " +
+        "its leader, and then votes again.",
       data: { code: "SET_ASIDE", files: this.#historyFiles.length, as: `${this.#asidePrefix}*` },
     });
     return { type: "FILES_SET_ASIDE" };
@@ -800,7 +807,7 @@ function refuseMisplacedFiles(
 }
 
 function misplaced(file: string): DamageError {
-  const rule = "dataDir holds snapshots, dataLogDir holds logs.";
+  const rule = "snapshots belong in dataDir, and transaction logs in dataLogDir.";
   const message = `${file} is in the wrong directory: ${rule}`;
   return new DamageError({ code: "MISPLACED_FILE", message, file, offset: 0 });
 }

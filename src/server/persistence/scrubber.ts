@@ -177,7 +177,11 @@ export class Scrubber {
 
   /** Only logs the damage, because earlier repairs have not helped. */
   giveUp(damage: StorageFailure): void {
-    this.#logDamage(damage, `${MAX_REPAIRS} new snapshots have not helped. Replace the disk.`);
+    this.#logDamage(
+      damage,
+      `The damage keeps returning, although ${MAX_REPAIRS} new snapshots were ` +
+        "written. Replace the disk.",
+    );
   }
 
   cancel(): void {
@@ -219,7 +223,11 @@ export class Scrubber {
     this.#parts.epochFiles.verify(listed, (file) => this.#epochFileRestored(file));
 
     // These two cannot wait until all other files have been read.
-    if (snapshots.length === 0) return this.#foundMissing("snap", "Every snapshot is missing.");
+    if (snapshots.length === 0)
+      return this.#foundMissing(
+        "snap",
+        "All snapshot files have disappeared from the data directory.",
+      );
     if (this.lacksFiles && active !== null && this.#watched.has(active.name)) {
       return this.#foundMissing(
         "log",
@@ -381,7 +389,8 @@ export class Scrubber {
       message:
         files.length === 0
           ? "A new snapshot has replaced the missing files."
-          : "A new snapshot has replaced the damaged file, which is set aside with the older ones.",
+          : "A new snapshot has replaced the damaged file. That file and the older ones have " +
+            "been renamed, and are no longer used.",
       data: { code: "SCRUB_REPAIRED", files: files.length, as: `${prefix}*` },
     });
     return { type: "SCRUB_ENDED" };

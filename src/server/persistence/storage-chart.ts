@@ -26,8 +26,9 @@ export class StorageChart {
     this.#runner = new ChartRunner<typeof storageMachine, StorageEffect>(storageMachine, {
       name: "storage",
       perform,
-      timer: () => assert(false, "The storage chart sets no timers."),
-      unexpected: (state, event) => assert(false, `Storage does not expect ${event} in ${state}.`),
+      timer: () => assert(false, "The statechart of storage sets no timers."),
+      unexpected: (state, event) =>
+        assert(false, `Storage gets no event ${event} while it is in the state ${state}.`),
     });
 
     if (stepped !== undefined) {

@@ -37,7 +37,9 @@ export class StorageHealth {
     const { damage } = this.#services.chart;
     if (damage !== null) return damage.message;
 
-    return this.#parts.epochs.isUnderRepair ? "Its damaged files are set aside." : null;
+    return this.#parts.epochs.isUnderRepair
+      ? "Its damaged files have been renamed, and it waits for the leader's data."
+      : null;
   }
 
   /** One sentence for each lasting fault of the disk that does not stop the server. */

@@ -239,7 +239,9 @@ export class Storage {
       if (repairs < MAX_REPAIRS) {
         this.#report({ type: "VOTE_REVOKED" });
       } else {
-        const advice = `${MAX_REPAIRS} repairs have not helped. Check this machine's memory.`;
+        const advice =
+          `The fault keeps returning, although this server was repaired ${MAX_REPAIRS} ` +
+          "times. Check this machine's memory.";
         this.#fail({ ...damage, advice });
       }
     });
@@ -325,7 +327,7 @@ export class Storage {
       case "disk.abandon":
         return this.#abandonWrites();
       default:
-        unreachable(effect, "The chart asks for something unknown");
+        unreachable(effect, "Every effect of the statechart has a handler.");
     }
   }
 

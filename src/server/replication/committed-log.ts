@@ -63,7 +63,7 @@ export class CommittedLog {
     const zxids = this.#zxids;
     assert(
       zxids.length === 0 || zxid > (zxids[zxids.length - 1] as Zxid),
-      "The committed log only grows.",
+      "Each committed transaction has a higher zxid than the one before it.",
     );
 
     zxids.push(zxid);

@@ -155,7 +155,7 @@ export class EnsembleMember {
       identity: this.identity,
       history: this.#history,
       newSocket: () => options.newSocket("election"),
-      role: () => required(this.election, "A standalone server has no election port."),
+      role: () => required(this.election, "Only a member of an ensemble uses the election port."),
       beatMs: beatMsOf(config),
       peerAppeared: (peer) => this.suspicion.sendHeartbeat(peer),
     });
@@ -389,7 +389,10 @@ export class EnsembleMember {
 
     // Further attempts would only delay the next election if the elected server no longer runs.
     if (this.peer.matches("following") && this.#electionPort.hasEnded(learnsFrom)) {
-      this.peer.send({ type: "LEADER_LOST", reason: "the server that was elected has ended" });
+      this.peer.send({
+        type: "LEADER_LOST",
+        reason: "the server that was elected as leader is no longer running",
+      });
     }
   }
 
@@ -403,7 +406,10 @@ export class EnsembleMember {
 
     const { config, logger } = this.#options;
     const port = config.servers.find((server) => server.id === config.serverId)?.quorumPort;
-    logger({ level: "warn", message: `cannot lead without the quorum port ${port}: ${message}` });
+    logger({
+      level: "warn",
+      message: `this server cannot lead without its quorum port ${port}: ${message}`,
+    });
     this.peer.send({ type: "LISTEN_FAILED", message });
   }
 

@@ -268,7 +268,9 @@ export class LeaderConnection {
     if (traced !== null) traced.received(packetName(packet.type), packet.zxid);
 
     if (packet.zxid >= this.#nextEpochsZxid && WITH_TXNS.includes(packet.type)) {
-      this.lost(`the leader sent ${packetName(packet.type)} with a zxid of a later epoch`);
+      this.lost(
+        `the leader sent ${packetName(packet.type)} with a zxid of a later epoch than its own`,
+      );
       return;
     }
 
@@ -335,14 +337,17 @@ export class LeaderConnection {
         return;
 
       default:
-        this.lost(`the leader sent ${packetName(packet.type)}, which this server does not know`);
+        this.lost(
+          `the leader sent a packet of the type ${packetName(packet.type)}, which ` +
+            "this server does not support",
+        );
     }
   }
 
   /** The leader wants to remove txns from this server's history, or to replace all of it. */
   #replaceHistory(type: "TRUNC" | "SNAP", { zxid, data }: QuorumPacket): void {
     if (zxid < 0) {
-      this.lost(`the leader sent ${type} with the zxid ${zxid}`);
+      this.lost(`the leader sent ${type} with the negative zxid ${zxid}`);
       return;
     }
 
@@ -374,7 +379,9 @@ export class LeaderConnection {
       trailer.readInt32BE(0) === SNAP_SIGNATURE.length &&
       trailer.toString("latin1", LENGTH_BYTES, SIGNATURE_BYTES) === SNAP_SIGNATURE;
     if (!isSigned) {
-      this.lost("the leader's snapshot does not end with its signature");
+      this.lost(
+        "the leader's snapshot does not end with the expected signature, so it may be incomplete",
+      );
       return null;
     }
 

@@ -159,7 +159,10 @@ export class Peer implements ReconfigurablePeer {
     if (roles.leader !== null) {
       chart.send({ type: "QUORUM_LOST" });
     } else {
-      chart.send({ type: "LEADER_LOST", reason: "a quorum votes for another leader" });
+      chart.send({
+        type: "LEADER_LOST",
+        reason: "a quorum of the servers votes for another leader",
+      });
     }
   }
 
@@ -322,7 +325,7 @@ export class Peer implements ReconfigurablePeer {
         return this.#closeStandalone();
 
       default:
-        unreachable(effect, "The chart asks for something unknown");
+        unreachable(effect, "Every effect of the statechart has a handler.");
     }
   }
 
@@ -380,12 +383,15 @@ export class Peer implements ReconfigurablePeer {
       // would leave a gap. This server connects again, and gets a better plan for its true last
       // zxid.
       this.leaveLeader(
-        `asked to truncate to ${formatZxid(truncatedTo)}, ` +
-          `but the log ends at ${formatZxid(lastZxid)}`,
+        `the leader asked this server to truncate its log to ${formatZxid(truncatedTo)}, but ` +
+          `the log does not contain that transaction and now ends at ${formatZxid(lastZxid)}`,
       );
     } else if (this.#endsWithOtherTxn()) {
       // The next attempt names this txn, and the leader then sends its tree.
-      this.leaveLeader(`the leader has another transaction at ${formatZxid(lastZxid)}`);
+      this.leaveLeader(
+        "the leader and this server have different transactions with the " +
+          `zxid ${formatZxid(lastZxid)}`,
+      );
     } else {
       chart.send({ type: "LOG_TRUNCATED", lastZxid, currentEpoch });
     }
@@ -430,7 +436,10 @@ export class Peer implements ReconfigurablePeer {
 
   #startElection(zxid: Zxid, currentEpoch: Epoch): void {
     const { services, roles } = this;
-    assert(roles.leader === null && roles.learner === null, "A server that votes has no role.");
+    assert(
+      roles.leader === null && roles.learner === null,
+      "A server that takes part in an election is neither leader, follower nor observer.",
+    );
 
     this.#electionStartedMs = services.nowMs();
     services.election.look(zxid, currentEpoch);
@@ -508,7 +517,7 @@ export class Peer implements ReconfigurablePeer {
     const { services, roles } = this;
 
     // Learners are synchronized from the tree, so it must show all that this server has voted with.
-    assert(this.uncommitted.length === 0, "A leader has applied its whole log.");
+    assert(this.uncommitted.length === 0, "A new leader has applied all transactions in its log.");
 
     // The role comes first, because the connections of learners may already be waiting.
     roles.leader = new LeaderRole(services, this.chart);
@@ -603,7 +612,11 @@ export class Peer implements ReconfigurablePeer {
     clients.close();
     if (this.#refusesToReplaceHistory(zxid)) return;
 
-    logger({ level: "warn", message: "truncating the log", data: { to: formatZxid(zxid) } });
+    logger({
+      level: "warn",
+      message: "truncating the log, to remove transactions that the leader does not have",
+      data: { to: formatZxid(zxid) },
+    });
 
     // If this server led later, it would send the removed txns to its learners as committed.
     state.committedLog.clear();
@@ -665,7 +678,10 @@ export class Peer implements ReconfigurablePeer {
     // disk again, and names its last change in the next attempt.
     const dropsCommitted = kept < committed && counterOf(committed) > 0;
     if ((loss !== null || dropsCommitted) && history.examineIfInDoubt()) {
-      this.leaveLeader("this server must check what it would lose");
+      this.leaveLeader(
+        "the leader wants to replace data of this server, which first reads its files again " +
+          "to see whether committed writes would be lost",
+      );
       return true;
     }
     if (loss === null) return false;
@@ -675,7 +691,7 @@ export class Peer implements ReconfigurablePeer {
     const { leader } = chart.context;
     if (!isLeaderEstablished && leader !== null) {
       history.avoid(leader, loss);
-      this.leaveLeader("the leader has another history");
+      this.leaveLeader("the leader has another history, which lacks writes that this server has");
     } else {
       const message = history.explainLoss(loss);
       chart.send({ type: "STORAGE_FAILED", code: "HISTORY_AT_STAKE", message });
@@ -764,15 +780,15 @@ export interface Roles {
 }
 
 function standaloneOf({ standalone }: Roles): Primary {
-  return required(standalone, "The peer chart has opened the standalone role.");
+  return required(standalone, "This server is running standalone at this point.");
 }
 
 function leaderOf({ leader }: Roles): LeaderRole {
-  return required(leader, "The peer chart has opened the leader's role.");
+  return required(leader, "This server is the leader at this point.");
 }
 
 function learnerOf({ learner }: Roles): LearnerRole {
-  return required(learner, "The peer chart has opened a learner's role.");
+  return required(learner, "This server is a follower or an observer at this point.");
 }
 
 /**

@@ -26,8 +26,13 @@ const MAX_EPOCHS_AHEAD_WITHOUT_VOTE = 16;
 
 /** Checks the round and the epoch in a vote. */
 export function implausibleVote({ electionEpoch, peerEpoch }: Vote): string | null {
-  if (electionEpoch > MAX_ROUND) return `no election can have reached round ${electionEpoch}`;
-  if (peerEpoch > MAX_EPOCH) return `no ensemble can have reached epoch ${peerEpoch}`;
+  if (electionEpoch > MAX_ROUND)
+    return (
+      `its vote is for election round ${electionEpoch}, which is higher than any ` +
+      "that an ensemble can reach"
+    );
+  if (peerEpoch > MAX_EPOCH)
+    return `its vote has the epoch ${peerEpoch}, which no ensemble can reach`;
   return null;
 }
 
@@ -40,14 +45,14 @@ export function implausibleAcceptedEpoch(
   ours: Epoch,
   { isVoter }: { readonly isVoter: boolean },
 ): string | null {
-  if (theirs < 0) return `${theirs} is no epoch`;
+  if (theirs < 0) return `it reports the negative epoch ${theirs}`;
 
   const maxAhead = isVoter ? MAX_EPOCHS_AHEAD : MAX_EPOCHS_AHEAD_WITHOUT_VOTE;
   if (theirs <= ours + maxAhead) return null;
 
   return (
-    `it names epoch ${theirs}${isVoter ? "" : " without having a vote"}, ` +
-    `and this ensemble is at ${ours}`
+    `it reports the epoch ${theirs}, which is too far ahead of this ensemble's epoch ` +
+    `${ours}${isVoter ? "" : " for a server without a vote"}`
   );
 }
 
@@ -61,10 +66,16 @@ export function implausibleHistory(
   promised: Epoch,
 ): string | null {
   if (currentEpoch > promised) {
-    return `it promises epoch ${promised} and says that it was in ${currentEpoch}`;
+    return (
+      `it reports the current epoch ${currentEpoch}, which is later than the new epoch ` +
+      `${promised} that it has just accepted`
+    );
   }
   if (epochOf(lastZxid) > promised) {
-    return `it promises epoch ${promised} and has zxid ${formatZxid(lastZxid)}`;
+    return (
+      `it reports the last zxid ${formatZxid(lastZxid)}, which is from a later epoch than ` +
+      `the new epoch ${promised} that it has just accepted`
+    );
   }
   return null;
 }

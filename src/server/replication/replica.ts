@@ -158,7 +158,8 @@ export class Replica implements RoleState {
     if (txn.zxid !== zxid) {
       throw new JuteError(
         "OUT_OF_RANGE",
-        `transaction ${formatZxid(txn.zxid)} is sent as ${formatZxid(zxid)}`,
+        `A packet with the zxid ${formatZxid(zxid)} contains the transaction ` +
+          `${formatZxid(txn.zxid)} instead`,
         0,
       );
     }
@@ -211,7 +212,10 @@ export class Replica implements RoleState {
 
     // A later txn may have taken the slot, or the entry may come from this server's own log.
     const txn = decoded?.entry === entry ? decoded.txn : decodeTxn(entry);
-    assert(txn.zxid === zxid, "An entry is the txn it is announced as.");
+    assert(
+      txn.zxid === zxid,
+      "A committed log entry contains the transaction with the zxid of that commit.",
+    );
 
     this.#counters.commitsReceived++;
     this.deliverTxn(txn, entry);
@@ -260,7 +264,9 @@ export class Replica implements RoleState {
     this.#hasLoggedMismatch = true;
     this.#logger({
       level: "error",
-      message: "the tree differs from its leader's: digest mismatch",
+      message:
+        "this server's znodes differ from its leader's after the same " +
+        "transaction: digest mismatch",
       data: { zxid: `0x${zxid.toString(16)}`, type },
     });
   }

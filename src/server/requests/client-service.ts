@@ -232,9 +232,16 @@ export class ClientService {
     // A limit of 0 means that there is none.
     const { maxClientCnxns, maxCnxns } = config;
     if (maxCnxns > 0 && connections.all.size > maxCnxns) {
-      this.#reject(connection, `more than ${maxCnxns} (maxCnxns)`);
+      this.#reject(
+        connection,
+        `this server has too many connections: more than ${maxCnxns} (maxCnxns)`,
+      );
     } else if (maxClientCnxns > 0 && others >= maxClientCnxns) {
-      this.#reject(connection, `more than ${maxClientCnxns} from ${remote.host} (maxClientCnxns)`);
+      this.#reject(
+        connection,
+        `there are too many connections: more than ${maxClientCnxns} from ${remote.host} ` +
+          "(maxClientCnxns). Close unused clients, or raise that limit",
+      );
     }
 
     connections.takeEffects(effects);
@@ -578,7 +585,9 @@ export class ClientService {
     this.#options.counters.connectionsShed += count;
     this.#options.logger({
       level: "info",
-      message: `${count} of ${served.length} client connections are shed, as an operator asked`,
+      message:
+        `${count} of ${served.length} client connections are closed, because an operator has ` +
+        "asked for it (shed_connections)",
     });
     this.#connections.takeEffects(effects);
   }
@@ -645,7 +654,10 @@ export class ClientService {
   #perform(effect: ServingEffect): void {
     switch (effect.type) {
       case "requests.open": {
-        const role = required(this.#role, "Requests go to a role that has started.");
+        const role = required(
+          this.#role,
+          "Requests are submitted only while this server is serving clients.",
+        );
         this.#serve(role, effect.newEpoch);
         return;
       }

@@ -189,7 +189,7 @@ export class Requests implements Executor {
   received(connection: ClientConnection, bytes: Buffer, start: number, end: number): void {
     const handle = required(
       this.#onRequest[connection.state],
-      "Requests are read only while they are accepted.",
+      "Requests are read only while this server is serving clients.",
     );
     handle.call(this, connection, bytes, start, end);
   }
@@ -301,7 +301,10 @@ export class Requests implements Executor {
     this.nowMs = this.#options.environment.monotonicMs();
     connection.handshake.heldUntilMs = this.nowMs;
 
-    const move = required(connection.queue.head, "A move precedes all requests.");
+    const move = required(
+      connection.queue.head,
+      "When a session moves to a new connection, the move is first in that connection's queue.",
+    );
     this.#step(connection, move, events.MOVE_CONFIRMED);
     this.#shift(connection);
 
@@ -419,7 +422,10 @@ export class Requests implements Executor {
   #answerSyncs(): void {
     while (this.#completeSyncs > 0 && !this.#syncSlice.isOver()) {
       this.#completeSyncs--;
-      const { connection, request } = required(this.#syncs.shift(), "A complete sync is listed.");
+      const { connection, request } = required(
+        this.#syncs.shift(),
+        "Each sync that was counted as complete is in the list of waiting syncs.",
+      );
       this.#answerSync(connection, request);
     }
   }
@@ -427,7 +433,10 @@ export class Requests implements Executor {
   #answerSync(connection: ClientConnection, request: PendingRequest): void {
     if (!this.#step(connection, request, events.SYNCED)) return;
 
-    assert(connection.queue.syncs > 0, "A sync is counted until it is complete.");
+    assert(
+      connection.queue.syncs > 0,
+      "A connection counts each of its syncs until that sync is answered.",
+    );
     connection.queue.syncs--;
 
     // A client can ask whether a quorum has confirmed its sync. The reply repeats the request's
@@ -760,7 +769,10 @@ export class Requests implements Executor {
   }
 
   #forward(connection: ClientConnection, request: PendingRequest): void {
-    const upstream = required(this.#upstream, "Requests are forwarded only to a role.");
+    const upstream = required(
+      this.#upstream,
+      "Requests are forwarded only while this server is serving clients.",
+    );
     const { xid: cxid, op, authInfo, bytes, start, end } = request;
     const { sessionId } = connection;
     const forwarded = {

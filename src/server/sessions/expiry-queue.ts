@@ -31,7 +31,10 @@ export class ExpiryQueue<T extends Expiring> {
   #nextMs = 0;
 
   constructor(tickMs: number) {
-    assert(tickMs > 0, "A tick lasts some time.");
+    assert(
+      tickMs > 0,
+      "The interval at which sessions are checked for expiry is longer than 0 ms.",
+    );
     this.#tickMs = tickMs;
   }
 
@@ -63,7 +66,10 @@ export class ExpiryQueue<T extends Expiring> {
     // The bucket's last member takes the place of the removed one.
     const bucket = this.#buckets.get(member.bucketMs);
     const last = bucket?.pop();
-    assert(bucket !== undefined && last !== undefined, "A member lies in the bucket it names.");
+    assert(
+      bucket !== undefined && last !== undefined,
+      "An entry of the expiry queue is in the bucket for its expiry time.",
+    );
     if (last !== member) {
       bucket[member.slot] = last;
       last.slot = member.slot;

@@ -197,7 +197,7 @@ export class SessionTracker {
    */
   upgrade(id: SessionId): number {
     const session = this.#sessions.get(id);
-    assert(session?.state === LOCAL, "Only a local session becomes one of the ensemble.");
+    assert(session?.state === LOCAL, "Only a local session is upgraded to a global one.");
 
     this.#step(session, "UPGRADED");
     return session.timeoutMs;
@@ -283,7 +283,7 @@ export class SessionTracker {
     // If the new timeout is shorter, the earlier deadline stays. The client may not get the answer
     // that tells it so, and would go on relying on the longer one.
     const session = this.#sessions.get(id);
-    assert(session !== undefined, "What was touched is there.");
+    assert(session !== undefined, "A session whose timeout was just renewed exists.");
 
     session.heardAtMs = nowMs;
     session.heardBy = owner;

@@ -49,7 +49,10 @@ export class ApplyResult {
       return;
     }
 
-    assert(this.node !== undefined, "There is a Stat where a node was created or changed.");
+    assert(
+      this.node !== undefined,
+      "A Stat is requested only for a znode that was created or changed.",
+    );
     this.#tree.writeStat(writer, this.node);
   }
 

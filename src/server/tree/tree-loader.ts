@@ -45,9 +45,33 @@ import {
  * - MISSING_PARENT, DUPLICATE_NODE: the nodes are in a wrong order.
  * - OUT_OF_RANGE: a zxid or time beyond what any server writes.
  */
-export class TreeLoadError extends OperatingError<
-  "BAD_LENGTH" | "BAD_PATH" | "MISSING_PARENT" | "DUPLICATE_NODE" | "OUT_OF_RANGE"
-> {}
+export class TreeLoadError extends OperatingError<keyof typeof PROBLEMS> {
+  constructor(failure: TreeLoadFailure) {
+    const { code, path, offset, length, value } = failure;
+    const entry = path === undefined ? "an entry" : `the znode ${JSON.stringify(path)}`;
+    const place = offset === undefined ? "" : ` at byte ${offset} of the snapshot's data`;
+    const number = length ?? value;
+    const found = number === undefined ? "" : ` (${number})`;
+
+    super(`${entry}${place} ${PROBLEMS[code]}${found}`, failure);
+  }
+}
+
+type TreeLoadFailure = {
+  readonly code: keyof typeof PROBLEMS;
+  readonly path?: string;
+  readonly offset?: number;
+  readonly length?: number;
+  readonly value?: number;
+};
+
+const PROBLEMS = {
+  BAD_LENGTH: "has a length or count that is negative or too large",
+  BAD_PATH: "has an invalid path",
+  MISSING_PARENT: "has no parent among the znodes before it",
+  DUPLICATE_NODE: "occurs twice",
+  OUT_OF_RANGE: "has a zxid or time that is too large",
+};
 
 const SLASH = 0x2f;
 
@@ -143,7 +167,10 @@ export class TreeLoader {
    * @throws TreeLoadError; the database must then be cleared before it is used
    */
   push(chunk: Buffer): void {
-    assert(this.#part !== "done", "What follows the end marker is not the loader's.");
+    assert(
+      this.#part !== "done",
+      "The loader of a snapshot gets no more bytes after the last znode.",
+    );
 
     // An incomplete entry is parsed again only when enough bytes have arrived, so that small chunks
     // of a large node are not copied repeatedly.
@@ -237,7 +264,11 @@ export class TreeLoader {
 
   /** The bytes after the end marker, as a view that may show the memory of the last chunk. */
   rest(): Buffer {
-    assert(this.done, "Before the end marker there is no rest.");
+    assert(
+      this.done,
+      "The bytes after the last znode of a snapshot are requested only " +
+        "when all znodes are loaded.",
+    );
     return this.#bytes.subarray(this.#at);
   }
 

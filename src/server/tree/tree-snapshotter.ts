@@ -131,7 +131,7 @@ export class TreeSnapshotter implements TreeCursor {
   next(budgetNodes: number): Buffer | null {
     assert(
       this.#state === "running" || this.#state === "ended",
-      "A snapshot that was given up has no next bytes.",
+      "No more bytes are requested from a snapshot that was cancelled.",
     );
 
     const head = this.#head;

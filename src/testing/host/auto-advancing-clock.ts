@@ -181,7 +181,10 @@ export class AutoAdvancingClock extends VirtualClock {
   #runDueEvents(): void {
     for (let count = 0; this.next(this.nowMs); count++) {
       if (count > MAX_EVENTS_AT_ONE_TIME) {
-        throw new Error("The ensemble is busy for ever without time passing.");
+        throw new Error(
+          "The test ensemble seems to be in an endless loop: it has handled more than " +
+            `${MAX_EVENTS_AT_ONE_TIME} events without any simulated time passing.`,
+        );
       }
     }
   }

@@ -260,7 +260,12 @@ export class FakeDisk {
     const fault = this.fault?.(effect) ?? this.#faultIfFull(effect);
     if (fault !== null) {
       if (fault.torn === true && effect.type === "disk.write") this.#execute(this.#torn(effect));
-      return { type: "DISK_FAILED", id, code: fault.code, message: `injected ${fault.code}` };
+      return {
+        type: "DISK_FAILED",
+        id,
+        code: fault.code,
+        message: `the test has injected the error ${fault.code}`,
+      };
     }
 
     if (this.#lacksFileFor(effect)) {

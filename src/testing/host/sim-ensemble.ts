@@ -62,7 +62,10 @@ export class SimEnsemble {
   server(id: number): SimServer {
     const server = this.servers[id - 1];
     if (server === undefined) {
-      throw new RangeError(`There is no server ${id}; they are 1 to ${this.servers.length}.`);
+      throw new RangeError(
+        `There is no server ${id}. The servers of this ensemble are numbered 1 ` +
+          `to ${this.servers.length}.`,
+      );
     }
     return server;
   }

@@ -4,7 +4,7 @@
  */
 
 function unavailable(): never {
-  throw new Error("Servers in a page cannot use Snappy.");
+  throw new Error("Servers that run in a browser cannot use Snappy.");
 }
 
 export { unavailable as snappyUncompressor };

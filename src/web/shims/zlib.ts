@@ -7,7 +7,7 @@ export function crc32(bytes: Uint8Array, previous = 0): number {
 }
 
 function unavailable(): never {
-  throw new Error("Servers in a page cannot use gzip.");
+  throw new Error("Servers that run in a browser cannot use gzip.");
 }
 
 export { unavailable as deflateRawSync, unavailable as gunzipSync };

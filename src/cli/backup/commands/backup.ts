@@ -44,7 +44,7 @@ export async function backup(
   const { once = false } = options;
   const keep = options.keep === undefined ? null : Number(options.keep);
   if (keep !== null && !(Number.isInteger(keep) && keep > 0)) {
-    throw new Refusal(`--keep is a number of snapshots, not ${options.keep}.`);
+    throw new Refusal(`--keep must be a number of snapshots, at least 1, not ${options.keep}.`);
   }
 
   const logger = createProcessLogger();

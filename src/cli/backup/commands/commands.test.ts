@@ -105,7 +105,7 @@ test("a backup has the same nodes, and a restored directory has those of the cho
 
 test("every refusal is reported in one sentence", async () => {
   expect(await run("restore", "@server", "--to", "@new", "--dry-run")).toBe(
-    "--dry-run is for --into, not for --to.\nexit code 1",
+    "--dry-run can be used only with --into, not with --to.\nexit code 1",
   );
   writeFileSync(join(directory, "file"), "");
   expect(await run("backup", "--once", "@server", "@file")).toMatch(
@@ -133,9 +133,9 @@ test("cut reports that no snapshot can be loaded", async () => {
 
   expect(await run("cut", "@server")).toMatch(
     new RegExp(
-      String.raw`^@server/version-2/snapshot\.f .*BAD_LENGTH.*\n` +
-        String.raw`@server/version-2/snapshot\.0 .*BAD_LENGTH.*\n` +
-        String.raw`No snapshot can be loaded .*from a backup\.\nexit code 1$`,
+      String.raw`^@server/version-2/snapshot\.f .*negative or too large.*\n` +
+        String.raw`@server/version-2/snapshot\.0 .*negative or too large.*\n` +
+        String.raw`No snapshot can be loaded\. .*from a backup\.\nexit code 1$`,
     ),
   );
 });
@@ -184,7 +184,7 @@ test("cut does not call the end of a log damaged that a running server is writin
 
 test("the operator can give the new epoch, but not one of the old history", async () => {
   expect(await run("restore", "@server", "--to", "@new", "--epoch", "0x20")).toContain(
-    "begins with 0x2000000000,",
+    "begins at the zxid 0x2000000000,",
   );
   for (const epoch of ["32", "", "40.5", "soon", "2097151"]) {
     expect(await run("restore", "@new", "--to", "@other", "--epoch", epoch)).toMatch(

@@ -68,7 +68,10 @@ async function loadTree({ file }: Place, directory: DataDirectory, zxid: Zxid): 
 
   const snapshot = (await directory.snapshots()).find(({ name }) => name === file);
   if (snapshot === undefined) {
-    throw new Refusal(`${file} is a log: give its directory, or a snapshot.`);
+    throw new Refusal(
+      `${file} is a transaction log, which cannot be compared by itself. Give its ` +
+        "directory, or a snapshot.",
+    );
   }
   return (await directory.treeIn(snapshot)).database;
 }

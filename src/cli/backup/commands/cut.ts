@@ -57,7 +57,7 @@ export async function cut(
   if (options.after === undefined) return await showDamage(directory, config, paths);
 
   if (!/^0x[0-9a-f]+$/i.test(options.after)) {
-    throw new Refusal(`--after is a zxid, such as 0x500000012, not ${options.after}.`);
+    throw new Refusal(`--after must be a zxid, such as 0x500000012, not ${options.after}.`);
   }
   const after = Number(options.after) as Zxid;
 
@@ -78,10 +78,12 @@ export async function cut(
       cutHistory({ directory, after, aside: kept.directory, environment }),
     );
     const copies =
-      files.length === 0 ? "" : ` ${files.join(", ")}: kept as they were in ${aside.data}.`;
+      files.length === 0
+        ? ""
+        : ` The original files (${files.join(", ")}) are kept in ${aside.data}.`;
     process.stdout.write(
-      `The tree of ${formatZxid(after)} continues as ${formatZxid(firstZxid)}, without sessions.` +
-        `${copies}\n`,
+      `The log is cut. The server will start with the znodes as of ${formatZxid(after)}, ` +
+        `under the new zxid ${formatZxid(firstZxid)}. All sessions have ended.${copies}\n`,
     );
     return 0;
   } finally {

@@ -62,7 +62,7 @@ export function placeOf(given: string): Place {
     const { dataDir, dataLogDir } = loadConfig(given).config;
     const dirs = diskDirs(dataDir, dataLogDir);
     if (existsSync(dirs.snap) && existsSync(dirs.log)) return { dirs, file: null };
-    throw new Refusal(`The server of ${given} has no files yet.`);
+    throw new Refusal(`The data directory that ${given} names has no snapshots or logs yet.`);
   }
 
   if (existsSync(join(given, "version-2"))) return { dirs: diskDirs(given, given), file: null };

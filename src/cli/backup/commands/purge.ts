@@ -59,7 +59,7 @@ function dirsIn(config: string, snapshots: string | undefined): DiskDirs {
   const setting = (name: string) => settings.findLast(({ key }) => key === name)?.value.trim();
 
   const dataDir = setting("dataDir");
-  if (!dataDir) throw new Refusal(`${config} has no dataDir.`);
+  if (!dataDir) throw new Refusal(`${config} does not set dataDir.`);
   if (snapshots !== undefined && resolve(snapshots) !== resolve(dataDir)) {
     throw new Refusal(`${snapshots} is not the dataDir of ${config}, which is ${dataDir}.`);
   }

@@ -86,8 +86,8 @@ export async function restore(backup: string, options: Options): Promise<number>
   for (const { message } of remarks) process.stderr.write(`${message}\n`);
   const nodeCount = database.tree.descendantCount(database.tree.root);
   printLine(
-    `The tree at ${formatZxid(zxid)} has ${nodeCount} nodes; ` +
-      `it is made from ${snapshot} and the logs.`,
+    `The tree at ${formatZxid(zxid)} has ${nodeCount} nodes. It was rebuilt from ${snapshot} ` +
+      "and the transaction logs.",
   );
 
   if (to !== undefined) {
@@ -128,17 +128,17 @@ function checkOptions(options: Options): void {
   };
   const [misplaced] = Object.entries(optionsOfInto).find(([, value]) => value !== undefined) ?? [];
   if (to !== undefined && misplaced !== undefined) {
-    throw new Refusal(`--${misplaced} is for --into, not for --to.`);
+    throw new Refusal(`--${misplaced} can be used only with --into, not with --to.`);
   }
   if (to === undefined && options.epoch !== undefined) {
-    throw new Refusal("--epoch is for --to, not for --into.");
+    throw new Refusal("--epoch can be used only with --to, not with --into.");
   }
   if (to === undefined && options.separateEnsemble !== undefined) {
-    throw new Refusal("--separate-ensemble is for --to, not for --into.");
+    throw new Refusal("--separate-ensemble can be used only with --to, not with --into.");
   }
 
   if (pathProblem(only) !== null) {
-    throw new Refusal(`--only is the path of a node, such as /app, not ${only}.`);
+    throw new Refusal(`--only must be the path of a node, such as /app, not ${only}.`);
   }
 }
 
@@ -164,7 +164,10 @@ async function restoreToDirectory(
       environment,
     });
     await removeMarks(dirs);
-    printLine(`${to} is ready; its history begins with ${formatZxid(zxid)}, without sessions.`);
+    printLine(
+      `${to} is ready to be used as a dataDir. It begins at the zxid ` +
+        `${formatZxid(zxid)}, and has no sessions.`,
+    );
   } finally {
     release();
   }

@@ -70,7 +70,11 @@ function refuseOpenLog({ log }: DiskDirs): void {
       listOrEmpty(() => [readlinkSync(`/proc/${pid}/fd/${fd}`)]),
     );
     const open = paths.find((path) => path.startsWith(prefix));
-    if (open !== undefined) throw new Refusal(`Process ${pid} has ${open} open. Stop it first.`);
+    if (open !== undefined)
+      throw new Refusal(
+        `Process ${pid} is using the file ${open}, so a server seems to be running on this ` +
+          "directory. Stop it first.",
+      );
   }
 }
 

@@ -84,7 +84,7 @@ export async function salvage(
     throw new Refusal(`${single.where} is a single file: give its directory.`);
   }
   if (new Set(places.map(({ dirs }) => realpathSync(dirs.snap))).size < places.length) {
-    throw new Refusal("A directory is given twice.");
+    throw new Refusal("The same directory is given twice. Give each server's directory once.");
   }
 
   const stopped = apply ? places.map(({ dirs }) => dirs) : [];
@@ -160,7 +160,8 @@ function printCopy({ where, dirs, end, failure }: PlacedCopy): void {
 
 function copyNamed(from: string, copies: readonly Copy[]): Copy {
   const copy = copies.find(({ where }) => resolve(where) === resolve(from));
-  if (copy === undefined) throw new Refusal(`${from} is not among the directories.`);
+  if (copy === undefined)
+    throw new Refusal(`--from ${from} must be one of the directories that are given as arguments.`);
   return copy;
 }
 
@@ -224,8 +225,8 @@ async function applyPlan(plan: SalvagePlan, copies: readonly PlacedCopy[]): Prom
   }
 
   printLine(
-    `All directories begin with ${formatZxid(plan.firstZxid)}, ` +
-      `and keep their former files as ${prefix}*. Start the servers.`,
+    `All directories now have the same data, at the zxid ${formatZxid(plan.firstZxid)}. ` +
+      `Their former files are kept as ${prefix}*. Start the servers.`,
   );
 }
 

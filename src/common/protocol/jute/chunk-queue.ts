@@ -117,7 +117,7 @@ export class ChunkQueue {
   /** Consumes all remaining bytes, and returns them in one piece. */
   takeRest(): Buffer {
     const taken = this.take(this.length);
-    assert(taken, "What is there can be taken.");
+    assert(taken, "A queue of bytes can hand out all the bytes that it holds.");
     return this.bytes.subarray(this.start, this.end);
   }
 

@@ -86,7 +86,8 @@ export class FrameDecoder {
       if (length < 0 || length > this.limit) {
         this.#failure = new JuteError(
           "BAD_LENGTH",
-          `A frame of ${length} bytes, limit ${this.limit} (jute.maxbuffer)`,
+          `A message announces a size of ${length} bytes, but only 0 to ${this.limit} bytes ` +
+            "are allowed (jute.maxbuffer)",
           length,
         );
         throw this.#failure;

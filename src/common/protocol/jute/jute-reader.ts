@@ -99,7 +99,12 @@ export class JuteReader {
   long(): number {
     const value = this.#long();
     if (value > Number.MAX_SAFE_INTEGER || value < -Number.MAX_SAFE_INTEGER) {
-      throw new JuteError("OUT_OF_RANGE", `A 64-bit number beyond 2^53: ${value}`, value);
+      throw new JuteError(
+        "OUT_OF_RANGE",
+        `The data contains the 64-bit number ${value}, but Zoetrope supports only numbers ` +
+          "between -2^53 and 2^53 in this field",
+        value,
+      );
     }
     return value;
   }
@@ -183,7 +188,10 @@ export class JuteReader {
 
   /** Moves to a position that was read before, to decode it again differently. */
   seek(offset: number): void {
-    assert(offset >= 0 && offset <= this.#end, "A reader stays inside its bytes.");
+    assert(
+      offset >= 0 && offset <= this.#end,
+      "A reader moves only to positions inside the data that it reads.",
+    );
     this.#offset = offset;
   }
 
@@ -206,11 +214,17 @@ export class JuteReader {
     if (length > this.#end - this.#offset) {
       throw new JuteError(
         "TRUNCATED",
-        `A length of ${length} with ${this.remaining} bytes left`,
+        `The data ends too early: a field announces a length of ${length}, but only ` +
+          `${this.remaining} bytes are left`,
         length,
       );
     }
-    if (length < -1) throw new JuteError("BAD_LENGTH", `A length of ${length}`, length);
+    if (length < -1)
+      throw new JuteError(
+        "BAD_LENGTH",
+        `The data is invalid: a field announces the negative length ${length}`,
+        length,
+      );
 
     return length;
   }
@@ -225,7 +239,12 @@ export class JuteReader {
   #advance(size: number): number {
     const at = this.#offset;
     if (this.#end - at < size) {
-      throw new JuteError("TRUNCATED", `${size} bytes wanted, ${this.#end - at} left`, size);
+      throw new JuteError(
+        "TRUNCATED",
+        `The data ends too early: the next field needs ${size} bytes, but only ` +
+          `${this.#end - at} are left`,
+        size,
+      );
     }
 
     this.#offset = at + size;

@@ -87,7 +87,10 @@ export class JuteWriter {
 
   /** A safe integer as 64 bits. */
   long(value: number): void {
-    assert(Number.isSafeInteger(value), "A long on the wire is a safe integer.");
+    assert(
+      Number.isSafeInteger(value),
+      "A number that is encoded in 64 bits is a whole number between -2^53 and 2^53.",
+    );
     const high = Math.floor(value / TWO_32);
     this.#reserve(8);
     this.#view.setInt32(this.#at, high);
@@ -160,13 +163,19 @@ export class JuteWriter {
 
   /** Overwrites four bytes written earlier, for lengths that are known only afterwards. */
   patchInt(at: number, value: number): void {
-    assert(at >= 0 && at + 4 <= this.offset, "Only bytes that were written can be patched.");
+    assert(
+      at >= 0 && at + 4 <= this.offset,
+      "A writer overwrites only bytes that it has already written.",
+    );
     this.#view.setInt32(this.#start + at, value);
   }
 
   /** Discards everything from `offset` on, for example a reply that was begun before an error. */
   truncate(offset: number): void {
-    assert(offset >= 0 && offset <= this.offset, "Only bytes that were written can be taken back.");
+    assert(
+      offset >= 0 && offset <= this.offset,
+      "A writer discards only bytes that it has already written.",
+    );
     this.#at = this.#start + offset;
   }
 

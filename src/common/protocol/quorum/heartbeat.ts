@@ -96,7 +96,11 @@ export function readHeartbeat(reader: JuteReader): Heartbeat {
   const bits = reader.int();
   const disk = DISK_STATES[reader.int()];
   if (disk === undefined || beatMs < 1) {
-    throw new JuteError("OUT_OF_RANGE", "A heartbeat with an unknown value", beatMs);
+    throw new JuteError(
+      "OUT_OF_RANGE",
+      "A heartbeat of another server has an unknown disk state, or an interval below 1 ms",
+      beatMs,
+    );
   }
 
   const leader = reader.long() as ServerId;

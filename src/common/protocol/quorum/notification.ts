@@ -133,13 +133,23 @@ export function writeNotification(writer: JuteWriter, notification: Notification
 export function readNotification(reader: JuteReader): Notification {
   const length = reader.remaining;
   if (length < BYTES_WITHOUT_PEER_EPOCH) {
-    throw new JuteError("BAD_LENGTH", `A notification of ${length} bytes`, length);
+    throw new JuteError(
+      "BAD_LENGTH",
+      `An election message has only ${length} bytes, but needs at least ` +
+        `${BYTES_WITHOUT_PEER_EPOCH}`,
+      length,
+    );
   }
 
   const stateNumber = reader.int();
   const state = PEER_STATES[stateNumber];
   if (state === undefined) {
-    throw new JuteError("UNKNOWN_TYPE", `A peer state of ${stateNumber}`, stateNumber);
+    throw new JuteError(
+      "UNKNOWN_TYPE",
+      `An election message gives its sender's state as ${stateNumber}, which is not the ` +
+        "number of LOOKING, FOLLOWING, LEADING or OBSERVING",
+      stateNumber,
+    );
   }
 
   const leader = readOrMinLong(reader, NO_LEADER) as ServerId;
@@ -153,7 +163,11 @@ export function readNotification(reader: JuteReader): Notification {
   const version = hasVersion ? reader.int() : 0;
   const config = version > 1 ? reader.ustring() : null;
   if (version > 1 && config === null) {
-    throw new JuteError("BAD_LENGTH", "A config of length -1", -1);
+    throw new JuteError(
+      "BAD_LENGTH",
+      "An election message lacks the configuration that its version requires",
+      -1,
+    );
   }
 
   // Zoetrope's extensions follow the config: the wish for heartbeats, and then the sender.
@@ -174,7 +188,12 @@ function readOrMinLong(reader: JuteReader, none: number): number {
 
   const number = Number(value);
   if (!Number.isSafeInteger(number)) {
-    throw new JuteError("OUT_OF_RANGE", `A 64-bit number beyond 2^53: ${value}`, number);
+    throw new JuteError(
+      "OUT_OF_RANGE",
+      `The data contains the 64-bit number ${value}, but Zoetrope supports only numbers ` +
+        "between -2^53 and 2^53 in this field",
+      number,
+    );
   }
   return number;
 }
@@ -240,7 +259,12 @@ export class ElectionDecoder {
         // Peers before 3.5 send only their server id.
         if (version >= 0) return this.#finishInitialMessage(version, []);
         if (version !== InitialMessageVersion.one && version !== InitialMessageVersion.two) {
-          throw new JuteError("UNKNOWN_TYPE", `An initial message of version ${version}`, version);
+          throw new JuteError(
+            "UNKNOWN_TYPE",
+            "The first message on an election connection has the unknown " +
+              `protocol version ${version}`,
+            version,
+          );
         }
 
         // The server id and the length of the addresses follow.
@@ -301,7 +325,12 @@ export class ElectionDecoder {
 
   #checkLength(length: number, limit: number): number {
     if (length < 1 || length > limit) {
-      throw new JuteError("BAD_LENGTH", `A length of ${length}, limit ${limit}`, length);
+      throw new JuteError(
+        "BAD_LENGTH",
+        `A message on an election connection announces a size of ${length} bytes, but only 1 ` +
+          `to ${limit} bytes are allowed`,
+        length,
+      );
     }
     return length;
   }

@@ -298,7 +298,10 @@ export class QuorumPacketDecoder {
 
   /** The bytes after the last packet; the decoder forgets them. Call it only between packets. */
   takeRest(): Buffer {
-    assert(this.#stage === "head", "A raw stream starts after a whole packet.");
+    assert(
+      this.#stage === "head",
+      "The raw bytes of a snapshot are read only after a complete packet.",
+    );
     return this.#queue.takeRest();
   }
 
@@ -340,7 +343,12 @@ export class QuorumPacketDecoder {
 
           const count = reader.int();
           if (count < -1 || count > MAX_IDS) {
-            throw new JuteError("BAD_LENGTH", `${count} ids in a packet`, count);
+            throw new JuteError(
+              "BAD_LENGTH",
+              `A packet from another server announces ${count} client identities, but only 0 ` +
+                `to ${MAX_IDS} are allowed`,
+              count,
+            );
           }
 
           this.#ids = count < 0 ? null : [];
@@ -445,7 +453,12 @@ export class QuorumPacketDecoder {
 
   #checkLength(length: number): number {
     if (length < -1 || length > this.limit) {
-      throw new JuteError("BAD_LENGTH", `A length of ${length}, limit ${this.limit}`, length);
+      throw new JuteError(
+        "BAD_LENGTH",
+        `A packet from another server announces a field of ${length} bytes, but only 0 to ` +
+          `${this.limit} bytes are allowed`,
+        length,
+      );
     }
     return length;
   }

@@ -15,7 +15,7 @@ const subtrees = query({
   run: (view, args) => {
     const path = args("path") ?? "/";
     if (!view.isVisibleToAll(path)) {
-      throw new CommandError("There is no node with this path, or an ACL hides it.");
+      throw new CommandError("The node does not exist, or its ACL does not allow you to read it.");
     }
 
     const depth = Number(args("depth") ?? DEFAULT_DEPTH);

@@ -113,7 +113,10 @@ export class UsageKey {
   constructor(cryptography: Cryptography, key: EncryptionKey, usage: number) {
     const profile = PROFILES.get(key.type);
     if (profile === undefined || profile.keyBytes !== key.value.length) {
-      throw new RangeError("A key of another type.");
+      throw new RangeError(
+        `A Kerberos key has the unsupported encryption type ${key.type}, or the ` +
+          "wrong length for that type.",
+      );
     }
 
     this.#cryptography = cryptography;

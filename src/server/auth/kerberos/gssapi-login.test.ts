@@ -61,7 +61,7 @@ describe.each(recorded)("the login of $client", (login) => {
       identities: [identity],
     });
     expect(reason(play(service, tokensOf(login), login.timeMs + MINUTE_MS))).toMatch(
-      /^a login of alice@.* was repeated$/,
+      /^a Kerberos login of alice@.* was sent a second time/,
     );
   });
 

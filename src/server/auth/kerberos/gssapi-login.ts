@@ -115,15 +115,17 @@ export class GssapiLogin implements AuthExchange {
         case "acknowledgement":
           return token.length === 0
             ? this.#offerLayer()
-            : refused("a GSSAPI token where none is expected");
+            : refused(
+                "it sent a GSSAPI token with data, but this step of the login needs an empty one",
+              );
         case "layer":
           return this.#acceptLayer(token);
         case "over":
-          return refused("a SASL token after the login");
+          return refused("it sent another SASL token after its login had ended");
       }
     } catch (error) {
       if (!(error instanceof DerError)) throw error;
-      return refused(`an invalid GSSAPI token: ${error.message}`);
+      return refused(`it sent an invalid GSSAPI token: ${error.message}`);
     }
   }
 
@@ -135,7 +137,7 @@ export class GssapiLogin implements AuthExchange {
     const isRequest =
       message.length > TOKEN_TYPE_BYTES && message.readUInt16BE() === TokenType.request;
     if (first.tag !== FIRST_TOKEN || !mechanism.encoded.equals(KERBEROS_OID) || !isRequest) {
-      return refused("a GSSAPI token that does not begin a Kerberos login");
+      return refused("its first GSSAPI token does not begin a Kerberos login");
     }
 
     const client = this.#service.accept(message.subarray(TOKEN_TYPE_BYTES), this.#clock.wallMs());
@@ -144,14 +146,20 @@ export class GssapiLogin implements AuthExchange {
     // The client may choose a key for this login, in place of the ticket's.
     const { subkey, checksum, sequence } = client.authenticator;
     const key = subkey ?? client.sessionKey;
-    if (!isSupported(key)) return refused(`${client.principal} uses a key that is not supported`);
+    if (!isSupported(key))
+      return refused(
+        `${client.principal} uses a Kerberos key of an encryption type that is not supported`,
+      );
 
     this.#principal = client.principal;
     this.#key = key;
     this.#sequence = sequence;
 
     if (checksum?.type !== GSS_CHECKSUM || checksum.bytes.length < MIN_GSS_CHECKSUM_BYTES) {
-      return refused(`the authenticator of ${client.principal} is not meant for GSSAPI`);
+      return refused(
+        `the Kerberos authenticator of ${client.principal} lacks the ` +
+          "checksum that GSSAPI requires",
+      );
     }
 
     const wantsProof = (checksum.bytes.readUInt32LE(GSS_FLAGS_OFFSET) & MUTUAL_FLAG) !== 0;

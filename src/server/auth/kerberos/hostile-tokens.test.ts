@@ -159,14 +159,16 @@ test("a request with many thousand values or a long name is refused without read
   };
 
   expect(reasonFor(1, Buffer.alloc(60_000, "a0020500", "hex"))).toBe(
-    "an invalid GSSAPI token: More than 16 values.",
+    "it sent an invalid GSSAPI token: " +
+      "A sequence in the DER data has more than the 16 values that are allowed.",
   );
 
   const realm = nodesIn(client.request()).findIndex(
     ({ content }) => String(content) === "HOME.TEST",
   );
   expect(reasonFor(realm, Buffer.alloc(60_000, "A"))).toBe(
-    "an invalid GSSAPI token: A name of 60000 bytes.",
+    "it sent an invalid GSSAPI token: A name in the Kerberos message has 60000 bytes, " +
+      "but at most 255 are allowed.",
   );
 });
 

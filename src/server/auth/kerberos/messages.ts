@@ -212,11 +212,14 @@ type Fields = ReadonlyMap<number, DerValue>;
  */
 function fieldsOf(value: DerValue, outer?: number): Fields {
   if (outer !== undefined && value.tag !== outer) {
-    throw new DerError(`A value with tag ${value.tag}, not ${outer}.`);
+    throw new DerError(
+      `A part of the Kerberos message has the tag ${value.tag}, but ${outer} was expected.`,
+    );
   }
 
   const sequence = outer === undefined ? value : readDer(value.content);
-  if (sequence.tag !== DerTag.sequence) throw new DerError("A value that is not a sequence.");
+  if (sequence.tag !== DerTag.sequence)
+    throw new DerError("A part of the Kerberos message should be a sequence, but is not.");
 
   return new Map(
     derChildren(sequence, MAX_VALUES).map((child) => [
@@ -229,13 +232,17 @@ function fieldsOf(value: DerValue, outer?: number): Fields {
 /** A field that must be present. */
 function field(fields: Fields, number: number): DerValue {
   const value = fields.get(number);
-  if (value === undefined) throw new DerError(`The field ${number} is missing.`);
+  if (value === undefined)
+    throw new DerError(`The Kerberos message lacks the required field number ${number}.`);
   return value;
 }
 
 function integer({ content }: DerValue): number {
   if (content.length < 1 || content.length > MAX_INTEGER_BYTES) {
-    throw new DerError("A number of impossible length.");
+    throw new DerError(
+      `A number in the Kerberos message has ${content.length} bytes, but must have ` +
+        `1 to ${MAX_INTEGER_BYTES}.`,
+    );
   }
 
   return content.readIntBE(0, content.length);
@@ -246,7 +253,8 @@ function time({ content }: DerValue): number {
   const text = content.toString("latin1");
   const [, year, month, day, hour, minute, second] =
     /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)Z$/.exec(text) ?? [];
-  if (year === undefined) throw new DerError("A time in another form.");
+  if (year === undefined)
+    throw new DerError("A time in the Kerberos message does not have the form YYYYMMDDhhmmssZ.");
 
   return Date.UTC(
     Number(year),
@@ -290,7 +298,7 @@ function encryptedData(value: DerValue): EncryptedData {
 function principal(name: DerValue, realm: DerValue): string {
   const nameString = field(fieldsOf(name), PrincipalName.nameString);
   const parts = derChildren(nameString, MAX_VALUES).map(nameText);
-  if (parts.length === 0) throw new DerError("A principal without a name.");
+  if (parts.length === 0) throw new DerError("A principal in the Kerberos message has no name.");
 
   return `${parts.join("/")}@${nameText(realm)}`;
 }
@@ -301,11 +309,18 @@ function principal(name: DerValue, realm: DerValue): string {
  * with the parts "a" and "b".
  */
 function nameText({ content }: DerValue): string {
-  if (content.length > MAX_NAME_BYTES) throw new DerError(`A name of ${content.length} bytes.`);
+  if (content.length > MAX_NAME_BYTES)
+    throw new DerError(
+      `A name in the Kerberos message has ${content.length} bytes, but at most ` +
+        `${MAX_NAME_BYTES} are allowed.`,
+    );
 
   const text = content.toString("utf8");
   if (!/^[^/@\\\p{Cc}\uFFFD]+$/u.test(text)) {
-    throw new DerError(`The name ${JSON.stringify(text)} is not supported.`);
+    throw new DerError(
+      `The Kerberos name ${JSON.stringify(text)} is not supported: it is empty, is not ` +
+        "UTF-8, or contains a slash, a backslash, an @ or a control character.",
+    );
   }
 
   return text;

@@ -78,7 +78,11 @@ export class KerberosService {
     // Anybody can copy a ticket from the network, but only its owner knows the session key.
     const key = new UsageKey(this.#cryptography, sessionKey, Usage.authenticator);
     const plain = key.decrypt(request.authenticator.bytes);
-    if (plain === null) return `a client that is not ${client} sent its ticket`;
+    if (plain === null)
+      return (
+        `a client sent the Kerberos ticket of ${client}, but does not have ` +
+        "that ticket's session key"
+      );
 
     const authenticator = readAuthenticator(plain);
     if (authenticator.client !== client) {
@@ -95,7 +99,8 @@ export class KerberosService {
     }
 
     const isFirstUse = this.#recordUse(request.authenticator.bytes, nowMs);
-    if (!isFirstUse) return `a login of ${client} was repeated`;
+    if (!isFirstUse)
+      return `a Kerberos login of ${client} was sent a second time, which may be a replay attack`;
 
     return { principal: client, sessionKey, authenticator };
   }
@@ -175,7 +180,10 @@ function ticketProblem(
 
   if (nowMs < startMs - MAX_SKEW_MS || nowMs > endMs + MAX_SKEW_MS) {
     const period = `from ${timeText(startMs)} to ${timeText(endMs)}`;
-    return `the ticket of ${client} is valid ${period}; it is ${timeText(nowMs)}`;
+    return (
+      `the ticket of ${client} is valid ${period}, but this server's ` +
+      `clock says ${timeText(nowMs)}`
+    );
   }
 
   return null;

@@ -33,10 +33,10 @@ test("a reconfig may use addresses that it has freed, but no text that peers wou
 
   expect(join("1=b:1:2;3,2=b:2:4;3")).toHaveProperty(
     "reason",
-    "server 1 already has an address of server 2",
+    "server 2 would get an address that server 1 already uses",
   );
   expect(join("2=b:1:2;3,".repeat(7000))).toHaveProperty(
     "reason",
-    "it has more than 65536 characters",
+    "the request has more than 65536 characters",
   );
 });

@@ -49,14 +49,16 @@ export function applyReconfig(
   if (curConfigId !== ANY_VERSION && curConfigId !== current.version) {
     return {
       err: ErrorCode.BADVERSION,
-      reason: `the present version is ${current.version.toString(16)}`,
+      reason:
+        "the request is for another version of the configuration; the current version is " +
+        `${current.version.toString(16)}`,
     };
   }
 
   // Parsing a very long request would delay all other clients.
   const characters = [newMembers, joiningServers, leavingServers].join("").length;
   if (characters > MAX_CONFIGURATION_CHARACTERS) {
-    return badArguments(`it has more than ${MAX_CONFIGURATION_CHARACTERS} characters`);
+    return badArguments(`the request has more than ${MAX_CONFIGURATION_CHARACTERS} characters`);
   }
 
   const next = newMembers === null ? applyIncrement(current, request) : parseMembers(newMembers);
@@ -92,14 +94,18 @@ function applyIncrement(
   // A request cannot specify the group of a joining server.
   if (current.groups.size > 0) {
     return badArguments(
-      "the servers are in groups, so only a whole configuration can replace theirs",
+      "the servers are in groups, so single servers cannot be added or removed; give the " +
+        "whole new configuration instead",
     );
   }
 
   const servers = new Map(current.servers.map((server) => [server.id, server]));
   for (const id of splitList(leavingServers)) {
     if (!/^\d+$/.test(id)) {
-      return { err: ErrorCode.MARSHALLINGERROR, reason: `${id} is not the number of a server` };
+      return {
+        err: ErrorCode.MARSHALLINGERROR,
+        reason: `"${id}" in the list of servers to remove is not a server id`,
+      };
     }
     servers.delete(Number(id) as ServerId);
   }
@@ -118,7 +124,10 @@ function applyIncrement(
     const number = key.slice(key.lastIndexOf(".") + 1);
     const id = parseServerId(number);
     if (id === null) {
-      return { err: ErrorCode.MARSHALLINGERROR, reason: `${number} is not the number of a server` };
+      return {
+        err: ErrorCode.MARSHALLINGERROR,
+        reason: `"${number}" in the list of servers to add is not a server id`,
+      };
     }
 
     const server = parseServerSpec(id, value);
@@ -134,7 +143,9 @@ function applyIncrement(
       const isTaken =
         other !== undefined && other.id !== server.id && servers.get(other.id) === other;
       if (isTaken) {
-        return badArguments(`server ${other.id} already has an address of server ${server.id}`);
+        return badArguments(
+          `server ${server.id} would get an address that server ${other.id} already uses`,
+        );
       }
       lastUsers.set(address, server);
     }

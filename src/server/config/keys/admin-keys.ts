@@ -102,7 +102,7 @@ export const AUDIT_DEFAULTS: AuditSettings = {
 export const AUDIT_KEYS = {
   "audit.enable": strict(systemProperty("auditEnabled", flag), MEANS_OFF),
   "audit.impl.class": systemProperty("auditClass", {
-    expected: "the name of a class of Java",
+    expected: "the name of a Java class",
     parse: (value: string) => value,
   }),
   // In Apache ZooKeeper, the file and the format are settings of the logging framework.

@@ -117,7 +117,7 @@ export const KEYS = {
   maxSessionTimeout: fileKey("configuredMaxSessionTimeoutMs", integerOrDefault(1, "ms")),
   electionAlg: fileKey(
     "electionAlg",
-    words("3, fast leader election, the only one there is", { "3": 3 }),
+    words("3 (fast leader election), which is the only algorithm", { "3": 3 }),
   ),
   electionPortBindRetry: systemProperty("electionPortBindRetry", integer(0, "0 = for ever")),
   "zoetrope.suspectAfter": fileKey("suspectAfterMs", integerOrZero(50, "ms")),

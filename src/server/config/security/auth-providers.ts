@@ -41,7 +41,7 @@ export function loadAuthProviders(
         place,
         "authenticate",
         null,
-        "a default export with this function, which must not be async",
+        "the module's default export to have a function authenticate that is not async",
       );
     }
 
@@ -51,7 +51,12 @@ export function loadAuthProviders(
       !BUILT_IN.includes(scheme) &&
       !providers.has(scheme);
     if (!isNewScheme) {
-      throw new ConfigError(place, "scheme", String(scheme), "a word that names no other scheme");
+      throw new ConfigError(
+        place,
+        "scheme",
+        String(scheme),
+        "a name of letters, digits, _ and - that no other scheme has",
+      );
     }
 
     providers.set(scheme, provider as AuthProvider);

@@ -27,7 +27,7 @@ test("Kerberos logins need a keytab with a key of the service", () => {
   expect(loginOf('keyTab="keys" principal="*"')).toMatchObject({ principal: null });
 
   expect(() => loginOf("useKeyTab=true")).toThrow("a file with the key of this service");
-  expect(() => loginOf('keyTab="jaas"')).toThrow("it does not begin as a keytab does");
+  expect(() => loginOf('keyTab="jaas"')).toThrow("it does not have the header of a keytab");
   expect(() => loginOf('keyTab="keys" principal="solr/host"')).toThrow(
     `which has keys for ${principal}`,
   );

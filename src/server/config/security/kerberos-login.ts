@@ -49,11 +49,12 @@ export function readKerberosLogin(
   }
 
   const keytab = keytabIn(file, readFile, (problem) =>
-    wrong("keyTab", file, `a keytab, and ${problem}`),
+    wrong("keyTab", file, `a valid keytab file, but ${problem}`),
   );
   const { keys } = keytab;
   const [first] = keys;
-  if (first === undefined) throw wrong("keyTab", file, "a keytab with a key, and it is empty");
+  if (first === undefined)
+    throw wrong("keyTab", file, "a keytab with at least one key, but this one is empty");
 
   // Without a default realm in krb5.conf, that of the first key is used.
   const krb5Conf =

@@ -22,7 +22,7 @@ test("an incomplete file and another file are errors", () => {
     expect(() => readKeytab(bytes.subarray(0, length))).toThrow("its last entry is incomplete");
   }
   expect(() => readKeytab(Buffer.from("user=password"))).toThrow(
-    "it does not begin as a keytab does",
+    "it does not have the header of a keytab",
   );
   expect(() => readKeytab(Buffer.from([5, 2, 0, 0, 0, 3, 0, 1, 0]))).toThrow(
     "an entry is too short",

@@ -37,7 +37,7 @@ const FORMAT = 0x0502;
  */
 export function readKeytab(bytes: Buffer): readonly ServiceKey[] {
   if (bytes.length < 2 || bytes.readUInt16BE() !== FORMAT) {
-    throw new Error("it does not begin as a keytab does");
+    throw new Error("it does not have the header of a keytab");
   }
 
   const keys: ServiceKey[] = [];

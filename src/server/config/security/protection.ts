@@ -34,7 +34,8 @@ export function checkTransports(
     if (quorumTls.trustStoreLocation === null) {
       throw missing(
         "ssl.quorum.trustStore.location",
-        `the certificates that servers are signed by, because ${why} is set`,
+        "a file with the CA certificates that sign the servers' " +
+          `certificates, because ${why} is set`,
       );
     }
   }
@@ -97,7 +98,8 @@ function checkAdminCertificates(
   if (settings.quorumTls.trustStoreLocation === null) {
     throw missing(
       "ssl.quorum.trustStore.location",
-      `the certificates that the AdminServer's clients are signed by, ${why}`,
+      "a file with the CA certificates that sign the certificates of the " +
+        `AdminServer's clients, ${why}`,
     );
   }
 
@@ -210,7 +212,7 @@ interface UnsupportedKey {
 const isOn = (value: string) => value.toLowerCase() !== "false" && !MEANS_OFF.test(value);
 const isSet = (value: string) => value !== "";
 
-const CONTEXT_IGNORED = "the class of Java that it names would not decide who is trusted";
+const CONTEXT_IGNORED = "the Java class that it names would have no say in who is trusted";
 const revokedAccepted = (crlKey: string) =>
   `revoked certificates would be accepted (${crlKey}=true checks revocation lists)`;
 

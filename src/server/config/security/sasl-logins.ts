@@ -173,7 +173,7 @@ function quorumAuthOf(
       file,
       "password",
       null,
-      `one in section ${settings.quorumLearnerSection}`,
+      `a password in the section ${settings.quorumLearnerSection}`,
     );
   }
 

@@ -226,8 +226,8 @@ export class LogReplay {
     const skipsTxns = zxid !== last + 1 && log.previous > last;
     if (skipsTxns || !follows(last, zxid) || leapsOver(this.#unusableZxids, last, zxid)) {
       const message =
-        `log/${file.name} continues with ${formatZxid(zxid)} at offset ${offset} after ` +
-        `${formatZxid(last)}: transactions are missing or out of order.`;
+        `Transactions are missing or out of order in log/${file.name}: ${formatZxid(last)} ` +
+        `is followed by ${formatZxid(zxid)}, at offset ${offset}.`;
       throw damageIn(file, offset, "LOG_GAP", message);
     }
 
@@ -292,8 +292,9 @@ export class LogReplay {
     this.#options.logger({
       level: "warn",
       message:
-        `log/${file.name} ends inside a write at offset ${length}, after ${last}: ` +
-        `${tail.length} bytes that were never acknowledged.`,
+        `log/${file.name} ends with an incomplete write at offset ${length}, after ` +
+        `transaction ${last}. That is normal after a crash. Its ${tail.length} bytes were ` +
+        "never acknowledged, and are ignored.",
       data: { code: "TORN_RECORD", file: `log/${file.name}`, offset: length, bytes: tail.length },
     });
   }
@@ -322,15 +323,20 @@ export class LogReplay {
   #corruptTail(log: LogCursor): DamageError {
     const { file, length, headless } = log.end;
     if (headless) {
-      return damageIn(file, 0, "BAD_LOG_HEADER", `log/${file.name} does not start with ZKLG.`);
+      return damageIn(
+        file,
+        0,
+        "BAD_LOG_HEADER",
+        `log/${file.name} is not a valid transaction log: it does not start with ZKLG.`,
+      );
     }
 
     const last = formatZxid(this.#lastZxid);
     return new DamageError({
       code: "CORRUPT_RECORD",
       message:
-        `log/${file.name} is damaged at offset ${length}, after ${last}, ` +
-        "where a complete record is expected: what follows may have been acknowledged.",
+        `log/${file.name} is damaged at offset ${length}, after transaction ${last}. The ` +
+        "part that cannot be read may contain acknowledged writes.",
       file: `log/${file.name}`,
       offset: length,
     });
@@ -357,7 +363,9 @@ export class LogReplay {
     if (limit !== null && this.#lastZxid < limit) {
       logger({
         level: "warn",
-        message: "The log ends before the zxid at which it should be truncated.",
+        message:
+          "The leader has asked this server to truncate its log, but the log already ends " +
+          "before the requested zxid.",
         data: { code: "TRUNC_BEYOND_LOG", asked: formatZxid(limit), last },
       });
     }
@@ -426,15 +434,17 @@ function damageIn({ name }: LogFile, offset: number, code: string, message: stri
 
 function lostHeader(file: LogFile): DamageError {
   const message =
-    `log/${file.name} has no header, though its transactions were written: later ones are in ` +
-    "the log or in the snapshot.";
+    `The header of log/${file.name} is lost. The file must have had transactions, because ` +
+    "later ones are in the log or in the snapshot.";
   return damageIn(file, 0, "BAD_LOG_HEADER", message);
 }
 
 function lostSnapshot({ name }: SnapshotFile, last: string): DamageError {
   return new DamageError({
     code: "SNAPSHOT_LOST",
-    message: `snap/${name} cannot be used, and the log ends before it, at ${last}.`,
+    message:
+      `The snapshot snap/${name} cannot be used, and the log cannot replace it, because the ` +
+      `log ends earlier, at ${last}.`,
     file: `snap/${name}`,
     offset: 0,
   });

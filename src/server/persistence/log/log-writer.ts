@@ -131,7 +131,10 @@ export class LogWriter {
    * not in a snapshot. The next entry starts a new file.
    */
   start(zxid: Zxid, txns: number, bytes: number): void {
-    assert(!this.#underWay && this.#holds === 0, "Recovery waits for what is being written.");
+    assert(
+      !this.#underWay && this.#holds === 0,
+      "No write to the log is in progress when recovery restarts the log.",
+    );
     this.#restart(zxid, txns, bytes);
   }
 
@@ -165,7 +168,10 @@ export class LogWriter {
   /** Adds a txn to the next group. Nothing is written before `flush`. */
   append(zxid: Zxid, entry: Buffer): void {
     if (this.#stopped) return;
-    assert(zxid > this.#lastAppended, "The log only grows.");
+    assert(
+      zxid > this.#lastAppended,
+      "Each transaction that is logged has a higher zxid than the one before it.",
+    );
 
     const size = entry.length + RECORD_OVERHEAD_BYTES;
     let group = this.#gathering;

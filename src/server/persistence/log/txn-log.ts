@@ -70,7 +70,7 @@ export class TxnLog {
    */
   append(zxid: Zxid, entry: Buffer): void {
     if (!this.#chart.hasTag("takesTxns")) {
-      assert(!this.#chart.isOpen, "Txns are logged only after recovery.");
+      assert(!this.#chart.isOpen, "Transactions are logged only after recovery has finished.");
       return;
     }
 

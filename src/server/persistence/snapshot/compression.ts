@@ -157,14 +157,17 @@ function snappyDecompressor(output: Output): ByteStream {
       rest = Buffer.concat([rest, bytes]);
       while (rest.length >= LENGTH_BYTES) {
         const end = LENGTH_BYTES + rest.readUInt32BE(0);
-        check(end <= MAX_BLOCK_BYTES, "a block is too long");
+        check(
+          end <= MAX_BLOCK_BYTES,
+          `a Snappy block is larger than the limit of ${MAX_BLOCK_BYTES} bytes`,
+        );
         if (end > rest.length) return;
 
         output(uncompressed(rest.subarray(LENGTH_BYTES, end)));
         rest = rest.subarray(end);
       }
     },
-    end: () => check(rest.length === 0, "the stream ends inside a block"),
+    end: () => check(rest.length === 0, "the file ends in the middle of a Snappy block"),
   };
 }
 
@@ -172,12 +175,18 @@ function snappyDecompressor(output: Output): ByteStream {
 function uncompressedSize(block: Buffer): number {
   let size = 0;
   for (let at = 0; ; at++) {
-    check(at < block.length && at < MAX_VARINT_BYTES, "a block has no length");
+    check(
+      at < block.length && at < MAX_VARINT_BYTES,
+      "a Snappy block does not begin with a valid length",
+    );
     size += (block[at]! & 0x7f) * 2 ** (7 * at);
     if (block[at]! < 0x80) break;
   }
 
-  check(size <= MAX_BLOCK_BYTES, "a block is too long");
+  check(
+    size <= MAX_BLOCK_BYTES,
+    `a Snappy block is larger than the limit of ${MAX_BLOCK_BYTES} bytes`,
+  );
   return size;
 }
 

@@ -20,10 +20,10 @@ import { OperatingError } from "../../../common/errors.ts";
 import type { TxnDigest } from "../../../common/protocol/txn.ts";
 import { adler32 } from "../adler32.ts";
 
-/** A file that cannot be used as a snapshot. */
+/** A file that cannot be used as a snapshot. The message says why, and calls the file "it". */
 export class SnapshotError extends OperatingError<"BAD_SNAPSHOT"> {
   constructor(reason: string, options?: ErrorOptions) {
-    super({ code: "BAD_SNAPSHOT", reason }, options);
+    super(reason, { code: "BAD_SNAPSHOT", reason }, options);
   }
 }
 

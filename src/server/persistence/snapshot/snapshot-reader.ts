@@ -60,7 +60,7 @@ export class SnapshotParser {
    */
   end(): SnapshotDigest | null {
     this.#input.end();
-    if (!this.#loader.done) throw new SnapshotError("it ends before its nodes do");
+    if (!this.#loader.done) throw new SnapshotError("it ends in the middle of the znodes");
 
     const trailer = readTrailer(Buffer.concat(this.#trailer), this.#checksum);
     if (!trailer.valid) throw new SnapshotError(trailer.reason);
@@ -72,7 +72,8 @@ export class SnapshotParser {
   #pushPlain(chunk: Buffer): void {
     if (!this.#hasHeader) {
       this.#hasHeader = true;
-      if (!isSnapshotHeader(chunk)) throw new SnapshotError("it does not start with ZKSN");
+      if (!isSnapshotHeader(chunk))
+        throw new SnapshotError("it does not start with ZKSN, the header of a snapshot");
 
       this.ensembleId = ensembleIdIn(chunk);
       this.#checksum = adler32(this.#checksum, chunk, 0, SNAPSHOT_HEADER_BYTES);
@@ -102,7 +103,9 @@ export class SnapshotParser {
     this.#trailerBytes += chunk.length;
 
     if (this.#trailerBytes > MAX_TRAILER_BYTES) {
-      throw new SnapshotError("it continues long after its nodes");
+      throw new SnapshotError(
+        `it has more than ${MAX_TRAILER_BYTES} bytes of unknown data after the last znode`,
+      );
     }
   }
 }
@@ -118,8 +121,8 @@ export type SnapshotVerdict =
   | { readonly type: "unusable"; readonly reason: string };
 
 const UNFINISHED_REASON =
-  "its end is not that of a complete snapshot " +
-  "(the name of a compressed one must end with .gz or .snappy)";
+  "it does not end like a complete snapshot (if it is compressed, its name " +
+  "must end with .gz or .snappy)";
 
 /**
  * Checks only the last bytes of a plain file, or the first bytes of a compressed one, as
@@ -137,7 +140,9 @@ export function* inspectSnapshot(disk: Reader, file: SnapshotFile): Job<Snapshot
   const isPlain = file.compression === "none";
   return {
     type: "unusable",
-    reason: isPlain ? UNFINISHED_REASON : "it does not begin as its suffix says",
+    reason: isPlain
+      ? UNFINISHED_REASON
+      : "it is not compressed in the format that the end of its name (.gz or .snappy) indicates",
   };
 }
 

@@ -282,8 +282,8 @@ export class Snapshots {
     logger({
       level: "warn",
       message:
-        "The leader's history has replaced the one that this server had by itself. " +
-        `Its former snapshots and logs are kept as ${prefix}*.`,
+        "The leader's data has replaced the data that this server had before it joined. Its " +
+        `former snapshots and logs are kept as ${prefix}*.`,
       data: { code: "HISTORY_REPLACED", files: files.length },
     });
   }

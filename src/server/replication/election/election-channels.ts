@@ -453,7 +453,12 @@ export class ElectionChannels {
     const count = (this.#counts.get(peer) ?? 0) + messages;
     this.#counts.set(peer, count);
     if (count > MAX_MESSAGES_PER_SECOND) {
-      throw new JuteError("OUT_OF_RANGE", `${count} messages within a second`, count);
+      throw new JuteError(
+        "OUT_OF_RANGE",
+        `The server has sent ${count} election messages within one second, but at most ` +
+          `${MAX_MESSAGES_PER_SECOND} are allowed`,
+        count,
+      );
     }
   }
 
@@ -534,16 +539,17 @@ export class ElectionChannels {
 
   /** Why a server that introduces itself like this is refused, or null. */
   #refusal(sid: ServerId, addresses: readonly string[]): string | null {
-    if (sid === this.#self) return "it claims to be this server";
-    if (sid < 0) return "server numbers are not negative";
+    if (sid === this.#self)
+      return "it uses this server's own id; check that each server has a different myid";
+    if (sid < 0) return "its server id is negative";
 
     if (this.#options.introduced(sid, addresses) || this.#options.addressOf(sid) !== null) {
       return null;
     }
 
     return (
-      "it is not in the configuration and did not send its address, " +
-      "or there are too many such servers"
+      "it is not in the configuration, and either it did not send its address or too many " +
+      "such servers are connected"
     );
   }
 

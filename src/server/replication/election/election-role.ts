@@ -110,7 +110,7 @@ export class ElectionRole implements RoleElection {
         return;
 
       default:
-        unreachable(effect, "The chart asks for something unknown");
+        unreachable(effect, "Every effect of the statechart has a handler.");
     }
   }
 

@@ -188,7 +188,7 @@ test("a zxid's counter never overflows into the epoch", () => {
   expect(leader.broadcast.exhausted).toBe(false);
   leader.propose();
   expect(leader.broadcast.exhausted).toBe(true);
-  expect(() => leader.broadcast.nextZxid()).toThrow("never runs into the epoch");
+  expect(() => leader.broadcast.nextZxid()).toThrow("never overflows into the epoch");
 });
 
 test("a standalone server continues in the next epoch instead", () => {

@@ -174,13 +174,16 @@ export class LeaderBroadcast {
 
   /** The zxid that the next proposal must have. */
   nextZxid(): Zxid {
-    assert(!this.exhausted, "The zxid counter never runs into the epoch.");
+    assert(
+      !this.exhausted,
+      "The counter in the lower 32 bits of a zxid never overflows into the epoch.",
+    );
     return (this.#lastProposed + 1) as Zxid;
   }
 
   /** A standalone server whose counter is exhausted continues in the next epoch. */
   continueInEpoch(epoch: Epoch): void {
-    assert(epoch > epochOf(this.#lastProposed), "Epochs only grow.");
+    assert(epoch > epochOf(this.#lastProposed), "A new epoch is higher than all earlier ones.");
     this.#lastProposed = makeZxid(epoch, 0);
     this.#lastOfEpoch = makeZxid(epoch, LAST_COUNTER.value);
   }
@@ -190,7 +193,10 @@ export class LeaderBroadcast {
    * @param except a follower that already has this proposal
    */
   propose(proposal: Proposal, except: ForwardingLink | null = null): void {
-    assert(proposal.zxid === this.#lastProposed + 1, "Proposals follow each other without gaps.");
+    assert(
+      proposal.zxid === this.#lastProposed + 1,
+      "The zxids of a leader's proposals follow each other without gaps.",
+    );
     this.#lastProposed = proposal.zxid;
     this.#outstanding.push(proposal);
 

@@ -70,7 +70,10 @@ export class LeaderRole extends LearnerMaster {
 
   /** The primary, for callers that rely on the broadcast phase. */
   get serving(): Primary {
-    return required(this.primary, "The leader is in the broadcast phase.");
+    return required(
+      this.primary,
+      "The leader has finished synchronizing, and is in the broadcast phase.",
+    );
   }
 
   get state(): LeaderState {
@@ -117,7 +120,7 @@ export class LeaderRole extends LearnerMaster {
   /** A quorum has stored the leader's history, so the epoch is established: starts serving. */
   open(epoch: Epoch): void {
     const { state, clients } = this.services;
-    assert(this.primary === null, "An epoch is established once.");
+    assert(this.primary === null, "A leader establishes its epoch only once.");
 
     // Everything in the tree is committed now, also the txns that earlier leaders left unfinished.
     state.setExact(true);

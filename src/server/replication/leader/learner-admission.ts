@@ -42,7 +42,11 @@ export class LearnerAdmission {
     const { self, acceptedEpoch, nowMs, timers, tickTimeMs } = this.#options;
     const { sid } = introduction;
     if (sid === self) {
-      this.#refuse(handler, sid, "it claims to be this server");
+      this.#refuse(
+        handler,
+        sid,
+        "it uses this server's own id; check that each server has a different myid",
+      );
       return;
     }
 
@@ -80,12 +84,17 @@ export class LearnerAdmission {
     const { sid } = introduction;
     const older = this.#olderConnections(handler, sid);
     if (older.some((other) => this.#isAlive(other, pingedMs))) {
-      this.#refuse(handler, sid, "the server with that number is connected and alive");
+      this.#refuse(
+        handler,
+        sid,
+        "another server with the same id is already connected and answers; check that each " +
+          "server has a different myid",
+      );
       return;
     }
 
     // They are closed first, so that their acks are forgotten before the new connection counts.
-    for (const other of older) other.closed("replaced by a newer connection");
+    for (const other of older) other.closed("the same server has opened a newer connection");
     handler.admit(introduction);
   }
 

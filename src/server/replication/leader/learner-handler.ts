@@ -221,7 +221,9 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
       for (let packet = incoming.next(); packet !== null; packet = incoming.next()) {
         traffic.received++;
         if (this.chart.hot.ACK === undefined && this.#floodsHandshake()) {
-          this.refuse("it sends packets that do not belong to the handshake");
+          this.refuse(
+            "it sent too many packets before it had finished synchronizing with this server",
+          );
           return;
         }
 
@@ -237,7 +239,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
 
       // The acks before the unreadable packet are valid.
       this.flushAcks();
-      this.refuse(`unreadable packet: ${error.message}`);
+      this.refuse(`it sent an unreadable packet: ${error.message}`);
     }
   }
 
@@ -314,7 +316,10 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
         return;
 
       default:
-        this.refuse(`a learner sent ${packetName(packet.type)}`);
+        this.refuse(
+          `it sent a packet of the type ${packetName(packet.type)}, which a follower ` +
+            "or observer must not send",
+        );
     }
   }
 
@@ -446,7 +451,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
       case "link.close":
         return this.#services.links.close(this.link);
       default:
-        unreachable(effect, "The chart asks for something unknown");
+        unreachable(effect, "Every effect of the statechart has a handler.");
     }
   }
 

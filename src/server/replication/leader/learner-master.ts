@@ -102,7 +102,10 @@ export abstract class LearnerMaster implements LearnerHandlerOwner {
     from: string,
     { forwarded }: Pick<Learner, "forwarded">,
   ): LearnerHandler {
-    assert(!this.#learners.has(link.socket), "A link has one handler.");
+    assert(
+      !this.#learners.has(link.socket),
+      "Each connection from a follower or observer has only one handler.",
+    );
     const handler = new LearnerHandler(link, from, this.services, this);
     this.#learners.set(link.socket, { handler, sender: null, forwarded });
     return handler;
@@ -212,7 +215,10 @@ export abstract class LearnerMaster implements LearnerHandlerOwner {
   sendHistory(handler: LearnerHandler, learnerZxid: Zxid): void {
     const { history } = this.services;
     const learner = this.#learners.get(handler.link.socket);
-    assert(learner?.sender === null, "A connected learner is sent one history.");
+    assert(
+      learner?.sender === null,
+      "A follower or observer is synchronized only once on each connection.",
+    );
 
     // An empty history is the beginning of every history.
     if (history === null || learnerZxid <= 0) {

@@ -280,7 +280,10 @@ export class Primary implements Upstream {
    * or end the epoch, because its zxid must not get a second meaning.
    */
   emptyProposal(): Proposal {
-    assert(this.#isPaused, "No request takes the zxid of a txn that is not proposed yet.");
+    assert(
+      this.#isPaused,
+      "A request never gets the zxid of another transaction that is still being prepared.",
+    );
 
     const zxid = this.broadcast.nextZxid();
     const { environment, self } = this.#options;

@@ -95,7 +95,8 @@ export class LearnerBroadcast {
     // here.
     if (last !== undefined && zxid !== last + 1) {
       this.#options.broken(
-        `proposal 0x${zxid.toString(16)} does not follow 0x${last.toString(16)}`,
+        `the leader proposed transaction 0x${zxid.toString(16)}, which is not the next one ` +
+          `after 0x${last.toString(16)}`,
       );
       return;
     }
@@ -118,7 +119,10 @@ export class LearnerBroadcast {
     // Commits arrive in the order of the proposals. Anything else means that leader and learner
     // have different histories.
     if (head !== zxid) {
-      this.#options.broken(`commit of 0x${zxid.toString(16)} where 0x${head.toString(16)} is next`);
+      this.#options.broken(
+        `the leader committed transaction 0x${zxid.toString(16)}, but 0x${head.toString(16)} ` +
+          "is the next one to commit",
+      );
       return;
     }
 
@@ -136,7 +140,9 @@ export class LearnerBroadcast {
   inform(zxid: Zxid, entry: Buffer): void {
     const hasUncommitted = this.#oldest < this.#zxids.length;
     if (zxid <= this.#options.lastDelivered() || hasUncommitted) {
-      this.#options.broken(`transaction 0x${zxid.toString(16)} is committed out of order`);
+      this.#options.broken(
+        `the leader sent the committed transaction 0x${zxid.toString(16)} out of order`,
+      );
       return;
     }
 

@@ -71,12 +71,16 @@ describe("the history of a synchronization", () => {
   test("rejects a gap, and a commit out of order", () => {
     const gap = history();
     gap.it.proposal(z(2), ENTRY);
-    expect(gap.out()).toEqual(["proposal 0x100000002 does not follow 0x100000000"]);
+    expect(gap.out()).toEqual([
+      "the leader proposed transaction 0x100000002, which is not the next one after 0x100000000",
+    ]);
     const order = history();
     order.it.proposal(z(1), ENTRY);
     order.it.proposal(z(2), ENTRY);
     order.it.commit(z(2));
-    expect(order.out()).toEqual(["commit of 0x100000002 where 0x100000001 is next"]);
+    expect(order.out()).toEqual([
+      "the leader committed transaction 0x100000002, but 0x100000001 is the next one to commit",
+    ]);
   });
 
   test("can continue with the first txn of a later epoch", () => {
@@ -121,7 +125,10 @@ describe("a learner's broadcast phase", () => {
     const { it, out } = broadcast();
     it.proposal(z(1), ENTRY);
     it.proposal(z(3), ENTRY);
-    expect(out()).toEqual(["log 1", "proposal 0x100000003 does not follow 0x100000001"]);
+    expect(out()).toEqual([
+      "log 1",
+      "the leader proposed transaction 0x100000003, which is not the next one after 0x100000001",
+    ]);
   });
 
   // Acknowledged and applied txns are removed from the start of the lists occasionally.
@@ -146,7 +153,9 @@ describe("a learner's broadcast phase", () => {
     );
 
     it.proposal(z(5002), ENTRY);
-    expect(out()).toEqual(["proposal 0x10000138a does not follow 0x100001388"]);
+    expect(out()).toEqual([
+      "the leader proposed transaction 0x10000138a, which is not the next one after 0x100001388",
+    ]);
   });
 
   test("reports commits that do not match the proposals", () => {
@@ -155,7 +164,9 @@ describe("a learner's broadcast phase", () => {
     it.proposal(z(2), ENTRY);
     out();
     it.commit(z(2));
-    expect(out()).toEqual(["commit of 0x100000002 where 0x100000001 is next"]);
+    expect(out()).toEqual([
+      "the leader committed transaction 0x100000002, but 0x100000001 is the next one to commit",
+    ]);
   });
 
   test("returns txns that are logged but not committed when the role ends", () => {

@@ -86,7 +86,8 @@ export class LearnerHistory {
     // A gap would stay in this server's log, and could become the ensemble's history if it leads.
     if (!follows(this.#lastReceived, zxid)) {
       this.#options.broken(
-        `proposal 0x${zxid.toString(16)} does not follow 0x${this.#lastReceived.toString(16)}`,
+        `the leader proposed transaction 0x${zxid.toString(16)}, which is not the next one ` +
+          `after 0x${this.#lastReceived.toString(16)}`,
       );
       return;
     }
@@ -104,7 +105,8 @@ export class LearnerHistory {
     // Commits arrive in the order of the proposals, unless the two histories differ.
     if (next.zxid !== zxid) {
       this.#options.broken(
-        `commit of 0x${zxid.toString(16)} where 0x${next.zxid.toString(16)} is next`,
+        `the leader committed transaction 0x${zxid.toString(16)}, but ` +
+          `0x${next.zxid.toString(16)} is the next one to commit`,
       );
       return;
     }

@@ -107,12 +107,15 @@ export class LearnerRole implements Upstream {
 
   /** The history, for callers that rely on the synchronization phase. */
   get synchronizing(): LearnerHistory {
-    return required(this.history, "The learner is being synchronized.");
+    return required(this.history, "This server is synchronizing with its leader.");
   }
 
   /** The broadcast, for callers that rely on the broadcast phase. */
   get serving(): LearnerBroadcast {
-    return required(this.broadcast, "The learner is in the broadcast phase.");
+    return required(
+      this.broadcast,
+      "This server has finished synchronizing with its leader, and is in the broadcast phase.",
+    );
   }
 
   get state(): LearnerState {
@@ -151,7 +154,7 @@ export class LearnerRole implements Upstream {
   openHistory(after: Zxid): void {
     assert(
       this.history === null && this.broadcast === null,
-      "A learner is synchronized once by each leader.",
+      "A follower or observer is synchronized only once by each leader.",
     );
 
     // The txns that will be applied now may be truncated if this leader is never established.

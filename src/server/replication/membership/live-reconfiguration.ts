@@ -202,7 +202,7 @@ export class LiveReconfiguration {
   proposed(configuration: string): void {
     const next = required(
       parseMembership(configuration),
-      "A leader proposes only what it has checked.",
+      "A leader proposes only a configuration that it has checked.",
     );
     this.#send({ type: "PROPOSED", next: quorumOf(next) });
   }
@@ -410,7 +410,7 @@ export class LiveReconfiguration {
         return;
 
       default:
-        unreachable(effect.type, "The chart asks for something unknown");
+        unreachable(effect.type, "Every effect of the statechart has a handler.");
     }
   }
 

@@ -246,7 +246,10 @@ export class ObserverMaster extends LearnerMaster {
 
   #revalidate(handler: LearnerHandler, { type, zxid, data }: QuorumPacket): void {
     if (data?.length !== SESSION_BYTES) {
-      handler.refuse("an observer sent a REVALIDATE of the wrong length");
+      handler.refuse(
+        "an observer sent a request to revalidate a session (REVALIDATE) " +
+          "that has the wrong length",
+      );
       return;
     }
     const sessionId = data.readBigInt64BE() as SessionId;

@@ -332,7 +332,10 @@ export class Suspicion {
     logger({ level: "error", message, data: { code: "DISK_BEHIND", bytes } });
 
     if (roles.leader === null) {
-      peer.send({ type: "LEADER_LOST", reason: "the disk is too far behind" });
+      peer.send({
+        type: "LEADER_LOST",
+        reason: "this server's disk is too far behind the ensemble's writes",
+      });
     } else {
       peer.send({ type: "QUORUM_LOST" });
     }
@@ -476,7 +479,8 @@ export class Suspicion {
         // ever. So this leader steps down, and the next epoch is later than the promised one.
         const { server, epoch } = effect;
         const message =
-          "a server has accepted a later epoch and cannot join, so a new epoch begins";
+          "another server has accepted a later epoch than this leader's and cannot join, so " +
+          "this leader steps down and a new epoch begins";
         logger({ level: "warn", message, data: { server, epoch } });
         peer.send({ type: "EPOCH_OVERTAKEN", epoch });
         return;
@@ -525,7 +529,7 @@ export class Suspicion {
         return;
 
       default:
-        unreachable(effect, "The chart asks for something unknown");
+        unreachable(effect, "Every effect of the statechart has a handler.");
     }
   }
 
@@ -552,11 +556,18 @@ export class Suspicion {
     const { peer, election, counters, logger } = this.#options;
     counters.leaderAppointments++;
     const data = { leader: vote.leader };
-    logger({ level: "info", message: "heartbeats have decided the election", data });
+    logger({
+      level: "info",
+      message: "heartbeats have decided the election, because the votes did not reach a result",
+      data,
+    });
 
     // This server may be waiting for a server that does not know that it was elected.
     if (peer.matches("following")) {
-      peer.send({ type: "LEADER_LOST", reason: "the server that was elected does not lead" });
+      peer.send({
+        type: "LEADER_LOST",
+        reason: "the server that was elected has not become the leader",
+      });
     }
     if (election?.chart.matches("looking")) election.chart.send({ type: "APPOINTED", vote });
   }
@@ -572,7 +583,8 @@ export class Suspicion {
       const { connection } = learner;
       const silentMs = Math.round(environment.monotonicMs() - connection.link.lastActivityMs);
       connection.lost(
-        `nothing heard from the leader for ${silentMs} ms, and a quorum misses it too`,
+        `nothing heard from the leader for ${silentMs} ms, and a quorum of the ` +
+          "servers does not hear it either",
       );
     } else {
       const reason = `a quorum has given up the leader: ${FAILURE_REASONS[failing]}`;

@@ -130,7 +130,7 @@ export class Connections {
         level: "error",
         message:
           "Internal error: a client's connection got an event that its state does not " +
-          "expect. The event is ignored",
+          "expect. The event is ignored. This is a bug in Zoetrope; please report it",
         data: { state, type },
       });
       return;

@@ -8,13 +8,13 @@ export const END_REASONS = {
   expired: "the session has expired",
   gone: "the client asks for a session that has ended",
   moved: "the session has a newer connection",
-  doubtful: "a write has come on a connection that the client may have abandoned",
+  doubtful: "a write has arrived on a connection that the client may already have abandoned",
   noLeader: "this server has lost its leader or its quorum",
   unconfirmed: "no leader has confirmed the session in time",
   unknownOutcome: "this server cannot tell whether a request has taken effect",
   unsupported: "the client has sent a request that is not supported",
   stopping: "this server stops",
-  shed: "an operator has shed connections",
+  shed: "an operator has closed connections with shed_connections",
 } as const;
 
 export type EndReason = keyof typeof END_REASONS;

@@ -2,7 +2,7 @@
  * The first exchange on a client connection: reads the ConnectRequest and writes the
  * ConnectResponse (ZooKeeperServer.processConnectRequest). `SessionOpening` acts on the decision.
  */
-import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
+import { formatZxid, type SessionId, type Zxid } from "../../../../spec/vocabulary.ts";
 import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import type { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import {
@@ -59,7 +59,12 @@ export function judgeConnectRequest(
     request = ConnectRequest.read(new JuteReader(bytes, start, end));
   } catch (error) {
     if (!(error instanceof JuteError)) throw error;
-    return { verdict: "drop", reason: `The first frame is not a ConnectRequest: ${error.message}` };
+    return {
+      verdict: "drop",
+      reason:
+        "Its first message is not a valid request for a session " +
+        `(ConnectRequest): ${error.message}`,
+    };
   }
   const { lastZxidSeen, timeOut, sessionId, passwd, readOnly } = request;
 
@@ -67,7 +72,9 @@ export function judgeConnectRequest(
   if (lastZxidSeen > lastProcessedZxid) {
     return {
       verdict: "drop",
-      reason: `The client has seen zxid ${lastZxidSeen}, this server ${lastProcessedZxid}`,
+      reason:
+        `The client has seen zxid ${formatZxid(lastZxidSeen as Zxid)}, but this server has ` +
+        `only reached ${formatZxid(lastProcessedZxid)}. The client must try another server`,
     };
   }
 

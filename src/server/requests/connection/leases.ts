@@ -300,7 +300,10 @@ export class Leases {
       connection.lease.reportedMs = connection.lastActiveMs;
     }
 
-    const upstream = required(this.#upstream, "Only a server with a role reports its clients.");
+    const upstream = required(
+      this.#upstream,
+      "Active sessions are reported only while this server is serving clients.",
+    );
     upstream.renew(this.#reported);
   }
 

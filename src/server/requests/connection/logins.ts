@@ -94,7 +94,10 @@ export class Logins {
     // Without an answer, the client tries its next server. After AUTHFAILED it would give up.
     if (ids === "wrongEnsemble") {
       const name = JSON.stringify(shorten(String(auth), MAX_LOGGED_LENGTH));
-      connections.drop(connection, `its client expects the ensemble ${name}`);
+      connections.drop(
+        connection,
+        `its client expects the ensemble ${name}, but this ensemble has another name`,
+      );
       return;
     }
 
@@ -157,7 +160,10 @@ export class Logins {
     const schemes = this.#options.authentication.enforcedSchemes.join(" or ");
 
     this.#reply(connection, op, xid, ErrorCode.SESSIONCLOSEDREQUIRESASLAUTH);
-    this.#refuse(connection, `it has to log in first (${schemes})`);
+    this.#refuse(
+      connection,
+      `it sent a request without logging in, but this server requires a login (${schemes})`,
+    );
   }
 
   #addIdentities(connection: ClientConnection, ids: readonly Id[]): void {
@@ -211,7 +217,8 @@ function identityLimitViolation(
   const added = newIdentities(authInfo, ids);
   if (added.length === 0) return null;
 
-  if (authInfo.length > maxIdentities) return `it has ${maxIdentities} identities already`;
+  if (authInfo.length > maxIdentities)
+    return `it has logged in with ${maxIdentities} identities already, which is the limit`;
 
   const maxBytes = maxIdentities * BYTES_PER_IDENTITY;
   if (identityBytes + encodedBytesOf(added) > maxBytes) {

@@ -147,7 +147,10 @@ export class RequestQueue {
   syncs = 0;
 
   push(request: PendingRequest): void {
-    assert(request.next === null && request !== this.#tail, "A request is queued once.");
+    assert(
+      request.next === null && request !== this.#tail,
+      "A request is put into its connection's queue only once.",
+    );
 
     if (this.#tail === null) {
       this.head = request;
@@ -163,7 +166,10 @@ export class RequestQueue {
 
   /** Removes and returns the oldest request. The queue must not be empty. */
   shift(): PendingRequest {
-    const head = required(this.head, "Only a request that waits is answered.");
+    const head = required(
+      this.head,
+      "A request that is answered is still in its connection's queue.",
+    );
     this.head = head.next;
     if (head.next === null) this.#tail = null;
 

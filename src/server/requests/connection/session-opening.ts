@@ -170,7 +170,7 @@ export class SessionOpening {
     handshake.firstBytes = null;
 
     if (bytes.readUInt32BE(0) === TELNET_INTERRUPT) {
-      this.#connections.drop(connection, "telnet was interrupted", "debug");
+      this.#connections.drop(connection, "it sent telnet's interrupt signal (Ctrl-C)", "debug");
       return;
     }
 
@@ -323,7 +323,9 @@ export class SessionOpening {
 
     connection.handshake.sendsReadOnly = decision.readOnly !== null;
     if (upstream.mode === "read-only" && decision.readOnly !== true) {
-      const reason = "no leader, and the client does not ask for a read-only server";
+      const reason =
+        "this server has no leader and serves only reads, but the client does not " +
+        "accept a read-only server";
       this.#connections.drop(connection, reason, "debug");
       return;
     }
@@ -331,7 +333,8 @@ export class SessionOpening {
     const kindIfCreated = config.localSessionsEnabled ? "local" : "new";
     if (!this.#throttle.admits(decision.verdict === "create" ? kindIfCreated : "renewed")) {
       counters.connectionsDropped++;
-      const reason = "too many new connections at a time (connection_throttle_tokens)";
+      const reason =
+        "too many clients are connecting at the same time (connection_throttle_tokens)";
       this.#connections.drop(connection, reason);
       return;
     }
@@ -354,7 +357,9 @@ export class SessionOpening {
 
     // A refusal would make the client give up a session that another server can resume.
     if (expected === null && this.#options.database.sessions.has(sessionId)) {
-      const reason = "its session needs a zoetrope.sessionSecretFile, and this server has none";
+      const reason =
+        "its session was created by a server with zoetrope.sessionSecretFile, and this " +
+        "server has none. Give all servers the same file";
       this.#connections.drop(connection, reason);
       return false;
     }
@@ -373,7 +378,10 @@ export class SessionOpening {
   }
 
   #create(connection: ClientConnection, upstream: Upstream): void {
-    const sessionIds = required(this.#sessionIds, "Only a server with a role creates sessions.");
+    const sessionIds = required(
+      this.#sessionIds,
+      "Sessions are created only while this server is serving clients.",
+    );
     const sessionId = sessionIds.next(this.#options.database.sessions);
 
     connection.handshake.createsSession = true;
@@ -418,7 +426,12 @@ export class SessionOpening {
     // counts as a sign of life, so that its session does not expire while it is turned away.
     if (!this.#leases.admits(connection)) {
       upstream.keepAlive([{ sessionId, timeoutMs: connection.timeoutMs }]);
-      this.#connections.drop(connection, "no leader with a quorum answers this server", "debug");
+      this.#connections.drop(
+        connection,
+        "this server cannot resume the session, because it gets no answer from " +
+          "a leader that has a quorum",
+        "debug",
+      );
       return;
     }
 

@@ -207,7 +207,10 @@ export class RequestLimits {
 
     if (this.#largeBytes + length > largeRequestMaxBytes) {
       this.#counters.largeRequestsRejected++;
-      return `its request of ${length} bytes and others would take more than largeRequestMaxBytes`;
+      return (
+        `its request has ${length} bytes, and together with the other large requests in ` +
+        "progress that exceeds largeRequestMaxBytes"
+      );
     }
 
     connection.account.largeBytes = length;

@@ -134,7 +134,10 @@ export class Scheduler {
    * Pauses the connection. When it is resumed, this request is executed before any other is read.
    */
   defer(connection: ClientConnection, request: PendingRequest): void {
-    assert(connection.account.deferred === null, "Nothing is read after a deferred request.");
+    assert(
+      connection.account.deferred === null,
+      "No further request of a connection is read while an earlier one is postponed.",
+    );
     connection.account.deferred = request;
 
     if (this.#executor.mustWait(connection, request)) {
@@ -436,7 +439,11 @@ export class Scheduler {
     this.#options.counters.packetsReceived++;
     connection.counters.received++;
     if (length < REQUEST_HEADER_BYTES) {
-      throw new JuteError("TRUNCATED", `A request of ${length} bytes`, length);
+      throw new JuteError(
+        "TRUNCATED",
+        `A request has only ${length} bytes, but its header alone needs ${REQUEST_HEADER_BYTES}`,
+        length,
+      );
     }
 
     return true;

@@ -432,8 +432,18 @@ export class PrepareChange {
     // In descending order, each path comes before that of its parent.
     const paths = nodes.map((node) => node.path).sort();
     return paths.reverse().map((removed) => {
-      const itsParent = required(this.#records.get(parentOf(removed)), "A node has a parent.");
-      this.#remove(itsParent, required(this.#records.get(removed), "It was just found."), zxid);
+      const itsParent = required(
+        this.#records.get(parentOf(removed)),
+        "Each node that a recursive removal deletes has a parent.",
+      );
+      this.#remove(
+        itsParent,
+        required(
+          this.#records.get(removed),
+          "Each node that a recursive removal has found still exists when it is deleted.",
+        ),
+        zxid,
+      );
       return { type: OpCode.delete, path: removed };
     });
   }

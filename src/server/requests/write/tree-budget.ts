@@ -72,7 +72,7 @@ export class TreeBudget {
     if (acls.memoryBytes < aclMemoryBytes || acls.has(acl)) return null;
 
     return (
-      `the tree's different ACLs have reached ${aclMemoryBytes} bytes, which is half of the ` +
+      `the distinct ACLs of all znodes take ${aclMemoryBytes} bytes, which is half of the ` +
       "free heap. Delete znodes, or give all servers a larger heap"
     );
   }

@@ -63,7 +63,7 @@ export class AclCache {
     if (key === OPEN_ACL_KEY) return OPEN_ACL;
 
     const cached = this.#byKey.get(key);
-    assert(cached !== undefined, "A node's ACL is in the cache.");
+    assert(cached !== undefined, "The ACL of every znode is in the ACL cache.");
     return cached.acl;
   }
 
@@ -79,7 +79,7 @@ export class AclCache {
     const text = textOf(acl);
     let cached = this.#byText.get(text);
     if (cached === undefined || cached.uses === 0) {
-      assert(this.#lastKey < MAX_KEY, "A tree never sees 2^31 different ACLs.");
+      assert(this.#lastKey < MAX_KEY, "A tree has fewer than 2^31 different ACLs.");
       const copy = acl.map(({ perms, scheme, id }) => ({ perms, scheme, id }));
       indexIfCostly(copy);
 

@@ -495,7 +495,10 @@ export class ZnodeStore extends ZnodeRecords {
 
   /** Removes a node, which must have no children. */
   remove(node: Znode): void {
-    assert(node !== ROOT && this.firstChild(node) === NO_NODE, "Only leaves are removed.");
+    assert(
+      node !== ROOT && this.firstChild(node) === NO_NODE,
+      "A znode that is removed has no children.",
+    );
     for (const cursor of this.cursors) cursor.removing(node);
 
     const wasInOverflow = this.#overflow.size > 0 && this.#overflow.delete(this.#overflowKey(node));
@@ -550,7 +553,7 @@ export class ZnodeStore extends ZnodeRecords {
 
   #addRoot(): void {
     const root = this.take();
-    assert(root === ROOT, "The root is the first node.");
+    assert(root === ROOT, "The root is the first znode that is stored.");
     this.setWord(root, CELL, this.arena.allocate(0));
     this.setWord(root, ACL, -1); // The key of the open ACL.
     this.#count = 1;

@@ -417,7 +417,7 @@ export class WatchRecords<W extends object> {
     }
 
     while (this.#word(here, NEXT_IN_BUCKET) !== record) {
-      assert(here !== 0, "A registration is in its bucket.");
+      assert(here !== 0, "Each registered watch is in the hash bucket in which it is looked up.");
       here = this.#word(here, NEXT_IN_BUCKET);
     }
     this.#set(here, NEXT_IN_BUCKET, next);
