@@ -276,7 +276,8 @@ export class FakeDisk {
       const exists = this.#areas[effect.area].has(effect.file);
       if (exists === (effect.requires === "new")) {
         const code = exists ? "EEXIST" : "ESTALE";
-        return { type: "DISK_FAILED", id, code, message: `the file is not ${effect.requires}` };
+        const message = exists ? "the file exists already" : "the file was removed";
+        return { type: "DISK_FAILED", id, code, message };
       }
     }
 
