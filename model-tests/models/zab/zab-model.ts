@@ -4,6 +4,7 @@
  */
 
 import { coverageOf } from "../../../harness/chart-coverage.ts";
+import { counted } from "../../../linearizability/checker/describe.ts";
 import {
   ZAB_GOALS,
   ZAB_INVARIANTS,
@@ -113,19 +114,19 @@ export function boundsText(bounds: ZabBounds): string {
   const { servers, txns, crashes, breaks, wipes, epochs, history, serving, committedLog, oracle } =
     bounds;
   const extra = [
-    ...(wipes === 0 ? [] : [`${wipes} ${bounds.repairs ? "damaged logs" : "empty disks"}`]),
-    ...(history === 0 ? [] : [`${history} txns before`]),
-    ...(serving === 0 ? [] : [`${serving} serve`]),
-    ...(committedLog === WHOLE_LOG ? [] : [`commitLog ${committedLog}`]),
+    ...(wipes === 0 ? [] : [counted(wipes, bounds.repairs ? "damaged log" : "empty disk")]),
+    ...(history === 0 ? [] : [`${counted(history, "txn")} at the start`]),
+    ...(serving === 0 ? [] : [`${serving} serving at the start`]),
+    ...(committedLog === WHOLE_LOG ? [] : [`${counted(committedLog, "txn")} kept in memory`]),
     ...(oracle === "best" ? [] : ["any leader"]),
   ];
 
   return [
-    `N=${servers}`,
-    `${txns} txns`,
-    `${crashes} crashes`,
-    `${breaks} breaks`,
-    `${epochs} epochs`,
+    counted(servers, "server"),
+    counted(txns, "txn"),
+    counted(crashes, "crash", "crashes"),
+    counted(breaks, "break"),
+    counted(epochs, "epoch"),
     ...extra,
   ].join(", ");
 }
