@@ -260,7 +260,12 @@ export class FakeDisk {
     const fault = this.fault?.(effect) ?? this.#faultIfFull(effect);
     if (fault !== null) {
       if (fault.torn === true && effect.type === "disk.write") this.#execute(this.#torn(effect));
-      return { type: "DISK_FAILED", id, code: fault.code, message: `injected ${fault.code}` };
+      return {
+        type: "DISK_FAILED",
+        id,
+        code: fault.code,
+        message: `the test has injected the error ${fault.code}`,
+      };
     }
 
     if (this.#lacksFileFor(effect)) {
@@ -271,7 +276,8 @@ export class FakeDisk {
       const exists = this.#areas[effect.area].has(effect.file);
       if (exists === (effect.requires === "new")) {
         const code = exists ? "EEXIST" : "ESTALE";
-        return { type: "DISK_FAILED", id, code, message: `the file is not ${effect.requires}` };
+        const message = exists ? "the file exists already" : "the file was removed";
+        return { type: "DISK_FAILED", id, code, message };
       }
     }
 
