@@ -50,7 +50,7 @@ const PROJECTS = {
     "linearizability/checker/legal.test.ts",
     "linearizability/report/{excerpt,minimise}.test.ts",
     "bench/comparison/compare.test.ts",
-    "scripts/mutants/invariants.test.ts",
+    "scripts/mutants/{changed,invariants}.test.ts",
     "src/client/recipes/lease.test.ts",
     "src/server/persistence/{scrubber,log/long-records,snapshot/compression}.test.ts",
     "src/server/requests/read/prefetch.test.ts",

@@ -6,6 +6,7 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } fr
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
+import { execaSync } from "execa";
 import { transformSync } from "rolldown/utils";
 import { inCheckout } from "../../harness/checkout.ts";
 import { UsageError } from "../../src/cli/command-line.ts";
@@ -23,6 +24,7 @@ const COPIED = [
   "test",
   "deploy",
   "docs",
+  ".gitignore",
   "README.md",
   "package.json",
   "tsconfig.json",
@@ -74,11 +76,19 @@ function bypassBundle(copy: string): void {
 export class CheckoutCopy {
   readonly directory = mkdtempSync(join(tmpdir(), "zoetrope-mutants-"));
 
-  constructor() {
+  /** With `withGit`, the copy is a repository whose only commit has no mutant. */
+  constructor({ withGit = false } = {}) {
     process.once("exit", () => rmSync(this.directory, { recursive: true, force: true }));
     symlinkSync(inCheckout("node_modules"), join(this.directory, "node_modules"));
     for (const path of COPIED) this.#restore(path);
     bypassBundle(this.directory);
+
+    if (!withGit) return;
+    const git = (...args: string[]) => execaSync("git", args, { cwd: this.directory });
+    const author = ["-c", "user.name=Nobody", "-c", "user.email=nobody@localhost"];
+    git("init");
+    git("add", "--all");
+    git(...author, "commit", "--no-gpg-sign", "--no-verify", "--message=The unchanged source");
   }
 
   /** Plants the mutant for as long as `use` runs. */

@@ -26,7 +26,7 @@ export interface Trial {
   readonly diagrams?: string | undefined;
 }
 
-const SIMULATE = "build/model-tests/simulator/main.js";
+export const SIMULATE = "build/model-tests/simulator/main.js";
 export const FAULTS = "build/linearizability/faults/main.js";
 const OPERATORS = "build/model-tests/operators/main.js";
 
@@ -59,11 +59,12 @@ async function outputOf(
 
 /**
  * Returns what the check reports; null if the mutant survives.
- * @param check `simulator`, `operators`, `faults`, `proof`, `test FILE NAME`, or the name of a
- * search or of a family of the check `models`
+ * @param check `simulator`, `changed`, `operators`, `faults`, `proof`, `test FILE NAME`, or the
+ * name of a search or of a family of the check `models`
  */
 export async function killedBy(check: string, trial: Trial): Promise<string | null> {
   if (check === "simulator") return runSimulator(trial);
+  if (check === "changed") return runChanged(trial);
   if (check === "operators") return runOperators(trial);
   if (check === "faults") return runFaults(trial);
   if (check === "proof") return runProof(trial);
@@ -172,6 +173,26 @@ async function search(
 
   const cost = /^(.* CPU seconds).* failed$/m.exec(text)![1];
   return `${rule}; ${cost}; seed ${seed}`;
+}
+
+/**
+ * Returns the first thing that `npm run simulate -- --changed` finds: a failing test, a violation,
+ * or a difference. The copy must be a repository.
+ */
+async function runChanged({ directory, options }: Trial): Promise<string | null> {
+  const args = ["--refactoring", "--threads=1", "--no-explain", ...options];
+  const text = await outputOf(directory, SIMULATE, args);
+  if (/violates .* in HEAD too/.test(text)) throw new Error(`A run fails without it too:\n${text}`);
+
+  const findings = [
+    /^A test next to the change FAILS: npx vitest run (.*)/m,
+    /^VIOLATION of (.*)/m,
+    /^DIFFERENCE from HEAD: (.*)/m,
+    /^(Only log messages differ)/m,
+  ].flatMap((pattern) => pattern.exec(text)?.[1] ?? []);
+
+  const cost = /^(.* CPU seconds).* failed$/m.exec(text)?.[1];
+  return findings.length === 0 ? null : [...findings, cost].join("; ");
 }
 
 /** The simulator allows a thread only one run at a time, so each waits for the one before it. */

@@ -36,8 +36,8 @@ const command = commandLine(
   .option("--only <texts...>", "only the mutants whose names or checks contain one of these")
   .option(
     "--check <names...>",
-    "runs these checks instead of each mutant's own: simulator, operators, faults, proof, " +
-      '"test FILE NAME", or a search of npm run check -- models',
+    "runs these checks instead of each mutant's own: simulator, changed (as in npm run simulate -- " +
+      '--changed), operators, faults, proof, "test FILE NAME", or a search of npm run check -- models',
   )
   .option("--seconds <n>", "CPU time of the simulator for each mutant", atLeast(1), 120)
   .option(
@@ -108,8 +108,9 @@ async function main(sources: readonly string[], options: Options): Promise<numbe
   // Each worker has its own copy, and takes the next mutant from the shared iterator.
   const queue = mutants.values();
   const survivors = new Set(mutants);
+  const withGit = mutants.some((mutant) => checksOf(mutant, options).includes("changed"));
   const work = async (): Promise<void> => {
-    const copy = new CheckoutCopy();
+    const copy = new CheckoutCopy({ withGit });
     for (const mutant of queue) {
       for (const check of checksOf(mutant, options)) {
         if (await kills(check, mutant, copy, options)) survivors.delete(mutant);
