@@ -190,6 +190,79 @@ describe.for(Object.entries(DAMAGES))("%s", ([, damage]) => {
   });
 });
 
+describe("if a majority is damaged", () => {
+  /** The names that the snapshots and logs had before they were set aside. */
+  const setAside = (server: SimServer): string[] =>
+    [...filesOf(server).keys()].flatMap((name) => /^damaged-[^-]+-(.*)/.exec(name)?.[1] ?? []);
+
+  test("while the servers run, they go on serving, and each repairs its files from its memory", async () => {
+    const { ensemble, leader, paths } = await written();
+    const before = ensemble.servers.map((server) => historyOf(server).map(([name]) => name));
+
+    ensemble.servers.forEach(flip("log."));
+    for (let round = 0; round < 14; round++) {
+      paths.push(...(await write(ensemble, 1)));
+      await ensemble.run(5000);
+    }
+
+    expect(leader.server?.member.peer.context.currentEpoch).toBe(1);
+    for (const [index, server] of ensemble.servers.entries()) {
+      expect(codes(server)).toContain("SCRUB_REPAIRED");
+      expect([...filesOf(server).keys(), ...setAside(server)]).toEqual(
+        expect.arrayContaining(before[index]!),
+      );
+    }
+
+    for (const server of ensemble.servers) server.crash({ losesPower: true });
+    ensemble.start();
+    await allServe(ensemble);
+    await expectKept(ensemble, paths);
+  });
+
+  test.for([3, 5])(
+    "and restarts, the running leader of %i servers stops serving",
+    async (servers) => {
+      const { ensemble, leader, followers } = await written({ servers });
+      const victims = followers.slice(0, (servers + 1) / 2);
+      const committed = leader.server!.database.lastProcessedZxid;
+
+      // After a power failure no connection is closed, so the leader does not notice it at once.
+      for (const victim of victims) {
+        victim.crash({ losesPower: true });
+        flip("log.")(victim);
+      }
+      const before = victims.map(historyOf);
+      for (const victim of victims) victim.start();
+
+      // A new session is a write.
+      ensemble.client({ servers: `${leader.name}:2181` });
+      await ensemble.until(() => ensemble.serving().length === 0, 12_000);
+      expect(await ensemble.untilOrTimeout(() => ensemble.serving().length > 0, 12_000)).toBe(
+        false,
+      );
+      expect(leader.server!.database.lastProcessedZxid).toBe(committed);
+      expect(victims.map(historyOf)).toEqual(before);
+    },
+  );
+
+  test("and restarts, only the intact server answers in read-only mode", async () => {
+    const config = "preAllocSize=4\nreadonlymode.enabled=true";
+    const { ensemble, leader, followers, paths } = await written({ config });
+    for (const server of ensemble.servers) server.crash({ losesPower: false });
+    followers.forEach(flip("log."));
+    ensemble.start();
+    await ensemble.run(5000);
+
+    const [ofIntact, ofDamaged] = [leader, followers[0]!].map(({ name }) =>
+      ensemble.client({ servers: `${name}:2181`, readOnly: true }),
+    );
+    await ensemble.run(5000);
+
+    expect(String((await ensemble.get(ofIntact!.getData(paths.at(-1)!))).data)).toBe("data");
+    await expect(ensemble.get(ofDamaged!.exists("/"))).rejects.toThrow("ConnectionLoss");
+  });
+});
+
 describe("a damaged server keeps its files", () => {
   test("if the only intact server was elected, but has no follower with a history", async () => {
     const { ensemble } = await written();
