@@ -1,7 +1,7 @@
 /**
- * The link between the charts and the proof. spec/proof describes the protocol as abstract actions,
- * and proves it safe. A chart says which of those actions each of its parts implements, and
- * model-tests/refinement checks that running servers keep to it.
+ * The link between the charts and the proof. spec/proof describes the protocol as abstract actions.
+ * A chart says which of those actions each of its parts implements, and model-tests/refinement
+ * checks that running servers keep to it.
  *
  * The names are listed here so that a server need not load the proof.
  */

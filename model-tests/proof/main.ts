@@ -1,6 +1,6 @@
 /**
  * `npm run check -- proof`: proves the invariants and theorems of spec/proof by induction, with the
- * SMT solver Z3, and checks that production's choice of DIFF, TRUNC or SNAP is one that is proved.
+ * SMT solver Z3, and checks that production's choice of DIFF, TRUNC or SNAP obeys the guards.
  *
  * A proof about a protocol in which nothing can happen would be worthless. So the command also
  * shows that the axioms have a model, that one run has every action, that well-known mistakes break
@@ -34,8 +34,9 @@ const RUNS = 6000;
 
 const command = commandLine(
   "npm run check -- proof",
-  `Proves the protocol in spec/proof with Z3, for any number of servers, epochs, transactions,
-  crashes and reconfigs, and checks the plans of spec/ensemble/sync-plan.ts against it. Then
+  `Proves the theorems in spec/proof with Z3, for any number of servers, epochs, transactions and
+  crashes, and prints their names. docs/proof.md says what each means, and which of them hold across
+  reconfigs. Checks the plans of spec/ensemble/sync-plan.ts against the protocol's guards. Then
   shows that the proof is not empty: the axioms have a model, every action can occur, well-known
   mistakes break a theorem, and every guard is needed. If the proof fails, looks for a run that
   shows why.
@@ -72,7 +73,7 @@ function printDetails(lines: readonly string[]): void {
 function checkPlans(): void {
   const { cases, counterexample } = checkSyncPlans();
   if (counterexample === null) {
-    printResult(true, `sync-plan.ts chooses a plan that is proved right, in ${cases} small cases`);
+    printResult(true, `sync-plan.ts chooses a plan that the guards allow, in ${cases} small cases`);
   } else {
     printResult(false, "sync-plan.ts chooses a plan that the proof does not allow", counterexample);
   }

@@ -135,7 +135,7 @@ const SHORT_MATRIX = [
 const MODELS: readonly Check[] = [
   {
     name: "proof",
-    shows: "Zab and leases are safe for any number of servers, as an abstract protocol",
+    shows: "the abstract protocol satisfies its theorems, for any number of servers",
     seconds: 60,
     program: "model-tests/proof",
   },

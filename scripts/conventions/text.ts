@@ -8,7 +8,7 @@ import { inCheckout } from "../../harness/checkout.ts";
 import { CHECKS } from "../check/checks.ts";
 
 /** Content by path in the repository; empty for files that are not text. */
-type Files = ReadonlyMap<string, string>;
+export type Files = ReadonlyMap<string, string>;
 
 interface Rule {
   /** Each match in a line is a violation. */
@@ -25,7 +25,7 @@ interface Rule {
 const IGNORED = /(^|\/)(node_modules|build|dist|data|runs|coverage|\.git|package-lock\.json)$/;
 const TEXT =
   /\.(tsx?|css|js|mjs|jsonc?|md|yml|yaml|sh|html|svg|cfg|service|txt|py|java|grit)$|(^|\/)[^.]+$/;
-const COMMENT = /(^\s*(\*|\/\*|# )|(^|\s)\/\/ ).*/;
+export const COMMENT = /(^\s*(\*|\/\*|# )|(^|\s)\/\/ ).*/;
 
 /** This file and its test contain what the rules forbid. */
 const SELF = "scripts/conventions/text.";

@@ -1,6 +1,6 @@
 /**
  * Fast leader election as an abstract protocol on top of zab.ts, and the proof that the winner is
- * not behind its voters.
+ * not behind a quorum of voters (ElectedIsMostRecent).
  *
  * No theorem about Zab rests on this, because a leader compares histories again in the action
  * `win`. The election only makes that comparison succeed. So a server may also join a leader, or

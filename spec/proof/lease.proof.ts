@@ -1,6 +1,6 @@
 /**
- * The proof that no owner of an ephemeral node believes in a session that has expired, for the
- * protocol of lease.ts.
+ * The proof of ConnectedMeansAlive: in the protocol of lease.ts, and without reconfigs, no owner of
+ * an ephemeral node believes in a session that has expired.
  *
  * The argument: a server answers only early in a lease, and a client believes an answer for only a
  * part of the timeout. The leader that confirmed the lease, and every later leader, counts the

@@ -1,6 +1,7 @@
 /**
  * Session leases as an abstract protocol on top of zab.ts: their state and their actions.
- * lease.proof.ts proves that no owner of an ephemeral node believes in a session that has expired.
+ * Without reconfigs, no owner of an ephemeral node believes in a session that has expired: that is
+ * the theorem ConnectedMeansAlive in lease.proof.ts.
  *
  * Only the leader expires sessions, but any server answers clients, and an answer makes a client
  * believe that its session is alive. So it answers an owner only while it has a "lease": the leader

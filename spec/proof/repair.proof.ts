@@ -1,6 +1,7 @@
 /**
- * The proof that servers never give up the last copy of a committed txn, however many of them raise
- * an alarm. within-epoch.proof.ts explains how to read the formulas.
+ * The proof of LastCopyIsKept: without reconfigs, servers never give up the last copy of an
+ * acknowledged write, however many of them raise an alarm. within-epoch.proof.ts explains how to
+ * read the formulas.
  *
  * The argument: of the servers in any quorum, take the one whose alarm came last. It can have heard
  * from none of the others since. But each quorum that it could hear from contains one of them. So

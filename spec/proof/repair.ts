@@ -7,7 +7,12 @@
  * files only when it has heard from a quorum of servers without an alarm. synchronization.ts says
  * how it then gets a leader's tree.
  *
- * repair.proof.ts proves that these decisions never remove the last copy of a committed txn.
+ * To have no vote means that a server neither promises an epoch nor wins one. It may still log and
+ * acknowledge txns, as a running server does whose log is damaged behind it. So no theorem says
+ * that a damaged majority commits nothing.
+ *
+ * Without reconfigs, these decisions never remove the last copy of an acknowledged write, although
+ * damage may: that is the theorem LastCopyIsKept in repair.proof.ts.
  */
 import { each, empty, member, nobody, PHASES, q, quorum, s } from "./axioms.ts";
 import { type Actions, and, FALSE, not, or, set, TRUE } from "./logic.ts";

@@ -1,7 +1,7 @@
 /**
- * The proof that a zxid is enough to choose between DIFF, TRUNC and SNAP: each plan that the guards
- * of synchronization.ts allow leaves the learner with exactly the leader's history.
- * within-epoch.proof.ts explains how to read the formulas.
+ * The proof that a zxid is enough to choose between DIFF, TRUNC and SNAP: after each plan that the
+ * guards of synchronization.ts allow, the learner's log agrees with the leader's
+ * (SynchronizedMeansEqual, TruncIsExact). within-epoch.proof.ts explains how to read the formulas.
  */
 import { BEGINS_WITH_ALL, STAYS_DROPPED } from "./across-epochs.proof.ts";
 import {

@@ -14,7 +14,7 @@
  * Neither side can see the other's history. The leader knows its own log, and of the learner only
  * two numbers: an epoch and a zxid. So its guards read `historyInAck` only through its zxid. The
  * learner knows its own disk and the packets, and appends each txn to whatever its log holds. That
- * both end up with the same history is a theorem (SynchronizedMeansEqual), and not a guard.
+ * the two histories then agree is a theorem (SynchronizedMeansEqual), and not a guard.
  *
  * Production chooses the plan in spec/ensemble/sync-plan.ts. `npm run check -- proof` also runs
  * that function, and checks each of its answers against the guards here.

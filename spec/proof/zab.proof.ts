@@ -1,8 +1,8 @@
 /**
- * What is proved about Zab as zab.ts defines it: the properties of atomic broadcast, and that no
- * acknowledged write is lost. All of it holds across any number of reconfigs, except where a
- * theorem says otherwise. The work is done in the other files `*.proof.ts`, of which
- * within-epoch.proof.ts explains how to read the formulas.
+ * The main theorems about Zab as zab.ts defines it: the properties of atomic broadcast, and that no
+ * leader lacks an acknowledged write. All of them hold across any number of reconfigs. The work is
+ * done in the other files `*.proof.ts`, of which within-epoch.proof.ts explains how to read the
+ * formulas.
  */
 import { BEGINS_WITH_ALL, keeping, STAYS_DROPPED } from "./across-epochs.proof.ts";
 import {

@@ -1,6 +1,6 @@
 /**
  * The refinement check in the Zab model: every step of a server must be an action of the abstract
- * protocol that spec/proof proves.
+ * protocol in spec/proof.
  *
  * The abstract protocol's state is one more word of the model's state, and each step of a server
  * advances it through the same mapping as in the simulator. So every path within the bounds is

@@ -21,7 +21,7 @@ export interface ChartData {
 /** A range of lines in a source file. Lines count from 1, and both ends are included. */
 export type Place = readonly [file: string, first: number, last: number];
 
-/** An action of the protocol that is proved in spec/, which charts claim to implement. */
+/** An action of the proved protocol (spec/proof), which charts claim to implement. */
 interface ProvedAction {
   readonly about: string;
   /** Its preconditions, as sentences. */
