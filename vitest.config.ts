@@ -86,11 +86,11 @@ export default defineConfig({
   // As users of the package write them; the code in docs/guide does.
   resolve: {
     alias: [
-      { find: /^zoetrope$/, replacement: inCheckout("src/client/index.ts") },
-      { find: /^zoetrope\/recipes$/, replacement: inCheckout("src/client/recipes/index.ts") },
-      { find: /^zoetrope\/compat\/(.*)$/, replacement: inCheckout("src/client/compat/$1.ts") },
-      { find: /^zoetrope\/server$/, replacement: inCheckout("src/host/start-server.ts") },
-      { find: /^zoetrope\/testing$/, replacement: inCheckout("src/testing/index.ts") },
+      { find: /^zoetrope-client$/, replacement: inCheckout("src/client/index.ts") },
+      {
+        find: /^zoetrope-client\/recipes$/,
+        replacement: inCheckout("src/client/recipes/index.ts"),
+      },
     ],
   },
   test: {

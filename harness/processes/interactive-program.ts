@@ -6,6 +6,7 @@ import { execa } from "execa";
 import { until } from "./until.ts";
 
 export interface ConversationOptions {
+  readonly cwd?: string;
   readonly env?: Readonly<Record<string, string>>;
 
   /** The time limit of each wait for output. */
@@ -26,10 +27,11 @@ export class InteractiveProgram implements AsyncDisposable {
   constructor(
     command: string,
     args: readonly string[],
-    { env = {}, timeoutMs = 20_000 }: ConversationOptions = {},
+    { cwd = process.cwd(), env = {}, timeoutMs = 20_000 }: ConversationOptions = {},
   ) {
     this.#timeoutMs = timeoutMs;
     this.#child = execa(command, args, {
+      cwd,
       env,
       all: true,
       reject: false,

@@ -306,14 +306,14 @@ const SYSTEMS: readonly Check[] = [
   },
   {
     name: "guide",
-    shows: "the examples of the guide and the tutorial run",
+    shows: "the guide's procedures and the tutorial work, and its programs survive faults",
     seconds: 350,
     tests: { folder: "test/guide" },
   },
   {
     name: "consumers",
-    shows: "other people's npm packages work on our replacements of their clients",
-    seconds: 110,
+    shows: "the guide's examples run as printed, and other people's npm packages work with ours",
+    seconds: 130,
     tests: { folder: "test/consumers" },
   },
   {

@@ -8,18 +8,14 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
-import { freePorts } from "../../harness/processes/ports.ts";
-import { writeAliases } from "../../scripts/package/aliases.ts";
-import { writeClientPackage } from "../../scripts/package/client.ts";
-import { blocksOf, withClientPackage } from "../guide/blocks.ts";
+import { blocksOf } from "../guide/blocks.ts";
+import { describeGuideExamples } from "./guide-examples.ts";
+import { buildPackages } from "./reader.ts";
 
 const TOOLS = {
   "@arethetypeswrong/cli": "0.18.5",
-  "@jest/globals": "30.5.2",
   "@types/node": "20.19.43",
-  jest: "30.5.2",
   publint: "0.3.25",
-  "ts-jest": "29.4.15",
   typescript: "5.9.3",
   zod: "4.6.7",
   "original-zookeeper": "npm:zookeeper@7.3.0",
@@ -32,8 +28,6 @@ const project = join(place, "project");
 const { version } = JSON.parse(readFileSync(inCheckout("package.json"), "utf8"));
 const tarball = (name: string): string => join(place, `${name}-${version}.tgz`);
 const write = (file: string, text: string): void => writeFileSync(join(project, file), text);
-const example = (from: string): string =>
-  withClientPackage(blocksOf("testing.md", "ts").find((it) => it.includes(`from "${from}"`))!);
 
 async function succeeds(command: string, ...args: string[]): Promise<string> {
   const options = {
@@ -50,16 +44,7 @@ async function succeeds(command: string, ...args: string[]): Promise<string> {
 
 beforeAll(async () => {
   mkdirSync(project);
-  writeAliases(place);
-  await writeClientPackage(join(place, "client"));
-
-  const folders = [
-    inCheckout("."),
-    ...["client", "node-zookeeper-client", "zookeeper"].map((it) => join(place, it)),
-  ];
-  await execa("npm", ["pack", "--ignore-scripts", "--pack-destination", place, ...folders], {
-    cwd: place,
-  });
+  await buildPackages(place);
 
   const guide = JSON.parse(
     blocksOf("from-another-client.md", "json")[0]!
@@ -138,67 +123,6 @@ old.getState() === State.SYNC_CONNECTED, typeof startServer, ZooKeeper.constants
   },
 );
 
-test("Jest runs the guide's test, also with fake timers, and starts a server", {
-  timeout: 180_000,
-}, async () => {
-  write(
-    "tsconfig.json",
-    JSON.stringify({
-      compilerOptions: {
-        strict: true,
-        target: "es2022",
-        module: "commonjs",
-        esModuleInterop: true,
-      },
-    }),
-  );
-
-  const [port] = await freePorts(1);
-  write("guide.test.ts", example("@jest/globals"));
-
-  const settings = {
-    dataDir: join(place, "data"),
-    clientPort: port,
-    clientPortAddress: "127.0.0.1",
-    "admin.enableServer": false,
-  };
-
-  write(
-    "server.test.js",
-    `test("a server", async () => {
-       const settings = ${JSON.stringify(settings)};
-       const server = await require("zoetrope/server").startServer({ settings });
-       const zk = require("zoetrope").connect("127.0.0.1:${port}");
-       await zk.connected();
-       await zk.set("/a", new TextEncoder().encode("bytes"));
-       await expect(zk.create("/a")).rejects.toThrow(require("zoetrope").NodeExists);
-       await zk.close();
-       server.stop();
-       await server.ended;
-     });`,
-  );
-
-  const jest = (...args: string[]) =>
-    succeeds("jest", "--runInBand", "--preset", "ts-jest", ...args);
-  expect(await jest("guide", "server")).toMatch(/Tests: +2 passed/);
-  expect(await jest("guide", "--config", '{"fakeTimers":{"enableGlobally":true}}')).toMatch(
-    /Tests: +1 passed/,
-  );
-});
-
-test("Vitest and node:test run the guide's test", async () => {
-  write("vitest.spec.mts", example("vitest").replace(/.*from "vitest";/, ""));
-  await succeeds(
-    "node",
-    inCheckout("node_modules/vitest/vitest.mjs"),
-    "run",
-    "--globals",
-    "vitest.spec",
-  );
-  write("plain.mjs", example("vitest").replace('"vitest"', '"node:test"'));
-  await succeeds("node", "--test", "plain.mjs");
-});
-
 test("with the guide's overrides, a package that depends on node-zookeeper-client runs on this client", async () => {
   write(
     "dependent.js",
@@ -211,3 +135,5 @@ test("with the guide's overrides, a package that depends on node-zookeeper-clien
   );
   expect(await succeeds("node", "dependent.js")).toBe("null seen");
 });
+
+describeGuideExamples(place);

@@ -1,6 +1,6 @@
 /**
  * Runs the long-lived examples of the guide under faults. Such an example exports its functions,
- * and ends with a demonstration, which begins with "// Try it" and is left out here.
+ * and ends with a part that calls them, which begins with "// The program" and is left out here.
  */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -22,7 +22,7 @@ async function example<Name extends string>(page: string, ...names: [Name, ...Na
   const source = blocksOf(page, "ts").find((block) => block.includes(`function ${names[0]}(`));
   const file = join(EXTRACTED, `${names[0]}.ts`);
   mkdirSync(EXTRACTED, { recursive: true });
-  writeFileSync(file, source!.split("// Try it")[0]!);
+  writeFileSync(file, source!.split("// The program")[0]!);
   return (await import(/* @vite-ignore */ file)) as Record<Name, Role>;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Executes the code in docs/guide and compares its output with the comments. Each TypeScript block
- * is a separate module; `127.0.0.1:2181` is an in-memory ensemble.
+ * Compiles the examples of docs/guide against the sources, and types the commands of the page for
+ * operators. The check `consumers` runs the examples, in the install that the guide describes.
  */
 import {
   copyFileSync,
@@ -12,16 +12,14 @@ import {
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { basename, join } from "node:path";
-import { inspect } from "node:util";
+import { join } from "node:path";
 import { execa } from "execa";
-import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import { afterAll, expect, onTestFinished, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
-import { curl, kazooPython, unless } from "../../harness/processes/installed.ts";
+import { curl, unless } from "../../harness/processes/installed.ts";
 import { freePorts } from "../../harness/processes/ports.ts";
 import { EXPORTS } from "../../scripts/package/entries.ts";
-import { TestEnsemble } from "../../src/testing/index.ts";
-import { blocksOf, GUIDE, promised, runnable } from "./blocks.ts";
+import { blocksOf, GUIDE } from "./blocks.ts";
 
 const ROOT = inCheckout(".");
 /** Inside of the repository, so that imports are resolved. */
@@ -29,25 +27,19 @@ const EXTRACTED = join(ROOT, "build", `guide-${process.pid}`);
 
 afterAll(() => rmSync(EXTRACTED, { recursive: true, force: true }));
 
-const pages = readdirSync(GUIDE).filter(
-  (file) => file.endsWith(".md") && runnable(file).length > 0,
-);
-
 test("every example compiles in strict TypeScript", async () => {
   mkdirSync(EXTRACTED, { recursive: true });
-  const files = ["../../README.md", ...readdirSync(GUIDE)].flatMap((page) =>
-    blocksOf(page, "ts").flatMap((source, index) => {
-      const file = `compiled-${basename(page)}-${index + 1}.ts`;
+  const files = readdirSync(GUIDE).flatMap((page) =>
+    blocksOf(page, "ts").map((source, index) => {
+      const file = `compiled-${page}-${index + 1}.ts`;
       writeFileSync(join(EXTRACTED, file), source);
-      // Jest compiles its own, in test/consumers.
-      return source.includes("@jest/globals") ? [] : file;
+      return file;
     }),
   );
 
-  const sources = Object.entries(EXPORTS).map(([name, { source }]) => [
-    `zoetrope${name.slice(1)}`,
-    [inCheckout(source)],
-  ]);
+  const sources = Object.entries(EXPORTS).flatMap(([name, { source }]) =>
+    ["zoetrope", "zoetrope-client"].map((it) => [`${it}${name.slice(1)}`, [inCheckout(source)]]),
+  );
   const compilerOptions = {
     paths: Object.fromEntries(sources),
     noUnusedLocals: false,
@@ -64,45 +56,6 @@ test("every example compiles in strict TypeScript", async () => {
     all: true,
   });
   expect(all).toBe("");
-});
-
-describe.each(pages)("%s", (page) => {
-  const blocks = runnable(page);
-  test.each(blocks.map((source, index) => [index + 1, source] as const))(
-    "block %i",
-    async (index, source) => {
-      await using ensemble = await TestEnsemble.start({ servers: 3, hosts: ["127.0.0.1"] });
-      expect(ensemble.leader).not.toBeNull();
-
-      mkdirSync(EXTRACTED, { recursive: true });
-      const file = join(EXTRACTED, `${page}-${index}.ts`);
-      writeFileSync(file, source);
-
-      const printed: string[] = [];
-      const log = vi.spyOn(console, "log").mockImplementation((...values: unknown[]) => {
-        printed.push(
-          values.map((value) => (typeof value === "string" ? value : inspect(value))).join(" "),
-        );
-      });
-
-      try {
-        await import(/* @vite-ignore */ file);
-      } finally {
-        log.mockRestore();
-      }
-      expect(printed).toEqual(promised(source));
-    },
-  );
-});
-
-test.skipIf(kazooPython === null)(`Python${unless(kazooPython !== null, "kazoo")}`, async () => {
-  const [source] = blocksOf("testing-in-any-language.md", "python");
-  const launcher = JSON.stringify(join(ROOT, "bin", "zoetrope"));
-  const { stdout } = await execa(kazooPython as string, ["-"], {
-    input: (source as string).replace('"npx", "zoetrope"', launcher),
-    timeout: 60_000,
-  });
-  expect(stdout).toBe("{}");
 });
 
 test.skipIf(!curl)(
@@ -129,14 +82,10 @@ test.skipIf(!curl)(
       );
     }
 
-    const [start, ...others] = blocksOf("operate.md", "sh");
     const script = [
       `set -e; PATH="${directory}/bin:$PATH"`,
-      start,
-      "server=$!; trap 'kill $server; wait $server' EXIT",
-      "until curl -fs http://127.0.0.1:8080/readyz; do sleep 0.05; done",
-      "zoetrope cli -server 127.0.0.1:2181 create /app 1",
-      ...others,
+      "trap 'kill %1; wait %1' EXIT",
+      ...blocksOf("operate.md", "sh"),
     ];
 
     const { all, exitCode } = await execa("bash", ["-c", here(script.join("\n"))], {

@@ -13,14 +13,13 @@ import {
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { basename, join, relative } from "node:path";
+import { join, relative } from "node:path";
 import { execa } from "execa";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
 import { writeAliases } from "../../scripts/package/aliases.ts";
 import { CLIENT_README, sourcesOf, writeClientPackage } from "../../scripts/package/client.ts";
 import { BUNDLE, COMMAND, chunksOf, EFFECT_CHUNK, EXPORTS } from "../../scripts/package/entries.ts";
-import { GUIDE, promised, runnable, withClientPackage } from "../guide/blocks.ts";
 
 const ROOT = inCheckout(".");
 const place = mkdtempSync(join(tmpdir(), "zoetrope-package-"));
@@ -99,8 +98,8 @@ const run = async (
 
 /** Runs `tsc --strict` in the project, and returns its complaints. */
 async function compile(...args: string[]): Promise<string> {
-  // As `npm install --save-dev typescript @types/node zod` would.
-  for (const name of ["@types", "undici-types", "zod"]) {
+  // As `npm install --save-dev typescript @types/node` would.
+  for (const name of ["@types", "undici-types"]) {
     const link = join(project, "node_modules", name);
     if (!existsSync(link)) symlinkSync(join(ROOT, "node_modules", name), link);
   }
@@ -441,54 +440,10 @@ const TWO_PACKAGES = `import assert from "node:assert/strict";
   }
   console.log(combinations.length, "combinations");`;
 
-describe("in the guide's install, with zoetrope-client for a service and zoetrope for its tests", () => {
-  const README = relative(GUIDE, inCheckout(CLIENT_README));
-  const examples = [README, ...readdirSync(GUIDE)].flatMap((page) =>
-    runnable(page).map((source, index) => ({
-      page,
-      source,
-      name: `example-${basename(page, ".md")}-${index + 1}`,
-    })),
-  );
-  let compilerOutput: string;
+test("each package accepts the types, clients, recipes, errors and faults of the other", async () => {
+  cpSync(clientInstalled, join(project, "node_modules", "zoetrope-client"), { recursive: true });
+  writeFileSync(join(project, "two-packages.mts"), TWO_PACKAGES);
 
-  beforeAll(async () => {
-    cpSync(clientInstalled, join(project, "node_modules", "zoetrope-client"), { recursive: true });
-    for (const { name, source } of examples) {
-      writeFileSync(join(project, `${name}.mts`), withClientPackage(source));
-    }
-    writeFileSync(join(project, "two-packages.mts"), TWO_PACKAGES);
-
-    compilerOutput = await compile(
-      "--lib",
-      "esnext",
-      "two-packages.mts",
-      ...examples.map(({ name }) => `${name}.mts`),
-    );
-  }, 120_000);
-
-  test("all examples compile in strict TypeScript, and each package accepts the types of the other", () => {
-    expect(compilerOutput).toBe("");
-  });
-
-  test("the examples of the README and of the pages on connecting and testing print what they promise", async () => {
-    const chosen = examples.filter(({ page }) =>
-      [README, "connect.md", "testing.md"].includes(page),
-    );
-    const source = `import { TestEnsemble } from "zoetrope/testing";
-      for (const name of ${JSON.stringify(chosen.map(({ name }) => name))}) {
-        const ensemble = await TestEnsemble.start({ servers: 3, hosts: ["127.0.0.1"] });
-        await import("./" + name + ".mjs");
-        await ensemble.stop();
-      }`;
-
-    const printed = await run("examples.mjs", source);
-
-    expect(chosen.map(({ page }) => page)).toContain(README);
-    expect(printed.split("\n")).toEqual(chosen.flatMap((example) => promised(example.source)));
-  });
-
-  test("clients, recipes, errors and faults of the two packages work together", async () => {
-    expect(await run("together.mjs", 'import "./two-packages.mjs";')).toBe("2 combinations");
-  });
+  expect(await compile("--lib", "esnext", "two-packages.mts")).toBe("");
+  expect(await run("together.mjs", 'import "./two-packages.mjs";')).toBe("2 combinations");
 });
