@@ -3,11 +3,10 @@
  * that began as an empty directory. No example is changed on the way.
  */
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
-import { join, relative } from "node:path";
+import { join } from "node:path";
 import { execa } from "execa";
 import { inCheckout } from "../../harness/checkout.ts";
 import { InteractiveProgram } from "../../harness/processes/interactive-program.ts";
-import { CLIENT_README } from "../../scripts/package/client.ts";
 import { blocksOf, GUIDE } from "../guide/blocks.ts";
 
 /** A program in the documentation, which the reader saves in a directory of its own. */
@@ -29,8 +28,8 @@ function examplesOf(page: string, language: "ts" | "js", title = page): Example[
 
 /** All programs of the READMEs and the guide, but not the tests that need a test runner. */
 export const EXAMPLES: readonly Example[] = [
-  ...examplesOf(relative(GUIDE, inCheckout("README.md")), "js", "README"),
-  ...examplesOf(relative(GUIDE, inCheckout(CLIENT_README)), "js", "client-README"),
+  ...examplesOf("../../README.md", "js", "README"),
+  ...examplesOf("../../scripts/package/client-readme.md", "js", "client-README"),
   ...readdirSync(GUIDE).flatMap((page) => examplesOf(page, "ts")),
 ].filter(({ source }) => !source.includes('from "vitest"'));
 
