@@ -68,7 +68,7 @@ const FEATURES = [
 
 /** The example and the table are taken from the README, so that there is one copy to keep true. */
 export function homePage(readme: string): Page {
-  const example = /^```ts\n.*?^```$/ms.exec(readme)?.[0];
+  const example = /^```js\n.*?^```$/ms.exec(readme)?.[0];
   const comparison = /<!-- generated.*?<!-- end -->/s.exec(readme)?.[0];
   if (example === undefined || comparison === undefined) {
     throw new SiteError("The home page needs the README's example and its generated table.");
@@ -83,7 +83,8 @@ In a clone of the repository, this starts an ensemble on ports 2181 to 2183. You
 npm ci && npm start
 \`\`\`
 
-Then connect any ZooKeeper client, or [the client for TypeScript](guide/connect.md):
+Then connect any ZooKeeper client, or [the client for TypeScript and JavaScript](guide/connect.md).
+Save this as \`example.mjs\` in the clone, and run \`node example.mjs\`:
 
 ${example}
 
