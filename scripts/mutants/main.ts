@@ -36,8 +36,9 @@ const command = commandLine(
   .option("--only <texts...>", "only the mutants whose names or checks contain one of these")
   .option(
     "--check <names...>",
-    "runs these checks instead of each mutant's own: simulator, changed (as in npm run simulate -- " +
-      '--changed), operators, faults, proof, "test FILE NAME", or a search of npm run check -- models',
+    "runs these checks instead of each mutant's own: simulator, operators, faults, proof, " +
+      'changed (npm run simulate -- --changed), "test FILE NAME", or a search of ' +
+      "npm run check -- models",
   )
   .option("--seconds <n>", "CPU time of the simulator for each mutant", atLeast(1), 120)
   .option(

@@ -62,13 +62,15 @@ export class DifferenceReport {
     if (differences.length > 0) this.#differing++;
     if (haveParted) this.#parted++;
 
-    // What a server sends says more than the timers and counters that change along with it.
-    const [main] = ASPECTS.flatMap((aspect) => differences.filter((it) => it.aspect === aspect));
+    // The first difference is nearest to the cause, and the first in behaviour shows the harm.
+    const telling = [
+      differences.find(({ aspect }) => aspect !== "logs"),
+      differences.find(({ aspect }) => aspect === "behaviour"),
+    ];
 
     for (const difference of differences) {
       const isNew = this.#count(difference, run.seed);
-      const deservesSpace =
-        difference === main && main.aspect !== "logs" && this.#shownInFull < MAX_SHOWN_IN_FULL;
+      const deservesSpace = telling.includes(difference) && this.#shownInFull < MAX_SHOWN_IN_FULL;
       if (this.#showsAll || (isNew && deservesSpace)) this.#showInFull(difference, run);
     }
   }

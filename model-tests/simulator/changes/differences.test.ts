@@ -87,14 +87,21 @@ test("a wrong answer is told by its field, with the state and the request that l
 test.for([
   ["sends COMMIT", () => [], "behaviour: missing or later: sends COMMIT"],
   ["sends UPTODATE", (it) => [it, it], "behaviour: new or earlier: sends UPTODATE"],
-  ["writes log.*", withFields({ sync: false }), "behaviour: writes log.*, with other values in sync"],
+  [
+    "writes log.*",
+    withFields({ sync: false }),
+    "behaviour: writes log.*, with other values in sync",
+  ],
   ["writes snapshot", flipByte(20), "behaviour: writes snapshot"],
   ["sets the timer tick", withFields({ delayMs: 7 }), "timers: sets the timer tick, with other"],
   ["shows zk_version", withFields({ text: "zk_a\t1" }), "monitoring: shows zk_a in mntr"],
   ["logs", withFields({ message: "hello" }), 'logs: logs "hello"; before: logs'],
-] satisfies [string, Edit, string][])("a change where a server %s is seen", ([kind, edit, seen]) => {
-  expect(kindsIn(edited({ [kind]: edit }))[0]).toContain(seen);
-});
+] satisfies [string, Edit, string][])(
+  "a change where a server %s is seen",
+  ([kind, edit, seen]) => {
+    expect(kindsIn(edited({ [kind]: edit }))[0]).toContain(seen);
+  },
+);
 
 test("a timer with another name is no difference", () => {
   expect(kindsIn(edited({ "sets the timer": (it) => [{ ...it, timer: "renamed" }] }))).toEqual([]);

@@ -151,9 +151,15 @@ function contrastsIn(moment: Moment, aspect: Aspect, narration: Narration): Cont
   const actionsNow = ofAspect(moment.now);
   if (areSame(actionsBefore, actionsNow)) return [];
 
-  // The order of log messages and timers within one instant has no meaning.
+  // Take away what both sides do, in any order: first whole actions, then single packets. A timer
+  // may have been renamed, but one with the same name is the better match.
   const deedsOf = (actions: readonly Action[]) => actions.flatMap((it) => narration.get(it)!);
-  const actions = pairUp(actionsBefore, actionsNow, isSame);
+  const unrenamed = pairUp(
+    actionsBefore,
+    actionsNow,
+    (a, b) => a.timer === b.timer && isSame(a, b),
+  );
+  const actions = pairUp(unrenamed.onlyBefore, unrenamed.onlyNow, isSame);
   const deeds = pairUp(deedsOf(actions.onlyBefore), deedsOf(actions.onlyNow), isDeepStrictEqual);
   const { pairs, onlyBefore, onlyNow } = pairUp(
     deeds.onlyBefore,
@@ -163,6 +169,8 @@ function contrastsIn(moment: Moment, aspect: Aspect, narration: Narration): Cont
 
   const contrasts = pairs.map(([before, now]) => otherContent(before, now));
   if (onlyBefore.length + onlyNow.length > 0) contrasts.unshift(otherDeeds(onlyBefore, onlyNow));
+
+  // The order of log messages and timers within one instant has no meaning.
   if (contrasts.length === 0 && aspect === "behaviour") {
     contrasts.push({
       kind: "does the same in another order, or in other pieces",

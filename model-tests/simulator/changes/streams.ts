@@ -19,7 +19,7 @@ import { Frames } from "../oracle/frames.ts";
 import { readAnswer, readRequest } from "../oracle/messages.ts";
 
 /** A packet, a request or an answer. */
-export interface Message {
+interface Message {
   /** Such as "PROPOSAL" or "the answer to getData". */
   readonly name: string;
   readonly content: object;

@@ -211,7 +211,7 @@ export function difference(actual: unknown, expected: unknown, field = ""): stri
 export function formatValue(value: unknown, field = ""): string {
   if (typeof value === "number" && /^$|err$/.test(field)) return errorName(value);
   if (typeof value === "bigint" || (typeof value === "number" && /zxid$/i.test(field))) {
-    return `0x${value.toString(16)}`;
+    return value === -1 ? "-1" : `0x${value.toString(16)}`;
   }
   if (typeof value !== "object" || value === null || Buffer.isBuffer(value)) {
     return inspect(Buffer.isBuffer(value) ? String(value) : value, { maxStringLength: 60 });

@@ -148,7 +148,7 @@ export class ChangedCode {
   report(): void {
     const reached = this.#places.flatMap((place, index) => {
       const runs = this.#runsAt(index);
-      return runs > 0 ? [`${runs} runs: ${describePlace(place)}`] : [];
+      return runs > 0 ? [`${runs} ${runs === 1 ? "run" : "runs"}: ${describePlace(place)}`] : [];
     });
     const missed = this.#places.filter((_, index) => this.#runsAt(index) === 0);
 
