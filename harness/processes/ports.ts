@@ -31,10 +31,24 @@ export async function freePorts(count: number): Promise<number[]> {
   const ports: number[] = [];
   while (ports.length < count) {
     const port = FIRST_PORT + Math.floor(Math.random() * (LAST_PORT - FIRST_PORT));
-    if (reserved.has(port) || !claim(port) || (await portProblem(port)) !== null) continue;
-    ports.push(port);
+    if (await reserve(port)) ports.push(port);
   }
   return ports;
+}
+
+/** The first of `count` ports that follow each other, and are free as those of `freePorts`. */
+export async function consecutiveFreePorts(count: number): Promise<number> {
+  for (;;) {
+    const [first] = await freePorts(1);
+    let next = first! + 1;
+    while (next < first! + count && (await reserve(next))) next++;
+    if (next === first! + count) return first!;
+  }
+}
+
+/** Returns false if the port is reserved already, or if somebody listens on it. */
+async function reserve(port: number): Promise<boolean> {
+  return !reserved.has(port) && claim(port) && (await portProblem(port)) === null;
 }
 
 /** The ports of one server. */

@@ -1,7 +1,6 @@
 /**
  * The tests that run the guide's examples as they are printed: each in a process of its own, and
- * as several processes where its text speaks of several. The examples name their ports, so 2181 to
- * 2183, 2281 to 2283, 2881 to 2883 and 3881 to 3883 must be free.
+ * as several processes where its text speaks of several.
  *
  * consumers.test.ts declares these tests, because only one file at a time can build the packages.
  */
@@ -111,7 +110,7 @@ function testSeveralPrograms(project: ReadersProject, servers: { readonly contro
 
   test("candidates name the same leader, and another takes over after Ctrl-C and kill -9", async () => {
     const candidates = startAll("locks-and-leaders.md", 2);
-    await using zk = connect("127.0.0.1:2181");
+    await using zk = connect(project.withFreePorts("127.0.0.1:2181"));
 
     /** Waits until all name a living leader, and that one writes. Takes it from the candidates. */
     async function takeLeader(): Promise<InteractiveProgram> {
@@ -140,7 +139,7 @@ function testSeveralPrograms(project: ReadersProject, servers: { readonly contro
 
   test("a task is finished although its worker and the elected master are killed", async () => {
     const programs = startAll("master-and-workers.md", 1);
-    await using zk = connect("127.0.0.1:2181");
+    await using zk = connect(project.withFreePorts("127.0.0.1:2181"));
 
     const workers = ["worker ann", "worker bob"].map((role) => programs.get(role)!);
     const isWorking = ({ transcript }: InteractiveProgram) =>
@@ -181,7 +180,7 @@ function testSeveralPrograms(project: ReadersProject, servers: { readonly contro
     const members = startAll("embed.md", 2);
 
     for (const [index, port] of [2281, 2282, 2283].entries()) {
-      await using zk = connect(`127.0.0.1:${port}`);
+      await using zk = connect(project.withFreePorts(`127.0.0.1:${port}`));
       await zk.connected({ timeoutMs: 30_000 });
       const path = await zk.create("/n", "", { sequential: true });
       expect(Number(path.slice("/n".length))).toBe(index);

@@ -1,12 +1,13 @@
 /**
  * Does what a reader of the guide does: types its commands, and saves its examples in a project
- * that began as an empty directory. No example is changed on the way.
+ * that began as an empty directory. Only the port numbers are changed on the way, to free ones.
  */
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { inCheckout } from "../../harness/checkout.ts";
 import { InteractiveProgram } from "../../harness/processes/interactive-program.ts";
+import { consecutiveFreePorts } from "../../harness/processes/ports.ts";
 import { blocksOf, GUIDE } from "../guide/blocks.ts";
 
 /** A program in the documentation, which the reader saves in a directory of its own. */
@@ -96,9 +97,15 @@ export async function buildPackages(place: string): Promise<void> {
   await type(inCheckout("."), typed, { npm_config_pack_destination: place });
 }
 
+/** The guide's ports have one of these beginnings, and a last digit from 0 to 3. */
+const PORT_GROUPS = ["218", "228", "288", "388"];
+const PORTS_PER_GROUP = 4;
+const PORT = new RegExp(`\\b(${PORT_GROUPS.join("|")})([0-3])\\b`, "g");
+
 export class ReadersProject {
   readonly directory: string;
   readonly #packages: string;
+  #firstPort = 0;
 
   /** @param packages the directory with the packed packages, in which the project is made too */
   constructor(packages: string) {
@@ -108,6 +115,7 @@ export class ReadersProject {
 
   /** Installs the packages and the compiler, and saves and compiles all examples. */
   async setUp(): Promise<void> {
+    this.#firstPort = await consecutiveFreePorts(PORT_GROUPS.length * PORTS_PER_GROUP);
     mkdirSync(this.directory);
     const install = commandsWith("connect.md", "npm init");
     await this.type(install.map((command) => command.replace("CLONE", this.#packages)));
@@ -123,8 +131,15 @@ export class ReadersProject {
     await this.type([compile!.replace("example.mts", "*/example.mts")]);
   }
 
+  /** Replaces each port of the guide by a free one. Neighbouring ports stay neighbours. */
+  withFreePorts(text: string): string {
+    return text.replaceAll(PORT, (_, group, digit) =>
+      String(this.#firstPort + PORT_GROUPS.indexOf(group) * PORTS_PER_GROUP + Number(digit)),
+    );
+  }
+
   save(file: string, text: string): void {
-    writeFileSync(join(this.directory, file), text);
+    writeFileSync(join(this.directory, file), this.withFreePorts(text));
   }
 
   type(commands: readonly string[]): Promise<string> {
@@ -133,7 +148,7 @@ export class ReadersProject {
 
   /** Starts a command that has no quotes in it, as in a terminal of its own. */
   start(command: string, example?: Example): InteractiveProgram {
-    const [program, ...args] = command.split(" ");
+    const [program, ...args] = this.withFreePorts(command).split(" ");
     return new InteractiveProgram(program!, args, {
       cwd: join(this.directory, example?.name ?? ""),
     });
