@@ -62,6 +62,17 @@ export function hot<const Name extends HandlerName>(handler: Name, ...implemente
   } as const;
 }
 
+/**
+ * A hot transition whose handler checks one of the chart's guards in the middle of its work, as an
+ * action can with `check` in xstate's `enqueueActions`. The handler runs in any case, and the guard
+ * decides how far it goes. The guard's facts are too many for the chart's context, so the handler
+ * passes them as params. src/common/charts/checked-guard.ts takes the guard from the chart.
+ */
+export function checking<Hot extends ReturnType<typeof hot>>(guard: string, transition: Hot): Hot {
+  const { actions } = transition;
+  return { ...transition, actions: { ...actions, params: { ...actions.params, checks: guard } } };
+}
+
 /** Whether an action of this type is an effect, and neither `hot` nor one of xstate's own. */
 export function isEffect(type: string): boolean {
   return type !== "hot" && !type.startsWith("xstate.");
@@ -69,6 +80,9 @@ export function isEffect(type: string): boolean {
 
 export interface HotParams {
   readonly handler: HandlerName;
+
+  /** The name of the guard that the handler checks; see `checking`. */
+  readonly checks?: string;
 }
 
 /** For example "leader.ack": the object that does the work, and its function. */

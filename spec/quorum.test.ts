@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { canLead, commitPoint, isQuorum, type QuorumConfig } from "./quorum.ts";
-import { makeZxid, NO_ZXID, type ServerId, type Zxid } from "./vocabulary.ts";
+import { canLead, isQuorum, type QuorumConfig } from "./quorum.ts";
+import type { ServerId } from "./vocabulary.ts";
 
 const ids = (...numbers: number[]) => numbers as ServerId[];
 const containsQuorum = (config: QuorumConfig, members: readonly ServerId[]): boolean =>
@@ -51,33 +51,5 @@ test("any two quorums of one configuration share a server", () => {
       const shared = a.filter((id) => b.includes(id) && config.voters.includes(id as ServerId));
       expect(shared).not.toEqual([]);
     }),
-  );
-});
-
-test("the commit point is the highest zxid that a quorum has reached", () => {
-  const zxid = fc.integer({ min: 0, max: 4 }).map((counter) => makeZxid(1, counter));
-  const positions = fc.dictionary(
-    fc.constantFrom("1", "2", "3", "4", "5", "6", "7", "8", "9"),
-    zxid,
-  );
-
-  fc.assert(
-    fc.property(
-      fc.constantFrom({ voters: ids(1, 2, 3, 4, 5) }, grouped),
-      positions,
-      (config: QuorumConfig, reached) => {
-        const position = (id: ServerId): Zxid | undefined => reached[String(id)];
-        const candidates = [NO_ZXID, ...config.voters.map((id) => position(id) ?? NO_ZXID)];
-        const expected = candidates
-          .filter(
-            (candidate) =>
-              candidate === NO_ZXID ||
-              isQuorum(config, (id) => (position(id) ?? NO_ZXID) >= candidate),
-          )
-          .reduce((a, b) => Math.max(a, b) as Zxid);
-
-        expect(commitPoint(config, position)).toBe(expected);
-      },
-    ),
   );
 });

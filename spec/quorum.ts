@@ -1,14 +1,13 @@
 /**
- * Quorum rules: which sets of servers may decide something, and which zxid a quorum has reached.
- * Any two quorums of one configuration have a server in common, which is the basis of Zab's safety.
- * The charts, the server and the model checker all use this implementation.
+ * Quorum rules: which sets of servers may decide something. Any two quorums of one configuration
+ * have a server in common, which is the basis of Zab's safety. The charts, the server and the model
+ * checker all use this implementation.
  *
  * By default a quorum is a majority of the voters. With hierarchical quorums it is a majority of
  * the groups, and a group is won by more than half of its weight. Sources: Apache ZooKeeper's
  * QuorumMaj and QuorumHierarchical.
  */
-import type { ServerId, Zxid } from "./vocabulary.ts";
-import { NO_ZXID } from "./vocabulary.ts";
+import type { ServerId } from "./vocabulary.ts";
 
 /** The quorum rule of a configuration. It is plain JSON, so that a chart's context can hold it. */
 export interface QuorumConfig {
@@ -84,60 +83,4 @@ export function isQuorum(config: QuorumConfig, agrees: (id: ServerId) => boolean
   }
 
   return groupsWon * 2 > groupsWithWeight;
-}
-
-/** The last zxid that a server has acknowledged; undefined if it has acknowledged none. */
-type AckedUpTo = (id: ServerId) => Zxid | undefined;
-
-/**
- * The highest zxid that a quorum has acknowledged; `NO_ZXID` if there is none. Channels are FIFO,
- * so an ack covers all earlier zxids and one number per server is sufficient.
- */
-export function commitPoint(config: QuorumConfig, ackedUpTo: AckedUpTo): Zxid {
-  const own =
-    config.groups === undefined
-      ? majorityCommitPoint(config.voters, ackedUpTo)
-      : hierarchicalCommitPoint(config, ackedUpTo);
-  if (config.also === undefined) return own;
-
-  // During a membership change, the slowest configuration decides.
-  const points = config.also.map((other) => commitPoint(other, ackedUpTo));
-  return Math.min(own, ...points) as Zxid;
-}
-
-/**
- * The k-th largest of the voters' zxids, where k is the size of a majority. This runs for every
- * ack; with few servers, trying each voter's zxid is faster than sorting.
- */
-function majorityCommitPoint(voters: readonly ServerId[], ackedUpTo: AckedUpTo): Zxid {
-  const majority = Math.floor(voters.length / 2) + 1;
-
-  let best: Zxid = NO_ZXID;
-  for (const id of voters) {
-    const candidate = ackedUpTo(id);
-    if (candidate === undefined || candidate <= best) continue;
-
-    let acks = 0;
-    for (const other of voters) {
-      const acked = ackedUpTo(other);
-      if (acked !== undefined && acked >= candidate) acks++;
-    }
-    if (acks >= majority) best = candidate;
-  }
-
-  return best;
-}
-
-/** The largest of the voters' zxids that a quorum of the groups has reached, ignoring `also`. */
-function hierarchicalCommitPoint(config: QuorumConfig, ackedUpTo: AckedUpTo): Zxid {
-  let best: Zxid = NO_ZXID;
-  for (const id of config.voters) {
-    const candidate = ackedUpTo(id);
-    if (candidate === undefined || candidate <= best) continue;
-
-    const hasAcked = (other: ServerId): boolean => (ackedUpTo(other) ?? NO_ZXID) >= candidate;
-    if (isQuorum({ ...config, also: [] }, hasAcked)) best = candidate;
-  }
-
-  return best;
 }

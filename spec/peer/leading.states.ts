@@ -14,7 +14,7 @@
 
 import { assign } from "xstate";
 import { implementing } from "../abstract-actions.ts";
-import { hot } from "../chart-actions.ts";
+import { checking, hot } from "../chart-actions.ts";
 import { inZab } from "../origin.ts";
 import type { Epoch } from "../vocabulary.ts";
 import { type PeerEvent, peerSetup, treeDiffers, withServer } from "./setup.ts";
@@ -184,12 +184,17 @@ export const leading = peerSetup.createStateConfig({
         params: ({ event }) => ({ followed: VOLUNTARY_ENDINGS.includes(event.type) }),
       },
       on: {
-        ACK: hot("leader.ack", "commit", "deliver"),
+        // These three count an ack, and then commit each txn for which the guard holds.
+        ACK: checking("quorumHasLogged", hot("leader.ack", "commit", "deliver")),
+        LOG_APPENDED: checking(
+          "quorumHasLogged",
+          hot("leader.appended", "ack", "commit", "deliver"),
+        ),
+        LEARNER_CAUGHT_UP: checking("quorumHasLogged", hot("leader.caughtUp", "commit", "deliver")),
+
         REQUEST: hot("leader.request", "propose"),
         LEARNER_PING: hot("leader.ping", "touch"),
         LEARNER_REVALIDATE: hot("leader.revalidate"),
-        LEARNER_CAUGHT_UP: hot("leader.caughtUp", "commit", "deliver"),
-        LOG_APPENDED: hot("leader.appended", "ack", "commit", "deliver"),
 
         TREE_DIFFERS: treeDiffers,
         // The leader accepts that server's epoch itself, so that the next epoch is a later one.

@@ -289,6 +289,15 @@ function hasMoreRecentHistory(context: PeerContext, event: EpochAcked): boolean 
   return event.currentEpoch > context.currentEpoch;
 }
 
+/** The params of the guard `quorumHasLogged`: may the txns up to `zxid` be committed? */
+export interface CommitQuestion {
+  readonly zxid: Zxid;
+  readonly quorum: QuorumConfig;
+
+  /** The last zxid that each voter has acknowledged. An ack covers all earlier txns. */
+  readonly ackedUpTo: ReadonlyMap<ServerId, Zxid>;
+}
+
 /** What code can ask the chart with `hasTag`, without naming its states. */
 type PeerTag =
   /** The server leads, follows or observes, in any phase. */
@@ -362,6 +371,13 @@ export const peerSetup = setup({
     /** Again, the leader counts only once its own disk has the epoch. */
     quorumStoredHistory: ({ context }) =>
       context.currentEpoch === context.newEpoch && isQuorumWithSelf(context, context.synced),
+    /**
+     * Zab's commit rule: a txn is committed only when a quorum has it in its logs. Every later
+     * leader hears from a quorum, and so from a server that has the txn. The leader counts like any
+     * other voter, once its own disk has the txn.
+     */
+    quorumHasLogged: (_, { zxid, quorum, ackedUpTo }: CommitQuestion) =>
+      isQuorum(quorum, (id) => (ackedUpTo.get(id) ?? NO_ZXID) >= zxid),
   },
   delays: {
     initLimit: ({ context }) => context.initLimitMs,

@@ -183,7 +183,7 @@ describe.for(subjects)("$machine.id", { timeout: 90_000 }, ({ machine, samples =
               [],
             );
           } else {
-            same(plain(actions), [{ type: "hot", params: { handler } }]);
+            expect(plain(actions)).toMatchObject([{ type: "hot", params: { handler } }]);
             same(after === snapshot, true);
           }
         }

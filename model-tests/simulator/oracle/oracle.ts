@@ -13,7 +13,7 @@
 
 import type { ElectionContext } from "../../../spec/election/counting.ts";
 import { MAX_WITHOUT_LEADER_MS } from "../../../spec/invariants/service.invariants.ts";
-import { commitPoint } from "../../../spec/quorum.ts";
+import { isQuorum } from "../../../spec/quorum.ts";
 import {
   counterOf,
   epochOf,
@@ -562,7 +562,9 @@ export class Oracle implements Facts {
     if (broadcast === undefined || broadcast.outstandingCount === 0) return;
 
     const acked = new Map(broadcast.state.ackedUpTo);
-    const reached = commitPoint(broadcast.quorum, (voter) => acked.get(voter));
+    const hasQuorum = (zxid: Zxid) =>
+      isQuorum(broadcast.quorum, (voter) => (acked.get(voter) ?? -1) >= zxid);
+    const reached = Math.max(-1, ...[...acked.values()].filter(hasQuorum)) as Zxid;
     this.verdict.require(
       "CommitNotLate",
       reached <= broadcast.lastCommitted || broadcast.isBehind,

@@ -70,6 +70,7 @@ test("the leader's bookkeeping", () => {
             { voters: [1, 2, 3] as ServerId[] },
             zxid(0),
             {
+              openedBy: "leading.broadcast",
               log: { append: (at) => void said.push(`log ${at}`) },
               deliver: (proposal) => void said.push(`deliver ${proposal.zxid}`),
             },

@@ -750,6 +750,7 @@ export class Peer implements ReconfigurablePeer {
     state.setExact(true);
 
     const broadcast = new LeaderBroadcast(self, quorum, state.lastProcessed, {
+      openedBy: "standalone",
       log,
       deliver: (proposal) => primary.deliver(proposal),
       hasTime: () => state.hasTime(),

@@ -21,7 +21,7 @@ const COUNT = 3;
 
 test("a leader keeps no committed proposal", async () => {
   const self = 1 as ServerId;
-  const options = { log: { append: () => {} }, deliver: () => {} };
+  const options = { openedBy: "standalone", log: { append: () => {} }, deliver: () => {} } as const;
   const broadcast = new LeaderBroadcast(self, { voters: [self] }, ZERO_ZXID, options);
 
   const propose = (): WeakRef<object> => {

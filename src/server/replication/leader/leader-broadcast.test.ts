@@ -1,4 +1,7 @@
-import { describe, expect, test } from "vitest";
+import fc from "fast-check";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { peerMachine } from "../../../../spec/peer/peer.machine.ts";
+import { isQuorum, type QuorumConfig } from "../../../../spec/quorum.ts";
 import {
   type Epoch,
   MAX_COUNTER,
@@ -27,6 +30,7 @@ function leading(voters = 3, lastZxid = makeZxid(1, 0)) {
     { voters: ids(1, 2, 3, 4, 5).slice(0, voters) },
     lastZxid,
     {
+      openedBy: "leading.broadcast",
       log: { append: (zxid) => out.push(`log ${counter(zxid)}`) },
       deliver: ({ zxid }) => out.push(`deliver ${counter(zxid)}`),
       hasTime: () => turn.hasTime,
@@ -82,6 +86,46 @@ test("an ack counts for every proposal before it", () => {
   expect(leader.out()).toEqual([]);
   leader.broadcast.ack(2 as ServerId, second);
   expect(leader.out()).toEqual(["2 COMMIT 1", "deliver 1", "2 COMMIT 2", "deliver 2"]);
+});
+
+test("the chart's guard quorumHasLogged alone decides what is committed", () => {
+  const guards = peerMachine.implementations.guards as { quorumHasLogged(): boolean };
+  const guard = vi.spyOn(guards, "quorumHasLogged");
+  onTestFinished(() => guard.mockRestore());
+  const leader = leading();
+  const zxid = leader.propose();
+
+  guard.mockReturnValue(false);
+  for (const sid of ids(1, 2, 3)) leader.broadcast.ack(sid, zxid);
+  expect(leader.out()).toEqual(["log 1"]);
+
+  guard.mockReturnValue(true);
+  leader.broadcast.appended(leader.propose());
+  expect(leader.out()).toEqual(["log 2", "deliver 1", "deliver 2"]);
+});
+
+test("whatever the quorum rule is, exactly what a quorum has acknowledged is committed", () => {
+  const rules: QuorumConfig[] = [
+    { voters: ids(1, 2, 3, 4) },
+    { voters: ids(1, 2, 3, 4, 5) },
+    { voters: ids(1, 2, 3), also: [{ voters: ids(3, 4, 5) }] },
+    { voters: ids(1, 2, 3, 4, 5), groups: [ids(1, 2), ids(3, 4), ids(5)], weights: { 2: 0 } },
+  ];
+  const acks = fc.array(fc.tuple(fc.constantFrom(...ids(1, 2, 3, 4, 5)), fc.nat(3)));
+
+  fc.assert(
+    fc.property(fc.constantFrom(...rules), acks, (quorum, given) => {
+      const { broadcast, propose } = leading();
+      broadcast.changeQuorum(quorum);
+      const zxids = [propose(), propose(), propose(), propose()];
+      for (const [sid, index] of given) broadcast.ack(sid, zxids[index]!);
+
+      const logged = zxids.filter((_, index) =>
+        isQuorum(quorum, (id) => given.some(([sid, acked]) => sid === id && acked >= index)),
+      );
+      expect(broadcast.lastCommitted).toBe(logged.at(-1) ?? makeZxid(1, 0));
+    }),
+  );
 });
 
 // Completed proposals are removed from the start of the list occasionally.

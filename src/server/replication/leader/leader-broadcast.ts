@@ -4,10 +4,13 @@
  * the leader serves. A standalone server uses it too, without learners.
  *
  * `Primary` creates the proposals, and gets them back once they are committed. Acks are not counted
- * per proposal: connections are FIFO, so it is enough to know how far each voter has come.
+ * per proposal: connections are FIFO, so it is enough to know how far each voter has come. Whether
+ * that is enough to commit is decided by a guard of the peer chart, `quorumHasLogged`.
  */
 
-import { commitPoint, isVoter, type QuorumConfig } from "../../../../spec/quorum.ts";
+import { type PeerStateName, peerMachine } from "../../../../spec/peer/peer.machine.ts";
+import type { CommitQuestion } from "../../../../spec/peer/setup.ts";
+import { isVoter, type QuorumConfig } from "../../../../spec/quorum.ts";
 import {
   type Epoch,
   epochOf,
@@ -19,6 +22,7 @@ import {
   type Zxid,
 } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../common/assert.ts";
+import { checkedGuard } from "../../../common/charts/checked-guard.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { PacketType } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { makeTxn, type Txn } from "../../../common/protocol/txn.ts";
@@ -68,6 +72,9 @@ export interface LeaderBroadcastState {
 }
 
 export interface LeaderBroadcastOptions {
+  /** The state of the peer chart that has opened this broadcast, and names its commit rule. */
+  readonly openedBy: PeerStateName;
+
   /** The leader's own log, which answers with `appended`. */
   readonly log: { append(zxid: Zxid, entry: Buffer): void };
 
@@ -84,6 +91,7 @@ export interface LeaderBroadcastOptions {
 export class LeaderBroadcast {
   readonly #self: ServerId;
   readonly #options: LeaderBroadcastOptions;
+  readonly #mayCommit: (question: CommitQuestion) => boolean;
   #quorum: QuorumConfig;
 
   /** The learners that get proposals and commits; an array, since it is iterated for each txn. */
@@ -116,6 +124,7 @@ export class LeaderBroadcast {
     this.#self = self;
     this.#quorum = quorum;
     this.#options = options;
+    this.#mayCommit = checkedGuard(peerMachine, options.openedBy);
     this.#lastProposed = lastZxid;
     this.#lastOfEpoch = makeZxid(epochOf(lastZxid), LAST_COUNTER.value);
     this.#lastCommitted = lastZxid;
@@ -339,9 +348,17 @@ export class LeaderBroadcast {
     }
   }
 
-  /** The highest zxid that a quorum has acknowledged. */
+  /** The highest zxid that the chart's guard allows to commit; NO_ZXID if there is none. */
   #commitPoint(): Zxid {
-    return commitPoint(this.#quorum, (id) => this.#ackedUpTo.get(id));
+    const quorum = this.#quorum;
+    const ackedUpTo = this.#ackedUpTo;
+
+    // The answer changes only at a zxid at which some voter stands, so only those are tried.
+    let highest = NO_ZXID;
+    for (const zxid of ackedUpTo.values()) {
+      if (zxid > highest && this.#mayCommit({ zxid, quorum, ackedUpTo })) highest = zxid;
+    }
+    return highest;
   }
 
   /** A follower already has the proposal; an observer receives the txn with the commit. */

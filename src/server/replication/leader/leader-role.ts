@@ -447,6 +447,7 @@ export class LeaderRole extends LearnerMaster {
   #createBroadcast(lastZxid: Zxid): LeaderBroadcast {
     const { self, quorum, log, state, clients } = this.services;
     const broadcast = new LeaderBroadcast(self, quorum, lastZxid, {
+      openedBy: "leading.broadcast",
       log,
       deliver: (proposal) => this.serving.deliver(proposal),
       hasTime: () => state.hasTime(),
