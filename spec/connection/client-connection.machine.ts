@@ -167,10 +167,15 @@ const clientSetup = setup({
   delays: {
     /** Every server in the list can be tried within T (ClientCnxn.connectTimeout). */
     connectTimeout: ({ context }) => Math.max(1, Math.floor(context.timeoutMs / context.servers)),
-    /** T/3: the time between two pings, and the time limit for closing. */
-    oneThird: ({ context }) => Math.floor(context.timeoutMs / 3),
-    /** 2T/3. The client extends the running timer whenever the server sends something. */
-    silence: ({ context }) => Math.floor((context.timeoutMs * 2) / 3),
+    /** T/3: the time between two pings. */
+    pingInterval: ({ context }) => Math.floor(context.timeoutMs / 3),
+    /**
+     * 2T/3: how long the server may be silent (ClientCnxn.readTimeout). The client extends the
+     * running timer whenever the server sends something.
+     */
+    readTimeout: ({ context }) => Math.floor((context.timeoutMs * 2) / 3),
+    /** T/3: how long the client waits for the answer to closeSession. */
+    closeTimeout: ({ context }) => Math.floor(context.timeoutMs / 3),
   },
 });
 
@@ -212,11 +217,11 @@ const rootState = clientSetup.createStateConfig({
             SESSION_ESTABLISHED: [
               {
                 guard: "isReadOnly",
-                target: "#client-connection.readOnly",
+                target: "#client-connection.served.readOnly",
                 actions: assign({ timeoutMs: ({ event }) => event.timeoutMs }),
               },
               {
-                target: "#client-connection.connected",
+                target: "#client-connection.served.connected",
                 actions: assign({ timeoutMs: ({ event }) => event.timeoutMs }),
               },
             ],
@@ -233,11 +238,11 @@ const rootState = clientSetup.createStateConfig({
             SESSION_ESTABLISHED: [
               {
                 guard: "isReadOnly",
-                target: "#client-connection.readOnly",
+                target: "#client-connection.served.readOnly",
                 actions: assign({ timeoutMs: ({ event }) => event.timeoutMs }),
               },
               {
-                target: "#client-connection.connected",
+                target: "#client-connection.served.connected",
                 actions: assign({ timeoutMs: ({ event }) => event.timeoutMs }),
               },
             ],
@@ -247,62 +252,17 @@ const rootState = clientSetup.createStateConfig({
       },
     },
 
-    connected: {
-      description: "The session is served: requests are sent, replies and watch events arrive.",
-      initial: "beating",
-      entry: [assign({ attempts: 0 }), "expiry.stop", "state.announce", "session.resume"],
-      exit: startExpiry,
-      after: { silence: connectionLost },
-      on: {
-        SEND: hot("client.send"),
-        REPLY: hot("client.reply"),
-        WATCH_EVENT: hot("client.watchEvent"),
-        SERVERS_CHANGED: {
-          guard: "serverRemoved",
-          target: "connecting",
-          actions: [
-            assign({ servers: ({ event }) => event.servers }),
-            "socket.drop",
-            failRequests("CONNECTIONLOSS"),
-            "state.announce",
-          ],
-        },
-        SOCKET_CLOSED: connectionLost,
-        PROTOCOL_VIOLATED: connectionLost,
-        AUTH_REFUSED: "authFailed",
-        CLOSE_REQUESTED: "closing",
-      },
-      states: {
-        beating: {
-          description:
-            "A ping every T/3 keeps the session alive and shows whether the server still answers.",
-          after: {
-            oneThird: {
-              target: "beating",
-              reenter: true,
-              actions: "ping.send",
-            },
-          },
-        },
-      },
-    },
-
-    readOnly: {
+    served: {
       description:
-        "The server has no quorum and only answers reads. " +
-        "The client looks for another server that accepts writes.",
-      initial: "searching",
+        "A server serves the session: requests are sent, replies and watch events arrive.",
+      initial: "connected",
       entry: [assign({ attempts: 0 }), "expiry.stop", "state.announce", "session.resume"],
       exit: startExpiry,
-      after: { silence: connectionLost },
+      after: { readTimeout: connectionLost },
       on: {
         SEND: hot("client.send"),
         REPLY: hot("client.reply"),
         WATCH_EVENT: hot("client.watchEvent"),
-        WRITABLE_SERVER_FOUND: {
-          target: "connecting",
-          actions: ["socket.drop", failRequests("CONNECTIONLOSS"), "state.announce"],
-        },
         SERVERS_CHANGED: {
           guard: "serverRemoved",
           target: "connecting",
@@ -319,14 +279,28 @@ const rootState = clientSetup.createStateConfig({
         CLOSE_REQUESTED: "closing",
       },
       states: {
-        searching: {
+        connected: {
           description:
-            "Like `beating`, but each time another server is also asked whether it accepts writes.",
+            "The server takes reads and writes. " +
+            "Pings keep the session alive, and show whether the server still answers.",
+          after: { pingInterval: { target: "connected", reenter: true, actions: "ping.send" } },
+        },
+
+        readOnly: {
+          description:
+            "The server has no quorum and only answers reads. " +
+            "The client looks for another server that accepts writes.",
           after: {
-            oneThird: {
-              target: "searching",
+            pingInterval: {
+              target: "readOnly",
               reenter: true,
               actions: ["ping.send", "writable.search"],
+            },
+          },
+          on: {
+            WRITABLE_SERVER_FOUND: {
+              target: "#client-connection.connecting",
+              actions: ["socket.drop", failRequests("CONNECTIONLOSS"), "state.announce"],
             },
           },
         },
@@ -353,7 +327,7 @@ const rootState = clientSetup.createStateConfig({
     closing: {
       description: "closeSession is sent. Replies to earlier requests still arrive.",
       entry: ["expiry.stop", "closeSession.send"],
-      after: { oneThird: closedUnanswered },
+      after: { closeTimeout: closedUnanswered },
       on: {
         SEND: hot("client.refuseClosed"),
         REPLY: hot("client.reply"),

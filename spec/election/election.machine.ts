@@ -230,7 +230,7 @@ export const electionMachine = setup({
       defeatsLeader(context, event),
   },
   delays: {
-    interval: ({ context }) => context.resendIntervalMs,
+    resendInterval: ({ context }) => context.resendIntervalMs,
     finalizeWait: FINALIZE_WAIT_MS,
   },
 }).createMachine({
@@ -313,7 +313,8 @@ export const electionMachine = setup({
           }),
         },
 
-        // The first transition whose guard holds is taken.
+        // The first transition whose guard holds is taken. One that enters `collecting` has the
+        // votes counted again there, and so begins a new finalize wait if there is a quorum.
         NOTIFICATION: [
           // --- 1. The sender is looking too. This is the textbook's election.
 
@@ -322,7 +323,7 @@ export const electionMachine = setup({
             guard: "voteOfNewerRound",
             description: "Enter that round. Propose its own vote, or that one if it is better.",
             meta: implementing("vote"),
-            target: ".weighing",
+            target: ".collecting",
             actions: [
               assign(({ context, event }) => {
                 const { round, proposal, ballots } = afterVote(context, event);
@@ -344,7 +345,7 @@ export const electionMachine = setup({
             guard: "betterVoteOfThisRound",
             description: "Adopt the vote, and tell all voters.",
             meta: implementing("vote"),
-            target: ".weighing",
+            target: ".collecting",
             actions: [
               assign(({ context, event }) => {
                 const { proposal, ballots } = afterVote(context, event);
@@ -370,7 +371,7 @@ export const electionMachine = setup({
           {
             guard: "quorumAgreesAfterVote",
             description: "Count the vote. Our candidate has a quorum, so the finalize wait begins.",
-            target: ".weighing",
+            target: ".collecting",
             actions: assign(({ context, event }) => ({
               ballots: afterVote(context, event).ballots,
             })),
@@ -470,11 +471,11 @@ export const electionMachine = setup({
           always: {
             guard: "quorumReached",
             target: "finalizing",
-            description: "This is the only voter, or enough votes had already arrived.",
+            description: "A quorum votes for this server's candidate.",
           },
           // A vote is lost if its receiver is down or still recovering, or if a connection breaks.
           after: {
-            interval: {
+            resendInterval: {
               target: "collecting",
               reenter: true,
               actions: [
@@ -487,12 +488,6 @@ export const electionMachine = setup({
               ],
             },
           },
-        },
-
-        weighing: {
-          description:
-            "This server's vote or the count has changed: check whether there is a quorum now.",
-          always: [{ guard: "quorumReached", target: "finalizing" }, { target: "collecting" }],
         },
 
         finalizing: {

@@ -15,7 +15,7 @@ import type {
   clientConnectionMachine,
 } from "../../../spec/connection/client-connection.machine.ts";
 import type { SessionId } from "../../../spec/vocabulary.ts";
-import { CLIENT_PHASES } from "../../../src/client/connection/client-phase.ts";
+import { phaseOf } from "../../../src/client/connection/client-phase.ts";
 import { ConnectionCore } from "../../../src/client/connection/connection-core.ts";
 import { frame, Request } from "../../../src/client/connection/request.ts";
 import type { ClientIoEffect } from "../../../src/client/io.ts";
@@ -496,7 +496,7 @@ export class ClientHarness extends RecordingHarness {
         return ran ? ["expiry off"] : [];
       }
       case "state.announce":
-        return [`state ${STATES[CLIENT_PHASES.find((phase) => chart.matches(phase))!]}`];
+        return [`state ${STATES[phaseOf(chart)]}`];
       default:
         return [];
     }

@@ -1,7 +1,9 @@
 /**
- * The phases of a client, which are the top-level states of the statechart of its connection
+ * The phases of a client, which are states of the statechart of its connection
  * (spec/connection/client-connection.machine.ts), and the session state that listeners get in each.
  */
+import type { StateOf } from "../../../spec/chart-states.ts";
+import type { clientConnectionMachine } from "../../../spec/connection/client-connection.machine.ts";
 import type { SessionState } from "../watches.ts";
 
 /**
@@ -37,5 +39,23 @@ export const SESSION_STATES: Readonly<Record<ClientPhase, SessionState>> = {
   authFailed: "AuthFailed",
 };
 
-/** All phases. */
-export const CLIENT_PHASES = Object.keys(SESSION_STATES) as readonly ClientPhase[];
+type ChartState = StateOf<typeof clientConnectionMachine>;
+
+/** The state of the chart that has each phase's name. */
+const CHART_STATES: Readonly<Record<ClientPhase, ChartState>> = {
+  connecting: "connecting",
+  connected: "served.connected",
+  readOnly: "served.readOnly",
+  disconnected: "disconnected",
+  closing: "closing",
+  closed: "closed",
+  expired: "expired",
+  authFailed: "authFailed",
+};
+
+const PHASES = Object.keys(CHART_STATES) as readonly ClientPhase[];
+
+/** The phase that a chart is in. One that has not started counts as connecting. */
+export function phaseOf(chart: { matches(state: ChartState): boolean }): ClientPhase {
+  return PHASES.find((phase) => chart.matches(CHART_STATES[phase])) ?? "connecting";
+}

@@ -42,7 +42,7 @@ import {
 import type { Limit } from "../limit.ts";
 import type { ClientLogin } from "../system/digest-login.ts";
 import { ApplicationTimers } from "./application-timers.ts";
-import { CLIENT_PHASES, type ClientPhase, SESSION_STATES } from "./client-phase.ts";
+import { type ClientPhase, phaseOf, SESSION_STATES } from "./client-phase.ts";
 import type { ConnectionCoreOptions } from "./connection-options.ts";
 import { LoginFrames } from "./login-frames.ts";
 import { frame, LENGTH_BYTES, Request } from "./request.ts";
@@ -223,7 +223,7 @@ export class ConnectionCore {
 
   /** The top-level state of the chart. */
   get phase(): ClientPhase {
-    return CLIENT_PHASES.find((phase) => this.#runner.matches(phase)) ?? "connecting";
+    return phaseOf(this.#runner);
   }
 
   get environment(): ClientEnvironment {
@@ -744,7 +744,7 @@ export class ConnectionCore {
     if (this.#runner.isTimerOf(id, "connectTimeout")) this.#connectTimer = { id, limitMs: delayMs };
 
     this.#timers.set(id, delayMs, () => {
-      if (this.#runner.isTimerOf(id, "silence")) {
+      if (this.#runner.isTimerOf(id, "readTimeout")) {
         this.#checkSilence(id, delayMs);
         return;
       }
