@@ -92,6 +92,17 @@ describe.skipIf(executablePath === "")("the lab (needs chromium)", () => {
     expect(errors).toEqual([]);
   });
 
+  test("the chart opens its boxes while the list of transitions names their states", async () => {
+    await page.keyboard.press("Escape");
+    const inner = page.locator('[data-state="following.synchronization.awaitingPlan"]');
+    expect(await inner.count()).toBe(0);
+
+    await page.getByText("Last transitions").click();
+    await inner.waitFor();
+    await page.getByText("Last transitions").click();
+    await inner.waitFor({ state: "detached" });
+  });
+
   test.for(SCENES)(
     "the scene $title plays to its end",
     { timeout: 150_000 },

@@ -116,6 +116,26 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
     expect(errors).toEqual([]);
   }, 60_000);
 
+  test("the leader's chart has the states and events that are listed beside it", async () => {
+    const page = await browser.newPage();
+    await page.goto(`http://${admin[0]}/?with=${admin.slice(1).join(",")}`);
+    await page.getByRole("button", { name: /^Server \d leader/ }).click();
+
+    const chart = page.getByRole("group", { name: "leader: leading.broadcast" });
+    await chart.locator('.active[data-state="leading.broadcast"]').waitFor();
+    const picture = await chart.textContent();
+
+    const steps = page.getByRole("list", { name: "Last transitions" }).getByRole("listitem");
+    const ofLeader = await steps.filter({ hasText: "leading." }).all();
+    expect(ofLeader.length).toBeGreaterThanOrEqual(4);
+    for (const step of ofLeader) {
+      const state = await step.locator("b").textContent();
+      expect(await chart.locator(`[data-state="${state}"]`).count(), `${state}`).toBe(1);
+      expect(picture).toContain(await step.locator("code").textContent());
+    }
+    expect(await chart.getByRole("button", { name: /^(Open|Close) / }).count()).toBe(0);
+  }, 60_000);
+
   test("a site whose name resolves to a server gets no answers and no WebSocket", async () => {
     const page = await browser.newPage();
     const rebound = admin[0]!.replace("127.0.0.1", "foreign.example");

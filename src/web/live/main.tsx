@@ -8,7 +8,7 @@
 import { render } from "preact";
 import { useReducer, useState } from "preact/hooks";
 import type { Recording } from "../../common/incidents/recording.ts";
-import { ServerHistoryView } from "../player/server-history.tsx";
+import { LastTransitions, PEER_CHART_NOW, ServerChart } from "../player/server-history.tsx";
 import { meaningOf } from "../player/state-texts.ts";
 import { type ChartData, chartDataOfPage } from "../viewer/chart-data.ts";
 import { Clients } from "./clients.tsx";
@@ -46,6 +46,8 @@ function Live({ chartData }: { readonly chartData: ChartData }) {
   const [selected, select] = useState(0);
   const [view, setView] = useState<(typeof VIEWS)[number]>("Charts");
 
+  const [choice, choose] = useState(PEER_CHART_NOW);
+
   const [, redraw] = useReducer((count: number) => count + 1, 0);
   usePolling(
     sources,
@@ -58,6 +60,15 @@ function Live({ chartData }: { readonly chartData: ChartData }) {
   const { status, problem } = source;
   const history =
     status === null || problem !== null ? null : source.chartHistory.historyOf(status.server);
+  const shownHistory =
+    view === "Charts" && history !== null
+      ? { history, choice, choose, formatTime: source.formatTime }
+      : null;
+
+  const selectServer = (index: number): void => {
+    select(index);
+    choose({ chart: choice.chart, pastStep: null });
+  };
 
   return (
     <main>
@@ -74,7 +85,7 @@ function Live({ chartData }: { readonly chartData: ChartData }) {
             chartData={chartData}
             source={each}
             selected={index === selected}
-            select={() => select(index)}
+            select={() => selectServer(index)}
           />
         ))}
       </div>
@@ -94,19 +105,21 @@ function Live({ chartData }: { readonly chartData: ChartData }) {
             ))}
           </div>
           {view === "Charts" && history === null && <p>{problem ?? NOT_ASKED}</p>}
-          {view === "Charts" && history !== null && (
-            <ServerHistoryView
-              key={source.url}
-              history={history}
-              chartData={chartData}
-              formatTime={source.formatTime}
-            />
+          {shownHistory && (
+            <ServerChart key={source.url} {...shownHistory} chartData={chartData} showsAll />
           )}
           {view === "Messages" && <Messages sources={sources} />}
           {view === "Data" && <ZnodeBrowser key={source.url} url={source.url} />}
           {view === "Shell" && <ServerShell key={source.url} url={source.url} />}
         </section>
-        <section aria-label="Load and clients">
+        <section aria-label="Transitions, load and clients">
+          {shownHistory && (
+            <>
+              <h2>Last transitions</h2>
+              <p class="hint">Select one to see it in the chart of its role.</p>
+              <LastTransitions {...shownHistory} />
+            </>
+          )}
           <h2>Load</h2>
           <LoadPlot
             name="requests"

@@ -6,9 +6,24 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import type { RecordedStep, ServerHistory } from "../../common/incidents/chart-history.ts";
-import type { ChartData } from "../viewer/chart-data.ts";
+import { type ChartData, eventName } from "../viewer/chart-data.ts";
 import { RunningChart } from "../viewer/viewer.tsx";
-import { meaningOf, SHOWN_CHARTS, secondsText, triggerText } from "./state-texts.ts";
+import { meaningOf, SHOWN_CHARTS, secondsText } from "./state-texts.ts";
+
+/** What the reader has chosen to see of a server: a chart, now or after one of its past steps. */
+export interface ChartChoice {
+  readonly chart: string;
+  readonly pastStep: RecordedStep | null;
+}
+
+export const PEER_CHART_NOW: ChartChoice = { chart: "peer", pastStep: null };
+
+interface HistoryProps {
+  readonly history: ServerHistory;
+  readonly choice: ChartChoice;
+  choose(choice: ChartChoice): void;
+  formatTime(atMs: number): string;
+}
 
 export interface ServerHistoryViewProps {
   /** The states and transitions of the server's charts; null if its process is down. */
@@ -22,15 +37,18 @@ export interface ServerHistoryViewProps {
 
 const MAX_STEPS_SHOWN = 14;
 
-/** The description, the chart, and the list of its last transitions. */
+/**
+ * The chart with its list of transitions below it, for a page that has little room. The chart
+ * closes boxes to fit, but only while the list is closed, which names the states in those boxes.
+ */
 export function ServerHistoryView({
   history,
   chartData,
   formatTime = secondsText,
   children,
 }: ServerHistoryViewProps) {
-  const [chart, setChart] = useState<string>("peer");
-  const [pastStep, setPastStep] = useState<RecordedStep | null>(null);
+  const [choice, choose] = useState(PEER_CHART_NOW);
+  const [isListOpen, setListOpen] = useState(false);
 
   if (history === null) {
     return (
@@ -41,15 +59,33 @@ export function ServerHistoryView({
     );
   }
 
+  const shared = { history, choice, choose, formatTime };
+  return (
+    <>
+      <ServerChart {...shared} chartData={chartData} showsAll={isListOpen} />
+      {children}
+      <details open={isListOpen} onToggle={({ currentTarget }) => setListOpen(currentTarget.open)}>
+        <summary>Last transitions</summary>
+        <LastTransitions {...shared} />
+      </details>
+    </>
+  );
+}
+
+/** A sentence about the server's state, and the chosen chart. */
+export function ServerChart(
+  props: HistoryProps & { readonly chartData: ChartData; readonly showsAll: boolean },
+) {
+  const { history, chartData, choice, choose, formatTime, showsAll } = props;
+  const { chart, pastStep } = choice;
   const peer = history.charts.get("peer");
-  const shownState =
-    pastStep?.chart === chart ? pastStep.to : (history.charts.get(chart)?.state ?? "");
+
   return (
     <>
       {peer !== undefined && (
         <p class="now">
-          <b>{peer.state}</b> since {formatTime(peer.sinceMs)}, after{" "}
-          <code>{triggerText(peer.eventType)}</code>. {meaningOf(chartData, peer.state)}
+          <b>{peer.state}</b> since {formatTime(peer.sinceMs)}, <Cause type={peer.eventType} />.{" "}
+          {meaningOf(chartData, peer.state)}
         </p>
       )}
       <div class="tabs small" role="tablist">
@@ -59,40 +95,61 @@ export function ServerHistoryView({
             type="button"
             role="tab"
             aria-selected={name === chart}
-            onClick={() => {
-              setChart(name);
-              setPastStep(null);
-            }}
+            onClick={() => choose({ chart: name, pastStep: null })}
           >
             {name}
           </button>
         ))}
         {pastStep !== null && (
-          <button type="button" class="primary" onClick={() => setPastStep(null)}>
+          <button type="button" class="primary" onClick={() => choose({ chart, pastStep: null })}>
             Back to now
           </button>
         )}
       </div>
-      <RunningChart key={chart} chartData={chartData} chart={chart} state={shownState} />
-      {children}
-      <ol class="steps" aria-label="Last transitions">
-        {history.steps
-          .filter((step) => step.chart === chart)
-          .slice(-MAX_STEPS_SHOWN)
-          .reverse()
-          .map((step) => (
-            <li key={`${step.atMs}${step.chart}${step.to}`}>
-              <button
-                type="button"
-                aria-pressed={step === pastStep}
-                onClick={() => setPastStep(step)}
-              >
-                <time>{formatTime(step.atMs)}</time> <b>{step.to}</b> on{" "}
-                <code>{triggerText(step.event.type)}</code>
-              </button>
-            </li>
-          ))}
-      </ol>
+      <RunningChart
+        key={chart}
+        chartData={chartData}
+        chart={chart}
+        state={pastStep?.to ?? history.charts.get(chart)?.state ?? ""}
+        showsAll={showsAll}
+      />
+    </>
+  );
+}
+
+/** The last transitions of the chosen chart, newest first. */
+export function LastTransitions({ history, choice, choose, formatTime }: HistoryProps) {
+  const { chart, pastStep } = choice;
+  const steps = history.steps.filter((step) => step.chart === chart).slice(-MAX_STEPS_SHOWN);
+
+  const show = (step: RecordedStep): void => {
+    choose({ chart, pastStep: step });
+
+    // The chart may be taller than the window. It is drawn again before the next frame.
+    requestAnimationFrame(() =>
+      document.querySelector(".viewer [aria-current=true]")?.scrollIntoView({ block: "nearest" }),
+    );
+  };
+
+  return (
+    <ol class="steps" aria-label="Last transitions">
+      {steps.reverse().map((step) => (
+        <li key={`${step.atMs}${step.chart}${step.to}`}>
+          <button type="button" aria-pressed={step === pastStep} onClick={() => show(step)}>
+            <time>{formatTime(step.atMs)}</time> <b>{step.to}</b> <Cause type={step.event.type} />
+          </button>
+        </li>
+      ))}
+    </ol>
+  );
+}
+
+/** The event of a step, under its name in the pictures. These show the start as a dot. */
+function Cause({ type }: { readonly type: string }) {
+  if (type === "xstate.init") return <>at the start</>;
+  return (
+    <>
+      on <code>{eventName(type)}</code>
     </>
   );
 }

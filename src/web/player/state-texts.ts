@@ -21,14 +21,6 @@ export function phasesOf(
     .map(({ atMs, to }) => ({ atMs, text: to.split(".").slice(0, 2).at(-1) as string }));
 }
 
-/**
- * What a transition was caused by, in the diagrams' words: an event, or `after connectRetry` when a
- * delay has passed.
- */
-export function triggerText(eventType: string): string {
-  return eventType.replace(/^xstate\.after\.(\w+)\..*/, "after $1");
-}
-
 /** Formats ms as `12.345 s`. */
 export function secondsText(ms: number): string {
   return `${(ms / 1000).toFixed(3)} s`;

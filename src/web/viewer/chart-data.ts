@@ -76,6 +76,8 @@ export interface Transition {
   readonly assigns?: readonly string[];
   /** For a hot event, which bypasses the interpreter: the function that handles it. */
   readonly handler?: string;
+  /** The guard that this handler checks. */
+  readonly checks?: string;
   /** Names of the proved actions that it performs. */
   readonly implements?: readonly string[];
   readonly description?: string;
@@ -90,6 +92,15 @@ export interface Transition {
 
 /** Stands for the event of an eventless transition. */
 export const AT_ONCE = "at once";
+
+/**
+ * The name under which pictures and lists show an event. It is the event's type, except for the
+ * events that xstate makes itself: that of a timer is "after" and the name of its delay.
+ */
+export function eventName(type: string): string {
+  if (type.startsWith("xstate.done.state.")) return "done";
+  return type.replace(/^xstate\.after\.(\w+)\..*/, "after $1");
+}
 
 /**
  * The checks that can take a transition:

@@ -87,7 +87,7 @@ export function StateDetails(
 /** Describes a transition, with the source code of the guards that decide it. */
 export function TransitionDetails(props: Context & { readonly transition: Transition }) {
   const { chartData, chart, transition, fire } = props;
-  const { event, source, from, to, guard, assigns, handler, description, place, untaken } =
+  const { event, source, from, to, guard, assigns, handler, checks, description, place, untaken } =
     transition;
   const { always: effects, sometimes } = effectsOf(chart, transition);
 
@@ -125,6 +125,8 @@ export function TransitionDetails(props: Context & { readonly transition: Transi
         </Fact>
         <Fact name="In some states">{sometimes.length > 0 && <Names of={sometimes} />}</Fact>
         <Fact name="Handler">{handler && <Names of={[handler]} />}</Fact>
+        <Fact name="It checks">{checks && <Names of={[checks]} />}</Fact>
+        {checks && <Excerpt chartData={chartData} place={chart.guards[checks]!} />}
         <Fact name="Assigns">{assigns && <Names of={assigns} />}</Fact>
         <Fact name="Source">
           <SourceLink chartData={chartData} place={place} />
@@ -186,7 +188,7 @@ export function Choice(
   props: Context & { readonly transition: Transition; readonly withState?: true },
 ) {
   const { chart, transition, fire, choose, withState } = props;
-  const { from, to, handler, source } = transition;
+  const { from, to, handler, checks, source } = transition;
   const label = labelOf(chart, transition);
 
   return (
@@ -194,6 +196,7 @@ export function Choice(
       <button type="button" onClick={() => fire(transition)}>
         <span class={source}>{label}</span>{" "}
         {to === undefined ? <i>{handler ?? "stays"}</i> : `→ ${nameOf(to)}`}
+        {checks && ` [${checks}]`}
         {withState && <span class="soft"> in {nameOf(from) || "any state"}</span>}
       </button>
       <button
@@ -235,11 +238,11 @@ function Fact({ name, children }: { readonly name: string; readonly children: Co
   );
 }
 
-/** "EVENT", "EVENT [guard]" or "EVENT [else]". */
+/** "EVENT", "EVENT [guard]" or "EVENT else". */
 function labelOf(chart: Chart, transition: Transition): string {
   const { event, guard } = transition;
   if (guard !== undefined) return `${event} [${guard}]`;
-  return alternativesBefore(chart, transition).length > 0 ? `${event} [else]` : event;
+  return alternativesBefore(chart, transition).length > 0 ? `${event} else` : event;
 }
 
 /** The transitions for the same state and event that are tried first. */

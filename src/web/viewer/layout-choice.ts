@@ -94,6 +94,11 @@ export function layoutShowing(view: View, states: readonly string[], room: Size)
   return firstLegible(mostDetailedFirst, room);
 }
 
+/** The layout with all boxes open that is best to read at this width. */
+export function openLayout(view: View, width: number): Layout {
+  return layoutWith(view, [], { width, height: Number.POSITIVE_INFINITY });
+}
+
 /** The first layout that is legible in `room`, or else the one with the largest text. */
 function firstLegible(layouts: readonly Layout[], room: Size): Layout {
   const legible = layouts.find((layout) => scaleToFit(layout, room) >= MIN_LEGIBLE_SCALE);

@@ -22,6 +22,7 @@ import {
   closedIn,
   layoutShowing,
   layoutWith,
+  openLayout,
   revealing,
   type Size,
   scaleToFit,
@@ -52,6 +53,8 @@ export interface PaneProps {
   readonly scrolls: boolean;
   /** Whether arrows and boxes are coloured by whether the model-based tests take them. */
   readonly showsCoverage: boolean;
+  /** Whether all boxes are open, and the pane is as tall as its chart. */
+  readonly showsAll: boolean;
   choose(subject: Subject): void;
 }
 
@@ -67,6 +70,9 @@ type KeyActions = Readonly<Record<string, () => void>>;
 const ZOOM_STEP = 1.3;
 const PAN_PX = 60;
 
+/** What a pane that is as tall as its chart adds for its name and its buttons. */
+const MARGINS_PX = 56;
+
 /** Draws one view of a chart, with buttons for zooming. */
 export function Pane({
   view,
@@ -78,6 +84,7 @@ export function Pane({
   isCramped,
   scrolls,
   showsCoverage,
+  showsAll,
   choose,
 }: PaneProps) {
   const svg = useRef<SVGSVGElement>(null);
@@ -96,20 +103,30 @@ export function Pane({
     ...[...soleTransition, ...marked].map(({ from }) => from),
   ];
 
-  // A box that the reader has closed stays closed until something else in it must be seen.
+  // A box that the reader has closed stays closed until something else in it must be seen. The
+  // active state must always be seen.
   const [manual, setManual] = useState<ManualChoice>();
   const newlyWanted = wanted.filter((path) => !manual?.wanted.includes(path));
-  const closed = revealing(manual?.closed ?? closedIn(view.layouts[0]!), newlyWanted);
+  const closed = revealing(manual?.closed ?? closedIn(view.layouts[0]!), [
+    ...newlyWanted,
+    ...active,
+  ]);
 
-  // If the wheel scrolls the chart and not the page, the chart may be longer than its pane.
-  const roomForLayout = scrolls ? room : { ...room, height: Number.POSITIVE_INFINITY };
-  const layout =
-    isCramped && !manual
-      ? layoutShowing(view, wanted, roomForLayout)
-      : layoutWith(view, closed, isCramped ? roomForLayout : null);
+  const chooseLayout = (): Layout => {
+    if (showsAll) return openLayout(view, room.width);
 
+    // If the wheel scrolls the chart and not the page, the chart may be longer than its pane.
+    const roomForLayout = scrolls ? room : { ...room, height: Number.POSITIVE_INFINITY };
+    if (isCramped && !manual) return layoutShowing(view, wanted, roomForLayout);
+    return layoutWith(view, closed, isCramped ? roomForLayout : null);
+  };
+  const layout = chooseLayout();
+  const wholeHeight = layout.height * Math.min(1, room.width / layout.width) + MARGINS_PX;
+
+  const mustStayOpen = ({ path }: Box): boolean =>
+    showsAll || active.some((state) => isWithin(state, path));
   const canToggle = (box: Box): boolean =>
-    box.shape === "closed" || (isOpen(box) && canClose(view, box.path));
+    box.shape === "closed" || (isOpen(box) && canClose(view, box.path) && !mustStayOpen(box));
   const toggle = ({ path, shape }: Box): void => {
     if (canOpen(view, path)) {
       const others = closedIn(layout).filter((other) => other !== path);
@@ -125,6 +142,7 @@ export function Pane({
     layout,
     room,
     scrolls ? scaleToFollow : scaleToRead,
+    { leavesSwipesToPage: showsAll },
   );
 
   /** A state without a box of its own is represented by the box that contains it. */
@@ -197,7 +215,7 @@ export function Pane({
   };
 
   return (
-    <div class="pane">
+    <div class="pane" style={showsAll ? { height: `${Math.ceil(wholeHeight)}px` } : {}}>
       {/* biome-ignore lint/a11y/useSemanticElements: a drawing cannot be a fieldset. */}
       <svg
         ref={svg}
@@ -264,6 +282,7 @@ function useZoom(
   layout: Layout,
   room: Size,
   defaultScaling: Scaling,
+  { leavesSwipesToPage }: { readonly leavesSwipesToPage: boolean },
 ) {
   const [transform, setTransform] = useState(zoomIdentity);
 
@@ -276,13 +295,18 @@ function useZoom(
       zoom<SVGSVGElement, unknown>()
         .scaleExtent([0.1, 6])
         .clickDistance(4)
-        .filter((event: MouseEvent) => (event.type === "wheel" ? event.ctrlKey : !event.button))
         .on("zoom", (event) => {
           if (event.sourceEvent?.type === "wheel") scaling.current = null;
           setTransform(event.transform);
         }),
     [],
   );
+
+  // A pane may fill the screen of a phone. One finger must then scroll the page, and two pan.
+  zoomer.filter((event: MouseEvent & TouchEvent) => {
+    if (event.type === "touchstart") return !leavesSwipesToPage || event.touches.length > 1;
+    return event.type === "wheel" ? event.ctrlKey : !event.button;
+  });
 
   /** Centres the chart. One that is taller than the pane keeps the line that is at its top. */
   const rescale = (scaleOf: Scaling): void => {

@@ -51,6 +51,8 @@ export const PICTURE_STYLE = `
 .overview .disk{${paint("fill", "#6a35a8", "#c9a4f7")}}
 .overview .clock{${paint("fill", "#b42318", "#f5978d")}}
 .overview .guard{${paint("fill", "#8a4b08", "#e9b872")}}
+.overview .remark,.overview .faint{font-style:italic}
+.overview .remark{${paint("fill", "#3d4a58", "#bcc7d3")}}
 .overview .paper,.overview .state,.overview .anywhere{${paint("fill", "#fff", "#10161d")}}
 .overview .odd{${paint("fill", "#eef3f8", "#1b232d")}}
 .overview .even{${paint("fill", "#dfe8f1", "#26313e")}}

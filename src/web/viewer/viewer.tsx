@@ -42,6 +42,8 @@ export interface ViewerProps {
   readonly active?: readonly string[];
   /** Whether arrows and boxes are coloured by whether the model-based tests take them. */
   readonly showsCoverage?: boolean;
+  /** Whether all boxes are open, and the viewer is as tall as its chart. */
+  readonly showsAll?: boolean;
 }
 
 /** A transition that the reader has fired, and its result. */
@@ -57,7 +59,8 @@ interface WalkStep {
  * The panes and the panel of details. The caller keeps the selection, so that it can link to it.
  */
 export function Viewer(props: ViewerProps) {
-  const { chartData, views, selection, select, active, showsCoverage = false } = props;
+  const { chartData, views, selection, select, active } = props;
+  const { showsCoverage = false, showsAll = false } = props;
   const [steps, setSteps] = useState<readonly WalkStep[]>([]);
   const panel = useRef<HTMLElement>(null);
   const lastStep = selection === null ? undefined : steps.at(-1);
@@ -152,7 +155,7 @@ export function Viewer(props: ViewerProps) {
         if (key === "Escape") select(null);
       }}
     >
-      <div class="panes">
+      <div class={showsAll ? "panes whole" : "panes"}>
         {views.map((given, pane) => {
           const selected = selection?.pane === pane ? selection.subject : null;
           const walked = lastStep?.leaves[pane] ?? [];
@@ -177,6 +180,7 @@ export function Viewer(props: ViewerProps) {
               ])}
               isCramped={active !== undefined || views.length > 1}
               showsCoverage={showsCoverage}
+              showsAll={showsAll}
               scrolls={active !== undefined}
               choose={contextOf(pane).choose}
             />
@@ -253,10 +257,12 @@ export function RunningChart({
   chartData,
   chart,
   state,
+  showsAll = false,
 }: {
   readonly chartData: ChartData;
   readonly chart: string;
   readonly state: string;
+  readonly showsAll?: boolean;
 }) {
   const [selection, select] = useState<Selection | null>(null);
   const views = chartData.views.filter(({ name }) => name === chart);
@@ -273,6 +279,7 @@ export function RunningChart({
       selection={selection}
       select={select}
       active={state === "" ? [] : state.split(",")}
+      showsAll={showsAll}
     />
   );
 }
