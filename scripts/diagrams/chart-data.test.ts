@@ -12,6 +12,9 @@ import { AT_ONCE, type Chart, isWithin, type Place } from "../../src/web/viewer/
 import { canClose, canOpen, closedIn, layoutWith } from "../../src/web/viewer/layout-choice.ts";
 import { choicesAt, fire, leavesAt } from "../../src/web/viewer/walk.ts";
 import { MESSAGES } from "./messages.ts";
+import { ANNOTATIONS } from "./overview/annotations.ts";
+import { isDrawnAsRow } from "./overview/arrows.ts";
+import { figureOfView, VIEWS } from "./views.ts";
 
 const chartData = storedChartData(charts.map(({ machine }) => machine.id));
 const chartOf = (id: string) => chartData.charts.find((chart) => chart.id === id) as Chart;
@@ -69,14 +72,22 @@ describe.for(chartData.views)("the view $name", (view) => {
   const chart = chartOf(view.chart);
 
   test("has an arrow for each transition between two of its boxes", () => {
+    // Those that the annotations draw as rows are checked in overview/truth.test.ts.
+    const definition = VIEWS.find(({ name }) => name === view.name)!;
+    const { edges } = figureOfView(definition, { isOverview: true });
+    const inRows = edges
+      .flatMap(({ transitions }) => transitions)
+      .filter((transition) => isDrawnAsRow(transition, ANNOTATIONS[view.name] ?? {}))
+      .map(({ key }) => key);
+
     for (const { boxes, arrows } of view.layouts) {
       const drawn = new Set(arrows.flatMap(({ transitions }) => transitions));
       const boxOf = (path = "") => boxes.findLast((box) => isWithin(path, box.path));
-      const missing = chart.transitions.filter(({ from, to }, at) => {
+      const missing = chart.transitions.filter(({ key, from, to }, at) => {
         const isOwn = [from, to].some((end) => end !== undefined && isWithin(end, view.role));
         const isBetween =
           to !== undefined && boxOf(from) && boxOf(to) && !isWithin(from, boxOf(to)!.path);
-        return isOwn && isBetween && !drawn.has(at);
+        return isOwn && isBetween && !drawn.has(at) && !inRows.includes(key);
       });
       expect(missing.map(({ key }) => key)).toEqual([]);
     }

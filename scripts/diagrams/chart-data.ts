@@ -76,6 +76,7 @@ export function serializeChart(
           effects: listed(drawn.effects),
           assigns: listed(drawn.assigns),
           handler: drawn.handler,
+          checks: drawn.checks,
           implements: listed(drawn.implemented),
           description: drawn.description || undefined,
           place: places.transition(id, pathOf(node), configKeys, index),

@@ -10,6 +10,7 @@ import { actionsIn } from "../../spec/abstract-actions.ts";
 import type { HotParams } from "../../spec/chart-actions.ts";
 import type { EventSource } from "../../spec/event-sources.ts";
 import { actionType, pathOf } from "../../src/common/charts/hot-table.ts";
+import { eventName } from "../../src/web/viewer/chart-data.ts";
 import { assignments, effectNames } from "./effect-names.ts";
 
 type StateKind = "atomic" | "compound" | "parallel" | "final" | "history";
@@ -94,6 +95,9 @@ export interface DrawnTransition {
 
   /** For a hot event: the name of the function that handles it. */
   readonly handler: string | undefined;
+
+  /** For a hot event: the guard that its handler checks, if there is one. */
+  readonly checks: string | undefined;
 }
 
 /** All transitions between two states share one edge. */
@@ -201,6 +205,7 @@ function drawnTransition(
     targetsItself: target?.[0] === node,
     reenter,
     handler: hot?.params.handler,
+    checks: hot?.params.checks,
     implemented: actionsIn(meta),
   };
 }
@@ -212,16 +217,13 @@ function configKeysOf(node: AnyStateNode, eventType: string): string[] {
   return eventType === "" ? ["always"] : ["on", eventType];
 }
 
-/** Replaces xstate's internal names of events by words. */
+/** The name of an event, and for a timer its length if that is constant. */
 function triggerOf(node: AnyStateNode, eventType: string): string {
-  if (eventType.startsWith("xstate.done.state.")) return "done";
+  const name = eventName(eventType);
 
   const after = node.after.find((delayed) => delayed.eventType === eventType);
-  if (after === undefined) return eventType;
-
-  const named = String(after.delay);
-  const delayMs: unknown = node.machine.implementations.delays[named];
-  return typeof delayMs === "number" ? `after ${named} (${delayMs} ms)` : `after ${named}`;
+  const delayMs: unknown = after && node.machine.implementations.delays[String(after.delay)];
+  return typeof delayMs === "number" ? `${name} (${delayMs} ms)` : name;
 }
 
 function guardName(guard: unknown): string {

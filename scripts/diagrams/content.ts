@@ -104,6 +104,9 @@ function blocksOf(state: DrawnState, maxWidth: number, coverage: Coverage): Bloc
       [
         { ...span("trigger", transition.trigger), source: transition.source },
         span("handler", `→${NBSP}${transition.handler}`),
+        ...(transition.checks === undefined
+          ? []
+          : [span("keyword", `which${NBSP}checks`), span("guard", `[${transition.checks}]`)]),
       ],
       maxWidth - HOT_WIDTH,
       takenByAll([transition], coverage),
@@ -135,7 +138,7 @@ function transitionRows(
     const spans: Span[] = group.map((transition, index) =>
       triggerSpan(transition, index < group.length - 1 ? "," : ""),
     );
-    if (guard !== "") spans.push(guardSpan(first));
+    if (guard !== "") spans.push(...guardSpans(first));
     if (effects.length > 0) spans.push(span("effect", listed("/", effects)));
     if (assigns.length > 0) spans.push(span("assignment", assigns.map(unbroken).join(", ")));
     if (effects.length + assigns.length === 0 && !leaves && !targetsItself) {
@@ -191,9 +194,12 @@ function triggerSpan({ trigger, source }: DrawnTransition, comma: string): Span 
     : { ...span("trigger", unbroken(trigger) + comma), source };
 }
 
-/** "[2: mayReconnect]": the second guard to be evaluated. */
-function guardSpan({ guard, guardOrder }: DrawnTransition): Span {
-  return span("guard", unbroken(guardOrder === 0 ? `[${guard}]` : `[${guardOrder}: ${guard}]`));
+/** "(2) [mayReconnect]" is the second guard to be evaluated. "else" is no guard. */
+function guardSpans({ guard, guardOrder }: DrawnTransition): Span[] {
+  if (guard === "else") return [span("keyword", guard)];
+
+  const order = guardOrder === 0 ? [] : [span("keyword", `(${guardOrder})`)];
+  return [...order, span("guard", unbroken(`[${guard}]`))];
 }
 
 /** Prevents line breaks. */

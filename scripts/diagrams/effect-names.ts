@@ -43,6 +43,8 @@ export function assignments(actions: readonly unknown[]): string[] {
 
 /** The text for one field. The source is named only if a function merely copies a property. */
 function fieldText([field, value]: [string, unknown]): string {
+  // In a picture, brackets are for guards.
+  if (Array.isArray(value) && value.length === 0) return `${field} ← empty`;
   if (typeof value !== "function") return `${field} ← ${JSON.stringify(value)}`;
 
   const source = /=> *((?:event|context)\.\w+)$/.exec(String(value));

@@ -32,7 +32,7 @@ import { detailSvg } from "./svg.tsx";
 import { figureOfView, VIEWS } from "./views.ts";
 import { simulateFailover } from "./zab/failover.ts";
 import { sequenceSvg } from "./zab/sequence.tsx";
-import { summarySvg } from "./zab/summary.tsx";
+import { NARROW, summarySvg, WIDE } from "./zab/summary.tsx";
 
 /**
  * The pictures and their list are committed, for those who read the repository on the web. The rest
@@ -84,7 +84,8 @@ export async function drawnFiles(coverageFile = COVERAGE_FILE): Promise<DrawnFil
   const files = new Map<string, string>();
 
   const failover = await simulateFailover();
-  files.set("zab.svg", summarySvg(failover));
+  files.set("zab.svg", summarySvg(failover, NARROW));
+  files.set("zab.wide.svg", summarySvg(failover, WIDE));
   files.set("sequence.svg", sequenceSvg(failover));
 
   for (const { name, layouts } of chartData.views) {

@@ -1,5 +1,6 @@
 /** Generates docs/charts/README.md, which shows all pictures to readers of the repository. */
 import { VIEWS, type View } from "./views.ts";
+import { zabPicture } from "./zab/picture-element.ts";
 
 /** The charts that a newcomer should read, in this order. */
 const FIRST = ["election", "leader", "follower", "observer", "session"];
@@ -13,7 +14,7 @@ simulated run. The [glossary](../glossary.md) explains the words.
 
 ## 1. Zab on one screen
 
-![Election, discovery, synchronization and broadcast](zab.svg)
+${zabPicture("")}
 
 ## 2. An election, the handshake and one write
 
@@ -24,7 +25,11 @@ simulated run. The [glossary](../glossary.md) explains the words.
 A box is a state, and an arrow is a transition: \`event [guard] / action\`. A semicolon separates
 several transitions of one arrow. An arrow without an event is taken as soon as its guard is true.
 Events are blue if they come from the network, purple from the disk, red from a clock, and black
-from the server itself. A row inside a box is an event that changes no state.
+from the server itself. A row inside a box is an event that changes no state, unless the row ends
+with \`→\` and the name of a state.
+
+Events and guards have the names that they have in the code. **Only a guard that runs stands in
+brackets.** Words in _italics_ only explain.
 
 An arrow shows the actions that send or write. Most events that change no state are left out.
 "With everything" leaves out nothing ([legend](how-to-read.svg)). In a checkout,
@@ -35,7 +40,7 @@ lets you fire events.
 const OTHER_CHARTS = `## 4. The other charts
 
 A stacked box has states inside that are not shown. Dashed states are active together. An arrow
-that begins at the border of a box holds in all of its states, unless its label says \`[in …]\`.
+that begins at the border of a box holds in all of its states, unless its label says _(from …)_.
 `;
 
 /** Returns the Markdown: the introduction, and a section for each picture. */

@@ -4,7 +4,7 @@
  * it always looks like them.
  */
 import { assign, setup } from "xstate";
-import { chartActions, hot } from "../../spec/chart-actions.ts";
+import { chartActions, checking, hot } from "../../spec/chart-actions.ts";
 import type { Sources } from "./chart-model.ts";
 
 type Effect = {
@@ -36,7 +36,7 @@ export const legendMachine = setup({
       | { type: "FAILED" };
   },
   actions: chartActions<Effect>(),
-  guards: { askedFirst: () => true, askedSecond: () => true },
+  guards: { askedFirst: () => true, askedSecond: () => true, askedByHandler: () => true },
   delays: { timeLimit: 200 },
 }).createMachine({
   id: "how-to-read",
@@ -55,7 +55,9 @@ export const legendMachine = setup({
             guard: "askedFirst",
             target: "nested",
             actions: ["first.effect", "next.effect"],
-            description: "Why. Guards are asked in the order of their numbers.",
+            description:
+              "Words in italics explain. Names in brackets are guards that run, " +
+              "in the order of their numbers.",
           },
           { guard: "askedSecond", target: "end" },
           { actions: "effect.onTheWay" },
@@ -73,7 +75,7 @@ export const legendMachine = setup({
           description:
             "Hot events go to a core's handler while the state is active; the chart does not move.",
           on: {
-            REQUEST: hot("core.handler"),
+            REQUEST: checking("askedByHandler", hot("core.handler")),
             OTHER: {
               target: "waiting",
               actions: assign({ memory: 1 }),

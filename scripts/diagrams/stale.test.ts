@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
+import { inCheckout } from "../../harness/checkout.ts";
 import { fixtures } from "../../model-tests/conformance/parity/fixtures.ts";
 import { isWithin, nameOf } from "../../src/web/viewer/chart-data.ts";
 import { drawnChart } from "./chart-model.ts";
@@ -10,6 +11,7 @@ import { place } from "./layout.ts";
 import { findFlaws } from "./legible.ts";
 import { FONT_SIZE, NBSP } from "./text.ts";
 import { VIEWS } from "./views.ts";
+import { zabPicture } from "./zab/picture-element.ts";
 
 const REMEDY = "docs/charts is stale: run `npm run diagrams` and commit what it draws";
 
@@ -108,7 +110,7 @@ test.for(VIEWS)(
           if (ofBox.some((it) => it.key === key || (it.trigger === trigger && it.guard === ""))) {
             continue;
           }
-          const named = new RegExp(`\\[in\\s[^\\]]*\\b${nameOf(source)}\\b`);
+          const named = new RegExp(`\\(from\\s[^)]*\\b${nameOf(source)}\\b`);
           expect(words, key).toMatch(way === "givingUp" ? /not\sshown/ : named);
           expect(state.children, key).toEqual([]);
         }
@@ -119,7 +121,7 @@ test.for(VIEWS)(
 
 test("the overviews of leader and follower show the broadcast, and the way back to the election", () => {
   const expected = {
-    leader: ["send PROPOSAL", "a quorum has", "COMMIT"],
+    leader: ["send PROPOSAL", "[quorumHasLogged]", "COMMIT"],
     follower: ["PROPOSAL", "send ACK", "COMMIT"],
   };
   for (const [name, words] of Object.entries(expected)) {
@@ -127,6 +129,14 @@ test("the overviews of leader and follower show the broadcast, and the way back 
       expect(drawn.files.get(`${name}.svg`)?.replaceAll(NBSP, " ")).toContain(word);
     }
   }
+});
+
+test("the Zab picture needs no reduction on a phone, and the README shows it there", () => {
+  // What a page leaves of a screen of 360 px.
+  const roomPx = 300;
+  const [, width] = /viewBox="0 0 (\d+)/.exec(drawn.files.get("zab.svg")!)!;
+  expect(Number(width)).toBeLessThanOrEqual(roomPx);
+  expect(readFileSync(inCheckout("README.md"), "utf8")).toContain(zabPicture("docs/charts/"));
 });
 
 test("an illegible figure is detected", () => {

@@ -38,6 +38,7 @@ const TEXT_COLOURS: Readonly<Record<Style, string>> = {
   hot: "#c07f1c",
   name: "#16202c",
   event: "#16202c",
+  remark: "#3d4a58",
   faint: "#5b6875",
 };
 
@@ -57,7 +58,7 @@ function textRule(style: Style): string {
 const STYLE = [
   `text{font-family:${FONT_FAMILY};white-space:pre}`,
   ...(Object.keys(TEXT_COLOURS) as Style[]).map(textRule),
-  ".note{font-style:italic}",
+  ".note,.text{font-style:italic}",
   ...Object.entries(SOURCE_COLOURS).map(([source, colour]) => `.${source}{fill:${colour}}`),
   ".state{fill:#fff;stroke:#33475b;stroke-width:1.3}",
   ".chart{fill:#fbfcfd;stroke:#33475b;stroke-width:1.3}",

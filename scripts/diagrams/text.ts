@@ -7,6 +7,10 @@
 import type { EventSource } from "../../spec/event-sources.ts";
 import { TEXT_SIZE } from "../../src/web/viewer/picture.tsx";
 
+/**
+ * "guard" is only for guards that run, which stand in brackets. Words that only explain are in
+ * italics: "remark" in overviews, and "text" and "note" in detailed pictures.
+ */
 export type Style =
   | "title"
   | "text"
@@ -20,6 +24,7 @@ export type Style =
   | "hot"
   | "name"
   | "event"
+  | "remark"
   | "faint";
 
 /** A piece of text in one style. */
@@ -53,6 +58,7 @@ export const FONT_SIZE: Readonly<Record<Style, number>> = {
   hot: 12,
   name: TEXT_SIZE,
   event: TEXT_SIZE,
+  remark: TEXT_SIZE,
   faint: TEXT_SIZE,
 };
 

@@ -1,5 +1,6 @@
 /** The first page of the site. */
 import { PRODUCT_VERSION } from "../../src/common/version.ts";
+import { zabPicture } from "../diagrams/zab/picture-element.ts";
 import { type Page, SiteError } from "./page.ts";
 
 const HERO = {
@@ -93,7 +94,7 @@ ${example}
 Zab is the protocol by which the servers agree on the order of all writes.
 [Zab in pictures](charts/README.md) goes on from here.
 
-![Election, discovery, synchronization and broadcast](charts/zab.svg)
+${zabPicture("charts/")}
 
 ## Compared with Apache ZooKeeper
 

@@ -5,7 +5,7 @@ import { join } from "node:path";
 const ORIGIN = "https://site.invalid";
 
 /** The tags that lead to an address, or load it. */
-const REFERENCE = /<(a|img|iframe|link|script)\b[^>]*?\s(?:href|src)="([^"]*)"/g;
+const REFERENCE = /<(a|img|source|iframe|link|script)\b[^>]*?\s(?:href|src|srcset)="([^"]*)"/g;
 
 /**
  * One line for each link to a file or an anchor that the site lacks, and for each thing that a page

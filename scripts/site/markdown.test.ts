@@ -9,6 +9,10 @@ test.each([
   ["<script>", "&lt;script>"],
   ["a <!-- generated\nby x --> b", "a  b"],
   ["[`a`](b#c) ![d](e)", "[`a`](/b#c) ![d](/e)"],
+  [
+    '<picture><source media="a" srcset="b"><img src="c" alt="d"></picture>',
+    '<picture><source media="a" srcset="/b"><img src="/c" alt="d"></picture>',
+  ],
   ["`a`<b c> `d`", "`a`&lt;b c> `d`"],
   ["```\n<a1>\n```\n<a2>", "```\n<a1>\n```\n&lt;a2>"],
 ])("%j becomes %j", (markdown, expected) => {

@@ -4,7 +4,7 @@
  */
 
 /** The elements that a page may use. Any other `<` is text. */
-const ELEMENTS = "a|b|br|details|iframe|kbd|small|sub|summary|sup";
+const ELEMENTS = "a|b|br|details|iframe|img|kbd|picture|small|source|sub|summary|sup";
 
 /** What needs a change, and what only looks like it because it is code or is escaped. */
 const TOKEN = new RegExp(
@@ -15,6 +15,7 @@ const TOKEN = new RegExp(
     /(?<comment><!--[\s\S]*?-->)/.source,
     `(?<bracket><)(?!/?(?:${ELEMENTS})(?: [a-z]+=| ?/?>)|https?://)`,
     /\]\((?<target>[^)\s]+)/.source,
+    /(?<=<(?:img|source) [^>]*\bsrc(?:set)?=")(?<picture>[^"]+)/.source,
   ].join("|"),
   "gm",
 );
@@ -22,9 +23,10 @@ const TOKEN = new RegExp(
 /** @param linkFor gives the address in the site for the target of a link or a picture */
 export function forVitePress(markdown: string, linkFor: (target: string) => string): string {
   return markdown.replace(TOKEN, (token, ...rest) => {
-    const { comment, bracket, target } = rest.at(-1);
+    const { comment, bracket, target, picture } = rest.at(-1);
     if (comment !== undefined) return "";
     if (bracket !== undefined) return "&lt;";
+    if (picture !== undefined) return linkFor(picture);
     return target === undefined ? token : `](${linkFor(target)}`;
   });
 }

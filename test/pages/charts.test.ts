@@ -267,7 +267,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     await page.goto(`${INDEX}#follower`);
     await button("looking").click();
     const events = [
-      "ELECTED [else]",
+      "ELECTED else",
       "LEADER_CONNECTED",
       "LEADERINFO [epochAboveAccepted]",
       "ACCEPTED_EPOCH_WRITTEN",
@@ -299,7 +299,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     await expect
       .poll(() => labels(".walked"))
       .toEqual(["following.synchronization.awaitingUpToDate"]);
-    for (const name of ["LEADER_LOST", "SETTLED [else]", "ELECTED [electedSelf]"]) await fire(name);
+    for (const name of ["LEADER_LOST", "SETTLED else", "ELECTED [electedSelf]"]) await fire(name);
     await expect
       .poll(() => labels(".walked", pane("leader")))
       .toEqual(["leading.discovery.awaitingFollowers"]);

@@ -203,6 +203,18 @@ describe.skipIf(executablePath === "")("the site (needs chromium)", { timeout: 1
     await expect.poll(() => page.url()).toBe(`${site}architecture.html`);
   });
 
+  test("a phone gets the narrow Zab picture, and a wide screen the wide one", async () => {
+    const picture = page.getByAltText(/^Zab: election/);
+    const loadedFile = () =>
+      picture.evaluate((it: HTMLImageElement) => it.naturalWidth > 0 && it.currentSrc);
+
+    await open("");
+    await expect.poll(loadedFile).toBe(`${site}charts/zab.wide.svg`);
+    await page.setViewportSize(PHONE);
+    await expect.poll(loadedFile).toBe(`${site}charts/zab.svg`);
+    expect((await picture.boundingBox())!.width).toBeGreaterThanOrEqual(300);
+  });
+
   test("each kind of broken link fails the build, and what works on GitHub does not", {
     timeout: BUILD_TIMEOUT_MS,
   }, async () => {

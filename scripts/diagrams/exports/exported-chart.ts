@@ -8,7 +8,7 @@
 import assert from "node:assert";
 import type { AnyStateNode } from "xstate";
 import { actionType, pathOf } from "../../../src/common/charts/hot-table.ts";
-import { drawnTransitions } from "../chart-model.ts";
+import { type DrawnTransition, drawnTransitions } from "../chart-model.ts";
 import { assignments, effectNames } from "../effect-names.ts";
 import { VIEWS, type View } from "../views.ts";
 
@@ -145,10 +145,15 @@ function exportedTransitions(node: AnyStateNode): ExportedTransition[] {
       target: drawn.target,
       reenter: drawn.reenter,
       actions:
-        drawn.handler === undefined ? definition.actions.flatMap(actionNames) : [drawn.handler],
+        drawn.handler === undefined ? definition.actions.flatMap(actionNames) : hotActions(drawn),
       description: drawn.description,
     };
   });
+}
+
+/** The handler of a hot event. The guard that it checks is no condition of the transition. */
+function hotActions({ handler, checks }: DrawnTransition): string[] {
+  return [checks === undefined ? `${handler}` : `${handler} checking ${checks}`];
 }
 
 /** "packet.send ACK" for an effect, and "assign newEpoch" for each changed field of the context. */

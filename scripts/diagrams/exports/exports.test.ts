@@ -244,14 +244,15 @@ function outlineOf(node: AnyStateNode) {
 }
 
 function summaryOf(drawn: DrawnTransition) {
-  const { trigger, index, guard, target, reenter, effects, handler } = drawn;
+  const { trigger, index, guard, target, reenter, effects, handler, checks } = drawn;
+  const hotAction = checks === undefined ? handler : `${handler} checking ${checks}`;
   return {
     trigger: trigger.replace(/ \(.*/, "") || "always",
     index,
     guard: guard === "" || guard === "else" ? undefined : guard,
     target,
     reenter,
-    actions: handler === undefined ? effects : [handler],
+    actions: hotAction === undefined ? effects : [hotAction],
   };
 }
 
@@ -312,12 +313,14 @@ function readMermaid(source: string) {
 
 /** Reads "EVENT (2) [guard] / one, other". */
 function parsedLabel(label: string, target: string | undefined) {
-  const parts = /^(.+?)(?: of \d+ ms)?(?: \((\d+)\))?(?: \[(.+)\])?(?: \/ (.+))?$/.exec(label)!;
+  const parts = /^(.+?)(?: of \d+ ms)?(?: \((\d+)\))?(?: \[(.+)\]| else)?(?: \/ (.+))?$/.exec(
+    label,
+  )!;
   const [, trigger, place = "1", guard, actions = "nothing"] = parts;
   return {
     trigger,
     index: Number(place) - 1,
-    guard: guard === "else" ? undefined : guard,
+    guard,
     target,
     actions: actions === "nothing" ? [] : withoutAssigns(actions.split(", ")),
   };

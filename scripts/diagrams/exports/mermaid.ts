@@ -92,7 +92,7 @@ function label(transition: ExportedTransition, chart: ExportedChart): string {
   const words = [trigger(transition, chart)];
   if (place > 0) words.push(`(${place})`);
   if (guard !== undefined) words.push(`[${guard}]`);
-  if (guard === undefined && place > 1) words.push("[else]");
+  if (guard === undefined && place > 1) words.push("else");
 
   if (actions.length > 0) words.push(`/ ${actions.join(", ")}`);
   if (actions.length === 0 && target === undefined) words.push("/ nothing");

@@ -6,7 +6,7 @@ import { MESSAGES } from "../messages.ts";
 import { figureOfView, VIEWS, type View } from "../views.ts";
 import { HOSTS, simulateFailover } from "../zab/failover.ts";
 import { ANNOTATIONS } from "./annotations.ts";
-import { remarkKeyOf } from "./labels.ts";
+import { remarkKeyOf } from "./arrows.ts";
 
 function partsOf(name: string) {
   const view = VIEWS.find((candidate) => candidate.name === name) as View;
@@ -42,15 +42,25 @@ test.for(Object.entries(ANNOTATIONS))(
       ),
       ...unknown(Object.keys(given.effects ?? {}), effects.flat()),
       ...unknown(Object.keys(given.remarks ?? {}), remarkKeys),
+      ...unknown(given.asRows, remarkKeys),
+      ...unknown(given.alsoGivingUp, remarkKeys),
+      ...unknown(
+        Object.keys(given.checkedGuards ?? {}),
+        transitions.flatMap(({ checks }) => checks ?? []),
+      ),
     ]).toEqual([]);
   },
 );
 
-test("each packet in the leader's picture causes the event that it stands for", () => {
+test("a packet that the leader's picture names for an event is what causes that event", () => {
   const { transitions } = partsOf("learner-handler");
+  const named = Object.entries(ANNOTATIONS["leader"]?.remarks ?? {}).flatMap(([key, words]) => {
+    const packet = /^\((\w+) has come\)/.exec(words)?.[1];
+    return packet === undefined ? [] : [{ packet, event: key.split(" ")[1] }];
+  });
+  expect(named).not.toEqual([]);
 
-  for (const [event, words] of Object.entries(ANNOTATIONS["leader"]?.packets ?? {})) {
-    const [packet] = words.split(" ");
+  for (const { packet, event } of named) {
     const effects = transitions.flatMap((it) => (it.trigger === packet ? it.effects : []));
     const caused = MESSAGES.filter(([, effect, to]) => to === "leader" && effects.includes(effect));
     expect(caused.flatMap(([, , , events]) => events)).toContain(event);
@@ -69,7 +79,7 @@ describe("the normal way is the way of a simulated failover:", async () => {
       view: "election",
       host: HOSTS.leader,
       chart: "election",
-      unseen: ["idle", "looking.weighing", "looking.finalizing"],
+      unseen: ["idle", "looking.finalizing"],
     },
   ])("$view", ({ view, host, chart, unseen }) => {
     const { normalWay = [] } = ANNOTATIONS[view] ?? {};

@@ -21,24 +21,33 @@ export interface Annotations {
   /** The paths of the states that are entered to give up. Arrows to them are grey. */
   readonly givingUp?: readonly string[];
 
+  /** Transitions that give up although their target is no such state, by keys as in `remarks`. */
+  readonly alsoGivingUp?: readonly string[];
+
   /** The names of the states whose boxes show their description. */
   readonly described?: readonly string[];
 
   /** Words for effects, by the effect's name. */
   readonly effects?: Readonly<Record<string, string>>;
 
-  /** For an event that reports a packet to the chart: the packet, which is shown in its place. */
-  readonly packets?: Readonly<Record<string, string>>;
+  /** What a hot handler does when the guard that it checks holds, by the guard's name. */
+  readonly checkedGuards?: Readonly<Record<string, string>>;
 
   /**
-   * Words for transitions, by "state EVENT" or "state EVENT [guard]", where "state" is the last
-   * part of the state's path. For an arrow they are added to its label. A transition that stays in
-   * its state becomes a row in the state's box.
+   * Words for transitions, by "state EVENT" or "state EVENT [guard]". "state" is the last part of
+   * the state's path, and is left out for the chart itself. For an arrow the words are added to its
+   * label. A transition that stays in its state becomes a row in the state's box.
    *
-   * The words are drawn as they are. By convention, "(…)" explains the event, "/ …" says what is
-   * done, and "[…]" is a condition that the handler of a hot event tests.
+   * The words are drawn in italics. By convention, "(…)" explains the event, and "/ …" says what is
+   * done. They have no brackets, which are for guards that run.
    */
   readonly remarks?: Readonly<Record<string, string>>;
+
+  /**
+   * Transitions that get a row which names their target, in place of an arrow, by keys as in
+   * `remarks`. This keeps a list of alternatives from becoming one long label. It needs `staysOpen`.
+   */
+  readonly asRows?: readonly string[];
 
   /** Whether the viewer cannot close its boxes, because that would hide the chart's rule. */
   readonly staysOpen?: true;
@@ -74,24 +83,25 @@ const LEADER: Annotations = {
       "then NEWLEADER",
     "broadcast.open": "send UPTODATE: the leader is established, and its history is committed",
   },
-  packets: {
-    LEARNER_JOINED: "FOLLOWERINFO",
-    EPOCH_ACKED: "ACKEPOCH",
-    NEWLEADER_ACKED: "ACK of NEWLEADER",
+  checkedGuards: {
+    quorumHasLogged: "/ commit: send COMMIT to followers and INFORM to observers, apply the write",
   },
   remarks: {
     "awaitingFollowers LEARNER_JOINED":
-      "/ count the follower, and choose a new epoch above the follower's acceptedEpoch",
+      "(FOLLOWERINFO has come) / count the follower, and choose a new epoch above its " +
+      "acceptedEpoch",
+    "awaitingEpochAcks ACCEPTED_EPOCH_WRITTEN [acceptedEpochIsNewEpoch]": "/ count itself",
     "awaitingEpochAcks EPOCH_ACKED [isNewPromiseOfVoter]":
-      "/ count its promise to follow no older epoch",
+      "(ACKEPOCH has come) / count the follower's promise to follow no older epoch",
+    "synchronization CURRENT_EPOCH_WRITTEN [currentEpochIsNewEpoch]": "/ count itself",
     "synchronization NEWLEADER_ACKED": "/ count the follower: it has the history on disk",
     "discovery after initLimit": "(no quorum in time)",
     "synchronization after initLimit": "(no quorum in time)",
     "broadcast REQUEST": "/ give the write the next zxid, append it to the log, send PROPOSAL",
+    "broadcast ACK": "/ note how far the follower has logged",
     "broadcast LOG_APPENDED": "/ count it as this server's own ACK",
-    "broadcast ACK":
-      "[a quorum has logged the oldest uncommitted write] / commit it: send COMMIT to followers " +
-      "and INFORM to observers, apply it",
+    "broadcast LEARNER_CAUGHT_UP": "/ count the ACKs of a follower that has just joined",
+    MEMBERSHIP_CHANGED: "/ count by the new quorum",
   },
 };
 
@@ -173,26 +183,40 @@ const ELECTION: Annotations = {
   normalWay: [
     "idle",
     "looking.collecting",
-    "looking.weighing",
     "looking.finalizing",
     "settled.awaitingEpoch",
     "settled.established",
   ],
   described: ["finalizing", "awaitingEpoch"],
-  effects: { "notification.broadcast": "send its vote to all voters" },
+  effects: { "notification.broadcast": "send its vote to all" },
+  asRows: [
+    "looking NOTIFICATION [voteOfNewerRound]",
+    "looking NOTIFICATION [betterVoteOfThisRound]",
+    "looking NOTIFICATION [quorumAgreesAfterVote]",
+    "looking NOTIFICATION [otherConfigurationHasLeader]",
+    "looking NOTIFICATION [quorumFollowsALeader]",
+    "looking APPOINTED",
+    "settled LOOK",
+  ],
   remarks: {
     "idle LOOK": "(it votes for itself)",
-    "settled LOOK": "(the role has ended)",
-    "collecting after interval": "/ send its vote again",
-    "looking NOTIFICATION [betterVoteOfThisRound]": "(by epoch, zxid, id: adopt it)",
+    "collecting after resendInterval": "/ send its vote again",
+    "collecting [quorumReached]": "(a quorum votes alike)",
+    "finalizing [noBetterVoteExpected]": "(all voters agree, or are down)",
     "looking NOTIFICATION [voteOfNewerRound]": "(enter that round)",
     "looking NOTIFICATION [voteOfOlderRound]": "/ answer with its own vote",
+    "looking NOTIFICATION [betterVoteOfThisRound]": "(by epoch, zxid, id: adopt it)",
+    "looking NOTIFICATION [quorumAgreesAfterVote]": "/ count it, and check again",
     "looking NOTIFICATION [voteOfThisRound]": "/ count it",
-    "looking NOTIFICATION [quorumFollowsALeader]": "(this server has missed the election)",
-    "looking APPOINTED": "(if votes fail: chosen by heartbeats)",
     "looking NOTIFICATION [otherConfigurationHasLeader]": "(after a reconfig)",
+    "looking NOTIFICATION [quorumFollowsALeader]": "(it comes late)",
+    "looking APPOINTED": "(votes have failed, and heartbeats decide)",
     "awaitingEpoch NOTIFICATION [leaderOutvoted]": "/ give up the role",
     "settled NOTIFICATION [senderIsLooking]": "/ answer with the leader",
+    "settled LOOK": "(the role has ended)",
+    CHANNEL_DOWN: "/ expect no better vote from that server",
+    CHANNEL_UP: "/ expect its vote again",
+    MEMBERSHIP_CHANGED: "/ count by the new quorum",
   },
 };
 
@@ -215,6 +239,9 @@ const LEARNER_HANDLER: Annotations = {
   remarks: {
     "streaming ACK": "/ pass it to the leader",
     "streaming REQUEST": "/ pass it to the leader",
+    EPOCH_ANNOUNCED: "/ note that the leader has chosen its epoch",
+    SYNCHRONIZE: "/ note that a quorum has accepted the epoch",
+    SERVING: "/ note that the leader is established",
   },
 };
 
@@ -273,6 +300,54 @@ const SUSPICION: Annotations = {
   },
 };
 
+const CLIENT_CONNECTION: Annotations = {
+  rule:
+    "A session outlives its connections. With T as the session timeout, the client sends a ping " +
+    "every T/3. If its server is silent for 2T/3, the client connects to the next one, and goes " +
+    "on with the same session there. The session has expired if a server refuses it, or if none " +
+    "has answered for 4T/3.",
+  staysOpen: true,
+  normalWay: [
+    "connecting.opening",
+    "connecting.handshaking",
+    "served.connected",
+    "closing",
+    "closed",
+  ],
+  givingUp: ["disconnected", "expired", "authFailed"],
+  alsoGivingUp: [
+    "connecting CLOSE_REQUESTED",
+    "connecting SERVERS_CHANGED [serverRemoved]",
+    "served SERVERS_CHANGED [serverRemoved]",
+    "readOnly WRITABLE_SERVER_FOUND",
+    "disconnected CLOSE_REQUESTED",
+    "expired CLOSE_REQUESTED",
+    "authFailed CLOSE_REQUESTED",
+  ],
+  asRows: ["loggingIn SESSION_ESTABLISHED [isReadOnly]", "loggingIn SESSION_ESTABLISHED [else]"],
+  effects: {
+    "socket.open": "connect to the next server",
+    "handshake.send": "send ConnectRequest",
+    "login.begin": "log in by SASL",
+    "closeSession.send": "send closeSession",
+    "backoff.start": "wait for a random time",
+    "requests.fail SESSIONEXPIRED": "fail all requests",
+    "requests.fail AUTHFAILED": "fail all requests",
+  },
+  remarks: {
+    "connecting SEND": "/ let the request wait",
+    "served SEND": "/ send the request",
+    "served REPLY": "/ answer the caller",
+    "served WATCH_EVENT": "/ call the watcher",
+    "served after readTimeout": "(2T/3)",
+    "connected after pingInterval": "(T/3) / send a ping",
+    "readOnly after pingInterval": "/ ping, seek a writable server",
+    "connecting EXPIRY_PASSED": "(4T/3)",
+    "disconnected EXPIRY_PASSED": "(4T/3)",
+    "expired RENEWAL_REQUESTED": "(a new session)",
+  },
+};
+
 /** The annotations by the name of the view. A view that is missing here has none. */
 export const ANNOTATIONS: Readonly<Record<string, Annotations>> = {
   leader: LEADER,
@@ -284,12 +359,16 @@ export const ANNOTATIONS: Readonly<Record<string, Annotations>> = {
   suspicion: SUSPICION,
   peer: {
     givingUp: ["settling", "failed"],
+    checkedGuards: { quorumHasLogged: "/ commit the write" },
     remarks: { "voting LEADER_MISSED": "(only with readonlymode.enabled)" },
   },
   login: { givingUp: ["closed"] },
   recovery: { givingUp: ["failed"] },
-  storage: { givingUp: ["failed"] },
+  storage: {
+    givingUp: ["failed"],
+    remarks: { "open PURGE_DUE": "/ purge as soon as that is possible" },
+  },
   "forwarded-write": { givingUp: ["dropped", "orphaned"] },
-  "client-connection": { givingUp: ["expired", "authFailed"] },
+  "client-connection": CLIENT_CONNECTION,
   contender: { givingUp: ["lost"] },
 };

@@ -213,7 +213,9 @@ class Graph {
       const target = `state ${arrow.to}`;
 
       // Arrows that point up are passed to ELK in reverse, so that its graph has no cycles.
-      const isReversed = back.has(arrow);
+      // Beside a column no line leads to a state that gives up, so that state can stand on top.
+      const leadsBackIn = this.hasColumn && meansGivingUp(arrow.from, this.#annotations);
+      const isReversed = back.has(arrow) && !leadsBackIn;
       const nodes = isReversed ? ([target, source] as const) : ([source, target] as const);
       const link = { arrow, content: this.#labels.ofArrow(arrow), isReversed, nodes };
       this.#addLink(commonParent(arrow), link, arrow.way === "normal");
@@ -266,7 +268,8 @@ class Graph {
       );
       if (above === undefined) continue;
 
-      const source = lowestByBox.get(box) ?? `state ${above.path}`;
+      const lowest = this.#deadEndIn(box) ?? above;
+      const source = lowestByBox.get(box) ?? `state ${lowest.path}`;
       lowestByBox.set(box, id);
       this.#nodes.get(`state ${box}`)?.edges?.push({
         id: `hidden ${id}`,
@@ -274,6 +277,18 @@ class Graph {
         targets: [this.#addEnd(id, { id: `top of ${id}`, side: "NORTH", isNormal: false })],
       });
     }
+  }
+
+  /** A state beside the column at which lines only end. The room below it is free. */
+  #deadEndIn(box: string): DrawnState | undefined {
+    const long = this.#arrows.filter(({ isShort }) => !isShort);
+    return this.#states.find(
+      ({ path }) =>
+        parentOf(path) === box &&
+        !this.#column.includes(path) &&
+        long.some(({ to }) => to === path) &&
+        !long.some(({ from }) => from === path),
+    );
   }
 
   /** Fixes the ends at each box in the order of this layout, with the normal way in the middle. */

@@ -2,7 +2,7 @@
  * Decides which arrows an overview has, where they begin and end, and which way each belongs to:
  * the normal way, a way to give up, or another.
  */
-import { isWithin, type Way } from "../../../src/web/viewer/chart-data.ts";
+import { isWithin, nameOf, type Way } from "../../../src/web/viewer/chart-data.ts";
 import type { DrawnChart, DrawnEdge, DrawnTransition } from "../chart-model.ts";
 import { mergeEdges, stateAt, statesIn } from "../figures.ts";
 import type { Annotations } from "./annotations.ts";
@@ -22,6 +22,23 @@ export function sourceOf({ key }: DrawnTransition): string {
   return key.slice(0, key.indexOf(" "));
 }
 
+/** The event without the length of its delay, as in "after finalizeWait". */
+export function eventOf({ trigger }: DrawnTransition): string {
+  return trigger.replace(/ \(.*/, "");
+}
+
+/** The key of a transition in `Annotations.remarks`. */
+export function remarkKeyOf(transition: DrawnTransition): string {
+  const guard = transition.guard === "" ? "" : `[${transition.guard}]`;
+  const parts = [nameOf(sourceOf(transition)), eventOf(transition), guard];
+  return parts.filter((part) => part !== "").join(" ");
+}
+
+/** Whether the transition has no arrow, but a row in the box of its state. */
+export function isDrawnAsRow(transition: DrawnTransition, { asRows = [] }: Annotations): boolean {
+  return asRows.includes(remarkKeyOf(transition));
+}
+
 /** Whether the state is entered to give up. */
 export function meansGivingUp(path: string, { givingUp = [] }: Annotations): boolean {
   return givingUp.some((state) => isWithin(path, state));
@@ -36,11 +53,20 @@ export function normalBoxes(figure: DrawnChart, { normalWay = [] }: Annotations)
 
 export function arrowsOf(figure: DrawnChart, annotations: Annotations): OverviewArrow[] {
   const normal = normalBoxes(figure, annotations);
-  const givesUp = ({ transitions }: DrawnEdge): boolean =>
-    transitions.every(({ target = "" }) => meansGivingUp(target, annotations));
+  const isWayOut = (transition: DrawnTransition): boolean =>
+    meansGivingUp(transition.target ?? "", annotations) ||
+    (annotations.alsoGivingUp ?? []).includes(remarkKeyOf(transition));
+  const givesUp = ({ transitions }: DrawnEdge): boolean => transitions.every(isWayOut);
+
+  const withArrows = figure.edges
+    .map((edge) => ({
+      ...edge,
+      transitions: edge.transitions.filter((transition) => !isDrawnAsRow(transition, annotations)),
+    }))
+    .filter(({ transitions }) => transitions.length > 0);
 
   if (normal.length === 0) {
-    const edges = mergeEdges(figure.edges.map((edge) => withoutLoop(figure, edge)));
+    const edges = mergeEdges(withArrows.map((edge) => withoutLoop(figure, edge)));
     return edges.map((edge) => ({
       ...edge,
       way: givesUp(edge) ? "givingUp" : undefined,
@@ -51,7 +77,7 @@ export function arrowsOf(figure: DrawnChart, annotations: Annotations): Overview
   // An arrow into a box goes on to the state at which the box begins, so that the normal way is
   // one unbroken line.
   const edges = mergeEdges(
-    figure.edges
+    withArrows
       .filter((edge) => !givesUp(edge))
       .map((edge) => ({ ...edge, to: innermostInitial(figure, edge.to) })),
   );
@@ -78,7 +104,7 @@ export function arrowsOf(figure: DrawnChart, annotations: Annotations): Overview
       isShort: false,
     }),
   );
-  return [...long, ...shortArrows(figure.edges.filter(givesUp))];
+  return [...long, ...shortArrows(withArrows.filter(givesUp))];
 }
 
 /** One short arrow for each state, with all its ways to give up. */

@@ -1,4 +1,4 @@
-/** The text above an overview: the chart's rule, and what the colours of its arrows mean. */
+/** The text above an overview: the chart's rule, and what its colours and styles mean. */
 import { ROW_HEIGHT } from "../../../src/web/viewer/picture.tsx";
 import type { Placed, Rect } from "../layout.ts";
 import { type Span, wrap } from "../text.ts";
@@ -19,10 +19,11 @@ export function withCaption(
     normalWay && "Bold: the normal way.",
     givingUp && "Grey: the ways to give up.",
     comparedWith && `Yellow: differs from the ${comparedWith}.`,
+    rule && "In brackets: guards that run. In italics: explanations.",
   ].filter((sentence) => sentence !== undefined);
 
   const paragraphs: Span[] = [];
-  if (showsRule && rule !== undefined) paragraphs.push({ style: "effect", text: rule });
+  if (showsRule && rule !== undefined) paragraphs.push({ style: "remark", text: rule });
   if (key.length > 0) paragraphs.push({ style: "faint", text: key.join(" ") });
   if (paragraphs.length === 0) return placed;
 

@@ -2,6 +2,9 @@
  * The text of an overview, in the notation `event [guard] / action`. Of the actions it shows those
  * that send or write, and those that the view's annotations have words for.
  *
+ * Names of events and guards are those of the code, and only a guard stands in brackets. Words that
+ * are written by hand, or that explain, are in italics.
+ *
  * A narrow picture has the same words as a wide one, in shorter lines. Where a picture hides
  * something that would change the meaning of an arrow, the arrow's label says so. A span is a piece
  * of text in one style.
@@ -18,7 +21,7 @@ import type { Content } from "../content.ts";
 import { stateAt, statesIn } from "../figures.ts";
 import { type Line, NBSP, type Span, widthOf, wrap } from "../text.ts";
 import type { Annotations } from "./annotations.ts";
-import { type OverviewArrow, sourceOf } from "./arrows.ts";
+import { eventOf, isDrawnAsRow, type OverviewArrow, remarkKeyOf, sourceOf } from "./arrows.ts";
 
 /** The maximum widths of text, in px. */
 export interface Widths {
@@ -41,17 +44,11 @@ const LABEL_PADDING = 3;
 const unbroken = (text: string): string => text.replaceAll(" ", NBSP);
 const note = (text: string): Span => ({ style: "note", text });
 
+/** No line ends with the slash that begins an action. */
+const remark = (text: string): Span => ({ style: "remark", text: text.replace("/ ", `/${NBSP}`) });
+
 /** Transitions with the same state and event are the alternatives of one choice. */
 const choiceOf = ({ key }: DrawnTransition): string => key.replace(/#\d+$/, "");
-
-/** The event without the length of its delay, as in "after finalizeWait". */
-const eventOf = ({ trigger }: DrawnTransition): string => trigger.replace(/ \(.*/, "");
-
-/** The key of a transition in `Annotations.remarks`. */
-export function remarkKeyOf(transition: DrawnTransition): string {
-  const guard = transition.guard === "" ? "" : ` [${transition.guard}]`;
-  return `${nameOf(sourceOf(transition))} ${eventOf(transition)}${guard}`;
-}
 
 /** Writes the texts of one picture. */
 export class Labels {
@@ -62,11 +59,14 @@ export class Labels {
   /** The states that the picture shows, by their paths. */
   readonly #shown: ReadonlyMap<string, DrawnState>;
 
-  /** The transitions that the picture has arrows for. */
+  /** The transitions to other states that the picture shows. */
   readonly #drawn: readonly DrawnTransition[];
 
   /** All transitions that do something, whether the picture shows them or not. */
   readonly #all: readonly DrawnTransition[];
+
+  /** The transitions that lead to another state, but are drawn as rows in their own. */
+  readonly #inRows: readonly DrawnTransition[];
 
   /**
    * @param figure what the picture shows
@@ -78,6 +78,7 @@ export class Labels {
     this.#widths = widths;
     this.#shown = new Map(statesIn(figure.root).map((state) => [state.path, state]));
     this.#drawn = figure.edges.flatMap(({ transitions }) => transitions);
+    this.#inRows = this.#drawn.filter((transition) => isDrawnAsRow(transition, annotations));
 
     const transitions = [
       ...whole.edges.flatMap((edge) => edge.transitions),
@@ -95,7 +96,7 @@ export class Labels {
     if (state.children.length > 0) return this.#box(name, []);
 
     const rows: Span[][] = [];
-    if (this.#annotations.described?.includes(state.title)) rows.push([note(state.description)]);
+    if (this.#annotations.described?.includes(state.title)) rows.push([remark(state.description)]);
 
     const onEntry = this.#actions(state.entry);
     if (onEntry.length > 0) rows.push([note("entry"), ...onEntry]);
@@ -124,13 +125,13 @@ export class Labels {
     const items = this.#items(arrow, listed, maxWidth);
     if (listed.length < arrow.transitions.length) {
       const word = listed.length > 0 ? "and failures" : "failures";
-      items.push([note(`${word} of the states inside (not${NBSP}shown)`)]);
+      items.push([remark(`${word} of the states inside (not${NBSP}shown)`)]);
     }
 
     // A transition of a box that is drawn from one of its states holds in the others too.
     const [source = ""] = listed.map(sourceOf);
     if (arrow.way === "normal" && source !== arrow.from && isWithin(arrow.from, source)) {
-      items.push([note(`(from any state of ${nameOf(source)})`)]);
+      items.push([remark(`(from any state of ${nameOf(source)})`)]);
     }
 
     const lines = items.flatMap((item) => wrapByParts(item, maxWidth, arrow.isShort ? INDENT : 0));
@@ -147,20 +148,45 @@ export class Labels {
     );
   }
 
-  /** A row for each transition that stays in the state and has a remark, in the remarks' order. */
-  #reactions({ internal, hot, ignored, title }: DrawnState): Span[][] {
-    return Object.entries(this.#annotations.remarks ?? {}).flatMap(([key, remark]) => {
-      const words: Span = { style: "effect", text: remark };
-      const transition = [...internal, ...hot].find((it) => remarkKeyOf(it) === key);
-      if (transition !== undefined) {
-        return [[this.#event(transition), ...guardSpans(transition.guard), words]];
-      }
+  /** The rows for what events do in a state. Those with a remark come in the remarks' order. */
+  #reactions(state: DrawnState): Span[][] {
+    const { remarks = {}, asRows = [] } = this.#annotations;
+    const keys = [...new Set([...Object.keys(remarks), ...asRows])];
+    return [...keys.flatMap((key) => this.#row(state, key)), ...this.#checkedGuards(state)];
+  }
 
-      const event = ignored.find((name) => key === `${title} ${name}`);
-      if (event === undefined) return [];
+  /** The row for a key of the annotations; none if the key is about an arrow or another state. */
+  #row({ path, title, internal, hot, ignored }: DrawnState, key: string): Span[][] {
+    const words = this.#annotations.remarks?.[key] ?? "";
+    const hasKey = (transition: DrawnTransition): boolean => remarkKeyOf(transition) === key;
 
-      const source = this.#all.find(({ trigger }) => trigger === event)?.source;
-      return [[{ style: "event", text: event, source }, words]];
+    // A row in place of an arrow has the text of a short arrow, which names its target.
+    const leaving = this.#inRows.find((it) => hasKey(it) && sourceOf(it) === path);
+    if (leaving !== undefined) {
+      const to = leaving.target ?? "";
+      const arrow = { from: path, to, transitions: [leaving], way: undefined, isShort: true };
+      return [[this.#event(leaving), ...this.#afterEvent(arrow, leaving)]];
+    }
+
+    const staying = [...internal, ...hot].find(hasKey);
+    if (staying !== undefined) {
+      return [[this.#event(staying), ...guardSpans(staying.guard), remark(words)]];
+    }
+
+    const event = ignored.find((name) => key === `${title} ${name}`);
+    if (event === undefined) return [];
+
+    const source = this.#all.find(({ trigger }) => trigger === event)?.source;
+    return [[{ style: "event", text: event, source }, remark(words)]];
+  }
+
+  /** A row for each guard that the state's hot handlers check, with the events of the handlers. */
+  #checkedGuards({ hot }: DrawnState): Span[][] {
+    const guards = new Set(hot.flatMap(({ checks }) => checks ?? []));
+    return [...guards].map((guard) => {
+      const events = hot.filter(({ checks }) => checks === guard).map((it) => this.#event(it));
+      const words = this.#annotations.checkedGuards?.[guard];
+      return [...withCommas(events), ...guardSpans(guard), ...(words ? [remark(words)] : [])];
     });
   }
 
@@ -183,10 +209,8 @@ export class Labels {
       // An arrow from the border of a box holds for all states inside. If the transition belongs to
       // only some of them, the label names those.
       const holdsInWholeBox = [...sources].some((source) => isWithin(arrow.from, source));
-      const restriction = `[in${NBSP}${[...sources].map(nameOf).join(` or${NBSP}`)}]`;
-      const rest: Span[] = holdsInWholeBox
-        ? after
-        : [{ style: "guard", text: restriction }, ...after];
+      const restriction = `(from${NBSP}${[...sources].map(nameOf).join(` or${NBSP}`)})`;
+      const rest = holdsInWholeBox ? after : [remark(restriction), ...after];
 
       const item = byRest.get(JSON.stringify(rest)) ?? { events: [], rest };
       item.events.push(event);
@@ -194,17 +218,13 @@ export class Labels {
     }
 
     return [...byRest.values()].map(({ events, rest }, index) => {
-      const separated = events.map((it, at) => (at < events.length - 1 ? ending(it, ",") : it));
-      const spans = [...separated, ...rest];
+      const spans = [...withCommas(events), ...rest];
       const isLast = index === byRest.size - 1;
       return isLast || arrow.isShort ? spans : spans.with(-1, ending(spans.at(-1)!, ";"));
     });
   }
 
   #event(transition: DrawnTransition, maxWidth = Number.POSITIVE_INFINITY): Span {
-    const packet = this.#annotations.packets?.[transition.trigger];
-    if (packet !== undefined) return { style: "event", text: packet, source: "wire" };
-
     // A name that is too wide may be broken after its last underscore.
     const name = unbroken(eventOf(transition));
     const text = widthOf(name, "event") > maxWidth ? name.replace(/_(?!.*_)/, "_ ") : name;
@@ -218,8 +238,8 @@ export class Labels {
     const spans = guardSpans(this.#condition(arrow, transition));
     if (trigger === "" && spans.length === 0) spans.push(note(unbroken("at once")));
 
-    const remark = this.#annotations.remarks?.[remarkKeyOf(transition)];
-    if (remark !== undefined) spans.push(note(remark));
+    const words = this.#annotations.remarks?.[remarkKeyOf(transition)];
+    if (words !== undefined) spans.push(remark(words));
 
     spans.push(...this.#actions([...effects, ...this.#entryOfOpenBoxes(transition)]));
 
@@ -228,7 +248,7 @@ export class Labels {
     if (arrow.isShort) {
       spans.push(note(unbroken(`→ ${nameOf(target)}`)));
     } else if (!this.#enters(arrow.to, target)) {
-      spans.push(note(unbroken(`(to ${nameOf(target)})`)));
+      spans.push(remark(unbroken(`(to ${nameOf(target)})`)));
     }
 
     return [...spans, ...this.#caveats(transition)];
@@ -256,7 +276,7 @@ export class Labels {
           ignored.includes(transition.trigger) ||
           this.#all.some((it) => sourceOf(it) === path && it.trigger === transition.trigger),
       );
-    if (isOverridden) return [note("(unless a state inside takes it)")];
+    if (isOverridden) return [remark("(unless a state inside takes it)")];
 
     const hidden = this.#alternatives(transition).filter(
       (it) => !this.#isDrawn(it) && hasConsequences(it),
@@ -268,7 +288,7 @@ export class Labels {
 
     // The hidden alternative changes no state, or leads to another one in the same closed box.
     const box = [...this.#shown.keys()].findLast((path) => isWithin(source, path)) ?? "";
-    return [note(box === "" ? unbroken("(or stays)") : `(or stays in ${nameOf(box)})`)];
+    return [remark(box === "" ? unbroken("(or stays)") : `(or stays in ${nameOf(box)})`)];
   }
 
   /** The guard that the label shows for a transition; "" if it would tell the reader nothing. */
@@ -279,7 +299,7 @@ export class Labels {
     const looksAlike = ({ key, effects, target }: DrawnTransition): boolean =>
       arrow.transitions.some((other) => other.key === key) &&
       target === transition.target &&
-      this.#actions(effects)[0]?.text === this.#actions(transition.effects)[0]?.text;
+      JSON.stringify(this.#actions(effects)) === JSON.stringify(this.#actions(transition.effects));
     const isComplete = alternatives.some(
       ({ guard, index }) => guard === "else" && index === alternatives.length - 1,
     );
@@ -301,13 +321,18 @@ export class Labels {
     return this.#drawn.some((drawn) => drawn.key === key);
   }
 
+  /** "/ one, other". An effect appears in the words of the annotations, or else by its name. */
   #actions(effects: readonly string[]): Span[] {
-    const words = effects.flatMap((effect) => {
+    const spans = effects.flatMap((effect): Span[] => {
       const spelledOut = this.#annotations.effects?.[effect];
-      if (spelledOut !== undefined) return [spelledOut];
-      return SENDS_OR_WRITES.test(effect) ? [unbroken(effect.replace("packet.send", "send"))] : [];
+      if (spelledOut !== undefined) return [remark(spelledOut)];
+      if (!SENDS_OR_WRITES.test(effect)) return [];
+      return [{ style: "effect", text: unbroken(effect.replace("packet.send", "send")) }];
     });
-    return words.length === 0 ? [] : [{ style: "effect", text: `/${NBSP}${words.join(", ")}` }];
+
+    return withCommas(spans).map((span, index) =>
+      index === 0 ? { ...span, text: `/${NBSP}${span.text}` } : span,
+    );
   }
 
   /** Whether an arrow to this box leads to the target by default. */
@@ -333,12 +358,17 @@ function wrapByParts(spans: readonly Span[], maxWidth: number, indent: number): 
 /** A line may break between the parts of a guard, but not after "not". */
 function guardSpans(guard: string): Span[] {
   if (guard === "") return [];
+  if (guard === "else") return [note(guard)];
   return [{ style: "guard", text: `[${guard.replaceAll("not ", `not${NBSP}`)}]` }];
 }
 
 function negation(guard: string): string {
   if (/ (and|or) /.test(guard)) return `not (${guard})`;
   return guard.startsWith("not ") ? guard.slice("not ".length) : `not ${guard}`;
+}
+
+function withCommas(spans: readonly Span[]): Span[] {
+  return spans.map((span, index) => (index < spans.length - 1 ? ending(span, ",") : span));
 }
 
 function ending(span: Span, punctuation: string): Span {

@@ -12,6 +12,7 @@ import {
   isIgnored,
   isWithin,
   type Layout,
+  nameOf,
   type TextLine,
   type Transition,
   type View,
@@ -31,13 +32,13 @@ const wordsOf = (lines: readonly TextLine[] = []): string =>
 /** One sentence for each thing that the layout says wrongly, or leaves out without saying so. */
 function falsehoodsIn(view: View, layout: Layout): string[] {
   const chart = chartData.charts.find(({ id }) => id === view.chart) as Chart;
-  const { packets = {}, effects: phrases = {} } = ANNOTATIONS[view.name] ?? {};
+  const { effects: phrases = {} } = ANNOTATIONS[view.name] ?? {};
 
   const transitionsOf = (arrow: Arrow) => arrow.transitions.map((at) => chart.transitions[at]!);
   const drawn = new Set(layout.arrows.flatMap(transitionsOf));
   const boxOf = (path: string) => layout.boxes.findLast((box) => isWithin(path, box.path));
   const isHidden = (path: string) => path !== "" && boxOf(path)?.path !== path;
-  const eventOf = ({ event }: Transition) => squeezed(packets[event] ?? event.replace(/ \(.*/, ""));
+  const eventOf = ({ event }: Transition) => squeezed(event.replace(/ \(.*/, ""));
 
   const sendsIn = (effects: readonly string[] = []) =>
     effects
@@ -83,7 +84,7 @@ function falsehoodsIn(view: View, layout: Layout): string[] {
       if (guard !== undefined && !isAlwaysTaken) mustSay(guard, "its guard");
       if (
         guard === undefined &&
-        !(words.includes("[else]") && elsewhere.every((it) => drawn.has(it)))
+        !(words.includes("else") && elsewhere.every((it) => drawn.has(it)))
       ) {
         for (const other of elsewhere) {
           mustSay(other.guard?.replace(/^not /, "") ?? "", "the guard that is tried before it");
@@ -115,6 +116,21 @@ function falsehoodsIn(view: View, layout: Layout): string[] {
         );
       }
     }
+  }
+
+  // A transition to another state that has no arrow has a row, which says as much as a label.
+  const rowWords = wordsOf([
+    ...layout.boxes.flatMap(({ rows = [] }) => rows),
+    ...layout.anywhere.flatMap(({ lines }) => lines),
+  ]);
+  for (const transition of chart.transitions) {
+    const { key, from, to = from, guard, effects } = transition;
+    const isShown = !isElsewhere(transition) && !isHidden(from) && !isHidden(to);
+    if (to === from || !isShown || drawn.has(transition)) continue;
+
+    const parts = [eventOf(transition), guard ?? "", ...sendsIn(effects), `→${nameOf(to)}`];
+    const row = parts.map((part) => squeezed(part).replace(/\W/g, "\\$&")).join("[^→]*");
+    if (!new RegExp(row).test(rowWords)) found.push(`${key} has neither an arrow nor a row.`);
   }
 
   for (const box of layout.boxes.filter((it) => !isOpen(it))) {
@@ -158,6 +174,13 @@ describe("a false picture is detected:", () => {
 
   test("sends are dropped", () => {
     expect(falsehoodsIn(follower, without("effect")).join()).toContain("action sendFOLLOWERINFO");
+  });
+
+  test("the rows that stand for arrows are dropped", () => {
+    const election = viewNamed("election");
+    expect(falsehoodsIn(election, { ...election.layouts[0]!, anywhere: [] })).toContain(
+      "looking APPOINTED#0 has neither an arrow nor a row.",
+    );
   });
 
   test("NEWLEADER is shown only as a failure", () => {
@@ -209,6 +232,7 @@ test.for(
   Object.entries({
     election: ["send its vote", "epoch, zxid, id", "quorumReached"],
     leader: ["FOLLOWERINFO", "LEADERINFO", "ACKEPOCH", "NEWLEADER", "UPTODATE", "send COMMIT"],
+    "client-connection": ["pingInterval", "readTimeout", "connect to the next server"],
     session: ["ping", "timeout", "ephemeral nodes"],
   }),
 )("the boxes and arrows of %s show its rule", ([name, phrases]) => {

@@ -11,6 +11,7 @@ import {
   viewShowing,
 } from "../../../src/web/viewer/chart-data.ts";
 import { focusOf, type Selection, Viewer } from "../../../src/web/viewer/viewer.tsx";
+import { WIDE_SCREENS } from "../zab/picture-element.ts";
 import { INTRODUCTIONS, linkOf, parseLink, SIDE_BY_SIDE, viewsOf } from "./link.ts";
 import { Search } from "./search.tsx";
 import { Toolbar } from "./toolbar.tsx";
@@ -122,7 +123,10 @@ function Charts({ chartData }: { readonly chartData: ChartData }) {
         </>
       ) : (
         <main>
-          <img src={`${name}.svg`} alt={introduction.title} />
+          <picture>
+            {name === "zab" && <source media={WIDE_SCREENS} srcset="zab.wide.svg" />}
+            <img src={`${name}.svg`} alt={introduction.title} />
+          </picture>
         </main>
       )}
       <Help />
@@ -148,11 +152,12 @@ function Help() {
         details and to fire events.
       </p>
       <p>
-        An arrow reads <i>event [guard] / action</i>. Events are blue if they come from the network,
-        purple from the disk, and red from a clock. [Guards] are brown. A stacked box has states
-        inside; dashed boxes are active together. An arrow that begins at the border of a box
-        applies to all states in that box, unless its label says [in …]. Most events that change no
-        state are listed in the details.
+        An arrow reads <code>event [guard] / action</code>. Events are blue if they come from the
+        network, purple from the disk, and red from a clock. Only a guard that runs stands in
+        brackets, and words in <i>italics</i> only explain. A stacked box has states inside; dashed
+        boxes are active together. An arrow that begins at the border of a box applies to all states
+        in that box, unless its label says <i>(from …)</i>. Most events that change no state are
+        listed in the details.
       </p>
       <p>
         Drag or use the wheel to pan. With Ctrl, the wheel zooms. Keys: Tab goes to the next arrow

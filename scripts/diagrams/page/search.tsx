@@ -76,14 +76,14 @@ function* candidatesIn({ states, transitions }: Chart): Generator<Candidate> {
   for (const transition of transitions) {
     if (isIgnored(transition)) continue;
 
-    const { from, to, guard, event, description, handler, effects = [] } = transition;
+    const { from, to, guard, event, description, handler, checks, effects = [] } = transition;
     const guardText = guard ? ` [${guard}]` : "";
     const targetText = to ? ` → ${nameOf(to)}` : "";
     yield {
       subject: { transitions: [transition] },
       name: event,
       where: `${nameOf(from) || "any state"}${guardText}${targetText}`,
-      otherTexts: [description, handler, ...effects],
+      otherTexts: [description, handler, checks, ...effects],
     };
   }
 }

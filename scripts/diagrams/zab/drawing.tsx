@@ -19,17 +19,26 @@ const STYLE = `${PICTURE_STYLE}
 .overview .title{font-size:15px;font-weight:bold}
 .overview .lifeline{${paint("stroke", "#9aa5b1", "#66727f")};stroke-width:1.5}`;
 
+interface Frame {
+  readonly title: string;
+  readonly width: number;
+  readonly height: number;
+
+  /** How much the picture is enlarged where it has room. */
+  readonly scale?: number;
+}
+
 /** A self-contained SVG file. It is light or dark, as the reader's system prefers. */
 export function svgFile(
-  { title, width, height }: { title: string; width: number; height: number },
+  { title, width, height, scale = 1 }: Frame,
   content: ComponentChild,
 ): string {
   const picture = (
     <svg
       xmlns="http://www.w3.org/2000/svg"
       class="overview"
-      width={width}
-      height={height}
+      width={tenths(width * scale)}
+      height={tenths(height * scale)}
       viewBox={`0 0 ${width} ${height}`}
       role="img"
     >

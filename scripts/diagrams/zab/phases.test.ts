@@ -1,7 +1,11 @@
 /** What the introductory pictures say in words must be what the charts and the run do. */
 import { expect, test } from "vitest";
+import { electionMachine } from "../../../spec/election/election.machine.ts";
 import { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import { makeZxid } from "../../../spec/vocabulary.ts";
+import { isWithin } from "../../../src/web/viewer/chart-data.ts";
+import { drawnChart } from "../chart-model.ts";
+import { stateAt } from "../figures.ts";
 import { HOSTS, simulateFailover } from "./failover.ts";
 import { PHASES, stepsByPhase } from "./phases.ts";
 
@@ -10,6 +14,25 @@ const failover = await simulateFailover();
 test.for(["leading", "following", "observing"])("the phases are the states of %s", (role) => {
   const states = Object.keys(peerMachine.root.states[role]?.states ?? {});
   expect(PHASES.map(({ name }) => name)).toEqual(["election", ...states]);
+});
+
+test("the guards between the phases are those by which the leader goes on", () => {
+  const guardsInto = (machine: Parameters<typeof drawnChart>[0], state: string) =>
+    drawnChart(machine, {})
+      .edges.filter(({ from, to }) => to === state && !isWithin(from, state))
+      .flatMap(({ transitions }) => transitions.map(({ guard }) => guard));
+
+  expect(PHASES.flatMap(({ endsWhen }) => endsWhen?.guard ?? [])).toEqual([
+    ...guardsInto(electionMachine, "looking.finalizing"),
+    ...guardsInto(peerMachine, "leading.synchronization"),
+    ...guardsInto(peerMachine, "leading.broadcast"),
+  ]);
+});
+
+test("the guard before COMMIT is the one that the handler of ACK checks", () => {
+  const { hot } = stateAt(drawnChart(peerMachine, {}).root, "leading.broadcast");
+  const guard = hot.find(({ trigger }) => trigger === "ACK")?.checks;
+  expect(PHASES.at(-1)?.sendsWhen).toEqual({ guard, packet: "COMMIT" });
 });
 
 test("the follower has missed the write 1.3, and gives its vote to the smaller id", () => {

@@ -12,8 +12,11 @@ export interface Phase {
   /** What corresponds to the phase in Raft. */
   readonly inRaft: string;
 
-  /** When the next phase begins. The last phase has no end but a failure. */
-  readonly endsWhen?: string;
+  /** The guard by which the leader goes on to the next phase. The last phase ends by a failure. */
+  readonly endsWhen?: { readonly guard: string; readonly meaning: string };
+
+  /** The guard that must hold before the leader sends a certain packet in this phase. */
+  readonly sendsWhen?: { readonly guard: string; readonly packet: string };
 }
 
 export const PHASES: readonly Phase[] = [
@@ -23,7 +26,7 @@ export const PHASES: readonly Phase[] = [
       "Each server votes for the candidate with the most recent history that it has heard of: by " +
       "that history's epoch, then its last zxid, then the server id.",
     inRaft: "like RequestVote, but a server changes its vote when it hears a better one",
-    endsWhen: "a quorum votes for the same server",
+    endsWhen: { guard: "quorumReached", meaning: "a quorum votes for the same server" },
   },
   {
     name: "discovery",
@@ -31,7 +34,10 @@ export const PHASES: readonly Phase[] = [
       "The winner asks a quorum for their epochs and chooses a larger one, and each follower " +
       "promises on disk to follow no older epoch.",
     inRaft: "an epoch is a term, but it is chosen after the election",
-    endsWhen: "a quorum has promised, and none of its servers has a more recent history",
+    endsWhen: {
+      guard: "quorumAcceptedEpoch",
+      meaning: "a quorum has promised, and none of its servers has a more recent history",
+    },
   },
   {
     name: "synchronization",
@@ -39,7 +45,10 @@ export const PHASES: readonly Phase[] = [
       "Each follower makes its log equal to the leader's: it adds what is missing (DIFF), cuts " +
       "what the leader lacks (TRUNC), or receives a snapshot (SNAP).",
     inRaft: "logs are repaired while the leader already serves",
-    endsWhen: "a quorum has the leader's history on disk: the leader is established",
+    endsWhen: {
+      guard: "quorumStoredHistory",
+      meaning: "a quorum has the leader's history on disk: the leader is established",
+    },
   },
   {
     name: "broadcast",
@@ -47,6 +56,7 @@ export const PHASES: readonly Phase[] = [
       "The leader gives each write the next zxid and proposes it, and commits it once a quorum " +
       "has it on disk, in the order of the zxids.",
     inRaft: "AppendEntries and the commit index; a zxid is like a term and an index",
+    sendsWhen: { guard: "quorumHasLogged", packet: "COMMIT" },
   },
 ];
 

@@ -48,7 +48,7 @@ const INTRODUCTION =
   "Pings are left out.";
 
 export function sequenceSvg(failover: Failover): string {
-  const introduction = paragraph(WIDTH - 100, { style: "effect", text: INTRODUCTION });
+  const introduction = paragraph(WIDTH - 100, { style: "remark", text: INTRODUCTION });
   const namesTop = 2 * MARGIN + introduction.length * ROW_HEIGHT;
   const linesTop = namesTop + 2 * ROW_HEIGHT + 4;
 
@@ -206,12 +206,12 @@ function textOf(message: Message, { isRepeated }: { isRepeated: boolean }): Span
   if (message.kind === "call") return [named(message.text)];
   if (message.kind === "packet") {
     const meaning = isRepeated ? "(the protocol repeats it; it is ignored)" : meaningOf(message);
-    return [named(message.name), { style: "effect", text: meaning }];
+    return [named(message.name), { style: "remark", text: meaning }];
   }
 
   const { leader, peerEpoch, zxid } = message.vote;
   const detail = `(epoch ${peerEpoch}, zxid ${zxidText(zxid)}, id ${leader})`;
-  return [named(`vote for server ${leader}`), { style: "effect", text: detail }];
+  return [named(`vote for server ${leader}`), { style: "remark", text: detail }];
 }
 
 /** What a packet says. Those of the handshake carry an epoch in their zxid. */

@@ -1,9 +1,11 @@
 /**
- * Draws zab.svg, which is Zab on one screen: a box for each phase, with one sentence and with the
- * packets of the simulated failover in that phase. Sizes are in px.
+ * Draws Zab on one screen: a box for each phase, with one sentence and with the packets of the
+ * simulated failover in that phase. There is one picture for wide screens, and one for phones.
+ * Sizes are in px.
  */
 import type { ComponentChild } from "preact";
 import { drawLeftAligned, ROW_HEIGHT, rect } from "../../../src/web/viewer/picture.tsx";
+import type { Span } from "../text.ts";
 import {
   laneName,
   lifeline,
@@ -16,14 +18,47 @@ import {
 import { type Failover, HOSTS, type Step } from "./failover.ts";
 import { type Phase, stepsByPhase } from "./phases.ts";
 
-const WIDTH = 830;
-const BOX = { left: 8, width: 774, padding: 12 };
-const TEXT_WIDTH = 440;
-const FOLLOWER_X = 500;
-const LEADER_X = 750;
+/** Where the parts of a picture stand. */
+export interface Format {
+  readonly width: number;
+  readonly scale: number;
+
+  /** The width of a phase's box, and of the text in it. */
+  readonly boxWidth: number;
+  readonly textWidth: number;
+
+  /** The lifelines, and whether they stand below the text or beside it. */
+  readonly followerX: number;
+  readonly leaderX: number;
+  readonly hasPacketsBelow: boolean;
+}
+
+export const WIDE: Format = {
+  width: 830,
+  scale: 1,
+  boxWidth: 800,
+  textWidth: 440,
+  followerX: 500,
+  leaderX: 760,
+  hasPacketsBelow: false,
+};
+
+/** A page on a phone of 360 px leaves about 300 px for a picture, which is then not reduced. */
+export const NARROW: Format = {
+  width: 300,
+  scale: 1.25,
+  boxWidth: 280,
+  textWidth: 262,
+  followerX: 38,
+  leaderX: 252,
+  hasPacketsBelow: true,
+};
+
+const BOX_LEFT = 2;
+const TEXT_LEFT = 12;
 
 /** The bold arrows from one phase to the next. */
-const NEXT = { x: 60, length: 30 };
+const NEXT_X = 24;
 const MESSAGE_HEIGHT = 22;
 
 const INTRODUCTION =
@@ -32,37 +67,40 @@ const INTRODUCTION =
   "server's history is all the writes in its log.";
 
 const GIVING_UP =
-  "In any phase: a server that loses its leader or its quorum begins a new election.";
+  "Grey arrow: in any phase, a server that loses its leader or its quorum begins a new election.";
 
-export function summarySvg(failover: Failover): string {
+const MISSING_WRITES = "missing writes";
+
+const NOTATION = "In brackets: guards that the servers run.";
+
+export function summarySvg(failover: Failover, format: Format): string {
+  const { width, scale, boxWidth } = format;
   const parts: ComponentChild[] = [];
+  const fullWidth = boxWidth - TEXT_LEFT;
 
-  const introduction = paragraph(TEXT_WIDTH, { style: "effect", text: INTRODUCTION });
+  const introduction = paragraph(fullWidth, { style: "remark", text: INTRODUCTION });
+  parts.push(drawLeftAligned(introduction, TEXT_LEFT, 8));
   let y = 16 + introduction.length * ROW_HEIGHT;
-  parts.push(
-    drawLeftAligned(introduction, BOX.left + BOX.padding, 8),
-    laneName("follower", FOLLOWER_X, y - 20),
-    laneName("leader", LEADER_X, y - 20),
-  );
 
   const middles: number[] = [];
   for (const { phase, steps } of stepsByPhase(failover)) {
-    const { height, drawing } = phaseBox(phase, exchangeIn(steps), y);
-    parts.push(drawing);
-    middles.push(y + height / 2);
-    y += height;
+    const box = phaseBox(phase, exchangeIn(steps), y, format);
+    parts.push(box.drawing);
+    middles.push(y + box.height / 2);
+    y += box.height;
 
     if (phase.endsWhen !== undefined) {
-      parts.push(arrowToNext(phase.endsWhen, y));
-      y += NEXT.length;
+      const arrow = arrowToNext(phase.endsWhen, y, format);
+      parts.push(arrow.drawing);
+      y += arrow.height;
     }
   }
 
-  const note = line({ style: "faint", text: GIVING_UP });
-  const noteLeft = WIDTH - 22 - (note[0]?.width ?? 0);
-  parts.push(waysBack(middles), drawLeftAligned(note, noteLeft, y + 6));
+  const notes = paragraph(fullWidth, { style: "faint", text: `${GIVING_UP} ${NOTATION}` });
+  parts.push(waysBack(middles, format), drawLeftAligned(notes, TEXT_LEFT, y + 6));
 
-  return svgFile({ title: "The four phases of Zab", width: WIDTH, height: y + 28 }, parts);
+  const height = y + 14 + notes.length * ROW_HEIGHT;
+  return svgFile({ title: "The four phases of Zab", width, height, scale }, parts);
 }
 
 /** What one side sends before the other answers. */
@@ -95,48 +133,79 @@ function exchangeIn(steps: readonly Step[]): Turn[] {
 
 /** Before the broadcast, these packets only carry a history, and no quorum is asked about them. */
 function nameOfPacket(name: string, isBroadcast: boolean): string {
-  return !isBroadcast && ["PROPOSAL", "COMMIT"].includes(name) ? "the missing writes" : name;
+  return !isBroadcast && ["PROPOSAL", "COMMIT"].includes(name) ? MISSING_WRITES : name;
 }
 
-function phaseBox(phase: Phase, turns: readonly Turn[], top: number) {
-  const sentence = paragraph(TEXT_WIDTH, { style: "effect", text: phase.sentence });
-  const inRaft = paragraph(TEXT_WIDTH, { style: "faint", text: `In Raft: ${phase.inRaft}.` });
+function phaseBox(phase: Phase, turns: readonly Turn[], top: number, format: Format) {
+  const { boxWidth, textWidth, hasPacketsBelow } = format;
+  const sentence = paragraph(textWidth, { style: "remark", text: phase.sentence });
+  const inRaft = paragraph(textWidth, { style: "faint", text: `In Raft: ${phase.inRaft}.` });
+  const textHeight = 42 + (sentence.length + inRaft.length) * ROW_HEIGHT;
 
-  const textHeight = 46 + (sentence.length + inRaft.length) * ROW_HEIGHT;
-  const height = Math.max(textHeight, turns.length * MESSAGE_HEIGHT + 14);
-  const left = BOX.left + BOX.padding;
-
-  const firstArrowY = top + (height - turns.length * MESSAGE_HEIGHT) / 2 + 18;
-  const arrows = turns.map(({ isFromLeader, names }, row) => {
-    const [fromX, toX] = isFromLeader ? [LEADER_X, FOLLOWER_X] : [FOLLOWER_X, LEADER_X];
-    const label = line({ style: "event", source: "wire", text: names.join(", ") });
-    return messageArrow(fromX, toX, firstArrowY + row * MESSAGE_HEIGHT, label);
-  });
+  const packetsOffset = hasPacketsBelow ? textHeight : 6;
+  const packets = exchange(phase, turns, top + packetsOffset, format);
+  const height = Math.max(textHeight, packetsOffset + packets.height) + 6;
 
   const drawing = [
-    rect([BOX.left, top, BOX.width, height], "box odd", 8),
-    drawLeftAligned(line(phaseTitle(phase.name)), left, top + 11),
-    drawLeftAligned(sentence, left, top + 31),
-    drawLeftAligned(inRaft, left, top + 36 + sentence.length * ROW_HEIGHT),
-    [FOLLOWER_X, LEADER_X].map((x) => lifeline(x, top + 6, top + height - 6)),
-    arrows,
+    rect([BOX_LEFT, top, boxWidth, height], "box odd", 8),
+    drawLeftAligned(line(phaseTitle(phase.name)), TEXT_LEFT, top + 11),
+    drawLeftAligned(sentence, TEXT_LEFT, top + 31),
+    drawLeftAligned(inRaft, TEXT_LEFT, top + 36 + sentence.length * ROW_HEIGHT),
+    packets.drawing,
   ];
   return { height, drawing };
 }
 
-function arrowToNext(condition: string, top: number) {
-  const path = `M${NEXT.x} ${top}v${NEXT.length}`;
-  return [
-    <path class="edge normal" marker-end="url(#tip-normal)" d={path} />,
-    drawLeftAligned(line({ style: "guard", text: condition }), NEXT.x + 12, top + 8),
+/** The two named lifelines, and the packets between them. */
+function exchange({ sendsWhen }: Phase, turns: readonly Turn[], top: number, format: Format) {
+  const { followerX, leaderX } = format;
+  const height = ROW_HEIGHT + turns.length * MESSAGE_HEIGHT;
+
+  const arrows = turns.map(({ isFromLeader, names }, row) => {
+    const [fromX, toX] = isFromLeader ? [leaderX, followerX] : [followerX, leaderX];
+    const label = names.map((name, index): Span => {
+      const text = index < names.length - 1 ? `${name},` : name;
+      if (name === MISSING_WRITES) return { style: "remark", text };
+      return { style: "event", source: "wire", text };
+    });
+    if (sendsWhen && names.includes(sendsWhen.packet)) label.unshift(guardSpan(sendsWhen.guard));
+    return messageArrow(fromX, toX, top + 8 + (row + 1) * MESSAGE_HEIGHT, line(...label));
+  });
+
+  const lanes = Object.entries({ follower: followerX, leader: leaderX }).map(([name, x]) => [
+    laneName(name, x, top),
+    lifeline(x, top + ROW_HEIGHT + 2, top + height),
+  ]);
+  return { height, drawing: [lanes, arrows] };
+}
+
+function arrowToNext(
+  { guard, meaning }: NonNullable<Phase["endsWhen"]>,
+  top: number,
+  format: Format,
+) {
+  const left = NEXT_X + 12;
+  const label = paragraph(format.boxWidth - left, guardSpan(guard), {
+    style: "remark",
+    text: meaning,
+  });
+
+  const height = 14 + label.length * ROW_HEIGHT;
+  const drawing = [
+    <path class="edge normal" marker-end="url(#tip-normal)" d={`M${NEXT_X} ${top}v${height}`} />,
+    drawLeftAligned(label, left, top + 7),
   ];
+  return { height, drawing };
+}
+
+function guardSpan(guard: string): Span {
+  return { style: "guard", text: `[${guard}]` };
 }
 
 /** The grey arrow from each later phase back to the first. `middles` has the y of each box. */
-function waysBack([first, ...later]: readonly number[]) {
-  const border = BOX.left + BOX.width;
-  const outside = WIDTH - 22;
-  const fromEach = later.map((y) => `M${border} ${y}H${outside}`).join("");
+function waysBack([first, ...later]: readonly number[], { width, boxWidth }: Format) {
+  const border = BOX_LEFT + boxWidth;
+  const fromEach = later.map((y) => `M${border} ${y}H${width - 3}`).join("");
   const path = `${fromEach}V${first}H${border}`;
   return <path class="edge givingUp" marker-end="url(#tip-givingUp)" d={path} />;
 }
