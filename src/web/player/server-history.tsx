@@ -136,7 +136,8 @@ export function LastTransitions({ history, choice, choose, formatTime }: History
       {steps.reverse().map((step) => (
         <li key={`${step.atMs}${step.chart}${step.to}`}>
           <button type="button" aria-pressed={step === pastStep} onClick={() => show(step)}>
-            <time>{formatTime(step.atMs)}</time> <b>{step.to}</b> <Cause type={step.event.type} />
+            <time>{formatTime(step.atMs)}</time> <StatePath path={step.to} />{" "}
+            <Cause type={step.event.type} />
           </button>
         </li>
       ))}
@@ -144,12 +145,17 @@ export function LastTransitions({ history, choice, choose, formatTime }: History
   );
 }
 
+/** A path that is too long for its line is broken after a dot. */
+function StatePath({ path }: { readonly path: string }) {
+  return <b>{path.split(/(?<=\.)/).map((part) => [part, <wbr />])}</b>;
+}
+
 /** The event of a step, under its name in the pictures. These show the start as a dot. */
 function Cause({ type }: { readonly type: string }) {
-  if (type === "xstate.init") return <>at the start</>;
+  if (type === "xstate.init") return <span>at the start</span>;
   return (
-    <>
+    <span>
       on <code>{eventName(type)}</code>
-    </>
+    </span>
   );
 }

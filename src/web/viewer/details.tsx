@@ -93,7 +93,8 @@ export function TransitionDetails(props: Context & { readonly transition: Transi
 
   // A transition without a guard is decided by the guards of those that are tried before it.
   const earlierGuards = alternativesBefore(chart, transition).flatMap((other) => other.guard ?? []);
-  const guardNames = (guard ?? earlierGuards.join(" "))
+  const shownGuard = guard ?? checks;
+  const guardNames = (shownGuard ?? earlierGuards.join(" "))
     .split(" ")
     .filter((name) => name in chart.guards);
   const unguardedText = earlierGuards.length === 0 ? "none" : "else";
@@ -110,7 +111,10 @@ export function TransitionDetails(props: Context & { readonly transition: Transi
       <dl>
         <Fact name="From">{from === "" ? "any state" : <Path {...props} path={from} />}</Fact>
         <Fact name="To">{to === undefined ? "no other state" : <Path {...props} path={to} />}</Fact>
-        <Fact name="Guard">{guard === undefined ? unguardedText : <code>{guard}</code>}</Fact>
+        <Fact name="Guard">
+          {shownGuard === undefined ? unguardedText : <code>{shownGuard}</code>}
+          {checks && ", which the handler checks"}
+        </Fact>
         <Fact name="Tried before">
           {earlierGuards.length > 0 && [
             <Names of={earlierGuards} />,
@@ -125,8 +129,6 @@ export function TransitionDetails(props: Context & { readonly transition: Transi
         </Fact>
         <Fact name="In some states">{sometimes.length > 0 && <Names of={sometimes} />}</Fact>
         <Fact name="Handler">{handler && <Names of={[handler]} />}</Fact>
-        <Fact name="It checks">{checks && <Names of={[checks]} />}</Fact>
-        {checks && <Excerpt chartData={chartData} place={chart.guards[checks]!} />}
         <Fact name="Assigns">{assigns && <Names of={assigns} />}</Fact>
         <Fact name="Source">
           <SourceLink chartData={chartData} place={place} />

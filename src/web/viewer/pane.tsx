@@ -70,9 +70,6 @@ type KeyActions = Readonly<Record<string, () => void>>;
 const ZOOM_STEP = 1.3;
 const PAN_PX = 60;
 
-/** What a pane that is as tall as its chart adds for its name and its buttons. */
-const MARGINS_PX = 56;
-
 /** Draws one view of a chart, with buttons for zooming. */
 export function Pane({
   view,
@@ -121,7 +118,7 @@ export function Pane({
     return layoutWith(view, closed, isCramped ? roomForLayout : null);
   };
   const layout = chooseLayout();
-  const wholeHeight = layout.height * Math.min(1, room.width / layout.width) + MARGINS_PX;
+  const wholeHeight = layout.height * Math.min(1, room.width / layout.width);
 
   const mustStayOpen = ({ path }: Box): boolean =>
     showsAll || active.some((state) => isWithin(state, path));
