@@ -102,7 +102,7 @@ export async function demoFiles(say: (step: string) => void): Promise<Files> {
 }
 
 /** Checks a recorded run again, so that the site shows the report as today's checker writes it. */
-async function reportOf(verdict: "valid" | "violation"): Promise<Uint8Array> {
+export async function reportOf(verdict: "valid" | "violation"): Promise<Uint8Array> {
   const archive = join("scripts/site/recorded", `${verdict}.tar.gz`);
   const folder = writeFolder(verdict, new Map());
   await execa("tar", ["-xzf", inCheckout(archive), "-C", folder]);

@@ -84,7 +84,7 @@ const LEADER: Annotations = {
     "broadcast.open": "send UPTODATE: the leader is established, and its history is committed",
   },
   checkedGuards: {
-    quorumHasLogged: "/ commit: send COMMIT to followers and INFORM to observers, apply the write",
+    quorumHasLogged: "/ commit: send COMMIT to followers and INFORM to observers, apply it",
   },
   remarks: {
     "awaitingFollowers LEARNER_JOINED":
