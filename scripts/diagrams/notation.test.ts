@@ -144,8 +144,8 @@ test.for(chartData.views)("in $name, each word is from the code or is in italics
 });
 
 /**
- * Whether a list of steps can name this transition's event. That is so if the transition changes the
- * state, or changes the context while an eventless transition waits for its guard.
+ * Whether a list of steps can name this transition's event. That is so if the transition changes
+ * the state, or changes the context while an eventless transition waits for its guard.
  */
 function canBeListed({ from, to = from, event, assigns }: Transition, all: readonly Transition[]) {
   if (event === AT_ONCE) return false;

@@ -1,7 +1,7 @@
 /**
  * Films the lab: the leader is cut off, the others elect a new one, and the old leader comes back
- * and gives up what only it has. The browser's clock is stopped between two frames, so the film does
- * not depend on the speed of the machine.
+ * and gives up what only it has. The browser's clock is stopped between two frames, so the film
+ * does not depend on the speed of the machine.
  */
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";

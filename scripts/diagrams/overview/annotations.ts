@@ -45,7 +45,8 @@ export interface Annotations {
 
   /**
    * Transitions that get a row which names their target, in place of an arrow, by keys as in
-   * `remarks`. This keeps a list of alternatives from becoming one long label. It needs `staysOpen`.
+   * `remarks`. This keeps a list of alternatives from becoming one long label. The view must have
+   * `staysOpen`, because a closed box has no rows.
    */
   readonly asRows?: readonly string[];
 

@@ -84,8 +84,8 @@ export function ServerChart(
     <>
       {peer !== undefined && (
         <p class="now">
-          <b>{peer.state}</b> since {formatTime(peer.sinceMs)}, <Cause type={peer.eventType} />.{" "}
-          {meaningOf(chartData, peer.state)}
+          <b>{peer.state}</b> since {formatTime(peer.sinceMs)}, <Cause type={peer.eventType} />
+          {`. ${meaningOf(chartData, peer.state)}`}
         </p>
       )}
       <div class="tabs small" role="tablist">
