@@ -87,13 +87,14 @@ export function StateDetails(
 /** Describes a transition, with the source code of the guards that decide it. */
 export function TransitionDetails(props: Context & { readonly transition: Transition }) {
   const { chartData, chart, transition, fire } = props;
-  const { event, source, from, to, guard, assigns, handler, description, place, untaken } =
+  const { event, source, from, to, guard, assigns, handler, checks, description, place, untaken } =
     transition;
   const { always: effects, sometimes } = effectsOf(chart, transition);
 
   // A transition without a guard is decided by the guards of those that are tried before it.
   const earlierGuards = alternativesBefore(chart, transition).flatMap((other) => other.guard ?? []);
-  const guardNames = (guard ?? earlierGuards.join(" "))
+  const shownGuard = guard ?? checks;
+  const guardNames = (shownGuard ?? earlierGuards.join(" "))
     .split(" ")
     .filter((name) => name in chart.guards);
   const unguardedText = earlierGuards.length === 0 ? "none" : "else";
@@ -110,7 +111,10 @@ export function TransitionDetails(props: Context & { readonly transition: Transi
       <dl>
         <Fact name="From">{from === "" ? "any state" : <Path {...props} path={from} />}</Fact>
         <Fact name="To">{to === undefined ? "no other state" : <Path {...props} path={to} />}</Fact>
-        <Fact name="Guard">{guard === undefined ? unguardedText : <code>{guard}</code>}</Fact>
+        <Fact name="Guard">
+          {shownGuard === undefined ? unguardedText : <code>{shownGuard}</code>}
+          {checks && ", which the handler checks"}
+        </Fact>
         <Fact name="Tried before">
           {earlierGuards.length > 0 && [
             <Names of={earlierGuards} />,
@@ -186,7 +190,7 @@ export function Choice(
   props: Context & { readonly transition: Transition; readonly withState?: true },
 ) {
   const { chart, transition, fire, choose, withState } = props;
-  const { from, to, handler, source } = transition;
+  const { from, to, handler, checks, source } = transition;
   const label = labelOf(chart, transition);
 
   return (
@@ -194,6 +198,7 @@ export function Choice(
       <button type="button" onClick={() => fire(transition)}>
         <span class={source}>{label}</span>{" "}
         {to === undefined ? <i>{handler ?? "stays"}</i> : `→ ${nameOf(to)}`}
+        {checks && ` [${checks}]`}
         {withState && <span class="soft"> in {nameOf(from) || "any state"}</span>}
       </button>
       <button
@@ -235,11 +240,11 @@ function Fact({ name, children }: { readonly name: string; readonly children: Co
   );
 }
 
-/** "EVENT", "EVENT [guard]" or "EVENT [else]". */
+/** "EVENT", "EVENT [guard]" or "EVENT else". */
 function labelOf(chart: Chart, transition: Transition): string {
   const { event, guard } = transition;
   if (guard !== undefined) return `${event} [${guard}]`;
-  return alternativesBefore(chart, transition).length > 0 ? `${event} [else]` : event;
+  return alternativesBefore(chart, transition).length > 0 ? `${event} else` : event;
 }
 
 /** The transitions for the same state and event that are tried first. */
