@@ -81,8 +81,11 @@ export class Fallbacks {
       if (member.learnerMaster?.handler(input.socket)?.streaming) rejection = "BAD_PACKET";
     });
 
-    trace.watchers.add((_chart, _state, _content, event) => {
+    trace.watchers.add((chart, _state, _content, event) => {
+      // A learner that gets another role by a reconfig must connect again.
+      if (chart === "reconfig") rejection = null;
       if (rejection === null) return;
+
       verdict.require(
         "NoPacketIsRejected",
         event.type !== rejection || tolerance.allows(this.#id, "rejected packet"),
