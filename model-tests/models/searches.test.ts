@@ -12,3 +12,20 @@ test("docs/evidence/models.md has the bounds of the searches", async () => {
   const page = inCheckout("docs/evidence/models.md");
   await expect(withGenerated(readFileSync(page, "utf8"), lines.join(""))).toMatchFileSnapshot(page);
 });
+
+test("no search has a goal that holds from the start, and so shows nothing", async () => {
+  const trivial: string[] = [];
+
+  // Most searches of the other two families begin with an ensemble that serves.
+  for (const search of await searchesOf()) {
+    if (search.length === "long" || /^(joined|servers)\//.test(search.name)) continue;
+
+    const model = await search.load();
+    const states: unknown[] = [];
+    model.initial((words) => states.push(model.decode(words.slice(), undefined)));
+
+    const goals = model.properties.sometimes.filter((goal) => states.every((it) => goal.holds(it)));
+    trivial.push(...goals.map(({ name }) => `${search.name}: ${name}`));
+  }
+  expect(trivial).toEqual([]);
+});

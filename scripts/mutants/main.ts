@@ -21,7 +21,7 @@ import { GROUPS, mutantsOf, type SourceMutant } from "./catalog.ts";
 import { CheckoutCopy, plantedFiles } from "./checkout-copy.ts";
 import { killedBy } from "./checks.ts";
 import { Scoring } from "./score.ts";
-import { shortSuites } from "./suites.ts";
+import { firstSuites, shortSuites } from "./suites.ts";
 import { cpuSecondsSoFar, measurements, record, TABLE_PAGE } from "./table.ts";
 
 const command = commandLine(
@@ -154,7 +154,7 @@ async function measureScore(
 
   const copies = Array.from({ length: jobs }, () => new CheckoutCopy());
   const scoring = new Scoring(mutants, copies, console.log);
-  await scoring.tryNearbyTests();
+  await scoring.tryEach(firstSuites);
   await scoring.trySuites(await shortSuites());
 
   const { kills, survivors, brokenSuites } = scoring;

@@ -3,18 +3,17 @@
  * checks (suites.ts) kills. These take a quarter of an hour together, which is too long to spend on
  * each mutant. So there are two stages:
  *
- * 1. Each mutant meets the tests next to its file.
+ * 1. Each mutant meets a few simulated runs, and the tests next to its file.
  * 2. All that are left are planted together. If a suite fails, its failing part is run on each half
  *    of them, and so on, until a single mutant is left (group testing).
  *
  * A mutant counts as killed only if a suite fails with this mutant alone, and passes without it.
  * One mutant may hide another, so the score can be too low, but not too high.
  */
-import { testsNextTo } from "../../model-tests/simulator/changes/nearby-tests.ts";
 import { UsageError } from "../../src/cli/command-line.ts";
 import { mutatedSources, type SourceMutant } from "./catalog.ts";
 import type { CheckoutCopy } from "./checkout-copy.ts";
-import { type Failure, type Suite, tests } from "./suites.ts";
+import type { Failure, Suite } from "./suites.ts";
 
 export interface Kill {
   /** The name of the suite, and what it has reported. */
@@ -54,11 +53,10 @@ export class Scoring {
   }
 
   /** The first stage. */
-  async tryNearbyTests(): Promise<void> {
+  async tryEach(suitesOf: (mutant: SourceMutant) => readonly Suite[]): Promise<void> {
     await this.#forEach(this.#mutants, async (mutant, copy) => {
-      const files = testsNextTo(mutant.file);
-      if (files.length > 0) await this.#search(tests(files), [mutant], copy);
-      if (!this.kills.has(mutant)) this.#say(`passes the tests next to it\t${mutant.name}`);
+      for (const suite of suitesOf(mutant)) await this.#search(suite, [mutant], copy);
+      if (!this.kills.has(mutant)) this.#say(`passes the first stage\t${mutant.name}`);
     });
   }
 

@@ -7,6 +7,8 @@ import { execa, execaNode } from "execa";
 import { inCheckout } from "../../harness/checkout.ts";
 import { formatShare } from "../../harness/share.ts";
 import { SLOW_CHARTS } from "../../model-tests/model-based/slow-charts.ts";
+import { testsNextTo } from "../../model-tests/simulator/changes/nearby-tests.ts";
+import type { SourceMutant } from "./catalog.ts";
 
 /** A portion of a check, such as some test files or some seeds. */
 export interface Suite {
@@ -48,6 +50,15 @@ const SCENARIOS_PER_SUITE = 6;
 /** Other mutants shift the delays of a run, so one seed is too few to find the guilty one. */
 const SEEDS_PER_RETRY = 4;
 
+/** A mutant that breaks every run is cheaper to find by itself than in a group. */
+const FIRST_RUNS = 2;
+
+/** The suites that are quick enough to be run on each mutant by itself. */
+export function firstSuites({ file }: SourceMutant): Suite[] {
+  const nearby = testsNextTo(file);
+  return [simulator(1, FIRST_RUNS), ...(nearby.length === 0 ? [] : [tests(nearby)])];
+}
+
 /** All suites. Those that kill most for their time come first. */
 export async function shortSuites(): Promise<Suite[]> {
   const seeds = Array.from({ length: SIMULATED_RUNS / SEEDS_PER_SUITE }, (_, index) =>
@@ -74,7 +85,7 @@ export async function shortSuites(): Promise<Suite[]> {
 }
 
 /** These test files, by their paths in the checkout. */
-export function tests(files: readonly string[]): Suite {
+function tests(files: readonly string[]): Suite {
   const [first, ...others] = files;
   const suite: Suite = {
     name: others.length === 0 ? first! : `${first} and ${others.length} more test files`,

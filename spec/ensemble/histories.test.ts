@@ -1,6 +1,20 @@
 import { expect, test } from "vitest";
-import type { Epoch, Zxid } from "../vocabulary.ts";
-import { lastSharedBy, lossBy, type Origin, type Relation, type Stamp } from "./histories.ts";
+import { type Epoch, makeZxid, NO_ZXID, type Zxid } from "../vocabulary.ts";
+import {
+  committedWithoutMark,
+  epochInVotes,
+  type Finding,
+  hasNothingToKeep,
+  isWholeEnsemble,
+  lastSharedBy,
+  lossBy,
+  mayTrustZxids,
+  mayVoteFor,
+  type Origin,
+  type Relation,
+  relationOf,
+  type Stamp,
+} from "./histories.ts";
 
 test.for<[who: string, epoch: number, zxid: number, isObserver: boolean, obeys: boolean]>([
   ["a leader of a later epoch", 3, 0x2_0000_0004, false, false],
@@ -58,4 +72,55 @@ test("a leader that has the last named change may still lack a later removal of 
   const loss = lossBy({ own, committed: lastZxid, relation: "sameChanges", lastShared: lastZxid });
 
   expect(loss).toEqual({ after: null, upTo: 7, isCertain: false });
+});
+
+test.for<[Origin, peerEpoch: number, mayVote: boolean]>([
+  ["restored", 0, true],
+  ["restored", 4, false],
+  ["restored", 5, true],
+  ["ensemble", 4, true],
+  ["standalone", 4, true],
+])("a server of the origin %s in epoch 5, and a candidate of epoch %i", ([origin, epoch, may]) => {
+  const own = { origin, lastZxid: makeZxid(5 as Epoch, 1) };
+
+  expect(mayVoteFor(own, { peerEpoch: epoch as Epoch })).toBe(may);
+  expect(epochInVotes(origin, 5 as Epoch)).toBe(origin === "restored" ? 0 : 5);
+});
+
+test.for<[Origin, lastZxid: number, changedUpTo: number, hasNothing: boolean]>([
+  ["standalone", 3, 0, true],
+  ["standalone", 3, 1, false],
+  ["standalone", 0, 0, false],
+  ["standalone", 2 ** 32 + 3, 0, false],
+  ["ensemble", 3, 0, false],
+])("a history of the origin %s up to %i, changed up to %i", ([origin, last, changed, expected]) => {
+  const zxids = { lastZxid: last as Zxid, changedUpTo: changed as Zxid };
+  expect(hasNothingToKeep({ origin, lastTxn: null, lastChange: null, ...zxids })).toBe(expected);
+});
+
+test.for<[lastTxn: Finding, lastChange: Finding, trusting: Relation, distrusting: Relation]>([
+  ["same", "unknown", "shared", "shared"],
+  ["unknown", "unknown", "shared", "unproven"],
+  ["unknown", "same", "shared", "sameChanges"],
+  ["unknown", "other", "diverged", "diverged"],
+  ["other", "same", "sameChanges", "sameChanges"],
+  ["other", "unknown", "unproven", "unproven"],
+])("the last txn is %s, and the last change %s", ([lastTxn, lastChange, trusting, distrusting]) => {
+  expect(relationOf({ lastTxn, lastChange }, true)).toBe(trusting);
+  expect(relationOf({ lastTxn, lastChange }, false)).toBe(distrusting);
+});
+
+test("zxids are trusted only if leaders of one ensemble have written both histories", () => {
+  expect(mayTrustZxids(["ensemble", "ensemble"], true)).toBe(true);
+  expect(mayTrustZxids(["ensemble", "ensemble"], false)).toBe(false);
+  expect(mayTrustZxids(["ensemble", "restored"], true)).toBe(false);
+});
+
+test("without a mark, all txns count as committed until a quorum follows the leader", () => {
+  expect(committedWithoutMark(9 as Zxid, { isLeaderEstablished: false })).toBe(9);
+  expect(committedWithoutMark(9 as Zxid, { isLeaderEstablished: true })).toBe(NO_ZXID);
+});
+
+test("only all voters together are a whole ensemble", () => {
+  expect([2, 3].map((servers) => isWholeEnsemble(servers, [1, 2, 3]))).toEqual([false, true]);
 });

@@ -1,11 +1,18 @@
 import { expect, test } from "vitest";
 import { testsNextTo } from "./nearby-tests.ts";
 
-test("a file's own test comes first, and the others of its folder follow", () => {
-  const [first, ...others] = testsNextTo("src/server/persistence/purge.ts");
+test("all tests of a file's folder are next to it", () => {
+  const tests = testsNextTo("src/server/persistence/purge.ts");
 
-  expect(first).toBe("src/server/persistence/purge.test.ts");
-  expect(others).toContain("src/server/persistence/recovery.test.ts");
+  expect(tests).toContain("src/server/persistence/purge.test.ts");
+  expect(tests).toContain("src/server/persistence/job.test.ts");
+  expect(tests).not.toContain("src/server/tree/database.test.ts");
+});
+
+test("so are the tests of the modules that import it", () => {
+  expect(testsNextTo("src/server/config/security/protection.ts")).toContain(
+    "src/server/config/config.test.ts",
+  );
 });
 
 test("a folder without tests takes those of the folder above", () => {

@@ -53,6 +53,17 @@ describe.for<[name: string, creation: TxnBody, removal: TxnBody]>([
     expect(endAsMember(serverWith(txns))?.lastChange?.zxid).toBe(4);
   });
 
+  test("in a log that is not the newest", () => {
+    const server = serverWith(txns).restarted({ epochFiles: false });
+    const { zxid, entry } = sessionTxn(6);
+    server.storage.log.append(zxid, entry);
+    server.storage.log.flush();
+    server.settle();
+
+    expect(server.logNames()).toHaveLength(2);
+    expect(endAsMember(server)).toMatchObject({ lastTxn: { zxid: 6 }, lastChange: { zxid: 4 } });
+  });
+
   test("in the tree, after the log has been purged", () => {
     const server = serverWith(txns);
     server.takeSnapshot();

@@ -97,3 +97,15 @@ test("lastCommitted follows every commit at first, and a long burst with fewer w
   server.msPerClockRead = 100;
   expect(commit(602)).toBe(602);
 });
+
+test("a server that keeps no log writes no file for a leader's tree", () => {
+  const server = StorageHarness.fresh({ logsTxns: false });
+  const files = server.names("snap");
+  server.database.apply(createTxn(5).txn);
+
+  server.storage.snapshots.storeReceivedTree();
+  server.settle();
+
+  expect(server.last("SNAPSHOT_TAKEN")).toMatchObject({ reason: "received", zxid: 5 });
+  expect(server.names("snap")).toEqual(files);
+});

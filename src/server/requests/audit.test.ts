@@ -39,6 +39,12 @@ test("each write has a line, including refused ones; reads have none", () => {
   ]);
 });
 
+test("the line of a request that ends right after its path has that path", () => {
+  const { server, lines } = audited();
+  server.connect().ask(...op.cut(op.remove("/c"), 4));
+  expect(lines).toEqual([expect.stringContaining("operation=delete\tznode=/c\tresult=failure")]);
+});
+
 test("ephemeral znodes that are deleted with a session are logged as deleted by the server", () => {
   const { server, lines } = audited();
   const client = server.connect();

@@ -175,3 +175,19 @@ test("different ACLs have a limit of their own, and those that are in use can be
   client.one(...op.remove("/n1"));
   expect(client.one(...op.setAcl("/n0", aclNumber(count))).err).toBe(ErrorCode.OK);
 });
+
+test.for([1, 7, 500])("writes count before they are applied, with %i under way", (underWay) => {
+  const server = new StandaloneServer({ treeMemoryBytes: LIMIT_BYTES });
+  const client = server.connect();
+  server.immediate = false;
+
+  for (let number = 0; number < 2000; number++) {
+    client.pipeline([op.create(`/n${number}`, { data: VALUE })]);
+    if (number >= underWay) server.commit(1);
+  }
+  server.commit();
+  server.endTurn();
+
+  expect(server.database.memoryBytes).toBeGreaterThan(0.9 * LIMIT_BYTES);
+  expect(server.database.memoryBytes).toBeLessThan(1.1 * LIMIT_BYTES);
+});

@@ -230,6 +230,15 @@ test("invalid quota limits are refused when they are written", () => {
   expect(client.one(...op.create("/q/a")).err).toBe(ErrorCode.OK);
 });
 
+test.for(["/zookeeper/quota/q", "/zookeeper/zookeeper_limits", "/zookeeper_limits"])(
+  "%s is no quota's limit, so it takes any data",
+  (path) => {
+    const client = new StandaloneServer({ enforceQuota: true }).connect();
+    expect(client.one(...op.create(path, { data: "ten" })).err).toBe(ErrorCode.OK);
+    expect(client.one(...op.setData(path, "eleven")).err).toBe(ErrorCode.OK);
+  },
+);
+
 test("hard quotas are enforced only if this is enabled", () => {
   for (const enforceQuota of [false, true]) {
     const client = new StandaloneServer({ enforceQuota }).connect();
