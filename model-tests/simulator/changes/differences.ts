@@ -199,7 +199,8 @@ function pairUp<T>(before: readonly T[], now: readonly T[], match: (a: T, b: T) 
 /** One side does something that the other does not do at this moment. */
 function otherDeeds(before: readonly Deed[], now: readonly Deed[]): Contrast {
   const lines = sideBySide(before, now);
-  const [kindBefore, kindNow] = [before[0]?.kind, now[0]?.kind];
+  const kindBefore = before[0]?.kind;
+  const kindNow = now[0]?.kind;
 
   if (kindNow === undefined) return { kind: `missing or later: ${kindBefore}`, lines };
   if (kindBefore === undefined) return { kind: `new or earlier: ${kindNow}`, lines };

@@ -6,7 +6,9 @@ import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 
 test("idle clients are disconnected at once, and a busy one after its answer", () => {
   const server = new StandaloneServer();
-  const [idle, busy, withoutSession] = [server.connect(), server.connect(), server.accept()];
+  const idle = server.connect();
+  const busy = server.connect();
+  const withoutSession = server.accept();
   const disconnect = () => server.turn((effects) => server.service.disconnectAnswered(effects));
   server.immediate = false;
   busy.pipeline([op.create("/a")]);
