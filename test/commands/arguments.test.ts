@@ -130,7 +130,7 @@ test("`zoetrope server` loads neither effect nor the other commands", async () =
 test("an invalid server id is named", async () => {
   const { code, errors } = await run(["bin/zoetrope", "lead", "two"]);
   expect(code).toBe(2);
-  expect(errors).toContain('not "two"');
+  expect(errors).toContain('not as "two"');
 });
 
 test("every npm script and every check parses its arguments and prints its usage with runTool", () => {

@@ -13,7 +13,7 @@ test("--list has a line for each check, with its time and what it shows", async 
   const lines = (await check("--list")).stdout.split("\n");
 
   expect(lines.map((line) => line.split(" ")[0])).toEqual(CHECKS.map(({ name }) => name));
-  expect(lines).toContainEqual(expect.stringMatching(/^proof +\d+ s {2}Zab and leases are safe/));
+  expect(lines).toContainEqual(expect.stringMatching(/^proof +\d+ s {2}the abstract protocol/));
 });
 
 test.for([
