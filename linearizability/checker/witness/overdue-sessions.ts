@@ -17,6 +17,12 @@ import type { Timeline } from "./timeline.ts";
 /** A session is overdue after twice its timeout without a fault, plus this for a busy machine. */
 const SLACK_US = 5_000_000;
 
+/** The settings of the servers. */
+interface Settings {
+  readonly localSessions: boolean;
+  readonly syncLimitMs: number;
+}
+
 const STATES_WITHOUT_SERVER = new Set(["vanished", "disconnected", "connecting", "resuming"]);
 
 /** A client that has lost its connection for good. */
@@ -30,7 +36,7 @@ interface GoneClient {
 export function checkOverdueSessions(
   history: History,
   timeline: Timeline,
-  localSessions: boolean,
+  { localSessions, syncLimitMs }: Settings,
   findings: Findings,
 ): void {
   // A time that was filled in may be far too early.
@@ -49,10 +55,15 @@ export function checkOverdueSessions(
   const quiet = new FaultFreePeriods(history, 0, outagesOf(history));
   const seen = lastSeen(history, gone);
   const closed = closedAt(history, timeline);
+  const leaders = history.servers.filter(({ state }) => state === "leading");
+  const replacedAt = leaders.slice(1).at(-1)?.t ?? Number.NEGATIVE_INFINITY;
 
   for (const [session, { last, timeoutMs }] of gone) {
+    // After a suspected leader was replaced, timeouts begin only after syncLimit (decision 13).
+    const mayBeProlonged = replacedAt > last.t - syncLimitMs * 1000;
+    const allowedMs = timeoutMs + Math.max(timeoutMs, mayBeProlonged ? syncLimitMs : 0);
     const isOverdue = (at: number): boolean =>
-      quiet.longestWithin(last.t, at) > 2 * timeoutMs * 1000 + SLACK_US;
+      quiet.longestWithin(last.t, at) > allowedMs * 1000 + SLACK_US;
 
     const lastSighting = seen.get(session);
     const end = closed?.get(session) ?? history.endedAt;

@@ -40,6 +40,9 @@ export interface WitnessOptions {
   readonly logs: readonly ServerLog[] | null;
   readonly tickTimeMs: number;
 
+  /** The servers' syncLimit. Default: the usual 5. */
+  readonly syncLimitTicks?: number | undefined;
+
   /** The servers' jute.maxbuffer in bytes; default: ZooKeeper's. */
   readonly juteMaxBuffer?: number | undefined;
 
@@ -94,6 +97,7 @@ export function checkByWitness(history: History, options: WitnessOptions): Witne
     logs,
     root,
     tickTimeMs,
+    syncLimitTicks = 5,
     localSessions = false,
     lacks,
     hasProgram = false,
@@ -136,7 +140,8 @@ export function checkByWitness(history: History, options: WitnessOptions): Witne
   if (isPartial) {
     doubts.push(...doubtsAboutSessions(history, timeline));
   } else {
-    checkOverdueSessions(history, timeline, localSessions, findings);
+    const syncLimitMs = syncLimitTicks * tickTimeMs;
+    checkOverdueSessions(history, timeline, { localSessions, syncLimitMs }, findings);
   }
   checkInvariants(history, timeline, findings);
 
@@ -209,7 +214,7 @@ function checkPartialHistory(
 /** A session that outlives its recorded client may have gone on where it was not recorded. */
 function doubtsAboutSessions(history: History, timeline: Timeline): Doubt[] {
   const found = new Findings();
-  checkOverdueSessions(history, timeline, false, found);
+  checkOverdueSessions(history, timeline, { localSessions: false, syncLimitMs: 0 }, found);
 
   return found.violations.slice(0, 1).map(({ summary, property }) => ({
     reason: "not judged",
