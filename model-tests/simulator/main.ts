@@ -118,9 +118,11 @@ const command = commandLine(
     ).conflicts(["like", "reach", "schedule", "verbose"]),
   )
   .addOption(
-    new Option("--refactoring", "like --changed, but any difference is a failure").implies({
-      changed: true,
-    }),
+    new Option("--refactoring [commit]", "like --changed, but any difference is a failure").implies(
+      {
+        changed: true,
+      },
+    ),
   )
   .option("--no-tests", "leaves out the tests next to the changed files")
   .optionsGroup("One run:")
@@ -225,7 +227,7 @@ async function search(options: Options, steering: Steering | null): Promise<numb
   const isComplete = failing.length === 0 || keepGoing;
   if (isComplete && !changed) printMissing(campaign, options);
   const hasSteeringFailed = isComplete && steering?.report() === false;
-  console.log(`${totals()}; ${failing.length} failed`);
+  console.log(changed ? totals() : `${totals()}; ${failing.length} failed`);
 
   const [first] = failing;
   // A run that has hung or crashed its thread would do the same to this one.
@@ -243,22 +245,22 @@ async function surveyOf({ record }: Options): Promise<Steering> {
 
 /** `--changed`. Its last lines say what the tests, the oracle and the comparison have found. */
 async function checkChanges(options: Options): Promise<number> {
-  const { changed, seed, focus, refactoring = false } = options;
+  const { changed, seed, focus, refactoring } = options;
   if (focus !== undefined && seed === undefined) {
     throw new UsageError("--changed chooses the focus of each run, so --focus needs --seed here.");
   }
 
   const { Changes } = await import("./changes/changes.ts");
-  const { ChangeCheck, runNearbyTests, simulatedFilesOf } = await import(
-    "./changes/change-check.ts"
-  );
-  const changes = typeof changed === "string" ? new Changes(changed) : Changes.latest();
-  const simulated = simulatedFilesOf(changes);
+  const { ChangeCheck, runNearbyTests, sortFiles } = await import("./changes/change-check.ts");
+  const commit = [changed, refactoring].find((value) => typeof value === "string");
+  const changes = commit === undefined ? Changes.latest() : new Changes(commit);
+  const isRefactoring = refactoring !== undefined;
+  const { simulated, uncompared } = sortFiles(changes);
   const focusOfOnlyRun = seed === undefined ? undefined : (focus ?? []);
   const check =
     simulated.length === 0
       ? null
-      : new ChangeCheck(changes, simulated, { isRefactoring: refactoring, focusOfOnlyRun });
+      : new ChangeCheck(changes, simulated, { isRefactoring, focusOfOnlyRun });
 
   const runsTests = options.tests && seed === undefined;
   const tests = runsTests ? await runNearbyTests(changes, options.threads) : null;
@@ -269,6 +271,9 @@ async function checkChanges(options: Options): Promise<number> {
   console.log("");
   if (tests !== null) console.log(tests.verdict);
   console.log(check?.verdict ?? `Nothing that the simulator runs differs from ${changes.commit}.`);
+  if (uncompared.length > 0) {
+    console.log(`The comparison sees only simulated servers, so NOT: ${uncompared.join(", ")}`);
+  }
   return tests?.hasFailed ? 1 : exitCode;
 }
 

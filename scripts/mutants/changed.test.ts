@@ -24,7 +24,7 @@ test("a refactoring shows no difference", PATIENCE, async () => {
   const renamed = 'const periodMs = tickTimeMs * 0.5;\ntimers.repeat("half", periodMs, () => {';
   const { exitCode, stdout } = await simulateWith(renamed, "--refactoring");
 
-  expect(stdout).toContain("No difference from HEAD in 1 compared run.");
+  expect(stdout).toContain("show no difference from HEAD in 1 compared run.");
   expect(exitCode).toBe(0);
 });
 
@@ -32,7 +32,7 @@ test("a change that the oracle accepts is no refactoring, and is shown", PATIENC
   const earlier = TICK.replace("/ 2", "/ 2 - 1");
   const { exitCode, stdout } = await simulateWith(earlier, "--refactoring");
 
-  expect(stdout).toContain("The oracle has no objection.");
+  expect(stdout).toContain("The oracle has no objection to the change.");
   expect(stdout).toMatch(/sets the timer tick, with other values in delayMs/);
   expect(stdout).toMatch(/has executed last:\n.* src\/server\/server\.ts:\d+ +timers\.repeat/);
   expect(exitCode).toBe(1);

@@ -121,7 +121,7 @@ async function runTest({ directory }: Trial, file: string, name: string): Promis
   // The cache knows modules by their content, so only the mutant's files are compiled again.
   const cache = [
     "--experimental.fsModuleCache",
-    `--experimental.fsModuleCachePath=${join(directory, "vitest-cache")}`,
+    `--experimental.fsModuleCachePath=${join(directory, "build", "vitest-cache")}`,
   ];
   const args = ["run", "--bail=1", ...cache, file, "-t", name];
 
@@ -179,10 +179,17 @@ async function search(
  * Returns the first thing that `npm run simulate -- --changed` finds: a failing test, a violation,
  * or a difference. The copy must be a repository.
  */
-async function runChanged({ directory, options }: Trial): Promise<string | null> {
+async function runChanged(trial: Trial): Promise<string | null> {
+  const { directory, options } = trial;
   const args = ["--refactoring", "--threads=1", "--no-explain", ...options];
   const text = await outputOf(directory, SIMULATE, args);
-  if (/violates .* in HEAD too/.test(text)) throw new Error(`A run fails without it too:\n${text}`);
+
+  // The command itself repeats a failing run without the mutant, but not a failing test.
+  const test = /^A test next to the change FAILS: npx vitest run (\S+)/m.exec(text)?.[1];
+  const control = { ...trial, directory: inCheckout(".") };
+  if (test !== undefined && (await runTest(control, test, "")) !== null) {
+    throw new Error(`${test} fails without the mutant too.`);
+  }
 
   const findings = [
     /^A test next to the change FAILS: npx vitest run (.*)/m,
@@ -191,7 +198,7 @@ async function runChanged({ directory, options }: Trial): Promise<string | null>
     /^(Only log messages differ)/m,
   ].flatMap((pattern) => pattern.exec(text)?.[1] ?? []);
 
-  const cost = /^(.* CPU seconds).* failed$/m.exec(text)?.[1];
+  const cost = text.match(/^.* runs in .* CPU seconds/gm)?.at(-1);
   return findings.length === 0 ? null : [...findings, cost].join("; ");
 }
 

@@ -8,7 +8,8 @@
  *    of them, and so on, until a single mutant is left (group testing).
  *
  * A mutant counts as killed only if a suite fails with this mutant alone, and passes without it.
- * One mutant may hide another, so the score can be too low, but not too high.
+ * One mutant may hide another, which makes the score too low. On an overloaded machine a test may
+ * run out of time, which makes it too high; the recorded finding then says so.
  */
 import { UsageError } from "../../src/cli/command-line.ts";
 import { mutatedSources, type SourceMutant } from "./catalog.ts";

@@ -153,7 +153,7 @@ function program(check: string, folder: string, args: readonly string[]): Suite 
   return suite;
 }
 
-/** The limit is on CPU time, so that a busy machine kills no mutant. */
+/** The limit is on CPU time, so that it does not depend on other processes. */
 async function runNode(cwd: string, main: string, args: readonly string[]) {
   const limited = `ulimit -t ${MAX_CPU_SECONDS}; exec "$@"`;
   const { failed, all } = await execa(

@@ -7,6 +7,7 @@
  * cannot tell a bug from an intended change. So it leaves that to the reader, unless the change is
  * declared to be a refactoring.
  */
+import { existsSync } from "node:fs";
 import { execaNode } from "execa";
 import { inCheckout } from "../../../harness/checkout.ts";
 import { quoted } from "../../../harness/processes/shell.ts";
@@ -26,6 +27,9 @@ const WORKER = "model-tests/simulator/changes/comparing-worker.ts";
 
 /** The server and its client. All else that the simulator loads is a part of the simulator. */
 const PRODUCT = /^(spec\/(?!invariants|models|proof)|src\/(?!testing))/;
+
+/** Some runs use the client, but what it hands to its callers is not recorded. */
+const CLIENT = /^(src\/client\/|spec\/(connection\/client|recipes\/))/;
 
 export interface ChangeCheckOptions {
   /** Whether any difference is a failure. */
@@ -50,9 +54,12 @@ export class ChangeCheck implements Steering {
   readonly #violated = new Set<string>();
   #isReported = false;
 
+  /** The number of runs that violate a rule in both commits. */
+  #inherited = 0;
+
   /**
    * Builds both sides, and prints what the search will aim at.
-   * @param simulated the result of `simulatedFilesOf`
+   * @param simulated the changed files that the simulator loads
    * @throws UsageError if the commit is too old to be compared
    */
   constructor(changes: Changes, simulated: readonly string[], options: ChangeCheckOptions) {
@@ -91,16 +98,20 @@ export class ChangeCheck implements Steering {
 
   /** What the oracle, the counters and the comparison have found, in a line each. */
   get verdict(): string {
-    const { unreached } = this.#code;
-    const places = unreached === 1 ? "1 changed place" : `${unreached} changed places`;
-    const blame = this.hasFailed ? " So the change is not a pure refactoring." : "";
-
     const oracle =
       this.#violated.size === 0
-        ? "The oracle has no objection."
+        ? "The oracle has no objection to the change."
         : `The oracle OBJECTS: ${[...this.#violated].join(", ")}.`;
-    const gap = unreached === 0 ? [] : [`No run has executed ${places}, listed above.`];
-    return [oracle, `${this.#report.verdict}${blame}`, ...(this.#isReported ? gap : [])].join("\n");
+    const blame = this.hasFailed ? " So the change is not a pure refactoring." : "";
+    const lines = [oracle, `${this.#report.verdict}${blame}`];
+
+    if (this.#inherited > 0) {
+      lines.push(`Runs that violate a rule in ${this.#changes.commit} too: ${this.#inherited}.`);
+    }
+    if (this.#isReported && this.#code.unreached > 0) {
+      lines.push(`Changed places that no run has executed: ${this.#code.unreached}.`);
+    }
+    return lines.join("\n");
   }
 
   focusOf(seed: number): readonly string[] {
@@ -111,7 +122,7 @@ export class ChangeCheck implements Steering {
   ended(schedule: Schedule, outcome: ComparedOutcome): void {
     const { seed } = schedule;
     const { commit } = this.#changes;
-    const { compared, failures } = outcome;
+    const { compared, inherited } = outcome;
     this.#code.ended(schedule, outcome.reach);
     if (compared === undefined) return;
 
@@ -119,10 +130,13 @@ export class ChangeCheck implements Steering {
     const args = quoted("--changed", commit, "--seed", `${seed}`, ...focus);
     this.#report.add({ seed, replay: `npm run simulate -- ${args}` }, compared);
 
-    const [failure] = failures;
-    if (failure !== undefined && failure.name === compared.earlierFailure) {
-      console.log(`\nThe run with the seed ${seed} violates ${failure.name} in ${commit} too.`);
-    }
+    if (inherited === undefined) return;
+    this.#inherited++;
+    console.log(
+      `\nA run violates ${inherited.name} in ${commit} too, so this is not due to the change:\n` +
+        `  ${inherited.detail}\n` +
+        `  replay: npm run simulate -- ${quoted("--seed", `${seed}`, ...focus)} --verbose\n`,
+    );
   }
 
   failed({ failures }: Outcome): void {
@@ -137,17 +151,18 @@ export class ChangeCheck implements Steering {
   }
 }
 
-/** The changed files that the simulator loads. Prints the other changed files of the product. */
-export function simulatedFilesOf(changes: Changes): string[] {
+/** The changed files that the simulator loads, and those whose effects no comparison can see. */
+export function sortFiles(changes: Changes): { simulated: string[]; uncompared: string[] } {
   const loaded = filesLoadedBy(RECORDER);
-  const isRemoved = (file: string) => changes.sidesOf(file)[1].source === "";
-
-  const sources = changes.files.filter((file) => !file.endsWith(".test.ts"));
-  printList(
-    "The simulator does not run these changed files, so it says nothing about them:",
-    sources.filter((file) => PRODUCT.test(file) && !loaded.has(file) && !isRemoved(file)),
+  const sources = changes.files.filter(
+    (file) => !file.endsWith(".test.ts") && existsSync(inCheckout(file)),
   );
-  return sources.filter((file) => loaded.has(file));
+
+  const isOfServers = (file: string) => loaded.has(file) && !CLIENT.test(file);
+  return {
+    simulated: sources.filter((file) => loaded.has(file)),
+    uncompared: sources.filter((file) => PRODUCT.test(file) && !isOfServers(file)),
+  };
 }
 
 /** The build of the checkout, with the commit's version of each file that differs. */

@@ -5,6 +5,7 @@
  */
 import { parentPort, workerData } from "node:worker_threads";
 import type { CountedOutcome } from "../campaign.ts";
+import type { Failure } from "../oracle/rules.ts";
 import { counted, countOf } from "../reach/counters.ts";
 import type { Schedule } from "../schedule.ts";
 import type { Differences } from "./differences.ts";
@@ -22,10 +23,13 @@ export interface ComparingOptions {
 
 export interface ComparedOutcome extends CountedOutcome {
   /** Missing if the run was not compared. */
-  readonly compared?: Differences & {
-    /** The rule that the run violates in the earlier commit, if it violates one. */
-    readonly earlierFailure: string | undefined;
-  };
+  readonly compared?: Differences;
+
+  /**
+   * A violation that the run has in the earlier commit too. It is not the fault of the change, so
+   * it is here instead of in `failures`.
+   */
+  readonly inherited?: Failure;
 }
 
 const { earlierRecorder, places, skipsUnreached } = workerData as ComparingOptions;
@@ -46,9 +50,12 @@ parentPort!.on("message", async (schedule: Schedule) => {
 
   const earlier = (await import(earlierRecorder)) as { record: typeof record };
   const before = await earlier.record(schedule);
-  const earlierFailure = before.outcome.failures[0]?.name;
-  const compared = { ...differencesBetween(before, now), earlierFailure };
-  parentPort!.postMessage({ ...now.outcome, reach, compared } satisfies ComparedOutcome);
+  const compared = differencesBetween(before, now);
+
+  const [failure] = now.outcome.failures;
+  const isInherited = failure !== undefined && failure.name === before.outcome.failures[0]?.name;
+  const outcome = isInherited ? { ...now.outcome, failures: [], inherited: failure } : now.outcome;
+  parentPort!.postMessage({ ...outcome, reach, compared } satisfies ComparedOutcome);
 });
 
 /** Returns a function that lists the changed places that were executed since its last call. */

@@ -41,9 +41,11 @@ export class DifferenceReport {
   readonly #kinds = new Map<string, Kind>();
   #shownInFull = 0;
 
-  /** The number of runs that were compared, that differ, and that got out of step. */
+  /** The number of runs that were compared, that differ in more than their logs, that differ only
+   * there, and that got out of step. */
   #compared = 0;
   #differing = 0;
+  #differingInLogs = 0;
   #parted = 0;
 
   /** With `showsAll`, every kind is shown in full, also log messages and consequences. */
@@ -54,12 +56,16 @@ export class DifferenceReport {
   }
 
   get hasDifferences(): boolean {
-    return this.#differing > 0;
+    return this.#kinds.size > 0;
   }
 
   add(run: Run, { differences, haveParted }: Differences): void {
     this.#compared++;
-    if (differences.length > 0) this.#differing++;
+    if (differences.some(({ aspect }) => aspect !== "logs")) {
+      this.#differing++;
+    } else if (differences.length > 0) {
+      this.#differingInLogs++;
+    }
     if (haveParted) this.#parted++;
 
     // The first difference is nearest to the cause, and the first in behaviour shows the harm.
@@ -102,11 +108,12 @@ export class DifferenceReport {
   get verdict(): string {
     const compared = `${this.#compared} compared ${this.#compared === 1 ? "run" : "runs"}`;
     if (this.#compared === 0) return `No run was compared with ${this.#commit}.`;
-    if (this.#differing === 0) return `No difference from ${this.#commit} in ${compared}.`;
+    if (!this.hasDifferences) {
+      return `The servers show no difference from ${this.#commit} in ${compared}.`;
+    }
 
-    const isOnlyLogs = [...this.#kinds.values()].every(({ aspect }) => aspect === "logs");
-    return isOnlyLogs
-      ? `Only log messages differ from ${this.#commit}, in ${this.#differing} of ${compared}.`
+    return this.#differing === 0
+      ? `Only log messages differ from ${this.#commit}, in ${this.#differingInLogs} of ${compared}.`
       : `The servers DIFFER from ${this.#commit} in ${this.#differing} of ${compared}.`;
   }
 

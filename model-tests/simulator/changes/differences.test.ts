@@ -147,5 +147,5 @@ test("the report shows a packet in full, and gives a log text only one line", ()
 
   report.printKinds();
   expect(printed.join("\n")).toMatch(/2 {2}missing or later: sends COMMIT.*3 {2}logs "hello"/s);
-  expect(report.verdict).toBe("The servers DIFFER from HEAD in 3 of 3 compared runs.");
+  expect(report.verdict).toBe("The servers DIFFER from HEAD in 2 of 3 compared runs.");
 });

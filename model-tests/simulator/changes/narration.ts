@@ -70,7 +70,7 @@ const PURPOSES = {
 };
 
 const VERBS: Partial<Record<Action["type"], string>> = {
-  "socket.drain": "waits for room in",
+  "socket.drain": "asks to be told when its bytes have left",
   "socket.close": "closes",
   "socket.destroy": "resets",
   "socket.pause": "stops reading from",

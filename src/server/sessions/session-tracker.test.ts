@@ -188,3 +188,12 @@ test("a session that was not heard gets the time back, but no more than its time
   expect(sessions.expire(28_000)).toEqual([]);
   expect(sessions.expire(30_000)).toEqual([id(1)]);
 });
+
+test("delays that are shorter than a tick add up", () => {
+  const sessions = tracker();
+  sessions.create(id(1), 4000, A, 0);
+  for (const nowMs of [3500, 5000]) sessions.postpone(1500, nowMs);
+
+  expect(sessions.expire(6000)).toEqual([]);
+  expect(sessions.expire(8000)).toEqual([id(1)]);
+});
