@@ -401,8 +401,8 @@ export class RequestStream {
       );
     if (request.xid !== xid) {
       throw new StreamError(
-        `The server sent a reply with the xid ${xid}, but the next reply must be that to the ` +
-          `request ${request.xid} (${opName(request.op)})`,
+        `The server sent a reply with the xid ${xid}, but it should first have answered the ` +
+          `request with the xid ${request.xid} (${opName(request.op)})`,
       );
     }
 

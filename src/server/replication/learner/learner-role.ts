@@ -441,7 +441,9 @@ export class LearnerRole implements Upstream {
   #broken(reason: string): void {
     this.#services.logger({
       level: "error",
-      message: "the leader's history does not match this server's",
+      message:
+        "The leader has sent something that does not fit this server's history. This server " +
+        "drops the connection, and synchronizes again by itself.",
       data: { reason },
     });
     this.connection.lost(reason);
