@@ -304,9 +304,9 @@ const SUSPICION: Annotations = {
 const CLIENT_CONNECTION: Annotations = {
   rule:
     "A session outlives its connections. With T as the session timeout, the client sends a ping " +
-    "every T/3. If its server is silent for 2T/3, the client connects to the next one, and goes " +
-    "on with the same session there. The session has expired if a server refuses it, or if none " +
-    "has answered for 4T/3.",
+    "every T/3. If its server is silent for 2T/3, the client gives up that connection (the grey " +
+    "lines to disconnected), connects to the next server, and goes on with the same session " +
+    "there. The session has expired if a server refuses it, or if none has answered for 4T/3.",
   staysOpen: true,
   normalWay: [
     "connecting.opening",

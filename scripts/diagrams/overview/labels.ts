@@ -220,7 +220,7 @@ export class Labels {
     return [...byRest.values()].map(({ events, rest }, index) => {
       const spans = [...withCommas(events), ...rest];
       const isLast = index === byRest.size - 1;
-      return isLast || arrow.isShort ? spans : spans.with(-1, ending(spans.at(-1)!, ";"));
+      return isLast || arrow.isShort ? spans : spans.with(-1, ending(spans.at(-1)!, `,${NBSP}or`));
     });
   }
 

@@ -32,11 +32,12 @@ export const PHASES: readonly Phase[] = [
     name: "discovery",
     sentence:
       "The winner asks a quorum for their epochs and chooses a larger one, and each follower " +
-      "promises on disk to follow no older epoch.",
+      "promises on disk to follow no older epoch. If a follower has a more recent history, the " +
+      "winner gives up.",
     inRaft: "an epoch is a term, but it is chosen after the election",
     endsWhen: {
       guard: "quorumAcceptedEpoch",
-      meaning: "a quorum has promised, and none of its servers has a more recent history",
+      meaning: "a quorum has promised",
     },
   },
   {
@@ -47,7 +48,7 @@ export const PHASES: readonly Phase[] = [
     inRaft: "logs are repaired while the leader already serves",
     endsWhen: {
       guard: "quorumStoredHistory",
-      meaning: "a quorum has the leader's history on disk: the leader is established",
+      meaning: "a quorum has the leader's history on disk: the leader sends UPTODATE, and serves",
     },
   },
   {
