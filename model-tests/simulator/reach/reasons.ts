@@ -204,6 +204,13 @@ const GAPS: Readonly<Record<string, readonly string[]>> = {
   ],
   "src/server/tree/tree-loader.ts": [DAMAGE, TOOLS],
   "src/server/tree/watches/": [NULL_PATHS, "No run has a thousand watches.", TOOLS],
+  "src/server/sessions/expiry-report.ts": [
+    "No session expires with more nodes than fit into one message.",
+  ],
+  "src/server/tree/ephemeral-owner.ts": [
+    "No run has TTL nodes in the format of Apache ZooKeeper 3.5.3.",
+  ],
+  "src/server/tree/subtree-sizes.ts": ["No run asks for a missing, hidden or large subtree."],
   "chart peer": [
     "Packets that arrive in the few states of a synchronization in which no run has had one.",
     LATER_EPOCH,
