@@ -208,7 +208,7 @@ const GAPS: Readonly<Record<string, readonly string[]>> = {
     "No session expires with more nodes than fit into one message.",
   ],
   "src/server/tree/ephemeral-owner.ts": [
-    "No run has TTL nodes in the format of Apache ZooKeeper 3.5.3.",
+    "No run has TTL nodes that its servers cannot read as such.",
   ],
   "src/server/tree/subtree-sizes.ts": ["No run asks for a missing, hidden or large subtree."],
   "chart peer": [

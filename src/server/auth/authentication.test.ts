@@ -90,3 +90,18 @@ describe("authentication", () => {
     expect(asks("east", null)).toBeNull();
   });
 });
+
+test.for<[string, () => unknown, string[] | null]>([
+  ["two ids", () => ["ann", "staff"], ["ann", "staff"]],
+  ["no id", () => [], null],
+  ["an empty id", () => ["ann", ""], null],
+  ["a number", () => [1], null],
+  ["a text instead of a list", () => "ann", null],
+  ["a promise", () => Promise.reject(new Error("later")), null],
+  ["an exception", () => JSON.parse("{"), null],
+])("a login by a provider that gives %s", ([, authenticate, ids]) => {
+  const authProviders = new Map([["own", { authenticate } as never]]);
+  const proved = authentication({ authProviders }).prove("own", Buffer.alloc(0), remote);
+
+  expect(proved).toEqual(ids?.map((id) => ({ scheme: "own", id })) ?? null);
+});

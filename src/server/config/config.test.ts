@@ -719,3 +719,16 @@ describe("a server line with a port for TLS", () => {
     expect(() => start(ports, more)).toThrow(message);
   });
 });
+
+test.for([
+  [
+    "ssl.enabledProtocols=TLSv1.2 , TLSv1.3",
+    { clientTls: { enabledProtocols: ["TLSv1.2", "TLSv1.3"] } },
+  ],
+  ["admin.commandURL=/zk/commands//", { adminCommandUrl: "/zk/commands" }],
+  ["connection_throttle_drop_increase=0.25", { throttleDropIncrease: 0.25 }],
+  ["connection_throttle_drop_increase=.5", { throttleDropIncrease: 0.5 }],
+  ["connection_throttle_drop_increase=1", { throttleDropIncrease: 1 }],
+] as const)("%s is understood", ([line, expected]) => {
+  expect(parseConfig(`${ensemble}${line}`, "zoo.cfg").config).toMatchObject(expected);
+});

@@ -69,3 +69,15 @@ test("among equal CRCs, a search for a child builds no path, and only exact path
     expect(find(path)).toBe(NO_NODE);
   }
 });
+
+test("a node is not taken for a path that has another byte in the place of a slash", () => {
+  const store = new ZnodeStore(true);
+  const path = Buffer.from("/a/b");
+  const noData = new DataView(path.buffer);
+  const parent = store.append(ROOT, path, 0, 2, noData, 0, 0);
+  const node = store.append(parent, path, 2, 4, noData, 0, 0);
+
+  // This search compares the paths without a hash, as the index does after a collision.
+  expect(store.findInAncestors(node, path, 0, 4)).toBe(node);
+  expect(store.findInAncestors(node, Buffer.from("/a-b"), 0, 4)).toBe(NO_NODE);
+});
