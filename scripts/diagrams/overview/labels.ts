@@ -220,7 +220,7 @@ export class Labels {
     return [...byRest.values()].map(({ events, rest }, index) => {
       const spans = [...withCommas(events), ...rest];
       const isLast = index === byRest.size - 1;
-      return isLast || arrow.isShort ? spans : spans.with(-1, ending(spans.at(-1)!, `,${NBSP}or`));
+      return isLast || arrow.isShort ? spans : [...spans, OR];
     });
   }
 
@@ -370,6 +370,9 @@ function negation(guard: string): string {
 function withCommas(spans: readonly Span[]): Span[] {
   return spans.map((span, index) => (index < spans.length - 1 ? ending(span, ",") : span));
 }
+
+/** Stands between two causes that each take an arrow by themselves. */
+const OR: Span = { style: "remark", text: "or" };
 
 function ending(span: Span, punctuation: string): Span {
   return { ...span, text: span.text + punctuation };
