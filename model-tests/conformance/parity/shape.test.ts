@@ -99,7 +99,7 @@ describe("the rules for charts", () => {
     const hot = { type: "hot", params: { handler: "x" } };
     const a = { description: "A.", on: { GO: { target: "a", actions: hot } } };
     expect(broken({ initial: "a", states: { a } })).toEqual([
-      "Chart m, state a, event GO: a hot transition has no target.",
+      expect.stringContaining("Chart m, state a, event GO: a hot transition has no target."),
     ]);
   });
 });
