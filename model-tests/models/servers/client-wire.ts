@@ -70,7 +70,7 @@ export class ClientWire {
   }
 
   perform(effect: ClientIoEffect): void {
-    const isSilenceTimer = effect.type === "timer.set" && effect.id.includes(".silence.");
+    const isSilenceTimer = effect.type === "timer.set" && effect.id.includes(".readTimeout.");
     if (isSilenceTimer && this.#habit === "staysConnected") return;
     if (effect.type === "socket.destroy" && this.#delaysMs.has(effect.socket)) return;
 
