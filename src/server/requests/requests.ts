@@ -595,7 +595,7 @@ export class Requests implements Executor {
     }
 
     const { tree } = this.#options.database;
-    request.chargeBytes += hiddenBytesOf(request, connection.login.identityBytes, tree);
+    request.chargeBytes += hiddenBytesOf(request, connection.login, tree);
 
     if (this.mustWait(connection, request)) {
       this.scheduler.defer(connection, this.#copies.keep(request));

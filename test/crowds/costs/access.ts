@@ -25,6 +25,11 @@ async function authenticate(client: TcpClient, count: number): Promise<void> {
   await client.call(range(count).map((i) => auth("digest", `user${i}:secret`)));
 }
 
+/** Entries `auth` that differ in their permissions, so that none is dropped as a duplicate. */
+function authEntries(count: number) {
+  return range(count).map((perms) => ({ perms, scheme: "auth", id: "" }));
+}
+
 export const ACCESS: readonly Cost[] = [
   {
     name: "identities",
@@ -91,13 +96,54 @@ export const ACCESS: readonly Cost[] = [
       const client = await open();
       await authenticate(client, 250);
       await client.call([create("/a")]);
-      client.repeat(
-        200,
-        setAcl(
-          "/a",
-          range(32).map((perms) => ({ perms, scheme: "auth", id: "" })),
-        ),
-      );
+      client.repeat(200, setAcl("/a", authEntries(32)));
+      await client.answered();
+    },
+  },
+  {
+    name: "follower-auth-expansion",
+    what: "has 250 identities and pipelines ACLs with 32 entries `auth` through a follower",
+    servers: 3,
+    async sendRequests(_, open) {
+      const client = await open();
+      await authenticate(client, 250);
+      await client.call([create("/a")]);
+      client.repeat(100, setAcl("/a", authEntries(32)));
+      await client.answered();
+    },
+  },
+  {
+    name: "few-identities-expansion",
+    what: "has 16 identities and pipelines ACLs with 500 different entries `auth`",
+    async sendRequests(_, open) {
+      const client = await open();
+      await authenticate(client, 16);
+      await client.call([create("/a")]);
+      client.repeat(200, setAcl("/a", authEntries(500)));
+      await client.answered();
+    },
+  },
+  {
+    name: "distinct-expansions",
+    what: "has 250 identities and pipelines ACLs that expand to 8,000 entries and all differ",
+    async sendRequests(_, open) {
+      const client = await open();
+      await authenticate(client, 250);
+      await client.call([create("/a")]);
+
+      const acl = (i: number) => [...authEntries(32), { perms: 1, scheme: "digest", id: `${i}:x` }];
+      await client.call(range(100).map((i) => setAcl("/a", acl(i))));
+    },
+  },
+  {
+    name: "long-acl-writes",
+    what: "pipelines ACLs in which 8,000 entries are written out",
+    async sendRequests(_, open) {
+      const client = await open();
+      await client.call([create("/a")]);
+
+      const entries = range(8000).map((i) => ({ perms: 31, scheme: "digest", id: `${i}:x` }));
+      client.repeat(100, setAcl("/a", [...OPEN, ...entries]));
       await client.answered();
     },
   },

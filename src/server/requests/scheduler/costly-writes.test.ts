@@ -1,10 +1,12 @@
 /** Short writes that cause much work, at once or later. */
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
 import * as op from "../../../../harness/wire/raw-requests.ts";
+import type { Acl } from "../../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 
 const EPHEMERAL = { flags: 1 };
+const SEQUENTIAL = 2;
 const STATS = "/zookeeper/quota/a/zookeeper_stats";
 
 test("a session whose ephemeral paths have reached the limit gets no more until it deletes some; others do", () => {
@@ -106,15 +108,51 @@ test("new quotas are counted one at a time", () => {
   expect(server.entries.length).toBe(before + 1);
 });
 
-test("a short ACL that many identities make long counts as a long write", () => {
-  const server = new StandaloneServer();
-  const client = server.connect();
-  client.one(...op.create("/a"));
-  for (let i = 0; i < 250; i++) client.one(...op.auth("digest", `user${i}:secret`));
+describe("a write that stores an ACL counts by the entries of that ACL", () => {
+  const authEntries = (count: number) =>
+    Array.from({ length: count }, (_, perms) => ({ perms, scheme: "auth", id: "" }));
+  const digestEntries = (count: number) => [
+    ...op.OPEN,
+    ...Array.from({ length: count }, (_, i) => ({ perms: 1, scheme: "digest", id: `${i}:x` })),
+  ];
 
-  server.immediate = false;
-  const before = server.entries.length;
-  const acl = Array.from({ length: 32 }, (_, perms) => ({ perms, scheme: "auth", id: "" }));
-  client.pipeline(Array(20).fill(op.setAcl("/a", acl)));
-  expect(server.entries.length - before).toBeLessThan(5);
+  /** How many of 20 pipelined copies of the write are submitted before the first is committed. */
+  function submittedTogether(write: ReturnType<typeof op.setAcl>, identities: number): number {
+    const server = new StandaloneServer();
+    const client = server.connect();
+    client.one(...op.create("/a"));
+    for (let i = 0; i < identities; i++) client.one(...op.auth("digest", `user${i}:secret`));
+
+    server.immediate = false;
+    const before = server.entries.length;
+    client.pipeline(Array(20).fill(write));
+    return server.entries.length - before;
+  }
+
+  const writes = {
+    setACL: (acl: Acl[]) => op.setAcl("/a", acl),
+    create: (acl: Acl[]) => op.create("/a/b", { acl, data: "some data", flags: SEQUENTIAL }),
+  };
+
+  describe.each(Object.entries(writes))("%s", (_, writeOf) => {
+    test.each([
+      { what: "250 identities times 32 entries `auth`", identities: 250, acl: authEntries(32) },
+      { what: "16 identities times 500 entries `auth`", identities: 16, acl: authEntries(500) },
+      { what: "8,000 entries that are written out", identities: 0, acl: digestEntries(8000) },
+    ])("$what are submitted alone", ({ identities, acl }) => {
+      expect(submittedTogether(writeOf(acl), identities)).toBe(1);
+    });
+
+    test.each([
+      { what: "the creator's", identities: 1, acl: authEntries(2) },
+      { what: "one of ten entries", identities: 0, acl: digestEntries(10) },
+    ])("a usual ACL does not wait: $what", ({ identities, acl }) => {
+      expect(submittedTogether(writeOf(acl), identities)).toBe(20);
+    });
+  });
+
+  test("entries `auth` count in a multi too", () => {
+    const write = op.multi([op.check("/a"), writes.create(authEntries(500))]);
+    expect(submittedTogether(write, 16)).toBe(1);
+  });
 });

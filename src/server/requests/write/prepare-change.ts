@@ -17,7 +17,7 @@ import { CreateFlags, OpCode, Perms } from "../../../common/protocol/opcodes.ts"
 import { isSystemPath, parentOf, validatePath } from "../../../common/protocol/path.ts";
 import type { SubTxn, TxnBody } from "../../../common/protocol/txn.ts";
 import { type AclGrowth, checkAcl, fixupAcl } from "../../tree/acl/acl.ts";
-import { memoryOfAcl, OPEN_ACL } from "../../tree/acl/acl-cache.ts";
+import { OPEN_ACL } from "../../tree/acl/acl-cache.ts";
 import type { Database } from "../../tree/database.ts";
 import {
   CONTAINER_OWNER,
@@ -549,7 +549,7 @@ export class PrepareChange {
 
   /** A list counts when it is added, but not when it is dropped: other nodes may still have it. */
   #memoryOfNewAcl(acl: readonly Acl[]): number {
-    return this.#database.acls.has(acl) ? 0 : memoryOfAcl(acl);
+    return this.#database.acls.memoryToAdd(acl);
   }
 
   /**

@@ -69,7 +69,7 @@ export class TreeBudget {
   limitAgainstAcl(acl: readonly Acl[]): string | null {
     const { acls } = this.#database;
     const { aclMemoryBytes } = this.#config;
-    if (acls.memoryBytes < aclMemoryBytes || acls.has(acl)) return null;
+    if (acls.memoryBytes < aclMemoryBytes || acls.memoryToAdd(acl) === 0) return null;
 
     return (
       `the distinct ACLs of all znodes take ${aclMemoryBytes} bytes, which is half of the ` +

@@ -53,9 +53,13 @@ export class AclCache {
     return this.#memoryBytes;
   }
 
-  /** Whether a node with this list needs no further memory for it. */
-  has(acl: readonly Acl[]): boolean {
-    return isOpen(acl) || (this.#byText.get(textOf(acl))?.uses ?? 0) > 0;
+  /** By how much `memoryBytes` would grow for a node with this list: 0 if it is in use already. */
+  memoryToAdd(acl: readonly Acl[]): number {
+    if (isOpen(acl)) return 0;
+
+    const text = textOf(acl);
+    const isInUse = (this.#byText.get(text)?.uses ?? 0) > 0;
+    return isInUse ? 0 : memoryOf({ acl, text });
   }
 
   /** The list with this key, which must be in use. */
@@ -87,7 +91,7 @@ export class AclCache {
       cached = { key: this.#lastKey, acl: copy, text, uses: 0 };
       this.#byText.set(text, cached);
       this.#byKey.set(cached.key, cached);
-      this.#memoryBytes += memoryOfAcl(copy);
+      this.#memoryBytes += memoryOf(cached);
     }
 
     cached.uses++;
@@ -110,7 +114,7 @@ export class AclCache {
 
     this.#byKey.delete(key);
     this.#unused.push(cached);
-    this.#memoryBytes -= memoryOfAcl(cached.acl);
+    this.#memoryBytes -= memoryOf(cached);
   }
 
   /** Frees the memory of the lists that `release` has removed. To be called after each txn. */
@@ -133,17 +137,15 @@ export class AclCache {
   }
 }
 
-/** What V8 needs for a stored list and for each of its entries, besides their texts. */
+/** What V8 needs for a stored list, besides its entries. */
 const LIST_BYTES = 320;
-const ENTRY_BYTES = 128;
 
-/** About how much of the heap a stored list takes. Its texts are there twice. */
-export function memoryOfAcl(acl: readonly Acl[]): number {
-  if (isOpen(acl)) return 0;
+/** What V8 needs for an entry of a stored list, besides its texts. */
+export const ACL_ENTRY_MEMORY_BYTES = 128;
 
-  let bytes = LIST_BYTES;
-  for (const { scheme, id } of acl) bytes += ENTRY_BYTES + 2 * Buffer.byteLength(scheme + id);
-  return bytes;
+/** About how much of the heap a stored list takes. Its entries hold most of its text once more. */
+function memoryOf({ acl, text }: Pick<CachedAcl, "acl" | "text">): number {
+  return LIST_BYTES + acl.length * ACL_ENTRY_MEMORY_BYTES + 2 * Buffer.byteLength(text);
 }
 
 function isOpen(acl: readonly Acl[]): boolean {
@@ -152,11 +154,20 @@ function isOpen(acl: readonly Acl[]): boolean {
   return only.perms === Perms.ALL && only.scheme === "world" && only.id === "anyone";
 }
 
+/** The text of a list is needed when its write is prepared, and again when that is applied. */
+const texts = new WeakMap<readonly Acl[], string>();
+
 /** A string that only equal lists share. The lengths of scheme and id make it unambiguous. */
 function textOf(acl: readonly Acl[]): string {
+  const known = texts.get(acl);
+  if (known !== undefined) return known;
+
   let text = "";
   for (const { perms, scheme, id } of acl) {
     text += `${perms} ${scheme.length} ${id.length} ${scheme}${id}`;
   }
+
+  // Most lists have one entry, which is converted faster than it is remembered.
+  if (acl.length > 1) texts.set(acl, text);
   return text;
 }
