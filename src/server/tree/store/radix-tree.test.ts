@@ -45,3 +45,17 @@ test.each([
     { numRuns },
   );
 });
+
+test("long keys are told apart wherever they differ", () => {
+  const length = 3 * 1024 + 1;
+  const differingAt = (at: number) => `${"x".repeat(at)}y`.padEnd(length, "x");
+
+  // Long keys are compared in blocks of 1,024 characters.
+  const keys = [3072, 2049, 2048, 2047, 1025, 1024, 1023, 1, 0].map(differingAt);
+  const tree = new RadixTree<number>();
+  for (const [at, key] of keys.entries()) tree.set(key, at);
+
+  expect(keys.map((key) => tree.get(key))).toEqual([...keys.keys()]);
+  for (const key of keys) expect(tree.prefixesOf(`${key}/below`)).toEqual([key]);
+  expect(tree.prefixesOf(differingAt(1500))).toEqual([]);
+});

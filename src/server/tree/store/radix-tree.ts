@@ -152,10 +152,19 @@ function attach<V>(parent: Node<V>, key: string, child: Node<V>): Node<V> {
   return child;
 }
 
+/** Parts of this length are compared natively, which is many times faster than a loop. */
+const BLOCK_LENGTH = 1024;
+
 /** Length of the common prefix of two strings whose first `known` characters are equal. */
 function commonLength(a: string, b: string, known: number): number {
   const maxLength = Math.min(a.length, b.length);
   let length = known;
+
+  for (let end = length + BLOCK_LENGTH; end <= maxLength; end += BLOCK_LENGTH) {
+    if (a.slice(length, end) !== b.slice(length, end)) break;
+    length = end;
+  }
+
   while (length < maxLength && a.charCodeAt(length) === b.charCodeAt(length)) length++;
   return length;
 }
