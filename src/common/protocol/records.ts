@@ -64,7 +64,23 @@ export const ErrorResponse = record({ err: int });
 // ---- records within other records
 
 export const IdRecord = record({ scheme: ustring, id: ustring });
-export const AclRecord = record({ perms: int, scheme: ustring, id: ustring });
+
+/** One ACL may have thousands of entries, so it has a hand-written `read` and `write`. */
+export const AclRecord = record(
+  { perms: int, scheme: ustring, id: ustring },
+  {
+    read: (reader) => ({
+      perms: reader.int(),
+      scheme: ustring.read(reader),
+      id: ustring.read(reader),
+    }),
+    write: (writer, { perms, scheme, id }) => {
+      writer.int(perms);
+      writer.ustring(scheme);
+      writer.ustring(id);
+    },
+  },
+);
 const aclVector = vector(AclRecord);
 
 /** All permissions for everyone (ZooDefs.Ids.OPEN_ACL_UNSAFE), as a value and encoded. */

@@ -80,20 +80,18 @@ export function fixupAcl(
   if (acl.length === 1 && isAnyone(acl[0] as Acl)) return acl;
 
   const fixed: Acl[] = [];
+  let expansion: AuthExpansion | null = null;
+
   const unique = acl.length === 1 ? acl : withoutDuplicates(acl);
   for (const entry of unique) {
     if (entry.scheme === "auth") {
-      const authenticated = ids.filter(({ scheme }) => scheme !== "ip" && schemes.includes(scheme));
-      if (authenticated.length === 0) return null;
+      expansion ??= authExpansionOf(ids, schemes);
+      if (expansion.ids.length === 0) return null;
 
-      for (const id of authenticated) {
-        growth.left -= PERMS_AND_LENGTHS_BYTES + id.scheme.length + Buffer.byteLength(id.id);
-      }
+      growth.left -= expansion.bytes;
       if (growth.left < 0) return null;
 
-      for (const id of authenticated) {
-        fixed.push({ perms: entry.perms, scheme: id.scheme, id: id.id });
-      }
+      for (const { scheme, id } of expansion.ids) fixed.push({ perms: entry.perms, scheme, id });
     } else {
       if (entry.scheme !== "world" && !schemes.includes(entry.scheme)) return null;
       if (!isStorable(entry)) return null;
@@ -104,8 +102,30 @@ export function fixupAcl(
   return fixed;
 }
 
+/** What an entry "auth" stands for. */
+interface AuthExpansion {
+  /** The identities that the client has authenticated as. Its address is not one of them. */
+  readonly ids: readonly Id[];
+
+  /** The encoded size of one entry for each of them. */
+  readonly bytes: number;
+}
+
+function authExpansionOf(allIds: readonly Id[], schemes: readonly string[]): AuthExpansion {
+  const ids = allIds.filter(({ scheme }) => scheme !== "ip" && schemes.includes(scheme));
+
+  let bytes = 0;
+  for (const { scheme, id } of ids) {
+    bytes += PERMS_AND_LENGTHS_BYTES + scheme.length + Buffer.byteLength(id);
+  }
+  return { ids, bytes };
+}
+
 /** Keeps the first of equal entries, in order. */
 function withoutDuplicates(acl: readonly Acl[]): readonly Acl[] {
+  // Usually even the ids differ, and that is much faster to find out.
+  if (new Set(acl.map(({ id }) => id)).size === acl.length) return acl;
+
   const seen = new Set<string>();
   return acl.filter((entry, at) => {
     // Repeated entries are decoded to the same object.
