@@ -172,6 +172,43 @@ test("a learner disconnects from a leader whose NEWLEADER has another epoch than
   }
 });
 
+const NEW_LEADER: PeerEvent = { type: "NEWLEADER", epoch: 1 as Epoch };
+const TRUNC: PeerEvent = { type: "TRUNC", zxid: 0 as Zxid };
+const TRUNCATED: PeerEvent = {
+  type: "LOG_TRUNCATED",
+  lastZxid: 0 as Zxid,
+  currentEpoch: 0 as Epoch,
+};
+const SNAP: PeerEvent = { type: "SNAP", zxid: 0 as Zxid };
+const RECEIVED: PeerEvent = { type: "SNAPSHOT_RECEIVED", zxid: 0 as Zxid };
+const TAKEN: PeerEvent = { type: "SNAPSHOT_TAKEN", zxid: 0 as Zxid };
+
+// Reading the disk again can take minutes, so it must happen only if the tree may differ from it.
+test.each<[string, readonly PeerEvent[], boolean]>([
+  ["after a DIFF", [{ type: "DIFF", zxid: 0 as Zxid }], false],
+  ["during a truncation", [TRUNC], true],
+  ["during a truncation, after NEWLEADER", [TRUNC, NEW_LEADER], true],
+  ["after a truncation", [TRUNC, TRUNCATED], false],
+  ["after a truncation that NEWLEADER has overtaken", [TRUNC, NEW_LEADER, TRUNCATED], false],
+  ["while it receives a tree", [SNAP], true],
+  ["before the received tree is on disk", [SNAP, RECEIVED], true],
+  ["after the received tree is on disk", [SNAP, RECEIVED, TAKEN], false],
+  ["after a snapshot that NEWLEADER has overtaken", [SNAP, RECEIVED, NEW_LEADER, TAKEN], false],
+])("whether a learner reads its disk again if it loses its leader %s", (_, steps, readsAgain) => {
+  const state = stateAfter(
+    recovered(0),
+    { type: "ELECTED", leader: 2 as ServerId },
+    { type: "LEADER_CONNECTED" },
+    { type: "LEADERINFO", epoch: 1 as Epoch },
+    { type: "ACCEPTED_EPOCH_WRITTEN", epoch: 1 as Epoch },
+    ...steps,
+    { type: "LEADER_LOST", reason: "a test" },
+    { type: "SETTLED", lastZxid: 0 as Zxid },
+  );
+
+  expect(JSON.stringify(state)).toContain(readsAgain ? "recovering" : "looking");
+});
+
 // The server had lost its disk, received a snapshot from a leader that may have been deposed, and
 // was restarted.
 test("a server that has lost its history reports none until it has acknowledged a leader's history", () => {

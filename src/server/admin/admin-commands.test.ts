@@ -84,6 +84,22 @@ test("for short names, the answer contains the long name", () => {
   }
 });
 
+test("the configuration has the keys that Apache ZooKeeper gives it", () => {
+  expect(Object.keys(JSON.parse(ask("configuration")))).toEqual([
+    "client_port",
+    "data_dir",
+    "data_log_dir",
+    "tick_time",
+    "max_client_cnxns",
+    "min_session_timeout",
+    "max_session_timeout",
+    "server_id",
+    "client_port_listen_backlog",
+    "command",
+    "error",
+  ]);
+});
+
 test("a command that only reads cannot change the counters (type error)", () => {
   query({
     run: (view) => {

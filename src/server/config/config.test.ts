@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { ConfigError, parseConfig, withMyId } from "./config.ts";
+import { ConfigError, parseConfig, problemOfConfiguration, withMyId } from "./config.ts";
 import {
   ensembleConfigText,
   formatServerSpec,
@@ -731,4 +731,17 @@ test.for([
   ["connection_throttle_drop_increase=1", { throttleDropIncrease: 1 }],
 ] as const)("%s is understood", ([line, expected]) => {
   expect(parseConfig(`${ensemble}${line}`, "zoo.cfg").config).toMatchObject(expected);
+});
+
+// Each request of a reconfig is short enough, but many of them can add up.
+test("a reconfig may not make the configuration longer than 65,536 characters", () => {
+  const settings = {
+    standaloneEnabled: false,
+    multiAddressEnabled: false,
+    extendedTypesEnabled: false,
+  };
+  const ofLength = (length: number) => "server.1=a:2888:3888;2181\n".padEnd(length, "\n");
+
+  expect(problemOfConfiguration(ofLength(65_536), settings)).toBeNull();
+  expect(problemOfConfiguration(ofLength(65_537), settings)).toContain("more than 65536");
 });

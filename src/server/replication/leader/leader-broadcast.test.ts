@@ -12,7 +12,7 @@ import {
 } from "../../../../spec/vocabulary.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { packetName } from "../../../common/protocol/quorum/quorum-packet.ts";
-import { makeTxn } from "../../../common/protocol/txn.ts";
+import { makeTxn, type TxnBody } from "../../../common/protocol/txn.ts";
 import { type ForwardingLink, LeaderBroadcast } from "./leader-broadcast.ts";
 
 const ENTRY = Buffer.from("entry");
@@ -268,4 +268,37 @@ test.each([
   turn.hasTime = true;
   broadcast.continueCommits();
   expect(out()).toEqual(expected);
+});
+
+test("a txn behind a reconfig commits with it, if the new members have acknowledged it already", () => {
+  const delivered: Zxid[] = [];
+  const oldVoters = { voters: ids(1, 2, 3) };
+  const newVoters = { voters: ids(1, 4, 5) };
+  const broadcast: LeaderBroadcast = new LeaderBroadcast(1 as ServerId, oldVoters, makeZxid(1, 0), {
+    openedBy: "leading.broadcast",
+    log: { append: () => {} },
+    deliver: ({ zxid }) => {
+      delivered.push(zxid);
+      broadcast.changeQuorum(newVoters);
+    },
+  });
+
+  const propose = (body: TxnBody): Zxid => {
+    const zxid = broadcast.nextZxid();
+    const txn = makeTxn(0n as SessionId, 0, zxid, 0, body, null);
+    broadcast.propose({ zxid, txn, entry: ENTRY, proposedAtMs: 5 }, null);
+    return zxid;
+  };
+
+  broadcast.changeQuorum({ ...oldVoters, also: [newVoters] });
+  const reconfig = propose({ type: OpCode.reconfig, path: "/c", data: null, version: -1 });
+  const later = propose({ type: OpCode.error, err: 0 });
+
+  broadcast.appended(later);
+  broadcast.ack(4 as ServerId, later);
+  expect(delivered).toEqual([]);
+
+  // Server 2 leaves the ensemble, and may never acknowledge the later txn.
+  broadcast.ack(2 as ServerId, reconfig);
+  expect(delivered).toEqual([reconfig, later]);
 });

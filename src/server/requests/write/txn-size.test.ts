@@ -47,6 +47,28 @@ describe("every txn can be read by any server with the same settings:", () => {
     expect(["/a", "/b"].map((path) => tree.pzxid(tree.get(path)!))).toEqual([zxid + 1, zxid + 1]);
   });
 
+  test.each([
+    { nodes: "in the tree", arePending: false },
+    { nodes: "not yet applied", arePending: true },
+  ])(
+    "a session with more parents than a txn can list is closed: nodes $nodes",
+    ({ arePending }) => {
+      const server = new StandaloneServer(limits);
+      const client = server.connect();
+      const parents = Array.from({ length: 100 }, (_, i) => `/${i}`.padEnd(100, "x"));
+      for (const parent of parents) client.one(...op.create(parent));
+
+      server.immediate = !arePending;
+      client.pipeline(parents.map((parent) => op.create(`${parent}/mine`, { flags: 1 })));
+      client.ask(...op.closeSession);
+      server.commit();
+
+      expect(bodyOf(server.entries.at(-1)).type).toBe(OpCode.closeSession);
+      expect(longest(server)).toBeLessThanOrEqual(4096);
+      expect(server.database.ephemeralCount).toBe(0);
+    },
+  );
+
   test("a multi that becomes too long by its headers fails and changes nothing", () => {
     const { server, client } = stage({ juteMaxBuffer: 16_384, juteMaxBufferExtra: 1024 });
     const before = server.database.digest;
