@@ -111,27 +111,30 @@ function parseIpv4(text: string): Address | null {
  * ignored.
  */
 function parseIpv6(text: string): Address | null {
-  const withoutZone = text.split("%", 1)[0]!;
-  const [beforeGap = "", afterGap, ...more] = withoutZone.split("::");
-  if (more.length > 0) return null;
+  const zone = text.indexOf("%");
+  const withoutZone = zone < 0 ? text : text.slice(0, zone);
+
+  const gap = withoutZone.indexOf("::");
+  const head = parseGroups(gap < 0 ? withoutZone : withoutZone.slice(0, gap));
+  const tail = gap < 0 ? [] : parseGroups(withoutZone.slice(gap + 2));
+  if (head === null || tail === null) return null;
 
   // `::` stands for at least one group of zeros. Without it, all groups must be there.
-  const head = groupsOf(beforeGap);
-  const tail = groupsOf(afterGap ?? "");
-  const missing = IPV6_GROUPS - head.length - tail.length;
-  const hasValidLength = afterGap === undefined ? missing === 0 : missing >= 1;
+  const tailAt = IPV6_GROUPS - tail.length;
+  const hasValidLength = gap < 0 ? head.length === IPV6_GROUPS : head.length < tailAt;
   if (!hasValidLength) return null;
 
-  const groups = [...head, ...Array<string>(missing).fill("0"), ...tail];
-  if (!groups.every((group) => /^[0-9a-fA-F]{1,4}$/.test(group))) return null;
-
   // Two groups of 16 bits make a word.
-  const numbers = groups.map((group) => Number.parseInt(group, 16));
-  return [0, 2, 4, 6].map((at) => ((numbers[at] as number) << 16) | (numbers[at + 1] as number));
+  const group = (at: number): number => (at < tailAt ? (head[at] ?? 0) : tail[at - tailAt]!);
+  return [0, 2, 4, 6].map((at) => (group(at) << 16) | group(at + 1));
 }
 
-function groupsOf(text: string): string[] {
-  return text === "" ? [] : text.split(":");
+/** Groups of up to four hex digits, with one colon between them. There may be none. */
+function parseGroups(text: string): number[] | null {
+  if (text === "") return [];
+  if (!/^[0-9a-f]{1,4}(:[0-9a-f]{1,4}){0,7}$/i.test(text)) return null;
+
+  return text.split(":").map((group) => Number.parseInt(group, 16));
 }
 
 function parseNumber(text: string): number | null {
