@@ -43,11 +43,11 @@ export function grantedPerms(acl: readonly Acl[], ids: readonly Id[]): number {
 }
 
 /**
- * Builds the index of a long list with IP patterns when the list is stored. If that were left to
- * the first check, a few short reads could make the server parse millions of addresses at once.
+ * Builds the index of a long list when the list is stored. If that were left to the first check,
+ * one short multi could make the server index millions of entries at once.
  */
 export function indexIfCostly(acl: readonly Acl[]): void {
-  if (acl.length > MAX_SCANNED.value && acl.some(({ scheme }) => scheme === "ip")) indexOf(acl);
+  if (acl.length > MAX_SCANNED.value) indexOf(acl);
 }
 
 function indexOf(acl: readonly Acl[]): AclIndex {
